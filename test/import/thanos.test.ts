@@ -10,8 +10,10 @@ import { filesOf } from '../../src/bulk/migrate/testing/directories.ts';
 import { BlockWriter } from '../../src/bulk/prometheus_files/index.ts';
 import { writeDownsampledBlock } from '../../src/bulk/prometheus_files/testing/downsampled_block.ts';
 import { systemClock } from '../../src/lib/base/index.ts';
+import { freePorts, skipWithoutPeers } from '../../src/lib/base/testing/peer.ts';
 import { Labels } from '../../src/lib/model/index.ts';
 import { startCluster, testDirectory } from '../harness/nodes.ts';
+import { startReal } from '../peers/programs.ts';
 import { skipWithoutServices, startService } from '../peers/services.ts';
 
 const bin = join(import.meta.dirname, '../../bin/torchring');
@@ -86,6 +88,26 @@ test('two clusters with two replicas each become two counters with the right rat
   await assertImported(url, await run([writeBlocks(context)]));
 });
 
+async function assertRemoteRead(
+  context: TestContext,
+  url: string | undefined,
+  timeMs: number,
+): Promise<void> {
+  const directory = testDirectory(context);
+  writeFileSync(join(directory, 'reader.yml'), `remote_read: [{url: "${url}/api/v1/read"}]`);
+  const [port = 0] = await freePorts(1);
+  const reader = await startReal(context, 'prometheus', port, [
+    `--config.file=${directory}/reader.yml`,
+    `--storage.tsdb.path=${directory}/data`,
+  ]);
+  for (const query of ['increase(counter[3d])', 'max_over_time(gauge[3d])']) {
+    const parameters = new URLSearchParams({ query, time: `${timeMs / 1000}` });
+    const { data } = JSON.parse(await (await fetch(`${reader.url}/api/v1/query?${parameters}`)).text());
+    const [mixed, raw] = data.result.map(({ value }: { value: string[] }) => Number(value[1]));
+    assert.ok(Math.abs(mixed - raw) < raw / 1000, `${query}: ${mixed} instead of ${raw}`);
+  }
+}
+
 test('where only downsampled blocks remain, queries agree with those of the raw samples', async (context) => {
   const [hourMs, dayMs] = [3_600_000, 86_400_000];
   const firstMs = (Math.floor(Date.now() / dayMs) - 7) * dayMs;
@@ -138,6 +160,9 @@ test('where only downsampled blocks remain, queries agree with those of the raw 
   assert.match(stderr, /Importing downsampled data with a resolution of 1h/);
   assert.match(stdout, /Verified/);
   assert.match((await run([bucket])).stdout, / 0 new/);
+  await context.test('also for a Prometheus that reads remotely', { skip: skipWithoutPeers }, (inner) =>
+    assertRemoteRead(inner, url, firstMs + 3 * dayMs),
+  );
   const tolerances = {
     ...Object.fromEntries(
       ['min', 'max', 'sum', 'count', 'avg'].map((name) => [`${name}_over_time(gauge[2h])`, 1e-9]),

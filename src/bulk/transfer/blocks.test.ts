@@ -6,6 +6,12 @@ import { seededRandom } from '../../lib/base/index.ts';
 import { Labels, Matcher, type SeriesColumns, WriteBatchBuilder } from '../../lib/model/index.ts';
 import { encodeBlock, openStoreDirectory, PortableBlock } from '../../storage/tsdb/index.ts';
 import { ManualClock, storeOptions } from '../../storage/tsdb/testing/fixtures.ts';
+import {
+  downsampled,
+  HistoryStore,
+  importSeries,
+  sampledSeries,
+} from '../../storage/tsdb/testing/history_store.ts';
 import { MemoryDisk } from '../../storage/tsdb/testing/memory_engine.ts';
 import { decodedBlockBytes, shardFinder } from './blocks.ts';
 import { SeriesWriter, type WriteTarget } from './series_writer.ts';
@@ -166,6 +172,31 @@ test('stored series are read in groups from any position, and compared sample by
     conflicting: 1,
     expired: 0,
   });
+});
+
+test('a restore brings back the summary of an interval from which one minute was deleted', async (context) => {
+  const { store, directory } = await HistoryStore.open(nowMs);
+  context.after(() => directory.close());
+  const range = { fromMs: day.startMs, toMs: day.startMs + dayMs - 1 };
+  const spikeMs = day.startMs + 90 * 60_000;
+  const raw = sampledSeries({ a: 'b' }, range.fromMs, range.toMs, 60_000, (ms) => (ms === spikeMs ? 900 : 1));
+  const backup = downsampled(raw, 3_600_000);
+  async function* given() {
+    yield backup;
+  }
+  const restore = async (): Promise<number[]> => {
+    const kept: SeriesColumns[] = [];
+    const { added, present } = await compareWithStored(store, given(), range, (one) => kept.push(one));
+    await importSeries(store, kept);
+    return [added, present];
+  };
+  await restore();
+  const matchers = [Matcher.create('=', 'a', 'b')];
+  await store.delete(matchers, spikeMs, spikeMs + 59_999);
+  assert.deepEqual(await restore(), [1, 24]);
+  await store.maintain(nowMs, true);
+  assert.deepEqual((await store.select(matchers, range.fromMs, range.toMs))[0]?.summaries, backup.summaries);
+  assert.deepEqual(await restore(), [0, 25]);
 });
 
 test('the head is found in a few ranges although it has samples that are years apart', async (context) => {

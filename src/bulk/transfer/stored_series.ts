@@ -1,6 +1,7 @@
 /** Reads many series of a shard with bounded memory, and compares series with the stored ones. */
 import { sortInSteps } from '../../lib/base/index.ts';
 import {
+  isStaleAt,
   type Labels,
   lowerBound,
   Matcher,
@@ -121,7 +122,7 @@ export async function compareWithStored(
   return counts;
 }
 
-/** Leaves out each summary within whose span the store has anything but an equal or larger summary at its end. */
+/** Leaves out each summary within whose span the store has anything but its last sample, or an equal or larger summary. */
 function withoutReplacing(given: SeriesColumns, stored: SeriesColumns | undefined): SeriesColumns {
   if (given.summaries === undefined || stored === undefined) return given;
   const { timestamps: times, summaries } = stored;
@@ -135,39 +136,39 @@ function withoutReplacing(given: SeriesColumns, stored: SeriesColumns | undefine
       timeMs - summaryAt(given.summaries, i, Summary.SpanMs) + 1,
     );
     const firstMs = times[first] ?? Number.POSITIVE_INFINITY;
-    if (firstMs > timeMs || (firstMs === timeMs && summaryAt(summaries, first, Summary.Count) >= count))
+    if (
+      firstMs > timeMs ||
+      (firstMs === timeMs &&
+        (summaryAt(summaries, first, Summary.Count) >= count || isSame(given, i, stored, first)))
+    )
       kept.push(i);
   }
   return seriesOfPoints(given.labels, pickPoints(pointsOf(given), kept));
 }
 
-const wordsOf = ({ buffer, byteOffset, length }: Float64Array): Int32Array =>
-  new Int32Array(buffer, byteOffset, length * 2);
+function isSame(given: SeriesColumns, i: number, stored: SeriesColumns, j: number): boolean {
+  const a = given.histograms?.[i] ?? null;
+  const b = stored.histograms?.[j] ?? null;
+  if (a !== null && b !== null) return a.equals(b);
+  return (
+    a === b && Object.is(given.values[i], stored.values[j]) && isStaleAt(given, i) === isStaleAt(stored, j)
+  );
+}
 
 function compareSeries(given: SeriesColumns, stored: SeriesColumns | undefined, counts: BlockCounts): void {
-  const { timestamps: times, values } = stored ?? {
-    timestamps: new Float64Array(),
-    values: new Float64Array(),
-  };
-  const [givenWords, storedWords] = [wordsOf(given.values), wordsOf(values)];
+  const times = stored?.timestamps ?? new Float64Array();
   for (let i = 0, j = 0; i < given.timestamps.length; i++) {
     const timeMs = given.timestamps[i] as number;
     while (j < times.length && (times[j] as number) < timeMs) j++;
-    if (times[j] !== timeMs) {
+    if (stored === undefined || times[j] !== timeMs) {
       const isCovered = (times[j] ?? Infinity) - summaryAt(stored?.summaries, j, Summary.SpanMs) < timeMs;
       if (isCovered) counts.present++;
       else counts.added++;
       continue;
     }
-    const a = given.histograms?.[i] ?? null;
-    const b = stored?.histograms?.[j] ?? null;
-    const isSame =
-      a === null || b === null
-        ? a === b &&
-          givenWords[2 * i] === storedWords[2 * j] &&
-          givenWords[2 * i + 1] === storedWords[2 * j + 1]
-        : a.equals(b);
-    if (isSame) counts.present++;
-    else counts.conflicting++;
+    if (!isSame(given, i, stored, j)) counts.conflicting++;
+    else if (summaryAt(given.summaries, i, Summary.Count) > summaryAt(stored.summaries, j, Summary.Count))
+      counts.added++;
+    else counts.present++;
   }
 }

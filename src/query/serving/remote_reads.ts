@@ -15,6 +15,7 @@ import {
 } from '../../remote/protocol/index.ts';
 import type { RemoteReadPart, RemoteReadSpec, RemoteReadStart } from '../../storage/shards/index.ts';
 import { type Replicas, selectSeries } from '../distributed/index.ts';
+import { plainSamplesFor } from './plain_samples.ts';
 import type { AskingQuery } from './remote_replicas.ts';
 
 /** Of the selection of one query. */
@@ -117,7 +118,7 @@ export class RemoteReads {
 
   /** Rejects with `incomplete`: the protocol has no way to say that something is missing. */
   async #select(
-    { matchers, fromMs, toMs }: ReadQuery,
+    { matchers, fromMs, toMs, func }: ReadQuery,
     { scope }: RemoteReadSpec,
     signal: AbortSignal,
   ): Promise<readonly SeriesColumns[]> {
@@ -130,7 +131,7 @@ export class RemoteReads {
     const { series, isIncomplete } = await selectSeries(replicas, request, limits, late);
     if (isIncomplete) throw new CodedError('incomplete', 'a node that holds some of the data is down');
     return series
-      .map((one) => seriesWithin(one, fromMs, toMs))
+      .map((one) => plainSamplesFor(func, seriesWithin(one, fromMs, toMs)))
       .filter(({ timestamps }) => timestamps.length > 0);
   }
 }

@@ -39,7 +39,7 @@ export async function openBucketSource(
 ): Promise<Source> {
   const { blocks, markedForDeletion } = await listBlocks(bucket, scope.findings, progress);
   const selected = blocks.filter(({ meta }) => !meta.isDeletable && scope.mayAdmit(meta));
-  const chosen = withRanges(selected, scope).filter(({ meta }) => !countIfExpired(meta, scope));
+  const chosen = withRanges(selected).filter(({ meta }) => !countIfExpired(meta, scope));
   const local = new LocalBlocks({ bucket, pieceBytes, onDamage: scope.findings.onDamage }, scope);
   try {
     await local.scan(chosen, progress);

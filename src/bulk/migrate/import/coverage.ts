@@ -1,18 +1,14 @@
 /** Thanos keeps the same history at up to three resolutions. Each time is imported from the finest that has it. */
 import type { BlockMeta, TimeRange } from '../../prometheus_files/index.ts';
-import type { Scope } from './scope.ts';
 
 export type Covering<T> = T & {
   /** The times to import from the block, ascending. */
   readonly ranges: readonly TimeRange[];
 };
 
-/** Without the blocks that finer ones of the same server replace entirely. Replicas that are merged count as one server. */
-export function withRanges<T extends { readonly meta: BlockMeta }>(
-  blocks: readonly T[],
-  scope: Scope,
-): Covering<T>[] {
-  const serverOf = ({ meta }: T): string => scope.withoutReplica(meta.externalLabels).key();
+/** Without the blocks that finer ones of the same server replace entirely. Replicas may hold different series, so they are compared later, series by series. */
+export function withRanges<T extends { readonly meta: BlockMeta }>(blocks: readonly T[]): Covering<T>[] {
+  const serverOf = ({ meta }: T): string => meta.externalLabels.key();
   const byServer = Map.groupBy(blocks, serverOf);
   return blocks.flatMap((block) => {
     const { resolutionMs, minTimeMs, maxTimeMs } = block.meta;

@@ -57,19 +57,19 @@ export class DayReader {
     const { raw, downsampled } = Object.groupBy(pieces, ({ block }) =>
       block.meta.resolutionMs > 0 ? 'downsampled' : 'raw',
     );
-    return [
-      raw && this.#raw(labels, raw, range, margined),
-      downsampled && this.#downsampled(labels, downsampled, range),
-    ].filter((columns) => columns !== undefined);
+    const samples = raw && this.#raw(labels, raw, range, margined);
+    const rawTimes = samples?.timestamps ?? new Float64Array();
+    const points = downsampled && downsampledColumns(labels, this.#candidates(downsampled), range, rawTimes);
+    return [samples, points].filter((columns) => columns !== undefined);
   }
 
-  #downsampled(labels: Labels, pieces: readonly Piece[], range: TimeRange): SeriesColumns | undefined {
+  #candidates(pieces: readonly Piece[]): Point[][] {
     const pointsOf = ({ block, entry, ranges }: Piece): Point[] =>
       block
         .readAggregates(entry, this.#scope.findings.onDamage)
         .flatMap((chunk) => chunkPoints(chunk, block.meta.resolutionMs))
         .filter(({ timeMs }) => ranges.some(({ minMs, maxMs }) => timeMs >= minMs && timeMs <= maxMs));
-    return downsampledColumns(labels, this.#replicasOf(pieces).flat().map(pointsOf), range);
+    return this.#replicasOf(pieces).flat().map(pointsOf);
   }
 
   #raw(

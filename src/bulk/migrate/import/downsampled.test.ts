@@ -174,6 +174,21 @@ test("replicas and overlapping blocks fill each other's windows, and a gap in al
   );
 });
 
+test("a replica's finer block replaces only the series and the windows that it has", (context) => {
+  const directory = temporaryDirectory(context);
+  writeBlock(directory, 0, scraped(2, 4), { replica: 'a' });
+  writeBlock(directory, 5 * minuteMs, scraped(1, 5), { replica: 'b' });
+  writeBlock(directory, hourMs, scraped(0, 6), { replica: 'c' });
+  const other = { ...scraped(2, 4), labels: Labels.fromRecord({ __name__: 'y' }) };
+  writeBlock(directory, hourMs, other, { replica: 'c' });
+  const { points } = imported(directory, { replicaLabels: ['replica'] });
+  for (const whole of [scraped(0, 6), other]) {
+    const own = points.filter(({ series }) => series === String(whole.labels));
+    assert.deepEqual(aggregatesOf(own), aggregatesOf(pointsOf(whole)));
+  }
+  assert.ok(points.filter(({ isPlain }) => isPlain).length >= 120);
+});
+
 test('a counter histogram has its last value in each window, and a gauge histogram its average', (context) => {
   for (const [hint, counts] of [
     [CounterResetHint.Unknown, [59, 119]],

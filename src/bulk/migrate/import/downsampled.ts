@@ -7,6 +7,7 @@ import {
   CounterResetHint,
   type FloatHistogram,
   type Labels,
+  lowerBound,
   type SeriesColumns,
   Summary,
   seriesOfPoints,
@@ -103,8 +104,9 @@ export function downsampledColumns(
   labels: Labels,
   candidates: readonly (readonly Point[])[],
   range: TimeRange,
+  rawTimes: Float64Array,
 ): SeriesColumns | undefined {
-  const all = chosenPoints(candidates);
+  const all = finestPoints(candidates, rawTimes);
   const from = all.findIndex(({ timeMs }) => timeMs >= range.minMs);
   const points = all.filter(({ timeMs }) => timeMs >= range.minMs && timeMs <= range.maxMs);
   if (points.length === 0) return undefined;
@@ -112,7 +114,10 @@ export function downsampledColumns(
   for (const [at, point] of points.entries()) {
     const { timeMs, resolutionMs, count, summary } = point;
     if (count < 2) continue;
-    const [startMs, previousMs] = [startOf(point), all[from + at - 1]?.timeMs ?? -Infinity];
+    const startMs = startOf(point);
+    // A summary hides every sample within its span.
+    const rawMs = rawTimes[lowerBound(rawTimes, 0, rawTimes.length, timeMs) - 1] ?? -Infinity;
+    const previousMs = Math.max(rawMs, all[from + at - 1]?.timeMs ?? -Infinity);
     const row = summaries.subarray(at * summaryFields);
     row[Summary.Count] = count;
     row[Summary.SpanMs] = timeMs - (previousMs >= startMs - resolutionMs ? previousMs : startMs - 1);
@@ -133,16 +138,28 @@ export function downsampledColumns(
   });
 }
 
-function startOf({ timeMs, resolutionMs }: Point): number {
+function startOf({ timeMs, resolutionMs }: Pick<Point, 'timeMs' | 'resolutionMs'>): number {
   return Math.floor(timeMs / resolutionMs) * resolutionMs;
 }
 
-/** Ascending in time, without repeats. */
+/** Ascending in time, without the windows in which the series has raw samples or finer points. */
+function finestPoints(candidates: readonly (readonly Point[])[], rawTimes: Float64Array): Point[] {
+  const byResolution = Map.groupBy(candidates, (points) => points[0]?.resolutionMs ?? 0);
+  let taken: Point[] = [];
+  for (const [resolutionMs, own] of [...byResolution].sort(([a], [b]) => a - b)) {
+    const times = [...rawTimes, ...taken.map(({ timeMs }) => timeMs)];
+    const finer = new Set(times.map((timeMs) => startOf({ timeMs, resolutionMs })));
+    taken = taken.concat(chosenPoints(own).filter((point) => !finer.has(startOf(point))));
+  }
+  return taken.sort((a, b) => a.timeMs - b.timeMs);
+}
+
+/** Of one resolution: ascending in time, without repeats. */
 function chosenPoints(candidates: readonly (readonly Point[])[]): Point[] {
   const samplesOf = (points: readonly Point[]): number => points.reduce((sum, { count }) => sum + count, 0);
-  const byWindow = new Map<string, readonly Point[]>();
+  const byWindow = new Map<number, readonly Point[]>();
   for (const points of candidates.length > 1 ? candidates : []) {
-    for (const [window, own] of Map.groupBy(points, (point) => `${startOf(point)} ${point.resolutionMs}`))
+    for (const [window, own] of Map.groupBy(points, startOf))
       if (samplesOf(own) >= fullerMin * samplesOf(byWindow.get(window) ?? [])) byWindow.set(window, own);
   }
   const sorted = (candidates.length > 1 ? [...byWindow.values()] : candidates)

@@ -25,10 +25,7 @@ export function openPrometheus(
   };
   try {
     const selected = directory.blocks.filter(({ meta }) => scope.mayAdmit(meta));
-    const blocks = withRanges(
-      selected.map((block) => ({ block, meta: block.meta })),
-      scope,
-    );
+    const blocks = withRanges(selected.map((block) => ({ block, meta: block.meta })));
     const bytes = blocks.reduce((sum, { block }) => sum + block.bytes, 0);
     progress.begin('Reading the WAL', headBytes(directory));
     const head = readHead(directory, scope, sorter, (done) => progress.update(done));

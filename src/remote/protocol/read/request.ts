@@ -18,6 +18,8 @@ const requestTypes = 0x12;
 const queryFrom = 0x08;
 const queryTo = 0x10;
 const queryMatcher = 0x1a;
+const queryHints = 0x22;
+const hintsFunc = 0x12;
 const matcherType = 0x08;
 const matcherName = 0x12;
 const matcherValue = 0x1a;
@@ -33,6 +35,8 @@ export interface ReadQuery {
   readonly fromMs: number;
   readonly toMs: number;
   readonly matchers: readonly Matcher[];
+  /** The function or aggregation around the selector, if the client says so. */
+  readonly func?: string;
 }
 
 export interface ReadRequest {
@@ -83,17 +87,29 @@ function readQuery(
 ): ReadQuery {
   let fromMs = 0;
   let toMs = 0;
+  let func = '';
   const matchers: Matcher[] = [];
   while (reader.at < end) {
     const tag = reader.tag(end);
     if (tag === queryFrom) fromMs = clamped(reader.integer(end));
     else if (tag === queryTo) toMs = clamped(reader.integer(end));
+    else if (tag === queryHints) func = readHintedFunc(reader, reader.window(end));
     else if (tag === queryMatcher) {
       if (matchers.length >= matchersMax) throw tooMany(matchersMax, 'matchers in a query');
       matchers.push(readMatcher(reader, reader.window(end), externalLabels));
     } else reader.skipUnknown(tag, end, knownFields.query);
   }
-  return { fromMs, toMs, matchers };
+  return { fromMs, toMs, matchers, ...(func !== '' && { func }) };
+}
+
+function readHintedFunc(reader: ProtoReader, end: number): string {
+  let func = '';
+  while (reader.at < end) {
+    const tag = reader.tag(end);
+    if (tag === hintsFunc) func = reader.text(reader.window(end)) ?? '';
+    else reader.skip(tag, end);
+  }
+  return func;
 }
 
 function readMatcher(

@@ -5,12 +5,15 @@ import {
   Labels,
   type MatcherSpec,
   MatchType,
+  pointsOf,
   type SeriesColumns,
+  seriesOfPoints,
   seriesWithin,
   setStaleNaN,
 } from '../../../lib/model/index.ts';
 import { compareMetricFirst } from '../block/order.ts';
 import { encodeBlock, PortableBlock } from '../block/portable_block.ts';
+import { downsample } from '../retention/downsample.ts';
 import type { ShardStore } from '../shard/shard_store.ts';
 import { openStoreDirectory, type StoreDirectory, type StoreOptions } from '../shard/store_directory.ts';
 import { ManualClock, storeOptions } from './fixtures.ts';
@@ -48,6 +51,9 @@ export function sampledSeries(
   const columns = { labels: Labels.fromRecord(labels), timestamps: Float64Array.from(times), values };
   return histograms.some(Boolean) ? { ...columns, histograms } : columns;
 }
+
+export const downsampled = (series: SeriesColumns, resolutionMs: number): SeriesColumns =>
+  seriesOfPoints(series.labels, downsample(pointsOf(series), resolutionMs, Number.POSITIVE_INFINITY));
 
 /** Adds one block for each day. */
 export async function importSeries(store: ShardStore, all: readonly SeriesColumns[]): Promise<void> {
