@@ -205,7 +205,7 @@ export class ScrapeCollector implements ExpositionSink {
     const standing = this.#cache.touch(entry);
     const series = this.#cache.seriesOf(entry);
     const { nativeHistogramBucketLimit, nativeHistogramMinBucketFactor } = this.#config;
-    if (series < 0 || !this.#config.scrapeNativeHistograms) return;
+    if (series < 0) return;
     this.counts.kept++;
     const isExplicit = this.#isExplicit(numbers);
     if (standing === 'repeated' && !isExplicit) {

@@ -1,13 +1,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Registry } from 'prom-client';
-import { CounterResetHint } from '../../lib/model/index.ts';
+import { CounterResetHint, Labels } from '../../lib/model/index.ts';
 import type { ScrapeConfig } from './config_types.ts';
 import { withScrapeFeatures } from './features.ts';
 import { schemaOfFactor } from './histogram_limits.ts';
 import type { ScrapeLoop, ScrapeResult } from './loop.ts';
 import { createScrapeMetrics } from './metrics.ts';
 import { defaultProtocols, protoFirstProtocols } from './protocols.ts';
+import { populateTarget } from './target.ts';
 import { batchLines, clientOf, loopOver, scrapeConfig } from './testing/fixtures.ts';
 import {
   double,
@@ -58,6 +59,7 @@ const samples = ({ batch }: ScrapeResult): string[] =>
     .map((line) => line.replace(/instance="h:1", job="test"(, )?/, '').replace('{}', ''));
 
 const native = family('h', types.histogram, [[message(7, ...nativeFields)]]);
+const asClassic = ['h_count 7 @1000', 'h_sum 12.5 @1000', 'h_bucket{le="+Inf"} 7 @1000'];
 const nativeText =
   'h {count:7, sum:12.5, [-0.5,-0.35355339059327373):1, [-0.001,0.001]:1, (0.7071067811865475,1]:2, (1,1.414213562373095]:3}';
 
@@ -71,8 +73,41 @@ test('native histograms are stored where they are wanted, and end with a marker 
   const [histogram] = (await gauge.scrape(1000)).batch.histograms ?? [];
   assert.equal(histogram?.counterResetHint, CounterResetHint.Gauge);
   const off = await (await loopOf([native], { scrapeNativeHistograms: false })).scrape(1000);
-  assert.deepEqual(samples(off), []);
-  assert.deepEqual([off.health, off.counts.scraped, off.counts.kept], ['up', 1, 0]);
+  assert.deepEqual(samples(off), asClassic);
+});
+
+test("a target's labels override the histogram settings of its job", async () => {
+  const targetOf = (labels: object, config = scrapeConfig({})) =>
+    populateTarget(Labels.fromRecord({ __address__: 'h:1', ...labels }), config);
+  let accept = '';
+  const scrape = async (labels: object, job: Partial<ScrapeConfig>, body: string | Uint8Array = native) => {
+    const config = scrapeConfig({ scrapeProtocols: [...defaultProtocols], ...job });
+    const target = targetOf(labels, config);
+    assert.equal(target.kind, 'target');
+    const client = clientOf([body], body === native ? protobuf : 'text/plain');
+    const get: typeof client.get = (request) => {
+      accept = request.headers['accept'] ?? '';
+      return client.get(request);
+    };
+    return samples(
+      await (await loopOver('h:1', config, { target, client: { ...client, get } })).scrape(1000),
+    );
+  };
+  assert.deepEqual(await scrape({ __scrape_native_histograms__: 'true' }, {}), [`${nativeText} @1000`]);
+  assert.match(accept, /^application\/vnd.google.protobuf/);
+  assert.deepEqual(
+    await scrape({ __scrape_native_histograms__: '0' }, { scrapeNativeHistograms: true }),
+    asClassic,
+  );
+  const text = '# TYPE h histogram\nh_count 7\nh_sum 12.5\nh_bucket{le="+Inf"} 7\n';
+  const convert = { __convert_classic_histograms_to_nhcb__: 'True' };
+  const converted = await scrape(convert, {}, text);
+  assert.match(converted.join('\n'), /^h \{count:7, sum:12.5.*$/);
+  assert.deepEqual(await scrape({ ...convert, __always_scrape_classic_histograms__: 't' }, {}, text), [
+    ...asClassic,
+    ...converted,
+  ]);
+  assert.equal(targetOf({ __scrape_native_histograms__: 'yes' }).kind, 'invalid');
 });
 
 test('a histogram that contradicts itself fails the scrape with the reason', async () => {

@@ -29,6 +29,7 @@ import { OpenMetricsReader } from './exposition/openmetrics.ts';
 import { ProtobufReader } from './exposition/protobuf.ts';
 import type { ExpositionOptions, ExpositionReader, ExpositionSink } from './exposition/sink.ts';
 import { TextReader } from './exposition/text.ts';
+import { withHistogramLabels } from './histogram_labels.ts';
 import type { HttpClient, HttpResponse } from './http_client.ts';
 import { jobHeader, jobIdOf } from './job_header.ts';
 import { MetadataStore } from './metadata.ts';
@@ -126,9 +127,10 @@ export class ScrapeLoop {
   #format: { readonly contentType: string; readonly format: ExpositionFormat } | undefined;
 
   constructor(deps: ScrapeLoopDeps) {
-    const { target, config } = deps;
+    const { target } = deps;
+    const config = withHistogramLabels(deps.config, target.labels);
     this.target = target;
-    this.#deps = deps;
+    this.#deps = config === deps.config ? deps : { ...deps, config };
     this.#labeler = new SampleLabeler(config, target.publicLabels, deps.metricRelabeler);
     this.#report = new ReportSeries(
       target.publicLabels,
@@ -143,6 +145,7 @@ export class ScrapeLoop {
     this.#options = {
       typeAndUnitLabels: config.features.typeAndUnitLabels,
       startTimes: config.features.startTimeZeroSamples,
+      nativeHistograms: config.scrapeNativeHistograms,
       classicHistograms: config.alwaysScrapeClassicHistograms,
     };
     if (config.convertClassicHistogramsToNhcb) {
@@ -151,7 +154,7 @@ export class ScrapeLoop {
     const isPlain = !config.convertClassicHistogramsToNhcb && !config.features.startTimeZeroSamples;
     this.#standing = isPlain ? new StandingScrapes(this.metadata, this.#cache) : undefined;
     this.#intervalLengths = deps.metrics.intervalLength.of(formatDuration(target.intervalMs));
-    this.#headers = headersOf(deps);
+    this.#headers = headersOf(this.#deps);
   }
 
   /**

@@ -7,6 +7,7 @@ import { errorText } from '../../lib/base/index.ts';
 import { formatDuration, Labels, LabelsBuilder, parseDuration } from '../../lib/model/index.ts';
 import type { ScrapeConfig } from './config_types.ts';
 import { ScrapeError } from './errors.ts';
+import { checkHistogramLabels, setHistogramDefaults } from './histogram_labels.ts';
 import { Relabeler } from './relabel.ts';
 
 const addressLabel = '__address__';
@@ -55,6 +56,7 @@ export function populateDiscoveredLabels(discovered: Labels, config: ScrapeConfi
   setDefault(scrapeTimeoutLabel, formatDuration(config.scrapeTimeoutMs));
   setDefault(metricsPathLabel, config.metricsPath);
   setDefault(schemeLabel, config.scheme);
+  setHistogramDefaults(builder, config);
   for (const [name, values] of Object.entries(config.params)) {
     const first = values[0];
     if (first !== undefined) setDefault(paramLabelPrefix + name, first);
@@ -107,6 +109,7 @@ function checkedTarget(
   }
   if (builder.get('instance') === '') builder.set('instance', address);
   const labels = builder.labels();
+  checkHistogramLabels(labels);
   return { labels, publicLabels: publicOf(labels), url: targetUrl(labels, config), intervalMs, timeoutMs };
 }
 

@@ -16,6 +16,7 @@ export { durationMaxMs, formatDuration, parseDuration, parseSignedDuration } fro
 export { BadRegexError, DurationError, HistogramError } from './errors.ts';
 export { exemplarLabels } from './exemplar_labels.ts';
 export { fromFlat, type LabelsFlat } from './flat_labels.ts';
+export { parseGoBool } from './go_bool.ts';
 export { type AdditionRemarks, HistogramAccumulator } from './histogram/accumulator.ts';
 export {
   customBucketsSchema,

@@ -1,7 +1,8 @@
 /** How the texts of flags are read: each throws an Error with what is wrong. */
+
 import { isIP } from 'node:net';
 import { parseGoUrl } from '../../lib/config/index.ts';
-import { AnchoredRegex } from '../../lib/model/index.ts';
+import { AnchoredRegex, parseGoBool } from '../../lib/model/index.ts';
 
 export const identity = (text: string): string => text;
 
@@ -30,8 +31,8 @@ export function wholeNumber(min: number, max: number): (text: string) => number 
 
 /** A truth value as Go's ParseBool takes it. */
 export function parseSwitch(text: string): boolean {
-  if (['1', 't', 'T', 'true', 'TRUE', 'True'].includes(text)) return true;
-  if (['0', 'f', 'F', 'false', 'FALSE', 'False', ''].includes(text)) return false;
+  const value = parseGoBool(text);
+  if (value !== undefined) return value;
   throw new Error('must be true or false');
 }
 

@@ -226,8 +226,7 @@ export class ProtobufReader implements ExpositionReader {
 
   #histogram(): void {
     const { histogram } = this.#metric;
-    const isNative = histogram.isNative;
-    if (isNative) {
+    if (histogram.isNative && this.#options.nativeHistograms) {
       this.samples++;
       this.#sink.histogram(this.#seriesId(SeriesKind.plain, 0), histogram, this.#numbers);
       this.#nativeExemplars();

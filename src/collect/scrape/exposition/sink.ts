@@ -36,12 +36,15 @@ export interface ExpositionOptions {
   readonly startTimes: boolean;
   /** A native histogram's classic buckets are series beside it. */
   readonly classicHistograms: boolean;
+  /** If false, every histogram is read as a classic one. */
+  readonly nativeHistograms: boolean;
 }
 
 export const plainExposition: ExpositionOptions = {
   typeAndUnitLabels: false,
   startTimes: false,
   classicHistograms: false,
+  nativeHistograms: true,
 };
 
 /** A histogram that is built on demand. */
