@@ -208,6 +208,7 @@ async function checkWrites(node: TestNode): Promise<void> {
     400,
   );
   assert.deepEqual(await labelsOf(node, as('reader'), 'sent'), [{ __name__: 'sent', namespace: 'shop' }]);
+  await checkTargetInfo(node);
 
   const push = async (path: string) =>
     (
@@ -226,10 +227,27 @@ async function checkWrites(node: TestNode): Promise<void> {
   );
 }
 
-function otlp(name: string, labels: LabelSet): object {
-  const attributes = Object.entries(labels).map(([key, stringValue]) => ({ key, value: { stringValue } }));
-  const dataPoints = [{ attributes, timeUnixNano: `${nowSeconds}000000000`, asDouble: 1 }];
-  return { resourceMetrics: [{ scopeMetrics: [{ metrics: [{ name, gauge: { dataPoints } }] }] }] };
+async function checkTargetInfo(node: TestNode): Promise<void> {
+  const exported = (resource: LabelSet) =>
+    postJson(node, '/otlp/v1/metrics', as('shop-sender'), otlp('exported', { namespace: 'shop' }, resource));
+  assert.equal((await exported({ 'service.name': 'cart', os: 'linux' })).status, 200);
+  const foreign = await exported({ 'service.name': 'till', namespace: 'bank' });
+  assert.equal(foreign.status, 200);
+  assert.match(foreign.text, /target_info is outside the writer's selectors/);
+  assert.equal((await labelsOf(node, as('shop'), 'exported')).length, 2);
+  assert.deepEqual(await labelsOf(node, as('reader'), 'target_info{job=~"cart|till"}'), [
+    { __name__: 'target_info', job: 'cart', namespace: 'shop', os: 'linux' },
+  ]);
+}
+
+function otlp(name: string, labels: LabelSet, resource: LabelSet = {}): object {
+  const attributesOf = (given: LabelSet) =>
+    Object.entries(given).map(([key, stringValue]) => ({ key, value: { stringValue } }));
+  const dataPoints = [
+    { attributes: attributesOf(labels), timeUnixNano: `${nowSeconds}000000000`, asDouble: 1 },
+  ];
+  const scopeMetrics = [{ metrics: [{ name, gauge: { dataPoints } }] }];
+  return { resourceMetrics: [{ resource: { attributes: attributesOf(resource) }, scopeMetrics }] };
 }
 
 async function checkTenants([first, second]: [TestNode, TestNode]): Promise<void> {

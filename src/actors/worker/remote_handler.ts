@@ -75,7 +75,7 @@ export class RemoteHandler {
     let translated: TranslatedOtlp;
     try {
       const { receiveOtlp } = await loadOtlp();
-      translated = await receiveOtlp(body, rules);
+      translated = await receiveOtlp(body, rules, sender);
     } catch (error) {
       return { status: 400, message: errorText(error), ...nothingWritten };
     }

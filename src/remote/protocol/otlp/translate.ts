@@ -14,6 +14,7 @@ import {
   type WriteBatch,
   WriteBatchBuilder,
 } from '../../../lib/model/index.ts';
+import type { WriteRules } from '../write_rules.ts';
 import {
   type LabelRules,
   ResourceLabels,
@@ -36,6 +37,7 @@ import {
 } from './model.ts';
 import { metricName } from './names.ts';
 import { fromExplicit, fromExponential } from './native.ts';
+import { type FitTargetInfo, targetInfoFitter } from './target_info.ts';
 
 export interface OtlpRules extends LabelRules {
   readonly keepIdentifyingAttributes: boolean;
@@ -59,14 +61,19 @@ const identifying: readonly string[] = [serviceNamespace, serviceName, serviceIn
 /** Beyond it an exemplar's attributes are left out, the ids are not (OpenMetrics 1.0, "Exemplars"). */
 const exemplarCharactersMax = 128;
 
-export function translateOtlp(resources: readonly OtlpResource[], rules: OtlpRules): TranslatedOtlp {
-  const translator = new Translator(rules);
+export function translateOtlp(
+  resources: readonly OtlpResource[],
+  rules: OtlpRules,
+  sender: WriteRules = {},
+): TranslatedOtlp {
+  const translator = new Translator(rules, sender);
   for (const resource of resources) translator.addResource(resource);
   return translator.finish();
 }
 
 class Translator {
   readonly #rules: OtlpRules;
+  readonly #fitTargetInfo: FitTargetInfo;
   readonly #builder = new WriteBatchBuilder();
   readonly #value = new Float64Array(1);
   readonly #stale = new Float64Array(1);
@@ -75,7 +82,8 @@ class Translator {
   #refused = 0;
   #firstError: string | undefined;
 
-  constructor(rules: OtlpRules) {
+  constructor(rules: OtlpRules, sender: WriteRules) {
+    this.#fitTargetInfo = targetInfoFitter(sender);
     this.#rules = rules;
     setStaleNaN(this.#stale, 0);
   }
@@ -95,17 +103,21 @@ class Translator {
       }
     }
     this.#startMs = 0;
-    this.#addTargetInfo(attributes, labels, newestMs);
+    this.#addTargetInfo({ attributes, scopes }, labels, newestMs);
   }
 
   /** Adds `target_info`: the resource attributes other than the identifying ones. */
-  #addTargetInfo(attributes: Attributes, labels: ResourceLabels, newestMs: number): void {
+  #addTargetInfo({ attributes, scopes }: OtlpResource, labels: ResourceLabels, newestMs: number): void {
     const others = attributes.filter(([key]) => !identifying.includes(key));
     if (newestMs === 0 || others.length === 0) return;
     const kept = this.#rules.keepIdentifyingAttributes ? attributes : others;
     const base = labels.ofTarget(kept);
     if (!labels.isIdentified && !base.has('job') && !base.has('instance')) return;
-    this.#add(seriesLabels(base, 'target_info'), newestMs, 1, false);
+    const info = seriesLabels(base, 'target_info');
+    const fitted = info && this.#fitTargetInfo(info, pointLabels(scopes, labels));
+    if (info !== undefined && fitted === undefined)
+      this.#refuse("the generated target_info is outside the writer's selectors");
+    else this.#add(fitted, newestMs, 1, false);
   }
 
   #addMetric(metric: OtlpMetric, resource: ResourceLabels, scope: OtlpScope): void {
@@ -273,4 +285,14 @@ function typeOf(data: OtlpData): string {
   if (isDelta(data)) return 'unknown';
   if (data.kind === 'sum') return data.isMonotonic ? 'counter' : 'gauge';
   return data.kind === 'exponential' ? 'histogram' : data.kind;
+}
+
+function* pointLabels(
+  scopes: readonly OtlpScope[],
+  resource: ResourceLabels,
+): Generator<Map<string, string>> {
+  for (const scope of scopes) {
+    for (const { data } of scope.metrics)
+      for (const { attributes } of data?.points ?? []) yield resource.ofPoint(attributes, scope);
+  }
 }
