@@ -46,7 +46,14 @@ interface TlsServerConfig {
   readonly clientAllowedSans: readonly string[];
 }
 
+export interface RateLimit {
+  /** The time in which one more request is allowed. 0: no limit. */
+  readonly intervalMs: number;
+  readonly burst: number;
+}
+
 export interface WebConfig {
+  readonly rateLimit: RateLimit;
   readonly tls: TlsServerConfig;
   readonly http: { readonly http2: boolean; readonly headers: Readonly<Record<string, string>> };
   /** Bcrypt hashes by name. */
@@ -119,12 +126,20 @@ const http = decode.object<WebConfig['http']>(
   checkHeaders,
 );
 
+const rateLimit = decode.object<RateLimit>(
+  { intervalMs: field('interval', decode.goDuration), burst: field('burst', decode.int) },
+  ({ intervalMs, burst }, report) => {
+    if (intervalMs > 0 && burst < 1) report('burst must be at least 1, or every request is refused', 'burst');
+  },
+);
+
 const bcryptHash = /^\$2[aby]?\$(0[4-9]|[12]\d|3[01])\$[./A-Za-z0-9]{53}$/;
 
 const webConfig = decode.object<WebConfig>(
   {
     tls: field('tls_server_config', tls),
     http: field('http_server_config', http, { http2: true, headers: {} }),
+    rateLimit: field('rate_limit', rateLimit),
     users: field('basic_auth_users', map(secret)),
   },
   ({ users }, report) => {

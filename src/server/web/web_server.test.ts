@@ -9,8 +9,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { hashSync } from 'bcryptjs';
-import { createLogger } from '../../lib/base/index.ts';
+import { createLogger, systemClock } from '../../lib/base/index.ts';
 import { listen } from './http_server.ts';
+import { RateLimiter } from './rate_limiter.ts';
 import { type ServerLimits, WebSettings } from './web_server.ts';
 
 const certificates = join(import.meta.dirname, './testing/tls');
@@ -37,7 +38,7 @@ async function serve(context: TestContext, config: string, limits: Partial<Serve
   write(config);
   const settings = new WebSettings(file, log);
   const mount = async (app: { get: (url: string, run: () => Promise<string>) => unknown }): Promise<void> => {
-    app.get('/x', async () => 'fine');
+    for (const path of ['/x', '/-/healthy']) app.get(path, async () => 'fine');
   };
   const listener = await listen('127.0.0.1:0', mount as never, {
     flag: 'web.listen-address',
@@ -221,4 +222,24 @@ test('more connections than allowed are closed', async (context) => {
   await new Promise((resolve) => first.on('connect', resolve));
   await assert.rejects(ask(port));
   first.destroy();
+});
+
+test('rate_limit refuses requests beyond the burst, except probes', async (context) => {
+  const { port, write } = await serve(context, 'rate_limit: {interval: 1h, burst: 2}');
+  const statuses = [];
+  for (const path of ['/x', '/x', '/x', '/x?/-/healthy', '/-/healthy'])
+    statuses.push((await ask(port, { path })).status);
+  assert.deepEqual(statuses, [200, 200, 429, 429, 200]);
+  write('rate_limit: {interval: 0}');
+  assert.equal((await ask(port)).status, 200);
+});
+
+test('rate_limit allows one more request per interval, up to the burst', () => {
+  let nowMs = 0;
+  const limiter = new RateLimiter({ ...systemClock, monotonicMs: () => nowMs }, log);
+  const admitted = [0, 0, 0, 50, 100, 100, 900, 900, 900].filter((atMs) => {
+    nowMs = atMs;
+    return limiter.admit({ intervalMs: 100, burst: 2 });
+  });
+  assert.deepEqual(admitted, [0, 0, 100, 900, 900]);
 });

@@ -4,14 +4,15 @@
  * next request. One that has become bad is an error of that request, as in Prometheus, until it is good again.
  */
 import { statSync } from 'node:fs';
-import type { RequestListener, Server } from 'node:http';
+import type { IncomingMessage, RequestListener, Server } from 'node:http';
 import type { Http2SecureServer, ServerHttp2Session } from 'node:http2';
 import type { PeerCertificate, TLSSocket } from 'node:tls';
 import type { FastifyInstance } from 'fastify';
-import { CodedError, errorText, type Logger } from '../../lib/base/index.ts';
+import { CodedError, errorText, type Logger, systemClock } from '../../lib/base/index.ts';
 import { plainError } from '../api/index.ts';
 import { PasswordCheck } from './password_check.ts';
 import { respondToPlainClients } from './plain_clients.ts';
+import { RateLimiter } from './rate_limiter.ts';
 import { type LoadedWebConfig, loadWebConfig, type WebTls } from './web_config.ts';
 
 export interface ServerLimits {
@@ -26,12 +27,15 @@ const streamsMax = 250;
 /** A connection whose answer takes long is silent meanwhile: queries take minutes. */
 const silentMsMin = 5 * 60 * 1000;
 const checkIntervalMsMax = 30_000;
+/** Exempt from the rate limit, so that a busy client cannot get the node restarted. */
+const probePath = /^[^?#]*\/-\/(healthy|ready|in-sync)$/;
 
 /** The web configuration as it is on the disk. */
 export class WebSettings {
   readonly #file: string;
   readonly #log: Logger;
   readonly passwords: PasswordCheck = new PasswordCheck();
+  readonly rateLimiter: RateLimiter;
   #loaded: LoadedWebConfig;
   #stamp: string;
   #failure: unknown;
@@ -40,6 +44,7 @@ export class WebSettings {
   constructor(file: string, log: Logger) {
     this.#file = file;
     this.#log = log;
+    this.rateLimiter = new RateLimiter(systemClock, log);
     this.#loaded = file === '' ? noConfig : loadWebConfig(file);
     this.#stamp = stampOf(this.#loaded.files);
   }
@@ -79,6 +84,7 @@ const noConfig: LoadedWebConfig = {
   tls: undefined,
   http: { http2: false, headers: {} },
   users: {},
+  rateLimit: { intervalMs: 0, burst: 0 },
   files: [],
 };
 
@@ -192,7 +198,7 @@ export function guard(app: FastifyInstance, settings: WebSettings, requiresPassw
   app.addHook('onRequest', async (request, reply) => {
     const refusal = await checkAccess(
       settings,
-      request.headers.authorization,
+      request,
       (name, value) => reply.header(name, value),
       requiresPassword,
     );
@@ -200,10 +206,10 @@ export function guard(app: FastifyInstance, settings: WebSettings, requiresPassw
   });
 }
 
-/** Sets the configured response headers and checks the credentials. Resolves with undefined if the request may proceed. */
+/** Sets the configured response headers and checks the rate limit and the credentials. Resolves with undefined if the request may proceed. */
 export async function checkAccess(
   settings: WebSettings,
-  authorization: string | undefined,
+  { url = '', headers }: Pick<IncomingMessage, 'url' | 'headers'>,
   setHeader: (name: string, value: string) => void,
   requiresPassword = true,
 ): Promise<{ status: number; text: string } | undefined> {
@@ -215,8 +221,13 @@ export async function checkAccess(
   }
   const { http, users } = config;
   for (const [name, value] of Object.entries(http.headers)) setHeader(name, value);
-  if (!requiresPassword || Object.keys(users).length === 0) return undefined;
-  const given = credentialsOf(authorization);
+  const needsPassword = requiresPassword && Object.keys(users).length > 0;
+  // A probe that checks passwords could be used to guess them.
+  const isExempt = !needsPassword && probePath.test(url);
+  if (!isExempt && !settings.rateLimiter.admit(config.rateLimit))
+    return { status: 429, text: 'Too Many Requests' };
+  if (!needsPassword) return undefined;
+  const given = credentialsOf(headers.authorization);
   if (given !== undefined) {
     const { user, password } = given;
     try {

@@ -8,7 +8,7 @@ const limits = { readTimeoutMs: 300_000, connectionsMax: 4096 };
 export function securedServer(file: string, log: Logger, handle: RequestListener): Server {
   const settings = new WebSettings(file, log);
   return webServer(settings, limits, (request, response) => {
-    checkAccess(settings, request.headers.authorization, (name, value) => response.setHeader(name, value))
+    checkAccess(settings, request, (name, value) => response.setHeader(name, value))
       .then((refusal) => {
         if (refusal === undefined) handle(request, response);
         else response.writeHead(refusal.status, { 'content-type': 'text/plain' }).end(`${refusal.text}\n`);
