@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { createHash, createHmac } from 'node:crypto';
+import { createHash, createHmac, generateKeyPairSync } from 'node:crypto';
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { createServer, type IncomingHttpHeaders } from 'node:http';
@@ -7,11 +7,16 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { type TestContext, test } from 'node:test';
+import { setDefaultCACertificates } from 'node:tls';
+import { jwtVerify } from 'jose';
 import { createPostClient } from '../../src/alerts/alertmanager/index.ts';
 import { withSigV4 } from '../../src/alerts/external/signed_client.ts';
 import { systemClock } from '../../src/lib/base/index.ts';
+import { trustSystemRoots } from '../../src/lib/http/index.ts';
+import { firstIdentity } from '../../src/lib/http/testing/identities.ts';
 import { Endpoint } from '../../src/remote/client/endpoint.ts';
 import { writeConfig } from '../../src/remote/client/testing/world.ts';
+import { serveProvider } from '../discovery/provider.ts';
 import { testDirectory } from '../harness/nodes.ts';
 
 const signal = new AbortController().signal;
@@ -38,6 +43,7 @@ async function startServer(context: TestContext) {
     AZURE_POD_IDENTITY_AUTHORITY_HOST: url,
     GCE_METADATA_HOST: host,
     METADATA_SERVER_DETECTION: 'none',
+    HTTPS_PROXY: url,
     NO_PROXY: '127.0.0.1',
   });
   const post = async (fields: object): Promise<IncomingHttpHeaders> => {
@@ -104,6 +110,50 @@ test('an Azure managed identity gets one token for Azure Monitor', async (contex
     [parameters.get('resource'), parameters.get('client_id'), others],
     ['https://monitor.azure.com/', client_id, []],
   );
+});
+
+test('an Azure certificate with an encrypted key signs the token request', async (context) => {
+  const { post } = await startServer(context);
+  let assertion = '';
+  process.env['AZURE_AUTHORITY_HOST'] = await serveProvider(
+    context,
+    ({ path, headers, body }) => {
+      const issuer = `https://${headers.host}/tenant`;
+      if (!path.endsWith('/token'))
+        return {
+          issuer: `${issuer}/v2.0`,
+          token_endpoint: `${issuer}/token`,
+          authorization_endpoint: issuer,
+          jwks_uri: issuer,
+        };
+      assertion = new URLSearchParams(body).get('client_assertion') ?? '';
+      return { access_token: 'certified', token_type: 'Bearer', expires_in: 3600 };
+    },
+    { tls: firstIdentity },
+  );
+  trustSystemRoots();
+  setDefaultCACertificates([firstIdentity.cert]);
+  const directory = testDirectory(context);
+  const certificate = {
+    client_id: '00000000-0000-0000-0000-000000000001',
+    tenant_id: 'tenant',
+    certificate_path: join(directory, 'cert.pem'),
+    certificate_key_path: join(directory, 'key.pem'),
+    certificate_password: 'sesame',
+    send_certificate_chain: true,
+  };
+  const { publicKey, privateKey } = generateKeyPairSync('rsa', { modulusLength: 2048 });
+  writeFileSync(certificate.certificate_path, firstIdentity.cert);
+  writeFileSync(
+    certificate.certificate_key_path,
+    privateKey.export({ format: 'pem', type: 'pkcs8', cipher: 'aes-256-cbc', passphrase: 'sesame' }),
+  );
+  assert.equal((await post({ azuread: { certificate } })).authorization, 'Bearer certified');
+  const { protectedHeader } = await jwtVerify(assertion, publicKey, {
+    subject: certificate.client_id,
+    clockTolerance: 5,
+  });
+  assert.deepEqual(protectedHeader.x5c, [firstIdentity.cert.replace(/-.*-|\n/g, '')]);
 });
 
 test('google_iam exchanges its credentials file for a monitoring token', async (context) => {

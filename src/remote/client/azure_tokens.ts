@@ -1,6 +1,8 @@
 /** Microsoft Entra tokens for Azure Monitor. Loaded on first use. */
+import { readFileSync } from 'node:fs';
 import {
   AzureAuthorityHosts,
+  ClientCertificateCredential,
   ClientSecretCredential,
   DefaultAzureCredential,
   ManagedIdentityCredential,
@@ -31,7 +33,7 @@ export function azureTokens(config: AzureAdConfig): () => Promise<string> {
 }
 
 function credentialOf(
-  { managedIdentity, workloadIdentity, oauth, sdk }: AzureAdConfig,
+  { managedIdentity, workloadIdentity, oauth, sdk, certificate }: AzureAdConfig,
   options: { readonly authorityHost?: string; readonly disableInstanceDiscovery: boolean },
 ): TokenCredential {
   if (managedIdentity !== undefined)
@@ -43,5 +45,14 @@ function credentialOf(
   }
   if (oauth !== undefined)
     return new ClientSecretCredential(oauth.tenantId, oauth.clientId, oauth.clientSecret, options);
+  if (certificate !== undefined) {
+    const { tenantId, clientId, path, keyPath, password, sendChain } = certificate;
+    const texts = [path, keyPath].filter((file) => file !== '').map((file) => readFileSync(file, 'utf8'));
+    const pem = { certificate: texts.join('\n'), certificatePassword: password };
+    return new ClientCertificateCredential(tenantId, clientId, pem, {
+      ...options,
+      sendCertificateChain: sendChain,
+    });
+  }
   return new DefaultAzureCredential(sdk?.tenantId ? { ...options, ...sdk } : options);
 }

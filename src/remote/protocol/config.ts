@@ -36,7 +36,18 @@ export interface MetadataConfig {
   readonly maxSamplesPerSend: number;
 }
 
+interface AzureCertificate {
+  readonly clientId: string;
+  readonly tenantId: string;
+  readonly path: string;
+  /** Empty if the certificate's file also has the key. */
+  readonly keyPath: string;
+  readonly password: string;
+  readonly sendChain: boolean;
+}
+
 export interface AzureAdConfig {
+  readonly certificate: AzureCertificate | undefined;
   readonly managedIdentity: { readonly clientId: string } | undefined;
   readonly workloadIdentity:
     | { readonly clientId: string; readonly tenantId: string; readonly tokenFilePath: string }
@@ -162,6 +173,27 @@ const metadataConfig = decode.object<MetadataConfig>({
 const uuid = /^(urn:uuid:|\{)?[0-9a-f]{8}-?[0-9a-f]{4}-?[0-9a-f]{4}-?[0-9a-f]{4}-?[0-9a-f]{12}\}?$/i;
 const azureClouds = ['AzurePublic', 'AzureChina', 'AzureGovernment'];
 
+const azureCertificate = decode.object<AzureCertificate>(
+  {
+    clientId: field('client_id', string),
+    tenantId: field('tenant_id', string),
+    path: field('certificate_path', string),
+    keyPath: field('certificate_key_path', string),
+    password: field('certificate_password', secret),
+    sendChain: field('send_certificate_chain', bool),
+  },
+  ({ clientId, tenantId, path }, report) => {
+    if (!uuid.test(clientId)) report('client_id must be a UUID', 'client_id');
+    if (tenantId === '') report('tenant_id is required');
+    if (path === '') report('certificate_path is required');
+    if (/\.(pfx|p12)$/i.test(path))
+      report(
+        'PKCS #12 is not supported; convert it with `openssl pkcs12 -in FILE -out FILE.pem`',
+        'certificate_path',
+      );
+  },
+);
+
 const azuread = decode.section<AzureAdConfig, AzureAdConfig>(
   {
     managedIdentity: field(
@@ -192,6 +224,7 @@ const azuread = decode.section<AzureAdConfig, AzureAdConfig>(
       'sdk',
       decode.optional(decode.object<{ tenantId: string }>({ tenantId: field('tenant_id', string) })),
     ),
+    certificate: newerField('certificate', decode.optional(azureCertificate)),
     cloud: field('cloud', string),
     scope: newerField('scope', string),
   },
@@ -202,18 +235,24 @@ const azuread = decode.section<AzureAdConfig, AzureAdConfig>(
 );
 
 function checkAzure(
-  { managedIdentity, workloadIdentity, oauth, sdk, cloud }: AzureAdConfig,
+  { managedIdentity, workloadIdentity, oauth, sdk, certificate, cloud }: AzureAdConfig,
   report: Report,
 ): void {
-  const given = [managedIdentity, workloadIdentity, oauth, sdk].filter((part) => part !== undefined).length;
+  const given = [managedIdentity, workloadIdentity, oauth, sdk, certificate].filter(
+    (part) => part !== undefined,
+  ).length;
   if (cloud !== '' && !azureClouds.includes(cloud)) {
     report('must provide a cloud in the Azure AD config', 'cloud');
   }
   if (given === 0) {
-    report('must provide an Azure Managed Identity, Azure OAuth or Azure SDK in the Azure AD config');
+    report(
+      'must provide an Azure Managed Identity, Workload Identity, OAuth, Certificate or SDK in the Azure AD config',
+    );
   }
   if (given > 1) {
-    report('cannot provide more than one of Azure Managed Identity, OAuth and SDK in the Azure AD config');
+    report(
+      'cannot provide more than one of Azure Managed Identity, Workload Identity, OAuth, Certificate and SDK in the Azure AD config',
+    );
   }
   if (
     managedIdentity !== undefined &&
