@@ -215,4 +215,5 @@ test('metrics say what there is and what was done, for all sets together, and no
   assert.equal((await figures(registry))['torchring_tsdb_damaged_windows'], 1);
   damaged.forget();
   assert.equal((await figures(registry))['torchring_tsdb_damaged_windows'], 0);
+  assert.equal((await figures(registry))['prometheus_tsdb_reloads_failures_total'], 1);
 });

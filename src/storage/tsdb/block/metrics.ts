@@ -11,6 +11,7 @@ export interface BlockMetrics {
   readonly blocksBytes: Gauge;
   readonly tombstones: Gauge;
   readonly damagedBlocks: Gauge;
+  readonly loadFailures: Counter;
   readonly damagedReads: Counter;
   readonly flushSeconds: Histogram;
   readonly compactionSeconds: Histogram;
@@ -39,6 +40,7 @@ export function blockMetrics(registry: Registry): BlockMetrics {
     blocksBytes: gauge('prometheus_tsdb_storage_blocks_bytes', 'Size of all blocks, in bytes.'),
     tombstones: gauge('torchring_tsdb_tombstones', 'Deletions that wait for compaction.'),
     damagedBlocks: gauge('torchring_tsdb_damaged_windows', 'Blocks that cannot be read.'),
+    loadFailures: counter('prometheus_tsdb_reloads_failures_total', 'Blocks that failed to load.'),
     damagedReads: counter(
       'torchring_tsdb_damaged_reads_total',
       'Queries and compactions that failed because a page or a part of an index could not be read.',
@@ -108,6 +110,7 @@ export class SetGauges {
     metrics.blocksBytes.inc(now.bytes - was.bytes);
     metrics.tombstones.inc(now.tombstones - was.tombstones);
     metrics.damagedBlocks.inc(now.damaged - was.damaged);
+    metrics.loadFailures.inc(Math.max(0, now.damaged - was.damaged));
   }
 
   /** The set is gone. */

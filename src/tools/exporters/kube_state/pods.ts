@@ -74,6 +74,10 @@ function containerFamilies(
   const families = {
     ready: value('Whether the container is ready.', (each) => Number(each.ready === true)),
     running: value('Whether the container is running.', (each) => Number(each.state?.running !== undefined)),
+    waiting: value('Whether the container is waiting.', (each) => Number(each.state?.waiting !== undefined)),
+    terminated: value('Whether the container has terminated.', (each) =>
+      Number(each.state?.terminated !== undefined),
+    ),
     restarts_total: value('Restarts of the container.', (each) => each.restartCount ?? 0),
     waiting_reason: reason('Why the container is waiting.', (each) => each.state?.waiting),
     terminated_reason: reason('Why the container has terminated.', (each) => each.state?.terminated),

@@ -63,6 +63,8 @@ test('a crash-looping pod', () => {
     'status_ready{condition="true"} 0',
     'status_ready{condition="false"} 1',
     'container_status_restarts_total{container="c"} 4',
+    'container_status_waiting{container="c"} 1',
+    'container_status_terminated{container="c"} 0',
     'container_status_waiting_reason{container="c",reason="CrashLoopBackOff"} 1',
     'container_status_last_terminated_exitcode{container="c"} 137',
     'container_status_last_terminated_timestamp{container="c"} 60',
