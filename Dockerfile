@@ -36,7 +36,8 @@ USER node
 VOLUME /data
 # HTTP API, Alertmanager API, pushgateway, other nodes
 EXPOSE 9090 9093 9091 7946
+# With TLS the node responds with 400, with passwords 401 and with a route prefix 404. Each shows that it is alive.
 HEALTHCHECK --interval=10s --timeout=5s --start-period=60s --retries=3 \
-  CMD ["node", "-e", "fetch('http://127.0.0.1:9090/-/healthy').then((r) => process.exit(r.ok ? 0 : 1), () => process.exit(1))"]
+  CMD ["node", "-e", "fetch('http://127.0.0.1:9090/-/healthy').then((r) => process.exit(r.status < 500 ? 0 : 1), () => process.exit(1))"]
 ENTRYPOINT ["/app/bin/torchring"]
 CMD ["node", "--config.file=/etc/torchring/prometheus.yml", "--storage.tsdb.path=/data"]

@@ -46,6 +46,7 @@ move_anonymous_volume() {
 }
 
 trap 'exit 0' TERM INT
+trap : HUP
 name=node-$(container_number)
 slot=/cluster/$name
 mkdir -p "$slot"

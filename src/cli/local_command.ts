@@ -44,6 +44,7 @@ async function waitUntilReady(
   const startedMs = systemClock.monotonicMs();
   for (;;) {
     const seen = await lookAtCluster(nodes);
+    if (seen.ready === nodes.length && seen.securedScheme !== undefined) return seen;
     const waitedMs = systemClock.monotonicMs() - startedMs;
     const isScraped = seen.targetsUp > 0 && seen.targetsUp === seen.targets && seen.hasExample;
     const isReady = seen.ready === nodes.length && seen.leader !== undefined;
@@ -55,22 +56,27 @@ async function waitUntilReady(
 
 function printWelcome(running: readonly RunningNode[], seen: Readiness, options: LocalOptions): void {
   const first = running[0]?.node.httpPort ?? options.basePort;
+  const isSecured = seen.securedScheme !== undefined;
+  const host = `${seen.securedScheme ?? 'http'}://localhost`;
+  const details = isSecured ? '' : `, led by ${seen.leader}, ${seen.targetsUp} of ${seen.targets} targets up`;
   print('');
-  print(
-    `Torchring is up: ${running.length} nodes, led by ${seen.leader}, ${seen.targetsUp} of ${seen.targets} targets up.`,
-  );
+  print(`Torchring is up: ${running.length} nodes${details}.`);
   print('');
   for (const { node, child } of running) {
     print(
-      `  ${node.id}   http://localhost:${node.httpPort}   alerts http://localhost:${node.alertmanagerPort}   pid ${child.pid}`,
+      `  ${node.id}   ${host}:${node.httpPort}   alerts ${host}:${node.alertmanagerPort}   pid ${child.pid}`,
     );
   }
   print('');
-  if (options.configFile === undefined)
-    print(`Open http://localhost:${first} for a dashboard of this machine.\n`);
+  if (options.configFile === undefined) print(`Open ${host}:${first} for a dashboard of this machine.\n`);
   if (options.extraArguments.includes('--shadow')) print('Shadow mode: nothing is sent out.\n');
-  print('Query any node:');
-  print(`  curl -s localhost:${first}/api/v1/query --data-urlencode 'query=${exampleQuery}'`);
+  if (isSecured && options.configFile === undefined)
+    print(
+      'The built-in job "torchring" has no credentials, so its targets are down. Use --config.file to scrape the nodes.\n',
+    );
+  print(isSecured ? 'Query any node, with a token or password:' : 'Query any node:');
+  const server = isSecured ? `-u NAME:SECRET ${host}` : 'localhost';
+  print(`  curl -s ${server}:${first}/api/v1/query --data-urlencode 'query=${exampleQuery}'`);
   print('');
   print(`Data and logs   ${options.dataPath}`);
   print(`Configuration   ${options.configFile ?? join(options.dataPath, 'prometheus.yml')}`);
@@ -140,7 +146,7 @@ export async function runLocal(given: LocalOptions): Promise<number> {
     await stopAll(processes);
     return exitRefused;
   }
-  if (seen !== undefined && demo?.hasAlerts && nodes[0] !== undefined) await addDemoSilence(nodes[0]);
+  if (seen?.leader !== undefined && demo?.hasAlerts && nodes[0] !== undefined) await addDemoSilence(nodes[0]);
   if (seen !== undefined) printWelcome(running, seen, options);
   else if (!stop.signal.aborted) {
     print(`The cluster is not ready after ${startDeadlineMs / 1000} s; see the logs in ${options.dataPath}.`);

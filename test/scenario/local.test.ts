@@ -1,6 +1,6 @@
 /** `torchring local`, with which a newcomer begins: its nodes are up, and gone when it ends, however it ends. */
 import assert from 'node:assert/strict';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
@@ -78,3 +78,19 @@ for (const signal of ['SIGTERM', 'SIGKILL']) {
     }
   });
 }
+
+test('a local cluster with an access file is reported as up', async (context) => {
+  const access = join(folder, 'access.yml');
+  writeFileSync(access, 'users: [{name: pat, role: admin}]');
+  const words = [program, 'local', '--nodes=1', `--base-port=${basePort}`, `--data=${folder}/secured`];
+  const local = new Child(
+    'local',
+    [...words, '--', '--workers=1', `--web.access.file=${access}`],
+    join(folder, 'secured.log'),
+  );
+  local.start();
+  context.after(() => local.stop());
+  await until('the outcome', () => /Ctrl-C|torchring: |not ready|could not/.test(local.logTail()));
+  assert.match(local.logLines().join('\n'), /Torchring is up.*with a token or password/s);
+  assert.doesNotMatch(local.logTail(), /torchring: /);
+});

@@ -113,7 +113,8 @@ export async function addDemoSilence({ alertmanagerPort }: LocalNode): Promise<v
       headers: { 'content-type': 'application/json' },
       signal,
     });
-    if (!response.ok) throw new Error(await response.text());
+    // An access file may let anonymous users read, but not silence.
+    if (!response.ok && response.status !== 401) throw new Error(await response.text());
   } catch (error) {
     process.stderr.write(`torchring: failed to add the demonstration silence: ${errorText(error)}\n`);
   }

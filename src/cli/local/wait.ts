@@ -7,6 +7,8 @@ import type { LocalNode } from './layout.ts';
 const requestTimeoutMs = 2_000;
 
 export interface Readiness {
+  /** Set, to the scheme of their URLs, once nodes are up that refuse requests without a credential or TLS. */
+  readonly securedScheme?: 'http' | 'https';
   readonly leader: string | undefined;
   /** How many of the nodes are ready. */
   readonly ready: number;
@@ -25,15 +27,21 @@ async function getJson(url: string): Promise<unknown> {
   return response.json();
 }
 
-const isReady = (node: LocalNode): Promise<boolean> => respondsOk(node, '/-/ready');
+/** The response to plain HTTP on a TLS port. */
+const needsTls = 400;
+const refusals: readonly number[] = [needsTls, 401, 403];
 
-async function respondsOk(node: LocalNode, path: string): Promise<boolean> {
+/** The web configuration also guards the probes. Then a refusal is the only sign that the node is up. */
+const passesProbe = async (node: LocalNode, path: string): Promise<boolean> =>
+  [200, ...refusals].includes(await statusOf(node, path));
+
+async function statusOf(node: LocalNode, path: string): Promise<number> {
   try {
     const url = `http://127.0.0.1:${node.httpPort}${path}`;
-    return (await fetch(url, { signal: AbortSignal.timeout(requestTimeoutMs) })).ok;
+    return (await fetch(url, { signal: AbortSignal.timeout(requestTimeoutMs) })).status;
   } catch {
     // The node is not listening yet.
-    return false;
+    return 0;
   }
 }
 
@@ -45,7 +53,7 @@ export async function clusterViewOf(node: LocalNode): Promise<ClusterView | unde
 
 /** `/-/in-sync` alone does not do: it stays 200 once it is, also through a pause. */
 export async function isInSync(node: LocalNode): Promise<boolean> {
-  if (!(await respondsOk(node, '/-/in-sync'))) return false;
+  if (!(await passesProbe(node, '/-/in-sync'))) return false;
   const view = await clusterViewOf(node);
   return (
     view !== undefined &&
@@ -70,11 +78,16 @@ interface TargetsResponse {
 
 /** Polls every node once; nodes that do not respond count as not ready. */
 export async function lookAtCluster(nodes: readonly LocalNode[]): Promise<Readiness> {
-  const readiness = await Promise.all(nodes.map(isReady));
+  const readiness = await Promise.all(nodes.map((node) => passesProbe(node, '/-/ready')));
   const first = nodes.find((_, index) => readiness[index]);
   const ready = readiness.filter(Boolean).length;
   const nothing: Readiness = { leader: undefined, ready, targets: 0, targetsUp: 0, hasExample: false };
   if (first === undefined) return nothing;
+  const status = await statusOf(first, '/api/v1/status/flags');
+  if (refusals.includes(status)) {
+    const securedScheme = status === needsTls ? 'https' : 'http';
+    return (await passesProbe(first, '/-/in-sync')) ? { ...nothing, securedScheme } : nothing;
+  }
   const base = `http://127.0.0.1:${first.httpPort}`;
   try {
     const cluster = (await getJson(`${base}/api/v1/cluster`)) as ClusterResponse;
