@@ -134,3 +134,18 @@ test('a target of a job in another file is named by that file and its line there
   assert.equal(exitCode, 1);
   assert.match(error, /jobs\.yml:5: scrape_configs\[1\]\.static_configs: "a\/b" is not a valid hostname/);
 });
+
+test('the fields of current releases are accepted, unless --compat names an older one', async () => {
+  const path = await file('current.yml', 'global: {scrape_native_histograms: true}');
+  assert.equal((await check('config', path)).exitCode, 0);
+  assert.match((await check('config', '--compat=3.5', path)).error, /unknown field/);
+  const recorder = await file(
+    'recorder.yml',
+    `route: {receiver: a}
+receivers: [{name: a}]
+event_recorder:
+  stdout_outputs: [{}]
+  webhook_outputs: [{url: 'http://127.0.0.1', batch: true, batch_max_events: 1, batch_max_bytes: 1, batch_flush_interval: 1s}]`,
+  );
+  assert.match((await check('alertmanager', recorder)).out, /WARNING: .*event_recorder.*no effect.*SUCCESS/s);
+});

@@ -202,7 +202,7 @@ test('local and check get their arguments', async () => {
   const { checked, exitCode } = await run('check', 'rules', 'a.yml', 'b.yml', '--syntax-only');
   assert.equal(
     checked,
-    '["rules",["a.yml","b.yml"],{"syntaxOnly":true,"compatibility":"3.5","enabledFeatures":[]}]',
+    '["rules",["a.yml","b.yml"],{"syntaxOnly":true,"compatibility":"latest","enabledFeatures":[]}]',
   );
   assert.equal(exitCode, 1);
 });

@@ -198,7 +198,7 @@ export class TorchringNode {
     this.#agreement = new ConfigAgreement({ ...this.#context, cluster, link, ...own });
     this.#operator?.share(this.#services.peerLists);
     await this.#reloader.start(config);
-    if (autoReloads(flags.enableFeatures)) this.#reloader.watch(flags.configAutoReloadIntervalMs);
+    if (autoReloads(flags)) this.#reloader.watch(flags.configAutoReloadIntervalMs);
     if (flags.kubernetesStatefulSet !== '') await this.#followStatefulSet(cluster);
     this.#notifications.remove(notificationTexts.starting);
     this.#stalls = new StallWatch(clock);

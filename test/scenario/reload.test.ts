@@ -175,7 +175,7 @@ test('reloads leave unchanged targets alone, end removed ones and take changed i
 });
 
 test('a bad file leaves the old configuration in effect, and the reason is reported', async (context) => {
-  const flags = ['--enable-feature=auto-reload-config', '--config.auto-reload-interval=1s'];
+  const flags = ['--config.auto-reload', '--config.auto-reload-interval=1s'];
   const { url, target, address, write } = await start(context, (at) => jobs(at, { path: 'a' }), flags);
   await target.scraped('/a', 1);
   const goodAt = await metric(url, 'prometheus_config_last_reload_success_timestamp_seconds');

@@ -264,6 +264,10 @@ interface WebhookOutput {
   readonly workers: number;
   readonly maxRetries: number;
   readonly retryBackoffMs: number;
+  readonly batch: boolean;
+  readonly batchMaxEvents: number;
+  readonly batchMaxBytes: number;
+  readonly batchFlushIntervalMs: number;
 }
 
 const webhookOutput = decode.object<WebhookOutput>(
@@ -274,6 +278,10 @@ const webhookOutput = decode.object<WebhookOutput>(
     workers: field('workers', int),
     maxRetries: field('max_retries', int),
     retryBackoffMs: field('retry_backoff', duration),
+    batch: field('batch', decode.bool),
+    batchMaxEvents: field('batch_max_events', int),
+    batchMaxBytes: field('batch_max_bytes', int),
+    batchFlushIntervalMs: field('batch_flush_interval', duration),
   },
   ({ url }, report) => {
     if (url === '') report('event_recorder webhook output requires a url', 'url');
@@ -323,10 +331,12 @@ const eventRecorder = decode.object<{
   readonly fileOutputs: readonly unknown[];
   readonly webhookOutputs: readonly unknown[];
   readonly kafkaOutputs: readonly unknown[];
+  readonly stdoutOutputs: readonly unknown[];
 }>({
   fileOutputs: field<readonly unknown[]>('file_outputs', list(fileOutput)),
   webhookOutputs: field<readonly unknown[]>('webhook_outputs', list(webhookOutput)),
   kafkaOutputs: field<readonly unknown[]>('kafka_outputs', list(kafkaOutput)),
+  stdoutOutputs: field<readonly unknown[]>('stdout_outputs', list(decode.object({}))),
 });
 
 /** Reads the text of an alertmanager.yml. Throws ConfigError with everything that is wrong. */

@@ -38,9 +38,12 @@ export function register(program: Command, cli: Cli, run: typeof runCheck = runC
       .argument('<files...>', 'files to check')
       .option('--syntax-only', 'Do not check files that the configuration refers to.')
       .addOption(
-        new Option('--compat <version>', 'Accept the fields of Prometheus 3.5, or of the latest 3.x.')
+        new Option(
+          '--compat <version>',
+          'Accept only the fields of Prometheus 3.5, or all that a node accepts.',
+        )
           .choices(['3.5', 'latest'])
-          .default('3.5'),
+          .default('latest'),
       )
       .addOption(
         new Option('--enable-feature <names>', 'Comma-separated feature flags that rules may use.')

@@ -1,9 +1,10 @@
 import { parseDuration } from '../../lib/model/index.ts';
-import { identity } from './flag_parsers.ts';
+import { identity, parseSwitch } from './flag_parsers.ts';
 import type { FlagsOf } from './flag_spec.ts';
 
 export interface ConfigurationFlags {
   readonly configFile: string;
+  readonly configAutoReload: boolean;
   /** The interval between checks of the configuration files, if automatic reload is enabled. */
   readonly configAutoReloadIntervalMs: number;
   /** Empty: no built-in Alertmanager. */
@@ -22,10 +23,17 @@ export const configurationFlags: FlagsOf<ConfigurationFlags> = {
     parse: identity,
     isFile: true,
   },
+  configAutoReload: {
+    name: 'config.auto-reload',
+    group: 'Configuration',
+    help: 'Reload when a configuration file changes.',
+    initial: false,
+    parse: parseSwitch,
+  },
   configAutoReloadIntervalMs: {
     name: 'config.auto-reload-interval',
     group: 'Configuration',
-    help: 'Interval between checks for changed configuration files, with --enable-feature=auto-reload-config.',
+    help: 'Interval between checks for changed configuration files, with --config.auto-reload.',
     value: 'duration',
     initial: 30_000,
     // Prometheus raises anything shorter, 0 included, to one second.

@@ -1,6 +1,8 @@
 /** What this node can do, by category, in the names of Prometheus' /api/v1/features: tools look here before they ask. */
+
+import { supportedMechanisms } from '../../collect/discovery/index.ts';
 import { functionSignatures } from '../../query/promql/language.ts';
-import { engineFeatures } from './features.ts';
+import { autoReloads, engineFeatures } from './features.ts';
 import type { NodeFlags } from './flags.ts';
 
 export type FeatureList = Readonly<Record<string, Readonly<Record<string, boolean>>>>;
@@ -36,7 +38,11 @@ export function featureList(flags: NodeFlags): FeatureList {
       ...all(['exclude_alerts', 'label_values_match', 'query_warnings']),
       ...all(['time_range_labels', 'time_range_series']),
     },
-    prometheus: { agent_mode: false, server_mode: true },
+    prometheus: {
+      agent_mode: flags.isAgent,
+      auto_reload_config: autoReloads(flags),
+      server_mode: !flags.isAgent,
+    },
     promql: {
       ...all(['at_modifier', 'bool', 'by', 'group_left', 'group_right', 'ignoring', 'negative_offset']),
       ...all(['duration_expr', 'offset', 'on', 'per_query_lookback_delta', 'subqueries', 'without']),
@@ -53,7 +59,7 @@ export function featureList(flags: NodeFlags): FeatureList {
     },
     rules: all(['keep_firing_for', 'query_offset']),
     scrape: {},
-    service_discovery_providers: all(['dns', 'file', 'http', 'static']),
+    service_discovery_providers: all(supportedMechanisms),
     tsdb: all(['exemplar_storage', 'native_histograms']),
   };
 }

@@ -33,7 +33,10 @@ const remoteFeatures: ReadonlySet<string> = new Set([
 
 const autoReloadConfig = 'auto-reload-config';
 
-export const autoReloads = (names: readonly string[]): boolean => names.includes(autoReloadConfig);
+export const autoReloads = (flags: {
+  configAutoReload: boolean;
+  enableFeatures: readonly string[];
+}): boolean => flags.configAutoReload || flags.enableFeatures.includes(autoReloadConfig);
 
 const deltaToCumulative = 'otlp-deltatocumulative';
 

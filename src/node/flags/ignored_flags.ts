@@ -8,6 +8,7 @@ export const ignoredFlags: Readonly<Record<string, boolean>> = {
   'auto-gomaxprocs': true,
   'auto-gomemlimit': true,
   'auto-gomemlimit.ratio': false,
+  'auto-gomemlimit.refresh-interval': false,
   'rules.max-concurrent-evals': false,
   'scrape.discovery-reload-interval': false,
   'storage.agent.checkpoint-batch-size': false,
@@ -17,6 +18,8 @@ export const ignoredFlags: Readonly<Record<string, boolean>> = {
   'storage.agent.wal-compression-type': false,
   'storage.agent.wal-segment-size': false,
   'storage.tsdb.allow-overlapping-compaction': true,
+  'storage.tsdb.block-reload-interval': false,
+  'storage.tsdb.delay-compact-file.path': false,
   'storage.tsdb.delayed-compaction.max-percent': false,
   'storage.tsdb.head-chunks-write-queue-size': false,
   'storage.tsdb.max-block-chunk-segment-size': false,
@@ -30,5 +33,6 @@ export const ignoredFlags: Readonly<Record<string, boolean>> = {
   'web.console.libraries': false,
   'web.console.templates': false,
   'web.page-title': false,
+  'web.search.max-limit': false,
   'web.user-assets': false,
 };
