@@ -199,3 +199,25 @@ test('property: a counter has no gap and no reset, whatever happens to one sende
     { seed: 38, numRuns: 2_000 },
   );
 });
+
+test('property: a reset near a switch is stored once, whichever clock is ahead', () => {
+  const world = fc.record({
+    interval: fc.constantFrom(1, 2, 5, 15),
+    offset: fc.nat(99),
+    skew: fc.integer({ min: -4, max: 4 }),
+    resetAt: fc.integer({ min: 150, max: 250 }),
+  });
+  fc.assert(
+    fc.property(world, ({ interval, offset, skew, resetAt }) => {
+      const one = series();
+      const valueAt = (step: number): number => step + (step < resetAt / 10 ? 1e6 : -resetAt / 10);
+      for (let step = 5; step < 45; step++) {
+        if (step <= 20) one.offer('a', step * interval, valueAt(step));
+        one.offer('b', (step + offset / 100) * interval + skew, valueAt(step + offset / 100));
+      }
+      const resets = one.samples().filter(({ value }, at, all) => value < (all[at - 1]?.value ?? 0));
+      assert.equal(resets.length, 1, one.text());
+    }),
+    { seed: 48, numRuns: 500 },
+  );
+});
