@@ -26,9 +26,8 @@ function member(id: string, changes: Partial<ClusterMemberView> = {}): ClusterMe
   };
 }
 
-/** Without a verdict, as release 0.2.0 sends it. */
-function view(changes: Partial<ClusterView> = {}): ClusterState {
-  return {
+function view(changes: Partial<ClusterView> = {}): ClusterView {
+  const state: ClusterState = {
     name: 'c',
     self: 'a',
     leader: 'a',
@@ -45,6 +44,7 @@ function view(changes: Partial<ClusterView> = {}): ClusterState {
     placement: [],
     ...changes,
   };
+  return { verdict: verdictOf({ view: state, nowMs: Date.now() }), ...state };
 }
 
 test('the view shows owners, voters, transfers, and transfers that wait for a node that is down', () => {
@@ -130,6 +130,12 @@ test('a cluster is shown as tables or JSON, and the exit code says how it is', a
   assert.equal((JSON.parse(ill.out) as ClusterView).frozen, true);
   const shards = await run(context, frozen, (url) => ({ action: 'shards', json: false, url }));
   assert.match(shards.out, /\n1 +a +2 +b\n$/);
+});
+
+test('a node that sends no verdict is reported as too old', async (context) => {
+  const { code, error } = await run(context, [{ data: { ...view(), verdict: undefined } }]);
+  assert.equal(code, 1);
+  assert.match(error, /runs release 0\.2\.0 or older/);
 });
 
 test("nodes are described in the UI's words", async (context) => {

@@ -5,7 +5,6 @@ import { statusText as httpStatusText } from '../lib/http/index.ts';
 import type { ClusterAction, ClusterView } from '../server/api/index.ts';
 import { ApiClient, type NodeResponse, type QueriedNode } from './api_client.ts';
 import { count, membersText, shardsText, statusText, timeLeft } from './cluster_report.ts';
-import { withVerdict } from './compat/verdict.ts';
 
 export type ClusterArguments = QueriedNode &
   (
@@ -112,7 +111,11 @@ const named = ({ replicas, inSync, holders }: ClusterView['shards'][number]): re
 async function queryCluster(client: ApiClient): Promise<ClusterView> {
   const response = await client.ask('GET', 'cluster', deadlineMs);
   const { data } = (response.json ?? {}) as { data?: ClusterView };
-  if (data?.members !== undefined) return withVerdict(data, systemClock.nowMs());
+  if (data?.verdict !== undefined) return data;
+  if (data?.members !== undefined)
+    throw new Error(
+      'the node runs release 0.2.0 or older; use the torchring command of that release or of 0.3.0',
+    );
   throw refusal(response);
 }
 

@@ -37,7 +37,7 @@ import { openClusterStorage } from './storage/recovery.ts';
 import { Subscribers } from './subscribers.ts';
 import { askToNote, UnlistedData } from './unlisted_data.ts';
 import { VoterChanges } from './voter_changes.ts';
-import { openGrpcTransport, peerAddress, type Transport } from './wire/transport.ts';
+import { openGrpcTransport, type Transport } from './wire/transport.ts';
 
 const proposalDeadlineMs = 5_000;
 
@@ -238,7 +238,7 @@ export class ClusterNode {
 
   /** Calls to another node. They fail with TransportError while it is unknown. */
   client(nodeId: string): PeerClient {
-    return new PeerClient(nodeId, this.#started().pool, () => peerAddress(this.member(nodeId)));
+    return new PeerClient(nodeId, this.#started().pool, () => this.member(nodeId)?.meta.advertiseAddress);
   }
 
   /** Leader-only proposals and quorum probes. */

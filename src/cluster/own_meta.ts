@@ -1,5 +1,4 @@
 /** The metadata that a node announces when it starts. */
-import { capabilitiesOfRelease02 } from './compat/capabilities.ts';
 import type { MemberMeta } from './gossip/types.ts';
 import type { ClusterOptions } from './options.ts';
 import { protocolMax, protocolMin } from './protocol.ts';
@@ -25,7 +24,6 @@ export function ownMeta(
     role,
     protocolMin,
     protocolMax,
-    capabilities: capabilitiesOfRelease02,
     // They open when there are other nodes.
     streamPorts: [],
     ...rest,

@@ -47,9 +47,7 @@ async function outcomes({ pool }: Transport, port: number): Promise<unknown[]> {
   const calls = [
     pool.call(address, 'propose', create(ProposeRequestSchema), options),
     pool.call(address, 'deliver', create(EnvelopeSchema), options),
-    pool.controlChannel({ address, isLegacy: false }).request({ kind: 'select', ...request }),
-    pool.controlChannel({ address, isLegacy: true }).request({ kind: 'select', ...request }),
-    pool.controlChannel({ address, isLegacy: true }).request({ kind: 'replicate', ...request }),
+    pool.controlChannel(address).request({ kind: 'select', ...request }),
   ];
   return [...new Set(await Promise.all(calls.map((call) => call.catch(({ code }: CodedError) => code))))];
 }
@@ -80,7 +78,7 @@ test('streams that were opened before a node had its cluster ID are checked agai
   assert.deepEqual(await outcomes(caller, port), ['admitted']);
 });
 
-test('a node of release 0.1.0 is refused, and one of 0.2.0 once the cluster version has been raised', async () => {
+test('a node of release 0.2.0 is refused, and one of 0.3.0 once the cluster version has been raised', async () => {
   let clusterVersion = 1;
   const problems = Problems.of(new Registry());
   const admission = new PeerAdmission({
@@ -97,16 +95,12 @@ test('a node of release 0.1.0 is refused, and one of 0.2.0 once the cluster vers
     }));
     return admission.filterGossip({ from, updates } as unknown as GossipPacket)?.updates.length;
   };
-  const [first, second, third] = [
-    { protocolMax: 1, capabilities: [] },
-    { protocolMax: 1, capabilities: ['problems'] },
-    { protocolMax: 2, capabilities: ['problems'] },
-  ];
+  const [first, second, third] = [{ protocolMax: 1 }, { protocolMax: 2 }, { protocolMax: 3 }];
   assert.deepEqual([claims('relay', first), claims('b', first), claims('b')], [0, undefined, undefined]);
-  await assert.rejects(propose(), /b runs release 0.1.0.* to 0.2.0 first, or stop all nodes/);
+  await assert.rejects(propose(), /b runs release 0.2.0 or older.* to 0.3.0 first, or stop all nodes/);
   assert.equal(claims('b', second), 1);
   await assert.rejects(propose(), { code: 'admitted' });
-  clusterVersion = 2;
+  clusterVersion = 3;
   assert.equal(claims('b', second), undefined);
   await assert.rejects(propose(), /b runs an older release than the cluster/);
   assert.equal(claims('b', third), 1);

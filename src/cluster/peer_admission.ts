@@ -13,7 +13,7 @@ import {
   TransportError,
   transportErrorCodes,
 } from '../lib/rpc/index.ts';
-import { oldestVersion } from './control/cluster_version.ts';
+import { previousVersion } from './control/cluster_version.ts';
 import { type GossipPacket, isLiving, type Member, type MemberMeta } from './gossip/types.ts';
 
 /** How long a refusal stays listed as a problem. Gossip retries an address more often than this. */
@@ -30,12 +30,9 @@ interface Deps {
 }
 
 /** Why a node's release cannot take part in this cluster; undefined if it can. */
-function releaseRefusal(
-  { id, capabilities, protocolMax }: MemberMeta,
-  clusterVersion: number,
-): string | undefined {
-  if (protocolMax === oldestVersion && capabilities.length === 0)
-    return `${id} runs release 0.1.0, which cannot share a cluster with this one. Upgrade every node to 0.2.0 first, or stop all nodes and start them on the new release`;
+function releaseRefusal({ id, protocolMax }: MemberMeta, clusterVersion: number): string | undefined {
+  if (protocolMax < previousVersion)
+    return `${id} runs release 0.2.0 or older, which cannot share a cluster with this one. Upgrade every node one release at a time, to 0.3.0 first, or stop all nodes and start them on the new release`;
   if (protocolMax < clusterVersion)
     return `${id} runs an older release than the cluster has been upgraded to, and cannot read its Raft log. Start ${id} on the release of the other nodes`;
   return undefined;

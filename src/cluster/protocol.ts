@@ -5,6 +5,7 @@
 import type { ClusterIdentity } from '../lib/rpc/index.ts';
 import { newestVersion, oldestVersion } from './control/cluster_version.ts';
 
+/** Includes releases that are too old, so that they reach `PeerAdmission`, whose refusal says how to upgrade. */
 export const protocolMin: number = oldestVersion;
 export const protocolMax: number = newestVersion;
 

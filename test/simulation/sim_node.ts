@@ -217,7 +217,6 @@ export class SimNode {
       protocolMax: 2,
       hasUnlistedData: this.#hasUnlistedData,
       streamPorts: [],
-      capabilities: [],
     };
   }
 

@@ -119,6 +119,7 @@ export const pureFolders: readonly string[] = [
   'src/cluster/ring',
   'src/cluster/raft',
   'src/cluster/control',
+  'src/storage/replication/machine',
   'src/server/dashboards',
 ];
 

@@ -3,10 +3,13 @@ import { execFileSync } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-export const release = { version: '0.2.0', commit: '4fbe1a3c8bb6585bcf9d6880ac066487e0c654ba' } as const;
+export const release = { version: '0.3.0', commit: 'f4bc698e28d94449368b6733dc23719468c348df' } as const;
 
 /** Its data still opens, but it cannot run beside this checkout. */
-export const firstRelease = { version: '0.1.0', commit: '870ef4f1bd9d07b572c9a513d16ecea348fd313f' } as const;
+export const refusedRelease = {
+  version: '0.2.0',
+  commit: '4fbe1a3c8bb6585bcf9d6880ac066487e0c654ba',
+} as const;
 
 const root = join(import.meta.dirname, '../..');
 
@@ -21,8 +24,16 @@ export function installRelease({ version, commit }: { version: string; commit: s
   );
   rmSync(directory, { recursive: true, force: true });
   mkdirSync(directory, { recursive: true });
-  const paths = ['bin', 'src', 'proto', 'package.json', 'package-lock.json', 'tsconfig.json'];
-  if (commit !== firstRelease.commit) paths.push('build');
+  const paths = [
+    'bin',
+    'build',
+    'deploy',
+    'src',
+    'proto',
+    'package.json',
+    'package-lock.json',
+    'tsconfig.json',
+  ];
   const archive = execFileSync('git', ['archive', commit, ...paths], {
     cwd: root,
     maxBuffer: 1 << 28,

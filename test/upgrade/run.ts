@@ -9,12 +9,12 @@ import { checkForeignNodeStaysOut } from '../cluster/foreign_node.ts';
 import { currentProgram, type TestNode } from '../harness/node.ts';
 import { memberFlags, TestNodes } from '../harness/nodes.ts';
 import { assertSilenceExists, createSilence, fireAlert, startReceiver } from './alerting.ts';
-import { firstRelease, installRelease, release } from './release.ts';
+import { installRelease, refusedRelease, release } from './release.ts';
 import { Traffic } from './traffic.ts';
 
 const run = promisify(execFile);
 const program = installRelease();
-const firstProgram = installRelease(firstRelease);
+const refusedProgram = installRelease(refusedRelease);
 
 /** Each node leads in turn, so both versions send and receive Raft entries. */
 async function rotateLeader(members: readonly TestNode[], traffic: Traffic): Promise<void> {
@@ -138,13 +138,13 @@ test(`a ${release.version} node cannot join an upgraded cluster, even one that h
   assert.ok((await alone.view()).members.every(({ id }) => id !== 'old'));
 });
 
-test(`running ${firstRelease.version} nodes are refused, and upgrade all at once`, async (context) => {
+test(`running ${refusedRelease.version} nodes are refused, and upgrade all at once`, async (context) => {
   const nodes = new TestNodes(context);
   const { flag } = await startReceiver(context, nodes);
   const addresses = (await freePorts(3)).map((port) => `127.0.0.1:${port}`);
   const [a, b, c] = (await Promise.all(
     ['a', 'b', 'c'].map((name, index) =>
-      nodes.start({ name, program: firstProgram, flags: [...memberFlags(addresses, index), flag] }),
+      nodes.start({ name, program: refusedProgram, flags: [...memberFlags(addresses, index), flag] }),
     ),
   )) as [TestNode, TestNode, TestNode];
   await a.replicated(3);
@@ -154,7 +154,7 @@ test(`running ${firstRelease.version} nodes are refused, and upgrade all at once
   await a.stop();
   const first = await upgrade(a);
   await first.waitFor('the refusal', async () =>
-    /runs release 0\.1\.0.* to 0\.2\.0 first, or stop all nodes/.test(await refusalAt(first)),
+    /runs release 0\.2\.0 or older.* to 0\.3\.0 first, or stop all nodes/.test(await refusalAt(first)),
   );
   await b.waitFor('the others go on without it', async () => {
     const { members, leader } = await b.view();

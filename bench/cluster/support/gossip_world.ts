@@ -71,7 +71,6 @@ const metaOf = (index: number, startedAtMs: number): MemberMeta => ({
   protocolMax: 1,
   hasUnlistedData: false,
   streamPorts: [],
-  capabilities: [],
 });
 
 export class GossipWorld {

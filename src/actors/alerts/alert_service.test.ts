@@ -43,7 +43,6 @@ class World {
       cluster: {
         table: () => undefined,
         isFrozen: false,
-        hasVersion: () => true,
         stepDown: async () => undefined,
         proposer: { proposeAsLeader: async () => undefined, probeQuorum: async () => 'lost' },
         nodeId: id,

@@ -82,7 +82,6 @@ export interface AlertServiceDeps {
     | 'transferLeadership'
     | 'stepDown'
     | 'isFrozen'
-    | 'hasVersion'
   >;
   readonly quorum: Pick<QuorumWatch, 'mayActAlone' | 'onChange'>;
   /** Replaces the configured integrations. */
@@ -179,8 +178,8 @@ export class AlertService {
     const isSending = (): boolean => terms.some((term) => term.isSending);
     if (isSending()) {
       log.info({}, 'Waiting for notifications in flight before stopping');
-      // The next leader sends new notifications meanwhile. One of release 0.2.0 would repeat those in flight.
-      if (cluster.hasVersion('0.3')) await cluster.stepDown();
+      // The next leader sends new notifications meanwhile.
+      await cluster.stepDown();
       await this.#waitWhile(isSending, stopRequestsMs);
     }
     await this.#waitWhile(
@@ -329,8 +328,7 @@ export class AlertService {
     }
   }
 
-  async #holdIntents(keys: readonly string[]): Promise<boolean> {
-    if (!this.#deps.cluster.hasVersion('0.3')) return false;
+  #holdIntents(keys: readonly string[]): Promise<boolean> {
     return this.#tellNotifier((replyTo) => ({ type: 'stillSending', keys, replyTo }), false).then(
       () => true,
       () => false,

@@ -1,6 +1,6 @@
 /**
  * Lets a node that cannot reach a discovery source take the last result from a peer. A node offers lists of JSON items
- * by key, and sends them in pages. A node on release 0.2.0 has no such actor, and counts as one without the list.
+ * by key, and sends them in pages.
  */
 import { type Clock, delay, type Random } from '../../lib/base/index.ts';
 import type { ActorSystem, NodeLink, ReplyTo } from '../../lib/runtime/index.ts';

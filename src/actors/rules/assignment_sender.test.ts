@@ -21,7 +21,7 @@ test('changes share a message, settings travel once, and a restarted worker gets
   };
   let worker: ActorRef<WorkerMessage> | undefined = start('first');
   const assignment = {
-    settings: { groups: [], options: testRuleOptions, isUpgraded: true },
+    settings: { groups: [], options: testRuleOptions },
     keys: new Map<string, number>(),
     authority: { epochs: [], hasQuorum: true, mayActAlone: false, hasOtherMembers: false },
     resends: 0,

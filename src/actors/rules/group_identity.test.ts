@@ -54,9 +54,14 @@ class World {
     for (const { manager } of this.#nodes) manager.setTable({ version, shards });
   }
 
-  upgrade(): void {
-    this.cluster.isUpgraded = true;
-    for (const { manager } of this.#nodes) manager.followCluster();
+  /** Moves the only stored alert to another key, and the groups to the other node, which has to find it there. */
+  restartFrom(key: string): void {
+    const { entries } = this.cluster;
+    const [entry] = entries.values();
+    assert.ok(entry);
+    entries.clear();
+    entries.set(key, { ...entry, key });
+    this.move();
   }
 
   /** Lets two intervals pass, and lists the firing alerts as `expression:instance`. */
@@ -153,41 +158,29 @@ test('a rule does not take the alerts of an edited rule with the same name and l
   assert.ok(!(await world.firing()).includes('b:a'));
 });
 
-// The keys are those that release 0.2.0 writes for this alert.
+// The keys are those that release 0.2.0 wrote for this alert.
 for (const [title, groups, key] of [
   ['a group', [own], 'fs6esyw1UeMy/P9JosKxS_Gov/yMAgqoin95xr'],
   ['the second of two equal rules', [general('a.yml', 'b', 'a')], 'fs6esyw1UeMy/q7sKVpXnwa-R/yMAgqoin95xr'],
   ['one of two groups of a name', [own, general('b.yml', 'b')], '3hhZ_VI-IKxD/P9JosKxS_Gov/yMAgqoin95xr'],
 ] as const) {
-  for (const isMoved of [false, true]) {
-    test(`state of release 0.2.0 carries over for ${title}${isMoved ? ' that moves' : ''}`, async () => {
-      const world = new World();
-      world.cluster.isUpgraded = false;
-      await world.hold(groups, 'a');
-      assert.deepEqual([...world.cluster.entries.keys()], [key]);
-      world.upgrade();
-      if (isMoved) world.move();
-      assert.deepEqual(await world.firing(), ['a:a']);
-      assert.equal(world.cluster.entries.size, 1);
-      assert.ok(!world.cluster.entries.has(key));
-      world.move();
-      assert.deepEqual(await world.firing(), ['a:a']);
-    });
-  }
+  test(`state of release 0.2.0 carries over for ${title}`, async () => {
+    const world = new World();
+    await world.hold(groups, 'a');
+    world.restartFrom(key);
+    assert.deepEqual(await world.firing(), ['a:a']);
+    assert.equal(world.cluster.entries.size, 1);
+    assert.ok(!world.cluster.entries.has(key));
+    world.move();
+    assert.deepEqual(await world.firing(), ['a:a']);
+  });
 }
 
 test('state that release 0.2.0 left under a former ID of the group never returns', async () => {
   const world = new World();
   const both = [own, general('b.yml', 'b')];
-  world.cluster.isUpgraded = false;
-  await world.hold(both, 'a');
-  const left = [...world.cluster.entries];
-  world.configure([own]);
-  world.upgrade();
-  await world.outlastHold();
-  world.cluster.entries.clear();
-  for (const [key, entry] of left) world.cluster.entries.set(key, entry);
-  world.move();
+  await world.hold([own], 'a');
+  world.restartFrom('3hhZ_VI-IKxD/P9JosKxS_Gov/yMAgqoin95xr');
   await world.firing();
   world.configure(both);
   world.move();

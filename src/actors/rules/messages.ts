@@ -26,8 +26,6 @@ export interface RuleSettings {
   /** All groups of the configuration, wherever they run. */
   readonly groups: readonly PlacedGroup[];
   readonly options: RuleOptions;
-  /** No member runs release 0.2.0. */
-  readonly isUpgraded: boolean;
 }
 
 /** All that a worker needs to run its groups. Each assignment replaces the previous one. */

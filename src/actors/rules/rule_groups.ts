@@ -63,7 +63,6 @@ export interface RuleGroupsDeps {
 interface Slot {
   group: PlacedGroup;
   options: RuleGroupOptions;
-  isUpgraded: boolean;
   /** One for each rule. */
   leases?: readonly WriterLease[];
   /** The group that the actor has made last. */
@@ -140,7 +139,7 @@ export class RuleGroups {
     await Promise.all(moves);
   }
 
-  configure({ groups, options, isUpgraded }: RuleSettings): void {
+  configure({ groups, options }: RuleSettings): void {
     this.#deps.sources.configure(options);
     this.#configured = new Map(groups.map((group) => [nameOf(group), group]));
     this.#byName = Map.groupBy(groups, ({ config }) => config.name);
@@ -148,9 +147,9 @@ export class RuleGroups {
     const ruleMetrics = new Set([alertsMetric, alertsForStateMetric, ...recorded]);
     this.#hasOpenGaps = (name) => options.hasOutOfOrderWindow || ruleMetrics.has(name);
     this.#configuredSinceMs = Math.min(this.#configuredSinceMs, this.#deps.clock.monotonicMs());
-    const text = JSON.stringify([options, isUpgraded]);
+    const text = JSON.stringify(options);
     const isSame = text === this.#shared?.text;
-    this.#shared = { text, isUpgraded, options: groupOptions(options) };
+    this.#shared = { text, options: groupOptions(options) };
     this.#deps.staleness.setRules(groups.map(({ config }) => outputOf(config, options)));
     for (const [name, { slot, actor }] of this.#running) {
       const group = this.#configured.get(name);
@@ -174,7 +173,7 @@ export class RuleGroups {
   #actorDeps(slot: Slot, shard: number): RuleGroupActorDeps {
     const { sources, clock, log } = this.#deps;
     const namesakes = (): PlacedGroup[] => this.#byName.get(slot.group.config.name) ?? [];
-    const keys = (): RuleStateKeys => new RuleStateKeys(slot.group, namesakes, slot.isUpgraded);
+    const keys = (): RuleStateKeys => new RuleStateKeys(slot.group, namesakes);
     const shared = new ReplicatedRuleState(shard, keys, this.#stateDeps());
     const deps: RuleGroupDeps = {
       ...sources.forGroups,

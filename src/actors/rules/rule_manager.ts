@@ -33,7 +33,7 @@ export interface RuleManagerDeps {
   readonly system: ActorSystem;
   readonly link: NodeLink;
   readonly workers: Pick<LocalWorkers, 'layout' | 'get' | 'running'>;
-  readonly cluster: Pick<ClusterNode, 'isFrozen' | 'isProvisional' | 'members' | 'hasVersion'>;
+  readonly cluster: Pick<ClusterNode, 'isFrozen' | 'isProvisional' | 'members'>;
   readonly quorum: Pick<QuorumWatch, 'mayActAlone'>;
   readonly clock: Clock;
   readonly log: Logger;
@@ -64,7 +64,6 @@ export class RuleManager {
         ),
     );
     this.#leases = system.virtual<LeaseMessage>({
-      // Release 0.2.0 claims and releases its groups under this kind too.
       kind: 'rule_group',
       props: (key) => ({ create: () => this.#lease(key) }),
       selfNodeId: link.selfNodeId,
@@ -114,14 +113,12 @@ export class RuleManager {
 
   /** Takes a new set of groups. Those that stay keep their state. */
   configure(configs: readonly RuleGroupConfig[], options: RuleOptions): void {
-    const isUpgraded = this.#deps.cluster.hasVersion('0.3');
-    // Release 0.2.0 places a group by its ID, so all nodes do while it may be running.
     const groups = [...groupsById(configs)].map(([id, config]) => ({
       id,
       config,
-      key: isUpgraded ? placementKey(config) : id,
+      key: placementKey(config),
     }));
-    this.#settings = { groups, options, isUpgraded };
+    this.#settings = { groups, options };
     this.#settle(this.#leases.setEagerKeys(groups.map(({ key }) => key)));
     void this.tellWorkers();
   }
@@ -133,17 +130,11 @@ export class RuleManager {
     this.#settle(this.#leases.placementChanged());
   }
 
-  /** Call when the members, the cluster version, the leader or the quorum may have changed. */
+  /** Call when the members, the leader or the quorum may have changed. */
   followCluster(): void {
     const before = JSON.stringify(this.#authority);
     this.#authority = this.#currentAuthority();
-    if (this.#settings?.isUpgraded === false && this.#deps.cluster.hasVersion('0.3')) {
-      const { groups, options } = this.#settings;
-      this.configure(
-        groups.map(({ config }) => config),
-        options,
-      );
-    } else if (JSON.stringify(this.#authority) !== before) void this.tellWorkers();
+    if (JSON.stringify(this.#authority) !== before) void this.tellWorkers();
   }
 
   #settle(moves: Promise<void>): void {

@@ -171,7 +171,7 @@ class WorkerBehavior implements Behavior<Message> {
     this.#parts.hosted.follow({
       rules: state.history,
       hasQuorum: hasTable && view.hasQuorum,
-      allowsLongBlocks: hasTable && view.hasVersion('0.3'),
+      allowsLongBlocks: hasTable,
     });
     this.#parts.limiter.update();
     connections.reconcile();

@@ -44,7 +44,7 @@ function writerLists({ view, hosted, router }: StalenessParts): WriterLists {
   return {
     owns,
     shards: () => hosted.hosted.filter(owns),
-    // A replica on release 0.2.0 keeps removed notes with the empty text.
+    // Release 0.2.0 stored removed notes with the empty text.
     get: (shard, id) =>
       hosted
         .store(shard)

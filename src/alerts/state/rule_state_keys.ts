@@ -5,7 +5,7 @@
 import { hash } from 'node:crypto';
 import { Labels } from '../../lib/model/index.ts';
 import type { IdentifiedGroup, RuleGroupConfig } from '../rules/index.ts';
-import { legacyGroupIds, legacyPrefixes } from './compat/rule_state_keys.ts';
+import { legacyGroupIds, legacyPrefixes } from './legacy_rule_state_keys.ts';
 
 export const digest = (text: string): string => hash('sha256', text, 'base64url').slice(0, 12);
 
@@ -45,20 +45,15 @@ export class RuleStateKeys {
   readonly prefixes: readonly string[];
   /** The first parts of all keys that the group may have to read. */
   readonly namespaces: readonly string[];
-  readonly #own: readonly string[];
   readonly #legacy: readonly string[];
   readonly #namesakes: () => readonly IdentifiedGroup[];
 
-  /**
-   * `namesakes` returns the configured groups of this name, including this one unless it has been removed.
-   * `isUpgraded`: no member runs release 0.2.0.
-   */
-  constructor(group: IdentifiedGroup, namesakes: () => readonly IdentifiedGroup[], isUpgraded: boolean) {
+  /** `namesakes` returns the configured groups of this name, including this one unless it has been removed. */
+  constructor(group: IdentifiedGroup, namesakes: () => readonly IdentifiedGroup[]) {
     const identities = ruleKeys(group.config).map(({ identity }) => identity);
-    this.#own = prefixesOf(group);
+    this.prefixes = prefixesOf(group);
     this.#legacy = legacyPrefixes(group.id, identities, digest);
     this.#namesakes = namesakes;
-    this.prefixes = isUpgraded ? this.#own : this.#legacy;
     this.namespaces = [`name ${group.config.name}`, ...legacyGroupIds(group, namesakes())].map(digest);
   }
 
@@ -72,7 +67,7 @@ export class RuleStateKeys {
     const claimed = this.claimed();
     const abandoned = Map.groupBy(without(stored, claimed), stemOf);
     const empty = Map.groupBy(without(claimed, stored), stemOf);
-    return this.#own.map((prefix, i) => {
+    return this.prefixes.map((prefix, i) => {
       const exact = [prefix, this.#legacy[i] as string].find((each) => stored.has(each));
       if (exact !== undefined) return exact;
       // The rule was edited while it did not run, unless another rule of its name and labels may be the edited one.
@@ -84,7 +79,7 @@ export class RuleStateKeys {
   /** The stored prefixes that no rule writes any more, and that no other group may still want to continue. */
   abandoned(stored: ReadonlySet<string>): string[] {
     const claimed = this.claimed();
-    const othersStems = new Set(without([...claimed].map(stemOf), new Set(this.#own.map(stemOf))));
+    const othersStems = new Set(without([...claimed].map(stemOf), new Set(this.prefixes.map(stemOf))));
     return without(stored, claimed).filter((prefix) => !othersStems.has(stemOf(prefix)));
   }
 }

@@ -45,8 +45,6 @@ export class ShardWrites {
     const { view, hosted, router } = this.#deps;
     const { shard, mode } = request;
     const block = openBlock(bytes, pausing.clock.nowMs());
-    if (block.header.resolutionMs !== undefined && !view.hasVersion('0.3'))
-      throw badRequest('downsampled data can be stored once every member runs release 0.3.0');
     const { placedSince } = view;
     if (request.placedSince > placedSince) throw unavailable('the placement rules have not arrived yet');
     const assertReady = (): void => {

@@ -23,18 +23,17 @@ test('the common version counts live nodes, voters, and members that are down un
     versions.observe(peers, known);
     return versions.common(known, voters);
   };
-  assert.equal(common({ a: 2 }), 1, 'b has not been seen');
-  assert.equal(common({ a: 2 }, [member('a'), member('b', 'forgotten')]), 2);
-  assert.equal(common({ a: 2, b: 1 }), 1);
-  assert.equal(common({ a: 2, b: 2, joining: 1 }), 1);
-  assert.equal(common({ a: 2 }), 2, 'b went down after its upgrade');
-  assert.equal(common({ a: 2 }, members, ['a', 'unseen']), 1);
-  assert.equal(common({ a: 9, b: 9 }), 2, 'never beyond this release');
+  assert.equal(common({ a: 3 }), 2, 'b has not been seen');
+  assert.equal(common({ a: 3 }, [member('a'), member('b', 'forgotten')]), 3);
+  assert.equal(common({ a: 3, b: 2 }), 2);
+  assert.equal(common({ a: 3, b: 3, joining: 2 }), 2);
+  assert.equal(common({ a: 3 }), 3, 'b went down after its upgrade');
+  assert.equal(common({ a: 3 }, members, ['a', 'unseen']), 2);
+  assert.equal(common({ a: 9, b: 9 }), 3, 'never beyond this release');
 });
 
-test('the version never goes back, and snapshots stay readable for release 0.2.0 until it is raised', () => {
+test('the version never goes back, and a snapshot keeps it', () => {
   const state = new ControlState();
-  assert.equal(state.snapshot()[0], 6);
   assert.deepEqual(state.apply({ kind: 'raiseVersion', version: 2 }), ['members']);
   assert.deepEqual(state.apply({ kind: 'raiseVersion', version: 1 }), []);
   const restored = new ControlState();
@@ -42,10 +41,10 @@ test('the version never goes back, and snapshots stay readable for release 0.2.0
   assert.equal(restored.version, 2);
 });
 
-test('snapshots of versions 2 to 5 are read', () => {
+test('snapshots of versions 2 to 6 are read', () => {
   // No table, no members, no notifications and one silence; then the parts that each version appends.
   const start = [0, 0, 0, 1, 1, 0x73, 0, 5];
-  const endings = { 2: [], 3: [0, 0], 4: [0, 0], 5: [0, 0, 0] };
+  const endings = { 2: [], 3: [0, 0], 4: [0, 0], 5: [0, 0, 0], 6: [0, 0, 0, 0] };
   for (const [version, ending] of Object.entries(endings)) {
     const state = new ControlState();
     state.restore(Uint8Array.from([Number(version), ...start, ...ending]));

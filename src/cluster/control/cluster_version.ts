@@ -5,12 +5,14 @@
  */
 import type { ControlMember } from './members.ts';
 
-/** The protocol number of each release that introduced formats. A released number never changes. */
-export const clusterVersions = { '0.2': 1, '0.3': 2, '0.4': 3 } as const;
+/** The protocol number of each release whose formats a running member may lack. A released number never changes. */
+export const clusterVersions = { '0.4': 3 } as const;
 export type ClusterVersion = keyof typeof clusterVersions;
 
-/** The version of a cluster that has not committed one. */
-export const oldestVersion: number = clusterVersions['0.2'];
+/** The version of a cluster that has not committed one, and of releases 0.1.0 and 0.2.0. */
+export const oldestVersion = 1;
+/** That of release 0.3.0. Older nodes are refused, so every cluster may be raised to it. */
+export const previousVersion = 2;
 export const newestVersion: number = clusterVersions['0.4'];
 
 /** False for an unknown member. */
@@ -40,6 +42,6 @@ export class AnnouncedVersions {
   common(members: readonly ControlMember[], voters: readonly string[]): number {
     const expected = members.filter(({ status }) => status !== 'forgotten').map(({ id }) => id);
     const ids = [...expected, ...voters, ...this.#alive];
-    return Math.min(newestVersion, ...ids.map((id) => this.#announced.get(id) ?? oldestVersion));
+    return Math.min(newestVersion, ...ids.map((id) => this.#announced.get(id) ?? previousVersion));
   }
 }

@@ -41,7 +41,6 @@ import { PlacementAgreement } from './placement_rules.ts';
 const placementVersion = 3;
 const leaveVersion = 4;
 const deletionVersion = 5;
-/** Written until the cluster version is raised, because release 0.2.0 reads no later one. */
 const spacesVersion = 6;
 /** With the cluster version. */
 const snapshotVersion = 7;
@@ -239,8 +238,7 @@ export class ControlState {
 
   snapshot(): Uint8Array {
     const writer = new ByteWriter();
-    const version = this.version > oldestVersion ? snapshotVersion : spacesVersion;
-    writer.u8(version);
+    writer.u8(snapshotVersion);
     writer.u8(this.table === undefined ? 0 : 1);
     if (this.table !== undefined) writeTable(writer, this.table);
     writeList(writer, this.members, writeMember);
@@ -253,7 +251,7 @@ export class ControlState {
       writer.u8(entrySpaces.indexOf(space));
       this.#writeSpace(writer, space);
     });
-    if (version >= snapshotVersion) writer.varint(this.version);
+    writer.varint(this.version);
     return writer.finish();
   }
 

@@ -20,7 +20,7 @@ interface Scene {
 function deadAtMs({ direct, relays, stalledAtMs, restartedAtMs }: Scene): number | undefined {
   const members = new MemberList('self', seededRandom(1));
   const announce = (id: string, incarnation: number): unknown => {
-    const meta = { id, advertiseAddress: id, capabilities: [] } as unknown as MemberMeta;
+    const meta = { id, advertiseAddress: id } as unknown as MemberMeta;
     return members.apply({ meta, state: 'alive', incarnation, by: id, ageMs: 0 }, 0);
   };
   for (const id of ['self', 'peer', ...(relays === undefined ? [] : ['relay'])]) announce(id, 1);

@@ -31,7 +31,6 @@ const meta = (id: string, startedAtMs = 100): MemberMeta => ({
   protocolMax: 1,
   hasUnlistedData: false,
   streamPorts: [],
-  capabilities: [],
 });
 const update = (id: string, state: MemberState, incarnation: number, by = 'c'): MemberUpdate => ({
   meta: meta(id),

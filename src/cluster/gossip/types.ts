@@ -38,8 +38,6 @@ export interface MemberMeta {
   readonly lacksState?: boolean;
   /** For each store, the port on which its worker accepts worker streams; empty if it accepts none. */
   readonly streamPorts: readonly number[];
-  /** Read by release 0.2.0. Empty for release 0.1.0. */
-  readonly capabilities: readonly string[];
 }
 
 /**

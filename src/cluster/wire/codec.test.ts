@@ -41,7 +41,6 @@ const meta = of({
   protocolMin: whole,
   protocolMax: whole,
   hasUnlistedData: fc.boolean(),
-  capabilities: fc.array(text, { maxLength: 4 }),
   streamPorts: fc.array(fc.nat(65_535), { maxLength: 8 }),
 }).map((fields) => ({ ...fields, raftId: `${fields.id}#a1` }));
 const update = of({

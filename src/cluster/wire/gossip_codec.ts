@@ -23,7 +23,6 @@ import { isRaftId, nodeOf } from '../raft/raft_id.ts';
 
 const textLengthMax = 512;
 const storesMax = 1_024;
-const capabilitiesMax = 256;
 const portMax = 65_535;
 /** Bounds every 64-bit field: exact in a double, with room for refutations above a claimed incarnation. */
 const wholeMax: bigint = 2n ** 52n;
@@ -63,7 +62,6 @@ function metaToWire(meta: MemberMeta): Init<WireMeta> {
     isDiskFull: meta.isDiskFull === true,
     isStopping: meta.isStopping === true,
     lacksState: meta.lacksState === true,
-    capabilities: [...meta.capabilities],
   };
 }
 
@@ -149,10 +147,6 @@ function metaFromWire(wire: WireMeta): MemberMeta {
   const { voter, expect, protocolMin, protocolMax, hasUnlistedData, streamPorts } = wire;
   if (streamPorts.length > storesMax || streamPorts.some((port) => port > portMax))
     throw new ClusterFormatError(`worker stream ports for ${streamPorts.length} stores`);
-  const { capabilities } = wire;
-  if (capabilities.length > capabilitiesMax)
-    throw new ClusterFormatError(`${capabilities.length} capabilities`);
-  for (const name of capabilities) checkText(name);
   const addresses = { advertiseAddress, httpAddress, alertmanagerAddress };
   const numbers = { startedAtMs: whole(wire.startedAtMs), expect };
   const protocol = { protocolMin, protocolMax };
@@ -173,7 +167,6 @@ function metaFromWire(wire: WireMeta): MemberMeta {
     ...(wire.isStopping ? { isStopping: true } : {}),
     ...(wire.lacksState ? { lacksState: true } : {}),
     streamPorts,
-    capabilities,
   };
 }
 

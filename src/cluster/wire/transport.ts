@@ -1,10 +1,8 @@
 /** The cluster module's network interface: gRPC, or the simulator's. */
 
 import type { Clock, Logger } from '../../lib/base/index.ts';
-import type { Calls, NodeHandlers, PeerAddress } from '../../lib/rpc/index.ts';
+import type { Calls, NodeHandlers } from '../../lib/rpc/index.ts';
 import { ClientPool, loadCredentials, NodeServer } from '../../lib/rpc/index.ts';
-import { memberHasVersion } from '../control/cluster_version.ts';
-import type { Member } from '../gossip/types.ts';
 import type { ClusterOptions } from '../options.ts';
 import type { PeerAdmission } from '../peer_admission.ts';
 import { identityOf } from '../protocol.ts';
@@ -13,9 +11,6 @@ export interface Transport {
   readonly pool: Calls;
   readonly server: Pick<NodeServer, 'start' | 'stop'>;
 }
-
-export const peerAddress = (member: Member | undefined): PeerAddress | undefined =>
-  member && { address: member.meta.advertiseAddress, isLegacy: !memberHasVersion(member.meta, '0.3') };
 
 /** Nothing listens before `server.start`. Rejects when the files for TLS are unusable. */
 export async function openGrpcTransport(

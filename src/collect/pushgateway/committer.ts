@@ -35,7 +35,7 @@ const batchBytes = 128 * 1024;
 const updateOverheadBytes = 40;
 const waitingMax = 512;
 const sweepIntervalMs = 1_000;
-/** Each leader commits this before it reads the groups. Release 0.2.0 also reads it as proof that all members support pushes. */
+/** Each leader commits this before it reads the groups. */
 const inUseMarker = { key: 'in-use', payload: Buffer.from('true'), expiresAtMs: neverMs };
 
 export class Committer {

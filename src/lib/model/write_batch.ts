@@ -9,7 +9,6 @@ import type { Labels } from './labels.ts';
 
 /**
  * In `startTimes`, marks a sample whose value is a delta. The shard's owner stores the series' running total instead.
- * Needs cluster version 0.3.
  */
 export const deltaStartTime: number = Number.MIN_SAFE_INTEGER;
 

@@ -26,7 +26,7 @@ export {
   TransportError,
   transportErrorCodes,
 } from './errors.ts';
-export { type CallOptions, type Calls, ClientPool, type PeerAddress } from './grpc/client.ts';
+export { type CallOptions, type Calls, ClientPool } from './grpc/client.ts';
 export type { CallContext, NodeHandlers } from './grpc/grpc_service.ts';
 export { NodeServer } from './grpc/node_server.ts';
 export { loadCredentials } from './grpc/tls.ts';

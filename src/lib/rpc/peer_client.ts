@@ -3,14 +3,14 @@ import type { Envelope } from '../../../proto/gen/torchring/v1/node_pb.ts';
 import type { ChannelRequest } from './channel/messages.ts';
 import type { Pipe } from './channel/pipe.ts';
 import { TransportError, transportErrorCodes } from './errors.ts';
-import type { CallOptions, Calls, PeerAddress } from './grpc/client.ts';
+import type { CallOptions, Calls } from './grpc/client.ts';
 
 export class PeerClient {
   readonly nodeId: string;
   readonly #pool: Calls;
-  readonly #lookUp: () => PeerAddress | undefined;
+  readonly #lookUp: () => string | undefined;
 
-  constructor(nodeId: string, pool: Calls, lookUp: () => PeerAddress | undefined) {
+  constructor(nodeId: string, pool: Calls, lookUp: () => string | undefined) {
     this.nodeId = nodeId;
     this.#pool = pool;
     this.#lookUp = lookUp;
@@ -18,7 +18,7 @@ export class PeerClient {
 
   /** An actor message; the response's `error` says when the actor failed. Rejects with TransportError. */
   async deliver(envelope: Envelope, options: CallOptions): Promise<Envelope> {
-    return this.#pool.call(this.#peer().address, 'deliver', envelope, options);
+    return this.#pool.call(this.#address(), 'deliver', envelope, options);
   }
 
   /** A request to the node's control thread. Rejects as `ChannelClient.request` does. */
@@ -27,17 +27,17 @@ export class PeerClient {
     signal?: AbortSignal,
   ): Promise<Uint8Array[]> {
     const whole = { shards: [], payload: new Uint8Array(), ...request };
-    return this.#pool.controlChannel(this.#peer()).request(whole, signal);
+    return this.#pool.controlChannel(this.#address()).request(whole, signal);
   }
 
   /** A pipe that the node's control thread relays to the worker with the shard. Throws TransportError. */
   pipeTo(shard: number): Pipe {
-    return this.#pool.openPipe(this.#peer(), shard);
+    return this.#pool.openPipe(this.#address(), shard);
   }
 
-  #peer(): PeerAddress {
-    const peer = this.#lookUp();
-    if (peer !== undefined) return peer;
+  #address(): string {
+    const address = this.#lookUp();
+    if (address !== undefined) return address;
     throw new TransportError(transportErrorCodes.unknownNode, `no member ${this.nodeId} is known`);
   }
 }

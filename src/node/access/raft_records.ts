@@ -7,7 +7,7 @@ import type { SharedRecords } from '../../server/access/index.ts';
 
 const waitMs = 2_000;
 
-type Cluster = Pick<ClusterNode, 'keyed' | 'propose' | 'hasVersion' | 'catchUp' | 'isFrozen'>;
+type Cluster = Pick<ClusterNode, 'keyed' | 'propose' | 'catchUp' | 'isFrozen'>;
 
 export class RaftRecords<T> implements SharedRecords<T> {
   readonly #space: EntrySpace;
@@ -24,7 +24,7 @@ export class RaftRecords<T> implements SharedRecords<T> {
     this.#clock = clock;
     this.#queue = new EntryQueue(async (updates) => {
       const node = cluster();
-      if (node?.hasVersion('0.3') !== true) throw new Error('not every member can read these entries yet');
+      if (node === undefined) throw new Error('this node is starting');
       await node.propose({ kind: 'updateEntries', updates });
     }, clock);
   }

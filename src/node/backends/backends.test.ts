@@ -172,7 +172,6 @@ test('remote write that no worker accepts gets a retryable status', async () => 
     features: [],
     partialResponse: true,
     isTablePresent: async () => true,
-    canSumDeltas: () => true,
     limits: { readSamplesMax: 0, readsMax: 1, frameBytesMax: 1, lookbackMs: 1 },
     config: () => undefined,
     clock: new VirtualClock(),

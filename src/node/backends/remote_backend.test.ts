@@ -38,7 +38,6 @@ function backendWith(
     features: [],
     partialResponse: true,
     isTablePresent: async () => true,
-    canSumDeltas: () => true,
     limits,
     config: () => config,
     clock,

@@ -45,8 +45,6 @@ export interface RemoteBackendDeps {
   readonly partialResponse: boolean;
   /** Whether the shard table is current, so that reads find every shard. */
   readonly isTablePresent: () => Promise<boolean>;
-  /** Whether every shard's owner can turn deltas into totals. Undefined until this node has a shard table. */
-  readonly canSumDeltas: () => boolean | undefined;
   /** Undefined until the configuration is loaded. */
   readonly config: () => Pick<PrometheusConfig, 'global' | 'otlp'> | undefined;
   /** That of the policy in force. Throws CodedError `unavailable` while it is not known. */
@@ -195,15 +193,12 @@ export class NodeRemoteBackend implements RemoteBackend {
     }
   }
 
-  /** Throws CodedError `unavailable` while the node starts. */
   #deltaRule(): OtlpRules['deltas'] {
-    const { features, canSumDeltas } = this.#deps;
+    const { features } = this.#deps;
     if (features.includes('otlp-native-delta-ingestion')) return 'native';
     if (!sumsDeltas(features))
       return { refusal: 'delta metrics need --enable-feature=otlp-deltatocumulative' };
-    const canSum = canSumDeltas();
-    if (canSum === undefined) throw new CodedError('unavailable', 'this node is starting');
-    return canSum ? 'totals' : { refusal: 'otlp-deltatocumulative takes effect when every node runs 0.3.0' };
+    return 'totals';
   }
 
   /** Throws CodedError `unavailable` while the node starts. */

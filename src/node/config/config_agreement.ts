@@ -45,13 +45,13 @@ type Message =
       readonly type: 'summary';
       readonly replyTo: ReplyTo<Pick<LoadedConfig, 'hash' | 'summary'>>;
     }
-  /** Release 0.2.0 neither sends nor reads `withPolicy`: its response is the configuration's hash alone. */
-  | { readonly type: 'reload'; readonly withPolicy?: true; readonly replyTo: ReplyTo<Hashes | string> };
+  /** Without `withPolicy`, release 0.3.0 responds in an older format. */
+  | { readonly type: 'reload'; readonly withPolicy: true; readonly replyTo: ReplyTo<Hashes> };
 
 interface Deps {
   readonly cluster: Pick<
     ClusterNode,
-    'nodeId' | 'members' | 'controlMembers' | 'hasVersion' | 'table' | 'subscribe' | 'problems'
+    'nodeId' | 'members' | 'controlMembers' | 'table' | 'subscribe' | 'problems'
   >;
   readonly system: ActorSystem;
   readonly link: NodeLink;
@@ -105,7 +105,7 @@ export class ConfigAgreement {
     if (message.type === 'summary') message.replyTo.ok({ hash, summary });
     else
       settle(
-        reload().then(() => (message.withPolicy ? hashesOf(config()) : config().hash)),
+        reload().then(() => hashesOf(config())),
         message.replyTo,
       );
   }
@@ -133,16 +133,11 @@ export class ConfigAgreement {
     const { id: node, role } = member.meta;
     if (!isUp(member)) return { node, role, status: 'down', error: 'the node is down or unreachable' };
     try {
-      const hashes = await this.#ref(node).ask<Hashes | string>(
+      const hashes = await this.#ref(node).ask<Hashes>(
         (replyTo) => ({ type: 'reload', withPolicy: true, replyTo }),
         reloadDeadlineMs,
       );
-      return {
-        node,
-        role,
-        status: 'reloaded',
-        ...(typeof hashes === 'string' ? { configHash: hashes } : hashes),
-      };
+      return { node, role, status: 'reloaded', ...hashes };
     } catch (error) {
       return { node, role, status: 'failed', error: errorText(error) };
     }
@@ -172,9 +167,8 @@ export class ConfigAgreement {
     const placement = new KeyPlacement();
     const table = this.#deps.cluster.table();
     if (table !== undefined) placement.setTable(table);
-    // From cluster version 0.3 on, the groups of files are placed by their name alone.
-    const keyOf = (id: string): string =>
-      this.#deps.cluster.hasVersion('0.3') ? id.slice(id.indexOf(';')) : id;
+    // The groups of files are placed by their name alone.
+    const keyOf = (id: string): string => id.slice(id.indexOf(';'));
     this.#report(differences(summaries, (id) => placement.options.place(keyOf(id))));
   }
 

@@ -4,7 +4,6 @@ import {
   type ClusterNode,
   isLiving,
   type LogReport,
-  memberHasVersion,
   mostCompleteLog,
   proposalErrorCodes,
   type RecoveryPlan,
@@ -70,11 +69,6 @@ export class ClusterRecovery {
   async #survey(gone: readonly string[]): Promise<LogReport[]> {
     const running = this.#deps.cluster.members().filter(({ state }) => isLiving(state));
     const reports = running.map(async ({ meta }) => {
-      if (!memberHasVersion(meta, '0.3'))
-        throw new CodedError(
-          proposalErrorCodes.refused,
-          `${meta.id} runs release 0.2.0, which cannot take part; upgrade it first`,
-        );
       try {
         return [
           await this.#ref(meta.id).ask<LogReport>(

@@ -1,6 +1,6 @@
 /** The cluster state that is sent to the shard workers. */
 
-import { type ClusterNode, type MemberMeta, memberHasVersion, type ShardTable } from '../../cluster/index.ts';
+import type { ClusterNode, MemberMeta, ShardTable } from '../../cluster/index.ts';
 import { policyInForce } from '../../storage/limits/index.ts';
 import { historyOf } from '../../storage/policy/index.ts';
 import type { ClusterState, StreamListeners } from '../../storage/shards/index.ts';
@@ -39,6 +39,5 @@ export function clusterState(cluster: KnownCluster, table: ShardTable): ClusterS
 /** A peer may advertise an invalid address, in which case it has no reachable workers. */
 const listenersOf = (meta: MemberMeta): StreamListeners => ({
   host: meta.advertiseAddress.replace(/:\d*$/, '').replace(/^\[(.*)\]$/, '$1'),
-  // The workers of release 0.2.0 do not serve the channel.
-  ports: memberHasVersion(meta, '0.3') ? meta.streamPorts : [],
+  ports: meta.streamPorts,
 });

@@ -35,12 +35,12 @@ export function watchClusterWarnings({ cluster, flags, log }: Deps): void {
 }
 
 function pendingUpgrade(cluster: ClusterNode): Problem[] {
-  if (cluster.hasVersion('0.3')) return [];
+  if (cluster.hasVersion('0.4')) return [];
   const behind = cluster
     .controlMembers()
     .filter(({ status }) => status !== 'forgotten')
     .map(({ id }) => id)
-    .filter((id) => !memberHasVersion(cluster.member(id)?.meta, '0.3'));
+    .filter((id) => !memberHasVersion(cluster.member(id)?.meta, '0.4'));
   if (behind.length === 0) return [];
   const message = `New cluster features stay off until these members run this version or are forgotten: ${behind.join(', ')}`;
   return [{ code: 'upgrade_pending', severity: 'warning', message }];

@@ -3,7 +3,7 @@
  * alerts and samples. A missed page is worse than a duplicate, so this node also passes the leadership to one of them.
  */
 
-import { type ClusterNode, type Member, memberHasVersion } from '../../cluster/index.ts';
+import type { ClusterNode, Member } from '../../cluster/index.ts';
 import { type Clock, errorText, type Logger, type Problem, type Timer } from '../../lib/base/index.ts';
 
 const checkIntervalMs = 5_000;
@@ -58,7 +58,6 @@ export class ShadowPeers {
   }
 
   async #hasFlag(member: Member): Promise<boolean> {
-    if (!memberHasVersion(member.meta, '0.3')) return false;
     return this.#flags.get(processOf(member)) ?? this.#deps.hasShadowFlag(member.meta.id);
   }
 

@@ -29,7 +29,6 @@ export function wireAccess({ clock, log, settings }: NodeContext, web: WebSettin
   return {
     access: () => node.config().access,
     tenantLabel: () => agreedSection('tenants', node.cluster(), node.config().policy)?.label,
-    canRestrict: () => node.cluster()?.hasVersion('0.3') === true,
     sessions,
     authenticator: new Authenticator(web, sessions, clock),
     audit: new AuditLog({ records: records('audit'), nodeId: settings.nodeId, clock, log }),

@@ -103,10 +103,6 @@ function remoteBackend(
     features,
     partialResponse: flags.queryPartialResponse,
     isTablePresent: async () => (await node.services()?.queries.isTablePresent()) === true,
-    canSumDeltas: () => {
-      const cluster = node.services()?.cluster;
-      return cluster?.table() && cluster.hasVersion('0.3');
-    },
     limits: {
       readSamplesMax: flags.remoteReadSampleLimit,
       readsMax: flags.remoteReadConcurrentLimit,

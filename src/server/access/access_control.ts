@@ -23,8 +23,6 @@ export interface AccessControl {
   readonly access: () => Access | undefined;
   /** The tenant label of the policy in force. Throws CodedError `unavailable` while that is not known yet. */
   readonly tenantLabel: () => string | undefined;
-  /** Whether every member applies a scope to the reads that it serves for others. */
-  readonly canRestrict: () => boolean;
   readonly authenticator: Authenticator;
   readonly sessions: Sessions;
   readonly audit: AuditLog;
@@ -51,8 +49,6 @@ export function controlAccess(app: FastifyInstance, control: AccessControl): voi
       const label = needsLabel ? control.tenantLabel() : undefined;
       const tenancy: Tenancy = { label, named: label === undefined ? [] : namedTenants(request.headers) };
       const permit = permitFor(user, { role, isScoped }, tenancy);
-      if (permit.scope !== undefined && role !== 'writer' && !control.canRestrict())
-        throw new Denial(503, 'restricted reads need a started node, and every member to run release 0.3.0');
       grantPermit(request, permit);
       return undefined;
     } catch (error) {

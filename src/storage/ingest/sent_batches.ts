@@ -17,9 +17,8 @@ const referringVersion = 3;
 const beginsFlag = 1;
 /** Some of the batch may be stored already. */
 const repeatedFlag = 2;
-/** Set only under a policy, which needs cluster version 0.3. */
+/** Set only under a policy. */
 const sendersFlag = 4;
-/** Release 0.2.0 ignores these two. */
 const ruleResultFlag = 8;
 const lateFlag = 16;
 /** After this long a stream begins anew, without the series that have ended. */

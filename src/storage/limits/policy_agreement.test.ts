@@ -13,11 +13,10 @@ function threeNodes() {
   const entries = new Map<string, KeyedEntry>();
   const hooks: ClusterHooks[] = [];
   const ids = ['a', 'b', 'c'];
-  const state = { hasQuorum: true, isUpgraded: true };
+  const state = { hasQuorum: true };
   const cluster = {
     keyed: () => ({ get: (key: string) => entries.get(key), entries: () => entries.values() }),
     controlMembers: () => ids.map((id) => ({ id, role: 'node', status: 'active' })) as never,
-    hasVersion: () => state.isUpgraded,
     subscribe: (one: ClusterHooks) => {
       hooks.push(one);
       return () => undefined;
@@ -68,13 +67,9 @@ test('a policy is in force once most nodes have it, and a node with another file
   assert.equal(label(), undefined);
 });
 
-test('a policy waits for the upgrade and for a quorum', async () => {
+test('a policy waits for a quorum', async () => {
   const { nodes, state, pass, label } = threeNodes();
-  Object.assign(state, { hasQuorum: false, isUpgraded: false });
-  for (const node of nodes) node.configure(withLabel('team'));
-  await pass(61);
-  assert.match(nodes[0]?.problems()[0]?.message ?? '', /every member runs release 0\.3\.0/);
-  state.isUpgraded = true;
+  state.hasQuorum = false;
   for (const node of nodes) node.configure(withLabel('team'));
   await pass(5);
   assert.equal(label(), undefined);

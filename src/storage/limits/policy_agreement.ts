@@ -35,10 +35,7 @@ export interface PolicyInForce extends ChangedPolicy {
   readonly sinceMs: number;
 }
 
-type Cluster = Pick<
-  ClusterNode,
-  'nodeId' | 'keyed' | 'controlMembers' | 'hasVersion' | 'propose' | 'subscribe'
->;
+type Cluster = Pick<ClusterNode, 'nodeId' | 'keyed' | 'controlMembers' | 'propose' | 'subscribe'>;
 
 const parsed = new WeakMap<KeyedEntry, PolicyInForce>();
 
@@ -112,9 +109,7 @@ export class PolicyAgreement {
     const digest = policyInForce(this.#cluster)?.digest ?? digestOf(emptyPolicy);
     if (own === undefined || own.digest === digest) return [];
     if (this.#clock.nowMs() - own.sinceMs < differenceToleranceMs) return [];
-    const message = this.#cluster.hasVersion('0.3')
-      ? "This node's --policy.file is not the policy in force"
-      : '--policy.file has no effect until every member runs release 0.3.0';
+    const message = "This node's --policy.file is not the policy in force";
     return [{ code: 'policy_not_in_force', severity: 'warning', message }];
   }
 
@@ -153,7 +148,7 @@ export class PolicyAgreement {
   #updates(): EntryUpdate[] {
     const cluster = this.#cluster;
     const own = this.#own;
-    if (own === undefined || !cluster.hasVersion('0.3')) return [];
+    if (own === undefined) return [];
     const space = cluster.keyed('policy');
     // A cluster in which no node has ever had a policy stores nothing.
     if (Object.keys(own.policy).length === 0 && [...space.entries()].length === 0) return [];

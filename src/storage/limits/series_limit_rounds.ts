@@ -12,10 +12,7 @@ const roundMs = 2_000;
 const fullGroupsKey = 'full-groups';
 
 interface Deps {
-  readonly cluster: Pick<
-    ClusterNode,
-    'nodeId' | 'keyed' | 'hasVersion' | 'leader' | 'members' | 'table' | 'propose'
-  >;
+  readonly cluster: Pick<ClusterNode, 'nodeId' | 'keyed' | 'leader' | 'members' | 'table' | 'propose'>;
   readonly workers: Pick<LocalWorkers, 'running'>;
   readonly reports: Pick<Reports, 'ofNode'>;
   readonly clock: Clock;
@@ -47,8 +44,7 @@ export class SeriesLimitRounds {
   run(isDue = false): void {
     const { cluster, workers, clock } = this.#deps;
     const inForce = policyInForce(cluster);
-    const own = cluster.hasVersion('0.3') ? this.#own : [];
-    const limits = inForce === undefined ? own : (inForce.policy.seriesLimits ?? []);
+    const limits = inForce === undefined ? this.#own : (inForce.policy.seriesLimits ?? []);
     if (this.#isStopped || (limits.length === 0 && this.#limits.length === 0)) return;
     const fullGroups = this.#fullGroups();
     for (const worker of workers.running) worker.tell({ type: 'seriesLimits', limits, fullGroups });

@@ -16,10 +16,7 @@ const seriesBytes = 1_000;
 const memoryShareMax = 0.7;
 
 interface Deps {
-  readonly cluster: Pick<
-    ClusterNode,
-    'keyed' | 'table' | 'members' | 'controlMembers' | 'hasVersion' | 'propose'
-  >;
+  readonly cluster: Pick<ClusterNode, 'keyed' | 'table' | 'members' | 'controlMembers' | 'propose'>;
   readonly reports: Pick<Reports, 'here'>;
   readonly flags: { readonly clusterReplicationFactor: number };
   readonly settings: { readonly memoryLimitBytes?: number };
@@ -71,7 +68,7 @@ export class TargetSpreader {
   async #updates(): Promise<EntryUpdate[]> {
     const { cluster, reports, flags, settings, log } = this.#deps;
     const table = cluster.table();
-    if (table === undefined || !cluster.hasVersion('0.3')) return [];
+    if (table === undefined) return [];
     const policy = policyInForce(cluster)?.policy ?? {};
     const made = spreadRules(cluster.keyed('policy').entries());
     if (policy.spreadsTargets === false)

@@ -9,7 +9,7 @@ import type { Transport } from '../../../src/cluster/wire/transport.ts';
 import { CodedError, errorText } from '../../../src/lib/base/index.ts';
 import { type ChannelClient, ChannelClients } from '../../../src/lib/rpc/channel/client.ts';
 import { TransportPipe } from '../../../src/lib/rpc/channel/pipe.ts';
-import type { Calls, PeerAddress } from '../../../src/lib/rpc/grpc/client.ts';
+import type { Calls } from '../../../src/lib/rpc/grpc/client.ts';
 import type {
   NodeHandlers,
   UnaryCalls,
@@ -113,11 +113,11 @@ class VirtualCalls implements Calls {
     });
   }
 
-  controlChannel(peer: PeerAddress): ChannelClient {
-    return this.#controlChannels.get(peer.address, () => this.openPipe(peer));
+  controlChannel(address: string): ChannelClient {
+    return this.#controlChannels.get(address, () => this.openPipe(address));
   }
 
-  openPipe({ address }: PeerAddress, shard?: number): Pipe {
+  openPipe(address: string, shard?: number): Pipe {
     const host = this.#host;
     const peer = this.#listeners.get(address);
     const stream = peer?.isOpen === true ? this.#openStream(peer, address, shard) : this.#refusedStream(peer);

@@ -189,6 +189,5 @@ export interface Cluster {
   movements: Movement[];
   placement?: { job: string; labels: string[]; settled: boolean }[];
   problems?: { node: string; code: string; severity: string; message: string }[];
-  /** Absent when a load balancer passes the request to a node of release 0.2.0. */
-  verdict?: Verdict;
+  verdict: Verdict;
 }

@@ -7,8 +7,6 @@
 
 import type { GenFile, GenMessage, GenService } from "@bufbuild/protobuf/codegenv2";
 import { fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";
-import type { ExecuteChunkSchema, ExecuteRequestSchema, StoreAnswerSchema, StoreRequestSchema } from "./compat/store_execute_pb.ts";
-import { file_torchring_v1_compat_store_execute } from "./compat/store_execute_pb.ts";
 import type { GossipPacketSchema, GossipResponseSchema } from "./gossip_pb.ts";
 import { file_torchring_v1_gossip } from "./gossip_pb.ts";
 import type { BootstrapMessageSchema, BootstrapResponseSchema, ProposeRequestSchema, ProposeResponseSchema, RaftBatchResponseSchema, RaftBatchSchema } from "./raft_pb.ts";
@@ -19,7 +17,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file torchring/v1/node.proto.
  */
 export const file_torchring_v1_node: GenFile = /*@__PURE__*/
-  fileDesc("Chd0b3JjaHJpbmcvdjEvbm9kZS5wcm90bxIMdG9yY2hyaW5nLnYxIoMBCghFbnZlbG9wZRIMCgRmcm9tGAEgASgJEhIKCmFjdG9yX3BhdGgYAiABKAkSDAoEa2luZBgDIAEoCRIPCgdwYXlsb2FkGAQgASgMEhMKC2RlYWRsaW5lX21zGAUgASgNEg0KBWVycm9yGAYgASgJEhIKCmVycm9yX2NvZGUYByABKAky7QMKC05vZGVTZXJ2aWNlEkIKBkdvc3NpcBIaLnRvcmNocmluZy52MS5Hb3NzaXBQYWNrZXQaHC50b3JjaHJpbmcudjEuR29zc2lwUmVzcG9uc2USQAoEUmFmdBIXLnRvcmNocmluZy52MS5SYWZ0QmF0Y2gaHy50b3JjaHJpbmcudjEuUmFmdEJhdGNoUmVzcG9uc2USSAoFQmlydGgSHi50b3JjaHJpbmcudjEuQm9vdHN0cmFwTWVzc2FnZRofLnRvcmNocmluZy52MS5Cb290c3RyYXBSZXNwb25zZRJGCgdQcm9wb3NlEhwudG9yY2hyaW5nLnYxLlByb3Bvc2VSZXF1ZXN0Gh0udG9yY2hyaW5nLnYxLlByb3Bvc2VSZXNwb25zZRI5CgdEZWxpdmVyEhYudG9yY2hyaW5nLnYxLkVudmVsb3BlGhYudG9yY2hyaW5nLnYxLkVudmVsb3BlEkIKBVN0b3JlEhoudG9yY2hyaW5nLnYxLlN0b3JlUmVxdWVzdBoZLnRvcmNocmluZy52MS5TdG9yZUFuc3dlcigBMAESRwoHRXhlY3V0ZRIcLnRvcmNocmluZy52MS5FeGVjdXRlUmVxdWVzdBoaLnRvcmNocmluZy52MS5FeGVjdXRlQ2h1bmsoATABYgZwcm90bzM", [file_torchring_v1_compat_store_execute, file_torchring_v1_gossip, file_torchring_v1_raft]);
+  fileDesc("Chd0b3JjaHJpbmcvdjEvbm9kZS5wcm90bxIMdG9yY2hyaW5nLnYxIoMBCghFbnZlbG9wZRIMCgRmcm9tGAEgASgJEhIKCmFjdG9yX3BhdGgYAiABKAkSDAoEa2luZBgDIAEoCRIPCgdwYXlsb2FkGAQgASgMEhMKC2RlYWRsaW5lX21zGAUgASgNEg0KBWVycm9yGAYgASgJEhIKCmVycm9yX2NvZGUYByABKAky4AIKC05vZGVTZXJ2aWNlEkIKBkdvc3NpcBIaLnRvcmNocmluZy52MS5Hb3NzaXBQYWNrZXQaHC50b3JjaHJpbmcudjEuR29zc2lwUmVzcG9uc2USQAoEUmFmdBIXLnRvcmNocmluZy52MS5SYWZ0QmF0Y2gaHy50b3JjaHJpbmcudjEuUmFmdEJhdGNoUmVzcG9uc2USSAoFQmlydGgSHi50b3JjaHJpbmcudjEuQm9vdHN0cmFwTWVzc2FnZRofLnRvcmNocmluZy52MS5Cb290c3RyYXBSZXNwb25zZRJGCgdQcm9wb3NlEhwudG9yY2hyaW5nLnYxLlByb3Bvc2VSZXF1ZXN0Gh0udG9yY2hyaW5nLnYxLlByb3Bvc2VSZXNwb25zZRI5CgdEZWxpdmVyEhYudG9yY2hyaW5nLnYxLkVudmVsb3BlGhYudG9yY2hyaW5nLnYxLkVudmVsb3BlYgZwcm90bzM", [file_torchring_v1_gossip, file_torchring_v1_raft]);
 
 /**
  * A message to an actor on another node, and the actor's answer.
@@ -117,24 +115,6 @@ export const NodeService: GenService<{
     methodKind: "unary";
     input: typeof EnvelopeSchema;
     output: typeof EnvelopeSchema;
-  },
-  /**
-   * Store and Execute are called only by and on release 0.2.0. ChannelService replaces them.
-   *
-   * @generated from rpc torchring.v1.NodeService.Store
-   */
-  store: {
-    methodKind: "bidi_streaming";
-    input: typeof StoreRequestSchema;
-    output: typeof StoreAnswerSchema;
-  },
-  /**
-   * @generated from rpc torchring.v1.NodeService.Execute
-   */
-  execute: {
-    methodKind: "bidi_streaming";
-    input: typeof ExecuteRequestSchema;
-    output: typeof ExecuteChunkSchema;
   },
 }> = /*@__PURE__*/
   serviceDesc(file_torchring_v1_node, 0);

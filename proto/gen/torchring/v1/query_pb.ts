@@ -436,7 +436,7 @@ export type ExecutePayload = Message<"torchring.v1.ExecutePayload"> & {
   tellsShards: boolean;
 
   /**
-   * Only series that pass one of these are read; none: all. Release 0.2.0 ignores it, so it needs cluster version 0.3.
+   * Only series that pass one of these are read; none: all.
    *
    * @generated from field: repeated torchring.v1.Matchers scope = 12;
    */

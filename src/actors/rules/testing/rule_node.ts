@@ -29,7 +29,6 @@ export const testRuleOptions: RuleOptions = {
 export class RuleCluster {
   readonly entries: Map<string, KeyedEntry> = new Map();
   readonly posted: PostedAlert[] = [];
-  isUpgraded = true;
 
   apply(command: ControlCommand): void {
     for (const update of command.kind === 'updateEntries' ? command.updates : []) {
@@ -97,7 +96,6 @@ export class RuleNode {
         isFrozen: false,
         isProvisional: false,
         members: () => [],
-        hasVersion: () => cluster.isUpgraded,
       },
       quorum: { mayActAlone: false },
     });

@@ -65,8 +65,7 @@ test('calls to a node that fell silent end when it is found dead, long before th
   const request = { kind: 'ping', shards: [], payload: new Uint8Array(), ...options };
   const calls = [
     pool.call(address, 'propose', create(ProposeRequestSchema), options),
-    pool.controlChannel({ address, isLegacy: false }).request(request),
-    pool.controlChannel({ address, isLegacy: true }).request({ ...request, kind: 'report.clock' }),
+    pool.controlChannel(address).request(request),
   ].map((call) => assert.rejects(call, isCancelled));
   while (peer.connections() === 0) await new Promise((resolve) => setImmediate(resolve));
 

@@ -8,13 +8,12 @@ import { NodeService } from '../../../../proto/gen/torchring/v1/node_pb.ts';
 import { type Clock, errorText, type Logger, systemClock } from '../../base/index.ts';
 import { type ChannelClient, ChannelClients } from '../channel/client.ts';
 import { closedError, type Pipe } from '../channel/pipe.ts';
-import { legacyPipe } from '../compat/legacy_client.ts';
 import { codedError, TransportError, transportErrorCodes } from '../errors.ts';
 import { type ClusterIdentity, identityHeaders } from '../identity.ts';
 import { channelsMax, connectMsMin, deadlineMsMax, keepaliveOptions } from '../limits.ts';
 import { LogThrottle } from '../throttled_log.ts';
 import { type ClientStream, channelMethod, clientPipe, openStream, shardHeader } from './channel_pipes.ts';
-import { type GrpcMethod, grpcMethod, type UnaryCalls, type UnaryName } from './grpc_service.ts';
+import { grpcMethod, type UnaryCalls, type UnaryName } from './grpc_service.ts';
 import { newClient } from './new_client.ts';
 import { fromServiceError } from './status.ts';
 import { CallStream, callsHeader } from './streamed_calls.ts';
@@ -34,12 +33,6 @@ interface Cancellable {
 export interface CallOptions {
   readonly deadlineMs: number;
   readonly signal?: AbortSignal;
-}
-
-export interface PeerAddress {
-  readonly address: string;
-  /** The node runs release 0.2.0. */
-  readonly isLegacy: boolean;
 }
 
 export class ClientPool {
@@ -106,7 +99,7 @@ export class ClientPool {
     const calls = this.#callStreams.get(address) ?? new CallStream(address, this.#clock);
     this.#callStreams.set(address, calls);
     calls.open((onAccepted) => {
-      const stream = this.#openStream(address, channelMethod, { [callsHeader]: '1' });
+      const stream = this.#openStream(address, { [callsHeader]: '1' });
       stream.once('metadata', onAccepted);
       return clientPipe(
         stream,
@@ -150,35 +143,23 @@ export class ClientPool {
   }
 
   /** The channel to the node's control thread. */
-  controlChannel(peer: PeerAddress): ChannelClient {
+  controlChannel(address: string): ChannelClient {
     this.#followClusterId();
-    const key = peer.isLegacy ? `${peer.address} (0.2.0)` : peer.address;
-    return this.#controlChannels.get(key, () => this.openPipe(peer));
+    return this.#controlChannels.get(address, () => this.openPipe(address));
   }
 
   /** A pipe to the node's control thread, which relays it to the worker with `shard` if that is given. */
-  openPipe({ address, isLegacy }: PeerAddress, shard?: number): Pipe {
+  openPipe(address: string, shard?: number): Pipe {
     const failureOf = (error: unknown): TransportError => this.#failure(error, address);
-    const ended = (stream: ClientStream): void => this.#ended(address, stream);
-    if (isLegacy) {
-      const deps = { clock: this.#clock, address, ended, failureOf };
-      const begin = (name: 'store' | 'execute'): ClientStream =>
-        this.#openStream(address, grpcMethod(NodeService.method[name]));
-      return legacyPipe((name) => ({ ...deps, begin: () => begin(name) }));
-    }
-    const stream = this.#openStream(
-      address,
-      channelMethod,
-      shard === undefined ? {} : { [shardHeader]: String(shard) },
-    );
-    return clientPipe(stream, failureOf, () => ended(stream));
+    const stream = this.#openStream(address, shard === undefined ? {} : { [shardHeader]: String(shard) });
+    return clientPipe(stream, failureOf, () => this.#ended(address, stream));
   }
 
-  #openStream(address: string, method: GrpcMethod, headers: Record<string, string> = {}): ClientStream {
+  #openStream(address: string, headers: Record<string, string>): ClientStream {
     this.#followClusterId();
     const metadata = this.#metadata.clone();
     for (const [name, value] of Object.entries(headers)) metadata.set(name, value);
-    const stream = openStream(this.#channel(address), method, metadata);
+    const stream = openStream(this.#channel(address), channelMethod, metadata);
     this.#begun(address, stream);
     this.#streams.add(stream);
     return stream;

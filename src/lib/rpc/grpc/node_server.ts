@@ -3,7 +3,6 @@ import type { Message } from '@bufbuild/protobuf';
 import type { handleUnaryCall, UntypedServiceImplementation } from '@grpc/grpc-js';
 import { NodeService } from '../../../../proto/gen/torchring/v1/node_pb.ts';
 import type { Clock, Logger } from '../../base/index.ts';
-import { serveExecute, serveStore } from '../compat/legacy_server.ts';
 import { keepaliveOptions } from '../limits.ts';
 import { type CallContext, type NodeHandlers, type UnaryName, unaryNames } from './grpc_service.ts';
 import { RpcServer, type ServerOptions } from './server.ts';
@@ -15,20 +14,16 @@ export class NodeServer extends RpcServer {
     { handlers, ...options }: Omit<ServerOptions, 'channel'> & { readonly handlers: NodeHandlers },
     deps: { clock: Clock; log: Logger },
   ) {
-    const channel = handlers.channel.bind(handlers);
     super(
       {
         ...options,
-        channel,
+        channel: handlers.channel.bind(handlers),
         calls: (pipe, caller) => serveCalls(pipe, handlers, caller, deps.clock),
         grpcOptions: keepaliveOptions,
       },
       deps,
     );
-    const implementation: UntypedServiceImplementation = {
-      store: this.streaming((stream, caller) => serveStore(stream, caller, channel, deps.clock)),
-      execute: this.streaming((stream, caller) => serveExecute(stream, caller, channel, deps.clock)),
-    };
+    const implementation: UntypedServiceImplementation = {};
     for (const name of unaryNames) implementation[name] = this.#unary(handlers, name);
     this.addService(NodeService, implementation);
   }

@@ -96,7 +96,7 @@ test('when the peer stops, waiting calls fail and later ones find its address re
   await assert.rejects(call(0), isConnectionRefused);
 });
 
-test('every call succeeds with a peer that does not serve the channel, as release 0.2.0', async (context) => {
+test('every call succeeds with a peer that refuses the stream', async (context) => {
   const server = new Server();
   const propose = (_: unknown, respond: (error: null, response: object) => void): void =>
     respond(null, create(ProposeResponseSchema, { index: 7n }));

@@ -14,7 +14,7 @@ import { type CallContext, type UnaryHandlers, type UnaryName, unaryNames } from
 /** Marks a stream on the cluster port as one for these calls. */
 export const callsHeader = 'torchring-calls';
 
-/** Release 0.2.0 refuses the stream. */
+/** The pause after a stream that the peer did not accept. */
 const retryMs = 60_000;
 
 /** Each request has the method's name as its kind, and passes the same checks as a plain call. */

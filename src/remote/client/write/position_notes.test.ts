@@ -82,14 +82,11 @@ test('an edited entry continues the position that it had, also when the edit is 
   assert.ok([...shard.notes.values()].map(({ help }) => help).join().length < 1000);
 });
 
-test('positions pass between this release and 0.2.0 in both directions', () => {
+test('the positions that 0.2.0 stored apply until newer ones are written', () => {
   const shard = shardNotes(numberedNote('u', 10), numberedNote('u-2', 20));
   assert.deepEqual(shard.read('a', 'b'), [10, 20]);
   shard.write({ a: 30, b: 40 });
-  const { version, sinceMs, unsent } = JSON.parse(shard.notes.get('\0remote_write/u-2')?.help ?? '');
-  assert.deepEqual([version, sinceMs, unsent], [1, 1, [[40, null]]]);
-  shard.notes.set('\0remote_write/u-2', numberedNote('u-2', 50));
-  assert.deepEqual(shard.read('b', 'a'), [50, 30]);
+  assert.deepEqual(shard.read('b', 'a'), [40, 30]);
 });
 
 test('an entry that is removed along with the upgrade costs no samples, and an abandoned one no repeats', () => {

@@ -33,7 +33,7 @@ const abandonedAfterMs = 24 * 3_600_000;
 const prefix = `${notePrefix}remote_write`;
 const namedKey = (name: string): string => `${prefix}/${name}`;
 const urlKey = (url: string): string => `${prefix}_url/${url}`;
-/** Release 0.2.0 numbers the unnamed entries of a URL in list order. */
+/** Release 0.2.0 numbered the unnamed entries of a URL in list order. */
 const numberedKey = (url: string, index: number): string =>
   namedKey(index === 0 ? url : `${url}-${index + 1}`);
 
@@ -84,13 +84,7 @@ function numberedEntries(notes: Notes, url: string, names: readonly string[]): E
 function readUrlNote(notes: Notes, url: string, names: readonly string[]): UrlNote {
   const note = decodeNote(notes.get(urlKey(url)));
   if (note === undefined) return { entries: numberedEntries(notes, url, names), removed: [] };
-  const entries = parseEntries(note['entries']).map((entry, i) => {
-    // A 0.2.0 node has owned the shard since, if it has replaced the copy.
-    const numbered = decodeNote(notes.get(numberedKey(url, i)));
-    const position = numbered?.['isCopy'] === true ? undefined : parsePosition(numbered);
-    return position === undefined ? entry : { ...entry, position };
-  });
-  return { entries, removed: parseEntries(note['removed']) };
+  return { entries: parseEntries(note['entries']), removed: parseEntries(note['removed']) };
 }
 
 /** An entry that appears while others disappear is an edit of one of them, so it has to cover all their unsent samples. */
@@ -146,9 +140,6 @@ export class PositionNotes {
         entryJson({ name, position: changed.get(name) ?? position }),
       );
       written.push(encodeNote(urlKey(url), { entries, removed: before.removed.map(entryJson) }, serial));
-      // For a 0.2.0 node that takes the shard over. The copies also replace that release's own, older notes.
-      for (const [i, entry] of entries.entries())
-        written.push(encodeNote(numberedKey(url, i), { ...entry, isCopy: true }, serial));
     }
     return written;
   }

@@ -13,7 +13,6 @@ import {
 } from '../../../lib/base/index.ts';
 import { type HostedShards, isListed, type PeerChannel } from '../../shards/index.ts';
 import { digestSliceMs, formatRange, sliceAt, type TimeRange } from '../../tsdb/index.ts';
-import { isRequestOf02, Replica02, respondTo02 } from '../compat/replica_0_2.ts';
 import { compareKind, decodeRequest, RemoteReplica, Responder } from './protocol.ts';
 import { Reconciliation, type ReconciliationDeps } from './reconciliation.ts';
 import { LocalReplica } from './replica.ts';
@@ -93,17 +92,14 @@ export class AntiEntropy {
   /** Responds to another node's request. Rejects unless this node is in sync in the requester's epoch. */
   async answer(payload: Uint8Array): Promise<Uint8Array<ArrayBuffer>> {
     const { self, table } = this.#deps.view;
-    const replicaOf = ({ shard, epoch }: { shard: number; epoch: number }): LocalReplica => {
-      if (table.shards[shard]?.epoch === epoch && table.shards[shard].inSync.includes(self))
-        return new LocalReplica(shard, this.#deps);
+    const request = decodeRequest(payload);
+    const { shard, epoch } = request;
+    if (table.shards[shard]?.epoch !== epoch || !table.shards[shard].inSync.includes(self))
       throw new CodedError(
         'unavailable',
         `${self} is not an in-sync replica of shard ${shard} in epoch ${epoch}`,
       );
-    };
-    if (isRequestOf02(payload)) return respondTo02(payload, replicaOf);
-    const request = decodeRequest(payload);
-    return this.#responder.respond(request, replicaOf(request));
+    return this.#responder.respond(request, new LocalReplica(shard, this.#deps));
   }
 
   /** The caller makes the attempts. Differences are expected after a crash; otherwise they are logged and counted. */
@@ -200,15 +196,20 @@ export class AntiEntropy {
 
   #replicaOn(nodeId: string, shard: number): ReturnType<ReconciliationDeps['replicaOn']> {
     const { view, peers, random } = this.#deps;
-    const send = async (payload: Uint8Array, kind: string = compareKind): Promise<Uint8Array> => {
-      const execution = { nodeId, kind, shards: [shard], payload, deadlineMs: requestDeadlineMs };
+    const send = async (payload: Uint8Array): Promise<Uint8Array> => {
+      const execution = {
+        nodeId,
+        kind: compareKind,
+        shards: [shard],
+        payload,
+        deadlineMs: requestDeadlineMs,
+      };
       const [response] = await peers.execute(execution, { signal: this.#stopped.signal });
       if (response === undefined)
         throw new CodedError('unavailable', `${nodeId} has no worker for shard ${shard}`);
       return response;
     };
     const target = { shard, epoch: view.table.shards[shard]?.epoch ?? 0 };
-    if (!view.peerHasVersion(nodeId, '0.3')) return new Replica02(target, view.table.version, send);
     return new RemoteReplica({ ...target, read: random.below(2 ** 47) }, send);
   }
 }

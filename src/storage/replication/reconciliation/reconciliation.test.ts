@@ -9,7 +9,6 @@ import {
   type WriteBatch,
   WriteBatchBuilder,
 } from '../../../lib/model/index.ts';
-import { execute, okResponse } from '../../../query/distributed/index.ts';
 import { ClusterView } from '../../shards/index.ts';
 import {
   type BlockCopy,
@@ -17,7 +16,6 @@ import {
   ReplicaBatches,
   type ShardStore,
   type StoreDirectory,
-  type TimeRange,
 } from '../../tsdb/index.ts';
 import { batchOf, ManualClock, printColumns, type Row, storeOptions } from '../../tsdb/testing/fixtures.ts';
 import { dayMs, importSeries, matching, sampledSeries } from '../../tsdb/testing/history_store.ts';
@@ -68,17 +66,14 @@ class Pair {
   responseBytes = 0;
   blocksShared = 0;
   #tableVersion = 0;
-  #is02 = false;
 
   /** Both have `series` series with a sample every `stepMs`: a day's block, a two-hour block and a head. */
   static async open({
     series = 5,
     stepMs = 10 * minuteMs,
-    is02 = false,
     skips = (_node: string, _timeMs: number, _i: number): boolean => false,
   } = {}): Promise<Pair> {
     const pair = new Pair();
-    pair.#is02 = is02;
     const labels = Array.from({ length: series }, (_, i) =>
       Labels.fromRecord({ __name__: `m${i % 3}`, i: `${i}` }),
     );
@@ -111,9 +106,7 @@ class Pair {
       version: ++this.#tableVersion,
       shards: [{ owner: 'a', epoch, replicas: ['a', 'b'], inSync, holders: [] }],
     };
-    const versions = this.#is02 && { memberVersions: new Map<string, number>() };
-    for (const { view } of [this.a, this.b])
-      view.update({ self: view.self, table, live: ['a', 'b'], ...versions });
+    for (const { view } of [this.a, this.b]) view.update({ self: view.self, table, live: ['a', 'b'] });
   }
 
   #start(node: Node): void {
@@ -135,21 +128,12 @@ class Pair {
     });
   }
 
-  async #respond({ antiEntropy, store }: Node, kind: string, payload: Uint8Array): Promise<Uint8Array> {
+  async #respond({ antiEntropy }: Node, kind: string, payload: Uint8Array): Promise<Uint8Array> {
     this.requests++;
-    if (kind === compareKind) {
-      const response = await antiEntropy.answer(payload);
-      this.responseBytes += response.length;
-      return response;
-    }
-    assert.ok(this.#is02);
-    const context = {
-      engine: { memoryFor: () => undefined, paceFor: () => undefined },
-      shards: { select: ({ fromMs, toMs }: TimeRange) => store.select([], fromMs, toMs) },
-      startDeadline: () => undefined,
-      checkTable: () => undefined,
-    };
-    return okResponse(await execute(payload, context as never, new AbortController().signal));
+    assert.equal(kind, compareKind);
+    const response = await antiEntropy.answer(payload);
+    this.responseBytes += response.length;
+    return response;
   }
 
   /** Appends at the owner, which replicates its WAL records. */
@@ -227,37 +211,33 @@ test('equal replicas are compared without reading a page; a difference costs a f
   for (const { passes } of work) assert.ok(passes > 1 && passes <= 3, `${passes} passes over the pages`);
 });
 
-for (const is02 of [false, true]) {
-  const peer = is02 ? 'a 0.2.0 replica' : 'a replica';
+test('samples that the owner or a replica lacks are exchanged, in blocks and in the head', async () => {
+  const pair = await Pair.open();
+  for (const hours of [3, 25, 27]) {
+    await pair.a.append(
+      batchOf(extra(beginMs + hours * hourMs + 1), [{ only: 'a' }, beginMs + hours * hourMs, 1]),
+    );
+    await pair.b.append(
+      batchOf(extra(beginMs + hours * hourMs + 2), [{ only: 'b' }, beginMs + hours * hourMs, 1]),
+    );
+  }
+  await pair.b.append(batchOf(extra(beginMs - 400 * 24 * hourMs)));
+  assert.deepEqual(await pair.reconcile(), ['different', 'different', 'equal']);
+  assert.ok(await pair.areEqual());
+  assert.deepEqual([await pair.a.counted('merged_samples'), await pair.a.counted('differences')], [13, 1]);
+});
 
-  test(`samples that the owner or ${peer} lacks are exchanged, in blocks and in the head`, async () => {
-    const pair = await Pair.open({ is02 });
-    for (const hours of [3, 25, 27]) {
-      await pair.a.append(
-        batchOf(extra(beginMs + hours * hourMs + 1), [{ only: 'a' }, beginMs + hours * hourMs, 1]),
-      );
-      await pair.b.append(
-        batchOf(extra(beginMs + hours * hourMs + 2), [{ only: 'b' }, beginMs + hours * hourMs, 1]),
-      );
-    }
-    await pair.b.append(batchOf(extra(beginMs - 400 * 24 * hourMs)));
-    assert.deepEqual(await pair.reconcile(), ['different', 'different', 'equal']);
-    assert.ok(await pair.areEqual());
-    assert.deepEqual([await pair.a.counted('merged_samples'), await pair.a.counted('differences')], [13, 1]);
-  });
-
-  test(`samples that the owner or ${peer} has expired are no difference; newer ones are`, async () => {
-    for (const side of ['a', 'b'] as const) {
-      const retainedFromMs = beginMs + 5 * hourMs + 1;
-      const skips = (node: string, timeMs: number): boolean =>
-        node === side && (timeMs < retainedFromMs || timeMs === beginMs + 6 * hourMs);
-      const pair = await Pair.open({ is02, skips });
-      pair[side].retainedFromMs = retainedFromMs;
-      assert.equal((await pair.reconcile()).at(-1), 'equal');
-      assert.equal(await pair.a.counted('merged_samples'), 5);
-    }
-  });
-}
+test('samples that the owner or a replica has expired are no difference; newer ones are', async () => {
+  for (const side of ['a', 'b'] as const) {
+    const retainedFromMs = beginMs + 5 * hourMs + 1;
+    const skips = (node: string, timeMs: number): boolean =>
+      node === side && (timeMs < retainedFromMs || timeMs === beginMs + 6 * hourMs);
+    const pair = await Pair.open({ skips });
+    pair[side].retainedFromMs = retainedFromMs;
+    assert.equal((await pair.reconcile()).at(-1), 'equal');
+    assert.equal(await pair.a.counted('merged_samples'), 5);
+  }
+});
 
 test("of two values for one timestamp the higher epoch's wins on both, or else the owner's", async () => {
   for (const timeMs of [beginMs + hourMs + 1, nowMs - hourMs + 1]) {

@@ -121,8 +121,7 @@ export class Reconciliation {
 
   /** The days of a long span whose digests differ; any other span as it is. */
   async #suspectRanges(span: TimeRange, replica: Replica): Promise<TimeRange[]> {
-    if (replica.dayDigests === undefined || span.toMs - span.fromMs < compactedBlockRangeMs - 1)
-      return [span];
+    if (span.toMs - span.fromMs < compactedBlockRangeMs - 1) return [span];
     const ours = await this.#local.dayDigests(span);
     if (ours.fromMs > span.toMs) return [];
     const theirs = await replica.dayDigests({ fromMs: ours.fromMs, toMs: span.toMs });

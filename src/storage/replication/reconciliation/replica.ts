@@ -30,8 +30,8 @@ export interface SliceDigests {
 export interface Replica {
   /** By slice of time. `ours` are the requester's digests. */
   sliceDigests(range: TimeRange, ours: Digests): Promise<SliceDigests>;
-  /** The same by day, each under its first slice. Absent for release 0.2.0. */
-  dayDigests?(range: TimeRange): Promise<SliceDigests>;
+  /** The same by day, each under its first slice. */
+  dayDigests(range: TimeRange): Promise<SliceDigests>;
   /** By `groupOf` the series. */
   groupDigests(range: TimeRange): Promise<Digests>;
   /** In the order of `compareMetricFirst`. */

@@ -19,7 +19,7 @@ export interface ClusterHistory {
   readonly rules: HistoryInForce | undefined;
   /** Without a quorum, the rules may have been undone elsewhere. */
   readonly hasQuorum: boolean;
-  /** Every member reads blocks longer than a day. */
+  /** False until the rules are known, because they limit the length of blocks. */
   readonly allowsLongBlocks: boolean;
 }
 

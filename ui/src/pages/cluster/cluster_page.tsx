@@ -31,8 +31,8 @@ const placementColumns: Column<NonNullable<Cluster['placement']>[number]>[] = [
 function summary(cluster: Cluster): string {
   const members = currentMembers(cluster);
   // The list lacks members that have been down since all nodes restarted.
-  const down = cluster.verdict?.problems.flatMap(({ code, nodes }) => (code === 'node_down' ? nodes : []));
-  const all = new Set([...members.map(({ id }) => id), ...(down ?? [])]).size;
+  const down = cluster.verdict.problems.flatMap(({ code, nodes }) => (code === 'node_down' ? nodes : []));
+  const all = new Set([...members.map(({ id }) => id), ...down]).size;
   const isShadow = cluster.problems?.some(
     ({ code, node }) => code === 'shadow_mode' && node === cluster.notifier,
   );
@@ -106,13 +106,7 @@ function Overview({ cluster, isCurrent }: { cluster: Cluster; isCurrent: boolean
   );
 }
 
-function Problems({ verdict, isCurrent }: { verdict?: Verdict; isCurrent: boolean }) {
-  if (!verdict)
-    return (
-      <Notice tone="info" title="Problems are not shown">
-        The node that responded runs an older release. Run "torchring cluster status".
-      </Notice>
-    );
+function Problems({ verdict, isCurrent }: { verdict: Verdict; isCurrent: boolean }) {
   if (verdict.state === 'ok')
     return (
       isCurrent && (

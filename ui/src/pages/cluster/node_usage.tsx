@@ -10,21 +10,20 @@ interface UsagePoint {
   diskUsedBytes: number;
 }
 
-/** Release 0.2.0 sends only the first three fields. */
 export interface NodeUsage {
   node: string;
   series: number | null;
   memoryBytes: number;
-  diskBytes?: number | null;
-  diskSecondsUntilFull?: number | null;
-  history?: UsagePoint[];
+  diskBytes: number | null;
+  diskSecondsUntilFull: number | null;
+  history: UsagePoint[];
 }
 
 const yearSeconds = 365 * 86_400;
 const weekSeconds = 7 * 86_400;
 
 export function UsageRows({
-  usage: { history = [], diskBytes, diskSecondsUntilFull },
+  usage: { history, diskBytes, diskSecondsUntilFull },
   color,
 }: {
   usage: NodeUsage;
