@@ -206,3 +206,18 @@ test('local and check get their arguments', async () => {
   );
   assert.equal(exitCode, 1);
 });
+
+test('the newer flags of Prometheus work, or are listed as having no effect', async () => {
+  const names = [
+    'auto-gomemlimit.refresh-interval',
+    'storage.tsdb.block-reload-interval',
+    'storage.tsdb.delay-compact-file.path',
+    'web.search.max-limit',
+  ];
+  const parsed = await flags(['--config.auto-reload', ...names.map((name) => `--${name}=1`)]);
+  assert.equal(parsed.configAutoReload, true);
+  assert.deepEqual(
+    parsed.notYetEffective.map((text) => /^--(.*):/.exec(text)?.[1]),
+    names,
+  );
+});

@@ -123,8 +123,16 @@ const openstackLists: Record<string, object> = {
         hypervisor_type: 'QEMU',
         state: 'up',
         status: 'enabled',
+        cpu_info: {},
+        hypervisor_version: 1,
+        free_disk_gb: 1,
+        local_gb: 1,
       },
     ],
+  },
+  // Read only by Prometheus 2.
+  '/compute/v2.1/os-floating-ips': {
+    floating_ips: [{ id: '1', instance_id: 's', fixed_ip: '127.0.2.1', ip: '127.0.1.1' }],
   },
   '/network/v2.0/ports': { ports: [{ id: 'port', device_id: 's' }] },
   '/network/v2.0/floatingips': {

@@ -12,7 +12,8 @@ import { startReal } from '../programs.ts';
 import type { Service } from '../services.ts';
 
 /** Added to Prometheus after the release that the tests compare with. */
-const newerLabels = /^__meta_(kubernetes_node_condition_|docker_container_image|ec2_default_ipv6)/;
+const newerLabels =
+  /^__meta_(kubernetes_node_condition_|docker_container_image|ec2_default_ipv6|openstack_instance_image)/;
 
 async function discovered({ url }: Server): Promise<string[]> {
   const { droppedTargets } = (await api(url, 'targets')).data as {
