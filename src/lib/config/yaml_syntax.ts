@@ -109,6 +109,15 @@ function explain(
   if (overflow !== undefined) return [{ offset: overflow.pos[0], message: tooDeep }];
   const all = errors.map(({ pos, message }) => ({ offset: pos[0], message }));
   const [first] = all;
+  // Text copied from a web page may have no-break spaces, which look like the spaces that YAML needs.
+  if (
+    first !== undefined &&
+    /^.*[:-]\u00a0|^ *\u00a0/.test(text.slice(text.lastIndexOf('\n', first.offset) + 1))
+  )
+    return [
+      { offset: first.offset, message: 'this line has a no-break space (U+00A0) in place of a space' },
+      first,
+    ];
   const start = document.contents?.range[0] ?? 0;
   if (text[start - 1] === ' ' && first?.message.endsWith('at node end') && text[first.offset - 1] === '\n') {
     // go-yaml silently ignores the rest of such a file.

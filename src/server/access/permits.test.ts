@@ -107,3 +107,7 @@ test('a list of selectors may span lines at any indentation', async () => {
     [2, undefined],
   );
 });
+
+test('a no-break space is named as the cause of a syntax error', async () => {
+  await assert.rejects(load('anonymous:\u00a0none\nusers: []'), /access.yml:1: .*no-break space/);
+});
