@@ -29,8 +29,6 @@ const bundledPackages = new Set([
   'fastify',
   'hashring',
   'pino',
-  'snappyjs',
-
   'yaml',
 ]);
 

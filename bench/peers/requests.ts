@@ -5,9 +5,8 @@
 import { once } from 'node:events';
 import { createReadStream, createWriteStream } from 'node:fs';
 import { finished } from 'node:stream/promises';
-import { ByteReader } from '../../src/lib/base/index.ts';
+import { ByteReader, snappyCompress } from '../../src/lib/base/index.ts';
 import type { Labels } from '../../src/lib/model/index.ts';
-import { snappyCompress } from '../../src/remote/protocol/index.ts';
 import { encodeWriteRequest } from '../../src/remote/protocol/testing/encode_write.ts';
 import type { Scrape, ScrapedTarget, ScrapeSource } from '../workload/data_set.ts';
 

@@ -10,8 +10,8 @@ import { buffer } from 'node:stream/consumers';
 import { describe, type TestContext, test } from 'node:test';
 import { fromBinary } from '@bufbuild/protobuf';
 import { WriteRequestSchema } from '../../proto/gen/prometheus/remote_pb.ts';
+import { snappyUncompress } from '../lib/base/index.ts';
 import { freePorts } from '../lib/base/testing/ports.ts';
-import { snappyUncompress } from '../remote/protocol/index.ts';
 import { runCli } from './cli.ts';
 
 interface Behavior {

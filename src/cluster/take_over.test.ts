@@ -1,33 +1,15 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Clock } from '../lib/base/index.ts';
+import { VirtualClock } from '../lib/base/testing/virtual_clock.ts';
 import { TakeOverTimer } from './take_over.ts';
 
 /** A timer that counts how often it was time, on a clock that is moved by hand. */
 function scene(): { timer: TakeOverTimer; pass: (ms: number) => number } {
-  let nowMs = 0;
-  let due = { atMs: Infinity, run: (): void => undefined };
-  const clock: Clock = {
-    nowMs: () => nowMs,
-    monotonicMs: () => nowMs,
-    after: (delayMs, run) => {
-      const mine = { atMs: nowMs + delayMs, run };
-      due = mine;
-      return {
-        cancel: () => {
-          mine.atMs = Infinity;
-        },
-      };
-    },
-  };
+  const clock = new VirtualClock(0);
   let times = 0;
   const timer = new TakeOverTimer(clock, () => times++);
   const pass = (ms: number): number => {
-    nowMs += ms;
-    if (due.atMs <= nowMs) {
-      due.atMs = Infinity;
-      due.run();
-    }
+    clock.advance(ms);
     return times;
   };
   return { timer, pass };

@@ -1,34 +1,18 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type Clock, silentLogger } from '../lib/base/index.ts';
+import { silentLogger } from '../lib/base/index.ts';
+import { VirtualClock } from '../lib/base/testing/virtual_clock.ts';
 import { UnlistedData } from './unlisted_data.ts';
 
 class World {
-  #nowMs = 0;
-  #due: { readonly atMs: number; readonly run: () => void } | undefined;
-  readonly #clock: Clock = {
-    nowMs: () => this.#nowMs,
-    monotonicMs: () => this.#nowMs,
-    after: (delayMs, run) => {
-      const due = { atMs: this.#nowMs + delayMs, run };
-      this.#due = due;
-      const cancel = (): void => {
-        if (this.#due === due) this.#due = undefined;
-      };
-      return { cancel };
-    },
-  };
+  readonly #clock = new VirtualClock(0);
   readonly told: boolean[] = [];
   incarnation = 7;
   changes = 0;
   isWritten = false;
 
   pass(ms: number): void {
-    this.#nowMs += ms;
-    const due = this.#due;
-    if (due === undefined || due.atMs > this.#nowMs) return;
-    this.#due = undefined;
-    due.run();
+    this.#clock.advance(ms);
   }
 
   open(): Promise<UnlistedData> {

@@ -12,7 +12,7 @@ import {
   ordered,
   type RawSamples,
 } from '../../src/bulk/migrate/testing/raw_samples.ts';
-import { ByteReader, seededRandom } from '../../src/lib/base/index.ts';
+import { ByteReader, seededRandom, snappyCompress, snappyUncompress } from '../../src/lib/base/index.ts';
 import { freePorts } from '../../src/lib/base/testing/ports.ts';
 import { until } from '../../src/lib/base/testing/until.ts';
 import {
@@ -22,7 +22,7 @@ import {
   type WriteBatch,
   WriteBatchBuilder,
 } from '../../src/lib/model/index.ts';
-import { RemoteWriteDecoder, snappyCompress, snappyUncompress } from '../../src/remote/protocol/index.ts';
+import { RemoteWriteDecoder } from '../../src/remote/protocol/index.ts';
 import { encodeRemoteWrite } from '../../src/remote/protocol/testing/encode_write.ts';
 import type { Server } from '../harness/child.ts';
 import { type Cleanup, testDirectory } from '../harness/nodes.ts';

@@ -15,8 +15,8 @@ import {
   WriteRequestSchema,
 } from '../../proto/gen/prometheus/remote_pb.ts';
 import type { HistogramSchema, TimeSeriesSchema } from '../../proto/gen/prometheus/types_pb.ts';
+import { snappyCompress, snappyUncompress } from '../../src/lib/base/index.ts';
 import { freePorts, skipWithoutPeers } from '../../src/lib/base/testing/peer.ts';
-import { snappyCompress, snappyUncompress } from '../../src/remote/protocol/index.ts';
 import { startCluster, testDirectory } from '../harness/nodes.ts';
 import { api, difference } from './compare.ts';
 import { startReal } from './programs.ts';

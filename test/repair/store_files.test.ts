@@ -5,12 +5,13 @@ import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { after, test } from 'node:test';
 import { seededRandom } from '../../src/lib/base/index.ts';
+import { VirtualClock } from '../../src/lib/base/testing/virtual_clock.ts';
 import { type EngineName, engineNamed, engineNames } from '../../src/storage/tsdb/engines.ts';
 import { DiskStoreFiles } from '../../src/storage/tsdb/integrity/disk_store_files.ts';
 import { StoreIntegrity } from '../../src/storage/tsdb/integrity/store_integrity.ts';
 import type { ShardStore } from '../../src/storage/tsdb/shard/shard_store.ts';
 import { openStoreDirectory, type StoreDirectory } from '../../src/storage/tsdb/shard/store_directory.ts';
-import { batchOf, ManualClock, type Row, storeOptions } from '../../src/storage/tsdb/testing/fixtures.ts';
+import { batchOf, type Row, storeOptions } from '../../src/storage/tsdb/testing/fixtures.ts';
 import { testedEngines } from '../../src/storage/tsdb/testing/tested_engines.ts';
 import { recordKey } from '../../src/storage/tsdb/wal/keys.ts';
 import { cutOff, flipBit, largestFile, overwrite } from './damage.ts';
@@ -30,7 +31,7 @@ interface Opened {
 }
 
 /** Opens the store, and once more if a scrub finds damage, as a worker does. */
-async function open(path: string, engine: EngineName, clock = new ManualClock(nowMs)): Promise<Opened> {
+async function open(path: string, engine: EngineName, clock = new VirtualClock(nowMs)): Promise<Opened> {
   const options = storeOptions({ clock, openEngine: engineNamed(engine), snapshotSamplesMin: Infinity });
   const integrity = new StoreIntegrity(new DiskStoreFiles(path, engine), { ...options, clock });
   const directory = await integrity.retryAfterRepair(() =>
@@ -44,7 +45,7 @@ async function open(path: string, engine: EngineName, clock = new ManualClock(no
   assert.equal(integrity.request, undefined, 'one repair is enough');
   await integrity.files.writeNote('repair', request);
   await directory.close();
-  return open(path, engine, new ManualClock(nowMs + 1));
+  return open(path, engine, new VirtualClock(nowMs + 1));
 }
 
 /** A block of two hours in a table file, and two hours in the engine's WAL. */
@@ -100,7 +101,7 @@ async function survives(
     assert.ok(readFileSync(join(files.quarantinePath(incidents[0].id), basename(target))).equals(damaged));
   await shard.append(batchOf([{ i: 'new' }, nowMs, 1]), { epoch: 1, nowMs });
   await directory.close();
-  const again = await open(path, engine, new ManualClock(nowMs + 2));
+  const again = await open(path, engine, new VirtualClock(nowMs + 2));
   assert.equal(again.integrity.incidents.length, incidents.length, 'damage is reported once');
   assert.equal((await again.shard.select([], nowMs, nowMs)).length, 1);
   await again.directory.close();
@@ -151,13 +152,13 @@ test('a damaged table is named and quarantined although a compaction rewrites it
   await engine.close();
   assert.ok(!existsSync(target));
 
-  const repaired = await open(path, 'level', new ManualClock(nowMs + 1));
+  const repaired = await open(path, 'level', new VirtualClock(nowMs + 1));
   const { id, causes, losses } = repaired.integrity.assessed ?? assert.fail('no incident');
   assert.match(causes.join(), new RegExp(`^${basename(target)} is damaged at byte`));
   assert.notDeepEqual(losses, []);
   assert.ok(readFileSync(join(integrity.files.quarantinePath(id), basename(target))).equals(damaged));
   await repaired.directory.close();
-  const again = await open(path, 'level', new ManualClock(nowMs + 2));
+  const again = await open(path, 'level', new VirtualClock(nowMs + 2));
   assert.equal(again.integrity.assessed, undefined, 'an earlier incident is not taken for a new one');
   await again.directory.close();
 });

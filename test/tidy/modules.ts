@@ -113,6 +113,16 @@ export const extraEntryPoints: readonly string[] = [
   'src/collect/scrape/settings.ts',
 ];
 
+/** The imports of types that may close a cycle, because the types are defined by each other: importing file to imported file. */
+export const inherentCycles: Readonly<Record<string, string>> = {
+  // A time is a template value, and its methods take and return values.
+  'src/lib/template/value.ts': 'src/lib/template/time.ts',
+  // A system sends through its link, which delivers into the system.
+  'src/lib/runtime/remote/node_link.ts': 'src/lib/runtime/system.ts',
+  // One object in two files: a block set exposes its copies, which read the set.
+  'src/storage/tsdb/block/block_copies.ts': 'src/storage/tsdb/block/block_set.ts',
+};
+
 /** Folders whose code is a function of its arguments: no I/O, clock, timers or randomness of their own. */
 export const pureFolders: readonly string[] = [
   'src/cluster/gossip',

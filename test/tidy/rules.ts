@@ -69,8 +69,11 @@ export function checkArrows(files: readonly SourceFile[]): Finding[] {
   return findings;
 }
 
-/** No import cycles among files, type-only imports excepted. */
-export function checkCycles(files: readonly SourceFile[]): Finding[] {
+/** No import cycles among files. Imports of types count, except for the `inherent` ones. */
+export function checkCycles(
+  files: readonly SourceFile[],
+  inherent: Readonly<Record<string, string>> = {},
+): Finding[] {
   const byPath = new Map(files.map((file) => [file.path, file]));
   const state = new Map<string, 'open' | 'done'>();
   const findings: Finding[] = [];
@@ -81,7 +84,7 @@ export function checkCycles(files: readonly SourceFile[]): Finding[] {
     state.set(path, 'open');
     stack.push(path);
     for (const { target, typeOnly, line } of file.imports) {
-      if (target === undefined || typeOnly) continue;
+      if (target === undefined || (typeOnly && inherent[path] === target)) continue;
       if (state.get(target) === 'open') {
         const cycle = [...stack.slice(stack.indexOf(target)), target].join(' → ');
         findings.push({ path, line, message: `import cycle: ${cycle}` });
@@ -91,6 +94,9 @@ export function checkCycles(files: readonly SourceFile[]): Finding[] {
     state.set(path, 'done');
   };
   for (const file of files) visit(file.path);
+  for (const [path, target] of Object.entries(inherent))
+    if (!byPath.get(path)?.imports.some((one) => one.target === target))
+      findings.push({ path, line: 1, message: `no longer imports ${target}; remove it from inherentCycles` });
   return findings;
 }
 

@@ -1,6 +1,8 @@
 /** `node test/tidy/run.ts`: holds the tree against the rules; one line per finding, exit code 1 if there is any. */
+
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
+import { inherentCycles } from './modules.ts';
 import {
   checkArrows,
   checkBannedCalls,
@@ -25,7 +27,7 @@ const ratchet = JSON.parse(readFileSync(new URL('ratchet.json', import.meta.url)
 const product = files.filter((file) => file.path.startsWith('src/'));
 const findings: Finding[] = [
   ...checkArrows(files),
-  ...checkCycles(files),
+  ...checkCycles(files, inherentCycles),
   ...checkBannedCalls(files),
   ...checkHeavyImports(files),
   ...checkLengths(product, ratchet),

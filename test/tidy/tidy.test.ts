@@ -43,7 +43,7 @@ test("reaching past another module's index is found, and so is importing one's o
   assert.match(messages(checkArrows([own]))[0] ?? '', /own module's index/);
 });
 
-test('an import cycle is found, a cycle of types is not one', () => {
+test('an import cycle is found, and so is one of types unless it is listed as inherent', () => {
   const a = parseSource('src/lib/model/a.ts', `import { b } from './b.ts';\nexport const a = b;\n`);
   const b = parseSource('src/lib/model/b.ts', `import { a } from './a.ts';\nexport const b = a;\n`);
   assert.equal(checkCycles([a, b]).length, 1);
@@ -51,7 +51,11 @@ test('an import cycle is found, a cycle of types is not one', () => {
     'src/lib/model/b.ts',
     `import type { a } from './a.ts';\nexport const b: typeof a = 1;\n`,
   );
-  assert.deepEqual(checkCycles([a, typed]), []);
+  assert.equal(checkCycles([a, typed]).length, 1);
+  const inherent = { [b.path]: a.path };
+  assert.deepEqual(checkCycles([a, typed], inherent), []);
+  assert.equal(checkCycles([a, b], inherent).length, 1);
+  assert.match(messages(checkCycles([a], inherent)).join(), /no longer imports/);
 });
 
 test("an import of Node's HTTP modules is found, one of their types is fine", () => {

@@ -2,7 +2,7 @@
 import { create, toBinary } from '@bufbuild/protobuf';
 import { WriteRequestSchema } from '../../proto/gen/prometheus/remote_pb.ts';
 import { type TimeSeries, TimeSeriesSchema } from '../../proto/gen/prometheus/types_pb.ts';
-import { snappyCompress } from '../../src/remote/protocol/index.ts';
+import { snappyCompress } from '../../src/lib/base/index.ts';
 
 const handlers = ['/products', '/search', '/cart', '/checkout', '/login'];
 const labelList = (labels: Record<string, string>) =>

@@ -5,15 +5,14 @@ export {
   parseAlertmanagerConfig,
 } from './config_decoders.ts';
 export type {
-  AlertmanagerConfig,
   AlertmanagerGlobalConfig,
   InhibitRule,
   MatcherConfig,
   NamedTimeInterval,
-  Receiver,
   Route,
   TimeInterval,
 } from './config_types.ts';
 export { parseMatchers } from './matcher_text.ts';
 export type { WebhookConfig } from './notifiers/webhook.ts';
-export type { NotifierConfigs } from './receivers.ts';
+export type { NotifierConfigs, Receiver } from './receivers.ts';
+export type { AlertmanagerConfig } from './whole_config.ts';

@@ -18,13 +18,9 @@ import { type Pending, secretUrl } from './config_common.ts';
 import { globalConfig } from './config_global.ts';
 import { namedIntervals } from './config_intervals.ts';
 import { inhibitRule, type PlacedRoute, route } from './config_routes.ts';
-import type {
-  AlertmanagerConfig,
-  AlertmanagerGlobalConfig,
-  NamedTimeInterval,
-  Receiver,
-} from './config_types.ts';
-import { type NotifierConfigs, notifiersByName } from './receivers.ts';
+import type { AlertmanagerGlobalConfig, NamedTimeInterval } from './config_types.ts';
+import { type NotifierConfigs, notifiersByName, type Receiver } from './receivers.ts';
+import type { AlertmanagerConfig } from './whole_config.ts';
 
 const { field, string, bool, int, float, duration, list, map, optional } = decode;
 

@@ -7,9 +7,10 @@ import {
   type LoadedAlertmanagerConfig,
   parseAlertmanagerConfig,
 } from './config_decoders.ts';
-import type { AlertmanagerConfig, Route, TemplateFile } from './config_types.ts';
+import type { Route, TemplateFile } from './config_types.ts';
 import { NotificationTemplates } from './notifiers/templates.ts';
 import { notifiersOf } from './receivers.ts';
+import type { AlertmanagerConfig } from './whole_config.ts';
 
 interface Files {
   readText(path: string): Promise<string>;

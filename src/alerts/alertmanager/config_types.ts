@@ -1,7 +1,6 @@
 // What alertmanager.yml says once defaults are filled in and receivers have inherited from `global`. Plain
 // data that survives a structured clone.
 import type { HttpClientConfig, TlsConfig } from '../../lib/config/index.ts';
-import type { NotifierConfigs } from './receivers.ts';
 
 export interface MatcherConfig {
   readonly name: string;
@@ -72,12 +71,6 @@ export interface NamedTimeInterval {
   readonly timeIntervals: readonly TimeInterval[];
 }
 
-/** A named receiver: lists of integrations, empty where none is configured. */
-export interface Receiver extends NotifierConfigs {
-  readonly name: string;
-  readonly labels: Readonly<Record<string, string>>;
-}
-
 export interface AlertmanagerGlobalConfig {
   readonly resolveTimeoutMs: number;
   readonly httpConfig: HttpClientConfig;
@@ -126,17 +119,4 @@ export interface AlertmanagerGlobalConfig {
 export interface TemplateFile {
   readonly path: string;
   readonly text: string;
-}
-
-export interface AlertmanagerConfig {
-  readonly global: AlertmanagerGlobalConfig;
-  readonly route: Route;
-  readonly inhibitRules: readonly InhibitRule[];
-  readonly receivers: readonly Receiver[];
-  /** Template file globs, joined with the configuration file's directory. */
-  readonly templates: readonly string[];
-  /** The files that `templates` matched, in the order in which they override each other. */
-  readonly templateFiles?: readonly TemplateFile[];
-  /** `time_intervals` and the older `mute_time_intervals` together; names are unique. */
-  readonly timeIntervals: readonly NamedTimeInterval[];
 }

@@ -2,15 +2,9 @@
  * Decides whether a group must be notified now, from its last entry in the notification log, its firing and resolved
  * alerts, and the time. The reason appears in logs and metrics.
  */
-import type { LogEntry } from './notification_log.ts';
+import type { LogEntry, NotifyReason } from './notification_log.ts';
 import { isPartlyDelivered } from './partial_delivery.ts';
 
-export type NotifyReason =
-  | 'first notification'
-  | 'new alerts added'
-  | 'all alerts resolved'
-  | 'some alerts resolved'
-  | 'repeat interval elapsed';
 export type SkipReason = 'nothing was ever sent' | 'already sent';
 export type Decision =
   | { readonly notify: true; readonly reason: NotifyReason; readonly isRetry?: true }

@@ -6,8 +6,14 @@
  * key.
  */
 import { createHash } from 'node:crypto';
-import type { NotifyReason } from './dedup.ts';
 import { LogFormatError } from './errors.ts';
+
+export type NotifyReason =
+  | 'first notification'
+  | 'new alerts added'
+  | 'all alerts resolved'
+  | 'some alerts resolved'
+  | 'repeat interval elapsed';
 
 export const notificationLogVersion = 1;
 

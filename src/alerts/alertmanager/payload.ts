@@ -1,7 +1,6 @@
 /** The notification's data as receivers get it: Alertmanager's webhook message, version 4. */
 import { formatGoTime } from '../../lib/model/index.ts';
-import type { NotifyReason } from './dedup.ts';
-import type { NotifiedAlert } from './notification_log.ts';
+import type { NotifiedAlert, NotifyReason } from './notification_log.ts';
 
 export interface AlertPayload {
   readonly status: 'firing' | 'resolved';

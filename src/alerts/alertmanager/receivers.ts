@@ -3,6 +3,12 @@ import { hash } from 'node:crypto';
 import type { CommonConfig, Notifier } from './notifiers/notifier.ts';
 import * as registry from './notifiers/registry.ts';
 
+/** A named receiver: lists of integrations, empty where none is configured. */
+export interface Receiver extends NotifierConfigs {
+  readonly name: string;
+  readonly labels: Readonly<Record<string, string>>;
+}
+
 type Registry = typeof registry;
 type ConfigLists = {
   readonly [Name in keyof Registry as `${Name}Configs`]: readonly Parameters<Registry[Name]['send']>[0][];

@@ -1,5 +1,12 @@
 /** The size of a silence in Alertmanager's protobuf encoding, so that an existing size limit keeps its meaning. */
-import type { Silence } from './silence.ts';
+
+interface SizedSilence {
+  readonly id: string;
+  readonly createdBy: string;
+  readonly comment: string;
+  readonly matchers: readonly { name: string; value: string; isEqual: boolean; isRegex: boolean }[];
+  readonly annotations?: Readonly<Record<string, string>>;
+}
 
 /** Seconds and nanoseconds with their tags; within a few bytes for any time. */
 const timestampBytes = 14;
@@ -8,7 +15,13 @@ const sum = (sizes: readonly number[]): number => sizes.reduce((total, size) => 
 const nested = (bytes: number): number => 1 + Math.ceil(bytes.toString(2).length / 7) + bytes;
 const text = (value: string): number => (value === '' ? 0 : nested(Buffer.byteLength(value)));
 
-export function silenceSizeBytes({ id, createdBy, comment, matchers, annotations = {} }: Silence): number {
+export function silenceSizeBytes({
+  id,
+  createdBy,
+  comment,
+  matchers,
+  annotations = {},
+}: SizedSilence): number {
   const matcherSizes = matchers.map(({ name, value, isEqual, isRegex }) =>
     nested(text(name) + text(value) + (isEqual && !isRegex ? 0 : 2)),
   );

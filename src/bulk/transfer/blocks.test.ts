@@ -3,9 +3,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { crc32 } from 'node:zlib';
 import { seededRandom } from '../../lib/base/index.ts';
+import { VirtualClock } from '../../lib/base/testing/virtual_clock.ts';
 import { Labels, Matcher, type SeriesColumns, WriteBatchBuilder } from '../../lib/model/index.ts';
 import { encodeBlock, openStoreDirectory, PortableBlock } from '../../storage/tsdb/index.ts';
-import { ManualClock, storeOptions } from '../../storage/tsdb/testing/fixtures.ts';
+import { storeOptions } from '../../storage/tsdb/testing/fixtures.ts';
 import {
   downsampled,
   HistoryStore,
@@ -19,7 +20,7 @@ import { compareWithStored, storedSeries } from './stored_series.ts';
 
 const dayMs = 86_400_000;
 const nowMs = 100.5 * dayMs;
-const pausing = { clock: new ManualClock(nowMs), breathe: () => Promise.resolve() };
+const pausing = { clock: new VirtualClock(nowMs), breathe: () => Promise.resolve() };
 const day = { startMs: 90 * dayMs, lengthMs: dayMs };
 
 const seriesOf = (labels: Record<string, string>, times: ArrayLike<number>, value = 1): SeriesColumns => ({

@@ -5,12 +5,13 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { Registry } from 'prom-client';
 import { seededRandom, silentLogger, systemClock } from '../../lib/base/index.ts';
+import { VirtualClock } from '../../lib/base/testing/virtual_clock.ts';
 import { expandGlob, matchesWildcard } from './glob.ts';
 import { parseGroupList } from './group_list.ts';
 import { createDiscoveryMetrics, type DiscoveryMetrics } from './metrics.ts';
 import { createDiscovery } from './registry.ts';
 import type { TargetGroup } from './target_group.ts';
-import { groupTargets, ManualClock } from './testing/running.ts';
+import { groupTargets } from './testing/running.ts';
 
 const common = { log: silentLogger, random: seededRandom(1), version: '0' };
 
@@ -24,11 +25,11 @@ interface Running {
   /** Resolves with what is published once the published addresses are these. */
   until(addresses: string): Promise<readonly TargetGroup[]>;
   readonly metrics: DiscoveryMetrics;
-  readonly clock: ManualClock;
+  readonly clock: VirtualClock;
 }
 
 function run(context: TestContext, mechanism: 'file' | 'static', rest: object): Running {
-  const clock = new ManualClock();
+  const clock = new VirtualClock(Date.now());
   const metrics = createDiscoveryMetrics(new Registry());
   const discovery = createDiscovery({ mechanism, ...rest }, { ...common, clock, metrics });
   assert.ok(discovery !== undefined);
@@ -106,7 +107,7 @@ test('without a file system event, the refresh interval finds the change', async
 
   await mkdir(join(directory, 'later'));
   await writeFile(path, '[{"targets": ["one:1"]}]');
-  running.clock.ring();
+  running.clock.fireAll();
   await running.until('one:1');
 });
 
@@ -128,7 +129,7 @@ test('a directory that was removed and made again is watched again', async (cont
   });
   // Whatever it is doing, in the end it waits.
   while (!isFound) {
-    running.clock.ring();
+    running.clock.fireAll();
     await new Promise((resolve) => setImmediate(resolve));
   }
   await found;

@@ -1,8 +1,8 @@
 /** Decodes the Content-Encoding of a push. Snappy is the framing format here, unlike in remote write. */
+
 import { promisify } from 'node:util';
 import { gunzip } from 'node:zlib';
-import { uncompress } from 'snappyjs';
-import { ByteReader, errorText, type Pace } from '../../lib/base/index.ts';
+import { ByteReader, errorText, type Pace, snappyUncompress } from '../../lib/base/index.ts';
 import { maskedCrc32c } from '../../storage/disk/index.ts';
 import { PushError } from './errors.ts';
 import { runSteps, type Steps } from './steps.ts';
@@ -57,5 +57,5 @@ function readChunk(type: number, data: Buffer): Uint8Array {
   if (type === chunkTypes.plain) return data;
   if (type !== chunkTypes.compressed || new ByteReader(data).varint() > chunkBytesMax)
     throw new Error('unsupported chunk');
-  return uncompress(data);
+  return snappyUncompress(data, chunkBytesMax);
 }

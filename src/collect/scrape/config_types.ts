@@ -1,7 +1,14 @@
 // What a `scrape_configs` entry says, with everything inherited from `global` already filled in. Plain data:
 // it is read in the control thread and used in the shard workers, so it must survive a structured clone.
 import type { HttpClientConfig, RelabelConfig } from '../../lib/config/index.ts';
-import type { ScrapeFeatures } from './features.ts';
+
+/** What a job does beyond what its section of the configuration says. */
+export interface ScrapeFeatures {
+  /** A counter begins with a zero at its start time, where its target tells that. */
+  readonly startTimeZeroSamples: boolean;
+  /** Type and unit of a metric are labels of its series. */
+  readonly typeAndUnitLabels: boolean;
+}
 
 export type ScrapeProtocol =
   | 'PrometheusProto'

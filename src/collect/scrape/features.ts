@@ -1,14 +1,6 @@
 /** Names of --enable-feature that change how targets are scraped, and what they make of a job. */
-import type { ScrapeConfig } from './config_types.ts';
+import type { ScrapeConfig, ScrapeFeatures } from './config_types.ts';
 import { defaultProtocols, protoFirstProtocols } from './protocols.ts';
-
-/** What a job does beyond what its section of the configuration says. */
-export interface ScrapeFeatures {
-  /** A counter begins with a zero at its start time, where its target tells that. */
-  readonly startTimeZeroSamples: boolean;
-  /** Type and unit of a metric are labels of its series. */
-  readonly typeAndUnitLabels: boolean;
-}
 
 export const noScrapeFeatures: ScrapeFeatures = { startTimeZeroSamples: false, typeAndUnitLabels: false };
 

@@ -247,3 +247,14 @@ export class ByteReader {
     return new Uint32Array(this.raw(count * 4).slice().buffer);
   }
 }
+
+/** Unlike that of `Buffer.concat`, the result has a buffer of its own, so it can be transferred to another thread. */
+export function concatBytes(parts: readonly Uint8Array[]): Uint8Array<ArrayBuffer> {
+  const whole = new Uint8Array(parts.reduce((sum, { length }) => sum + length, 0));
+  let at = 0;
+  for (const part of parts) {
+    whole.set(part, at);
+    at += part.length;
+  }
+  return whole;
+}

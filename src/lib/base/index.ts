@@ -1,6 +1,6 @@
 export { AssertionError, assert } from './assert.ts';
 export { ByteBudget } from './byte_budget.ts';
-export { ByteFormatError, ByteReader, ByteWriter } from './bytes.ts';
+export { ByteFormatError, ByteReader, ByteWriter, concatBytes } from './bytes.ts';
 export { type Clock, delay, systemClock, type Timer } from './clock.ts';
 export { ClockSteps, wallOriginMs } from './clock_steps.ts';
 export { CodedError, errorText } from './errors.ts';
@@ -25,4 +25,6 @@ export { ProtobufCursor, Wire } from './protobuf_cursor.ts';
 export { type Random, seededRandom, shuffle, systemRandom } from './random.ts';
 export { type Observations, poolQuantiles, RecentSummary } from './recent_summary.ts';
 export { hostOfServerName, serverNameOf } from './server_name.ts';
+export { snappyCompress } from './snappy/compress.ts';
+export { SnappySizeError, snappyUncompress } from './snappy/uncompress.ts';
 export { atOnce, endsStep, inSlices, type Steps, sortInSteps } from './steps.ts';

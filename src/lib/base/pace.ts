@@ -109,19 +109,29 @@ export function nextTurn(clock: Clock): Promise<void> {
   return turnsOf(clock).next(Rank.young);
 }
 
+/** The slices of work whose caller decides how it waits for its turn. A `breathe` that rejects ends the work. */
+interface Slicing {
+  readonly sliceMs: number;
+  readonly breathe: () => Promise<void>;
+}
+
 export class Pace {
   readonly #clock: Clock;
-  readonly #signal: AbortSignal;
+  readonly #control: AbortSignal | Slicing;
   readonly #isUrgent: boolean;
   #sliceEndMs: number;
   #slices = 0;
+  #sharedPause: Promise<void> | undefined;
 
   /** Urgent work has a schedule to keep: scrapes, writes and rules. It goes ahead of all other work. */
-  constructor(clock: Clock, signal: AbortSignal, isUrgent = false) {
+  constructor(clock: Clock, signal: AbortSignal, isUrgent?: boolean);
+  constructor(clock: Clock, slicing: Slicing);
+  constructor(clock: Clock, control: AbortSignal | Slicing, isUrgent = false) {
     this.#clock = clock;
-    this.#signal = signal;
+    this.#control = control;
     this.#isUrgent = isUrgent;
-    this.#sliceEndMs = isUrgent ? turnsOf(clock).urgentSliceEndMs() : turnsOf(clock).firstSliceEndMs();
+    if ('breathe' in control) this.#sliceEndMs = clock.monotonicMs() + control.sliceMs;
+    else this.#sliceEndMs = isUrgent ? turnsOf(clock).urgentSliceEndMs() : turnsOf(clock).firstSliceEndMs();
   }
 
   /** Whether the slice is used up; then `pause` is due. */
@@ -131,8 +141,20 @@ export class Pace {
 
   /** Rejects with the signal's reason. */
   async pause(): Promise<void> {
-    await turnsOf(this.#clock).next(this.#isUrgent ? Rank.urgent : rankAfter(this.#slices++));
-    this.#signal.throwIfAborted();
-    this.#sliceEndMs = this.#clock.monotonicMs() + sliceMs;
+    const control = this.#control;
+    if ('breathe' in control) await control.breathe();
+    else {
+      await turnsOf(this.#clock).next(this.#isUrgent ? Rank.urgent : rankAfter(this.#slices++));
+      control.throwIfAborted();
+    }
+    this.#sliceEndMs = this.#clock.monotonicMs() + ('breathe' in control ? control.sliceMs : sliceMs);
+    this.#sharedPause = undefined;
+  }
+
+  /** Undefined within the slice. Concurrent callers share one pause, and the slice after it. */
+  pauseIfDue(): Promise<void> | undefined {
+    if (!this.due) return undefined;
+    this.#sharedPause ??= this.pause();
+    return this.#sharedPause;
   }
 }

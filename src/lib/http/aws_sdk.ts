@@ -7,8 +7,28 @@ import { SignatureV4 } from '@smithy/signature-v4';
 import type { Clock } from '../base/index.ts';
 import type { SigV4Config } from '../config/index.ts';
 import { type CredentialProvider, unexpired } from './aws_credentials.ts';
-import type { AwsRequest, AwsSigner } from './sigv4.ts';
 import { trustSystemRoots } from './system_roots.ts';
+
+export interface AwsRequest {
+  readonly method: string;
+  readonly url: string;
+  readonly headers: Readonly<Record<string, string>>;
+  readonly body?: string | Uint8Array;
+}
+
+export interface AwsSigner {
+  /** From the configuration, the environment or the profile. */
+  readonly region: string;
+  /** `AWS_ENDPOINT_URL_<SERVICE>`, `AWS_ENDPOINT_URL`, or the service's regional endpoint. */
+  readonly endpoint: string;
+  /** For a client of the AWS SDK, which signs by itself. */
+  credentials(signal: AbortSignal): ReturnType<CredentialProvider>;
+  /**
+   * Returns the request's headers with the signature. Temporary credentials are cached and renewed before they expire.
+   * Rejects rather than sign with expired ones.
+   */
+  sign(request: AwsRequest, signal: AbortSignal): Promise<Record<string, string>>;
+}
 
 /** Without a logger the SDK prints a failed renewal to the console. It is reported once the credentials expire. */
 const logger = { debug() {}, info() {}, warn() {}, error() {} };

@@ -1,4 +1,5 @@
 export { AwsCredentialsError } from './aws_credentials.ts';
+export type { AwsSigner } from './aws_sdk.ts';
 export { Dialer, isForwarded } from './dialer.ts';
 export { type Connections, type HttpConnections, openDispatcher, proxyServerFor } from './dispatcher.ts';
 export { BodyBeginning, type Reply, type TakeChunk } from './exchange.ts';
@@ -13,7 +14,7 @@ export { retryAfterMs } from './retry_after.ts';
 export { readSecret } from './secret.ts';
 export { secretReferenceWarnings } from './secret_references.ts';
 export { type OutgoingRequest, send, shownUrl } from './send.ts';
-export { type AwsSigner, createAwsSigner } from './sigv4.ts';
+export { createAwsSigner } from './sigv4.ts';
 export { statusText } from './status.ts';
 export { trustSystemRoots } from './system_roots.ts';
 export { tlsOptions } from './tls.ts';

@@ -31,12 +31,8 @@ export type { CallContext, NodeHandlers } from './grpc/grpc_service.ts';
 export { NodeServer } from './grpc/node_server.ts';
 export { loadCredentials } from './grpc/tls.ts';
 export { type ClusterIdentity, clusterIdMismatch } from './identity.ts';
-export {
-  type ListenerDeps,
-  type ListenerOptions,
-  openListener,
-  type WorkerListener,
-} from './open_listener.ts';
+export type { ListenerDeps, ListenerOptions, WorkerListener } from './listener_types.ts';
+export { openListener } from './open_listener.ts';
 export { PeerClient } from './peer_client.ts';
 export { LogThrottle } from './throttled_log.ts';
 export type { ClusterTlsFiles } from './tls_files.ts';

@@ -1,6 +1,7 @@
 /** The executor's side of a query: runs a payload over the requested shards of a worker. */
+
 import { inSlices } from '../../lib/base/index.ts';
-import type { Labels, Matcher, PastChangeList } from '../../lib/model/index.ts';
+import type { Matcher } from '../../lib/model/index.ts';
 import {
   bytesOfSeries,
   type Engine,
@@ -12,24 +13,11 @@ import {
   MemoryLimitError,
   type Storage,
 } from '../promql/index.ts';
-import { type ExemplarSeries, encodeExemplars } from './exemplars.ts';
+import { encodeExemplars } from './exemplars.ts';
+import type { LocalShards } from './local_shards.ts';
 import { decodePayload, encodePastChanges, encodeStrings, matchersOf, selectRequestOf } from './payload.ts';
 import { presenceIn } from './presence.ts';
-import type { LabelLists } from './replicas.ts';
 import { scopedShards } from './scoped_shards.ts';
-
-/** What an executor needs of the shards it answers for. */
-export interface LocalShards extends Storage, LabelLists {
-  /** The first `limit` in order at most; 0: all. */
-  series(matchers: readonly Matcher[], fromMs: number, toMs: number, limit: number): Promise<Labels[]>;
-  exemplars(
-    anyOf: readonly (readonly Matcher[])[],
-    fromMs: number,
-    toMs: number,
-  ): Promise<readonly ExemplarSeries[]>;
-  /** Covers all shards of this thread. */
-  readonly pastChanges: PastChangeList;
-}
 
 export interface ExecutionContext {
   readonly engine: Engine;

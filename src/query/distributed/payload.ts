@@ -1,4 +1,5 @@
 /** The payloads of read requests (proto/torchring/v1/query.proto) to and from bytes. */
+
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
 import {
   type ExecutePayload,
@@ -8,7 +9,7 @@ import {
   type SelectPart,
   StringListSchema,
 } from '../../../proto/gen/torchring/v1/query_pb.ts';
-import { ByteWriter } from '../../lib/base/index.ts';
+import { ByteWriter, concatBytes } from '../../lib/base/index.ts';
 import { Matcher, type MatchType, type PastChangeList } from '../../lib/model/index.ts';
 import type { HistogramUse, SelectRequest } from '../promql/index.ts';
 
@@ -212,8 +213,5 @@ export function withScope(payload: Uint8Array, scope: readonly (readonly Matcher
     scope: scope.map((one) => ({ matchers: matcherInits(one) })),
   });
   const suffix = toBinary(ExecutePayloadSchema, message);
-  const joined = new Uint8Array(payload.length + suffix.length);
-  joined.set(payload);
-  joined.set(suffix, payload.length);
-  return joined;
+  return concatBytes([payload, suffix]);
 }

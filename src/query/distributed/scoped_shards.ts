@@ -12,8 +12,8 @@ import {
   type SeriesScope,
 } from '../../lib/model/index.ts';
 import type { SelectRequest, Storage } from '../promql/index.ts';
-import type { LocalShards } from './executor.ts';
 import type { ExternalSeries, ExternalSources } from './external_series.ts';
+import type { LocalShards } from './local_shards.ts';
 import type { OpenShards } from './replicas.ts';
 
 /** A compiled `SeriesScope`, with at least one selector. */

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { type Clock, systemClock, type Timer } from '../../lib/base/index.ts';
+import { type Clock, systemClock } from '../../lib/base/index.ts';
+import { VirtualClock } from '../../lib/base/testing/virtual_clock.ts';
 import { FloatHistogram, Labels, type SeriesColumns } from '../../lib/model/index.ts';
 import { Engine } from './engine.ts';
 import type { QueryError } from './errors.ts';
@@ -142,32 +143,11 @@ test('a query that would hold too many samples fails', async () => {
   assert.equal(error.errorType, 'execution');
 });
 
-/** Advances only when told to. */
-class HandClock implements Clock {
-  readonly #timers: { atMs: number; run: () => void }[] = [];
-  #now = 0;
-  nowMs(): number {
-    return this.#now;
-  }
-  monotonicMs(): number {
-    return this.#now;
-  }
-  after(delayMs: number, run: () => void): Timer {
-    const timer = { atMs: this.#now + delayMs, run };
-    this.#timers.push(timer);
-    return { cancel: () => void this.#timers.splice(this.#timers.indexOf(timer), 1) };
-  }
-  advance(ms: number): void {
-    this.#now += ms;
-    for (const timer of this.#timers.filter(({ atMs }) => atMs <= this.#now)) timer.run();
-  }
-}
-
 const hanging: Storage = { select: () => new Promise(() => {}) };
 const anInstant = { startMs: 0, endMs: 0, stepMs: 0, instant: true };
 
 test('a storage that does not answer is given up on at the deadline', async () => {
-  const clock = new HandClock();
+  const clock = new VirtualClock(0);
   const running = errorOf(engine({ clock }).evaluate('x', anInstant, { storage: hanging }, never));
   clock.advance(limits.timeoutMs);
   const error = await running;

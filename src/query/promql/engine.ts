@@ -28,7 +28,8 @@ import {
 } from './eval/values.ts';
 import { evaluateRange, moveWindow, Window } from './eval/windows.ts';
 import { typeOf } from './parse/check.ts';
-import { type ParserOptions, parseExpr } from './parse/parser.ts';
+import type { ParserOptions } from './parse/expression_parser.ts';
+import { parseExpr } from './parse/parser.ts';
 import { type AggregateExpr, type Expr, unwrapParens } from './parse/tree.ts';
 import { type Charge, queryMemory } from './query_memory.ts';
 import { InstantVector, instantValue, rangeValue, sortedByLabels } from './result.ts';

@@ -9,9 +9,11 @@ export {
   QueryTimeoutError,
   TooManySamplesError,
 } from './errors.ts';
+export type { ValueType } from './functions/signatures.ts';
 export { type FunctionName, type FunctionSignature, functionSignatures } from './functions/signatures.ts';
 export { typeOf } from './parse/check.ts';
-export { type ParserOptions, parseExpr } from './parse/parser.ts';
+export type { ParserOptions } from './parse/expression_parser.ts';
+export { parseExpr } from './parse/parser.ts';
 export { prettyExpr } from './parse/pretty.ts';
 export { printExpr } from './parse/print.ts';
 export { parseSelector, type SelectorOptions } from './parse/selector.ts';
@@ -33,7 +35,6 @@ export type {
   StringLiteral,
   SubqueryExpr,
   UnaryExpr,
-  ValueType,
   VectorMatching,
   VectorSelector,
 } from './parse/tree.ts';

@@ -2,7 +2,7 @@
  * What the API asks beside queries: series, label names and values, exemplars over the cluster, and expressions laid out
  * or as trees. The answers' texts are made here, in slices, so that neither a scrape nor the control thread waits for them.
  */
-import type { Clock } from '../../lib/base/index.ts';
+import { type Clock, concatBytes } from '../../lib/base/index.ts';
 import type { Labels } from '../../lib/model/index.ts';
 import {
   type ExternalSources,
@@ -149,7 +149,7 @@ export class Lookups {
       sliceEndMs = this.#clock.monotonicMs() + sliceMs;
     }
     pieces.push(encoder.encode(`${piece}]`));
-    return joined(pieces);
+    return concatBytes(pieces);
   }
 }
 
@@ -157,16 +157,6 @@ function labelsJson(labels: Labels): string {
   let text = '';
   for (const [name, value] of labels) text += `,${JSON.stringify(name)}:${JSON.stringify(value)}`;
   return `{${text.slice(1)}}`;
-}
-
-function joined(pieces: readonly Uint8Array[]): Uint8Array<ArrayBuffer> {
-  const whole = new Uint8Array(pieces.reduce((sum, { length }) => sum + length, 0));
-  let at = 0;
-  for (const piece of pieces) {
-    whole.set(piece, at);
-    at += piece.length;
-  }
-  return whole;
 }
 
 /** Throws IncompleteResultError if partial responses are not allowed. */

@@ -3,7 +3,7 @@
  * takes it, each piece in a few milliseconds, so that a large answer holds up nothing and is never in memory whole. What
  * was selected is, until its last piece is out.
  */
-import { type Clock, CodedError, errorText } from '../../lib/base/index.ts';
+import { type Clock, CodedError, concatBytes, errorText } from '../../lib/base/index.ts';
 import { type SeriesColumns, seriesWithin } from '../../lib/model/index.ts';
 import {
   decodeReadRequest,
@@ -90,7 +90,7 @@ export class RemoteReads {
       throw error;
     }
     if (isLast) this.#sessions.delete(id);
-    return { bytes: joined(parts, bytes), isLast };
+    return { bytes: parts.length === 1 ? (parts[0] as Uint8Array) : concatBytes(parts), isLast };
   }
 
   /** Forgets an answer. */
@@ -144,16 +144,4 @@ function refusalOf(error: unknown): RemoteReadStart {
     error instanceof RemoteRequestError || (error instanceof CodedError && badCodes.includes(error.code));
   const status = isBad ? 400 : error instanceof CodedError ? 503 : 500;
   return { type: 'refused', status, message: errorText(error) };
-}
-
-function joined(parts: readonly Uint8Array[], bytes: number): Uint8Array {
-  const [only] = parts;
-  if (parts.length === 1 && only !== undefined) return only;
-  const all = new Uint8Array(bytes);
-  let at = 0;
-  for (const part of parts) {
-    all.set(part, at);
-    at += part.length;
-  }
-  return all;
 }

@@ -2,7 +2,7 @@
  * A query's answer as bytes of JSON: made series by series, so that other work of the worker goes on and a client that has
  * gone away is noticed, and bounded: a result is no larger than the memory that its query may take.
  */
-import { type Clock, Pace } from '../../lib/base/index.ts';
+import { type Clock, concatBytes, Pace } from '../../lib/base/index.ts';
 import { type Charge, MemoryLimitError, type QueryResult, resultBlocks } from '../promql/index.ts';
 
 const encoder = new TextEncoder();
@@ -42,15 +42,5 @@ export async function responseJson(
     end += `,${JSON.stringify(name)}:${JSON.stringify(value)}`;
   add(encoder.encode(`${end}}`));
   charge?.(bytes);
-  return joined(blocks, bytes);
-}
-
-function joined(blocks: readonly Uint8Array[], bytes: number): Uint8Array<ArrayBuffer> {
-  const whole = new Uint8Array(bytes);
-  let at = 0;
-  for (const block of blocks) {
-    whole.set(block, at);
-    at += block.length;
-  }
-  return whole;
+  return concatBytes(blocks);
 }

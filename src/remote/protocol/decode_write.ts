@@ -9,7 +9,7 @@ import { exemplarLabels, Labels, TextCache, type WriteBatch } from '../../lib/mo
 import { knownFields } from './known_fields.ts';
 import { ProtoReader } from './proto_reader.ts';
 import { readExemplar, readMetadata } from './read_extras.ts';
-import { snappyUncompress } from './snappy.ts';
+import { uncompressBody } from './snappy.ts';
 import { type DecodedRemoteWrite, nameFault, sortedLabels, WriteAssembly } from './write_assembly.ts';
 
 /** Uncompressed bodies up to this size share one buffer. */
@@ -54,7 +54,7 @@ export class RemoteWriteDecoder {
 
   /** Throws RemoteRequestError: `snappy_corrupt`, `message_malformed`, `request_too_large`. */
   decode(body: Uint8Array): DecodedRemoteWrite {
-    const bytes = snappyUncompress(body, this.#options.sizeMax, this.#scratch);
+    const bytes = uncompressBody(body, this.#options.sizeMax, this.#scratch);
     if (bytes.buffer !== this.#scratch.buffer && bytes.length <= scratchBytesMax) this.#scratch = bytes;
     return this.decodeRequest(bytes);
   }

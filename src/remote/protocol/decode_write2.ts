@@ -10,7 +10,7 @@ import type { RemoteWriteOptions } from './decode_write.ts';
 import { knownFields } from './known_fields.ts';
 import { ProtoReader } from './proto_reader.ts';
 import { metricTypes } from './read_extras.ts';
-import { snappyUncompress } from './snappy.ts';
+import { uncompressBody } from './snappy.ts';
 import { SymbolCache } from './symbol_cache.ts';
 import { type DecodedRemoteWrite, nameFault, sortedLabels, WriteAssembly } from './write_assembly.ts';
 
@@ -70,7 +70,7 @@ export class RemoteWrite2Decoder {
 
   /** Throws RemoteRequestError: `snappy_corrupt`, `message_malformed`, `request_too_large`. */
   decode(body: Uint8Array): DecodedRemoteWrite {
-    const bytes = snappyUncompress(body, this.#options.sizeMax, this.#scratch);
+    const bytes = uncompressBody(body, this.#options.sizeMax, this.#scratch);
     if (bytes.buffer !== this.#scratch.buffer && bytes.length <= scratchBytesMax) this.#scratch = bytes;
     return this.decodeRequest(bytes);
   }

@@ -19,8 +19,6 @@ export {
 } from './read/request.ts';
 export { SampledResponse } from './read/samples.ts';
 export * from './settings.ts';
-export { snappyUncompress } from './snappy.ts';
-export { snappyCompress } from './snappy_compress.ts';
 export type { DecodedRemoteWrite } from './write_assembly.ts';
 export { writeHistogram as writeRemoteHistogram } from './write_histogram.ts';
 export { admission, admitBatch, type WriteRules } from './write_rules.ts';

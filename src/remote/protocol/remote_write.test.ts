@@ -3,10 +3,10 @@ import { test } from 'node:test';
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
 import fc from 'fast-check';
 import { WriteRequestSchema } from '../../../proto/gen/prometheus/remote_pb.ts';
+import { snappyCompress } from '../../lib/base/index.ts';
 import { Labels, type WriteBatch } from '../../lib/model/index.ts';
 import { RemoteWriteDecoder } from './decode_write.ts';
 import { RemoteRequestError } from './errors.ts';
-import { snappyCompress } from './snappy_compress.ts';
 import { encodeRemoteWrite, encodeWriteRequest } from './testing/encode_write.ts';
 import type { DecodedRemoteWrite } from './write_assembly.ts';
 

@@ -3,10 +3,10 @@ import { test } from 'node:test';
 import { create, type MessageInitShape, toBinary } from '@bufbuild/protobuf';
 import fc from 'fast-check';
 import { RequestSchema, type TimeSeriesSchema } from '../../../proto/gen/io/prometheus/write/v2/types_pb.ts';
+import { snappyCompress } from '../../lib/base/index.ts';
 import { CounterResetHint, type Labels } from '../../lib/model/index.ts';
 import { RemoteWrite2Decoder } from './decode_write2.ts';
 import { RemoteRequestError } from './errors.ts';
-import { snappyCompress } from './snappy_compress.ts';
 import type { DecodedRemoteWrite } from './write_assembly.ts';
 
 const options = { sizeMax: 1 << 20, hashSeed: 1 };

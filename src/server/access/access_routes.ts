@@ -13,9 +13,9 @@ import {
 } from '../api/index.ts';
 import { type AccessControl, sendDenial } from './access_control.ts';
 import type { Access } from './access_file.ts';
-import type { Identity } from './authenticator.ts';
 import { originOf, readCookie, sessionCookie, setCookie } from './cookies.ts';
 import { Denial } from './denial.ts';
+import type { Identity } from './identity.ts';
 import { keepLogin, takeLogin } from './pending_logins.ts';
 import { includes, lacksRole } from './permits.ts';
 import { sessionLifetimeMs } from './sessions.ts';

@@ -1,4 +1,5 @@
 /** Finds out who sent a request. An identity is looked up in the present access file each time, so a reload applies at once. */
+
 import type { TLSSocket } from 'node:tls';
 import type { FastifyRequest } from 'fastify';
 import { type Clock, CodedError } from '../../lib/base/index.ts';
@@ -6,24 +7,11 @@ import { alternativeNames, credentialsOf, type WebSettings } from '../web/index.
 import { type Access, anonymousName, type UserEntry } from './access_file.ts';
 import { readCookie, sessionCookie } from './cookies.ts';
 import { Denial } from './denial.ts';
+import type { Identity } from './identity.ts';
 import { OidcDiscovery } from './oidc_discovery.ts';
 import type { User } from './permits.ts';
 import type { Sessions } from './sessions.ts';
 import { sha256 } from './tokens.ts';
-
-/** What a credential proved. Sessions store it, so it holds no secret. */
-export type Identity =
-  | { readonly via: 'token'; readonly sha256: string }
-  /** `hashDigest` ends the session when the password changes. */
-  | { readonly via: 'password'; readonly name: string; readonly hashDigest: string }
-  | { readonly via: 'certificate'; readonly names: readonly string[] }
-  | {
-      readonly via: 'oidc';
-      readonly name: string;
-      readonly issuer: string;
-      readonly groups: readonly string[];
-      readonly noGroupReason?: string;
-    };
 
 export interface Caller extends User {
   /** `bearer` is the only credential that a browser does not add by itself. */

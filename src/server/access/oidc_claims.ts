@@ -1,7 +1,7 @@
 /** Reads a user's name and groups from the claims of an OpenID Connect provider. */
 import type { OidcSettings } from './access_file.ts';
-import type { Identity } from './authenticator.ts';
 import { Denial } from './denial.ts';
+import type { Identity } from './identity.ts';
 
 export type Claims = Readonly<Record<string, unknown>>;
 

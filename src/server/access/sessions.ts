@@ -1,6 +1,6 @@
 /** Logins of the web UI. The cookie is a random token; the cluster stores its hash with what the login proved. */
 import type { Clock } from '../../lib/base/index.ts';
-import type { Identity } from './authenticator.ts';
+import type { Identity } from './identity.ts';
 import type { SharedRecords } from './shared_records.ts';
 import { newToken, sha256 } from './tokens.ts';
 

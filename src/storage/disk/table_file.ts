@@ -2,8 +2,7 @@
  * Verifies a LevelDB table file (doc/table_format.md in its sources) and builds a replacement without its damaged blocks.
  * classic-level never verifies block checksums, and one block that LevelDB cannot parse makes every later write fail.
  */
-import { uncompress } from 'snappyjs';
-import { ByteFormatError, ByteReader, ByteWriter } from '../../lib/base/index.ts';
+import { ByteFormatError, ByteReader, ByteWriter, snappyUncompress } from '../../lib/base/index.ts';
 import { maskedCrc32c } from './crc32c.ts';
 
 const footerBytes = 48;
@@ -99,7 +98,7 @@ function isIntact(file: Buffer, { offset, size }: Handle): boolean {
 /** The entries of an intact block whose values point to other blocks. */
 function entriesOf(file: Buffer, { offset, size }: Handle): { key: Uint8Array; handle: Handle }[] {
   const stored = file.subarray(offset, offset + size);
-  const block = file[offset + size] === 0 ? stored : Buffer.from(uncompress(stored));
+  const block = file[offset + size] === 0 ? stored : Buffer.from(snappyUncompress(stored, Infinity));
   const restarts = block.readUInt32LE(block.length - 4);
   const reader = new ByteReader(block.subarray(0, restarts === 0 ? 0 : -4 * (restarts + 1)));
   const entries = [];

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';
-import { VirtualClock } from '../../lib/runtime/testing/virtual_clock.ts';
+import { VirtualClock } from '../../lib/base/testing/virtual_clock.ts';
 import { RetentionMonitor } from './retention_monitor.ts';
 
 test('a change of the members polls only peers that are new, restarted or have not reported', async () => {

@@ -9,13 +9,19 @@ import type { ActorRef } from '../../lib/runtime/index.ts';
 import type { ClusterView, ControlMessage } from '../shards/index.ts';
 import type { BlockCopy } from '../tsdb/index.ts';
 import { encodeFrames } from './frames.ts';
-import type { CatchUp, Effect, Event, Follower } from './machine/state.ts';
-import { isAwaited, isInSync } from './machine/state.ts';
+import {
+  type CatchUp,
+  type Effect,
+  type Event,
+  type Follower,
+  isAwaited,
+  isInSync,
+} from './machine/state.ts';
 import { needsCatchUp } from './machine/stream.ts';
 import type { Moves } from './moves.ts';
 import { type Delivery, PeerLink } from './peer_link.ts';
+import type { RunningReplica } from './replica_messages.ts';
 import { type BlockDeps, sendBlock } from './sent_blocks.ts';
-import type { RunningReplica } from './shard_actor.ts';
 
 /** A replica that rejoins right after a timeout is overloaded rather than down, so its timeout doubles. */
 const timeoutMs = { first: 2_000, max: 8_000, resetAfter: 5 * 60_000 } as const;

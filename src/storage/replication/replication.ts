@@ -6,8 +6,9 @@ import type { ActorRef, ActorSystem } from '../../lib/runtime/index.ts';
 import type { ClusterView, HostedShards } from '../shards/index.ts';
 import { assertTableFollows } from './invariants.ts';
 import { isInSync } from './machine/state.ts';
+import type { ReplicaMessage, RunningReplica } from './replica_messages.ts';
 import { type Followed, type PeerDeps, ReplicaPeer } from './replica_peer.ts';
-import { type ReplicaMessage, type RunningReplica, shardProps } from './shard_actor.ts';
+import { shardProps } from './shard_actor.ts';
 
 const tickMs = 250;
 const samplePositionsMs = 10_000;

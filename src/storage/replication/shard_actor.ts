@@ -6,34 +6,28 @@
  * A violated invariant restarts the actor with a fresh state, as after a restart of its worker. A store whose head and
  * WAL disagree is escalated, and so is an actor that keeps failing: the worker restarts and replays the WAL.
  */
+
 import { CodedError, type Counter, delay, errorText, type Logger } from '../../lib/base/index.ts';
 import { WriteBatchBuilder } from '../../lib/model/index.ts';
 import type { ActorContext, ActorProps, ActorRef, Behavior, ReplyTo } from '../../lib/runtime/index.ts';
-import type { ClusterView, ShardMessage } from '../shards/index.ts';
-import { actorErrorCodes, notOwnerError, tableValidMs } from '../shards/index.ts';
+import { actorErrorCodes, type ClusterView, notOwnerError, tableValidMs } from '../shards/index.ts';
 import { type BlockCopy, FatalStoreError, type ShardStore } from '../tsdb/index.ts';
 import { runCatchUp } from './catch_up.ts';
 import { FrameReceiver } from './frame_receiver.ts';
-import { type FrameStatus, frameOf, type ReplicaFrame } from './frames.ts';
-import type { Effect, Event, Follower, ReplicaState, Sent } from './machine/state.ts';
-import { createState, isAwaited } from './machine/state.ts';
+import { frameOf } from './frames.ts';
+import {
+  createState,
+  type Effect,
+  type Event,
+  type Follower,
+  isAwaited,
+  type ReplicaState,
+  type Sent,
+} from './machine/state.ts';
 import { step } from './machine/step.ts';
 import type { Delivery } from './peer_link.ts';
+import type { ReplicaMessage, RunningReplica } from './replica_messages.ts';
 import type { ReplicaPeer } from './replica_peer.ts';
-
-export type ReplicaMessage =
-  | ShardMessage
-  /** From the shard's owner, or a handoff to it. */
-  | { readonly type: 'frames'; readonly frames: ReplicaFrame[]; readonly replyTo: ReplyTo<FrameStatus> }
-  /** Without an event, it only makes the actor look at the cluster view. */
-  | { readonly type: 'event'; readonly event?: Event }
-  | { readonly type: 'failed'; readonly error: unknown };
-
-/** A running actor. Only the actor changes its state. */
-export interface RunningReplica {
-  readonly state: ReplicaState;
-  readonly actor: ActorRef<ReplicaMessage>;
-}
 
 export interface ShardActorDeps {
   readonly view: ClusterView;

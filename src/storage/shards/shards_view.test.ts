@@ -1,15 +1,16 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Pace } from '../../lib/base/index.ts';
+import { VirtualClock } from '../../lib/base/testing/virtual_clock.ts';
 import { Labels, PartMemory, PastChanges, WriteBatchBuilder } from '../../lib/model/index.ts';
 import { openStoreDirectory } from '../tsdb/index.ts';
-import { ManualClock, storeOptions } from '../tsdb/testing/fixtures.ts';
+import { storeOptions } from '../tsdb/testing/fixtures.ts';
 import { MemoryDisk } from '../tsdb/testing/memory_engine.ts';
 import { ShardGroups } from './shard_groups.ts';
 import { ShardsView } from './shards_view.ts';
 
 test('a large selection pauses between shards, and reports a replica that is removed meanwhile', async (context) => {
-  const clock = new ManualClock(1000);
+  const clock = new VirtualClock(1000);
   const directory = await openStoreDirectory(
     '',
     storeOptions({ openEngine: new MemoryDisk().openEngine, clock }),

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { seededRandom, systemClock } from '../../lib/base/index.ts';
+import { VirtualClock } from '../../lib/base/testing/virtual_clock.ts';
 import {
   FloatHistogram,
   Labels,
@@ -14,7 +15,7 @@ import {
 } from '../../lib/model/index.ts';
 import { Engine, type Storage } from '../../query/promql/index.ts';
 import { openStoreDirectory } from '../tsdb/index.ts';
-import { ManualClock, storeOptions } from '../tsdb/testing/fixtures.ts';
+import { storeOptions } from '../tsdb/testing/fixtures.ts';
 import { MemoryDisk } from '../tsdb/testing/memory_engine.ts';
 import { ShardGroups } from './shard_groups.ts';
 import { ShardsView } from './shards_view.ts';
@@ -31,7 +32,7 @@ setStaleNaN(stale, 0);
 type Value = number | 'stale' | 'histogram';
 
 async function openWorld(context: TestContext) {
-  const clock = new ManualClock(nowMs);
+  const clock = new VirtualClock(nowMs);
   const options = storeOptions({ openEngine: new MemoryDisk().openEngine, clock });
   const directory = await openStoreDirectory('', options);
   context.after(() => directory.close());

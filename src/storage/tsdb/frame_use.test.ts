@@ -3,11 +3,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Registry } from 'prom-client';
 import { seededRandom, silentLogger } from '../../lib/base/index.ts';
+import { VirtualClock } from '../../lib/base/testing/virtual_clock.ts';
 import { type FsyncPolicy, GroupCommit } from './group_commit.ts';
 import { tsdbMetrics } from './metrics.ts';
 import { ReopenableEngine } from './reopenable_engine.ts';
 import { diskError, FaultyDisk } from './testing/faulty_disk.ts';
-import { ManualClock } from './testing/fixtures.ts';
 import { MemoryDisk } from './testing/memory_engine.ts';
 
 const keyOf = (number: number): Uint8Array => Uint8Array.of(0, 1, number >> 8, number & 0xff);
@@ -17,7 +17,7 @@ const turn = (): Promise<void> => new Promise((done) => setImmediate(done));
 async function openCommit(fsync: FsyncPolicy) {
   const memory = new MemoryDisk();
   const disk = new FaultyDisk(memory.openEngine);
-  const clock = new ManualClock();
+  const clock = new VirtualClock(0);
   const engine = await ReopenableEngine.open('', disk.openEngine);
   const metrics = tsdbMetrics(new Registry());
   const commit = new GroupCommit({ engine, path: '', fsync, clock, log: silentLogger, metrics });

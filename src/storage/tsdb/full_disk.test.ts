@@ -6,9 +6,10 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
+import { VirtualClock } from '../../lib/base/testing/virtual_clock.ts';
 import type { ShardStore } from './shard/shard_store.ts';
 import { openStoreDirectory } from './shard/store_directory.ts';
-import { batchOf, ManualClock, storeOptions } from './testing/fixtures.ts';
+import { batchOf, storeOptions } from './testing/fixtures.ts';
 import { testedEngines } from './testing/tested_engines.ts';
 import { advanceUntil, LogSpy } from './testing/trouble_suite.ts';
 
@@ -59,7 +60,7 @@ for (const { name, skip, withFolder } of testedEngines.filter((one) => one.name 
         const path = join(mountPoint, name);
         const ballast = join(mountPoint, 'ballast');
         writeFileSync(ballast, Buffer.alloc(ballastBytes, 1));
-        const clock = new ManualClock();
+        const clock = new VirtualClock(0);
         const spy = new LogSpy();
         const options = storeOptions({ openEngine, clock, log: spy.logger, fsync: 'interval' });
         const directory = await openStoreDirectory(path, options);

@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Registry } from 'prom-client';
+import { VirtualClock } from '../../lib/base/testing/virtual_clock.ts';
 import { openStoreDirectory } from './shard/store_directory.ts';
 import { diskError, FaultyDisk } from './testing/faulty_disk.ts';
-import { batchOf, ManualClock, storeOptions } from './testing/fixtures.ts';
+import { batchOf, storeOptions } from './testing/fixtures.ts';
 import { MemoryDisk } from './testing/memory_engine.ts';
 
 const now = { epoch: 1, nowMs: 10_000 };
@@ -28,7 +29,7 @@ test('the appends of one tick, over all shards, are one write', async () => {
 
 test('appends that may wait go with the next write that does not, or a quarter of a second later', async () => {
   const disk = new MemoryDisk();
-  const clock = new ManualClock();
+  const clock = new VirtualClock(0);
   const directory = await openStoreDirectory('', storeOptions({ openEngine: disk.openEngine, clock }));
   const shard = await directory.openShard(1);
   disk.writes.length = 0;
@@ -54,7 +55,7 @@ test('appends that may wait go with the next write that does not, or a quarter o
   const last = append(5000, waiting);
   await directory.close();
   await last;
-  assert.equal(clock.timerCount, 0);
+  assert.equal(clock.pending, 0);
 });
 
 test('always: what was acknowledged survives a power cut', async () => {
@@ -69,7 +70,7 @@ test('always: what was acknowledged survives a power cut', async () => {
 
 test('interval: a power cut costs at most what was written within a second', async () => {
   const disk = new MemoryDisk();
-  const clock = new ManualClock();
+  const clock = new VirtualClock(0);
   const options = storeOptions({ openEngine: disk.openEngine, fsync: 'interval', clock });
   const directory = await openStoreDirectory('', options);
   const shard = await directory.openShard(1);
@@ -80,7 +81,7 @@ test('interval: a power cut costs at most what was written within a second', asy
     disk.writes.map(({ sync }) => sync),
     [false, false],
   );
-  assert.equal(clock.timerCount, 1);
+  assert.equal(clock.pending, 1);
   clock.advance(1000);
   // Behind the timer's write in the queue; when this is acknowledged that one is on disk.
   await shard.append(batchOf([up, 3000, 1]), now);
@@ -90,7 +91,7 @@ test('interval: a power cut costs at most what was written within a second', asy
   const again = await (await openStoreDirectory('', options)).openShard(1);
   assert.equal(again.stats().maxTimeMs, 3000);
   await directory.close();
-  assert.equal(clock.timerCount, 0);
+  assert.equal(clock.pending, 0);
 });
 
 test('interval: closing syncs what is left', async () => {
@@ -116,7 +117,7 @@ test('a batch of duplicates is not acknowledged before what it repeats is logged
 
 test('interval: what was acknowledged is written again when a failed sync may have lost it', async () => {
   const disk = new MemoryDisk();
-  const clock = new ManualClock();
+  const clock = new VirtualClock(0);
   const options = storeOptions({ openEngine: disk.openEngine, fsync: 'interval', clock });
   const shard = await (await openStoreDirectory('', options)).openShard(1);
   await shard.append(batchOf([up, 1000, 1]), now);
@@ -135,7 +136,7 @@ test('interval: what was acknowledged is written again when a failed sync may ha
 
 test('the pauses between attempts double up to half a minute', async () => {
   const disk = new FaultyDisk(new MemoryDisk().openEngine);
-  const clock = new ManualClock();
+  const clock = new VirtualClock(0);
   const directory = await openStoreDirectory('', storeOptions({ openEngine: disk.openEngine, clock }));
   const shard = await directory.openShard(1);
   disk.refusal = diskError('ENOSPC');
@@ -149,13 +150,13 @@ test('the pauses between attempts double up to half a minute', async () => {
   }
   assert.deepEqual(attemptsAtMs, [1000, 3000, 7000, 15_000, 31_000, 61_000, 91_000, 121_000]);
   await directory.close();
-  assert.equal(clock.timerCount, 0);
+  assert.equal(clock.pending, 0);
 });
 
 test('a shard can be read at a start on a disk that takes no writes, and takes samples later', async () => {
   const memory = new MemoryDisk();
   const disk = new FaultyDisk(memory.openEngine);
-  const clock = new ManualClock();
+  const clock = new VirtualClock(0);
   const options = storeOptions({ openEngine: disk.openEngine, clock, retentionMs: 1000 });
   const first = await openStoreDirectory('', options);
   await (await first.openShard(1)).append(batchOf([up, 100, 1], [up, 2000, 1]), { epoch: 1, nowMs: 900 });

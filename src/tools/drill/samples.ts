@@ -1,7 +1,7 @@
 /** The canary samples: how they are written, queried and checked. */
 import { create, toBinary } from '@bufbuild/protobuf';
 import { WriteRequestSchema } from '../../../proto/gen/prometheus/remote_pb.ts';
-import { snappyCompress } from '../../remote/protocol/index.ts';
+import { snappyCompress } from '../../lib/base/index.ts';
 import { get, type Request } from './connection.ts';
 
 const metricName = 'torchring_drill_canary';

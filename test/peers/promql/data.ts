@@ -5,9 +5,8 @@
  */
 import { create, toBinary } from '@bufbuild/protobuf';
 import { WriteRequestSchema } from '../../../proto/gen/prometheus/remote_pb.ts';
-import { type Random, seededRandom } from '../../../src/lib/base/index.ts';
+import { type Random, seededRandom, snappyCompress } from '../../../src/lib/base/index.ts';
 import { FloatHistogram, Labels, type SeriesColumns } from '../../../src/lib/model/index.ts';
-import { snappyCompress } from '../../../src/remote/protocol/index.ts';
 
 export const intervalMs = 15_000;
 /** The number of samples in a series without gaps. */

@@ -1,7 +1,7 @@
 /** Time, chance, and processes that share one thread with the test: each can be paused, and ends at once when it is killed. */
 import { type Clock, type Random, seededRandom, type Timer } from '../../../src/lib/base/index.ts';
 import { pick } from '../../../src/lib/base/testing/pick.ts';
-import { VirtualClock } from '../../../src/lib/runtime/testing/virtual_clock.ts';
+import { VirtualClock } from '../../../src/lib/base/testing/virtual_clock.ts';
 
 /** Never settles: what a process that has ended waits for. */
 export const never = (): Promise<never> => new Promise(() => undefined);

@@ -1,37 +1,15 @@
 /** Email: expands the headers and bodies; smtp.ts composes and delivers the message. */
+
 import { type Decoder, decode, type Report, type TlsConfig, tlsConfig } from '../../../lib/config/index.ts';
 import { hostPort, named, type Pending } from '../config_common.ts';
 import type { AlertmanagerGlobalConfig } from '../config_types.ts';
 import { NotifyError } from '../errors.ts';
 import { pendingRecipients, setPendingRecipients } from '../partial_delivery.ts';
+import type { EmailConfig } from './email_config.ts';
 import type { Notification } from './notification.ts';
 import type { Notifier } from './notifier.ts';
 
 const { field, string, secret, bool, optional, map } = decode;
-
-export interface EmailConfig {
-  readonly sendResolved: boolean;
-  readonly to: string;
-  readonly from: string;
-  readonly hello: string;
-  /** host:port. */
-  readonly smarthost: string;
-  readonly authUsername: string;
-  readonly authPassword: string;
-  readonly authPasswordFile: string;
-  readonly authSecret: string;
-  readonly authSecretFile: string;
-  readonly authIdentity: string;
-  /** Names in canonical form (`Reply-To`). */
-  readonly headers: Readonly<Record<string, string>>;
-  readonly html: string;
-  readonly text: string;
-  readonly requireTls: boolean;
-  readonly tlsConfig: TlsConfig;
-  /** undefined: TLS from the start on port 465 only. */
-  readonly forceImplicitTls: boolean | undefined;
-  readonly threading: { readonly enabled: boolean; readonly threadByDate: string };
-}
 
 type OwnEmail = Omit<EmailConfig, 'requireTls' | 'tlsConfig'> & {
   readonly requireTls: boolean | undefined;

@@ -9,7 +9,7 @@ import MimeNode from 'nodemailer/lib/mime-node';
 import SMTPConnection from 'nodemailer/lib/smtp-connection';
 import { requestErrorText, tlsOptions } from '../../../lib/http/index.ts';
 import { NotifyError } from '../errors.ts';
-import type { EmailConfig } from './email.ts';
+import type { EmailConfig } from './email_config.ts';
 import { secretValue } from './notifier.ts';
 
 interface Mail {

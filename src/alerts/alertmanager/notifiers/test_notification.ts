@@ -2,10 +2,10 @@
 import { randomUUID } from 'node:crypto';
 import { type Clock, errorText, type Logger } from '../../../lib/base/index.ts';
 import type { Labels } from '../../../lib/model/index.ts';
-import type { AlertmanagerConfig, Receiver } from '../config_types.ts';
 import { fingerprint } from '../fingerprint.ts';
 import { labelSetText } from '../matchers.ts';
-import { notifiersOf } from '../receivers.ts';
+import { notifiersOf, type Receiver } from '../receivers.ts';
+import type { AlertmanagerConfig } from '../whole_config.ts';
 import { Notification, type NotificationInput } from './notification.ts';
 import { createPostClient } from './post_client.ts';
 import { ServiceHttp } from './service_http.ts';

@@ -1,7 +1,6 @@
 /** The records of a WAL, checkpoint or WBL segment (tsdb/docs/format/wal.md). */
 import { zstdDecompressSync } from 'node:zlib';
-import { errorText } from '../../../lib/base/index.ts';
-import { snappyUncompress } from '../../../remote/protocol/index.ts';
+import { errorText, snappyUncompress } from '../../../lib/base/index.ts';
 import { crc32c } from '../../../storage/disk/index.ts';
 import { DamageError, damageText } from '../errors.ts';
 import { FileWindow, type SourceFile } from '../source_file.ts';

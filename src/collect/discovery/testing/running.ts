@@ -1,30 +1,17 @@
 /** A discovery mechanism at work in a test: what it publishes, its metrics, and a clock whose timers ring when told. */
+
 import type { TestContext } from 'node:test';
 import { Registry } from 'prom-client';
-import { type Clock, seededRandom, silentLogger, systemClock } from '../../../lib/base/index.ts';
+import { seededRandom, silentLogger } from '../../../lib/base/index.ts';
+import { VirtualClock } from '../../../lib/base/testing/virtual_clock.ts';
 import { type Labels, LabelsBuilder } from '../../../lib/model/index.ts';
 import { createDiscoveryMetrics } from '../metrics.ts';
 import type { DiscoveryDeps } from '../refresh.ts';
 import type { Discovery, TargetGroup } from '../target_group.ts';
 
-export class ManualClock implements Clock {
-  readonly #timers = new Set<() => void>();
-  readonly nowMs = (): number => systemClock.nowMs();
-  readonly monotonicMs = (): number => systemClock.monotonicMs();
-
-  after(_delayMs: number, run: () => void): { cancel(): void } {
-    this.#timers.add(run);
-    return { cancel: () => void this.#timers.delete(run) };
-  }
-
-  ring(): void {
-    for (const run of [...this.#timers]) run();
-  }
-}
-
 export class RunningDiscovery {
   readonly #registry = new Registry();
-  readonly #clock = new ManualClock();
+  readonly #clock = new VirtualClock(Date.now());
   readonly #published: (readonly TargetGroup[])[] = [];
   #wake: () => void = () => undefined;
   /** Refreshes so far, the one under way included. */
@@ -74,12 +61,12 @@ export class RunningDiscovery {
   async refresh(): Promise<void> {
     await this.idle();
     this.#expected++;
-    this.#clock.ring();
+    this.#clock.fireAll();
   }
 
   /** Lets the time pass that anything waits for. */
   ring(): void {
-    this.#clock.ring();
+    this.#clock.fireAll();
   }
 
   /** The sum of a metric's values. */

@@ -1,17 +1,8 @@
 /** Writes the protobuf exposition format for tests and benches: a field is its number and its value. */
+import { concatBytes } from '../../../lib/base/index.ts';
 
 /** Bytes: a nested message; strings; numbers by the kind that their writer says. */
 type Bytes = Uint8Array<ArrayBuffer>;
-
-const joined = (parts: readonly Uint8Array[]): Bytes => {
-  const whole = new Uint8Array(parts.reduce((sum, part) => sum + part.length, 0));
-  let at = 0;
-  for (const part of parts) {
-    whole.set(part, at);
-    at += part.length;
-  }
-  return whole;
-};
 
 /** An unsigned or negative 64-bit number. */
 function varint(value: number | bigint): Bytes {
@@ -23,19 +14,20 @@ function varint(value: number | bigint): Bytes {
 
 const tag = (field: number, type: number): Bytes => varint(field * 8 + type);
 
-export const int = (field: number, value: number | bigint): Bytes => joined([tag(field, 0), varint(value)]);
+export const int = (field: number, value: number | bigint): Bytes =>
+  concatBytes([tag(field, 0), varint(value)]);
 
 export const zigzag = (value: number): number => (value < 0 ? -value * 2 - 1 : value * 2);
 
 export function double(field: number, value: number): Bytes {
   const bytes = new Uint8Array(8);
   new DataView(bytes.buffer).setFloat64(0, value, true);
-  return joined([tag(field, 1), bytes]);
+  return concatBytes([tag(field, 1), bytes]);
 }
 
 export function message(field: number, ...parts: readonly Uint8Array[]): Bytes {
-  const content = joined(parts);
-  return joined([tag(field, 2), varint(content.length), content]);
+  const content = concatBytes(parts);
+  return concatBytes([tag(field, 2), varint(content.length), content]);
 }
 
 export const text = (field: number, value: string): Bytes => message(field, Buffer.from(value));
@@ -68,16 +60,16 @@ export function family(
   metrics: readonly (readonly Uint8Array[])[],
   extra: readonly Uint8Array[] = [],
 ): Bytes {
-  const content = joined([
+  const content = concatBytes([
     text(1, name),
     ...extra,
     int(3, type),
     ...metrics.map((parts) => message(4, ...parts)),
   ]);
-  return joined([varint(content.length), content]);
+  return concatBytes([varint(content.length), content]);
 }
 
-export const exposition = (...families: readonly Uint8Array[]): Bytes => joined(families);
+export const exposition = (...families: readonly Uint8Array[]): Bytes => concatBytes(families);
 
 /** Fields of a native histogram with two positive buckets and one negative one. */
 export const nativeFields: readonly Uint8Array[] = [

@@ -9,7 +9,7 @@ import { closedError, type Pipe } from '../channel/pipe.ts';
 import { TransportError, transportErrorCodes } from '../errors.ts';
 import { clusterIdMismatch, identityHeaders } from '../identity.ts';
 import { connectMsMin } from '../limits.ts';
-import type { ListenerDeps, ListenerOptions, WorkerListener } from '../open_listener.ts';
+import type { ListenerDeps, ListenerOptions, WorkerListener } from '../listener_types.ts';
 import { channelMethod, clientPipe, openStream } from './channel_pipes.ts';
 import type { CallContext } from './grpc_service.ts';
 import { newClient } from './new_client.ts';

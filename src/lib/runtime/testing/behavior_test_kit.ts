@@ -2,13 +2,12 @@
  * Runs one behavior without threads and timers, and returns what it did to its surroundings as values, in the manner of
  * Akka's BehaviorTestKit: `kit.run(message)` handles the message and gives the effects.
  */
-import type { Clock, Logger, Random } from '../../base/index.ts';
-import { seededRandom, silentLogger } from '../../base/index.ts';
+import { type Clock, type Logger, type Random, seededRandom, silentLogger } from '../../base/index.ts';
+import { VirtualClock } from '../../base/testing/virtual_clock.ts';
 import type { ActorRef, LocalActorRef } from '../actor_ref.ts';
 import type { ActorContext, ActorProps, Behavior } from '../behavior.ts';
 import { nameTakenError } from '../errors.ts';
 import { TestInbox } from './inbox.ts';
-import { VirtualClock } from './virtual_clock.ts';
 
 /** One thing that a behavior asked of its context. Messages to itself are effects too. */
 export type Effect<M> =

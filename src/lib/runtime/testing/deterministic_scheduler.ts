@@ -5,8 +5,8 @@
  * scheduler; that is how a whole cluster runs in one thread.
  */
 import { type Random, seededRandom } from '../../base/index.ts';
+import { VirtualClock } from '../../base/testing/virtual_clock.ts';
 import type { Runnable, Scheduler } from '../dispatcher.ts';
-import { VirtualClock } from './virtual_clock.ts';
 
 /** Steps in one run after which something must be looping. */
 const stepsMaxDefault = 1_000_000;

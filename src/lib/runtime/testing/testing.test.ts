@@ -2,13 +2,13 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { seededRandom } from '../../base/index.ts';
+import { VirtualClock } from '../../base/testing/virtual_clock.ts';
 import type { ActorRef } from '../actor_ref.ts';
 import type { Behavior } from '../behavior.ts';
 import { DeadlineEntry, DeadlineWheel, tickMs } from '../deadlines.ts';
 import { Mailbox } from '../mailbox.ts';
 import { BehaviorTestKit } from './behavior_test_kit.ts';
 import { DeterministicScheduler } from './deterministic_scheduler.ts';
-import { VirtualClock } from './virtual_clock.ts';
 
 type Message = { readonly type: 'begin' } | { readonly type: 'tick' } | { readonly type: 'end' };
 

@@ -3,12 +3,12 @@ import { test } from 'node:test';
 import { Registry } from 'prom-client';
 import { CodedError, delay, seededRandom, silentLogger, systemClock } from '../../base/index.ts';
 import { reportFigure } from '../../base/testing/measure.ts';
+import { VirtualClock } from '../../base/testing/virtual_clock.ts';
 import type { ActorRef } from '../actor_ref.ts';
 import { runtimeErrorCodes } from '../errors.ts';
 import { connectThread } from '../remote/thread_link.ts';
 import { ActorSystem } from '../system.ts';
 import type { TestThreadData, TestThreadMessage } from '../testing/thread_entry.ts';
-import { VirtualClock } from '../testing/virtual_clock.ts';
 import { Probe } from './probe.ts';
 import { ThreadGroup, type ThreadGroupOptions } from './thread_group.ts';
 

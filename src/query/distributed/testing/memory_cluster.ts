@@ -15,8 +15,9 @@ import { Engine, type SelectRequest } from '../../promql/index.ts';
 import { GivenStorage } from '../../promql/testing/storage.ts';
 import { combineResponses } from '../combine.ts';
 import { StaleTableError } from '../errors.ts';
-import { execute, type LocalShards } from '../executor.ts';
+import { execute } from '../executor.ts';
 import type { ExemplarSeries } from '../exemplars.ts';
+import type { LocalShards } from '../local_shards.ts';
 import { joinRepeated } from '../merge.ts';
 import { ExecuteKind } from '../payload.ts';
 import type {

@@ -3,9 +3,7 @@
  * starts with the last sample at or before its start; a smoothed one has its values at both edges interpolated
  * between the samples on either side.
  */
-import type { Window } from './windows.ts';
-
-export type Extension = 'anchored' | 'smoothed';
+import type { Extension, Window } from './windows.ts';
 
 /** The window's first and last sample that count, and the values at its edges. */
 export interface Edges {

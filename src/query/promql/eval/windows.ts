@@ -15,12 +15,13 @@ import { type Expr, type MatrixSelector, type SubqueryExpr, unwrapParens } from 
 import type { StepSeries } from '../types.ts';
 import { dueNowAndThen, type Evaluator } from './context.ts';
 import { DownsamplingNotes } from './downsampling_notes.ts';
-import type { Extension } from './extended.ts';
 import { type Grid, lookupMs, type Shift, shiftOf, subqueryGrid } from './grid.ts';
 import { seriesOf, withoutStale } from './raw.ts';
 import { SampleCounts } from './sample_counts.ts';
 import type { StepCells } from './step_columns.ts';
 import { isWhole, type Taken } from './values.ts';
+
+export type Extension = 'anchored' | 'smoothed';
 
 /** One series' samples without staleness markers. */
 export interface RangeSeries extends SeriesColumns {

@@ -1,8 +1,8 @@
 /**
  * rate, increase and delta of floats, with extrapolation to the window's edges, and irate and idelta of the last two samples.
  */
-import { type Extension, edgeDifference } from '../eval/extended.ts';
-import type { Window, WindowKernel } from '../eval/windows.ts';
+import { edgeDifference } from '../eval/extended.ts';
+import type { Extension, Window, WindowKernel } from '../eval/windows.ts';
 
 /** An edge further from the nearest sample than this many average distances is not extrapolated to. */
 const extrapolationReach = 1.1;

@@ -5,7 +5,6 @@
 import { formatFloatG } from '../../../lib/model/index.ts';
 import { ExecutionError } from '../errors.ts';
 import type { Evaluator } from '../eval/context.ts';
-import type { Extension } from '../eval/extended.ts';
 import type { MixedKernel } from '../eval/mixed_windows.ts';
 import { PassingNames } from '../eval/passing.ts';
 import { type ColumnSource, PassingColumns, StepColumns } from '../eval/step_columns.ts';
@@ -18,7 +17,7 @@ import {
   type Value,
   type VectorValue,
 } from '../eval/values.ts';
-import { type RangeShape, rangeSource, type WindowKernel } from '../eval/windows.ts';
+import { type Extension, type RangeShape, rangeSource, type WindowKernel } from '../eval/windows.ts';
 import { type CallExpr, type Expr, type Span, unwrapParens } from '../parse/tree.ts';
 import type { StepSeries } from '../types.ts';
 import type { ColumnKernel } from './column_kernels.ts';

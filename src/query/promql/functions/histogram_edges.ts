@@ -3,10 +3,11 @@
  * difference of the window's edges, resets strictly inside added back.
  */
 import { CounterResetHint, type FloatHistogram } from '../../../lib/model/index.ts';
-import { type Extension, firstEdge, lastEdge } from '../eval/extended.ts';
+import { firstEdge, lastEdge } from '../eval/extended.ts';
 import { interpolateHistograms } from '../eval/histogram_interpolation.ts';
 import type { HistogramWindow } from '../eval/mixed_windows.ts';
 import type { SeriesNotes } from '../eval/notes.ts';
+import type { Extension } from '../eval/windows.ts';
 import { combined, isGauge } from './histogram_change.ts';
 
 interface Edges {

@@ -4,8 +4,7 @@
  */
 import { quoteGo } from '../../../lib/model/index.ts';
 import type { Evaluator } from '../eval/context.ts';
-import type { Extension } from '../eval/extended.ts';
-import type { Window, WindowKernel } from '../eval/windows.ts';
+import type { Extension, Window, WindowKernel } from '../eval/windows.ts';
 import type { CallExpr } from '../parse/tree.ts';
 import type { StepSeries } from '../types.ts';
 import { extrapolatedColumn, lastTwoColumn } from './column_kernels.ts';

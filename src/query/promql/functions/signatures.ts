@@ -2,7 +2,9 @@
  * The signatures of all functions of the language: what the parser checks calls against. The kernels that
  * compute them are in `table.ts`, keyed by the same names, so that the compiler finds a missing one.
  */
-import type { ValueType } from '../parse/tree.ts';
+
+/** The four types of values of the language. */
+export type ValueType = 'scalar' | 'string' | 'vector' | 'matrix';
 
 export type FunctionName =
   | 'abs'

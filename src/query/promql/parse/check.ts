@@ -5,7 +5,7 @@
  */
 import { quoteGo } from '../../../lib/model/index.ts';
 import { ParseError } from '../errors.ts';
-import { type FunctionSignature, functionSignatures } from '../functions/signatures.ts';
+import { type FunctionSignature, functionSignatures, type ValueType } from '../functions/signatures.ts';
 import { completeInfoSelector } from './info_selector.ts';
 import {
   type AggregateExpr,
@@ -15,7 +15,6 @@ import {
   isComparisonOperator,
   isSetOperator,
   type Span,
-  type ValueType,
   type VectorMatching,
   type VectorSelector,
 } from './tree.ts';

@@ -8,7 +8,6 @@ import { DurationParser, parseNumberToken } from './duration_parser.ts';
 import { parseGroupingLabels, parseVectorSelector, selector, textOf } from './label_parser.ts';
 import { parseMatching } from './matching_parser.ts';
 import { applyAt, applyExtension, applyOffset, makeRange } from './modifiers.ts';
-import type { ParserOptions } from './parser.ts';
 import type { TokenReader } from './token_reader.ts';
 import {
   type AggregateWord,
@@ -19,6 +18,17 @@ import {
   type Token,
 } from './tokens.ts';
 import { type AggregateExpr, type BinaryExpr, type BinaryOperator, type Expr, takesParam } from './tree.ts';
+
+export interface ParserOptions {
+  /** Functions and aggregations that Prometheus keeps behind a feature flag. Default false. */
+  readonly experimentalFunctions?: boolean;
+  /** Arithmetic in durations, `step()` and `range()` among it. Default true, as in Prometheus since 3.14. */
+  readonly durationExpressions?: boolean;
+  /** `anchored` and `smoothed`. Default false. */
+  readonly extendedRangeSelectors?: boolean;
+  /** `fill`, `fill_left`, `fill_right`. Default false. */
+  readonly fillModifiers?: boolean;
+}
 
 /** Operators of one chain: generated rules have hundreds. Evaluation and printing recurse into their left side. */
 const chainMax = 1500;

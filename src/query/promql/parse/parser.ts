@@ -3,24 +3,14 @@
  * Lezer grammar, made for editors, does not serve here: it binds modifiers and signs in another way, does not say
  * what was expected where, and its time and memory grow faster than what a hostile text nests.
  */
+
 import type { Matcher } from '../../../lib/model/index.ts';
 import { ParseError } from '../errors.ts';
 import { checkTypes } from './check.ts';
-import { ExpressionParser } from './expression_parser.ts';
+import { ExpressionParser, type ParserOptions } from './expression_parser.ts';
 import { parseVectorSelector } from './label_parser.ts';
 import { TokenReader } from './token_reader.ts';
 import { childrenOf, type Expr } from './tree.ts';
-
-export interface ParserOptions {
-  /** Functions and aggregations that Prometheus keeps behind a feature flag. Default false. */
-  readonly experimentalFunctions?: boolean;
-  /** Arithmetic in durations, `step()` and `range()` among it. Default true, as in Prometheus since 3.14. */
-  readonly durationExpressions?: boolean;
-  /** `anchored` and `smoothed`. Default false. */
-  readonly extendedRangeSelectors?: boolean;
-  /** `fill`, `fill_left`, `fill_right`. Default false. */
-  readonly fillModifiers?: boolean;
-}
 
 /** Texts beyond this many UTF-16 units are refused. */
 const expressionLengthMax = 1 << 20;

@@ -10,9 +10,6 @@ export interface Span {
   readonly end: number;
 }
 
-/** The four types of values of the language. */
-export type ValueType = 'scalar' | 'string' | 'vector' | 'matrix';
-
 export interface NumberLiteral {
   readonly kind: 'number';
   readonly span: Span;

@@ -6,8 +6,8 @@ import { buffer } from 'node:stream/consumers';
 import { fromBinary } from '@bufbuild/protobuf';
 import { RequestSchema } from '../../../../proto/gen/io/prometheus/write/v2/types_pb.ts';
 import { type WriteRequest, WriteRequestSchema } from '../../../../proto/gen/prometheus/remote_pb.ts';
+import { snappyUncompress } from '../../../lib/base/index.ts';
 import { Labels } from '../../../lib/model/index.ts';
-import { snappyUncompress } from '../../protocol/index.ts';
 
 type Sample = readonly [series: string, timeMs: number];
 

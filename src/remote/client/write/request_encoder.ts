@@ -1,4 +1,5 @@
 /** Encodes requests of remote write 1.0 and 2.0. A float sample allocates nothing. */
+import { snappyCompress } from '../../../lib/base/index.ts';
 import type { BatchMetadata } from '../../../lib/model/index.ts';
 import { ProtoWriter, writeRemoteHistogram } from '../../protocol/index.ts';
 import {
@@ -10,7 +11,6 @@ import {
   noCounts,
   type Segment,
 } from './chunk.ts';
-import { compress } from './compress.ts';
 import { type SeriesTable, writeLabel } from './series_table.ts';
 
 export type Protocol = 1 | 2;
@@ -85,9 +85,9 @@ export class RequestEncoder {
         else this.#series2(chunk, at, extras, pairs, describe);
       }
     }
-    if (protocol === 1) return { body: compress(this.#writer.written), counts, newestMs };
+    if (protocol === 1) return { body: snappyCompress(this.#writer.written), counts, newestMs };
     this.#symbolWriter.raw(this.#writer.written);
-    return { body: compress(this.#symbolWriter.written), counts, newestMs };
+    return { body: snappyCompress(this.#symbolWriter.written), counts, newestMs };
   }
 
   /** A 1.0 request with metadata alone. */
@@ -103,7 +103,7 @@ export class RequestEncoder {
       writer.text(0x2a, unit);
       writer.close(start);
     }
-    return compress(writer.written);
+    return snappyCompress(writer.written);
   }
 
   #begin(): void {

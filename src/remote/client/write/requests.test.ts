@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import test, { type TestContext } from 'node:test';
 import { fromBinary } from '@bufbuild/protobuf';
 import { RequestSchema } from '../../../../proto/gen/io/prometheus/write/v2/types_pb.ts';
-import { Problems } from '../../../lib/base/index.ts';
+import { Problems, snappyUncompress } from '../../../lib/base/index.ts';
 import { until } from '../../../lib/base/testing/until.ts';
 import {
   FloatHistogram,
@@ -12,7 +12,7 @@ import {
   WriteBatchBuilder,
 } from '../../../lib/model/index.ts';
 import { batchOf } from '../../../storage/tsdb/testing/fixtures.ts';
-import { RemoteWrite2Decoder, RemoteWriteDecoder, snappyUncompress } from '../../protocol/index.ts';
+import { RemoteWrite2Decoder, RemoteWriteDecoder } from '../../protocol/index.ts';
 import { TestReceiver } from '../testing/receiver.ts';
 import { TestNode, writeConfig } from '../testing/world.ts';
 

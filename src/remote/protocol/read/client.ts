@@ -1,5 +1,6 @@
 /** The client's side of remote read: its request, and both kinds of response. */
 
+import { snappyCompress } from '../../../lib/base/index.ts';
 import {
   type FloatHistogram,
   Labels,
@@ -11,8 +12,7 @@ import { crc32c } from '../../../storage/disk/index.ts';
 import { ProtoReader } from '../proto_reader.ts';
 import { ProtoWriter } from '../proto_writer.ts';
 import { readRemoteHistogram } from '../read_histogram.ts';
-import { snappyUncompress } from '../snappy.ts';
-import { snappyCompress } from '../snappy_compress.ts';
+import { uncompressBody } from '../snappy.ts';
 
 export interface RemoteSelection {
   readonly matchers: readonly Pick<Matcher, 'type' | 'name' | 'value'>[];
@@ -94,7 +94,7 @@ function readLabel(reader: ProtoReader, end: number): [string, string] {
 
 /** Decodes a snappy block of `ReadResponse`. Throws when it is malformed, or larger than `bytesMax` uncompressed. */
 export function* sampledSeries(body: Uint8Array, bytesMax: number): Generator<SeriesColumns> {
-  const reader = new ProtoReader(snappyUncompress(body, bytesMax));
+  const reader = new ProtoReader(uncompressBody(body, bytesMax));
   const windows: [number, number][] = [];
   eachMessage(reader, reader.length, 0x0a, (resultEnd) =>
     eachMessage(reader, resultEnd, 0x0a, (end) => {

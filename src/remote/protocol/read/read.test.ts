@@ -7,11 +7,9 @@ import {
   ReadRequestSchema,
   ReadResponseSchema,
 } from '../../../../proto/gen/prometheus/remote_pb.ts';
-import { CodedError } from '../../../lib/base/index.ts';
+import { CodedError, snappyCompress, snappyUncompress } from '../../../lib/base/index.ts';
 import { CounterResetHint, FloatHistogram, Labels, type SeriesColumns } from '../../../lib/model/index.ts';
 import { crc32c } from '../../../storage/disk/index.ts';
-import { snappyUncompress } from '../snappy.ts';
-import { snappyCompress } from '../snappy_compress.ts';
 import { frames } from './chunks.ts';
 import { encodeHistogramChunk, mayFollow } from './histogram_chunk.ts';
 import { decodeReadRequest } from './request.ts';

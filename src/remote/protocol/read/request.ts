@@ -4,7 +4,7 @@ import { compareBytes, Matcher, MatchType } from '../../../lib/model/index.ts';
 import { RemoteRequestError, remoteErrorCodes } from '../errors.ts';
 import { knownFields } from '../known_fields.ts';
 import { ProtoReader } from '../proto_reader.ts';
-import { snappyUncompress } from '../snappy.ts';
+import { uncompressBody } from '../snappy.ts';
 
 /** Bytes of a request, uncompressed. */
 const requestBytesMax = 32 * 1024 * 1024;
@@ -51,7 +51,7 @@ export function decodeReadRequest(
   body: Uint8Array,
   externalLabels: Readonly<Record<string, string>>,
 ): ReadRequest {
-  const reader = new ProtoReader(snappyUncompress(body, requestBytesMax));
+  const reader = new ProtoReader(uncompressBody(body, requestBytesMax));
   const queries: ReadQuery[] = [];
   const accepted: number[] = [];
   const accept = (end: number): void => {

@@ -1,8 +1,9 @@
 /** The non-streamed remote read response: a snappy block of `prometheus.ReadResponse`. */
+
+import { snappyCompress } from '../../../lib/base/index.ts';
 import type { SeriesColumns } from '../../../lib/model/index.ts';
 import { RemoteRequestError, remoteErrorCodes } from '../errors.ts';
 import { ProtoWriter } from '../proto_writer.ts';
-import { snappyCompress } from '../snappy_compress.ts';
 import { writeHistogram } from '../write_histogram.ts';
 import { withExternalLabels } from './request.ts';
 

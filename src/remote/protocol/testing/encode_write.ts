@@ -1,7 +1,8 @@
 /** A write batch as the body of a remote write 1.0 request. */
+
+import { snappyCompress } from '../../../lib/base/index.ts';
 import type { Labels, WriteBatch } from '../../../lib/model/index.ts';
 import { ProtoWriter } from '../proto_writer.ts';
-import { snappyCompress } from '../snappy_compress.ts';
 import { writeHistogram } from '../write_histogram.ts';
 
 const requestSeries = 0x0a;

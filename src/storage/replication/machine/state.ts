@@ -2,7 +2,22 @@
 import type { ShardEntry } from '../../../cluster/index.ts';
 import type { ClusterState } from '../../shards/index.ts';
 import type { Delivery } from '../peer_link.ts';
-import type { WalPositions } from './wal_positions.ts';
+
+interface Absence {
+  /** The node has all records of this replica's WAL up to here; undefined if that is unknown. */
+  sequence: number | undefined;
+  readonly disk: number;
+  /** Since when the table lists it as in sync again. */
+  backSinceMs: number | undefined;
+}
+
+export interface WalPositions {
+  /** Oldest first. The first is the newest one older than the margin, if there is one. */
+  samples: readonly Now[];
+  /** The in-sync replicas, each with the disk it had when it joined. */
+  inSync: ReadonlyMap<string, number>;
+  readonly absent: Map<string, Absence>;
+}
 
 /** An append that is acknowledged when nothing is left to wait for. */
 export interface Write {

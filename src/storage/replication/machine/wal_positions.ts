@@ -2,27 +2,10 @@
  * Every in-sync replica notes where its own WAL was shortly before another left the in-sync set, so that as owner it can
  * send the records since then instead of the whole shard.
  */
-import type { Now, ReplicaState } from './state.ts';
-import { diskOf, isUnlisted } from './state.ts';
+import { diskOf, isUnlisted, type ReplicaState, type WalPositions } from './state.ts';
 
 /** A record that a node never confirmed may be this much older than the table that removed the node. */
 const marginMs = 30_000;
-
-interface Absence {
-  /** The node has all records of this replica's WAL up to here; undefined if that is unknown. */
-  sequence: number | undefined;
-  readonly disk: number;
-  /** Since when the table lists it as in sync again. */
-  backSinceMs: number | undefined;
-}
-
-export interface WalPositions {
-  /** Oldest first. The first is the newest one older than the margin, if there is one. */
-  samples: readonly Now[];
-  /** The in-sync replicas, each with the disk it had when it joined. */
-  inSync: ReadonlyMap<string, number>;
-  readonly absent: Map<string, Absence>;
-}
 
 /** The record up to which a node that left has everything; undefined if that is unknown. */
 export function missedSince(state: ReplicaState, node: string): number | undefined {

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { Registry, seededRandom, silentLogger } from '../../../lib/base/index.ts';
+import { VirtualClock } from '../../../lib/base/testing/virtual_clock.ts';
 import {
   type HistoryRules,
   Labels,
@@ -17,7 +18,7 @@ import {
   type ShardStore,
   type StoreDirectory,
 } from '../../tsdb/index.ts';
-import { batchOf, ManualClock, printColumns, type Row, storeOptions } from '../../tsdb/testing/fixtures.ts';
+import { batchOf, printColumns, type Row, storeOptions } from '../../tsdb/testing/fixtures.ts';
 import { dayMs, importSeries, matching, sampledSeries } from '../../tsdb/testing/history_store.ts';
 import { MemoryDisk } from '../../tsdb/testing/memory_engine.ts';
 import { AntiEntropy } from './anti_entropy.ts';
@@ -38,7 +39,7 @@ class Node {
   store!: ShardStore;
   antiEntropy!: AntiEntropy;
 
-  constructor(id: string, clock: ManualClock) {
+  constructor(id: string, clock: VirtualClock) {
     this.view = new ClusterView(id, 1, clock);
     const value = this.disk.value.bind(this.disk);
     this.disk.value = (key) => {
@@ -59,7 +60,7 @@ class Node {
 
 /** Node a owns shard 0, and b is its in-sync replica. */
 class Pair {
-  readonly clock = new ManualClock(nowMs);
+  readonly clock = new VirtualClock(nowMs);
   readonly a = new Node('a', this.clock);
   readonly b = new Node('b', this.clock);
   requests = 0;

@@ -3,6 +3,7 @@
  * asked for.
  */
 
+import type { Pace } from '../../../lib/base/index.ts';
 import { lowerBound, type Matcher, type PartMemory } from '../../../lib/model/index.ts';
 import { PageFormatError } from '../codec/page_format_error.ts';
 import { openPage, type Page } from '../page/page.ts';
@@ -18,7 +19,6 @@ import type { PageEntry } from './index_builder.ts';
 import { IndexReader, type SeriesInfo } from './index_reader.ts';
 import { timesPagesFrom } from './keys.ts';
 import { readsAtOnceMax } from './limits.ts';
-import type { Pace } from './pace.ts';
 import { concatParts, type SeriesPart } from './series_part.ts';
 
 const allTimes = [Number.NEGATIVE_INFINITY, Number.POSITIVE_INFINITY] as const;
@@ -116,7 +116,7 @@ export class Block {
     return this.source.derived(key, async () => {
       const ordinals = await this.index.find(matchers, pace);
       if (ordinals.length === 0) return { value: noneMatched, bytes: 0 };
-      await pace.pause();
+      await pace.pauseIfDue();
       const series = await this.index.describe(ordinals, ...allTimes, pace);
       const pages = wantedPages(numbered(await this.index.pages()), series);
       return { value: { series, pages }, bytes: series.length * describedBytes };
@@ -172,7 +172,7 @@ export class Block {
           .catch(onError)) {
           const chunks = open.flatMap(({ decoder, number }) => this.#decode(decoder, number, series) ?? []);
           if (chunks.length > 0) yield joinedChunks(chunks, arena);
-          const rest = pace.pause();
+          const rest = pace.pauseIfDue();
           if (rest !== undefined) await rest;
         }
       }
@@ -196,7 +196,7 @@ export class Block {
       // It is waited for in the next round, unless this one fails first.
       if (!Array.isArray(opening)) opening.catch(() => undefined);
       for (let i = 0; i < pages.length; i++) {
-        const rest = pace.pause();
+        const rest = pace.pauseIfDue();
         if (rest !== undefined) await rest;
         // Throws if a block that is read concurrently has exceeded the limit.
         charge?.(0);

@@ -1,4 +1,6 @@
 /** Gives a shard's blocks to another replica, and tells whether it has one of another's. */
+
+import type { Pace } from '../../../lib/base/index.ts';
 import type { StoreEngine } from '../engine.ts';
 import type { Block } from './block.ts';
 import { type BlockCopy, copyOfBlock, isHeadOf, readHead } from './block_copy.ts';
@@ -8,7 +10,6 @@ import { mergedStream } from './compaction.ts';
 import { isDamage } from './errors.ts';
 import { importedEpoch } from './limits.ts';
 import { copiesOfSeries } from './memory_block.ts';
-import type { Pace } from './pace.ts';
 import { covers } from './tombstone.ts';
 
 export class BlockCopies {

@@ -2,6 +2,8 @@
  * The digests of a block's samples. They are stored behind its header and read when needed. A block of an earlier release,
  * or one copied from another node, is decoded once to get them.
  */
+
+import type { Pace } from '../../../lib/base/index.ts';
 import { addBySlice, type Digests, digestSliceMs } from '../digest.ts';
 import type { KeyOperation, StoreEngine } from '../engine.ts';
 import type { Block } from './block.ts';
@@ -9,7 +11,6 @@ import { decodeHeaderDigests, headerPut } from './block_header.ts';
 import { openChunk, Section } from './chunk_frame.ts';
 import { blockKey, KeyKind } from './keys.ts';
 import { compactedBlockRangeMs, isLong } from './limits.ts';
-import type { Pace } from './pace.ts';
 
 /** A block longer than a day has a digest for each day, so that its header stays small. */
 export const digestUnitMs = (block: { readonly lengthMs: number }): number =>

@@ -4,7 +4,7 @@
  * synced write of its header, so a crash leaves the state before or after a change.
  */
 
-import { assert, type Counter, errorText } from '../../../lib/base/index.ts';
+import { assert, type Counter, errorText, type Pace } from '../../../lib/base/index.ts';
 import type { Labels, Matcher, SeriesColumns } from '../../../lib/model/index.ts';
 import type { Cardinality } from '../cardinality.ts';
 import type { KeyOperation } from '../engine.ts';
@@ -29,7 +29,7 @@ import { addKnownLabels, type Listing, listLabels, listSeries } from './label_li
 import { blockRangeMs, longestBlockMs, tombstonesMax } from './limits.ts';
 import { type BlockMetrics, SetGauges, timed } from './metrics.ts';
 import { neighbourReachMs, withNeighbours } from './neighbours.ts';
-import { Pace } from './pace.ts';
+import { storagePace } from './pace.ts';
 import { mayMatch, type Overlay, selectBlocks } from './select_blocks.ts';
 import { type ReadOptions, selectTotals } from './select_totals.ts';
 import { SharedFindings } from './shared_findings.ts';
@@ -529,7 +529,7 @@ export class BlockSet {
   }
 
   #pace(): Pace {
-    return new Pace(this.#deps.clock, this.#deps.breathe);
+    return storagePace(this.#deps.clock, this.#deps.breathe);
   }
 
   #within(fromMs: number, toMs: number): SharedFindings {

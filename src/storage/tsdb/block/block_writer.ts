@@ -3,7 +3,7 @@
  * crash leaves either a whole block or keys without a header, which the next opening sweeps away.
  */
 import { crc32 } from 'node:zlib';
-import { AssertionError, assert } from '../../../lib/base/index.ts';
+import { AssertionError, assert, type Pace } from '../../../lib/base/index.ts';
 import { type FloatHistogram, type Labels, Summary, summaryAt } from '../../../lib/model/index.ts';
 import { addBySlice, type Digests } from '../digest.ts';
 import type { KeyOperation, StoreEngine } from '../engine.ts';
@@ -24,7 +24,6 @@ import { IndexBuilder } from './index_builder.ts';
 import { blockKey, KeyKind, timesPagesFrom } from './keys.ts';
 import { blockSamplesMax, isLong, pageBytesTarget } from './limits.ts';
 import { compareMetricFirst } from './order.ts';
-import type { Pace } from './pace.ts';
 
 /** One series to be flushed: the first `count` samples of the columns, ascending in time. */
 export interface FlushSeries {
@@ -112,7 +111,7 @@ export class BlockWriter {
   ): Promise<BlockHeader | undefined> {
     for await (const one of series) {
       if (one !== undefined && one.count > 0) await this.#add(one);
-      await this.#pace.pause();
+      await this.#pace.pauseIfDue();
     }
     for (const page of this.#pages) await this.#closePage(page);
     if (this.#samples === 0) {
@@ -158,7 +157,7 @@ export class BlockWriter {
       page.minTimeMs = Math.min(page.minTimeMs, times[from] as number);
       page.maxTimeMs = Math.max(page.maxTimeMs, times[to - 1] as number);
       if (page.builder.size >= pageBytesTarget) await this.#closePage(page);
-      if (to < count) await this.#pace.pause();
+      if (to < count) await this.#pace.pauseIfDue();
     }
   }
 
@@ -197,7 +196,7 @@ export class BlockWriter {
         this.#checksum = crc32(chunk.payload, this.#checksum);
         await this.#put(key, value);
       }
-      await this.#pace.pause();
+      await this.#pace.pauseIfDue();
     }
     return this.#header(firstItems);
   }

@@ -3,11 +3,11 @@
  * with later handoffs resolve as before.
  */
 
+import type { Pace } from '../../../lib/base/index.ts';
 import type { BlockHeader } from './block_header.ts';
 import type { FlushSeries } from './block_writer.ts';
 import { ColumnArena } from './column_arena.ts';
 import { compareMetricFirst } from './order.ts';
-import type { Pace } from './pace.ts';
 import { comparePrecedence, mergeParts, type SeriesPart, withEpochs } from './series_part.ts';
 import { covers, type Tombstone, withoutDeleted } from './tombstone.ts';
 

@@ -1,10 +1,11 @@
 /** Finds what a shard's next compaction rewrites. It reads indexes to learn which blocks a deletion or the policy changes. */
+
+import type { Pace } from '../../../lib/base/index.ts';
 import type { History } from '../retention/history.ts';
 import type { Block } from './block.ts';
 import { planCompaction } from './compaction_plan.ts';
 import { isDamage } from './errors.ts';
 import { compactedBlockRangeMs, isLong, longBlockChangeMin } from './limits.ts';
-import type { Pace } from './pace.ts';
 import { shareIn } from './series_sets.ts';
 import { covers, type Tombstone } from './tombstone.ts';
 

@@ -2,8 +2,9 @@
  * Looks series up in a block's index, reading the chunks that the matchers need. A matcher that an absent label
  * satisfies (`a!="x"`, `a=""`) is answered by taking away the series whose value it refuses.
  */
-import type { Matcher } from '../../../lib/model/index.ts';
-import { compareBytes, Labels, MatchType } from '../../../lib/model/index.ts';
+
+import type { Pace } from '../../../lib/base/index.ts';
+import { compareBytes, Labels, type Matcher, MatchType } from '../../../lib/model/index.ts';
 import { presentTimes, type SeriesTimes } from './absent_days.ts';
 import { chunkOf, firstChunkOf } from './block_header.ts';
 import { type BlockSource, trusting } from './block_source.ts';
@@ -20,7 +21,7 @@ import {
 } from './index_chunks.ts';
 import { readsAtOnceMax } from './limits.ts';
 import { allOrdinals, intersect, type Ordinals, subtract, uniteDisjoint } from './ordinals.ts';
-import { mapPaced, type Pace } from './pace.ts';
+import { mapPaced } from './pace.ts';
 
 /** What the index says of one series. */
 export interface SeriesInfo {
@@ -123,13 +124,13 @@ export class IndexReader {
       const indexes = needed.slice(from, from + readsAtOnceMax);
       const chunks = await this.#source.chunks(Section.Pairs, indexes, parsePairs);
       for (const [i, index] of indexes.entries()) texts[index] = chunks[i];
-      await pace.pause();
+      await pace.pauseIfDue();
     }
     const described: SeriesInfo[] = [];
     for (const { ordinal, minTimeMs, maxTimeMs, pairs } of kept) {
       const labels = Labels.fromSortedFlat(this.#flat(pairs, names, texts));
       described.push({ ordinal, labels, minTimeMs, maxTimeMs });
-      if (described.length % stepsAtOnce === 0) await pace.pause();
+      if (described.length % stepsAtOnce === 0) await pace.pauseIfDue();
     }
     return described;
   }
@@ -192,7 +193,7 @@ export class IndexReader {
           take(ordinals[at] as number, times, pairs);
         }
       });
-      await pace.pause();
+      await pace.pauseIfDue();
     }
   }
 
@@ -213,7 +214,7 @@ export class IndexReader {
       if (some.length === 0) throw damaged('label pairs', `there is no pair ${pair}`);
       for (const value of some) values.push(value);
       pair += some.length;
-      await pace.pause();
+      await pace.pauseIfDue();
     }
     return values;
   }
@@ -300,7 +301,7 @@ export class IndexReader {
       if (pair >= first + values.length) throw damaged('label pairs', `there is no pair ${pair}`);
       for (; pair < span.end && pair < first + values.length; pair++) {
         if (accepts(values[pair - first] as string)) pairs.push(pair);
-        if (pair % stepsAtOnce === 0) await pace.pause();
+        if (pair % stepsAtOnce === 0) await pace.pauseIfDue();
       }
     }
     return pairs;
@@ -351,7 +352,7 @@ export class IndexReader {
     const lists: Ordinals[] = [];
     for (const pair of pairs) {
       lists.push(await this.#postings(pair));
-      await pace.pause();
+      await pace.pauseIfDue();
     }
     return uniteDisjoint(lists);
   }

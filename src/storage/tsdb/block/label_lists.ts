@@ -2,13 +2,13 @@
  * Label sets, names and values of what several blocks hold, without reading a page. Where every series of a block
  * counts, names and values come from its dictionary and no series is looked at.
  */
-import { sortInSteps } from '../../../lib/base/index.ts';
+import { type Pace, sortInSteps } from '../../../lib/base/index.ts';
 import type { Labels, Matcher } from '../../../lib/model/index.ts';
 import type { FoundLabels, LabelQuery } from '../label_query.ts';
 import { type Block, selectionKey } from './block.ts';
 import type { LabelSpan } from './index_reader.ts';
 import { blocksAtOnceMax } from './limits.ts';
-import { mapAtOnce, mapPaced, type Pace } from './pace.ts';
+import { mapAtOnce, mapPaced } from './pace.ts';
 import type { SharedFindings } from './shared_findings.ts';
 import { covers, deletesAll, type Tombstone } from './tombstone.ts';
 
@@ -41,7 +41,7 @@ export async function listSeries(listing: Listing): Promise<Labels[]> {
         maxTimeMs: Math.min(toMs, series.maxTimeMs),
       };
       if (!deletesAll(series.labels, asked, active)) found.set(series.labels.key(), series.labels);
-      if (active.length > 0 || ++steps % stepsAtOnce === 0) await pace.pause();
+      if (active.length > 0 || ++steps % stepsAtOnce === 0) await pace.pauseIfDue();
     }
   }
   return sortedBy([...found.values()], (a, b) => a.compare(b), pace);
@@ -91,7 +91,7 @@ async function addUndeleted(name: string | undefined, listing: Listing, found: F
   let steps = 0;
   for (const labels of await listSeries(listing)) {
     found.addOf(labels, name);
-    if (++steps % stepsAtOnce === 0) await listing.pace.pause();
+    if (++steps % stepsAtOnce === 0) await listing.pace.pauseIfDue();
   }
 }
 
@@ -120,7 +120,7 @@ async function addMatching(
   });
   for (let at = 0; at < spans.length; at += stepsAtOnce) {
     addSpans(spans.slice(at, at + stepsAtOnce), listing, found);
-    await pace.pause();
+    await pace.pauseIfDue();
   }
 }
 
@@ -145,7 +145,7 @@ export async function sortedBy<T>(
 ): Promise<T[]> {
   for (let i = 1; i < items.length; i++) {
     if (compare(items[i - 1] as T, items[i] as T) > 0) return sortPaced(items, compare, pace);
-    if (i % stepsAtOnce === 0) await pace.pause();
+    if (i % stepsAtOnce === 0) await pace.pauseIfDue();
   }
   return [...items];
 }
@@ -153,6 +153,6 @@ export async function sortedBy<T>(
 async function sortPaced<T>(items: readonly T[], compare: (a: T, b: T) => number, pace: Pace): Promise<T[]> {
   const sorting = sortInSteps([...items], compare);
   let step = sorting.next();
-  for (; step.done !== true; step = sorting.next()) await pace.pause();
+  for (; step.done !== true; step = sorting.next()) await pace.pauseIfDue();
   return step.value;
 }

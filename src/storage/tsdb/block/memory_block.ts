@@ -1,11 +1,12 @@
 /** Writes series as a block in memory, for another node or a backup. */
+
+import type { Pace } from '../../../lib/base/index.ts';
 import { Block } from './block.ts';
 import { type BlockCopy, copyOfBlock } from './block_copy.ts';
 import type { BlockHeader } from './block_header.ts';
 import { BlockWriter, type FlushSeries } from './block_writer.ts';
 import { ByteCache } from './byte_cache.ts';
 import { HeapEngine } from './heap_engine.ts';
-import type { Pace } from './pace.ts';
 
 /** For the index, which is read in order. */
 const cacheBytes = 4 << 20;

@@ -1,39 +1,9 @@
-/**
- * Cuts long work into time slices: the caller checks between small steps whether the slice is over, and then yields
- * to the event loop through `breathe`.
- */
-import type { Clock } from '../../../lib/base/index.ts';
+/** Loops of the storage engine that yield to the event loop. */
+import { type Clock, Pace } from '../../../lib/base/index.ts';
 import { sliceBudgetMs } from './limits.ts';
 
-export class Pace {
-  readonly #clock: Clock;
-  readonly #breathe: () => Promise<void>;
-  readonly #budgetMs: number;
-  #startedMs: number;
-  /** Readers that run side by side share one pause, and the slice after it. */
-  #resting: Promise<void> | undefined;
-
-  constructor(clock: Clock, breathe: () => Promise<void>, budgetMs: number = sliceBudgetMs) {
-    this.#clock = clock;
-    this.#breathe = breathe;
-    this.#budgetMs = budgetMs;
-    this.#startedMs = clock.monotonicMs();
-  }
-
-  /** A promise to wait for when the slice is over, otherwise undefined: waiting costs even if it is for nothing. */
-  pause(): Promise<void> | undefined {
-    if (this.#clock.monotonicMs() - this.#startedMs < this.#budgetMs) return undefined;
-    this.#resting ??= this.#rest();
-    return this.#resting;
-  }
-
-  async #rest(): Promise<void> {
-    // A `breathe` that rejects ends the work, and everybody who waits hears of it.
-    await this.#breathe();
-    this.#startedMs = this.#clock.monotonicMs();
-    this.#resting = undefined;
-  }
-}
+export const storagePace = (clock: Clock, breathe: () => Promise<void>): Pace =>
+  new Pace(clock, { sliceMs: sliceBudgetMs, breathe });
 
 /** Items between two looks at the clock. */
 const mappedAtOnce = 256;
@@ -43,7 +13,7 @@ export async function mapPaced<T, U>(items: readonly T[], map: (item: T) => U, p
   const mapped: U[] = [];
   for (const item of items) {
     mapped.push(map(item));
-    if (mapped.length % mappedAtOnce === 0) await pace.pause();
+    if (mapped.length % mappedAtOnce === 0) await pace.pauseIfDue();
   }
   return mapped;
 }

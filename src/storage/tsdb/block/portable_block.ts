@@ -2,6 +2,7 @@
  * A block outside any store, as one string of bytes: what imports, exports and backups move. Equal samples give equal
  * bytes. docs/formats/backup.md describes the layout.
  */
+
 import { crc32 } from 'node:zlib';
 import { ByteFormatError, ByteReader, ByteWriter, type Clock } from '../../../lib/base/index.ts';
 import { pointsOf, type SeriesColumns, Summary, summaryAt } from '../../../lib/model/index.ts';
@@ -14,7 +15,7 @@ import { HeapEngine } from './heap_engine.ts';
 import { blockRangeMs, compactedBlockRangeMs, importedEpoch } from './limits.ts';
 import { blockIn, copyOfSeries } from './memory_block.ts';
 import { compareMetricFirst } from './order.ts';
-import { Pace } from './pace.ts';
+import { storagePace } from './pace.ts';
 import { columnsOf, partOf } from './select_blocks.ts';
 import { mergeParts, type SeriesPart } from './series_part.ts';
 
@@ -45,7 +46,7 @@ export async function encodeBlock(
   { clock, breathe }: Pausing,
 ): Promise<Uint8Array<ArrayBuffer> | undefined> {
   const span = { startMs, lengthMs, epoch: importedEpoch };
-  const copy = await copyOfSeries(span, toFlush(series), new Pace(clock, breathe));
+  const copy = await copyOfSeries(span, toFlush(series), storagePace(clock, breathe));
   if (copy === undefined) return undefined;
   const { head, pieces } = copy;
   const header = readHead(head);
@@ -103,7 +104,7 @@ export class PortableBlock {
     await intake.end();
     let previous: SeriesPart | undefined;
     let samples = 0;
-    for await (const part of blockIn(engine, header).stream(new Pace(clock, breathe))) {
+    for await (const part of blockIn(engine, header).stream(storagePace(clock, breathe))) {
       const isInOrder = previous === undefined || compareMetricFirst(previous.labels, part.labels) < 0;
       const hasOrderedTimes = part.times === previous?.times || ascendsWithin(part.times, header);
       if (!isInOrder || !hasOrderedTimes || !hasDisjointSummaries(part, header) || part.epochs !== undefined)

@@ -1,5 +1,6 @@
 /** Merges the series of several blocks of a shard, without deleted samples. */
 
+import type { Pace } from '../../../lib/base/index.ts';
 import {
   type Labels,
   type Matcher,
@@ -11,7 +12,7 @@ import { type Block, type Selection, selectionKey } from './block.ts';
 import { ColumnArena } from './column_arena.ts';
 import { sortedBy } from './label_lists.ts';
 import { blocksAtOnceMax } from './limits.ts';
-import { mapAtOnce, mapPaced, type Pace } from './pace.ts';
+import { mapAtOnce, mapPaced } from './pace.ts';
 import { comparePrecedence, mergeParts, type Precedence, type SeriesPart } from './series_part.ts';
 import type { SharedFindings } from './shared_findings.ts';
 import { covers, type Tombstone, withoutDeleted } from './tombstone.ts';
@@ -91,7 +92,7 @@ async function cut(
   for (const part of parts) {
     const one = withoutDeleted(part, tombstones, arena);
     if (one !== undefined) left.push(one);
-    await pace.pause();
+    await pace.pauseIfDue();
   }
   return left;
 }
@@ -109,7 +110,7 @@ async function mergeAll(
     for (const part of parts) {
       series.add(part);
       // Mostly there is nothing to wait for, and waiting for that costs, too.
-      const rest = pace.pause();
+      const rest = pace.pauseIfDue();
       if (rest !== undefined) await rest;
     }
   }

@@ -2,10 +2,12 @@
  * The sum and count of each series over a time range, from sums per block that stay in the block cache. Only whole numbers are
  * summed this way: their sum is exact in any order, so the result equals that of reading every sample.
  */
+
+import type { Pace } from '../../../lib/base/index.ts';
 import { isStaleNaN, type Labels, type SeriesColumns } from '../../../lib/model/index.ts';
 import { type Block, type Selection, selectionKey } from './block.ts';
 import { blocksAtOnceMax } from './limits.ts';
-import { mapAtOnce, type Pace } from './pace.ts';
+import { mapAtOnce } from './pace.ts';
 import { candidatesOf, type Overlay, selectBlocks } from './select_blocks.ts';
 import { SharedFindings } from './shared_findings.ts';
 import { covers, type Tombstone } from './tombstone.ts';
@@ -105,7 +107,7 @@ async function readTotals(
     const total = totalOf(one);
     if (total === undefined) return null;
     if (total.count > 0) totals.push(total);
-    const rest = pace.pause();
+    const rest = pace.pauseIfDue();
     if (rest !== undefined) await rest;
   }
   return totals;
@@ -140,7 +142,7 @@ async function joined(
       if (sum.magnitude > Number.MAX_SAFE_INTEGER) return undefined;
       bySeries.set(key, sum);
     }
-    await pace.pause();
+    await pace.pauseIfDue();
   }
   const timestamps = Float64Array.of(timeMs);
   return Array.from(bySeries.values(), ({ labels, sum, count }) => ({

@@ -1,9 +1,10 @@
 /** Finds the series of a block that a deletion or a policy rule applies to, from its index alone. */
+
+import type { Pace } from '../../../lib/base/index.ts';
 import type { Labels } from '../../../lib/model/index.ts';
 import type { Block } from './block.ts';
 import type { SeriesInfo } from './index_reader.ts';
 import { type Ordinals, subtract } from './ordinals.ts';
-import type { Pace } from './pace.ts';
 import type { SeriesSet } from './tombstone.ts';
 
 type TimedSet = SeriesSet & { readonly fromMs: number; readonly toMs: number };

@@ -1,5 +1,6 @@
 /** Verifies the blocks of a shard, and replaces a damaged block by one that has its readable series. */
-import { errorText } from '../../../lib/base/index.ts';
+
+import { errorText, type Pace } from '../../../lib/base/index.ts';
 import { Block } from '../block/block.ts';
 import { type Catalog, openCatalog } from '../block/block_catalog.ts';
 import { verifyBlock } from '../block/block_copy.ts';
@@ -10,7 +11,7 @@ import { BlockWriter } from '../block/block_writer.ts';
 import { mergedStream } from '../block/compaction.ts';
 import { isMismatch } from '../block/errors.ts';
 import { type BlockId, blockKeyRange, KeyKind, kindRange } from '../block/keys.ts';
-import { Pace } from '../block/pace.ts';
+import { storagePace } from '../block/pace.ts';
 import type { KeyRange } from '../engine.ts';
 import { blockRange, hex } from './lost_ranges.ts';
 import type { StoreIntegrity } from './store_integrity.ts';
@@ -63,7 +64,7 @@ class BlockRepair {
     this.#shard = shard;
     this.#deps = deps;
     this.#integrity = integrity;
-    this.#pace = new Pace(deps.clock, deps.breathe);
+    this.#pace = storagePace(deps.clock, deps.breathe);
   }
 
   async run(): Promise<void> {
@@ -75,7 +76,7 @@ class BlockRepair {
     await catalog.sweepPages();
     for (const id of catalog.damaged) await remove(id);
     for (const header of catalog.headers) {
-      const cause = await blockDamage(shard, header, this.#deps, async () => this.#pace.pause());
+      const cause = await blockDamage(shard, header, this.#deps, async () => this.#pace.pauseIfDue());
       if (cause !== undefined) await this.#rewrite(header, cause, catalog);
     }
   }

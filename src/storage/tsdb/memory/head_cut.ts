@@ -1,5 +1,10 @@
 /** The part of a shard to flush: all samples older than a floor, as of when the floor was raised. */
-import type { ShardState } from './shard_table.ts';
+
+/** The parts of a shard's state that show which blocks and epochs have samples. */
+interface CutSource {
+  readonly blocks: ReadonlyMap<number, Iterable<number>>;
+  readonly frozen: ReadonlyMap<unknown, { forEach(note: (timeMs: number, epoch: number) => void): void }>;
+}
 
 /** A block with samples that were written under an epoch. */
 export interface BlockPart {
@@ -12,9 +17,9 @@ export class HeadCut {
   readonly floorMs: number;
   /** The series that have samples in it, in the order of flushing, once they are sorted. */
   sorted: Uint32Array | undefined;
-  readonly #state: ShardState;
+  readonly #state: CutSource;
 
-  constructor(shard: number, floorMs: number, state: ShardState) {
+  constructor(shard: number, floorMs: number, state: CutSource) {
     this.shard = shard;
     this.floorMs = floorMs;
     this.#state = state;

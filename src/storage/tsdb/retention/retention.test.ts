@@ -1,11 +1,12 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { type SteppedClock, steppedClock } from '../../../lib/base/testing/stepped_clock.ts';
+import { VirtualClock } from '../../../lib/base/testing/virtual_clock.ts';
 import type { ShardStore } from '../shard/shard_store.ts';
 import { openStoreDirectory, type StoreDirectory, type StoreOptions } from '../shard/store_directory.ts';
 import type { AppendOutcome } from '../shard/verdicts.ts';
 import { diskError } from '../testing/faulty_disk.ts';
-import { batchOf, ManualClock, storeOptions } from '../testing/fixtures.ts';
+import { batchOf, storeOptions } from '../testing/fixtures.ts';
 import { MemoryDisk } from '../testing/memory_engine.ts';
 
 const hourMs = 3_600_000;
@@ -13,7 +14,7 @@ const dayMs = 24 * hourMs;
 
 /** One shard with a retention of 35 days. */
 class Store {
-  readonly uptime = new ManualClock();
+  readonly uptime = new VirtualClock(0);
   readonly clock: SteppedClock = steppedClock(this.uptime, 1000 * dayMs + hourMs);
   readonly disk = new MemoryDisk();
   directory!: StoreDirectory;

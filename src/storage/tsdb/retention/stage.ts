@@ -3,11 +3,11 @@
  * depend only on the rule and the time, so that replicas at one stage have the same samples.
  */
 import { crc32 } from 'node:zlib';
+import type { Pace } from '../../../lib/base/index.ts';
 import type { Block } from '../block/block.ts';
 import type { BlockHeader } from '../block/block_header.ts';
 import type { FlushSeries } from '../block/block_writer.ts';
 import { ColumnArena } from '../block/column_arena.ts';
-import type { Pace } from '../block/pace.ts';
 import { cutOut } from '../block/series_part.ts';
 import { shareIn } from '../block/series_sets.ts';
 import { isInSet, type SeriesSet } from '../block/tombstone.ts';

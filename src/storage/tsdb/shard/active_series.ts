@@ -1,5 +1,5 @@
+import type { Pace } from '../../../lib/base/index.ts';
 import { type Labels, Matcher, MatchType, metricNameLabel, setStaleNaN } from '../../../lib/model/index.ts';
-import type { Pace } from '../block/pace.ts';
 import type { HeadStore } from '../memory/head_store.ts';
 
 const marker = new Float64Array(1);
@@ -40,7 +40,7 @@ export async function visitActiveSeries(
       if (!isStale || (includesUnconfirmed && isUnconfirmed(ref, newest.timeMs)))
         visit(head.labelsOf(ref) as Labels);
     }
-    const rest = pace.pause();
+    const rest = pace.pauseIfDue();
     if (rest !== undefined) await rest;
   }
 }

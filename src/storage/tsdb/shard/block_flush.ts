@@ -5,10 +5,10 @@
  * and in the WAL, so no result changes.
  */
 
+import type { Pace } from '../../../lib/base/index.ts';
 import type { BlockSet } from '../block/block_set.ts';
 import type { FlushSeries } from '../block/block_writer.ts';
 import { blockRangeMs } from '../block/limits.ts';
-import type { Pace } from '../block/pace.ts';
 import type { HeadCut } from '../memory/head_cut.ts';
 import type { HeadStore } from '../memory/head_store.ts';
 import type { ShardWal } from '../wal/shard_wal.ts';
@@ -83,7 +83,7 @@ export async function dropped(steps: Iterable<readonly number[]>, pace: Pace): P
   const gone: number[] = [];
   for (const ids of steps) {
     for (const id of ids) gone.push(id);
-    await pace.pause();
+    await pace.pauseIfDue();
   }
   return gone;
 }
@@ -98,7 +98,7 @@ async function* paced(
 ): AsyncGenerator<FlushSeries> {
   for (const step of steps) {
     if (!isCurrent()) throw new Overtaken();
-    if (step === undefined) await pace.pause();
+    if (step === undefined) await pace.pauseIfDue();
     else yield step;
   }
   if (!isCurrent()) throw new Overtaken();

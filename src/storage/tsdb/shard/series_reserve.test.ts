@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
+import { VirtualClock } from '../../../lib/base/testing/virtual_clock.ts';
 import {
   deltaStartTime,
   Labels,
@@ -8,7 +9,7 @@ import {
   setStaleNaN,
   WriteBatchBuilder,
 } from '../../../lib/model/index.ts';
-import { ManualClock, storeOptions } from '../testing/fixtures.ts';
+import { storeOptions } from '../testing/fixtures.ts';
 import { MemoryDisk } from '../testing/memory_engine.ts';
 import { SeriesReserve } from './series_reserve.ts';
 import type { AppendOptions, ShardStore } from './shard_store.ts';
@@ -21,7 +22,7 @@ const minuteMs = 60_000;
 /** One shard with a reserve of 900 series. */
 class World {
   isMemoryLow = true;
-  readonly clock = new ManualClock();
+  readonly clock = new VirtualClock(0);
   readonly reserve = new SeriesReserve({
     clock: this.clock,
     series: 900,

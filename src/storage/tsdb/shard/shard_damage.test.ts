@@ -5,8 +5,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { CodedError, errorText } from '../../../lib/base/index.ts';
+import { VirtualClock } from '../../../lib/base/testing/virtual_clock.ts';
 import { Matcher, MatchType } from '../../../lib/model/index.ts';
-import { batchOf, ManualClock, storeOptions } from '../testing/fixtures.ts';
+import { batchOf, storeOptions } from '../testing/fixtures.ts';
 import { labelsOf } from '../testing/labels_of.ts';
 import { MemoryDisk } from '../testing/memory_engine.ts';
 import { printSamples, readAll, samplesOf } from '../testing/read_back.ts';
@@ -51,7 +52,7 @@ const damages: readonly Damage[] = [
 
 function openStore(disk: MemoryDisk, spy: LogSpy): Promise<OpenedStore> {
   const { openEngine } = disk;
-  const clock = new ManualClock(nowMs);
+  const clock = new VirtualClock(nowMs);
   const retentionMs = 1000 * hourMs;
   const conditions = { openEngine, clock, retentionMs, outOfOrderWindowMs: 20 * hourMs, log: spy.logger };
   return openStoreDirectory('', storeOptions({ ...conditions, snapshotSamplesMin: 1 }));

@@ -4,8 +4,9 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { VirtualClock } from '../../../lib/base/testing/virtual_clock.ts';
 import { Matcher, MatchType } from '../../../lib/model/index.ts';
-import { batchOf, ManualClock, printColumns, storeOptions } from '../testing/fixtures.ts';
+import { batchOf, printColumns, storeOptions } from '../testing/fixtures.ts';
 import { MemoryDisk } from '../testing/memory_engine.ts';
 import { TroubledDisk } from '../testing/troubled_engine.ts';
 import type { ShardStore } from './shard_store.ts';
@@ -23,7 +24,7 @@ const isRecord = (key: string): boolean => key.slice(4, 6) === '4c';
 class Scene {
   readonly memory = new MemoryDisk();
   readonly disk = new TroubledDisk(this.memory.openEngine);
-  readonly clock = new ManualClock(nowMs);
+  readonly clock = new VirtualClock(nowMs);
   directory: StoreDirectory | undefined;
 
   async open(): Promise<ShardStore> {

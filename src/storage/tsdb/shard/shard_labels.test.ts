@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
+import { VirtualClock } from '../../../lib/base/testing/virtual_clock.ts';
 import { compareBytes, Matcher } from '../../../lib/model/index.ts';
-import { batchOf, ManualClock, storeOptions } from '../testing/fixtures.ts';
+import { batchOf, storeOptions } from '../testing/fixtures.ts';
 import { labelsOf } from '../testing/labels_of.ts';
 import { MemoryDisk } from '../testing/memory_engine.ts';
 import { findLabels } from './shard_labels.ts';
@@ -15,7 +16,7 @@ const shardNumbers = [0, 1, 2, 5];
 
 /** Series `i` exists for a few hours from hour `i % 7`. The first six hours are in blocks, the rest in the head. */
 async function filled(disk = new MemoryDisk()): Promise<{ directory: StoreDirectory; shards: ShardStore[] }> {
-  const options = storeOptions({ openEngine: disk.openEngine, clock: new ManualClock(nowMs) });
+  const options = storeOptions({ openEngine: disk.openEngine, clock: new VirtualClock(nowMs) });
   const directory = await openStoreDirectory('', options);
   const shards = await Promise.all(shardNumbers.map((shard) => directory.openShard(shard)));
   for (let half = 0; half < 16; half++) {

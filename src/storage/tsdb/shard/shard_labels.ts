@@ -1,8 +1,8 @@
 /** Label names and values of many shards at once. The shards of a store share a head, which is read once for all. */
 
+import type { Pace } from '../../../lib/base/index.ts';
 import type { Labels } from '../../../lib/model/index.ts';
 import type { BlockSet } from '../block/block_set.ts';
-import type { Pace } from '../block/pace.ts';
 import { FoundLabels, type LabelQuery } from '../label_query.ts';
 import type { HeadStore } from '../memory/head_store.ts';
 
@@ -45,7 +45,7 @@ export async function findLabels(
     const shards = ofHead.map(({ shard }) => shard);
     for (const _ of head.labels(shards, query, found)) {
       found.trim(limit);
-      const rest = pace.pause();
+      const rest = pace.pauseIfDue();
       if (rest !== undefined) await rest;
     }
   }
@@ -56,7 +56,7 @@ export async function findLabels(
   for (let from = 0; from < withBlocks.length; from += shardsAtOnce) {
     await Promise.all(withBlocks.slice(from, from + shardsAtOnce).map(read));
     found.trim(limit);
-    await pace.pause();
+    await pace.pauseIfDue();
   }
   return found;
 }

@@ -1,4 +1,6 @@
 /** Selects from a shard's head and blocks as one, without what has expired by selector. */
+
+import type { Pace } from '../../../lib/base/index.ts';
 import {
   type Labels,
   type Lookups,
@@ -9,7 +11,6 @@ import {
   seriesWithin,
 } from '../../../lib/model/index.ts';
 import type { BlockSet } from '../block/block_set.ts';
-import type { Pace } from '../block/pace.ts';
 import type { Overlay } from '../block/select_blocks.ts';
 import { isInSet, type Tombstone } from '../block/tombstone.ts';
 import type { HeadStore } from '../memory/head_store.ts';

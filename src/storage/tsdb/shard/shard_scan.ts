@@ -2,6 +2,8 @@
  * Reads a time range of a whole shard in one pass, to compare it with another replica. Neither read is a snapshot: it
  * can miss samples that are flushed meanwhile, so a difference has to be seen twice.
  */
+
+import type { Pace } from '../../../lib/base/index.ts';
 import { type Labels, lowerBound, type SeriesColumns } from '../../../lib/model/index.ts';
 import type { Block } from '../block/block.ts';
 import type { BlockCopy } from '../block/block_copy.ts';
@@ -12,7 +14,6 @@ import type { FlushSeries } from '../block/block_writer.ts';
 import { epochOf, mergedStream, type SeriesLayer } from '../block/compaction.ts';
 import { compactedBlockRangeMs } from '../block/limits.ts';
 import { copiesOfSeries } from '../block/memory_block.ts';
-import type { Pace } from '../block/pace.ts';
 import { columnsOf } from '../block/select_blocks.ts';
 import { type SeriesPart, slicePart } from '../block/series_part.ts';
 import { hasSeriesIn, type Usage, usageOf } from '../block/series_sets.ts';
@@ -101,7 +102,7 @@ export class ShardScan {
       const ofHead: Digests = new Map();
       for (const series of this.#head.scan(this.#shard, range, 'unsorted')) {
         if (series !== undefined) addBySlice(ofHead, series);
-        const rest = pace.pause();
+        const rest = pace.pauseIfDue();
         if (rest !== undefined) await rest;
       }
       const downsampled = blocks.map(({ header }) => header).filter((one) => one.resolutionMs !== undefined);
@@ -188,7 +189,7 @@ export class ShardScan {
         const columns = { times: times.slice(0, count), values: values.slice(0, count) };
         yield { ...series, ...columns, epochs: epochs?.slice(0, count), from: headLayer };
       }
-      await pace.pause();
+      await pace.pauseIfDue();
     }
   }
 }

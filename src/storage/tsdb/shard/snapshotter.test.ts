@@ -1,6 +1,7 @@
 /** A restart from a head snapshot needs no earlier WAL record and gives the same samples. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { VirtualClock } from '../../../lib/base/testing/virtual_clock.ts';
 import {
   Labels as LabelSet,
   type Labels,
@@ -8,7 +9,7 @@ import {
   MatchType,
   WriteBatchBuilder,
 } from '../../../lib/model/index.ts';
-import { ManualClock, storeOptions } from '../testing/fixtures.ts';
+import { storeOptions } from '../testing/fixtures.ts';
 import { MemoryDisk } from '../testing/memory_engine.ts';
 import { printSamples, readAll } from '../testing/read_back.ts';
 import { beginMs, histograms, minuteMs } from '../testing/shard_commands.ts';
@@ -33,7 +34,7 @@ class Scene {
 
   async open(snapshotSamplesMin = 1): Promise<ShardStore> {
     await this.#store?.close();
-    const clock = new ManualClock(endMs);
+    const clock = new VirtualClock(endMs);
     const { openEngine } = this.disk;
     const log = this.spy.logger;
     const outOfOrderWindowMs = 60 * minuteMs;
@@ -194,7 +195,7 @@ test('a head snapshot replaces the previous one when the head has grown by half'
 });
 
 test('shards that are due together write their head snapshots one after another, with pauses', () => {
-  const clock = new ManualClock(1000);
+  const clock = new VirtualClock(1000);
   const pace = new SnapshotPace(clock);
   assert.deepEqual([pace.claim(), pace.claim()], [true, false]);
   pace.begin();

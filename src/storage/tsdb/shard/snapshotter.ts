@@ -2,8 +2,7 @@
  * Writes head snapshots, so that a restart reads the snapshot and the records since instead of the whole WAL. One is
  * written each time the head has grown by half, so a sample is copied about twice, compressed, before it is flushed.
  */
-import type { ByteWriter, Clock } from '../../../lib/base/index.ts';
-import type { Pace } from '../block/pace.ts';
+import type { ByteWriter, Clock, Pace } from '../../../lib/base/index.ts';
 import type { ExemplarRing } from '../memory/exemplar_ring.ts';
 import type { LooseSamples } from '../memory/head_snapshot.ts';
 import type { HeadStore } from '../memory/head_store.ts';
@@ -141,7 +140,7 @@ export class HeadSnapshotter {
     for (const part of head.snapshots.parts(shard, throughId, loose)) {
       if (!isCurrent()) return;
       if (part !== undefined) await log.snapshot.put(part);
-      await pace.pause();
+      await pace.pauseIfDue();
     }
     let looseCount = 0;
     for (const record of looseRecords(parts, loose)) {
@@ -150,7 +149,7 @@ export class HeadSnapshotter {
       parts.payload.reset();
       encodeSamples(parts.payload, record);
       await log.snapshot.put(parts.payload);
-      await pace.pause();
+      await pace.pauseIfDue();
     }
     if (!isCurrent()) return;
     await log.snapshot.finish(start);

@@ -22,7 +22,7 @@ import type { BlockSet } from '../block/block_set.ts';
 import type { BlockSetDeps } from '../block/block_set_deps.ts';
 import { ByteCache } from '../block/byte_cache.ts';
 import { blockMetrics } from '../block/metrics.ts';
-import { Pace } from '../block/pace.ts';
+import { storagePace } from '../block/pace.ts';
 import { enforceSize } from '../block/size_retention.ts';
 import type { Cardinality } from '../cardinality.ts';
 import type { OpenEngine, StoreEngine } from '../engine.ts';
@@ -426,15 +426,15 @@ class EngineStoreDirectory implements StoreDirectory {
 
   async cardinality(shards: readonly number[] | undefined, topMax: number): Promise<Cardinality> {
     const steps = this.#head.cardinality(shards, topMax);
-    const pace = new Pace(this.#clock, this.#blockDeps.breathe);
+    const pace = storagePace(this.#clock, this.#blockDeps.breathe);
     for (let step = steps.next(); ; step = steps.next()) {
       if (step.done === true) return step.value;
-      await pace.pause();
+      await pace.pauseIfDue();
     }
   }
 
   eachActiveSeries(request: ActiveSeriesRequest): Promise<void> {
-    return visitActiveSeries(this.#head, request, new Pace(this.#clock, this.#blockDeps.breathe));
+    return visitActiveSeries(this.#head, request, storagePace(this.#clock, this.#blockDeps.breathe));
   }
 
   check(scope: CheckScope): Promise<RepairRequest | undefined> {

@@ -5,7 +5,7 @@
  * Reads take the head and the list of blocks in one synchronous step.
  */
 
-import { assert, type ByteWriter, type Clock } from '../../../lib/base/index.ts';
+import { assert, type ByteWriter, type Clock, type Pace } from '../../../lib/base/index.ts';
 import type {
   BatchMetadata,
   Labels,
@@ -24,7 +24,7 @@ import {
   importedEpoch,
   isLong,
 } from '../block/limits.ts';
-import { Pace } from '../block/pace.ts';
+import { storagePace } from '../block/pace.ts';
 import { assertDeletion } from '../block/tombstone.ts';
 import type { Cardinality } from '../cardinality.ts';
 import { type Entry, entriesOf, type StoreEngine } from '../engine.ts';
@@ -274,7 +274,7 @@ export class TsdbShard implements ShardStore {
     const pace = this.#pace();
     for (let step = steps.next(); ; step = steps.next()) {
       if (step.done === true) return step.value;
-      await pace.pause();
+      await pace.pauseIfDue();
     }
   }
 
@@ -581,7 +581,7 @@ export class TsdbShard implements ShardStore {
   }
 
   #pace(): Pace {
-    return new Pace(this.#deps.clock, this.#deps.breathe);
+    return storagePace(this.#deps.clock, this.#deps.breathe);
   }
 
   #countSeries(): void {

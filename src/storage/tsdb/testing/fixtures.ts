@@ -1,49 +1,13 @@
 /** Small batches, a hand-moved clock and throw-away folders for tests of the store. */
+
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Registry } from 'prom-client';
-import { type Clock, silentLogger, type Timer } from '../../../lib/base/index.ts';
+import { silentLogger } from '../../../lib/base/index.ts';
+import { VirtualClock } from '../../../lib/base/testing/virtual_clock.ts';
 import { Labels, type SeriesColumns, type WriteBatch, WriteBatchBuilder } from '../../../lib/model/index.ts';
 import type { StoreOptions } from '../shard/store_directory.ts';
-
-/** Time that moves only when told to. */
-export class ManualClock implements Clock {
-  #nowMs: number;
-  readonly #timers = new Set<{ atMs: number; run: () => void }>();
-
-  constructor(nowMs = 0) {
-    this.#nowMs = nowMs;
-  }
-
-  nowMs(): number {
-    return this.#nowMs;
-  }
-
-  monotonicMs(): number {
-    return this.#nowMs;
-  }
-
-  after(delayMs: number, run: () => void): Timer {
-    const timer = { atMs: this.#nowMs + delayMs, run };
-    this.#timers.add(timer);
-    return { cancel: () => this.#timers.delete(timer) };
-  }
-
-  get timerCount(): number {
-    return this.#timers.size;
-  }
-
-  /** Moves on and runs what is due. */
-  advance(byMs: number): void {
-    this.#nowMs += byMs;
-    for (const timer of [...this.#timers]) {
-      if (timer.atMs > this.#nowMs) continue;
-      this.#timers.delete(timer);
-      timer.run();
-    }
-  }
-}
 
 /** Options for a store of a day's retention that never syncs; the registry is its own. */
 export function storeOptions(changes: Partial<StoreOptions> = {}): StoreOptions {
@@ -52,7 +16,7 @@ export function storeOptions(changes: Partial<StoreOptions> = {}): StoreOptions 
     fsync: 'os',
     log: silentLogger,
     registry: new Registry(),
-    clock: new ManualClock(),
+    clock: new VirtualClock(0),
     ...changes,
   };
 }

@@ -1,4 +1,6 @@
 /** A store of one shard with weeks of imported samples, for tests of long blocks, retention by selector and downsampling. */
+
+import { VirtualClock } from '../../../lib/base/testing/virtual_clock.ts';
 import {
   type FloatHistogram,
   type HistoryInForce,
@@ -16,7 +18,7 @@ import { encodeBlock, PortableBlock } from '../block/portable_block.ts';
 import { downsample } from '../retention/downsample.ts';
 import type { ShardStore } from '../shard/shard_store.ts';
 import { openStoreDirectory, type StoreDirectory, type StoreOptions } from '../shard/store_directory.ts';
-import { ManualClock, storeOptions } from './fixtures.ts';
+import { storeOptions } from './fixtures.ts';
 import { MemoryDisk } from './memory_engine.ts';
 
 export const dayMs = 86_400_000;
@@ -60,7 +62,7 @@ export async function importSeries(store: ShardStore, all: readonly SeriesColumn
   const sorted = all.toSorted((a, b) => compareMetricFirst(a.labels, b.labels));
   const firstMs = Math.min(...all.map(({ timestamps }) => timestamps[0] ?? Infinity));
   const lastMs = Math.max(...all.map(({ timestamps }) => timestamps.at(-1) ?? -Infinity));
-  const pausing = { clock: new ManualClock(), breathe: async (): Promise<void> => undefined };
+  const pausing = { clock: new VirtualClock(0), breathe: async (): Promise<void> => undefined };
   for (let startMs = firstMs - (firstMs % dayMs); startMs <= lastMs; startMs += dayMs) {
     const ofDay = sorted.map((series) => seriesWithin(series, startMs, startMs + dayMs - 1));
     const bytes = await encodeBlock({ startMs, lengthMs: dayMs }, ofDay, pausing);
@@ -74,11 +76,11 @@ export async function importSeries(store: ShardStore, all: readonly SeriesColumn
 
 export class HistoryStore {
   readonly disk: MemoryDisk;
-  readonly clock: ManualClock;
+  readonly clock: VirtualClock;
   readonly directory: StoreDirectory;
   readonly store: ShardStore;
 
-  private constructor(disk: MemoryDisk, clock: ManualClock, directory: StoreDirectory, store: ShardStore) {
+  private constructor(disk: MemoryDisk, clock: VirtualClock, directory: StoreDirectory, store: ShardStore) {
     this.disk = disk;
     this.clock = clock;
     this.directory = directory;
@@ -90,7 +92,7 @@ export class HistoryStore {
     options: Partial<StoreOptions> = {},
     disk: MemoryDisk = new MemoryDisk(),
   ): Promise<HistoryStore> {
-    const clock = new ManualClock(nowMs);
+    const clock = new VirtualClock(nowMs);
     const all = storeOptions({ retentionMs: 0, openEngine: disk.openEngine, clock, ...options });
     const directory = await openStoreDirectory('', all);
     const store = await directory.openShard(0);

@@ -3,10 +3,10 @@
  * against both and asserts that every verdict and every result is one that is possible.
  */
 import assert from 'node:assert/strict';
+import { VirtualClock } from '../../../lib/base/testing/virtual_clock.ts';
 import type { OpenEngine } from '../engine.ts';
 import type { ShardStore } from '../shard/shard_store.ts';
 import { SampleVerdict } from '../shard/verdicts.ts';
-import { ManualClock } from './fixtures.ts';
 import { MemoryDisk } from './memory_engine.ts';
 import { type NaiveAppend, type NaiveSample, NaiveShard, type ReadSample } from './naive_store.ts';
 import { copyBlock, giveBlocks } from './other_replica.ts';
@@ -48,7 +48,7 @@ export interface OpenedStore {
 
 export interface StoreConditions {
   readonly openEngine: OpenEngine;
-  readonly clock: ManualClock;
+  readonly clock: VirtualClock;
   readonly fsync: 'always' | 'interval' | 'os';
   readonly retentionMs: number;
   readonly retentionBytes: number;
@@ -74,7 +74,7 @@ export class ShardWorld {
   readonly #ground: Ground;
   readonly #scenario: Scenario;
   readonly #disk: TroubledDisk;
-  readonly #clock: ManualClock = new ManualClock(beginMs + 12 * hourMs);
+  readonly #clock: VirtualClock = new VirtualClock(beginMs + 12 * hourMs);
   readonly #tracks: readonly ShardTrack[];
   #store: OpenedStore | undefined;
   /** Given to other replicas. */

@@ -3,10 +3,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Registry } from 'prom-client';
 import { type Logger, silentLogger } from '../../../lib/base/index.ts';
+import { VirtualClock } from '../../../lib/base/testing/virtual_clock.ts';
 import type { ShardStore } from '../shard/shard_store.ts';
 import { openStoreDirectory, type StoreDirectory, type StoreOptions } from '../shard/store_directory.ts';
 import { diskError, FaultyDisk } from './faulty_disk.ts';
-import { batchOf, ManualClock, storeOptions } from './fixtures.ts';
+import { batchOf, storeOptions } from './fixtures.ts';
 import type { TestedEngine } from './tested_engines.ts';
 
 const now = { epoch: 1, nowMs: 10_000 };
@@ -29,7 +30,7 @@ export class LogSpy {
 
 interface Scene {
   readonly disk: FaultyDisk;
-  readonly clock: ManualClock;
+  readonly clock: VirtualClock;
   readonly spy: LogSpy;
   readonly directory: StoreDirectory;
   readonly shard: ShardStore;
@@ -47,7 +48,7 @@ export function troubleSuite(tested: TestedEngine): void {
     test(`${tested.name}: ${title}`, { skip: tested.skip }, () =>
       tested.withFolder(async (path, openEngine) => {
         const disk = new FaultyDisk(openEngine);
-        const clock = new ManualClock(1000);
+        const clock = new VirtualClock(1000);
         const spy = new LogSpy();
         const registry = new Registry();
         const options = storeOptions({
@@ -166,7 +167,7 @@ export function troubleSuite(tested: TestedEngine): void {
 }
 
 /** Moves time until the line is logged; rejects when that does not come to pass. */
-export async function advanceUntil(clock: ManualClock, spy: LogSpy, pattern: RegExp): Promise<void> {
+export async function advanceUntil(clock: VirtualClock, spy: LogSpy, pattern: RegExp): Promise<void> {
   const endMs = performance.now() + recoveryDeadlineMs;
   while (!spy.lines.some((line) => pattern.test(line))) {
     if (performance.now() > endMs) throw new Error(`never logged ${pattern}, but ${spy.lines.join(', ')}`);

@@ -4,7 +4,11 @@ import { once } from 'node:events';
 import { connect, isIP, type Socket } from 'node:net';
 import { Exposition } from '../exposition.ts';
 import { stopwatch } from '../timing.ts';
-import type { IpSettings } from './settings.ts';
+
+export interface IpSettings {
+  readonly preferred: string;
+  readonly fallback: boolean;
+}
 
 /** Resolves if the probe succeeded, and rejects with the reason otherwise. */
 export type Prober = ((probe: Probe) => Promise<void>) & {

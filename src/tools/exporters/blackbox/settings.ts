@@ -1,4 +1,5 @@
 /** Settings that several probers share. */
+
 import { isIP } from 'node:net';
 import type { RE2JS } from 're2js';
 import {
@@ -10,14 +11,9 @@ import {
   tlsConfig,
 } from '../../../lib/config/index.ts';
 import { re2 } from '../../../lib/model/index.ts';
-import type { Prober } from './probe.ts';
+import type { IpSettings, Prober } from './probe.ts';
 
 const { field, string, bool, checked } = decode;
-
-export interface IpSettings {
-  readonly preferred: string;
-  readonly fallback: boolean;
-}
 
 export const choice = (...choices: string[]): Decoder<string> => choiceAmong(choices, []);
 

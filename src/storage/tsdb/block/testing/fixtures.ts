@@ -1,7 +1,7 @@
 /** Sets of blocks over a disk in memory, and samples as short text, for tests of blocks. */
 import { silentLogger } from '../../../../lib/base/index.ts';
+import { VirtualClock } from '../../../../lib/base/testing/virtual_clock.ts';
 import { Labels, type SeriesColumns } from '../../../../lib/model/index.ts';
-import { ManualClock } from '../../testing/fixtures.ts';
 import { MemoryDisk } from '../../testing/memory_engine.ts';
 import { compareBlocks } from '../block_header.ts';
 import { BlockSet } from '../block_set.ts';
@@ -20,7 +20,7 @@ export async function blockDeps(
   return {
     engine: await disk.openEngine(''),
     cache: new ByteCache(16 * 1024 * 1024),
-    clock: new ManualClock(),
+    clock: new VirtualClock(0),
     log: silentLogger,
     breathe: async () => {},
     ...changes,

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { crc32 } from 'node:zlib';
 import { Registry } from 'prom-client';
 import { ByteWriter } from '../../../../lib/base/index.ts';
+import { VirtualClock } from '../../../../lib/base/testing/virtual_clock.ts';
 import {
   type BatchMetadata,
   encodeWriteBatch,
@@ -15,7 +16,6 @@ import type { OpenEngine } from '../../engine.ts';
 import { GroupCommit } from '../../group_commit.ts';
 import { tsdbMetrics } from '../../metrics.ts';
 import { ReopenableEngine } from '../../reopenable_engine.ts';
-import { ManualClock } from '../../testing/fixtures.ts';
 import { LogSpy } from '../../testing/trouble_suite.ts';
 import { walMetrics } from '../metrics.ts';
 import {
@@ -87,14 +87,14 @@ export class WalScene {
   readonly commit: GroupCommit;
   readonly log: ShardWal;
   readonly spy: LogSpy = new LogSpy();
-  readonly clock: ManualClock;
+  readonly clock: VirtualClock;
   readonly registry: Registry = new Registry();
   readonly #writer = new ByteWriter();
   readonly #defined = new Set<number>();
 
   private constructor(engine: ReopenableEngine, fsync: 'always' | 'interval' | 'os', shard: number) {
     this.engine = engine;
-    this.clock = new ManualClock(1000);
+    this.clock = new VirtualClock(1000);
     const shared = tsdbMetrics(this.registry);
     const log = this.spy.logger;
     this.commit = new GroupCommit({ engine, path: 'test', fsync, clock: this.clock, log, metrics: shared });

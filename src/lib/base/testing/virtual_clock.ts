@@ -2,7 +2,7 @@
  * A clock that stands still until a test moves it. Timers run in the order of their due time; among equal ones in the
  * order in which they were set, or in an order drawn from a given Random.
  */
-import { assert, type Clock, type Random, type Timer } from '../../base/index.ts';
+import { assert, type Clock, type Random, type Timer } from '../index.ts';
 
 interface Due {
   readonly atMs: number;
@@ -42,15 +42,7 @@ export class VirtualClock implements Clock {
     const order = this.#random === undefined ? this.#orders : this.#random.next();
     const due: Due = { atMs: this.#elapsedMs + Math.max(0, delayMs), order, run, state: 'waiting' };
     this.#insert(due);
-    return {
-      cancel: () => {
-        if (due.state !== 'waiting') return;
-        due.state = 'cancelled';
-        // It stays in the heap, where it must not keep a whole request alive.
-        due.run = doNothing;
-        this.#cancelled++;
-      },
-    };
+    return { cancel: () => void this.#cancel(due) };
   }
 
   /** When the next timer is due on the monotonic clock; undefined when none is set. */
@@ -82,6 +74,24 @@ export class VirtualClock implements Clock {
     const untilMs = this.#elapsedMs + byMs;
     while (this.runNext(untilMs));
     this.#elapsedMs = untilMs;
+  }
+
+  /** Runs every pending timer early, without moving the time. */
+  fireAll(): void {
+    for (const due of this.#heap.toSorted((a, b) => (before(a, b) ? -1 : 1))) {
+      const { run } = due;
+      if (this.#cancel(due)) run();
+    }
+  }
+
+  /** False if the timer has run or was cancelled before. */
+  #cancel(due: Due): boolean {
+    if (due.state !== 'waiting') return false;
+    due.state = 'cancelled';
+    // It stays in the heap, where it must not keep a whole request alive.
+    due.run = doNothing;
+    this.#cancelled++;
+    return true;
   }
 
   #dropCancelled(): void {

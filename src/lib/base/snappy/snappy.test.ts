@@ -2,34 +2,35 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { uncompress } from 'snappyjs';
-import { seededRandom } from '../../lib/base/index.ts';
-import { RemoteRequestError } from './errors.ts';
-import { snappyUncompress } from './snappy.ts';
-import { snappyCompress } from './snappy_compress.ts';
+import { CodedError } from '../errors.ts';
+import { seededRandom } from '../random.ts';
+import { compressPortably, snappyCompress } from './compress.ts';
+import { SnappySizeError, snappyUncompress } from './uncompress.ts';
 
 const sizeMax = 1 << 20;
 
-test('what was compressed comes back', () => {
-  // Few distinct bytes, so that copies of all kinds occur.
-  const bytes = fc
-    .tuple(fc.uint8Array({ max: 3, minLength: 0, maxLength: 3000 }), fc.nat({ max: 40 }))
-    .map(([unit, times]) => new Uint8Array(Array.from({ length: times + 1 }, () => [...unit]).flat()));
-  fc.assert(
-    fc.property(bytes, (input) => {
-      const compressed = snappyCompress(input);
-      assert.deepEqual(snappyUncompress(compressed, sizeMax), input);
-      assert.deepEqual(uncompress(compressed), input);
-    }),
-  );
-  const large = new Uint8Array(300_000).map((_, i) => (i * i) >> 7);
-  assert.deepEqual(snappyUncompress(snappyCompress(large), sizeMax), large);
-  // What can't be compressed grows by little, what repeats itself shrinks.
-  const random = seededRandom(1);
-  const noise = new Uint8Array(200_000).map(() => random.below(256));
-  assert.deepEqual(uncompress(snappyCompress(noise)), noise);
-  assert.ok(snappyCompress(noise).length < noise.length * 1.01);
-  assert.ok(snappyCompress(new Uint8Array(200_000)).length < 12_000);
-});
+for (const compress of [snappyCompress, compressPortably])
+  test(`this decoder and another read the output of ${compress.name}`, () => {
+    // Few distinct bytes, so that copies of all kinds occur.
+    const bytes = fc
+      .tuple(fc.uint8Array({ max: 3, minLength: 0, maxLength: 3000 }), fc.nat({ max: 40 }))
+      .map(([unit, times]) => new Uint8Array(Array.from({ length: times + 1 }, () => [...unit]).flat()));
+    fc.assert(
+      fc.property(bytes, (input) => {
+        const compressed = compress(input);
+        assert.deepEqual(snappyUncompress(compressed, sizeMax), input);
+        assert.deepEqual(uncompress(compressed), input);
+      }),
+    );
+    const large = new Uint8Array(300_000).map((_, i) => (i * i) >> 7);
+    assert.deepEqual(snappyUncompress(compress(large), sizeMax), large);
+    // What can't be compressed grows by little, what repeats itself shrinks.
+    const random = seededRandom(1);
+    const noise = new Uint8Array(200_000).map(() => random.below(256));
+    assert.deepEqual(uncompress(compress(noise)), noise);
+    assert.ok(compress(noise).length < noise.length * 1.01);
+    assert.ok(compress(new Uint8Array(200_000)).length < 12_000);
+  });
 
 test('every kind of element is read as the format says', () => {
   const text = (...bytes: number[]): string =>
@@ -51,8 +52,7 @@ test('every kind of element is read as the format says', () => {
 test('a size beyond the limit is refused before anything is uncompressed', () => {
   const announced = Uint8Array.of(0xff, 0xff, 0xff, 0xff, 0x0f, 0);
   assert.throws(() => snappyUncompress(announced, sizeMax), {
-    code: 'request_too_large',
-    message: 'the body uncompresses to 4294967295 bytes, the limit is 1048576',
+    message: 'uncompresses to 4294967295 bytes, the limit is 1048576',
   });
   // Within the limit, but more than so few bytes can hold.
   assert.throws(() => snappyUncompress(announced, 2 ** 40), { code: 'snappy_corrupt' });
@@ -96,7 +96,7 @@ test('arbitrary and damaged bytes give a coded error or bytes of the size announ
       try {
         snappyUncompress(input, 100_000);
       } catch (error) {
-        assert.ok(error instanceof RemoteRequestError);
+        assert.ok(error instanceof CodedError || error instanceof SnappySizeError);
       }
     }),
     { numRuns: 2000 },

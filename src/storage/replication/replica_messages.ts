@@ -1,0 +1,18 @@
+import type { ActorRef, ReplyTo } from '../../lib/runtime/index.ts';
+import type { ShardMessage } from '../shards/index.ts';
+import type { FrameStatus, ReplicaFrame } from './frames.ts';
+import type { Event, ReplicaState } from './machine/state.ts';
+
+export type ReplicaMessage =
+  | ShardMessage
+  /** From the shard's owner, or a handoff to it. */
+  | { readonly type: 'frames'; readonly frames: ReplicaFrame[]; readonly replyTo: ReplyTo<FrameStatus> }
+  /** Without an event, it only makes the actor look at the cluster view. */
+  | { readonly type: 'event'; readonly event?: Event }
+  | { readonly type: 'failed'; readonly error: unknown };
+
+/** A running actor. Only the actor changes its state. */
+export interface RunningReplica {
+  readonly state: ReplicaState;
+  readonly actor: ActorRef<ReplicaMessage>;
+}
