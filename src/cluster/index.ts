@@ -3,6 +3,7 @@ export type { ClusterDeps, ClusterNode } from './cluster_node.ts';
 export { spaceLimits } from './control/bounded_space.ts';
 export { type ClusterVersion, clusterVersions, memberHasVersion } from './control/cluster_version.ts';
 export type { ControlCommand, EntrySpace, EntryUpdate, KeyedEntry, ShardFence } from './control/commands.ts';
+export { deletionKey, deletionNumber, lastDeletionNumber } from './control/deletion_entries.ts';
 export type { ControlMember, SettableStatus } from './control/members.ts';
 export { type LogReport, mostCompleteLog, type RecoveryPlan } from './control/recovery_plan.ts';
 export { spreadKey, spreadRules } from './control/spread_rules.ts';

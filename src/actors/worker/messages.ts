@@ -13,7 +13,7 @@ import type { UnevenRetention } from '../../query/distributed/index.ts';
 import type { LookupSpec, QuerySpec, ResponseMessage } from '../../query/serving/index.ts';
 import type { RemoteStorageSettings } from '../../remote/client/index.ts';
 import type { IngestOutcome } from '../../storage/ingest/index.ts';
-import type { ClusterState, RemoteMessage, StoreAction } from '../../storage/shards/index.ts';
+import type { ClusterState, DeletionBounds, RemoteMessage, StoreAction } from '../../storage/shards/index.ts';
 import type { StoreSettings } from '../../storage/tsdb/index.ts';
 import type { RuleMessage } from '../rules/messages.ts';
 import type { Grants } from './series_limiter.ts';
@@ -154,5 +154,9 @@ export type WorkerMessage =
   | { readonly type: 'clock'; readonly clusterOriginMs: number | undefined; readonly confirmedUpToMs: number }
   /** `nodeBytes` is the size of all stores of the node. */
   | { readonly type: 'retention'; readonly uneven: readonly UnevenRetention[]; readonly nodeBytes: number }
-  | { readonly type: 'storeAction'; readonly action: StoreAction; readonly replyTo: ReplyTo<void> }
+  | {
+      readonly type: 'storeAction';
+      readonly action: StoreAction;
+      readonly replyTo: ReplyTo<DeletionBounds | undefined>;
+    }
   | { readonly type: 'metrics'; readonly replyTo: ReplyTo<readonly object[]> };

@@ -16,7 +16,13 @@ function serverOf(
   parts: Partial<Parts>,
 ): (request: Partial<ChannelRequest>) => Promise<readonly Uint8Array[]> {
   const hosted = { isMine: (shard: number) => shard % 2 === 0 };
-  const requests = new PeerRequests({ hosted, clock: systemClock, tracer: noTracer, ...parts } as Parts);
+  const requests = new PeerRequests({
+    deletionFence: { pass: (read) => read() },
+    hosted,
+    clock: systemClock,
+    tracer: noTracer,
+    ...parts,
+  } as Parts);
   const defaults = { kind: '', shards: [0], payload: new Uint8Array(), deadlineMs: 1_000 };
   return (request) => requests.serve({ ...defaults, ...request }, new AbortController());
 }

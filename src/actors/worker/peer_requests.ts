@@ -17,6 +17,7 @@ import {
   actorErrorCodes,
   type ClusterView,
   type ControlMessage,
+  type DeletionFence,
   type HostedShards,
   type PeerChannel,
 } from '../../storage/shards/index.ts';
@@ -27,6 +28,7 @@ const combinedBytesMin = 64 << 10;
 interface Parts {
   readonly view: Pick<ClusterView, 'self' | 'isProvisional'>;
   readonly hosted: Pick<HostedShards, 'isMine'>;
+  readonly deletionFence: Pick<DeletionFence, 'pass'>;
   readonly peers: Pick<PeerChannel, 'toOwnWorkers'>;
   readonly received: Pick<ReceivedWrites, 'append'>;
   readonly executions: Pick<Executions, 'run'>;
@@ -66,15 +68,16 @@ export class PeerRequests {
   }
 
   #handle(request: ChannelRequest, context: RequestContext): Promise<Uint8Array> {
+    const { deletionFence, compare, executions } = this.#parts;
     switch (request.kind) {
       case requestKinds.append:
         return this.#append(request);
       case requestKinds.replicate:
         return this.#replicate(request);
       case compareKind:
-        return this.#parts.compare(request.payload);
+        return deletionFence.pass(() => compare(request.payload), request.lastDeletion);
       default:
-        return this.#parts.executions.run(request, context.signal);
+        return deletionFence.pass(() => executions.run(request, context.signal), request.lastDeletion);
     }
   }
 

@@ -17,6 +17,7 @@ import type { AntiEntropy, Handoff, Moves, Repair, Replication } from '../../sto
 import type {
   ClusterState,
   ClusterView,
+  DeletionFence,
   HostedShards,
   WorkerConnections,
 } from '../../storage/shards/index.ts';
@@ -36,6 +37,7 @@ const maintenanceIntervalMs = 60_000;
 export interface WorkerParts {
   readonly view: ClusterView;
   readonly hosted: HostedShards;
+  readonly deletionFence: DeletionFence;
   readonly router: Router;
   readonly connections: WorkerConnections;
   readonly remote: RemoteHandler;
@@ -147,7 +149,7 @@ class WorkerBehavior implements Behavior<Message> {
         settle(this.#parts.remoteStorage.flush(), message.replyTo);
         break;
       case 'storeAction':
-        settle(actOnStores(this.#parts.hosted, message.action), message.replyTo);
+        settle(actOnStores(this.#parts.hosted, this.#parts.view, message.action), message.replyTo);
         break;
       case 'metrics':
         settle(this.#parts.registry.getMetricsAsJSON(), message.replyTo);
@@ -249,7 +251,7 @@ class WorkerBehavior implements Behavior<Message> {
     buffers?: (result: R) => readonly ArrayBuffer[],
   ): void {
     const run = (signal: AbortSignal): Promise<R> =>
-      this.#parts.repair.losses.whenServing(() => execute(signal));
+      this.#parts.repair.losses.whenServing(() => this.#parts.deletionFence.pass(() => execute(signal)));
     const deps = { run, replyTo, ...(buffers === undefined ? {} : { buffersOf: buffers }) };
     const actor = context.spawn(queryProps(deps), `query-${id}`);
     this.#running.set(id, actor);

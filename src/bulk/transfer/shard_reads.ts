@@ -45,6 +45,7 @@ export class ShardReads {
     const range = request.type === 'ranges' || request.type === 'usage' ? allTime : request;
     const epoch = this.#assertComplete(shard, range);
     const { store } = await this.#hosted.host(shard);
+    await this.#hosted.change(shard, { type: 'barrier' });
     const response = await this.#read(store, request, pausing);
     if (this.#assertComplete(shard, range) !== epoch) throw unavailable(`shard ${shard} has moved`);
     return response;

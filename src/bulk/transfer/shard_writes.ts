@@ -56,6 +56,8 @@ export class ShardWrites {
     };
     const compareAndStore = async (): Promise<Responses['write']> => {
       const { store } = await hosted.host(shard);
+      // Samples that are about to be deleted must not count as present.
+      await hosted.change(shard, { type: 'awaitDeletions' });
       const range = { fromMs: block.header.minTimeMs, toMs: block.header.maxTimeMs };
       const kept: SeriesColumns[] = [];
       const keep =

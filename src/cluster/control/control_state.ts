@@ -21,6 +21,7 @@ import {
   writeKeyed,
   writeTable,
 } from './commands.ts';
+import { appendDeletion } from './deletion_entries.ts';
 import { readList, writeList } from './lists.ts';
 import {
   type ControlMember,
@@ -115,7 +116,7 @@ export class ControlState {
       case 'setSilence':
         return this.#put('silence', command.entry);
       case 'recordDeletion':
-        return this.#put('deletion', command.entry);
+        return appendDeletion(this.#spaces.deletion, command.entry) ? ['deletion'] : [];
       case 'updateEntries':
         return this.#updateEntries(command);
       case 'transfer':

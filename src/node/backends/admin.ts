@@ -1,46 +1,45 @@
 /**
  * The admin endpoints for the whole cluster. Every worker of every node performs the operation, or the response names
- * the nodes where it failed. A node that was down applies missed deletions when it returns, so that it does not bring
- * the series back.
+ * the nodes where it failed.
  */
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import type { LocalWorkers } from '../../actors/index.ts';
 import { requestDeadlineMs, shardOfRequest } from '../../bulk/transfer/index.ts';
 import { type ClusterNode, dataNodes } from '../../cluster/index.ts';
-import { type Clock, CodedError, errorText, type Random } from '../../lib/base/index.ts';
-import type { Deletion, Deletions } from '../../storage/replication/index.ts';
-import { type StoreAction, workerOfShard } from '../../storage/shards/index.ts';
+import { CodedError, errorText, type Random } from '../../lib/base/index.ts';
+import { workerOfShard } from '../../storage/shards/index.ts';
 import { copyIdentity } from '../storage/data_directory.ts';
+import { type Action03, type Deps03, deleteSeries03 } from './compat/delete_series_0_3.ts';
+import type { SeriesDeletion } from './series_deletion.ts';
+import {
+  actOnStores,
+  adminDeadlineMs,
+  assertAdminAllowed,
+  failuresOn,
+  liveNodes,
+  throwFailed,
+} from './store_actions.ts';
 
 /** Marks such a request among those that execute parts of queries. */
 export const adminKind = 'admin';
 
-const deadlineMs = 600_000;
 const snapshotsFolder = 'snapshots';
 const decoder = new TextDecoder();
 const encoder = new TextEncoder();
 
-/** How long a deletion is remembered when retention is unlimited. */
-const longestMs = 10 * 365 * 86_400_000;
-
-/** The wire form: a deletion has a key, a snapshot has a name, and each node knows its own directory. */
+/** The wire form: a snapshot has a name, and each node knows its own directory. */
 type AdminAction =
-  /** Does nothing, but fails where admin operations are disabled. */
-  | { readonly type: 'check' }
-  | { readonly type: 'delete'; readonly key: string; readonly deletion: Deletion }
+  | Action03
   | { readonly type: 'cleanTombstones' }
   | { readonly type: 'snapshot'; readonly name: string };
 
-type Members = Pick<ClusterNode, 'nodeId' | 'members' | 'controlMembers' | 'client' | 'table'>;
+type Members = Pick<ClusterNode, 'nodeId' | 'members' | 'controlMembers' | 'client' | 'table' | 'hasVersion'>;
 
-interface Deps {
+interface Deps extends Deps03 {
   readonly isAdminAllowed: boolean;
-  readonly clock: Clock;
   readonly random: Random;
-  readonly deletions: Pick<Deletions, 'make' | 'record'>;
-  /** How long samples are kept; 0: for ever. */
-  readonly retentionMs: () => number;
+  readonly seriesDeletion: Pick<SeriesDeletion, 'run'>;
 }
 
 export class Admin {
@@ -56,31 +55,15 @@ export class Admin {
     this.#deps = deps;
   }
 
-  /**
-   * Resolves once all live nodes have deleted the series; nodes that are down will delete them before they serve
-   * data. Rejects with QueryError on a bad selector, and with CodedError `unavailable` naming the nodes that may
-   * bring the series back.
-   */
-  async deleteSeries(selectors: readonly string[], fromMs: number, toMs: number): Promise<void> {
-    // Replicas must not diverge because one node refuses.
-    throwFailed(await this.#attempt({ type: 'check' }));
-    const key = this.#newName();
-    const failed = await this.#attempt({ type: 'delete', key, deletion: { selectors, fromMs, toMs } });
-    throwFailed(failed);
-    const present = this.#present();
-    const away = this.#cluster
-      .controlMembers()
-      .filter(({ id, role, status }) => role === 'node' && status !== 'forgotten' && !present.includes(id));
-    if (away.length === 0) return;
-    const { clock, deletions, retentionMs } = this.#deps;
-    const nowMs = Math.ceil(clock.nowMs());
-    // Samples stored after this moment are not deleted.
-    const missed = { selectors, fromMs, toMs: Math.min(toMs, nowMs) };
-    try {
-      await deletions.record(key, missed, nowMs + (retentionMs() || longestMs));
-    } catch (error) {
-      throwFailed([...away.map(({ id }) => `node ${id} is down`), errorText(error)]);
-    }
+  /** Rejects with QueryError on a bad selector, and with CodedError `unavailable`. */
+  deleteSeries(selectors: readonly string[], fromMs: number, toMs: number): Promise<void> {
+    const [cluster, deletion] = [this.#cluster, { selectors, fromMs, toMs }];
+    if (cluster.hasVersion('0.4')) return this.#deps.seriesDeletion.run(deletion);
+    return deleteSeries03(this.#newName(), deletion, {
+      ...this.#deps,
+      cluster,
+      attempt: (action) => this.#attempt(action),
+    });
   }
 
   cleanTombstones(): Promise<void> {
@@ -106,15 +89,16 @@ export class Admin {
 
   /** This node's part; `bytes` are what a peer sent. */
   async local(bytes: Uint8Array): Promise<void> {
-    this.#assertAllowed();
+    assertAdminAllowed(this.#deps.isAdminAllowed);
     const action = JSON.parse(decoder.decode(bytes)) as AdminAction;
     switch (action.type) {
       case 'check':
         return;
       case 'delete':
-        return this.#deps.deletions.make(action.key, action.deletion);
+        return this.#deps.deletions03.make(action.key, action.deletion);
       case 'cleanTombstones':
-        return actOnStores(this.#workers, action);
+        await actOnStores(this.#workers, action);
+        return;
       case 'snapshot': {
         const path = this.#newSnapshot(action.name);
         await actOnStores(this.#workers, { type: 'snapshot', path });
@@ -125,16 +109,11 @@ export class Admin {
 
   /** Has the worker with the shard respond to a request of bulk transfer. */
   async transfer(payload: Uint8Array): Promise<Uint8Array> {
-    this.#assertAllowed();
+    assertAdminAllowed(this.#deps.isAdminAllowed);
     const { layout } = this.#workers;
     return this.#workers
       .get(workerOfShard(shardOfRequest(payload, layout.shards), layout))
       .ask<Uint8Array>((replyTo) => ({ type: 'transfer', payload, replyTo }), requestDeadlineMs);
-  }
-
-  #assertAllowed(): void {
-    if (this.#deps.isAdminAllowed) return;
-    throw new CodedError('unavailable', 'admin APIs disabled; start the node with --web.enable-admin-api');
   }
 
   #newSnapshot(name: string): string {
@@ -150,55 +129,19 @@ export class Admin {
   }
 
   async #everywhere(action: AdminAction): Promise<void> {
-    const present = this.#present();
+    const present = liveNodes(this.#cluster);
     const holders = new Set(this.#cluster.table()?.shards.flatMap(dataNodes));
     const away = [...holders].filter((id) => !present.includes(id)).map((id) => `node ${id} is down`);
     throwFailed([...away, ...(await this.#attempt(action))]);
   }
 
-  #present(): readonly string[] {
-    const isThere = (state: string): boolean => state === 'alive' || state === 'suspect';
-    return this.#cluster
-      .members()
-      .filter(({ state }) => isThere(state))
-      .map(({ meta }) => meta.id);
-  }
-
   /** Returns the live nodes on which the action failed, with the reasons. */
-  async #attempt(action: AdminAction): Promise<readonly string[]> {
+  #attempt(action: AdminAction): Promise<readonly string[]> {
     const cluster = this.#cluster;
     const payload = encoder.encode(JSON.stringify(action));
-    const failed: string[] = [];
-    await Promise.all(
-      this.#present().map(async (id) => {
-        try {
-          if (id === cluster.nodeId) await this.local(payload);
-          else await this.#at(id, payload);
-        } catch (error) {
-          // An invalid request fails the same way on every node.
-          if (error instanceof CodedError && error.code === 'bad_data') throw error;
-          failed.push(`node ${id}: ${errorText(error)}`);
-        }
-      }),
+    const request = { kind: adminKind, payload, deadlineMs: adminDeadlineMs };
+    return failuresOn(liveNodes(cluster), (id) =>
+      id === cluster.nodeId ? this.local(payload) : cluster.client(id).request(request),
     );
-    return failed;
   }
-
-  async #at(nodeId: string, payload: Uint8Array): Promise<void> {
-    await this.#cluster.client(nodeId).request({ kind: adminKind, payload, deadlineMs });
-  }
-}
-
-/** Runs the action on every worker of this node. Rejects with CodedError `unavailable` while one of them starts. */
-export async function actOnStores(workers: LocalWorkers, action: StoreAction): Promise<void> {
-  if (!workers.isComplete) throw new CodedError('unavailable', 'a worker of this node is starting');
-  await Promise.all(
-    workers.running.map((worker) =>
-      worker.ask<void>((replyTo) => ({ type: 'storeAction', action, replyTo }), deadlineMs),
-    ),
-  );
-}
-
-function throwFailed(failed: readonly string[]): void {
-  if (failed.length > 0) throw new CodedError('unavailable', `failed on some nodes: ${failed.join('; ')}`);
 }

@@ -55,7 +55,8 @@ class World {
         },
       },
       policy: { configure: () => undefined },
-      deletions: { isBehind: false },
+      deletions03: { isBehind: false },
+      deletions: () => ({ last: 0, entries: [] }),
       workers: this.workers,
       rules: {
         configure: () => this.applied.push('rules'),

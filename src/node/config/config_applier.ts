@@ -20,7 +20,8 @@ import type { ActorRef } from '../../lib/runtime/index.ts';
 import type { Tracing } from '../../lib/tracing/index.ts';
 import type { QueryLog } from '../../query/usage/index.ts';
 import type { PolicyAgreement } from '../../storage/limits/index.ts';
-import type { Deletions } from '../../storage/replication/index.ts';
+import type { Deletions03 } from '../../storage/replication/index.ts';
+import type { DeletionList } from '../../storage/shards/index.ts';
 import type { ParsedNodeFlags } from '../flags/flags.ts';
 import { clusterState, type KnownCluster } from '../peers/cluster_state.ts';
 import { longestKeptMs, storageSettings } from '../storage/storage_settings.ts';
@@ -38,8 +39,9 @@ const settleIntervals = 2;
 interface Parts {
   readonly cluster: KnownCluster & Pick<ClusterNode, 'table' | 'subscribe' | 'setPlacementRules'>;
   readonly policy: Pick<PolicyAgreement, 'configure'>;
-  /** Workers get no shard table until this node has applied the deletions that it missed. */
-  readonly deletions: Pick<Deletions, 'isBehind'>;
+  /** Workers get no shard table until this node has applied the unnumbered deletions that it missed. */
+  readonly deletions03: Pick<Deletions03, 'isBehind'>;
+  readonly deletions: () => DeletionList;
   readonly workers: Pick<LocalWorkers, 'running'>;
   readonly rules: Pick<RuleManager, 'configure' | 'setTable' | 'tellWorkers'>;
   readonly alerts: Pick<AlertService, 'configure'>;
@@ -79,6 +81,8 @@ export class ConfigApplier {
   #applying: Promise<void> = Promise.resolve();
   /** What each worker runs with. */
   readonly #taken = new WeakMap<ActorRef<WorkerMessage>, LoadedConfig>();
+  /** The last deletion that each worker was sent. */
+  readonly #toldDeletion = new WeakMap<ActorRef<WorkerMessage>, number>();
   readonly #retries = new Set<Timer>();
   #unsubscribe: (() => void) | undefined;
 
@@ -252,13 +256,17 @@ export class ConfigApplier {
   }
 
   #tellCluster(worker: ActorRef<WorkerMessage>): void {
-    const { cluster, deletions, log } = this.#parts;
-    const known = deletions.isBehind ? undefined : cluster.table();
+    const { cluster, deletions03, log } = this.#parts;
+    const known = deletions03.isBehind ? undefined : cluster.table();
     const state = clusterState(cluster, known ?? emptyTable(this.#flags.clusterShards));
+    const deletions = this.#parts.deletions();
+    const isTold = this.#toldDeletion.get(worker) === deletions.last;
+    this.#toldDeletion.set(worker, deletions.last);
     worker
-      .tellWhenRoom({ type: 'cluster', state })
-      .catch((error: unknown) =>
-        log.error({ err: errorText(error) }, 'Failed to send the shard table to a worker'),
-      );
+      .tellWhenRoom({ type: 'cluster', state: isTold ? state : { ...state, deletions } })
+      .catch((error: unknown) => {
+        this.#toldDeletion.delete(worker);
+        log.error({ err: errorText(error) }, 'Failed to send the shard table to a worker');
+      });
   }
 }

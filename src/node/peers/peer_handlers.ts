@@ -6,21 +6,24 @@ import type { ClusterNode, UpperHandlers } from '../../cluster/index.ts';
 import { type Clock, CodedError } from '../../lib/base/index.ts';
 import { type ChannelRequest, ChannelServer, requestKinds, splice } from '../../lib/rpc/index.ts';
 import { type Admin, adminKind } from '../backends/admin.ts';
+import { deletionKind, type SeriesDeletion } from '../backends/series_deletion.ts';
 
 interface Parts {
   readonly cluster: Pick<ClusterNode, 'noteShared'>;
   readonly workers: Pick<LocalWorkers, 'pipeTo'>;
   readonly reports: Pick<Reports, 'local'>;
   readonly admin: Pick<Admin, 'local' | 'transfer'>;
+  readonly seriesDeletion: Pick<SeriesDeletion, 'serve'>;
   readonly clock: Clock;
 }
 
 async function serve(
   { kind, payload }: ChannelRequest,
-  { cluster, reports, admin }: Parts,
+  { cluster, reports, admin, seriesDeletion }: Parts,
 ): Promise<Uint8Array[]> {
   if (kind.startsWith(reportPrefix)) return reports.local(kind.slice(reportPrefix.length), payload);
   if (kind === transferKind) return [await admin.transfer(payload)];
+  if (kind === deletionKind) return [await seriesDeletion.serve(payload)];
   if (kind === adminKind) await admin.local(payload);
   else if (kind === requestKinds.noteUnlisted) await cluster.noteShared();
   else if (kind !== requestKinds.ping)

@@ -1,25 +1,34 @@
 /** Wires the control thread's part in storage: replication traffic, deletions and the admin operations. */
 import { controlName, controlProps } from '../../actors/index.ts';
-import { Deletions } from '../../storage/replication/index.ts';
-import { Admin, actOnStores } from '../backends/admin.ts';
+import { Deletions03 } from '../../storage/replication/index.ts';
+import type { DeletionList } from '../../storage/shards/index.ts';
+import { Admin } from '../backends/admin.ts';
+import { SeriesDeletion } from '../backends/series_deletion.ts';
+import { actOnStores } from '../backends/store_actions.ts';
 import { keepDeclared } from '../peers/declaration.ts';
 import { ClusterPeers } from '../peers/peer_calls.ts';
 import { longestKeptMs } from '../storage/storage_settings.ts';
 import type { ClusterContext } from './context.ts';
 
+/** How long a deletion is remembered when retention is unlimited. */
+const longestMs = 10 * 365 * 86_400_000;
+
 export interface StorageServices {
-  readonly deletions: Deletions;
+  /** What the workers have to apply. */
+  readonly deletions: () => DeletionList;
+  readonly deletions03: Deletions03;
+  readonly seriesDeletion: SeriesDeletion;
   readonly admin: Admin;
 }
 
-/** Calls `onCaughtUp` once the node has applied the deletions that it missed while it was down. */
-export function wireStorage(context: ClusterContext, onCaughtUp: () => void): StorageServices {
+/** Calls `onChange` when the workers need a new cluster state. */
+export function wireStorage(context: ClusterContext, onChange: () => void): StorageServices {
   const { cluster, system, workers, moves, clock, random, log } = context;
   const { dataPath, layout, storage } = context.settings;
   system.spawn(controlProps(workers, new ClusterPeers(cluster, layout), moves), controlName);
   // A node that nobody configured as a cluster member must not let its cluster port bypass the admin flag.
   const isAdminAllowed = context.flags.webEnableAdminApi || context.flags.hasClusterFlags;
-  const deletions = new Deletions({
+  const deletions03 = new Deletions03({
     cluster,
     dataPath,
     clock,
@@ -28,17 +37,18 @@ export function wireStorage(context: ClusterContext, onCaughtUp: () => void): St
       if (isAdminAllowed) await actOnStores(workers, { type: 'delete', ...deletion });
       else log.warn(deletion, 'Ignored a deletion from another node: --web.enable-admin-api is not set');
     },
-    onCaughtUp,
+    onCaughtUp: onChange,
   });
-  deletions.start();
-  context.onStop(() => deletions.stop());
+  const keptMs = (): number => longestKeptMs(storage, cluster) || longestMs;
+  const shared = { clock, random, isAdminAllowed, keptMs };
+  const seriesDeletion = new SeriesDeletion({ ...shared, cluster, workers, onChange });
+  for (const part of [deletions03, seriesDeletion.log]) {
+    part.start();
+    context.onStop(() => part.stop());
+  }
   context.onStop(keepDeclared({ cluster, workers, clock, log }));
-  const admin = new Admin(cluster, workers, dataPath, {
-    clock,
-    random,
-    deletions,
-    isAdminAllowed,
-    retentionMs: () => longestKeptMs(storage, cluster),
-  });
-  return { deletions, admin };
+  const admin = new Admin(cluster, workers, dataPath, { ...shared, deletions03, seriesDeletion });
+  const deletions = (): DeletionList =>
+    isAdminAllowed ? seriesDeletion.log.list : { ...seriesDeletion.log.list, entries: [] };
+  return { deletions, deletions03, seriesDeletion, admin };
 }

@@ -51,6 +51,7 @@ import {
 import type { ControlMessage } from '../../storage/shards/index.ts';
 import {
   ClusterView,
+  DeletionFence,
   HostedShards,
   PeerChannel,
   type StoreLayout,
@@ -164,7 +165,7 @@ export async function startWorker(
     antiEntropy,
     repair: startRepair(index, settings, { ...deps, ...shared, ...repairParts }),
     moves,
-    ...{ view, hosted, router, handOver },
+    ...{ view, hosted, router, handOver, deletionFence: new DeletionFence(view, hosted) },
     ...startScraping({ ...deps, ...shared, system, view, hosted, router, replicasFor }, settings),
     queries: new Queries(engine, replicasFor, {
       clock,
@@ -251,7 +252,7 @@ function startRules(
     ...parts,
     support,
     limits,
-    whenServing: (run) => losses.whenServing(run),
+    whenServing: (run) => losses.whenServing(() => parts.deletionFence.pass(run)),
   });
   return new RuleGroups({ ...parts, nodeId, system, support, sources });
 }

@@ -46,7 +46,13 @@ export class ReceivedWrites {
     if (!view.owns(shard)) throw notOwnerError(shard, view.self);
     // Ordinary writes count under the ownership that holds now; handed-over data under the one it was written in.
     const underEpoch = bypassOutOfOrder ? epoch : view.sampleEpoch(shard);
-    const { isPromised } = one;
-    return this.#router.appendOwn(hosted, { ...received, epoch: underEpoch, bypassOutOfOrder, isPromised });
+    const { isPromised, lastDeletion } = one;
+    return this.#router.appendOwn(hosted, {
+      ...received,
+      epoch: underEpoch,
+      bypassOutOfOrder,
+      isPromised,
+      lastDeletion,
+    });
   }
 }

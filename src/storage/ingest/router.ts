@@ -50,6 +50,8 @@ export interface RouteOptions {
   readonly handOverEpoch?: number;
   /** With `handOverEpoch`. See AppendOptions. */
   readonly isLate?: boolean;
+  /** With `handOverEpoch`, for stored samples: the last deletion that was applied to them. The owner applies later ones. */
+  readonly lastDeletion?: number | undefined;
   /** The client gets an acknowledgement, so the required number of replicas must have the samples. */
   readonly isPromised?: boolean;
   /** No client waits for the result, so the write may be delayed to save work. */
@@ -62,7 +64,10 @@ export interface RouteOptions {
 
 /** An append to a shard that this worker owns. */
 export interface OwnAppend
-  extends Pick<RouteOptions, 'isPromised' | 'mayWait' | 'hasSenders' | 'isRuleResult' | 'isLate'> {
+  extends Pick<
+    RouteOptions,
+    'isPromised' | 'mayWait' | 'hasSenders' | 'isRuleResult' | 'isLate' | 'lastDeletion'
+  > {
   readonly batch: WriteBatch;
   readonly epoch: number;
   readonly bypassOutOfOrder: boolean;
@@ -292,6 +297,7 @@ export class Router {
             epoch,
             bypassOutOfOrder,
             isLate,
+            lastDeletion: own.bypassOutOfOrder && !isLate ? (own.lastDeletion ?? 0) : undefined,
             mayWait,
             isRepeated,
             mayBeRetry: isPromised,
@@ -340,6 +346,7 @@ export class Router {
       epoch: handOverEpoch ?? 0,
       bypassOutOfOrder: handOverEpoch !== undefined,
       placedSince: this.#view.placedSince,
+      lastDeletion: options.lastDeletion,
       isPromised,
     };
     try {

@@ -44,6 +44,10 @@ export class FollowedShards {
   }
 
   async #takeAll(shard: number, frames: ReplicaFrame[]): Promise<FrameStatus> {
+    const deletion = frames.reduce((max, { lastDeletion = 0 }) => Math.max(max, lastDeletion), 0);
+    // Applied later, the deletion would remove samples that were written after it.
+    if (deletion > this.#view.deletions.last && !(await this.#view.learnsOfDeletion(deletion)))
+      return 'failed';
     const epoch = Math.max(...frames.map((frame) => frame.epoch));
     const isAhead = (): boolean => epoch > (this.#view.table.shards[shard]?.epoch ?? 0);
     // By its older table this node may own the shard, and would wait for followers of its own.

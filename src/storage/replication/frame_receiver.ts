@@ -83,18 +83,25 @@ export class FrameReceiver {
     stream,
     bytes,
     dataEpoch,
+    lastDeletion = 0,
   }: ReplicaFrame): Promise<AppendOutcome> | 'unknownStream' | undefined {
     const nowMs = this.#deps.clock.nowMs();
     if (kind === 'begin') {
       this.#stream = { number: stream, batches: new ReplicaBatches(), seriesMax: knownSeriesMin };
       return undefined;
     }
+    const missedDeletions = () => this.#deps.view.deletions.after(lastDeletion);
     if (kind === 'batch')
-      return this.#store.append(decodeWriteBatch(bytes), { epoch: dataEpoch, nowMs, bypassOutOfOrder: true });
+      return this.#store.append(decodeWriteBatch(bytes), {
+        epoch: dataEpoch,
+        nowMs,
+        bypassOutOfOrder: true,
+        missedDeletions,
+      });
     if (this.#stream?.number !== stream) return 'unknownStream';
     try {
       const { batch, epoch } = this.#stream.batches.batchOf(bytes);
-      return this.#store.append(batch, { epoch, nowMs, isReplica: true });
+      return this.#store.append(batch, { epoch, nowMs, isReplica: true, missedDeletions });
     } catch (error) {
       if (!(error instanceof CodedError) || error.code !== 'bad_batch') throw error;
       warnUnstored(this.#deps.log, this.#store.shard, error);
@@ -118,7 +125,8 @@ export class FrameReceiver {
     if (!isOwner()) return 'stale';
     // Queries with this node's table would treat series as complete that now span two shards.
     if (view.isProvisional || placedSince > view.placedSince) return 'failed';
-    const status = await this.#takeBlock(frame, handoffTurnMs, async (copy) => {
+    const status = await this.#takeBlock(frame, handoffTurnMs, async (received) => {
+      const copy = { ...received, lastDeletion: frame.lastDeletion ?? 0 };
       await passOn(copy, false);
       this.#passedOn = copy;
     });
@@ -132,7 +140,7 @@ export class FrameReceiver {
 
   /** The sender of another block keeps its turn until it has been silent for `turnMs`. */
   async #takeBlock(
-    { shard, stream, kind, bytes }: ReplicaFrame,
+    { shard, stream, kind, bytes, lastDeletion = 0 }: ReplicaFrame,
     turnMs: number,
     passOn?: PassOn,
   ): Promise<FrameStatus> {
@@ -144,6 +152,9 @@ export class FrameReceiver {
         if (block !== undefined && block.stream !== stream && nowMs - block.lastFrameMs < turnMs)
           return 'failed';
         const intake = await this.#store.receiveBlock(bytes, passOn);
+        // From here on, tombstones cover the block. The sender has to apply the deletions before this moment.
+        if (intake !== undefined && lastDeletion < this.#deps.view.deletions.appliedTo(this.#store))
+          return 'noBlock';
         if (intake !== undefined) this.#block = { intake, stream, lastFrameMs: nowMs };
         return intake === undefined ? 'hasBlock' : 'ok';
       }

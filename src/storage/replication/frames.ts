@@ -36,6 +36,8 @@ export interface ReplicaFrame {
    */
   readonly kind: FrameKind;
   readonly dataEpoch: number;
+  /** Of a record, batch or block: the number of the last deletion that was applied to its samples. Default 0. */
+  readonly lastDeletion?: number;
   readonly bytes: Uint8Array;
 }
 
@@ -50,6 +52,8 @@ const frameStatuses = ['ok', 'unknownStream', 'stale', 'failed', 'hasBlock', 'no
 export type FrameStatus = (typeof frameStatuses)[number];
 
 const formatVersion = 1;
+/** In a frame's kind: `lastDeletion` follows. */
+const deletionFlag = 0x80;
 
 /** Reused for most messages; larger ones get a buffer of their own. */
 const shared = new ByteWriter(1 << 14);
@@ -59,22 +63,36 @@ const noBytes = new Uint8Array();
 
 type Target = Pick<ReplicaFrame, 'shard' | 'epoch' | 'stream'>;
 
-export function frameOf(target: Target, kind: FrameKind, bytes: Uint8Array = noBytes): ReplicaFrame {
-  return { shard: target.shard, epoch: target.epoch, stream: target.stream, kind, dataEpoch: 0, bytes };
+export function frameOf(
+  target: Target,
+  kind: FrameKind,
+  bytes: Uint8Array = noBytes,
+  lastDeletion = 0,
+): ReplicaFrame {
+  return {
+    shard: target.shard,
+    epoch: target.epoch,
+    stream: target.stream,
+    kind,
+    dataEpoch: 0,
+    lastDeletion,
+    bytes,
+  };
 }
 
 /** The result is valid until the next call. */
 export function encodeFrames(frames: readonly ReplicaFrame[]): Uint8Array<ArrayBuffer> {
-  const size = frames.reduce((sum, { bytes }) => sum + bytes.length + 32, 8);
+  const size = frames.reduce((sum, { bytes }) => sum + bytes.length + 40, 8);
   const writer = size > sharedBytesMax ? new ByteWriter(size) : shared;
   writer.reset();
   writer.u8(formatVersion);
   writer.varint(frames.length);
-  for (const { shard, epoch, stream, kind, dataEpoch, bytes } of frames) {
+  for (const { shard, epoch, stream, kind, dataEpoch, lastDeletion, bytes } of frames) {
     writer.varint(shard);
     writer.varint(epoch);
     writer.varint(stream);
-    writer.u8(frameKinds.indexOf(kind));
+    writer.u8(frameKinds.indexOf(kind) | (lastDeletion ? deletionFlag : 0));
+    if (lastDeletion) writer.varint(lastDeletion);
     writer.varint(dataEpoch);
     writer.block(bytes);
   }
@@ -87,8 +105,18 @@ export function decodeFrames(bytes: Uint8Array): ReplicaFrame[] {
     const frames: ReplicaFrame[] = [];
     for (let left = reader.varint(); left > 0; left--) {
       const [shard, epoch, stream] = [reader.varint(), reader.varint(), reader.varint()];
-      const kind = named(frameKinds, reader.u8());
-      frames.push({ shard, epoch, stream, kind, dataEpoch: reader.varint(), bytes: reader.block() });
+      const bits = reader.u8();
+      const kind = named(frameKinds, bits & ~deletionFlag);
+      const lastDeletion = (bits & deletionFlag) === 0 ? 0 : reader.varint();
+      frames.push({
+        shard,
+        epoch,
+        stream,
+        kind,
+        dataEpoch: reader.varint(),
+        lastDeletion,
+        bytes: reader.block(),
+      });
     }
     return frames;
   });

@@ -232,10 +232,11 @@ export class Handoff {
     try {
       await this.#hosted.change(shard, { type: 'barrier' });
       const store = this.#hosted.store(shard);
+      const lastDeletion = this.#view.deletions.appliedTo(store);
       const notes = store === undefined ? [] : (this.#deps.notesOf?.(store) ?? []);
       for await (const part of store?.copy(samplesPerBatch) ?? []) {
         if ('head' in part) await this.handOffBlock(shard, part);
-        else await this.#giveBatch(shard, owner, part);
+        else await this.#giveBatch(shard, owner, part, lastDeletion);
         // A new owner needs all of it; the table change has started another round.
         if (this.#epochOf(shard) !== epoch) return;
       }
@@ -255,10 +256,10 @@ export class Handoff {
     if (this.#giving.delete(shard)) this.#given.set(shard, epoch);
   }
 
-  async #giveBatch(shard: number, owner: string, batch: ExportedBatch): Promise<void> {
+  async #giveBatch(shard: number, owner: string, batch: ExportedBatch, lastDeletion = 0): Promise<void> {
     const samples = batch.refs.length;
     await this.#deps.moves.leave(shard, owner, samples);
-    const { limited } = await this.#router.write(shard, batch, { handOverEpoch: batch.epoch });
+    const { limited } = await this.#router.write(shard, batch, { handOverEpoch: batch.epoch, lastDeletion });
     if (limited > 0) throw unavailable(`${owner} has no room for ${limited} samples now`);
     this.#samples.inc(samples);
   }
@@ -269,7 +270,8 @@ export class Handoff {
     const isOver = (): boolean => this.#isStopped || this.#epochOf(shard) !== epoch;
     const budget = (bytes: number): Promise<void> => this.#deps.moves.leave(shard, owner, 0, bytes);
     const route = { node: owner, shard, epoch, placedSince: this.#view.placedSince, isOver, budget };
-    const delivery = await sendBlock(copy, route, this.#deps);
+    const lastDeletion = this.#view.deletions.appliedTo(copy);
+    const delivery = await sendBlock(copy, { ...route, lastDeletion }, this.#deps);
     if (delivery === 'ok') this.#samples.inc(copy.samples);
     else if (delivery !== 'hasBlock') throw unavailable(`${owner} did not accept a block: ${delivery}`);
   }

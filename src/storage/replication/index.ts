@@ -1,4 +1,5 @@
-export { type Deletion, Deletions } from './deletions.ts';
+export { Deletions03 } from './compat/deletions_0_3.ts';
+export { DeletionLog } from './deletion_log.ts';
 export { FollowedShards } from './followed_shards.ts';
 export { hasStored } from './frames.ts';
 export { Handoff } from './handoff.ts';

@@ -9,6 +9,7 @@ export type ReplicaMessage =
   | { readonly type: 'frames'; readonly frames: ReplicaFrame[]; readonly replyTo: ReplyTo<FrameStatus> }
   /** Without an event, it only makes the actor look at the cluster view. */
   | { readonly type: 'event'; readonly event?: Event }
+  | { readonly type: 'deletionsApplied'; readonly error?: Error }
   | { readonly type: 'failed'; readonly error: unknown };
 
 /** A running actor. Only the actor changes its state. */

@@ -75,7 +75,8 @@ export class ReplicaPeer {
 
   async sendBlock(follower: Follower, copy: BlockCopy, isOver: () => boolean): Promise<Delivery> {
     const budget = (bytes: number): Promise<void> => this.budget(follower, { bytes });
-    const delivery = await sendBlock(copy, { ...follower, isOver, budget }, this.#deps);
+    const lastDeletion = this.#deps.view.deletions.appliedTo(copy);
+    const delivery = await sendBlock(copy, { ...follower, lastDeletion, isOver, budget }, this.#deps);
     if (delivery === 'ok' && this.#catchingUp.has(follower)) this.#copied.samples += copy.samples;
     return delivery;
   }

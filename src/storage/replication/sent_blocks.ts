@@ -18,6 +18,8 @@ export interface BlockRoute {
   readonly epoch: number;
   /** Set for a handoff: the table version since which the sender knows the series placement. */
   readonly placedSince?: number;
+  /** The last deletion that was applied to the block. */
+  readonly lastDeletion: number;
   /** The node no longer needs the block. */
   readonly isOver: () => boolean;
   /** Resolves when the rate limit allows this many bytes. */
@@ -41,7 +43,11 @@ export async function sendBlock(copy: BlockCopy, route: BlockRoute, deps: BlockD
     return responses.map((response) => decodeStatuses(response).get(shard)).find(Boolean) ?? 'failed';
   };
   const send = (kind: ReplicaFrame['kind'], bytes: Uint8Array): Promise<Delivery> =>
-    retrying(() => call(frameOf(target, kind, bytes)).catch(() => 'failed'), deps.clock, route.isOver);
+    retrying(
+      () => call(frameOf(target, kind, bytes, route.lastDeletion)).catch(() => 'failed'),
+      deps.clock,
+      route.isOver,
+    );
   const begun = await send('window', copy.head);
   if (begun !== 'ok') return begun;
   for await (const bytes of copy.pieces()) {

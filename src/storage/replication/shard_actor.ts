@@ -1,7 +1,8 @@
 /**
  * One hosted replica: the only writer of its shard. It applies appends, replicated frames, blocks and deletions to the
  * store, and carries out the effects of the replication state machine. The mailbox holds 1024 messages; then senders get
- * `mailbox_full` and retry. An operation starts in order, and several wait for the WAL at once.
+ * `mailbox_full` and retry. An operation starts in order, and several wait for the WAL at once. While the
+ * store lacks a deletion that the worker knows, operations wait for it.
  *
  * A violated invariant restarts the actor with a fresh state, as after a restart of its worker. A store whose head and
  * WAL disagree is escalated, and so is an actor that keeps failing: the worker restarts and replays the WAL.
@@ -10,7 +11,13 @@
 import { CodedError, type Counter, delay, errorText, type Logger } from '../../lib/base/index.ts';
 import { WriteBatchBuilder } from '../../lib/model/index.ts';
 import type { ActorContext, ActorProps, ActorRef, Behavior, ReplyTo } from '../../lib/runtime/index.ts';
-import { actorErrorCodes, type ClusterView, notOwnerError, tableValidMs } from '../shards/index.ts';
+import {
+  actorErrorCodes,
+  type ClusterView,
+  missedDeletionError,
+  notOwnerError,
+  tableValidMs,
+} from '../shards/index.ts';
 import { type BlockCopy, FatalStoreError, type ShardStore } from '../tsdb/index.ts';
 import { runCatchUp } from './catch_up.ts';
 import { FrameReceiver } from './frame_receiver.ts';
@@ -28,6 +35,17 @@ import { step } from './machine/step.ts';
 import type { Delivery } from './peer_link.ts';
 import type { ReplicaMessage, RunningReplica } from './replica_messages.ts';
 import type { ReplicaPeer } from './replica_peer.ts';
+
+type Operation = Extract<ReplicaMessage, { replyTo: unknown }>;
+
+const heldMax = 1024;
+/** These add no samples, so they also run when the disk has refused a deletion. */
+const independentOfDeletions: ReadonlySet<Operation['type']> = new Set([
+  'barrier',
+  'compact',
+  'expire',
+  'deleteAll',
+]);
 
 export interface ShardActorDeps {
   readonly view: ClusterView;
@@ -48,6 +66,8 @@ class ShardActor implements Behavior<ReplicaMessage>, RunningReplica {
   #receiver!: FrameReceiver;
   readonly #writes = new Map<number, PromiseWithResolvers<void>>();
   #lastWrite = 0;
+  /** Defined while deletions are being applied: the operations that wait for them. */
+  #held: Operation[] | undefined;
 
   constructor(store: ShardStore, deps: ShardActorDeps) {
     this.#store = store;
@@ -66,6 +86,7 @@ class ShardActor implements Behavior<ReplicaMessage>, RunningReplica {
     this.#receiver = new FrameReceiver(this.#store, { view, log, clock: context.clock, passOn });
     running.add(this);
     this.#followCluster();
+    this.#applyDeletions();
   }
 
   stopped(): void {
@@ -75,13 +96,55 @@ class ShardActor implements Behavior<ReplicaMessage>, RunningReplica {
     this.#dispatch({ type: 'stop' });
     this.#store.setReplicator(undefined);
     for (const id of this.#writes.keys()) this.#perform({ type: 'reject', id });
+    for (const { replyTo } of this.#held ?? []) replyTo.fail(missedDeletionError(this.#deps.view.self));
   }
 
   receive(message: ReplicaMessage): void {
     this.#followCluster();
     if (message.type === 'failed') throw message.error;
-    if (message.type === 'event') {
-      if (message.event !== undefined) this.#dispatch(message.event);
+    if (message.type === 'deletionsApplied') {
+      this.#release(message.error);
+      return;
+    }
+    this.#applyDeletions();
+    if (message.type !== 'event') this.#start(message);
+    else if (message.event !== undefined) this.#dispatch(message.event);
+  }
+
+  #applyDeletions(): void {
+    const { deletions } = this.#deps.view;
+    const applied = this.#lastDeletion;
+    if (this.#held !== undefined || applied === deletions.last) return;
+    this.#held = [];
+    this.#context.pipe(
+      this.#store.applyDeletions(deletions.after(applied), deletions.last),
+      () => ({ type: 'deletionsApplied' }),
+      (error) => ({ type: 'deletionsApplied', error: error as Error }),
+    );
+  }
+
+  /** After a failure, the next message makes another attempt. */
+  #release(error: Error | undefined): void {
+    if (error instanceof FatalStoreError) throw error;
+    const held = this.#held ?? [];
+    this.#held = undefined;
+    if (error === undefined) this.#applyDeletions();
+    for (const operation of held) {
+      if (error === undefined || independentOfDeletions.has(operation.type)) this.#start(operation);
+      else operation.replyTo.fail(error);
+      // `deleteAll` takes the store back before the first deletion.
+      if (error === undefined) this.#applyDeletions();
+    }
+  }
+
+  get #lastDeletion(): number {
+    return this.#deps.view.deletions.appliedTo(this.#store);
+  }
+
+  #start(message: Operation): void {
+    if (this.#held !== undefined) {
+      if (this.#held.length < heldMax) this.#held.push(message);
+      else message.replyTo.fail(missedDeletionError(this.#deps.view.self));
       return;
     }
     const replyTo: ReplyTo<unknown> = message.replyTo;
@@ -94,13 +157,16 @@ class ShardActor implements Behavior<ReplicaMessage>, RunningReplica {
     );
   }
 
-  #apply(change: Extract<ReplicaMessage, { replyTo: unknown }>): Promise<unknown> {
+  #apply(change: Operation): Promise<unknown> {
     const nowMs = this.#context.clock.nowMs();
     switch (change.type) {
       case 'append': {
         const { batch, epoch, bypassOutOfOrder, mayWait = false, isRepeated = false } = change;
         const isRuleResult = change.isRuleResult === true;
+        const [{ view }, { lastDeletion }] = [this.#deps, change];
+        if ((lastDeletion ?? 0) > view.deletions.last) return Promise.reject(missedDeletionError(view.self));
         return this.#store.append(batch, {
+          missedDeletions: lastDeletion === undefined ? undefined : () => view.deletions.after(lastDeletion),
           epoch,
           bypassOutOfOrder,
           isLate: change.isLate === true,
@@ -115,7 +181,7 @@ class ShardActor implements Behavior<ReplicaMessage>, RunningReplica {
       case 'frames':
         return this.#receiver.take(change.frames);
       case 'addBlock':
-        return this.#addBlock(change.copy);
+        return this.#addBlock({ ...change.copy, lastDeletion: this.#lastDeletion });
       case 'shareBlock':
         return this.#passOn(change.copy, false);
       case 'saveNotes':
@@ -132,6 +198,7 @@ class ShardActor implements Behavior<ReplicaMessage>, RunningReplica {
         return this.#store.maintain(nowMs, true);
       case 'deleteAll':
         return this.#store.deleteAll();
+      case 'awaitDeletions':
       case 'barrier':
         return Promise.resolve();
     }
@@ -155,7 +222,7 @@ class ShardActor implements Behavior<ReplicaMessage>, RunningReplica {
     this.#writes.set(id, write);
     try {
       this.#followCluster();
-      this.#dispatch({ type: 'write', id, bytes, mayWait });
+      this.#dispatch({ type: 'write', id, bytes, lastDeletion: this.#lastDeletion, mayWait });
     } catch (error) {
       this.#later(Promise.reject(error));
     }
@@ -199,7 +266,13 @@ class ShardActor implements Behavior<ReplicaMessage>, RunningReplica {
           if (!follower.isClosed) log.warn(fields, 'Failed to copy shards to a replica; retrying');
           return 'failed';
         };
-        const result = await runCatchUp(this.#store, follower, catchUp, peer(follower.node)).catch(failed);
+        const result = await runCatchUp(
+          this.#store,
+          follower,
+          catchUp,
+          peer(follower.node),
+          this.#lastDeletion,
+        ).catch(failed);
         return { type: 'catchUpResult', follower, result };
       }
       case 'fenceProbe': {
@@ -220,12 +293,15 @@ class ShardActor implements Behavior<ReplicaMessage>, RunningReplica {
       return link.sendAll([frameOf(target, 'begin'), ...definitions]);
     }
     this.#deps.sentRecords.inc();
-    return link.send(frameOf(target, 'record', record.bytes), record.mayWait);
+    return link.send(frameOf(target, 'record', record.bytes, record.lastDeletion), record.mayWait);
   }
 
   async #addBlock(copy: BlockCopy): Promise<void> {
     await this.#passOn(copy, false);
     const intake = await this.#store.receiveBlock(copy.head);
+    // The followers have applied that deletion to the block, and this replica may not.
+    if (copy.lastDeletion !== this.#lastDeletion)
+      throw new CodedError(actorErrorCodes.unavailable, 'series were deleted while the block was stored');
     if (intake !== undefined) {
       for await (const piece of copy.pieces()) await intake.put(piece);
       await intake.end();

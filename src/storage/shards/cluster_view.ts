@@ -14,6 +14,7 @@ import { type Clock, CodedError, type Timer } from '../../lib/base/index.ts';
 import { type Assignment, type NodeSet, StaleTableError } from '../../query/distributed/index.ts';
 import { emptyPolicy, type Policy } from '../policy/index.ts';
 import { actorErrorCodes } from './errors.ts';
+import { KnownDeletions } from './known_deletions.ts';
 import type { ClusterState, StreamListeners } from './messages.ts';
 import { NodePaces } from './node_paces.ts';
 import { assignmentOf, isListed, isSameOwnership, shardsMoved } from './table_view.ts';
@@ -22,6 +23,7 @@ import { assignmentOf, isListed, isSameOwnership, shardsMoved } from './table_vi
 const pastTablesMax = 64;
 /** A node that does not answer is either found dead within this, or asked again. */
 const avoidMs = 10_000;
+const deletionWaitMs = 1_000;
 
 export class ClusterView {
   readonly #clock: Clock;
@@ -31,6 +33,7 @@ export class ClusterView {
   readonly #avoided = new Map<string, Timer>();
   readonly #paces = new NodePaces();
   #state: ClusterState;
+  #deletions = new KnownDeletions();
   #assignment: Assignment;
   /** The assignment for small queries, computed on first use. */
   #near: Assignment | undefined;
@@ -56,6 +59,18 @@ export class ClusterView {
   /** Another object after every update. */
   get state(): ClusterState {
     return this.#state;
+  }
+
+  get deletions(): KnownDeletions {
+    return this.#deletions;
+  }
+
+  /** Resolves with whether this worker learns of that deletion within a second. Raft reaches the nodes at different moments. */
+  async learnsOfDeletion(number: number): Promise<boolean> {
+    const endMs = this.#clock.monotonicMs() + deletionWaitMs;
+    while (this.#deletions.last < number && this.#clock.monotonicMs() < endMs)
+      await this.changed(Math.ceil(endMs - this.#clock.monotonicMs()));
+    return this.#deletions.last >= number;
   }
 
   get self(): string {
@@ -251,6 +266,7 @@ export class ClusterView {
     );
     if (!isOld) this.#noteReleased(this.#state, table);
     this.#state = state;
+    if (news.deletions !== undefined) this.#deletions = new KnownDeletions(news.deletions);
     this.#assign();
     this.#past.set(state.table.version, state.table);
     const oldest = this.#past.keys().next().value;

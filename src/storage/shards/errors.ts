@@ -24,3 +24,7 @@ export function notOwnerError(shard: number, nodeId: string): CodedError {
 export function noTableError(): CodedError {
   return new CodedError(actorErrorCodes.unavailable, 'this node has not received the shard table yet');
 }
+
+export function missedDeletionError(nodeId: string): CodedError {
+  return new CodedError(actorErrorCodes.unavailable, `${nodeId} has not applied the latest deletion yet`);
+}

@@ -26,6 +26,7 @@ import {
   type StoreSettings,
   type TimeRange,
 } from '../tsdb/index.ts';
+import { StoreDeletions03 } from './compat/store_deletions_0_3.ts';
 import { registerHeadMetrics } from './head_metrics.ts';
 import { ShardGroups } from './shard_groups.ts';
 import type { ShardChange, ShardMessage } from './shard_messages.ts';
@@ -66,12 +67,13 @@ type StartActor = (store: ShardStore) => ActorRef<ShardMessage>;
 const cacheBytesOfNode = 256 << 20;
 /** Shards that are opened at the same time. */
 const opensAtOnce = 4;
-/** A deletion waits for a compaction or a full copy, and a block for the transfer rate limit. */
+/** A block waits for the transfer rate limit. */
 const changeDeadlineMs = 3_600_000;
 const barrierDeadlineMs = 10_000;
 
 export class HostedShards {
   readonly damage: StoreDamage;
+  readonly deletions03: StoreDeletions03;
   readonly #options: HostedShardsOptions;
   readonly #deps: Deps;
   readonly #directories = new Map<number, StoreDirectory>();
@@ -94,6 +96,7 @@ export class HostedShards {
     this.#options = options;
     this.#deps = deps;
     this.damage = new StoreDamage(deps.clock);
+    this.deletions03 = new StoreDeletions03(this.damage.stores, deps.clock);
     this.#groups = new ShardGroups(deps.clock);
     this.#unopenedCount = new Gauge({
       name: 'torchring_shards_unopened',

@@ -1,8 +1,16 @@
 export { ClusterView } from './cluster_view.ts';
-export { actorErrorCodes, noTableError, notOwnerError } from './errors.ts';
+export { DeletionFence } from './deletion_fence.ts';
+export { actorErrorCodes, missedDeletionError, noTableError, notOwnerError } from './errors.ts';
 export { HostedShards } from './hosted_shards.ts';
 export { KeyPlacement } from './key_placement.ts';
-export type { ClusterState, ControlMessage, StoreAction, StreamListeners } from './messages.ts';
+export { type Deletion, type DeletionList, rangesOf } from './known_deletions.ts';
+export type {
+  ClusterState,
+  ControlMessage,
+  DeletionBounds,
+  StoreAction,
+  StreamListeners,
+} from './messages.ts';
 export { PeerChannel } from './peer_channel.ts';
 export { PresentTable } from './present_table.ts';
 export type {

@@ -5,6 +5,7 @@ import type { ShardTable } from '../../cluster/index.ts';
 import type { HistoryInForce } from '../../lib/model/index.ts';
 import type { ReplyTo } from '../../lib/runtime/index.ts';
 import type { Policy } from '../policy/index.ts';
+import type { Deletion, DeletionList } from './known_deletions.ts';
 
 /** The listeners of a node's workers: for each store, the port of the worker that has it. */
 export interface StreamListeners {
@@ -35,20 +36,29 @@ export interface ClusterState {
   readonly policy?: Policy | undefined;
   /** Its retention and downsampling. */
   readonly history?: HistoryInForce | undefined;
+  /** No older than the table. Absent: unchanged. */
+  readonly deletions?: DeletionList;
   /** There is no quorum. */
   readonly isFrozen?: boolean;
   /** The table was made locally, without a quorum. */
   readonly isProvisional?: boolean;
 }
 
+/** What a new deletion has to exceed on some shards. */
+export interface DeletionBounds {
+  /** No matching sample is newer. At least the present time. */
+  readonly newestMs: number;
+  readonly lastDeletion: number;
+}
+
 /** An operator's action on all data of a worker. */
 export type StoreAction =
-  | {
-      readonly type: 'delete';
-      readonly selectors: readonly string[];
-      readonly fromMs: number;
-      readonly toMs: number;
-    }
+  /** Fails if the deletion cannot be applied. Responds with DeletionBounds. */
+  | { readonly type: 'prepareDeletion'; readonly deletion: Deletion; readonly nowMs: number }
+  /** Responds when the deletions up to that number are on the disk. */
+  | { readonly type: 'awaitDeletion'; readonly number: number }
+  /** A deletion without a number, as in release 0.3.0. */
+  | ({ readonly type: 'delete' } & Deletion)
   | { readonly type: 'cleanTombstones' }
   /** `path` is a new directory's: each store is copied to a folder in it. */
   | { readonly type: 'snapshot'; readonly path: string };

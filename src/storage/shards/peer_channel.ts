@@ -73,7 +73,10 @@ export class PeerChannel {
     return traced(span, () => {
       if (nodeId === this.#view.self) return this.toOwnWorkers(request, signal);
       const client = this.#connections.toAny(nodeId, shards);
-      return client.request({ ...request, traceparent: span?.traceparent }, signal);
+      return client.request(
+        { ...request, lastDeletion: this.#view.deletions.last, traceparent: span?.traceparent },
+        signal,
+      );
     });
   }
 

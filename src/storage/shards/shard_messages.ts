@@ -8,6 +8,9 @@ export type ShardChange =
   | { readonly type: 'addBlock'; readonly copy: BlockCopy }
   /** Sends a block that the owner has to its in-sync replicas. */
   | { readonly type: 'shareBlock'; readonly copy: BlockCopy }
+  /** Answered once the replica has applied all deletions that the worker knows. */
+  | { readonly type: 'awaitDeletions' }
+  /** Deletes from this replica alone. */
   | {
       readonly type: 'delete';
       readonly matchers: readonly Matcher[];
@@ -29,6 +32,8 @@ export type ShardMessage =
       readonly epoch: number;
       readonly bypassOutOfOrder: boolean;
       readonly isLate?: boolean;
+      /** Set if the batch was read from another replica: the last deletion that was applied to it. */
+      readonly lastDeletion?: number | undefined;
       readonly mayWait?: boolean;
       readonly isRepeated?: boolean;
       readonly mayBeRetry?: boolean;

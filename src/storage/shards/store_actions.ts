@@ -1,43 +1,67 @@
 /** What the admin endpoints have every worker do: delete series, give the space of deletions back, copy the stores. */
-import { parseSelector } from '../../query/promql/index.ts';
+import type { ClusterView } from './cluster_view.ts';
+import { missedDeletionError } from './errors.ts';
 import type { HostedShards } from './hosted_shards.ts';
-import type { StoreAction } from './messages.ts';
+import { type Deletion, rangesOf } from './known_deletions.ts';
+import type { DeletionBounds, StoreAction } from './messages.ts';
 
 /** Rejects with QueryError on a selector that can't be read, and with what the stores say. */
-export async function actOnStores(hosted: HostedShards, action: StoreAction): Promise<void> {
-  switch (action.type) {
-    case 'delete':
-      return deleteSeries(hosted, action);
-    case 'cleanTombstones':
-      return hosted.maintain(true);
-    case 'snapshot':
-      return hosted.copyTo(action.path);
-  }
+export async function actOnStores(
+  hosted: HostedShards,
+  view: ClusterView,
+  action: StoreAction,
+): Promise<DeletionBounds | undefined> {
+  if (action.type === 'prepareDeletion') return prepareDeletion(hosted, action.deletion, action.nowMs);
+  if (action.type === 'awaitDeletion') await awaitDeletion(hosted, view, action.number);
+  else if (action.type === 'delete') await hosted.deletions03.run(action, () => deleteHere(hosted, action));
+  else if (action.type === 'cleanTombstones') await hosted.maintain(true);
+  else await hosted.copyTo(action.path);
+  return undefined;
 }
 
-async function deleteSeries(
+async function prepareDeletion(
   hosted: HostedShards,
-  { selectors, fromMs, toMs }: Extract<StoreAction, { type: 'delete' }>,
-): Promise<void> {
-  const sets = selectors.map((text) => parseSelector(text));
-  if (fromMs > toMs) return;
-  await hosted.damage.whileDeleting(async () => {
-    for (const shard of hosted.hosted) {
-      for (const matchers of sets) await hosted.change(shard, { type: 'delete', matchers, fromMs, toMs });
-    }
-  });
-  await hosted.damage.rememberDeletion({ selectors, fromMs, toMs });
+  deletion: Deletion,
+  nowMs: number,
+): Promise<DeletionBounds> {
+  const ranges = rangesOf(deletion);
+  let [newestMs, lastDeletion] = [nowMs, 0];
+  for (const store of hosted.hosted.flatMap((shard) => hosted.store(shard) ?? [])) {
+    store.assertRoomForDeletion();
+    lastDeletion = Math.max(lastDeletion, store.lastDeletion);
+    const toMs = Math.min(deletion.toMs, store.stats().maxTimeMs);
+    for (const { matchers } of ranges)
+      if (toMs > newestMs && (await store.series(matchers, newestMs + 1, toMs)).length > 0) newestMs = toMs;
+  }
+  return { newestMs, lastDeletion };
+}
+
+async function awaitDeletion(hosted: HostedShards, view: ClusterView, number: number): Promise<void> {
+  // A worker serves nothing before its first table, which brings the deletions.
+  if (!(await view.learnsOfDeletion(number)) && view.table.version > 0) throw missedDeletionError(view.self);
+  await Promise.all(hosted.hosted.map((shard) => hosted.change(shard, { type: 'awaitDeletions' })));
+}
+
+async function deleteHere(hosted: HostedShards, deletion: Deletion): Promise<void> {
+  const ranges = rangesOf(deletion);
+  for (const shard of hosted.hosted) {
+    hosted.store(shard)?.assertRoomForDeletion();
+    for (const range of ranges) await hosted.change(shard, { type: 'delete', ...range });
+  }
 }
 
 /**
  * Damage may have undone a deletion, and the handoff would spread the deleted samples to the intact replicas. Only for
  * shards that another replica has in full: it restores what was written to a deleted range afterwards.
  */
-export async function repeatDeletions(hosted: HostedShards, shards: ReadonlySet<number>): Promise<void> {
+export async function repeatDeletions(
+  hosted: HostedShards,
+  view: ClusterView,
+  shards: ReadonlySet<number>,
+): Promise<void> {
   for (const { integrity, shards: own } of hosted.damage.stores) {
-    const deletions = ((await integrity.files.readNote('deletions')) ?? []).flatMap(
-      ({ selectors, ...range }) => selectors.map((text) => ({ matchers: parseSelector(text), ...range })),
-    );
+    const unnumbered = (await integrity.files.readNote('deletions')) ?? [];
+    const deletions = [...unnumbered.flatMap(rangesOf), ...view.deletions.after(0)];
     for (const store of own.flatMap((shard) => (shards.has(shard) && hosted.store(shard)) || [])) {
       for (const { matchers, fromMs, toMs } of deletions) {
         if ((await store.series(matchers, fromMs, toMs)).length === 0) continue;

@@ -13,9 +13,6 @@ import {
 /** The head holds up to three hours. */
 const headSpanMs = 3 * 3_600_000;
 
-/** The latest deletions that are remembered beside each store. */
-const deletionsMax = 100;
-
 export interface GuardedStore {
   readonly directory: StoreDirectory;
   readonly integrity: StoreIntegrity;
@@ -25,53 +22,13 @@ export interface GuardedStore {
 
 export class StoreDamage {
   readonly stores: GuardedStore[] = [];
-  #deletions = 0;
-  #deletedAtMs = Number.NEGATIVE_INFINITY;
   /** Losses that no other replica is known to cover. */
   #uncovered = new Map<number, Loss[]>();
 
   readonly #clock: Clock;
-  #remembering: Promise<void> = Promise.resolve();
 
   constructor(clock: Clock) {
     this.#clock = clock;
-  }
-
-  /** When series were last being deleted, on the monotonic clock. A deletion can wait long behind a compaction. */
-  get deletedAtMs(): number {
-    return this.#deletions > 0 ? this.#clock.monotonicMs() : this.#deletedAtMs;
-  }
-
-  async whileDeleting(run: () => Promise<void>): Promise<void> {
-    this.#deletions++;
-    try {
-      await run();
-    } finally {
-      this.#deletions--;
-      this.#deletedAtMs = this.#clock.monotonicMs();
-    }
-  }
-
-  /** Keeps a deletion outside the stores, so that it can be repeated if damage undoes it. */
-  rememberDeletion({
-    selectors,
-    fromMs,
-    toMs,
-  }: TimeRange & { readonly selectors: readonly string[] }): Promise<void> {
-    const deletion = {
-      selectors,
-      fromMs: Math.max(fromMs, 0),
-      toMs: Math.min(toMs, Math.ceil(this.#clock.nowMs())),
-    };
-    const write = async (): Promise<void> => {
-      for (const { files } of this.stores.map(({ integrity }) => integrity)) {
-        const earlier = (await files.readNote('deletions')) ?? [];
-        await files.writeNote('deletions', [...earlier, deletion].slice(-deletionsMax));
-      }
-    };
-    if (deletion.fromMs > deletion.toMs) return Promise.resolve();
-    this.#remembering = this.#remembering.then(write, write);
-    return this.#remembering;
   }
 
   /** To be called once the shards are open. */

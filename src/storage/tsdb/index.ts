@@ -9,6 +9,7 @@ export {
   PortableBlock,
 } from './block/portable_block.ts';
 export type { Usage } from './block/series_sets.ts';
+export { assertDeletion } from './block/tombstone.ts';
 export type { Cardinality, NamedCount } from './cardinality.ts';
 export {
   addDigests,
@@ -42,6 +43,7 @@ export type { LabelQuery } from './label_query.ts';
 export { type ClusterHistory, type Lifetime, lifetimesOf } from './retention/history.ts';
 export type { ActiveSeriesRequest } from './shard/active_series.ts';
 export { futureToleranceMs, lagMaxMs } from './shard/admission.ts';
+export type { DeletedRange } from './shard/deletions.ts';
 export { hasDeltas, totalIdleMsMax } from './shard/delta_totals.ts';
 export type { ExportedBatch } from './shard/export.ts';
 export { IdTable } from './shard/id_table.ts';

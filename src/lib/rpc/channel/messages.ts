@@ -38,11 +38,13 @@ export interface ChannelRequest {
   readonly hasQuorum?: boolean;
   /** The sender's shard table was made without a quorum. */
   readonly isProvisional?: boolean;
+  /** Of a read: the number of the last deletion that the sender knows. The receiver applies it first. */
+  readonly lastDeletion?: number;
   /** The sender's span, as in W3C Trace Context. */
   readonly traceparent?: string | undefined;
 }
 
-const flags = { urgent: 1, replaceable: 2, quorum: 4, provisional: 8, zstd: 16 } as const;
+const flags = { urgent: 1, replaceable: 2, quorum: 4, provisional: 8, zstd: 16, deletion: 32 } as const;
 
 const scratch = new ByteWriter();
 
@@ -54,6 +56,7 @@ export function encodeHeader(request: ChannelRequest, wantsZstd: boolean): Uint8
       (request.isReplaceable ? flags.replaceable : 0) |
       (request.hasQuorum ? flags.quorum : 0) |
       (request.isProvisional ? flags.provisional : 0) |
+      (request.lastDeletion ? flags.deletion : 0) |
       (wantsZstd ? flags.zstd : 0),
   );
   scratch.text(request.kind);
@@ -61,6 +64,7 @@ export function encodeHeader(request: ChannelRequest, wantsZstd: boolean): Uint8
   scratch.text(request.traceparent ?? '');
   scratch.varint(request.shards.length);
   for (const shard of request.shards) scratch.varint(shard);
+  if (request.lastDeletion) scratch.varint(request.lastDeletion);
   return scratch.bytes.subarray(0, scratch.length);
 }
 
@@ -87,6 +91,7 @@ export function decodeRequest(
     isReplaceable: (bits & flags.replaceable) !== 0,
     hasQuorum: (bits & flags.quorum) !== 0,
     isProvisional: (bits & flags.provisional) !== 0,
+    ...((bits & flags.deletion) !== 0 && { lastDeletion: reader.varint() }),
     wantsZstd: (bits & flags.zstd) !== 0,
   };
 }

@@ -12,10 +12,13 @@ export interface ShardBatch {
   readonly placedSince: number;
   /** The write will be acknowledged to a client as durable. */
   readonly isPromised: boolean;
+  /** Of handed-off data: the number of the last deletion that was applied to it. Default 0. */
+  readonly lastDeletion?: number | undefined;
 }
 
 const bypassFlag = 1;
 const promiseFlag = 2;
+const deletionFlag = 4;
 
 /** Reused, because allocating costs more than encoding. */
 const shared = new ByteWriter(1 << 14);
@@ -24,10 +27,15 @@ const shared = new ByteWriter(1 << 14);
 export function encodeShardBatch(one: ShardBatch): Uint8Array<ArrayBuffer> {
   const writer = shared;
   writer.reset();
-  writer.u8((one.bypassOutOfOrder ? bypassFlag : 0) | (one.isPromised ? promiseFlag : 0));
+  writer.u8(
+    (one.bypassOutOfOrder ? bypassFlag : 0) |
+      (one.isPromised ? promiseFlag : 0) |
+      (one.lastDeletion ? deletionFlag : 0),
+  );
   writer.varint(one.shard);
   writer.varint(one.epoch);
   writer.varint(one.placedSince);
+  if (one.lastDeletion) writer.varint(one.lastDeletion);
   writer.raw(one.batch);
   return writer.bytes.subarray(0, writer.length);
 }
@@ -43,6 +51,7 @@ export function decodeShardBatch(payload: Uint8Array): ShardBatch {
       placedSince,
       bypassOutOfOrder: (flags & bypassFlag) !== 0,
       isPromised: (flags & promiseFlag) !== 0,
+      ...((flags & deletionFlag) !== 0 && { lastDeletion: reader.varint() }),
       batch: reader.raw(reader.remaining),
     };
   });

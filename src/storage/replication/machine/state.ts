@@ -30,6 +30,8 @@ export interface LoggedRecord {
   readonly bytes: Uint8Array;
   /** The WAL's last sequence when it was appended. */
   readonly sequence: number;
+  /** The shard's last deletion at that moment. */
+  readonly lastDeletion: number;
 }
 
 export interface SentRecord extends LoggedRecord {
@@ -135,6 +137,7 @@ export type Event =
       readonly type: 'write';
       readonly id: number;
       readonly bytes: Uint8Array | undefined;
+      readonly lastDeletion?: number;
       readonly mayWait?: boolean;
     }
   | ({ readonly type: 'delivered'; readonly delivery: Delivery } & Sent)

@@ -59,12 +59,15 @@ function applyToFollower(state: ReplicaState, event: Extract<Event, { follower: 
     follower.leavingUntilMs = state.now.monotonicMs + tableValidMs;
 }
 
-function onWrite(state: ReplicaState, { id, bytes, mayWait = false }: EventOf<'write'>): void {
+function onWrite(
+  state: ReplicaState,
+  { id, bytes, lastDeletion = 0, mayWait = false }: EventOf<'write'>,
+): void {
   const { followers, fence, now } = state;
   const write = { id, sinceMs: now.monotonicMs, waitsFor: fence === undefined ? 1 : 2 };
   fence?.writes.push(write);
   if (bytes !== undefined && followers !== undefined) {
-    const record = { bytes, sequence: now.sequence };
+    const record = { bytes, sequence: now.sequence, lastDeletion };
     for (const follower of followers.values()) {
       // A follower can join only while nothing is in flight, so its records are not held for batching.
       const mayBatch = mayWait && isInSync(state, follower);

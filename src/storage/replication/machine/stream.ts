@@ -42,11 +42,11 @@ function send(state: ReplicaState, follower: Follower, record: SentRecord | unde
 export function sendRecord(
   state: ReplicaState,
   follower: Follower,
-  { bytes, sequence }: LoggedRecord,
+  { bytes, sequence, lastDeletion }: LoggedRecord,
   write: Write | undefined,
   mayWait: boolean,
 ): void {
-  const record: SentRecord = { bytes, sequence, write, mayWait, status: 'held', attempts: 0 };
+  const record: SentRecord = { bytes, sequence, lastDeletion, write, mayWait, status: 'held', attempts: 0 };
   const { records, catchUp } = follower;
   if (write !== undefined) write.waitsFor++;
   if (!isPaused(state, follower)) {

@@ -11,7 +11,7 @@ import {
   type Random,
   type Registry,
 } from '../../../lib/base/index.ts';
-import { type HostedShards, isListed, type PeerChannel } from '../../shards/index.ts';
+import { type HostedShards, isListed, missedDeletionError, type PeerChannel } from '../../shards/index.ts';
 import { digestSliceMs, formatRange, sliceAt, type TimeRange } from '../../tsdb/index.ts';
 import { compareKind, decodeRequest, RemoteReplica, Responder } from './protocol.ts';
 import { Reconciliation, type ReconciliationDeps } from './reconciliation.ts';
@@ -99,6 +99,8 @@ export class AntiEntropy {
         'unavailable',
         `${self} is not an in-sync replica of shard ${shard} in epoch ${epoch}`,
       );
+    const { deletions } = this.#deps.view;
+    if (deletions.appliedTo(this.#deps.hosted.store(shard)) < deletions.last) throw missedDeletionError(self);
     return this.#responder.respond(request, new LocalReplica(shard, this.#deps));
   }
 

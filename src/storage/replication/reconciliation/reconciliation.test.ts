@@ -32,7 +32,7 @@ class Node {
   readonly disk = new MemoryDisk();
   readonly registry = new Registry();
   readonly view: ClusterView;
-  readonly damage = { deletedAtMs: Number.NEGATIVE_INFINITY };
+  readonly deletions03 = { deletedAtMs: Number.NEGATIVE_INFINITY };
   retainedFromMs = Number.NEGATIVE_INFINITY;
   pagesRead = 0;
   directory!: StoreDirectory;
@@ -112,7 +112,7 @@ class Pair {
 
   #start(node: Node): void {
     const other = node === this.a ? this.b : this.a;
-    const { view, registry, damage } = node;
+    const { view, registry, deletions03 } = node;
     node.antiEntropy = new AntiEntropy({
       ...{ view, registry, clock: this.clock, random: seededRandom(1), log: silentLogger },
       hosted: {
@@ -121,7 +121,7 @@ class Pair {
         stageOf: () => node.directory.stage,
         store: () => node.store,
         retainedFromMs: async () => node.retainedFromMs,
-        damage,
+        deletions03,
       },
       router: { write: (_, batch, options) => this.#write(batch, options?.handOverEpoch ?? 0) },
       peers: { execute: async ({ kind, payload }) => [await this.#respond(other, kind, payload)] },
@@ -298,7 +298,7 @@ test('a deletion that only one replica has applied so far is not undone', async 
   for (const side of ['a', 'b'] as const) {
     const pair = await Pair.open();
     const remove = async (node: Node): Promise<void> => {
-      node.damage.deletedAtMs = pair.clock.monotonicMs();
+      node.deletions03.deletedAtMs = pair.clock.monotonicMs();
       await node.store.delete([Matcher.create(MatchType.Equal, 'i', '1')], beginMs + hourMs, nowMs);
     };
     await remove(pair[side]);

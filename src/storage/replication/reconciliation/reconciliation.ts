@@ -157,6 +157,8 @@ export class Reconciliation {
     // The next attempts find what the blocks did not cover.
     if (emptySide !== undefined && (await (emptySide === 'ours' ? remote : local).shareBlocks(range)) > 0)
       return;
+    // The other replica applies at least these deletions before it responds.
+    const lastDeletion = this.#deps.view.deletions.appliedTo(this.#deps.hosted.store(this.shard));
     const groups = differingKeys(
       ...(await Promise.all([local.groupDigests(range), remote.groupDigests(range)])),
     );
@@ -170,7 +172,10 @@ export class Reconciliation {
       if (!this.#isSettled(epoch)) return;
       local.assertNotDeleting();
       // The owner also replicates the samples that it already has.
-      const { limited } = await router.write(this.shard, differing.batch, { handOverEpoch: differing.epoch });
+      const { limited } = await router.write(this.shard, differing.batch, {
+        handOverEpoch: differing.epoch,
+        lastDeletion,
+      });
       if (limited > 0) throw new CodedError('unavailable', `the owner has no room for ${limited} samples`);
       onMerged(differing.batch.refs.length);
     }

@@ -14,7 +14,7 @@ import {
 
 /** Replicas apply the retention time at different moments. */
 const expiryMarginMs = 10 * 60_000;
-/** Replicas apply a deletion at different moments too, and an exchange in between would undo it. */
+/** In a cluster with release 0.3.0, an exchange between replicas that are applying a deletion would undo it. */
 const deletionPauseMs = 60_000;
 
 export interface SliceDigests {
@@ -65,7 +65,7 @@ export async function digestsByGroup(all: AsyncIterable<StoredSeries>): Promise<
 
 export interface LocalDeps {
   readonly hosted: Pick<HostedShards, 'store' | 'retainedFromMs' | 'stageOf'> & {
-    readonly damage: Pick<HostedShards['damage'], 'deletedAtMs'>;
+    readonly deletions03: Pick<HostedShards['deletions03'], 'deletedAtMs'>;
   };
   /** Resolves when all in-sync replicas have the block. */
   readonly shareBlock: (shard: number, copy: BlockCopy) => Promise<void>;
@@ -83,7 +83,7 @@ export class LocalReplica implements Replica {
   }
 
   get isDeleting(): boolean {
-    return this.#deps.clock.monotonicMs() - this.#deps.hosted.damage.deletedAtMs < deletionPauseMs;
+    return this.#deps.clock.monotonicMs() - this.#deps.hosted.deletions03.deletedAtMs < deletionPauseMs;
   }
 
   assertNotDeleting(): void {
@@ -121,6 +121,7 @@ export class LocalReplica implements Replica {
 
   async shareBlocks(range: TimeRange, groups?: ReadonlySet<number>): Promise<number> {
     const store = this.#deps.hosted.store(this.#shard);
+    const lastDeletion = store?.lastDeletion ?? 0;
     const copies =
       groups === undefined
         ? store?.copyBlocks(range.fromMs, range.toMs)
@@ -128,7 +129,7 @@ export class LocalReplica implements Replica {
     let blocks = 0;
     for await (const copy of copies ?? []) {
       this.assertNotDeleting();
-      await this.#deps.shareBlock(this.#shard, copy);
+      await this.#deps.shareBlock(this.#shard, { lastDeletion, ...copy });
       blocks++;
     }
     return blocks;

@@ -15,7 +15,13 @@ import {
   type Registry,
 } from '../../../lib/base/index.ts';
 import type { ActorRef } from '../../../lib/runtime/index.ts';
-import { type ClusterState, type HostedShards, isListed, repeatDeletions } from '../../shards/index.ts';
+import {
+  type ClusterState,
+  type ClusterView,
+  type HostedShards,
+  isListed,
+  repeatDeletions,
+} from '../../shards/index.ts';
 import { formatRange, type Incident, type Loss, type StoreIntegrity } from '../../tsdb/index.ts';
 import type { DiskMessage } from './messages.ts';
 
@@ -26,6 +32,7 @@ const tablePollMs = 10;
 const queryWaitMs = 5_000;
 
 interface Deps {
+  readonly view: ClusterView;
   readonly disk: ActorRef<DiskMessage>;
   readonly clock: Clock;
   readonly log: Logger;
@@ -100,7 +107,7 @@ export class LossTracker {
         version ??= await disk.ask<number>((replyTo) => ({ type: 'dataLost', replyTo }), reportDeadlineMs);
         const state = this.#latest;
         if (state !== undefined && isCommitted(state) && state.table.version >= version) {
-          await repeatDeletions(this.#hosted, this.#repairable(state.table, state.self));
+          await repeatDeletions(this.#hosted, this.#deps.view, this.#repairable(state.table, state.self));
           this.#advance(state);
           this.#isReported = true;
         } else await delay(clock, tablePollMs, signal);

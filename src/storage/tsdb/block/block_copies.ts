@@ -13,6 +13,8 @@ import { copiesOfSeries } from './memory_block.ts';
 import { covers } from './tombstone.ts';
 
 export class BlockCopies {
+  /** The shard's; it changes in the same step as the tombstones. */
+  lastDeletion = 0;
   readonly #set: BlockSet;
   readonly #engine: StoreEngine;
 
@@ -33,11 +35,13 @@ export class BlockCopies {
       async function* (block, pace) {
         const { header } = block;
         const { deletions } = set;
+        const { lastDeletion } = set.copies;
         if (set.hasDeletions(header))
-          yield* copiesOfSeries(header, mergedStream([block], deletions, pace), pace);
+          for await (const copy of copiesOfSeries(header, mergedStream([block], deletions, pace), pace))
+            yield { ...copy, lastDeletion };
         else {
           const copy = await copyOfBlock(block, engine);
-          yield { ...copy, pieces: () => set.countingDamage(copy.pieces()) };
+          yield { ...copy, lastDeletion, pieces: () => set.countingDamage(copy.pieces()) };
         }
         // What was deleted since is in the copy, so the block comes again.
         if (set.deletions.every((one) => deletions.includes(one) || !covers(one, header))) copied.add(header);
@@ -45,12 +49,14 @@ export class BlockCopies {
     );
   }
 
-  /** Whether there is the same block as a copied one. What can't be read is not, nor an import that was deleted from. */
+  /** Whether there is the same block as a copied one. One that is unreadable or has a tombstone is not. */
   async has(head: Uint8Array): Promise<boolean> {
     const { startMs, epoch } = readHead(head);
     const engine = this.#engine;
+    // In a cluster with release 0.3.0, the sender may not have applied the deletion yet.
+    const mayLackDeletion = this.lastDeletion === 0 && epoch !== importedEpoch;
     const mayBeSame = (header: BlockHeader): boolean =>
-      header.startMs === startMs && (epoch !== importedEpoch || !this.#set.hasDeletions(header));
+      header.startMs === startMs && (mayLackDeletion || !this.#set.hasDeletions(header));
     const compared = this.#each(mayBeSame, async function* (block) {
       yield await isHeadOf(head, block, engine);
     });

@@ -24,6 +24,8 @@ export interface BlockCopy {
   /** Identifies the block's contents on any node. */
   readonly head: Uint8Array;
   readonly samples: number;
+  /** The number of the last deletion that was applied to these samples. Default 0. */
+  readonly lastDeletion?: number;
   /**
    * All of it, in this order; to be read before the next block is asked for. Throws BlockError (`window_damaged`,
    * `window_unreadable`).

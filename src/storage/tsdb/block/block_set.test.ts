@@ -167,13 +167,11 @@ test('a deletion of everything leaves no keys once compacted', async () => {
   assert.deepEqual(disk.keys, []);
 });
 
-test('deletions without matchers or range are refused, and so are too many', async () => {
+test('deletions without matchers or range are refused', async () => {
   const set = await openSet();
   await set.flush({ startMs: 0, epoch: 1, series: [oneSeries(a, [1, 1])] });
   await assert.rejects(set.delete([], 1, 2), { code: 'window_bad_deletion' });
   await assert.rejects(set.delete([equal('a', 'b')], 2, 1), { code: 'window_bad_deletion' });
-  for (let i = 0; i < 1024; i++) await set.delete([equal('a', `${i}`)], 0, 1);
-  await assert.rejects(set.delete([equal('a', 'b')], 0, 1), { code: 'window_tombstones_full' });
 });
 
 test('retention drops blocks that are over, and the oldest first when it goes by size', async () => {

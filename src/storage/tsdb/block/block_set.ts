@@ -26,7 +26,7 @@ import { Compactor } from './compactor.ts';
 import { BlockError, blockErrorCodes, isDamage } from './errors.ts';
 import { isSameBlock, KeyKind, kindRange, tombstoneKey } from './keys.ts';
 import { addKnownLabels, type Listing, listLabels, listSeries } from './label_lists.ts';
-import { blockRangeMs, longestBlockMs, tombstonesMax } from './limits.ts';
+import { blockRangeMs, longestBlockMs } from './limits.ts';
 import { type BlockMetrics, SetGauges, timed } from './metrics.ts';
 import { neighbourReachMs, withNeighbours } from './neighbours.ts';
 import { storagePace } from './pace.ts';
@@ -246,7 +246,7 @@ export class BlockSet {
   /**
    * Deletes the matching series' flushed samples in the closed time range. Takes effect in memory at once, and on disk
    * when the promise resolves. `write` is called at once; if it fails, the deletion stays in memory and is written
-   * later. Throws BlockError (`window_bad_deletion`, `window_tombstones_full`) before calling it.
+   * later. Throws BlockError (`window_bad_deletion`) before calling it.
    */
   async delete(
     matchers: readonly Matcher[],
@@ -260,10 +260,6 @@ export class BlockSet {
     const number = ++this.#tombstoneNumber;
     const tombstone = createTombstone({ number, matchers, fromMs, toMs, throughSequence });
     if (this.#changes === 0 && !this.#isOfUse(tombstone)) return write([]);
-    if (this.#tombstones.length >= tombstonesMax) {
-      const reason = `${tombstonesMax} deletions wait for compaction`;
-      throw new BlockError(blockErrorCodes.tombstonesFull, reason);
-    }
     this.#tombstones = [...this.#tombstones, tombstone];
     this.#unwritten = [...this.#unwritten, tombstone];
     this.#tell();

@@ -8,7 +8,7 @@ export interface ExportedBatch extends WriteBatch {
   readonly epoch: number;
 }
 
-/** Batches of at most `samplesMax` samples. Nothing may be flushed until the last one. */
+/** Batches of at most `samplesMax` samples. Samples that are flushed meanwhile may be left out. */
 export function* exportHead(shard: number, head: HeadStore, samplesMax: number): Generator<ExportedBatch> {
   const batches = new Batches(samplesMax);
   for (const one of head.exportSeries(shard)) yield* batches.add(one);

@@ -12,6 +12,7 @@ import type { BlockCopy, BlockIntake } from '../block/block_copy.ts';
 import type { Cardinality } from '../cardinality.ts';
 import type { Entry } from '../engine.ts';
 import type { RecordPage } from '../wal/record_pages.ts';
+import type { DeletedRange } from './deletions.ts';
 import type { ExportedBatch } from './export.ts';
 import type { Extent } from './extents.ts';
 import type { ShardObserver } from './observer.ts';
@@ -49,6 +50,8 @@ export interface AppendOptions {
   readonly earlierTotals?: ReadonlyMap<number, SeriesColumns> | undefined;
   /** Near the memory limit, new series are refused only if their own rule has grown too much. */
   readonly isRuleResult?: boolean;
+  /** For a batch from another replica: the deletions that it has missed, at the moment when it is stored. */
+  readonly missedDeletions?: (() => readonly DeletedRange[]) | undefined;
   /** No client waits: the append may take up to 250 ms longer, so that the WAL is written less often. */
   readonly mayWait?: boolean;
 }
@@ -92,6 +95,7 @@ export type ShardReader = Omit<
   | 'setReplicator'
   | 'receiveBlock'
   | 'delete'
+  | 'applyDeletions'
   | 'deleteAll'
   | 'expireBefore'
   | 'maintain'
@@ -165,9 +169,16 @@ export interface ShardStore {
    * none.
    */
   delete(matchers: readonly Matcher[], fromMs: number, toMs: number): Promise<void>;
+  /** As `delete` for each range, and sets `lastDeletion` in the same step. */
+  applyDeletions(ranges: readonly DeletedRange[], lastDeletion: number): Promise<void>;
+  /** The number of the last of the cluster's deletions that this replica has applied; 0 if none. */
+  readonly lastDeletion: number;
+  /** Throws BlockError (`window_tombstones_full`). */
+  assertRoomForDeletion(): void;
   /**
    * All data for another replica: blocks come first, for `receiveBlock`, each to be read before the
-   * next is asked for; the head in batches of at most `samplesMax` samples, each of one epoch.
+   * next is asked for; the head in batches of at most `samplesMax` samples, each of one epoch. Blocks that were flushed
+   * meanwhile come last. Nothing waits for the reader.
    */
   copy(samplesMax: number): AsyncIterable<ExportedBatch | BlockCopy>;
   /** As `copy`, but only the blocks that lie within the range. A part of a long block is encoded again. */

@@ -460,8 +460,6 @@ class EngineStoreDirectory implements StoreDirectory {
     const stopped = this.#maintenance.stop();
     this.#closing.abort(new StoreError(storeErrorCodes.closed, 'the store is closing'));
     const shards = await this.#openShards();
-    // A round of maintenance may wait for them.
-    for (const shard of shards) shard.endReading();
     await stopped;
     await this.#saveTime();
     try {

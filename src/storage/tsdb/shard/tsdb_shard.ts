@@ -25,7 +25,6 @@ import {
   isLong,
 } from '../block/limits.ts';
 import { storagePace } from '../block/pace.ts';
-import { assertDeletion } from '../block/tombstone.ts';
 import type { Cardinality } from '../cardinality.ts';
 import { type Entry, entriesOf, type StoreEngine } from '../engine.ts';
 import type { GroupCommit } from '../group_commit.ts';
@@ -33,13 +32,14 @@ import type { ExemplarRing } from '../memory/exemplar_ring.ts';
 import type { TsdbMetrics } from '../metrics.ts';
 import { DamagedSnapshotError } from '../wal/head_snapshot_store.ts';
 import { shardRange } from '../wal/keys.ts';
-import { encodeDeletion, encodeSamples } from '../wal/record.ts';
+import { encodeSamples } from '../wal/record.ts';
 import type { RecordPage } from '../wal/record_pages.ts';
 import type { RecordOptions, ShardWal } from '../wal/shard_wal.ts';
 import type { Flushed } from '../wal/state.ts';
 import { type Admission, assertEpoch, lagMaxMs, oldestOf } from './admission.ts';
 import { dropped, flushCut } from './block_flush.ts';
 import { Changes } from './changes.ts';
+import { assertRoomForTombstones, type DeletedRange, deleteRanges, withoutRanges } from './deletions.ts';
 import { hasDeltas, withTotals } from './delta_totals.ts';
 import { type ExportedBatch, exportHead } from './export.ts';
 import { type Extent, extentsOf } from './extents.ts';
@@ -121,6 +121,8 @@ export class TsdbShard implements ShardStore {
   #isEraseDue = false;
   #erasing: Promise<void> | undefined;
   readonly #changes = new Changes();
+  /** The steps of those changes that read or shrink the head. A deletion waits for these, but not for a compaction. */
+  readonly #headChanges = new Changes();
 
   constructor(shard: number, deps: ShardDeps) {
     this.shard = shard;
@@ -149,11 +151,12 @@ export class TsdbShard implements ShardStore {
     const replay = new HeadReplay(this.shard, head, exemplars, this.#metadata, lot);
     await log.replay(engine, replay, (flushed) => head.cut(this.shard, flushed.floorMs));
     replay.finish();
+    this.#deps.blocks.copies.lastDeletion = log.replayedDeletion;
     this.#gone = replay.unmadeIds();
     this.#deps.snapshotter.note(replay.replayed);
   }
 
-  async append(sent: WriteBatch, options: AppendOptions): Promise<AppendOutcome> {
+  async append(whole: WriteBatch, options: AppendOptions): Promise<AppendOutcome> {
     const { admission, commit, log } = this.#deps;
     assertEpoch(options.epoch);
     commit.assertHasRoom();
@@ -166,6 +169,7 @@ export class TsdbShard implements ShardStore {
       await this.#deps.requestMaintenance(this);
       commit.assertReady();
     }
+    const sent = withoutRanges(whole, options.missedDeletions?.());
     const isReplica = options.isReplica === true;
     const batch = hasDeltas(sent) ? withTotals(sent, this.#deps.head, this.shard, options) : sent;
     if (batch !== sent) this.#time.deltasAtMs = options.nowMs;
@@ -286,25 +290,26 @@ export class TsdbShard implements ShardStore {
     return extentsOf(this.shard, this.#deps.head, this.#deps.blocks);
   }
 
+  get lastDeletion(): number {
+    return this.#deps.blocks.copies.lastDeletion;
+  }
+
+  assertRoomForDeletion(): void {
+    assertRoomForTombstones(this.#deps.blocks);
+  }
+
   delete(matchers: readonly Matcher[], fromMs: number, toMs: number): Promise<void> {
-    const { commit, head, log, blocks } = this.#deps;
+    return this.applyDeletions([{ matchers, fromMs, toMs }]);
+  }
+
+  applyDeletions(ranges: readonly DeletedRange[], lastDeletion?: number): Promise<void> {
+    const { head, log } = this.#deps;
     // During a flush, the deleted samples might or might not be in the new block.
-    return this.#changes.make(async () => {
-      commit.assertReady();
-      assertDeletion(matchers, fromMs, toMs);
-      // Out-of-order samples may be all there is, and are older than the floor.
-      const newestMs = Math.min(toMs, Math.max(head.maxTimeMs(this.shard), head.floorMs(this.shard)));
-      // One step in memory and one write on disk, so that a sample that lost a conflict never becomes visible. If the
-      // disk refuses, the deletion stays in effect and is written later.
-      await blocks.delete(matchers, fromMs, toMs, (alongside) => {
-        this.#unloggedThrough = log.lastSequence;
-        this.#deps.pastChanges.note(fromMs, this.#deps.clock.nowMs());
-        this.bySeries.noteDeletion(matchers, fromMs, toMs);
-        if (head.delete(this.shard, matchers, fromMs, toMs) === 0)
-          return commit.write(alongside, { sync: true });
-        const encode = (): void => encodeDeletion(this.#deps.payload, { matchers, fromMs, toMs });
-        return this.#write(0, newestMs, encode, { alongside, sync: true });
-      });
+    return this.#headChanges.make(async () => {
+      while (this.#isEraseDue && lastDeletion !== undefined) await this.#erase();
+      this.#unloggedThrough = log.lastSequence;
+      const own = { shard: this.shard, bySeries: this.bySeries, write: this.#write.bind(this) };
+      await deleteRanges({ ...this.#deps, ...own }, ranges, lastDeletion);
       for (const id of await dropped(head.dropEmpty(this.shard), this.#pace())) this.#gone.push(id);
       this.#countSeries();
     });
@@ -314,15 +319,11 @@ export class TsdbShard implements ShardStore {
     assert(samplesMax >= 1, `batches of at most ${samplesMax} samples`);
     const { head, blocks } = this.#deps;
     const copied = new Set<BlockHeader>();
-    // Most of it is in blocks that change no more: flushing and deletions need not wait for these.
+    // The second pass has the blocks that were written during the first.
+    for (let pass = 0; pass < 2; pass++) yield* blocks.copies.except(copied);
+    yield* exportHead(this.shard, head, samplesMax);
+    // Samples leave the head only after their block has appeared.
     yield* blocks.copies.except(copied);
-    const leave = await this.#changes.read();
-    try {
-      yield* blocks.copies.except(copied);
-      yield* exportHead(this.shard, head, samplesMax);
-    } finally {
-      leave();
-    }
   }
 
   async *copyBlocks(fromMs: number, toMs: number): AsyncGenerator<BlockCopy> {
@@ -335,6 +336,8 @@ export class TsdbShard implements ShardStore {
 
   async receiveBlock(head: Uint8Array, passOn?: PassOn): Promise<BlockIntake | undefined> {
     this.#deps.commit.assertHasRoom();
+    // A deletion that is not on the disk yet would be applied to this block after a crash.
+    if (this.lastDeletion > 0) this.#deps.commit.assertReady();
     const { blocks, pastChanges, clock, log } = this.#deps;
     return blocks.receive(head, {
       before: async ({ startMs, lengthMs, maxTimeMs, epoch }, copy) => {
@@ -346,7 +349,7 @@ export class TsdbShard implements ShardStore {
         // Writers may still be sending samples for the rest of a block that was flushed early.
         const isEarly = this.#deps.time !== undefined && startMs + lengthMs > clock.nowMs() - lagMaxMs;
         // In-order head samples would win over a block's value for the same timestamp.
-        await this.#changes.make(() => this.#raiseFloor(isEarly ? maxTimeMs + 1 : startMs + lengthMs));
+        await this.#changeHead(() => this.#raiseFloor(isEarly ? maxTimeMs + 1 : startMs + lengthMs));
       },
       after: ({ minTimeMs, maxTimeMs, epoch }) => {
         // A replica that has all records still lacks this block.
@@ -388,6 +391,7 @@ export class TsdbShard implements ShardStore {
     const { commit, log, blocks } = this.#deps;
     commit.assertReady();
     this.incarnation++;
+    blocks.copies.lastDeletion = 0;
     this.#deps.pastChanges.note(0, this.#deps.clock.nowMs());
     this.#forgetMemory();
     this.#gone = [];
@@ -427,18 +431,26 @@ export class TsdbShard implements ShardStore {
     return this.#changes.make(async () => {
       this.isCompactionDue = false;
       if (this.#isEraseDue) await this.#erase();
-      if (this.#isFlushDue(nowMs)) await this.#flush(this.#time.dueMs(nowMs));
-      const earlyMs = this.#time.earlyFloorMs(nowMs);
-      if (earlyMs !== undefined) await this.#flush(earlyMs);
+      await this.#headChanges.make(async () => {
+        if (this.#isFlushDue(nowMs)) await this.#flush(this.#time.dueMs(nowMs));
+        const earlyMs = this.#time.earlyFloorMs(nowMs);
+        if (earlyMs !== undefined) await this.#flush(earlyMs);
+      });
       // A deletion that the disk has refused must not reach it in part, through a compacted block.
       // A day is not over while a lagging sender still fills it.
       const presentMs = Math.min(nowMs, this.#time.horizonMs, head.minTimeMs(this.shard) + blockRangeMs);
       let rounds = 0;
       while (!this.isCompactionDue && !commit.isInTrouble && (await blocks.compact(presentMs)))
         this.isCompactionDue = ++rounds >= compactionsMax;
-      await this.#dropBefore(this.#time.expiryMs(nowMs));
-      if (this.#isSnapshotDue() && !this.#isCutOpen && !commit.isInTrouble) await this.#makeSnapshot();
+      await this.#headChanges.make(async () => {
+        await this.#dropBefore(this.#time.expiryMs(nowMs));
+        if (this.#isSnapshotDue() && !this.#isCutOpen && !commit.isInTrouble) await this.#makeSnapshot();
+      });
     });
+  }
+
+  #changeHead(change: () => Promise<void>): Promise<void> {
+    return this.#changes.make(() => this.#headChanges.make(change));
   }
 
   #isSnapshotDue(): boolean {
@@ -461,17 +473,17 @@ export class TsdbShard implements ShardStore {
 
   /** Deletes what is older than the retention time: in memory to the sample, on the disk by whole blocks. */
   enforceRetention(nowMs: number): Promise<void> {
-    return this.#changes.make(() => this.#dropBefore(this.#time.expiryMs(nowMs)));
+    return this.#changeHead(() => this.#dropBefore(this.#time.expiryMs(nowMs)));
   }
 
   expireBefore(timeMs: number): Promise<void> {
     this.#deps.time?.noteExpiredEarly(timeMs);
-    return this.#changes.make(() => this.#dropBefore(timeMs));
+    return this.#changeHead(() => this.#dropBefore(timeMs));
   }
 
   flushHead(): Promise<void> {
     const newestMs = this.#deps.head.maxTimeMs(this.shard);
-    return this.#changes.make(() => this.#flush((Math.floor(newestMs / blockRangeMs) + 1) * blockRangeMs));
+    return this.#changeHead(() => this.#flush((Math.floor(newestMs / blockRangeMs) + 1) * blockRangeMs));
   }
 
   /**
@@ -481,18 +493,13 @@ export class TsdbShard implements ShardStore {
   async flushOutOfOrder(endMs: number): Promise<void> {
     const { head } = this.#deps;
     if (head.timesBelowFloor(this.shard).minTimeMs >= endMs) return;
-    await this.#changes.make(() => this.#flush(head.floorMs(this.shard)));
-  }
-
-  /** Ends exports that are in progress. */
-  endReading(): void {
-    this.#changes.endReading();
+    await this.#changeHead(() => this.#flush(head.floorMs(this.shard)));
   }
 
   /** Takes this shard out of memory and of the metrics when its directory closes. Waits for changes that are under way. */
   async close(): Promise<void> {
-    this.#changes.endReading();
     await this.#changes.settled();
+    await this.#headChanges.settled();
     this.#forgetMemory();
     this.#deps.log.forget();
     this.#deps.blocks.forget();

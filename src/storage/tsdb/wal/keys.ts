@@ -16,6 +16,7 @@ export type WalKeyKind = (typeof WalKeyKind)[keyof typeof WalKeyKind];
 const recordKeyBytes = 15;
 const definitionsKeyBytes = 7;
 const snapshotPartKeyBytes = 11;
+const deletionMark = 0x64; // 'd'
 const flushedMark = 0x66; // 'f', for the floor
 const gapsMark = 0x67; // 'g'
 const metadataMark = 0x6d; // 'm'
@@ -90,6 +91,13 @@ export function flushedKey(shard: number): Uint8Array<ArrayBuffer> {
 export function knownGapsKey(shard: number): Uint8Array<ArrayBuffer> {
   const key = kindKey(shard, WalKeyKind.State, 4);
   key[3] = gapsMark;
+  return key;
+}
+
+/** The number of the last deletion that the shard has applied. */
+export function lastDeletionKey(shard: number): Uint8Array<ArrayBuffer> {
+  const key = kindKey(shard, WalKeyKind.State, 4);
+  key[3] = deletionMark;
   return key;
 }
 

@@ -15,6 +15,7 @@ import {
   flushedKey,
   kindRange,
   knownGapsKey,
+  lastDeletionKey,
   metadataRange,
   parseDefinitionsKey,
   parseRecordKey,
@@ -30,8 +31,8 @@ import {
   type Flushed,
   initialState,
   readDefinitionsValue,
-  readKnownGaps,
   readMetadataValue,
+  readNumber,
   readState,
   type WalState,
 } from './state.ts';
@@ -76,6 +77,7 @@ export class WalReplay {
   readonly damagedKeys: Uint8Array[] = [];
   /** Describes the first unexplained gap in the sequence of records. */
   gap: string | undefined;
+  lastDeletion = 0;
   #knownGapsThrough = 0;
   #damageText = '';
   #cut: Cut | undefined;
@@ -180,10 +182,12 @@ export class WalReplay {
 
   async #readState(): Promise<void> {
     const { engine, shard } = this.#deps;
-    const [key, gapsKey] = [flushedKey(shard), knownGapsKey(shard)];
-    const [value, gaps] = await engine.getMany([key, gapsKey]);
+    const [key, gapsKey, deletionKey] = [flushedKey(shard), knownGapsKey(shard), lastDeletionKey(shard)];
+    const [value, gaps, deletion] = await engine.getMany([key, gapsKey, deletionKey]);
+    if (deletion !== undefined)
+      this.lastDeletion = this.#undamaged(deletionKey, () => readNumber(deletionKey, deletion)) ?? 0;
     if (gaps !== undefined)
-      this.#knownGapsThrough = this.#undamaged(gapsKey, () => readKnownGaps(gapsKey, gaps)) ?? 0;
+      this.#knownGapsThrough = this.#undamaged(gapsKey, () => readNumber(gapsKey, gaps)) ?? 0;
     if (value === undefined) return;
     this.#undamaged(key, () => {
       this.#state = readState(key, value);

@@ -61,6 +61,8 @@ export class ShardWal {
   /** Records that may still be on the disk, for the next time that some go. */
   #leftBehind: readonly RecordGroup[] = [];
   #state: WalState = initialState;
+  /** The number of the shard's last deletion, as the replay found it. */
+  replayedDeletion = 0;
   #lastSequence = 0;
   /** The highest that the shard has seen, so that keys sort by sequence even for handed-over data. */
   #keyEpoch = 0;
@@ -151,6 +153,7 @@ export class ShardWal {
     this.snapshot.found(replay.snapshot);
     this.#leftBehind = replay.leftBehind;
     this.#state = replay.state;
+    this.replayedDeletion = replay.lastDeletion;
     this.#lastSequence = replay.lastSequence;
     this.#keyEpoch = replay.keyEpoch;
     this.#firstGroup = replay.firstGroup;

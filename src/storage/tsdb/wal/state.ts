@@ -7,7 +7,7 @@ import type { BatchMetadata } from '../../../lib/model/index.ts';
 import type { KeyOperation } from '../engine.ts';
 import { type NewSeries, readDefinitions, writeDefinitions } from './definitions.ts';
 import { encodeFrame, payloadOf } from './frame.ts';
-import { definitionsKey, flushedKey, knownGapsKey, metadataKey } from './keys.ts';
+import { definitionsKey, flushedKey, knownGapsKey, lastDeletionKey, metadataKey } from './keys.ts';
 
 /** Samples older than the floor in records up to the sequence are in blocks, or deleted. */
 export interface Flushed {
@@ -63,8 +63,14 @@ export function knownGapsOperation(shard: number, throughSequence: number): KeyO
   return framed(knownGapsKey(shard), writer);
 }
 
+export function lastDeletionOperation(shard: number, number: number): KeyOperation {
+  const writer = new ByteWriter(8);
+  writer.varint(number);
+  return framed(lastDeletionKey(shard), writer);
+}
+
 /** Throws ByteFormatError. */
-export function readKnownGaps(key: Uint8Array, value: Uint8Array): number {
+export function readNumber(key: Uint8Array, value: Uint8Array): number {
   return read(key, value, (reader) => reader.varint());
 }
 

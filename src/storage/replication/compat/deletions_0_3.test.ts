@@ -3,10 +3,11 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { type ClusterHooks, emptyTable, type KeyedEntry } from '../../cluster/index.ts';
-import { CodedError, silentLogger } from '../../lib/base/index.ts';
-import { DeterministicScheduler } from '../../lib/runtime/testing/index.ts';
-import { type Deletion, Deletions } from './deletions.ts';
+import { type ClusterHooks, emptyTable, type KeyedEntry } from '../../../cluster/index.ts';
+import { CodedError, silentLogger } from '../../../lib/base/index.ts';
+import { DeterministicScheduler } from '../../../lib/runtime/testing/index.ts';
+import type { Deletion } from '../../shards/index.ts';
+import { Deletions03 } from './deletions_0_3.ts';
 
 const deletion: Deletion = { selectors: ['gone'], fromMs: 0, toMs: 9 };
 
@@ -24,9 +25,9 @@ class World {
     context.after(() => rmSync(this.#path, { recursive: true }));
   }
 
-  start(): Deletions {
+  start(): Deletions03 {
     this.isCaughtUp = false;
-    const deletions = new Deletions({
+    const deletions = new Deletions03({
       cluster: {
         keyed: () => ({ get: (key) => this.entries.get(key), entries: () => this.entries.values() }),
         propose: async (command) => {

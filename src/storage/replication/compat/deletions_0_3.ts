@@ -1,14 +1,12 @@
 /**
- * Applies each series deletion once on this node. The Raft group remembers deletions that some node missed. That node
- * applies them before it reports its data, or the deleted series would come back.
+ * Deletions without a number: those of a cluster with release 0.3.0, and those that it left in the Raft group for nodes that
+ * were down. Each is applied once on this node, before the node reports its data.
  */
 import { readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { ClusterNode } from '../../cluster/index.ts';
-import { type Clock, errorText, type Logger, type Timer } from '../../lib/base/index.ts';
-import type { StoreAction } from '../shards/index.ts';
-
-export type Deletion = Omit<Extract<StoreAction, { type: 'delete' }>, 'type'>;
+import type { ClusterNode } from '../../../cluster/index.ts';
+import { type Clock, errorText, type Logger, type Timer } from '../../../lib/base/index.ts';
+import type { Deletion } from '../../shards/index.ts';
 
 const fileName = 'deletions.json';
 const formatVersion = 1;
@@ -29,7 +27,7 @@ interface Parts {
   readonly log: Logger;
 }
 
-export class Deletions {
+export class Deletions03 {
   readonly #parts: Parts;
   readonly #file: string;
   /** Keys of the deletions applied here, the latest last. */
@@ -92,7 +90,7 @@ export class Deletions {
   #check(): void {
     this.#retry?.cancel();
     const missing = [...this.#parts.cluster.keyed('deletion').entries()].filter(
-      ({ key }) => !this.#made.has(key),
+      ({ key }) => !key.startsWith('#') && !this.#made.has(key),
     );
     const made = missing.map(({ key, payload }) => {
       const { deletion } = JSON.parse(decoder.decode(payload)) as { readonly deletion: Deletion };

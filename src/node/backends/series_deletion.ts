@@ -1,0 +1,164 @@
+/** Carries out `delete_series`: prepares the deletion on the nodes, commits it, and waits for them. See docs/design/deletion.md. */
+import type { LocalWorkers } from '../../actors/index.ts';
+import type { ClusterNode } from '../../cluster/index.ts';
+import { type Clock, CodedError, delay, errorText, type Random } from '../../lib/base/index.ts';
+import { isConnectionRefused, transportErrorCodes } from '../../lib/rpc/index.ts';
+import { DeletionLog } from '../../storage/replication/index.ts';
+import {
+  type Deletion,
+  type DeletionBounds,
+  type DeletionList,
+  rangesOf,
+  type StoreAction,
+} from '../../storage/shards/index.ts';
+import { actOnStores, assertAdminAllowed, failuresOn, liveNodes, throwFailed } from './store_actions.ts';
+
+/** The kind of these requests on the channel. */
+export const deletionKind = 'deletion';
+
+type Request =
+  | Extract<StoreAction, { type: 'prepareDeletion' | 'awaitDeletion' }>
+  | { readonly type: 'list'; readonly after: number };
+
+const deadlinesMs = { prepareDeletion: 30_000, awaitDeletion: 120_000, list: 2_000 } as const;
+/** Longer than it takes to replace an unreachable owner. */
+const failoverMs = 20_000;
+const catchUpMs = 5_000;
+const retryMs = 200;
+const dayMs = 86_400_000;
+const { unavailable, deadline, refused, unknownNode, notServed } = transportErrorCodes;
+const unreachableCodes: readonly string[] = [unavailable, deadline, refused, unknownNode, notServed];
+const isUnreachable = (error: unknown): boolean =>
+  error instanceof CodedError && unreachableCodes.includes(error.code);
+
+const encode = (value: unknown): Uint8Array => new TextEncoder().encode(JSON.stringify(value));
+const decode = <T>(bytes: Uint8Array | undefined): T => JSON.parse(new TextDecoder().decode(bytes));
+
+interface Parts {
+  readonly cluster: ClusterNode;
+  readonly workers: LocalWorkers;
+  readonly isAdminAllowed: boolean;
+  /** How long samples are kept. */
+  readonly keptMs: () => number;
+  /** Called when the log has changed. */
+  readonly onChange: () => void;
+  readonly clock: Clock;
+  readonly random: Random;
+}
+
+export class SeriesDeletion {
+  readonly log: DeletionLog;
+  readonly #parts: Parts;
+
+  constructor(parts: Parts) {
+    this.#parts = parts;
+    const { cluster } = parts;
+    this.log = new DeletionLog({
+      ...parts,
+      askPeers: (after, take) => {
+        for (const id of liveNodes(cluster).filter((one) => one !== cluster.nodeId))
+          this.#request<DeletionList>(id, { type: 'list', after }).then(take, () => undefined);
+      },
+    });
+  }
+
+  /**
+   * Resolves when the reachable nodes have applied the deletion, and every later write is ordered after it. Rejects with
+   * QueryError on a bad selector, and with CodedError `unavailable`.
+   */
+  async run({ selectors, ...range }: Deletion): Promise<void> {
+    const { cluster, clock, keptMs } = this.#parts;
+    // JSON has no infinite numbers.
+    const fromMs = Math.max(Math.ceil(range.fromMs), Number.MIN_SAFE_INTEGER);
+    const wanted = { selectors, fromMs, toMs: Math.min(Math.floor(range.toMs), Number.MAX_SAFE_INTEGER) };
+    if (rangesOf(wanted).length === 0) return;
+    const { newestMs, lastDeletion } = await this.#prepare(wanted);
+    // A node that is cut off learns of the deletion late, and has to keep what it scrapes until then.
+    const toMs = Math.min(wanted.toMs, newestMs);
+    if (fromMs > toMs) return;
+    // Blocks outlive the retention time by up to a tenth of it.
+    const expiresAtMs = Math.ceil(newestMs + keptMs() * 1.1 + dayMs);
+    const number = await this.log
+      .commit({ ...wanted, toMs }, lastDeletion, expiresAtMs)
+      .catch((error: unknown) => {
+        throw new CodedError('unavailable', `failed to commit the deletion: ${errorText(error)}`);
+      });
+    const nodes = [...new Set([...liveNodes(cluster), ...this.#owners()])];
+    const endMs = clock.monotonicMs() + failoverMs;
+    const failed = await failuresOn(nodes, (id) => this.#awaitApplied(id, number, endMs));
+    throwFailed(failed, 'the deletion is committed, but some nodes have not applied it yet');
+  }
+
+  async #prepare(deletion: Deletion): Promise<DeletionBounds> {
+    const nowMs = Math.floor(this.#parts.clock.nowMs());
+    const all: DeletionBounds[] = [{ newestMs: nowMs, lastDeletion: 0 }];
+    const prepare = async (id: string): Promise<void> => {
+      try {
+        all.push(
+          ...(await this.#request<DeletionBounds[]>(id, { type: 'prepareDeletion', deletion, nowMs })),
+        );
+      } catch (error) {
+        if (!isUnreachable(error)) throw error;
+      }
+    };
+    throwFailed(await failuresOn(liveNodes(this.#parts.cluster), prepare));
+    return {
+      newestMs: Math.max(...all.map((one) => one.newestMs)),
+      lastDeletion: Math.max(...all.map((one) => one.lastDeletion)),
+    };
+  }
+
+  /** An unreachable node matters only while it runs and owns a shard: it would order new writes before the deletion. */
+  async #awaitApplied(id: string, number: number, endMs: number): Promise<void> {
+    const { clock } = this.#parts;
+    for (;;) {
+      try {
+        return await this.#request(id, { type: 'awaitDeletion', number });
+      } catch (error) {
+        if (!isUnreachable(error)) throw error;
+        if (isConnectionRefused(error) || !this.#owners().includes(id)) return;
+        if (clock.monotonicMs() >= endMs) throw error;
+      }
+      await delay(clock, retryMs);
+    }
+  }
+
+  #owners(): string[] {
+    return this.#parts.cluster.table()?.shards.flatMap(({ owner }) => owner || []) ?? [];
+  }
+
+  /** Gives up when the node is declared dead. */
+  async #request<T>(id: string, request: Request): Promise<T> {
+    const { cluster } = this.#parts;
+    const payload = encode(request);
+    if (id === cluster.nodeId) return decode(await this.serve(payload));
+    const died = new AbortController();
+    const unsubscribe = cluster.subscribe({
+      onMembers: () => {
+        if (!liveNodes(cluster).includes(id)) died.abort(new CodedError(unavailable, `${id} is down`));
+      },
+    });
+    try {
+      died.signal.throwIfAborted();
+      const sent = { kind: deletionKind, payload, deadlineMs: deadlinesMs[request.type] };
+      return decode((await cluster.client(id).request(sent, died.signal))[0]);
+    } catch (error) {
+      throw died.signal.reason ?? error;
+    } finally {
+      unsubscribe();
+    }
+  }
+
+  /** This node's part. */
+  async serve(payload: Uint8Array): Promise<Uint8Array> {
+    const { cluster, workers, isAdminAllowed } = this.#parts;
+    const request = decode<Request>(payload);
+    const { last, entries } = this.log.list;
+    if (request.type === 'list')
+      return encode({ last, entries: entries.filter(({ number }) => number > request.after) });
+    assertAdminAllowed(isAdminAllowed);
+    if (request.type === 'prepareDeletion') return encode(await actOnStores(workers, request));
+    if (last < request.number) await cluster.catchUp(catchUpMs);
+    return encode(await actOnStores(workers, { type: 'awaitDeletion', number: request.number }));
+  }
+}

@@ -1,0 +1,56 @@
+/** The cluster's deletions as a worker knows them. docs/design/deletion.md has the rules. */
+import { parseSelector } from '../../query/promql/index.ts';
+import { assertDeletion, type DeletedRange } from '../tsdb/index.ts';
+
+/** Both ends of the range are deleted. */
+export interface Deletion {
+  readonly selectors: readonly string[];
+  readonly fromMs: number;
+  readonly toMs: number;
+}
+
+/** The deletions that have not expired, by ascending number. `last` is the highest number that was ever given. */
+export interface DeletionList {
+  readonly last: number;
+  readonly entries: readonly (Deletion & { readonly number: number })[];
+}
+
+/** Throws QueryError or BlockError if a selector is invalid. */
+export function rangesOf({ selectors, fromMs, toMs }: Deletion): DeletedRange[] {
+  const sets = selectors.map((text) => parseSelector(text));
+  if (fromMs > toMs) return [];
+  for (const matchers of sets) assertDeletion(matchers, fromMs, toMs);
+  return sets.map((matchers) => ({ matchers, fromMs, toMs }));
+}
+
+const none: readonly DeletedRange[] = [];
+
+export class KnownDeletions {
+  readonly last: number;
+  readonly #entries: DeletionList['entries'];
+  readonly #parsed = new Map<number, readonly DeletedRange[]>();
+
+  constructor({ last, entries }: DeletionList = { last: 0, entries: [] }) {
+    this.last = last;
+    this.#entries = entries;
+  }
+
+  /** What the deletions after that number remove. */
+  after(lastDeletion: number): readonly DeletedRange[] {
+    if (lastDeletion >= this.last) return none;
+    const from = this.#entries.findLastIndex(({ number }) => number <= lastDeletion) + 1;
+    return this.#entries.slice(from).flatMap((entry) => {
+      const ranges = this.#parsed.get(entry.number) ?? rangesOf(entry);
+      this.#parsed.set(entry.number, ranges);
+      return ranges;
+    });
+  }
+
+  /**
+   * The number to send with the data of a replica or block. It never exceeds `last`: a store may have applied a deletion of
+   * a Raft group that no longer exists, and receivers would wait for it forever.
+   */
+  appliedTo(source: { readonly lastDeletion?: number } | undefined): number {
+    return source === undefined ? this.last : Math.min(source.lastDeletion ?? 0, this.last);
+  }
+}
