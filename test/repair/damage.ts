@@ -3,7 +3,7 @@ import { readdirSync, readFileSync, statSync, truncateSync, writeFileSync } from
 import { join } from 'node:path';
 
 export function largestFile(directory: string, pattern: RegExp): string {
-  const paths = readdirSync(directory)
+  const paths = readdirSync(directory, { recursive: true, encoding: 'utf8' })
     .filter((name) => pattern.test(name))
     .map((name) => join(directory, name));
   const [largest] = paths.sort((a, b) => statSync(b).size - statSync(a).size);

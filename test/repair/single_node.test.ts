@@ -43,17 +43,14 @@ test(
 );
 
 test(
-  'after damage to a table it accepts writes and names the lost range until that is accepted',
+  'after damage to a block it accepts writes and names the lost range until that is accepted',
   cluster.logged(async () => {
     const node = cluster.node(0);
     await cluster.finishMaintenance();
-    // A start turns the engine's WAL into a table.
     await node.kill();
+    overwrite(largestFile(join(node.data, 'store-0'), /\.block$/), 0.3, 100);
     node.start();
-    await cluster.assertComplete();
-    await node.kill();
-    overwrite(largestFile(join(node.data, 'store-0'), /\.ldb$/), 0.3, 100_000);
-    node.start();
+    await until('a query runs into the damage', async () => (await count(node)).warnings !== '');
     assert.match(await untilProblem(node, 'data_lost'), /samples from \d{4}-\S+ to \d{4}-\S+ may be missing/);
     const { samples, warnings } = await count(node);
     assert.ok(samples < cluster.written && samples > cluster.written / 2, `${samples} samples are left`);

@@ -1,8 +1,8 @@
 /** Real files of both engines, damaged while the store is closed. */
 import assert from 'node:assert/strict';
-import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { basename, join } from 'node:path';
+import { basename, join, relative } from 'node:path';
 import { after, test } from 'node:test';
 import { seededRandom } from '../../src/lib/base/index.ts';
 import { VirtualClock } from '../../src/lib/base/testing/virtual_clock.ts';
@@ -35,7 +35,7 @@ async function open(path: string, engine: EngineName, clock = new VirtualClock(n
   const options = storeOptions({ clock, openEngine: engineNamed(engine), snapshotSamplesMin: Infinity });
   const integrity = new StoreIntegrity(new DiskStoreFiles(path, engine), { ...options, clock });
   const directory = await integrity.retryAfterRepair(() =>
-    openStoreDirectory(path, { ...options, integrity }),
+    openStoreDirectory(path, { ...options, integrity, awaitsUpgrade: true }),
   );
   const shard = await directory.openShard(0).catch(() => undefined);
   await integrity.assess([0], { oldestMs: startMs, oldestInHeadMs: startMs + 2 * hourMs, nowMs });
@@ -48,10 +48,11 @@ async function open(path: string, engine: EngineName, clock = new VirtualClock(n
   return open(path, engine, new VirtualClock(nowMs + 1));
 }
 
-/** A block of two hours in a table file, and two hours in the engine's WAL. */
-async function populate(engine: EngineName): Promise<void> {
+/** A block of two hours in a table or in a file of its own, and two hours in the engine's WAL. */
+async function populate(path: string, engine: EngineName, hasFiles: boolean): Promise<void> {
   for (const half of [0, 1]) {
-    const { directory, shard } = await open(join(root, engine, 'store-0'), engine);
+    const { directory, shard } = await open(join(path, 'store-0'), engine);
+    if (hasFiles) await directory.migration.allow();
     for (let step = (half * steps) / 2; step < ((half + 1) * steps) / 2; step++) {
       const timeMs = startMs + step * stepMs;
       const rows = Array.from(
@@ -65,10 +66,11 @@ async function populate(engine: EngineName): Promise<void> {
   }
 }
 
-async function copyOfStore(engine: EngineName): Promise<string> {
-  if (!existsSync(join(root, engine))) await populate(engine);
+async function copyOfStore(engine: EngineName, hasFiles = false): Promise<string> {
+  const source = join(root, `${engine}-${hasFiles}`);
+  if (!existsSync(source)) await populate(source, engine, hasFiles);
   const copy = mkdtempSync(join(root, 'copy-'));
-  cpSync(join(root, engine), copy, { recursive: true });
+  cpSync(source, copy, { recursive: true });
   return join(copy, 'store-0');
 }
 
@@ -77,11 +79,12 @@ async function survives(
   engine: EngineName,
   damage: (path: string) => unknown,
   file?: RegExp,
+  hasFiles = file !== table,
 ): Promise<number> {
-  const path = await copyOfStore(engine);
+  const path = await copyOfStore(engine, hasFiles);
   const target = file === undefined ? path : largestFile(path, file);
   await damage(target);
-  const damaged = /\.(ldb|log)$/.test(target) && existsSync(target) ? readFileSync(target) : undefined;
+  const damaged = /\.(ldb|log|block)$/.test(target) && existsSync(target) ? readFileSync(target) : undefined;
   const { directory, integrity, shard } = await open(path, engine);
   const { incidents, files } = integrity;
   const counts = new Map<number, number>();
@@ -98,7 +101,9 @@ async function survives(
     assert.ok(isNamed || counts.get(timeMs) === seriesCount, `samples at ${timeMs} vanished silently`);
   }
   if (damaged !== undefined && incidents[0] !== undefined)
-    assert.ok(readFileSync(join(files.quarantinePath(incidents[0].id), basename(target))).equals(damaged));
+    assert.ok(
+      readFileSync(join(files.quarantinePath(incidents[0].id), relative(path, target))).equals(damaged),
+    );
   await shard.append(batchOf([{ i: 'new' }, nowMs, 1]), { epoch: 1, nowMs });
   await directory.close();
   const again = await open(path, engine, new VirtualClock(nowMs + 2));
@@ -108,7 +113,7 @@ async function survives(
   return [...counts.values()].reduce((sum, count) => sum + count, 0) / seriesCount / steps;
 }
 
-const [wal, table] = [/\.log$/, /\.(ldb|sst)$/];
+const [block, wal, table] = [/\.block$/, /\.log$/, /\.(ldb|sst)$/];
 
 function assertBetween(share: number, min: number, below = 1): void {
   assert.ok(share >= min && share < below, `${share} of the samples survived`);
@@ -121,6 +126,21 @@ for (const engine of engineNames) {
     assertBetween(await survives(engine, (path) => flipBit(path, 0.999), wal), 0.99);
     assertBetween(await survives(engine, (path) => cutOff(path, 0.9), wal), 0.9);
     assert.equal(await survives(engine, rmSync, wal), 0.5);
+  });
+
+  test(`${engine}: damage to a block file costs at most that block`, { skip }, async () => {
+    assertBetween(await survives(engine, (path) => flipBit(path, 0.5), block), 0.7);
+    assert.equal(await survives(engine, (path) => cutOff(path, 0.9), block), 0.5);
+    assert.equal(await survives(engine, rmSync, block), 0.5);
+  });
+
+  test(`${engine}: block files outlive their database`, { skip }, async () => {
+    const removeDatabase = (path: string): void => {
+      for (const name of readdirSync(path))
+        if (name !== 'blocks') rmSync(join(path, name), { recursive: true });
+    };
+    assert.equal(await survives(engine, removeDatabase), 0.5);
+    assert.ok((await survives(engine, (path) => overwrite(path, 0), table, true)) >= 0.5);
   });
 
   test(`${engine}: a damaged table costs only part of the store`, { skip }, async () => {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { readdirSync } from 'node:fs';
+import { globSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { waitMs } from '../../src/lib/base/testing/until.ts';
@@ -34,6 +34,16 @@ for (const archive of readdirSync(fixturesDirectory)) {
       node.logLines().filter((line) => /damaged|corrupt/i.test(line)),
       [],
     );
+
+    // This runs a round of maintenance, which otherwise comes once a minute.
+    await node.waitFor('the blocks are files', async () => {
+      await node.post('/api/v1/admin/tsdb/clean_tombstones');
+      return (
+        globSync('store-*/blocks/*/*.block', { cwd: node.data }).length > 0 &&
+        !(await node.hasProblem('storage_migrating'))
+      );
+    });
+    await assertSamples(node, steps);
 
     // The notification log says that Paged was sent. Its group is flushed before that of the later alert.
     await fireAlert(node, 'Paged');

@@ -155,6 +155,10 @@ export const problemKinds = {
     title: 'Replica damaged',
     remedy: 'Keep the other nodes running until the repair is complete.',
   },
+  storage_migrating: {
+    title: 'Storage migration in progress',
+    remedy: 'No action is needed unless attempts fail. The node works normally, and may be restarted.',
+  },
   data_quarantined: {
     title: 'Damaged data repaired',
     remedy: 'Replace the disk if it is failing. This warning ends when the directory is removed.',

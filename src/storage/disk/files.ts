@@ -23,14 +23,25 @@ export async function replaceFile(
   await mkdir(dirname(path), { recursive: true });
   await writeFile(`${path}.new`, contents, { flush: true });
   await rename(`${path}.new`, path);
+  await syncDirectory(dirname(path));
+}
+
+export async function syncDirectory(path: string): Promise<void> {
   if (process.platform === 'win32') return;
-  const directory = await open(dirname(path));
+  const directory = await open(path);
   await directory.sync().finally(() => directory.close());
 }
 
 /** Copies a file that is never changed in place: as a hard link, which takes no space, where the file system has them. */
 export async function linkOrCopy(from: string, to: string): Promise<void> {
-  await link(from, to).catch((error: unknown) => (hasCode(error, 'EEXIST') ? undefined : copyFile(from, to)));
+  try {
+    await link(from, to);
+  } catch (error) {
+    if (hasCode(error, 'EEXIST')) return;
+    await copyFile(from, to);
+    const copy = await open(to, 'r+');
+    await copy.sync().finally(() => copy.close());
+  }
 }
 
 /** Copies a closed database. */

@@ -1,9 +1,11 @@
 export { CommitCounter, type CommitMark, openCommitMark } from './commit_counter.ts';
 export { crc32c, maskedCrc32c } from './crc32c.ts';
 export { checkLogs, checkTableFile, type DamagedLog, isCorruption, listTables } from './database_check.ts';
+export { DiskFileTree, type FileTree } from './file_tree.ts';
 export {
   cloneDatabase,
   compactTime,
+  hasCode,
   linkOrCopy,
   probeWrite,
   quarantineRoot,

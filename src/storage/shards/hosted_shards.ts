@@ -4,7 +4,15 @@
  */
 
 import { join } from 'node:path';
-import { assert, type Clock, errorText, Gauge, type Logger, type Registry } from '../../lib/base/index.ts';
+import {
+  assert,
+  type Clock,
+  errorText,
+  Gauge,
+  type Logger,
+  Problems,
+  type Registry,
+} from '../../lib/base/index.ts';
 import { type Matcher, PastChanges } from '../../lib/model/index.ts';
 import type { ActorRef } from '../../lib/runtime/index.ts';
 import type { UnevenRetention } from '../../query/distributed/index.ts';
@@ -28,6 +36,7 @@ import {
 } from '../tsdb/index.ts';
 import { StoreDeletions03 } from './compat/store_deletions_0_3.ts';
 import { registerHeadMetrics } from './head_metrics.ts';
+import { migrationProblems } from './migration_problem.ts';
 import { ShardGroups } from './shard_groups.ts';
 import type { ShardChange, ShardMessage } from './shard_messages.ts';
 import { ShardsView } from './shards_view.ts';
@@ -104,6 +113,11 @@ export class HostedShards {
       registers: [deps.registry],
     });
     registerHeadMetrics(deps.registry, () => this.#directories.values());
+    Problems.of(deps.registry).watch(() =>
+      [...this.#directories].flatMap(([store, directory]) =>
+        migrationProblems(storeFolder(store), directory),
+      ),
+    );
   }
 
   /**
@@ -134,6 +148,7 @@ export class HostedShards {
     const directory = await openStoreDirectory(join(dataPath, storeFolder(store)), {
       ...shareOf(storage, layout),
       distrustsClock: true,
+      awaitsUpgrade: true,
       reserve: this.#options.reserve,
       quotas: this.#options.quotas,
       pastChanges: this.#pastChanges,

@@ -5,7 +5,9 @@
 import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { errorText } from '../../lib/base/index.ts';
+import { DiskFileTree, type FileTree } from '../disk/index.ts';
 import {
+  blocksPath,
   type EngineCapabilities,
   type Entry,
   entriesOf,
@@ -54,12 +56,14 @@ export interface LevelExtras {
 
 export class AbstractLevelEngine implements StoreEngine {
   readonly capabilities: EngineCapabilities;
+  readonly files: FileTree;
   readonly #database: LevelDatabase;
   readonly #extras: LevelExtras;
 
-  constructor(database: LevelDatabase, extras: LevelExtras = {}) {
+  constructor(path: string, database: LevelDatabase, extras: LevelExtras = {}) {
     this.#database = database;
     this.#extras = extras;
+    this.files = new DiskFileTree(blocksPath(path));
     this.capabilities = { sizeFromIndex: extras.sizeOf !== undefined };
   }
 
@@ -122,6 +126,7 @@ export class AbstractLevelEngine implements StoreEngine {
   }
 
   close(): Promise<void> {
+    this.files.release();
     return this.#database.close();
   }
 }

@@ -3,6 +3,9 @@
  * batches are atomic, ranges can be read, sized and dropped. An engine plugs in by giving its own `OpenEngine`; what it
  * can't do well it says in its capabilities, so that nobody has to look at which engine it is.
  */
+import { join } from 'node:path';
+import type { FileTree } from '../disk/index.ts';
+
 export type KeyOperation =
   | { readonly type: 'put'; readonly key: Uint8Array; readonly value: Uint8Array }
   | { readonly type: 'del'; readonly key: Uint8Array };
@@ -31,6 +34,8 @@ export type Entry = readonly [Uint8Array, Uint8Array];
 /** Keys and values that an engine hands out are the caller's own and, but for those of blocks, plain `Uint8Array`s. */
 export interface StoreEngine {
   readonly capabilities: EngineCapabilities;
+  /** The block files, which are opened and closed with the database that has their catalog. */
+  readonly files: FileTree;
   get(key: Uint8Array): Promise<Uint8Array | undefined>;
   /** In the order of `keys`; undefined where there is no such key. */
   getMany(keys: readonly Uint8Array[]): Promise<(Uint8Array | undefined)[]>;
@@ -56,7 +61,7 @@ export async function* entriesOf(
   engine: StoreEngine,
   range: KeyRange,
   options?: ReadOptions,
-): AsyncIterable<Entry> {
+): AsyncGenerator<Entry> {
   for await (const block of engine.blocks(range, options)) {
     for (const [key, value] of block) yield [plainBytes(key), plainBytes(value)];
   }
@@ -69,3 +74,6 @@ export function plainBytes(bytes: Uint8Array): Uint8Array {
 
 /** Opens, creating when absent, the engine's files in the folder `path`. Rejects with StoreError `store_open`. */
 export type OpenEngine = (path: string) => Promise<StoreEngine>;
+
+/** The directory of a store's block files. */
+export const blocksPath = (storePath: string): string => join(storePath, 'blocks');

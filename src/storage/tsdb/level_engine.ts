@@ -29,7 +29,7 @@ export async function openLevelEngine(path: string): Promise<StoreEngine> {
       blockSize: blockBytes,
     });
     await level.open();
-    return new AbstractLevelEngine(level, {
+    return new AbstractLevelEngine(path, level, {
       sizeOf: ({ from, to }) => level.approximateSize(from, to),
       compact: ({ from, to }) => level.compactRange(from, to),
     });

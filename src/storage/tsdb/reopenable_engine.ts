@@ -2,6 +2,8 @@
  * An engine that can be opened anew in place. LevelDB and RocksDB stop writing for good after some failures, and after
  * the others the end of their log may be torn; opening again is what makes them sound.
  */
+
+import type { FileTree } from '../disk/index.ts';
 import type {
   EngineCapabilities,
   Entry,
@@ -15,6 +17,7 @@ import { StoreError, storeErrorCodes } from './errors.ts';
 
 export class ReopenableEngine implements StoreEngine {
   readonly capabilities: EngineCapabilities;
+  readonly files: FileTree;
   readonly #path: string;
   readonly #open: OpenEngine;
   #current: StoreEngine | undefined;
@@ -26,6 +29,7 @@ export class ReopenableEngine implements StoreEngine {
     this.#path = path;
     this.#open = open;
     this.#current = current;
+    this.files = current.files;
     this.capabilities = current.capabilities;
   }
 
@@ -82,6 +86,7 @@ export class ReopenableEngine implements StoreEngine {
   async close(): Promise<void> {
     const engine = this.#current;
     this.#current = undefined;
+    this.files.release();
     await engine?.close();
   }
 

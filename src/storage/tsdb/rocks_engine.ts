@@ -78,7 +78,7 @@ export async function openRocksEngine(path: string): Promise<StoreEngine> {
       parallelism: backgroundThreadsMax,
     });
     await rocks.open();
-    return new AbstractLevelEngine(withOneBatch(rocks));
+    return new AbstractLevelEngine(path, withOneBatch(rocks));
   } catch (cause) {
     throw openError(path, cause);
   }

@@ -16,7 +16,7 @@ test('a store of an unknown version is left alone', () =>
     await engine.close();
     await assert.rejects(openStoreDirectory(path, storeOptions()), {
       code: 'store_open',
-      message: /has format version 9, this program knows 2/,
+      message: /has format version 9, this program knows 3/,
     });
     await assert.rejects(openStoreDirectory(path, storeOptions()), /version 9/);
   }));
@@ -40,7 +40,7 @@ test('what was flushed gives its place in the log back to the disk', () =>
     await directory.maintain();
     await directory.close();
     let bytes = 0;
-    for (const name of await readdir(path)) bytes += (await stat(join(path, name))).size;
+    for (const name of await readdir(path, { recursive: true })) bytes += (await stat(join(path, name))).size;
     // A hundred values take seven bits each; the log, larger than what LevelDB keeps in memory, is gone.
     assert.ok(bytes < 1.5 * count * rounds, `${bytes} bytes for ${count * rounds} samples`);
   }));

@@ -4,6 +4,7 @@ import type { ClusterStorage, Note } from '../../../src/cluster/storage/level_st
 import { delay } from '../../../src/lib/base/index.ts';
 import type { Loss, OpenEngine, StoreEngine } from '../../../src/storage/tsdb/index.ts';
 import { MemoryDisk } from '../../../src/storage/tsdb/testing/memory_engine.ts';
+import { interceptedFiles } from '../../../src/storage/tsdb/testing/memory_file_tree.ts';
 import { MemoryStoreFiles } from '../../../src/storage/tsdb/testing/memory_store_files.ts';
 import { SimDisk } from '../sim_disk.ts';
 import { never, type VirtualProcess, type World } from './world.ts';
@@ -25,7 +26,7 @@ export class VirtualDisk {
 
   cutPower(): void {
     this.hasLostPower = true;
-    for (const store of this.#stores.values()) store.cutPower();
+    for (const store of this.#stores.values()) store.cutPower(() => this.#world.random.below(2) === 0);
     // The commit mark is never synced.
     for (const files of this.#files.values()) files.mark = new Uint8Array();
   }
@@ -38,11 +39,12 @@ export class VirtualDisk {
 
   setFull(isFull: boolean): void {
     for (const files of this.#files.values()) files.isFull = isFull;
+    for (const store of this.#stores.values()) store.files.isFull = isFull;
   }
 
   /** Unlike a power cut, this leaves no sign but the commit mark. */
   loseWalTail(): void {
-    for (const store of this.#stores.values()) store.cutPower();
+    for (const store of this.#stores.values()) store.cutPower(() => true);
   }
 
   /** Neighbouring keys vanish, and the check of the table files names them. */
@@ -55,10 +57,14 @@ export class VirtualDisk {
     }
   }
 
-  /** In a value, where only the value's own checksum shows it. */
+  /** In a value or a block file, where only its own checksum shows it. */
   flipBit(): void {
     for (const store of this.#stores.values()) {
-      const value = store.value(this.#someKeys(store, 1)[0] ?? '') ?? new Uint8Array(1);
+      const { names } = store.files;
+      const value =
+        names.length > 0 && this.#world.random.below(2) === 0
+          ? store.files.contents(this.#world.oneOf(names))
+          : (store.value(this.#someKeys(store, 1)[0] ?? '') ?? new Uint8Array(1));
       const at = this.#world.random.below(value.length);
       value[at] = (value[at] ?? 0) ^ 0x10;
     }
@@ -90,7 +96,10 @@ export class VirtualDisk {
       this.#stores.set(path, store);
       const engine = await store.openEngine(path);
       const [write, clear] = [engine.write.bind(engine), engine.clear.bind(engine)];
-      const changes: Pick<StoreEngine, 'write' | 'clear'> = {
+      const changes: Pick<StoreEngine, 'write' | 'clear' | 'files'> = {
+        files: interceptedFiles(store.files, () =>
+          this.#write(process, () => undefined, this.stalledUntilMs),
+        ),
         write: (operations, sync) => {
           // No scenario reads them, and a large cluster would keep gigabytes.
           store.writes.length = 0;

@@ -11,6 +11,7 @@ import {
   WriteBatchBuilder,
 } from '../../../lib/model/index.ts';
 import { ClusterView } from '../../shards/index.ts';
+import { offsetsOf } from '../../tsdb/block/testing/fixtures.ts';
 import {
   type BlockCopy,
   openStoreDirectory,
@@ -28,6 +29,8 @@ const [minuteMs, hourMs] = [60_000, 3_600_000];
 const beginMs = 19_000 * 24 * hourMs;
 const nowMs = beginMs + 28 * hourMs;
 
+const pageOffsets = (file: Uint8Array): number[] => offsetsOf(file)[0].filter((_, i) => i % 2 === 0);
+
 class Node {
   readonly disk = new MemoryDisk();
   readonly registry = new Registry();
@@ -41,10 +44,12 @@ class Node {
 
   constructor(id: string, clock: VirtualClock) {
     this.view = new ClusterView(id, 1, clock);
-    const value = this.disk.value.bind(this.disk);
-    this.disk.value = (key) => {
-      if (key.slice(4, 6) === '50') this.pagesRead++;
-      return value(key);
+    const { files } = this.disk;
+    const read = files.read.bind(files);
+    files.read = (name, offset, length) => {
+      const starts = pageOffsets(files.contents(name));
+      this.pagesRead += starts.filter((start) => start >= offset && start < offset + length).length;
+      return read(name, offset, length);
     };
   }
 
@@ -178,7 +183,8 @@ class Pair {
 }
 
 const extra = (timeMs: number, value = 1): Row => [{ __name__: 'm0', i: '0' }, timeMs, value];
-const pagesOn = ({ disk }: Node): number => disk.keys.filter((key) => key.slice(4, 6) === '50').length;
+const pagesOn = ({ disk }: Node): number =>
+  disk.files.names.flatMap((name) => pageOffsets(disk.files.contents(name))).length;
 
 test('equal replicas are compared without reading a page; a difference costs a fixed number of passes', async () => {
   const work: { requests: number; passes: number; pages: number }[] = [];

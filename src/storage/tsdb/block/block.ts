@@ -9,7 +9,7 @@ import { PageFormatError } from '../codec/page_format_error.ts';
 import { openPage, type Page } from '../page/page.ts';
 import { openTimesPage, TimesColumns } from '../page/times_columns.ts';
 import { type ChargeRead, sampleBytes } from '../sample_bytes.ts';
-import type { BlockHeader } from './block_header.ts';
+import { type BlockHeader, storedBytes } from './block_header.ts';
 import { type BlockDeps, BlockSource, type PageKey } from './block_source.ts';
 import type { Sized } from './byte_cache.ts';
 import { ChunkDecoder, isSampled, type WantedTimes } from './chunk_decoder.ts';
@@ -86,7 +86,7 @@ export class Block {
   }
 
   get bytes(): number {
-    return this.header.pageBytes + this.header.indexBytes;
+    return storedBytes(this.header);
   }
 
   /** Whether a sample may lie in the range, both ends included. */

@@ -1,7 +1,6 @@
 /** Gives a shard's blocks to another replica, and tells whether it has one of another's. */
 
 import type { Pace } from '../../../lib/base/index.ts';
-import type { StoreEngine } from '../engine.ts';
 import type { Block } from './block.ts';
 import { type BlockCopy, copyOfBlock, isHeadOf, readHead } from './block_copy.ts';
 import { type BlockHeader, compareBlocks } from './block_header.ts';
@@ -16,11 +15,9 @@ export class BlockCopies {
   /** The shard's; it changes in the same step as the tombstones. */
   lastDeletion = 0;
   readonly #set: BlockSet;
-  readonly #engine: StoreEngine;
 
-  constructor(set: BlockSet, engine: StoreEngine) {
+  constructor(set: BlockSet) {
     this.#set = set;
-    this.#engine = engine;
   }
 
   /**
@@ -29,7 +26,6 @@ export class BlockCopies {
    */
   except(copied: Set<BlockHeader>): AsyncGenerator<BlockCopy> {
     const set = this.#set;
-    const engine = this.#engine;
     return this.#each(
       (header) => !copied.has(header),
       async function* (block, pace) {
@@ -40,7 +36,7 @@ export class BlockCopies {
           for await (const copy of copiesOfSeries(header, mergedStream([block], deletions, pace), pace))
             yield { ...copy, lastDeletion };
         else {
-          const copy = await copyOfBlock(block, engine);
+          const copy = await copyOfBlock(block);
           yield { ...copy, lastDeletion, pieces: () => set.countingDamage(copy.pieces()) };
         }
         // What was deleted since is in the copy, so the block comes again.
@@ -52,13 +48,12 @@ export class BlockCopies {
   /** Whether there is the same block as a copied one. One that is unreadable or has a tombstone is not. */
   async has(head: Uint8Array): Promise<boolean> {
     const { startMs, epoch } = readHead(head);
-    const engine = this.#engine;
     // In a cluster with release 0.3.0, the sender may not have applied the deletion yet.
     const mayLackDeletion = this.lastDeletion === 0 && epoch !== importedEpoch;
     const mayBeSame = (header: BlockHeader): boolean =>
       header.startMs === startMs && (mayLackDeletion || !this.#set.hasDeletions(header));
     const compared = this.#each(mayBeSame, async function* (block) {
-      yield await isHeadOf(head, block, engine);
+      yield await isHeadOf(head, block);
     });
     try {
       for await (const isSame of compared) if (isSame) return true;

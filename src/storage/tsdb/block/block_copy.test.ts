@@ -5,7 +5,6 @@ import { MemoryDisk } from '../testing/memory_engine.ts';
 import { type BlockCopy, type BlockIntake, readHead } from './block_copy.ts';
 import type { BlockHeader } from './block_header.ts';
 import type { BlockSet } from './block_set.ts';
-import { blockKey, KeyKind } from './keys.ts';
 import { blockRangeMs } from './limits.ts';
 import { copyBlocks, everything, inOrder, oneSeries, openSet, shown } from './testing/fixtures.ts';
 
@@ -137,12 +136,14 @@ for (const when of ['before', 'during']) {
 test('a crash on the way leaves nothing', async () => {
   const disk = new MemoryDisk();
   const { intake, pieces } = await begun(await openSet(disk));
-  await intake.put(pieces[0] as Uint8Array);
-  assert.ok(disk.keys.length > 0);
+  for (const piece of pieces) await intake.put(piece);
+  disk.nextWriteError = new Error('crashed');
+  await assert.rejects(intake.end(), /crashed/);
+  assert.equal(disk.files.names.length, 1);
   const set = await openSet(disk);
   assert.equal(set.stats().blocks, 0);
   await set.compact(0);
-  assert.deepEqual(disk.keys, []);
+  assert.deepEqual(disk.everything, []);
 });
 
 test('pieces may come twice, and none may be missing or damaged', async () => {
@@ -170,17 +171,13 @@ test('a shard that is deleted on the way stays so', async () => {
   await assert.rejects(intake.end(), { code: 'window_unreadable' });
   await intake.abandon();
   assert.equal(set.stats().blocks, 0);
-  assert.deepEqual(disk.keys, []);
+  assert.deepEqual(disk.everything, []);
 });
 
 test('a page that is not what was written is not passed on', async () => {
   const disk = new MemoryDisk();
-  const { shard } = await filledSet(disk);
-  const engine = await disk.openEngine('');
-  const key = blockKey(shard, KeyKind.Page, { startMs: 0, generation: 0 }, 0);
-  const value = (await engine.get(key)) as Uint8Array;
-  value[50] = (value[50] as number) ^ 1;
-  await engine.write([{ type: 'put', key, value }], true);
+  await filledSet(disk);
+  disk.files.flipBit(disk.files.names[0] ?? '', 50);
   await firstCopy(await openSet(disk), async (copy) => {
     await assert.rejects(piecesOf(copy), { code: 'window_damaged' });
   });

@@ -1,21 +1,16 @@
 /**
  * Copies a block to another replica of the shard: its pages and index unchanged, so that no sample is decoded. The
- * receiver stores it under a key of its own. docs/formats/block-index.md has the layout.
+ * receiver stores it under a generation and a sequence of its own. docs/formats/block-index.md has the layout.
  */
 import { crc32 } from 'node:zlib';
 import { ByteFormatError, ByteReader, ByteWriter } from '../../../lib/base/index.ts';
-import { entriesOf, type KeyOperation, type StoreEngine } from '../engine.ts';
 import type { Block } from './block.ts';
-import {
-  type BlockHeader,
-  type ChunkSection,
-  decodeHeader,
-  encodeHeader,
-  headerPut,
-} from './block_header.ts';
-import { frameChunk, openChunk, Section } from './chunk_frame.ts';
-import { damaged } from './errors.ts';
-import { blockKey, blockKeyRange, KeyKind, parseBlockKey, timesPagesFrom } from './keys.ts';
+import { type BlockHeader, decodeHeader, encodeHeader } from './block_header.ts';
+import { indexItems, itemsOf } from './block_items.ts';
+import { frameBytes, Section } from './chunk_frame.ts';
+import { BlockError, blockErrorCodes, damaged } from './errors.ts';
+import { KeyKind } from './keys.ts';
+import type { BlockItem, BlockSink, WrittenBlock } from './stored/contents.ts';
 
 /** Of a piece, but for its last page. */
 const pieceBytesMax = 256 * 1024;
@@ -34,38 +29,32 @@ export interface BlockCopy {
 }
 
 /** The block must be held by the caller until its pieces are read. */
-export async function copyOfBlock(block: Block, engine: StoreEngine): Promise<BlockCopy> {
+export async function copyOfBlock(block: Block): Promise<BlockCopy> {
   const { header } = block;
-  const head = headOf(header, await checksumOf(block, engine));
-  return { head, samples: header.samples, pieces: () => piecesOf(block, engine) };
+  const head = headOf(header, await checksumOf(block));
+  return { head, samples: header.samples, pieces: () => piecesOf(block) };
 }
 
 /** Whether the head is that of the block. Throws as `checksumOf` does. */
-export async function isHeadOf(head: Uint8Array, block: Block, engine: StoreEngine): Promise<boolean> {
+export async function isHeadOf(head: Uint8Array, block: Block): Promise<boolean> {
   const { checksum } = readHead(head);
   const isAlike = Buffer.compare(headOf(block.header, checksum), head) === 0;
-  return isAlike && (await checksumOf(block, engine)) === checksum;
+  return isAlike && (await checksumOf(block)) === checksum;
 }
 
-/** Reads the header, the index and all pages from the disk. Throws BlockError, and what the engine throws. */
-export async function verifyBlock(
-  block: Block,
-  engine: StoreEngine,
-  pause: () => Promise<void>,
-): Promise<void> {
-  const { header, source } = block;
-  const key = blockKey(source.shard, KeyKind.Index, header, 0);
-  openChunk(key, Section.Header, await engine.get(key));
-  let missing = Object.values(header.sections).reduce((sum, { firstItems }) => sum + firstItems.length, 0);
-  for await (const _ of indexOf(block, engine)) missing--;
-  if (missing > 0) throw damaged(source.name('the index'), `${missing} chunks are missing`);
-  await block.verifyPages(pause);
+/** Copies a block within its store. Throws as `pieces` does, and what the sink throws. */
+export async function copyInto(sink: BlockSink, block: Block, generation: number): Promise<WrittenBlock> {
+  for await (const item of itemsOf(block)) {
+    sink.add(item);
+    await sink.drain();
+  }
+  return sink.finish({ ...block.header, generation, checksum: await checksumOf(block) });
 }
 
 /** Old blocks are read for it. Throws BlockError (`window_damaged`, `window_unreadable`). */
-async function checksumOf(block: Block, engine: StoreEngine): Promise<number> {
+async function checksumOf(block: Block): Promise<number> {
   let sum = block.header.checksum;
-  if (sum === 0) for await (const { bytes } of indexOf(block, engine)) sum = crc32(bytes, sum);
+  if (sum === 0) for await (const { bytes } of indexItems(block)) sum = crc32(bytes, sum);
   return sum;
 }
 
@@ -89,33 +78,10 @@ export function readHead(head: Uint8Array): BlockHeader {
   }
 }
 
-async function* piecesOf(block: Block, engine: StoreEngine): AsyncGenerator<Uint8Array> {
-  const { header, source } = block;
-  const pages = await block.index.pages();
+async function* piecesOf(block: Block): AsyncGenerator<Uint8Array> {
   const pieces = new PieceWriter();
-  for await (const [key, value] of entriesOf(engine, blockKeyRange(source.shard, KeyKind.Page, header))) {
-    const { number = 0 } = parseBlockKey(key) ?? {};
-    if (number < timesPagesFrom && crc32(value) !== pages[number]?.crc)
-      throw damaged(source.name(`page ${number}`), 'it is not the one that was written');
-    yield* pieces.add(KeyKind.Page, number, 0, value);
-  }
-  for await (const { number, section, bytes } of indexOf(block, engine))
-    yield* pieces.add(KeyKind.Index, number, section, bytes);
+  for await (const item of itemsOf(block)) yield* pieces.add(item);
   yield* pieces.rest();
-}
-
-/** Its chunks, but for the header. */
-async function* indexOf(
-  { header, source }: Block,
-  engine: StoreEngine,
-): AsyncGenerator<Omit<PieceItem, 'kind'>> {
-  const { to } = blockKeyRange(source.shard, KeyKind.Index, header);
-  const from = blockKey(source.shard, KeyKind.Index, header, 1);
-  for await (const [key, value] of entriesOf(engine, { from, to })) {
-    const section = value[1] as ChunkSection;
-    const { number = 0 } = parseBlockKey(key) ?? {};
-    yield { number, section, bytes: openChunk(key, section, value) };
-  }
 }
 
 class PieceWriter {
@@ -123,7 +89,7 @@ class PieceWriter {
   #number = 0;
   #isEmpty = true;
 
-  *add(kind: number, number: number, section: number, bytes: Uint8Array): Generator<Uint8Array> {
+  *add({ kind, number, section, bytes }: BlockItem): Generator<Uint8Array> {
     if (this.#isEmpty) this.#writer.varint(this.#number++);
     this.#isEmpty = false;
     this.#writer.u8(kind);
@@ -147,43 +113,34 @@ class PieceWriter {
 export class BlockIntake {
   /** As it is to be here. */
   readonly header: BlockHeader;
-  readonly #shard: number;
-  readonly #engine: StoreEngine;
+  readonly #sink: BlockSink;
   /** Adds the block to the others; throws when that can't be any more. */
-  readonly #add: (header: KeyOperation) => Promise<void>;
+  readonly #add: (block: WrittenBlock) => Promise<void>;
   #nextPiece = 0;
   #pageBytes = 0;
   #indexBytes = 0;
+  #isOver = false;
+  #last: Promise<unknown> = Promise.resolve();
 
-  constructor(
-    shard: number,
-    header: BlockHeader,
-    engine: StoreEngine,
-    add: (header: KeyOperation) => Promise<void>,
-  ) {
-    this.#shard = shard;
+  constructor(header: BlockHeader, sink: BlockSink, add: (block: WrittenBlock) => Promise<void>) {
     this.header = header;
-    this.#engine = engine;
+    this.#sink = sink;
     this.#add = add;
   }
 
-  /** One that came already is left out. Throws BlockError (`window_damaged`), and what the engine throws. */
-  async put(piece: Uint8Array): Promise<void> {
-    const operations: KeyOperation[] = [];
-    let [pageBytes, indexBytes] = [0, 0];
-    for (const { kind, number, section, bytes } of this.#read(piece)) {
-      const isIndex = kind === KeyKind.Index;
-      const key = blockKey(this.#shard, isIndex ? KeyKind.Index : KeyKind.Page, this.header, number);
-      const value = isIndex ? frameChunk(key, section, bytes) : bytes;
-      operations.push({ type: 'put', key, value });
-      if (isIndex) indexBytes += value.length;
-      else pageBytes += value.length;
-    }
-    if (operations.length === 0) return;
-    await this.#engine.write(operations, false);
-    this.#nextPiece++;
-    this.#pageBytes += pageBytes;
-    this.#indexBytes += indexBytes;
+  /** One that came already is left out. Throws BlockError (`window_damaged`), and the disk's errors. */
+  put(piece: Uint8Array): Promise<void> {
+    return this.#inTurn(async () => {
+      const items = this.#isOver ? [] : [...this.#read(piece)];
+      if (items.length === 0) return;
+      for (const item of items) {
+        this.#sink.add(item);
+        if (item.kind === KeyKind.Index) this.#indexBytes += frameBytes + item.bytes.length;
+        else this.#pageBytes += item.bytes.length;
+      }
+      this.#nextPiece++;
+      await this.#sink.drain();
+    });
   }
 
   /**
@@ -192,18 +149,30 @@ export class BlockIntake {
    */
   async end(): Promise<void> {
     const { header } = this;
-    const isWhole = this.#pageBytes === header.pageBytes && this.#indexBytes === header.indexBytes;
-    if (!isWhole) throw damaged(`a copied block at ${header.startMs} ms`, 'some of it is missing');
-    await this.#add(headerPut(this.#shard, header));
+    const written = await this.#inTurn(() => {
+      if (this.#isOver) throw mustBeSentAgain();
+      const isWhole = this.#pageBytes === header.pageBytes && this.#indexBytes === header.indexBytes;
+      if (!isWhole) throw damaged(`a copied block at ${header.startMs} ms`, 'some of it is missing');
+      return this.#sink.finish(header);
+    });
+    await this.#add(written);
+    this.#isOver = true;
   }
 
-  /** Deletes the pieces received so far. */
-  async abandon(): Promise<void> {
-    await this.#engine.clear(blockKeyRange(this.#shard, KeyKind.Page, this.header));
-    await this.#engine.clear(blockKeyRange(this.#shard, KeyKind.Index, this.header));
+  /** Deletes the pieces received so far, and ignores further ones. */
+  abandon(): Promise<void> {
+    this.#isOver = true;
+    return this.#inTurn(() => this.#sink.abandon());
   }
 
-  *#read(piece: Uint8Array): Generator<PieceItem> {
+  /** A sender that has timed out repeats its request while the first is still being written. */
+  #inTurn<T>(step: () => Promise<T>): Promise<T> {
+    const result = this.#last.then(step);
+    this.#last = result.catch(() => undefined);
+    return result;
+  }
+
+  *#read(piece: Uint8Array): Generator<BlockItem> {
     const what = `a piece of a copied block at ${this.header.startMs} ms`;
     try {
       const content = piece.subarray(0, piece.length - 4);
@@ -221,14 +190,10 @@ export class BlockIntake {
   }
 }
 
-interface PieceItem {
-  readonly kind: number;
-  readonly number: number;
-  readonly section: Section;
-  readonly bytes: Uint8Array;
-}
+export const mustBeSentAgain = (): BlockError =>
+  new BlockError(blockErrorCodes.unreadable, 'a copied block must be sent again');
 
-function readItem(reader: ByteReader): PieceItem {
+function readItem(reader: ByteReader): BlockItem {
   const [kind, number, section] = [reader.u8(), reader.varint(), reader.u8() as Section];
   if (kind !== KeyKind.Page && kind !== KeyKind.Index) throw new ByteFormatError(`kind ${kind} of item`);
   if (number > 0xffff_ffff) throw new ByteFormatError(`item ${number}`);

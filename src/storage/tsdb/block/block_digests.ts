@@ -7,10 +7,8 @@ import type { Pace } from '../../../lib/base/index.ts';
 import { addBySlice, type Digests, digestSliceMs } from '../digest.ts';
 import type { KeyOperation, StoreEngine } from '../engine.ts';
 import type { Block } from './block.ts';
-import { decodeHeaderDigests, headerPut } from './block_header.ts';
-import { openChunk, Section } from './chunk_frame.ts';
-import { blockKey, KeyKind } from './keys.ts';
 import { compactedBlockRangeMs, isLong } from './limits.ts';
+import { decodeEntryDigests, headerKey, headerPut } from './stored/catalog_entry.ts';
 
 /** A block longer than a day has a digest for each day, so that its header stays small. */
 export const digestUnitMs = (block: { readonly lengthMs: number }): number =>
@@ -29,7 +27,7 @@ export class BlockDigests {
 
   /** By `digestUnitMs`, including samples that a tombstone hides. The caller holds the block. Throws BlockError. */
   async of(block: Block, pace: Pace): Promise<Digests> {
-    const stored = this.#unstored.has(block) ? undefined : await this.#read(block);
+    const stored = this.#unstored.has(block) ? undefined : await this.stored(block);
     if (stored !== undefined) return stored;
     const computed = this.#unstored.get(block) ?? this.#compute(block, pace);
     this.#unstored.set(block, computed);
@@ -38,10 +36,9 @@ export class BlockDigests {
   }
 
   /** A block that has just been compacted away has no header any more, but its pages are still there. */
-  async #read({ source, header }: Block): Promise<Digests | undefined> {
-    const key = blockKey(source.shard, KeyKind.Index, header, 0);
-    const value = await this.#engine.get(key);
-    return value && decodeHeaderDigests(header, openChunk(key, Section.Header, value));
+  async stored({ source, header }: Block): Promise<Digests | undefined> {
+    const value = await this.#engine.get(headerKey(source.shard, header));
+    return value && decodeEntryDigests(source.shard, header, value);
   }
 
   async #compute(block: Block, pace: Pace): Promise<Digests> {

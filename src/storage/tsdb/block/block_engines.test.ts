@@ -41,11 +41,11 @@ async function open(engine: StoreEngine): Promise<BlockSet> {
   return BlockSet.open(shard, await blockDeps(new MemoryDisk(), { engine }));
 }
 
-async function keysOf(engine: StoreEngine): Promise<number> {
+async function countKeysAndFiles(engine: StoreEngine): Promise<number> {
   let keys = 0;
   const range = { from: new Uint8Array([0, shard]), to: new Uint8Array([0, shard + 1]) };
   for await (const _entry of entriesOf(engine, range)) keys++;
-  return keys;
+  return keys + (await engine.files.list(`${shard}`)).length;
 }
 
 for (const tested of testedEngines) {
@@ -86,10 +86,10 @@ for (const tested of testedEngines) {
         const copy = await openSet();
         await copyBlocks(set, copy);
         assert.deepEqual(printColumns(await copy.select([], ...everything)), model.print([], ...everything));
-        assert.ok((await keysOf(engine)) > 5);
+        assert.ok((await countKeysAndFiles(engine)) >= 2);
         await set.dropAll();
         await set.settle();
-        assert.equal(await keysOf(engine), 0);
+        assert.equal(await countKeysAndFiles(engine), 0);
         await engine.close();
       }),
   );

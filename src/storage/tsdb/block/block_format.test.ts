@@ -9,7 +9,7 @@ const goldenPath = new URL('./testdata/window-index-v1.hex', import.meta.url);
 
 async function writtenDisk(): Promise<MemoryDisk> {
   const disk = new MemoryDisk();
-  const set = await openSet(disk);
+  const set = await openSet(disk, { format: { hasBlockFiles: false } });
   const series = [
     oneSeries({ __name__: 'up', job: 'a', zone: 'eu-1' }, [1000, 1], [16_000, 0]),
     oneSeries({ __name__: 'up', job: 'b', zone: 'eu-2' }, [1500, 1], [16_500, 1]),
@@ -100,7 +100,7 @@ async function refusal(sound: MemoryDisk, key: string, value: Uint8Array): Promi
 
 test('a page under the key of another is found out', async () => {
   const disk = new MemoryDisk();
-  const set = await openSet(disk);
+  const set = await openSet(disk, { format: { hasBlockFiles: false } });
   const labels = { __name__: 'm' };
   await set.flush({ startMs: 0, epoch: 1, series: [oneSeries(labels, [1, 1])] });
   await set.flush({ startMs: 0, epoch: 1, series: [oneSeries(labels, [2, 2])] });

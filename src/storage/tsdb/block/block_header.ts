@@ -1,13 +1,8 @@
-/**
- * The header of a block: what it covers and where the chunks of its index are. It is written last and deleted first:
- * a block exists exactly as long as its header does.
- */
+/** The header of a block: what it covers and where the chunks of its index are. */
 import { ByteReader, ByteWriter } from '../../../lib/base/index.ts';
 import { type Digests, readDigests, writeDigests } from '../digest.ts';
-import type { KeyOperation } from '../engine.ts';
-import { frameChunk, Section } from './chunk_frame.ts';
+import { Section } from './chunk_frame.ts';
 import { damaged } from './errors.ts';
-import { blockKey, KeyKind } from './keys.ts';
 
 /** The sections whose chunks follow the header, in the order of their numbers. */
 export type ChunkSection = Exclude<Section, typeof Section.Header | typeof Section.Tombstone>;
@@ -51,6 +46,8 @@ export interface BlockHeader {
   readonly resolutionMs?: number;
   /** Identifies the downsampling rules that were applied to all its series; absent if there were none. */
   readonly downsampledAs?: number;
+  /** Absent unless the block is a file. It is no part of the encoded header. */
+  readonly file?: { readonly trailerBytes: number; readonly labelFilter: Uint8Array } | undefined;
 }
 
 /** Precedes the fields of downsampling. The digests, which may follow in its place, never begin with it. */
@@ -66,14 +63,13 @@ export function compareBlocks(a: BlockHeader, b: BlockHeader): number {
   return a.startMs - b.startMs || a.sequence - b.sequence;
 }
 
-/** The write that makes a block exist. */
-export function headerPut(shard: number, header: BlockHeader, digests?: Digests): KeyOperation {
-  const key = blockKey(shard, KeyKind.Index, header, 0);
-  return { type: 'put', key, value: frameChunk(key, Section.Header, encodeHeader(header, digests)) };
+export function storedBytes({ pageBytes, indexBytes, file }: BlockHeader): number {
+  return pageBytes + indexBytes + (file?.trailerBytes ?? 0);
 }
 
-export function headerRemoval(shard: number, header: BlockHeader): KeyOperation {
-  return { type: 'del', key: blockKey(shard, KeyKind.Index, header, 0) };
+/** The section of each chunk of the index, from number 1 on. */
+export function sectionsOfChunks({ sections }: BlockHeader): ChunkSection[] {
+  return chunkSections.flatMap((section) => sections[section].firstItems.map(() => section));
 }
 
 export function encodeHeader(header: BlockHeader, digests?: Digests): Uint8Array<ArrayBuffer> {

@@ -182,6 +182,7 @@ async function* interrupted(
 class World {
   readonly disk = new MemoryDisk();
   readonly faults: FaultyDisk = new FaultyDisk(this.disk.openEngine);
+  readonly format = { hasBlockFiles: false };
   readonly model = new ArrayModel();
   #engine: StoreEngine | undefined;
   #set: BlockSet | undefined;
@@ -197,7 +198,7 @@ class World {
 
   async #open(): Promise<BlockSet> {
     this.#engine = await this.faults.openEngine('');
-    this.#set = await openSet(this.disk, { engine: this.#engine });
+    this.#set = await openSet(this.disk, { engine: this.#engine, format: this.format });
     return this.#set;
   }
 
@@ -327,6 +328,10 @@ class World {
       damaged[step.salt % value.length] = (damaged[step.salt % value.length] as number) ^ 0x10;
       return damaged;
     };
+    this.faults.damageFile = (_, bytes) => {
+      const at = step.salt % bytes.length;
+      return (bytes.length + step.salt) % 4 > 0 ? bytes : bytes.with(at, (bytes[at] as number) ^ 0x10);
+    };
     const expected = this.model.print([], ...everything);
     await this.#refusedOr(async () =>
       assert.deepEqual(printColumns(await set.select([], ...everything)), expected),
@@ -334,6 +339,7 @@ class World {
     await this.#refusedOr(async () => assert.deepEqual(await printExport(storedSeries(set)), expected));
     const isWhole = await this.#refusedOr(() => this.#change(set, step.change));
     this.faults.damage = undefined;
+    this.faults.damageFile = undefined;
     await this.#follow(step.change, before, isWhole);
   }
 
@@ -400,9 +406,10 @@ function checkGone(step: Change, before: readonly Block[], gone: readonly Block[
 
 test('a set of blocks is what a plain array says, through every change, crash and trouble', async () => {
   const steps = fc.array(fc.tuple(command, question), { maxLength: 24 });
-  const property = fc.asyncProperty(steps, async (all) => {
+  const property = fc.asyncProperty(steps, fc.integer({ min: -10, max: 10 }), async (all, upgradeAt) => {
     const world = new World();
-    for (const [step, asked] of all) {
+    for (const [i, [step, asked]] of all.entries()) {
+      world.format.hasBlockFiles = i >= upgradeAt;
       await world.run(step);
       await world.check(asked);
     }
@@ -411,7 +418,7 @@ test('a set of blocks is what a plain array says, through every change, crash an
     await set.settle();
     const alongside = Buffer.from(alongsideKey).toString('hex');
     assert.deepEqual(
-      world.disk.keys.filter((key) => key !== alongside),
+      world.disk.everything.filter((key) => key !== alongside),
       [],
     );
   });

@@ -4,6 +4,7 @@ import { CounterResetHint, FloatHistogram, Labels, Matcher, MatchType } from '..
 import type { KeyOperation } from '../engine.ts';
 import { labelsOf } from '../testing/labels_of.ts';
 import { MemoryDisk } from '../testing/memory_engine.ts';
+import { indexItems } from './block_items.ts';
 import type { FlushSeries } from './block_writer.ts';
 import { ByteCache } from './byte_cache.ts';
 import { blockRangeMs } from './limits.ts';
@@ -45,7 +46,7 @@ test('a block without samples is none', async () => {
   const disk = new MemoryDisk();
   const set = await openSet(disk);
   assert.equal(await set.flush({ startMs: 0, epoch: 1, series: [] }), undefined);
-  assert.deepEqual(disk.keys, []);
+  assert.deepEqual(disk.everything, []);
 });
 
 test('for one instant the higher epoch wins, within an epoch what was flushed first', async () => {
@@ -164,7 +165,7 @@ test('a deletion of everything leaves no keys once compacted', async () => {
   await set.delete([Matcher.create(MatchType.Regexp, '__name__', '.+')], ...everything);
   assert.equal(await set.compact(0), true);
   await set.settle();
-  assert.deepEqual(disk.keys, []);
+  assert.deepEqual(disk.everything, []);
 });
 
 test('deletions without matchers or range are refused', async () => {
@@ -188,7 +189,7 @@ test('retention drops blocks that are over, and the oldest first when it goes by
   assert.equal((await openSet(disk)).stats().blocks, 2);
   await set.dropAll();
   await set.settle();
-  assert.deepEqual(disk.keys, []);
+  assert.deepEqual(disk.everything, []);
   assert.equal(await set.dropOldest(), 0);
 });
 
@@ -330,7 +331,9 @@ test('labels of every length and script survive, in chunks of bounded size', asy
   const many = Array.from({ length: 20_000 }, (_, i) => `value-${i}`);
   const series = [...texts, ...many].map((text) => oneSeries({ __name__: 'm', text }, [1, 1]));
   await set.flush({ startMs: 0, epoch: 1, series: inOrder(series) });
-  const sizes = disk.keys.map((key) => disk.value(key)?.length ?? 0);
+  const sizes: number[] = [];
+  for await (const { bytes } of indexItems(set.storage.open(set.blocks()[0] ?? assert.fail())))
+    sizes.push(bytes.length);
   assert.equal(sizes.filter((size) => size > 66_000).length, 2);
   assert.deepEqual(new Set(await labelsOf(set, 'text', [], ...everything)), new Set([...texts, ...many]));
   for (const text of [...texts, 'value-77']) {
@@ -386,12 +389,12 @@ test('what waits for its turn when everything is dropped is dropped too, and wha
   assert.equal((await openSet(disk)).stats().blocks, 1);
 });
 
-test('where no block overlaps, overlays come back as they are and the engine is not asked', async () => {
+test('where no block overlaps, overlays come back as they are and no file is read', async () => {
   const disk = new MemoryDisk();
   const engine = await disk.openEngine('');
   const set = await openSet(disk, { engine });
   await set.flush({ startMs: 0, epoch: 1, series: [oneSeries(a, [1, 1])] });
-  engine.getMany = () => Promise.reject(new Error('asked'));
+  engine.files.read = () => Promise.reject(new Error('asked'));
   const { labels, times, values } = oneSeries(b, [W, 1]);
   const columns = [{ labels, timestamps: times, values }];
   const [found] = await set.select([], 2, 2 * W, [{ epoch: 1, columns }]);

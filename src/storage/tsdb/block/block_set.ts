@@ -1,6 +1,6 @@
 /**
  * The blocks of one shard: flushing, reading, deletion, compaction, retention. Changes are serialized. Readers use
- * the blocks that existed when they began, whose keys stay until they finish. A block appears and disappears with a
+ * the blocks that existed when they began, whose files stay until they finish. A block appears and disappears with a
  * synced write of its header, so a crash leaves the state before or after a change.
  */
 
@@ -13,9 +13,9 @@ import { Stage } from '../retention/stage.ts';
 import { Block } from './block.ts';
 import { type Catalog, type Generations, openCatalog } from './block_catalog.ts';
 import { BlockCopies } from './block_copies.ts';
-import { BlockIntake, copyOfBlock, readHead } from './block_copy.ts';
+import { BlockIntake, copyInto, copyOfBlock, mustBeSentAgain, readHead } from './block_copy.ts';
 import { BlockDigests } from './block_digests.ts';
-import { type BlockHeader, headerRemoval, nameOfBlock } from './block_header.ts';
+import { type BlockHeader, nameOfBlock } from './block_header.ts';
 import type { BlockSetDeps } from './block_set_deps.ts';
 import { type BlockStats, statsOf } from './block_stats.ts';
 import type { FlushRequest, ReceiveHooks, SpanPlan } from './block_types.ts';
@@ -23,7 +23,7 @@ import { BlockWriter, type FlushPlan, type SeriesSource } from './block_writer.t
 import { countCardinality } from './cardinality.ts';
 import { epochOf, mergedStream } from './compaction.ts';
 import { Compactor } from './compactor.ts';
-import { BlockError, blockErrorCodes, isDamage } from './errors.ts';
+import { isDamage } from './errors.ts';
 import { isSameBlock, KeyKind, kindRange, tombstoneKey } from './keys.ts';
 import { addKnownLabels, type Listing, listLabels, listSeries } from './label_lists.ts';
 import { blockRangeMs, longestBlockMs } from './limits.ts';
@@ -33,10 +33,15 @@ import { storagePace } from './pace.ts';
 import { mayMatch, type Overlay, selectBlocks } from './select_blocks.ts';
 import { type ReadOptions, selectTotals } from './select_totals.ts';
 import { SharedFindings } from './shared_findings.ts';
+import { BlockStorage, type Fill } from './stored/block_storage.ts';
+import { headerRemoval } from './stored/catalog_entry.ts';
+import type { WrittenBlock } from './stored/contents.ts';
+import type { FileId } from './stored/file_format.ts';
 import { covers, createTombstone, type Tombstone, tombstonePut } from './tombstone.ts';
 
 export class BlockSet {
   readonly shard: number;
+  readonly storage: BlockStorage;
   readonly digests: BlockDigests;
   readonly copies: BlockCopies;
   readonly compactor: Compactor;
@@ -54,8 +59,8 @@ export class BlockSet {
   #unwritten: readonly Tombstone[] = [];
   #tombstoneNumber = 0;
   #damaged = 0;
-  /** Set until the pages that a crash may have left are deleted. */
-  #sweepPages: Catalog['sweepPages'] | undefined;
+  /** Set until what a crash may have left is deleted. */
+  #pendingSweep: Catalog['sweep'] | undefined;
   #changing: Promise<unknown> = Promise.resolve();
   #changes = 0;
   /** A write failed, so that what is on the disk is not known; it is read again before the next change. */
@@ -68,13 +73,14 @@ export class BlockSet {
   readonly #metrics: BlockMetrics | undefined;
   readonly #gauges: SetGauges;
 
-  private constructor(shard: number, deps: BlockSetDeps, generations: Generations) {
-    this.shard = shard;
+  private constructor(storage: BlockStorage, deps: BlockSetDeps, generations: Generations) {
+    this.shard = storage.shard;
+    this.storage = storage;
     this.#deps = deps;
     this.#generations = generations;
     this.#metrics = deps.metrics;
     this.#gauges = new SetGauges(deps.metrics);
-    this.copies = new BlockCopies(this, deps.engine);
+    this.copies = new BlockCopies(this);
     this.compactor = new Compactor(deps.history);
     this.digests = new BlockDigests(deps.engine, (block, put) =>
       this.#exclusively(async () => {
@@ -85,8 +91,9 @@ export class BlockSet {
 
   /** Throws BlockError (`window_damaged`) when a deletion can't be read; blocks that can't be are left out. */
   static async open(shard: number, deps: BlockSetDeps): Promise<BlockSet> {
-    const catalog = await openCatalog(shard, deps.engine, deps.log);
-    const set = new BlockSet(shard, deps, catalog.generations);
+    const storage = new BlockStorage(shard, deps);
+    const catalog = await openCatalog(storage, deps.log);
+    const set = new BlockSet(storage, deps, catalog.generations);
     set.#adopt(catalog);
     set.#tell();
     return set;
@@ -173,24 +180,22 @@ export class BlockSet {
   async receive(head: Uint8Array, { before, after }: ReceiveHooks = {}): Promise<BlockIntake | undefined> {
     if (await this.copies.has(head)) return undefined;
     const foreign = readHead(head);
-    if (this.#sweepPages !== undefined) await this.#exclusively(async () => undefined);
+    if (this.#pendingSweep !== undefined || this.#isUncertain) await this.#exclusively(async () => undefined);
     const generation = this.#generations.take(foreign.startMs);
-    const header = { ...foreign, generation, sequence: ++this.#sequence };
-    const block = new Block(this.shard, header, this.#deps);
-    const end = async (put: KeyOperation): Promise<void> => {
-      await before?.(header, await copyOfBlock(block, this.#deps.engine));
+    const planned = { ...foreign, generation, sequence: ++this.#sequence };
+    const end = async ({ header, contents }: WrittenBlock): Promise<void> => {
+      await before?.(header, await copyOfBlock(new Block(this.shard, header, { ...this.#deps, contents })));
       await this.#exclusively(async () => {
         // Everything was deleted meanwhile, or what had come of it swept away, or another one has come.
-        if (this.#arriving !== intake)
-          throw new BlockError(blockErrorCodes.unreadable, 'a copied block must be sent again');
+        if (this.#arriving !== intake) throw mustBeSentAgain();
         this.#arriving = undefined;
-        await this.#writing(() => this.#deps.engine.write([put], true));
-        this.#blocks = [...this.#blocks, block];
+        await this.#writing(() => this.storage.commit({ header }));
+        this.#blocks = [...this.#blocks, this.storage.open(header)];
         after?.(header);
       });
     };
     void this.#abandonArriving();
-    const intake = new BlockIntake(this.shard, header, this.#deps.engine, end);
+    const intake = new BlockIntake(planned, this.storage.create(planned), end);
     this.#arriving = intake;
     return intake;
   }
@@ -259,7 +264,7 @@ export class BlockSet {
     const throughSequence = this.#sequence;
     const number = ++this.#tombstoneNumber;
     const tombstone = createTombstone({ number, matchers, fromMs, toMs, throughSequence });
-    if (this.#changes === 0 && !this.#isOfUse(tombstone)) return write([]);
+    if (this.#changes === 0 && !this.#isUncertain && !this.#isOfUse(tombstone)) return write([]);
     this.#tombstones = [...this.#tombstones, tombstone];
     this.#unwritten = [...this.#unwritten, tombstone];
     this.#tell();
@@ -284,6 +289,20 @@ export class BlockSet {
       }
       await this.#forgetTombstones();
       return true;
+    });
+  }
+
+  /** Copies a block from the engine into a file. It keeps its sequence, and so its precedence and its tombstones. */
+  moveToFile(header: BlockHeader): Promise<void> {
+    return this.#exclusively(async () => {
+      const block = this.#shown.find((one) => one.header === header);
+      if (block === undefined) return;
+      const generation = this.#generations.take(header.startMs);
+      const fill: Fill = async (sink) => ({
+        ...(await copyInto(sink, block, generation)),
+        digests: await this.digests.stored(block),
+      });
+      await this.#holding([block], () => this.#replace([block], { ...header, generation }, fill));
     });
   }
 
@@ -357,21 +376,18 @@ export class BlockSet {
     await Promise.all(this.#retiring);
   }
 
-  #adopt({ headers, tombstones, damaged, sweepPages }: Catalog): void {
-    this.#sweepPages = sweepPages;
+  #adopt({ headers, tombstones, damaged, missing, sweep }: Catalog): void {
+    this.#pendingSweep = sweep;
     const known = new Map(this.#blocks.map((block) => [nameOfBlock(block.header), block]));
-    // Tombstones that are not written yet.
-    const outOfOrder = this.#unwritten.filter(
+    const unwritten = this.#unwritten.filter(
       (one) => !tombstones.some(({ number }) => number === one.number),
     );
     // A header that was read once is still right where it can't be read now.
     const kept = this.#blocks.filter(({ header }) => damaged.some((id) => isSameBlock(id, header)));
-    const found = headers.map(
-      (header) => known.get(nameOfBlock(header)) ?? new Block(this.shard, header, this.#deps),
-    );
+    const found = headers.map((header) => known.get(nameOfBlock(header)) ?? this.storage.open(header));
     this.#blocks = [...found, ...kept];
-    this.#tombstones = [...tombstones, ...outOfOrder];
-    this.#damaged = damaged.length - kept.length;
+    this.#tombstones = [...tombstones, ...unwritten];
+    this.#damaged = damaged.length - kept.length + missing.length;
     for (const { sequence } of headers) this.#sequence = Math.max(this.#sequence, sequence);
     for (const { number, throughSequence } of tombstones) {
       this.#sequence = Math.max(this.#sequence, throughSequence);
@@ -385,7 +401,9 @@ export class BlockSet {
     const run = async (): Promise<T> => {
       try {
         await this.#ascertain();
-        await this.#sweep();
+        // Not at the start, where it would cost a read for each block in the engine.
+        await this.#pendingSweep?.();
+        this.#pendingSweep = undefined;
         return await change();
       } finally {
         this.#changes--;
@@ -398,12 +416,6 @@ export class BlockSet {
     return result;
   }
 
-  /** Not at the start, where it would cost a read for each block. */
-  async #sweep(): Promise<void> {
-    await this.#sweepPages?.();
-    this.#sweepPages = undefined;
-  }
-
   async #ascertain(): Promise<void> {
     if (!this.#isUncertain) return;
     await Promise.all(this.#retiring);
@@ -411,11 +423,11 @@ export class BlockSet {
     // A write may have landed although it failed. Data that is served must survive a power loss: a synced delete of
     // an unused key flushes everything before it.
     await engine.write([{ type: 'del', key: tombstoneKey(this.shard, 0) }], true);
-    const catalog = await openCatalog(this.shard, engine, log);
+    const catalog = await openCatalog(this.storage, log);
     this.#generations = catalog.generations;
-    this.#arriving = undefined;
     this.#adopt(catalog);
     this.#isUncertain = false;
+    await this.#abandonArriving();
   }
 
   async #join(group: readonly Block[], sequence: number): Promise<void> {
@@ -441,14 +453,23 @@ export class BlockSet {
     replaced: readonly Block[],
     series: (pace: Pace) => SeriesSource,
   ): Promise<BlockHeader | undefined> {
-    const { engine } = this.#deps;
-    const generation = this.#generations.take(span.startMs);
-    const plan: FlushPlan = { ...span, shard: this.shard, generation };
+    const plan: FlushPlan = { ...span, generation: this.#generations.take(span.startMs) };
     const pace = this.#pace();
-    const others = [...replaced.map(({ header }) => headerRemoval(this.shard, header)), ...alongside];
-    const header = await this.#writing(() => new BlockWriter(plan, engine, pace).write(series(pace), others));
+    const fill: Fill = (sink) => new BlockWriter(plan, sink, pace).write(series(pace));
+    const header = await this.#replace(replaced, plan, fill, alongside);
     if (header !== undefined) this.#metrics?.compactions.inc();
-    const added = header === undefined ? [] : [new Block(this.shard, header, this.#deps)];
+    return header;
+  }
+
+  async #replace(
+    replaced: readonly Block[],
+    id: FileId,
+    fill: Fill,
+    alongside: readonly KeyOperation[] = [],
+  ): Promise<BlockHeader | undefined> {
+    const others = [...replaced.map(({ header }) => headerRemoval(this.shard, header)), ...alongside];
+    const header = await this.#writing(() => this.storage.write(id, fill, others));
+    const added = header === undefined ? [] : [this.storage.open(header)];
     this.#blocks = [...this.#blocks.filter((block) => !replaced.includes(block)), ...added];
     this.#retire(replaced);
     return header;
@@ -486,11 +507,12 @@ export class BlockSet {
     }
   }
 
-  /** Their keys go when their readers have left; what can't be deleted now is swept before the next change. */
+  /** Their files go when their readers have left; what can't be deleted now is swept before the next change. */
   #retire(blocks: readonly Block[]): void {
     for (const { source, header } of blocks) {
       const retiring = source
         .retire()
+        .then(() => this.storage.remove(header))
         .then(() => this.#deps.onRetired?.(this.shard, header))
         .catch((error: unknown) => {
           this.#isUncertain = true;
@@ -535,7 +557,7 @@ export class BlockSet {
     return all;
   }
 
-  /** Passes the blocks that overlap the range to `read`, and keeps their keys until it is done. */
+  /** Passes the blocks that overlap the range to `read`, and keeps their files until it is done. */
   reading<T>(
     fromMs: number,
     toMs: number,

@@ -8,6 +8,8 @@ import type { BlockMetrics } from './metrics.ts';
 /** What the sets of one store share. */
 export interface BlockSetDeps {
   readonly engine: StoreEngine;
+  /** Without it, new blocks are files. */
+  readonly format?: { readonly hasBlockFiles: boolean };
   readonly cache: ByteCache;
   readonly clock: Clock;
   readonly log: Logger;
@@ -18,7 +20,7 @@ export interface BlockSetDeps {
   readonly history?: History;
   /** Ends a compaction that is under way. */
   readonly closing?: AbortSignal;
-  /** The keys of a replaced or expired block were deleted. */
+  /** A replaced or expired block was deleted. */
   readonly onRetired?: (shard: number, header: BlockHeader) => void;
   /** A read of one of the shard's blocks failed. */
   readonly onDamage?: (shard: number) => void;

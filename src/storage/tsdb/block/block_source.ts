@@ -1,21 +1,19 @@
 /**
- * Reads a block's index chunks and pages through the cache, and keeps its keys alive while somebody reads: a block
+ * Reads a block's index chunks and pages through the cache, and counts its readers: a block
  * that was replaced or has expired is deleted from the disk when its last reader has left.
  */
 import { crc32 } from 'node:zlib';
 import { assert, ByteFormatError, errorText } from '../../../lib/base/index.ts';
 import { PageFormatError } from '../codec/page_format_error.ts';
-import type { StoreEngine } from '../engine.ts';
-import { type BlockHeader, type ChunkSection, chunkSections } from './block_header.ts';
+import { type BlockHeader, type ChunkSection, sectionsOfChunks } from './block_header.ts';
 import type { ByteCache, Sized } from './byte_cache.ts';
 import { openChunk } from './chunk_frame.ts';
 import { BlockError, damaged, unreadable } from './errors.ts';
-import { readJointly } from './joint_reads.ts';
-import { type BlockKind, blockKey, blockKeyRange, KeyKind, timesPagesFrom } from './keys.ts';
+import { type BlockKind, KeyKind, timesPagesFrom } from './keys.ts';
+import type { BlockContents } from './stored/contents.ts';
 
-/** What all blocks of a store share. */
 export interface BlockDeps {
-  readonly engine: StoreEngine;
+  readonly contents: BlockContents;
   readonly cache: ByteCache;
 }
 
@@ -26,7 +24,6 @@ export interface PageKey {
 }
 
 interface Item {
-  readonly kind: BlockKind;
   readonly number: number;
   readonly name: string;
   readonly crc?: number;
@@ -67,6 +64,10 @@ export class BlockSource {
     this.#deps = deps;
   }
 
+  get contents(): BlockContents {
+    return this.#deps.contents;
+  }
+
   /** To be paired with `leave`. */
   enter(): void {
     assert(!this.#retired || this.#readers > 0, 'a window that is gone has no new readers');
@@ -79,7 +80,7 @@ export class BlockSource {
     if (this.#retired && this.#readers === 0) this.#cleared?.();
   }
 
-  /** Deletes the keys once nobody reads; the header must be gone already. Resolves when they are. */
+  /** Resolves when the last reader has left. */
   async retire(): Promise<void> {
     this.#retired = true;
     if (this.#readers > 0) {
@@ -87,8 +88,6 @@ export class BlockSource {
         this.#cleared = resolve;
       });
     }
-    await this.#deps.engine.clear(blockKeyRange(this.shard, KeyKind.Index, this.header));
-    await this.#deps.engine.clear(blockKeyRange(this.shard, KeyKind.Page, this.header));
   }
 
   /** One chunk of a section, parsed; at once if it is in the cache. Throws BlockError (`window_damaged`, `window_unreadable`). */
@@ -124,14 +123,14 @@ export class BlockSource {
   }
 
   async #readSmallIndex(): Promise<Sized<SmallIndex>> {
-    const sections: ChunkSection[] = [];
-    for (const section of chunkSections)
-      for (const _ of this.header.sections[section].firstItems) sections.push(section);
-    const keys = sections.map((_, i) => blockKey(this.shard, KeyKind.Index, this.header, i + 1));
-    const values = await readJointly(this.#deps.engine, keys);
-    // What is kept must not hold a larger buffer of the engine's.
+    const sections = sectionsOfChunks(this.header);
+    const values = await this.contents.read(
+      KeyKind.Index,
+      sections.map((_, i) => i + 1),
+    );
+    // What is kept must not hold the whole buffer of the read.
     const payloads = sections.map((section, i) =>
-      openChunk(keys[i] as Uint8Array, section, values[i]).slice(),
+      openChunk(this.contents.chunkKey(i + 1), section, values[i]).slice(),
     );
     return {
       value: { payloads, parsed: [] },
@@ -160,11 +159,11 @@ export class BlockSource {
     return this.#deps.cache.getMany(cacheKeys, (missing) => {
       const items = missing.map((at): Item => {
         const number = numbers[at] as number;
-        return { kind: KeyKind.Index, number, name: `index chunk ${number}` };
+        return { number, name: `index chunk ${number}` };
       });
-      return this.#read(items, (bytes, { number }) => {
-        const key = blockKey(this.shard, KeyKind.Index, this.header, number);
-        // What is kept must not hold a larger buffer of the engine's.
+      return this.#read(KeyKind.Index, items, (bytes, { number }) => {
+        const key = this.contents.chunkKey(number);
+        // What is kept must not hold the whole buffer of the read.
         return parse(openChunk(key, section, bytes).slice());
       });
     });
@@ -180,12 +179,13 @@ export class BlockSource {
     isKept: boolean,
   ): Promise<T[]> {
     const read = (items: readonly Item[]): Promise<(Sized<T> | Error)[]> =>
-      this.#read(items, (bytes, { number, crc }) => {
+      this.#read(KeyKind.Page, items, (bytes, { number, crc }) => {
         if (crc32(bytes) !== crc) throw new PageFormatError('it is not the one that was written');
-        return parse(bytes, number);
+        // An uncompressed page is a view of its bytes, which would keep its neighbours in memory.
+        return parse(isKept && bytes.length < bytes.buffer.byteLength ? bytes.slice() : bytes, number);
       });
     const items = wanted.map((page): Item => {
-      return { kind: KeyKind.Page, name: pageName(page.number), ...page };
+      return { name: pageName(page.number), ...page };
     });
     if (!isKept) return (await read(items)).map(readValue);
     const cacheKeys = wanted.map(({ number }) => `${this.#cachePrefix}p${number}`);
@@ -212,16 +212,19 @@ export class BlockSource {
 
   /** Errors are about single items. */
   async #read<T>(
+    kind: BlockKind,
     items: readonly Item[],
     parse: (bytes: Uint8Array, item: Item) => Sized<T>,
   ): Promise<(Sized<T> | Error)[]> {
-    const keys = items.map(({ kind, number }) => blockKey(this.shard, kind, this.header, number));
     let values: readonly (Uint8Array | undefined)[];
     try {
-      values = await readJointly(this.#deps.engine, keys);
+      values = await this.contents.read(
+        kind,
+        items.map(({ number }) => number),
+      );
     } catch (cause) {
       const names = items.map(({ name }) => name).join(', ');
-      return items.map(() => unreadable(this.name(names), cause));
+      return items.map(() => (cause instanceof BlockError ? cause : unreadable(this.name(names), cause)));
     }
     return items.map((item, i) => {
       const bytes = values[i];

@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Registry } from 'prom-client';
 import { Matcher, MatchType } from '../../../lib/model/index.ts';
-import { diskError, FaultyDisk } from '../testing/faulty_disk.ts';
+import { FaultyDisk } from '../testing/faulty_disk.ts';
 import { MemoryDisk } from '../testing/memory_engine.ts';
 import type { FlushSeries } from './block_writer.ts';
 import { ByteCache } from './byte_cache.ts';
@@ -17,6 +17,7 @@ import {
   copyBlocks,
   everything,
   inOrder,
+  offsetsOf,
   oneSeries,
   openSet,
   shown,
@@ -50,7 +51,7 @@ async function figures(registry: Registry): Promise<Record<string, number>> {
   return all;
 }
 
-const pageKeys = (disk: MemoryDisk): string[] => disk.keys.filter((key) => key.slice(4, 6) === '50');
+const firstFile = '3/0-0-1.block';
 
 test('a damaged page is named and counted, costs its own series only, and is read again when it is whole', async () => {
   const disk = new MemoryDisk();
@@ -58,20 +59,20 @@ test('a damaged page is named and counted, costs its own series only, and is rea
   const set = await openSet(disk, { metrics: blockMetrics(registry) });
   await set.flush({ startMs: 0, epoch: 1, series: noisySeries(0) });
   const whole = shown(await (await openSet(disk)).select([], ...everything));
-  const [first = ''] = pageKeys(disk);
-  const sound = disk.value(first)?.slice() ?? new Uint8Array(0);
-  const broken = sound.slice();
-  broken[100] = (broken[100] ?? 0) ^ 1;
-  disk.set(first, broken);
+  const sound = disk.files.contents(firstFile).slice();
+  disk.files.flipBit(firstFile, offsetsOf(disk.files.contents(firstFile))[0][0] ?? 0);
   const damaged = { code: 'window_damaged', message: /^page 0 of shard 3's block at 0 ms: / };
   await assert.rejects(set.select([], ...everything), damaged);
   await assert.rejects(set.select([equal('__name__', 'm10')], ...everything), damaged);
   assert.equal((await set.select([equal('__name__', 'm45')], ...everything)).length, 25);
   assert.equal((await set.series([], ...everything)).length, 1000);
   assert.equal((await figures(registry))['torchring_tsdb_damaged_reads_total'], 2);
-  disk.delete(first);
-  await assert.rejects(set.select([equal('__name__', 'm10')], ...everything), damaged);
-  disk.set(first, sound);
+  disk.files.set(firstFile, undefined);
+  await assert.rejects(set.select([equal('__name__', 'm10')], ...everything), {
+    code: 'window_damaged',
+    message: /^block file 3.0-0-1/,
+  });
+  disk.files.set(firstFile, sound);
   assert.deepEqual(shown(await set.select([], ...everything)), whole);
 });
 
@@ -80,8 +81,7 @@ test('a damaged page that an export or a copy comes upon is counted, too', async
   const registry = new Registry();
   const set = await openSet(disk, { metrics: blockMetrics(registry) });
   await set.flush({ startMs: 0, epoch: 1, series: noisySeries(0) });
-  const value = disk.value(pageKeys(disk)[0] ?? '') ?? new Uint8Array(0);
-  value[100] = (value[100] ?? 0) ^ 1;
+  disk.files.flipBit(firstFile, offsetsOf(disk.files.contents(firstFile))[0][0] ?? 0);
   const damaged = { code: 'window_damaged' };
   await assert.rejects(printExport(storedSeries(set)), damaged);
   await assert.rejects(copyBlocks(set, await openSet()), damaged);
@@ -92,13 +92,10 @@ test('a damaged page of times is found by the pages that refer to it', async () 
   const disk = new MemoryDisk();
   const set = await openSet(disk);
   await set.flush({ startMs: 0, epoch: 1, series: noisySeries(0) });
-  const timesPages = pageKeys(disk).filter((key) => key.slice(20) >= '80000000');
-  assert.ok(timesPages.length > 0);
-  for (const key of timesPages) {
-    const value = disk.value(key)?.slice() ?? new Uint8Array(0);
-    value[value.length - 1] = (value[value.length - 1] ?? 0) ^ 0x40;
-    disk.set(key, value);
-  }
+  disk.files.flipBit(
+    firstFile,
+    offsetsOf(disk.files.contents(firstFile))[1][0] ?? assert.fail('no page of times'),
+  );
   await assert.rejects(set.select([], ...everything), {
     code: 'window_damaged',
     message: /^page of times 0 of shard 3's block at 0 ms: /,
@@ -107,18 +104,18 @@ test('a damaged page of times is found by the pages that refer to it', async () 
   assert.equal((await set.select([equal('__name__', 'm10')], ...everything)).length, 25);
 });
 
-test('a read that the engine fails is an error that names what was read, and succeeds later', async () => {
+test('a failed read is an error that names what was read, and succeeds later', async () => {
   const disk = new MemoryDisk();
   const engine = await disk.openEngine('');
   let failure: Error | undefined;
-  const getMany = engine.getMany.bind(engine);
-  engine.getMany = (keys) => (failure === undefined ? getMany(keys) : Promise.reject(failure));
+  const read = disk.files.read.bind(disk.files);
+  disk.files.read = (...range) => (failure === undefined ? read(...range) : Promise.reject(failure));
   const set = await openSet(disk, { engine });
   await set.flush({ startMs: 0, epoch: 1, series: noisySeries(0) });
-  failure = diskError('EIO');
+  failure = new Error('EMFILE: too many open files');
   await assert.rejects(set.select([], ...everything), {
     code: 'window_unreadable',
-    message: /^index chunk \d+ of shard 3's block at 0 ms: .*Input\/output error/,
+    message: /^index chunk \d+ of shard 3's block at 0 ms: .*too many open files/,
   });
   failure = undefined;
   assert.equal((await set.select([], ...everything)).length, 1000);
@@ -129,13 +126,11 @@ test('blocks that compaction can not read do not hold up others, and are tried a
   const set = await openSet(new MemoryDisk(), { engine: await faults.openEngine('') });
   for (const startMs of [0, 0, W, W])
     await set.flush({ startMs, epoch: 1, series: [oneSeries({ __name__: 'm' }, [startMs + 1, 1])] });
-  // Pages of the first block.
-  faults.damage = (key, value) =>
-    key[2] === 0x50 && key.subarray(3, 10).every((byte) => byte === 0) ? undefined : value;
+  faults.damageFile = (name, bytes) => (name === firstFile ? bytes.fill(0) : bytes);
   await assert.rejects(set.compact(2 * W), { code: 'window_damaged' });
   assert.equal(await set.compact(2 * W), true);
   assert.equal(await set.compact(2 * W), false);
-  faults.damage = undefined;
+  faults.damageFile = undefined;
   assert.equal(await set.compact(2 * W), false);
   assert.equal(await set.compact(3 * W), true);
   assert.deepEqual(shown(await set.select([], ...everything)), [`m 1=1 ${W + 1}=1`]);
@@ -146,10 +141,10 @@ test('compaction and export leave the pages of queries in the cache, and read se
   const cache = new ByteCache(64 * 1024 * 1024);
   const engine = await disk.openEngine('');
   let trips = 0;
-  const getMany = engine.getMany.bind(engine);
-  engine.getMany = (keys) => {
+  const read = disk.files.read.bind(disk.files);
+  disk.files.read = (...range) => {
     trips++;
-    return getMany(keys);
+    return read(...range);
   };
   const set = await openSet(disk, { cache, engine });
   for (let round = 0; round < 2; round++) await set.flush({ startMs: 0, epoch: 1, series: noisySeries(0) });
@@ -208,6 +203,7 @@ test('metrics say what there is and what was done, for all sets together, and no
   assert.equal(after['torchring_tsdb_retention_seconds_count'], 2);
   for (const name of ['sealed_windows', 'sealed_series', 'sealed_samples', 'sealed_bytes', 'tombstones'])
     assert.equal(after[`torchring_tsdb_${name}`], 0, name);
+  await set.settle();
   const header = disk.keys.find((key) => key.endsWith('00000000'));
   assert.equal(header, undefined);
   disk.set('0003490000000000000000000000', new Uint8Array(9));

@@ -74,9 +74,9 @@ test('selections and lists of labels pause when their slice is over', async () =
   assert.ok((await pausesOf(() => set.select([], ...everything))) > 1500);
 });
 
-test('the header is written last, alone synced, and before it there is no block', async () => {
+test('a block in the engine exists only once its header is written, which is last and synced', async () => {
   const disk = new MemoryDisk();
-  const set = await openSet(disk);
+  const set = await openSet(disk, { format: { hasBlockFiles: false } });
   await set.flush({ startMs: 0, epoch: 1, series });
   const synced = disk.writes.map(({ sync }) => sync);
   assert.deepEqual(synced, [...synced.slice(1).fill(false), true].slice(-synced.length));

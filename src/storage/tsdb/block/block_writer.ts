@@ -1,29 +1,20 @@
-/**
- * Flushes series into one block: pages as they fill, the index behind them, the header last and synced, so that a
- * crash leaves either a whole block or keys without a header, which the next opening sweeps away.
- */
+/** Encodes series as one block: pages as they fill, and then the index. */
 import { crc32 } from 'node:zlib';
 import { AssertionError, assert, type Pace } from '../../../lib/base/index.ts';
 import { type FloatHistogram, type Labels, Summary, summaryAt } from '../../../lib/model/index.ts';
 import { addBySlice, type Digests } from '../digest.ts';
-import type { KeyOperation, StoreEngine } from '../engine.ts';
 import { PageBuilder } from '../page/page_builder.ts';
 import { SharedTimes } from '../page/shared_times.ts';
 import { TimesEncoder } from '../page/times_encoder.ts';
 import { absentDaysOf } from './absent_days.ts';
 import { digestUnitMs } from './block_digests.ts';
-import {
-  type BlockHeader,
-  type ChunkSection,
-  chunkSections,
-  downsamplingFields,
-  headerPut,
-} from './block_header.ts';
-import { frameChunk, Section } from './chunk_frame.ts';
+import { type BlockHeader, type ChunkSection, chunkSections, downsamplingFields } from './block_header.ts';
+import { frameBytes, Section } from './chunk_frame.ts';
 import { IndexBuilder } from './index_builder.ts';
-import { blockKey, KeyKind, timesPagesFrom } from './keys.ts';
+import { KeyKind, timesPagesFrom } from './keys.ts';
 import { blockSamplesMax, isLong, pageBytesTarget } from './limits.ts';
 import { compareMetricFirst } from './order.ts';
+import type { BlockItem, BlockSink, WrittenBlock } from './stored/contents.ts';
 
 /** One series to be flushed: the first `count` samples of the columns, ascending in time. */
 export interface FlushSeries {
@@ -43,7 +34,6 @@ export interface FlushSeries {
 export type SeriesSource = Iterable<FlushSeries | undefined> | AsyncIterable<FlushSeries | undefined>;
 
 export interface FlushPlan {
-  readonly shard: number;
   readonly startMs: number;
   readonly lengthMs: number;
   readonly generation: number;
@@ -69,20 +59,15 @@ interface OpenPage {
  */
 const openPagesOfLongBlock = 32;
 
-/** Values handed to the engine at once. */
-const batchBytesMax: number = 1024 * 1024;
-
 export class BlockWriter {
   readonly #plan: FlushPlan;
-  readonly #engine: StoreEngine;
+  readonly #sink: BlockSink;
   readonly #pace: Pace;
   readonly #index: IndexBuilder;
   readonly #sharedTimes = new SharedTimes();
   readonly #timesEncoder = new TimesEncoder();
   readonly #pages: OpenPage[] = [];
   readonly #digests: Digests | undefined;
-  #pending: KeyOperation[] = [];
-  #pendingBytes = 0;
   #previous: Labels | undefined;
   #resolutionMs = 0;
   #minTimeMs = Number.POSITIVE_INFINITY;
@@ -92,36 +77,28 @@ export class BlockWriter {
   #indexBytes = 0;
   #checksum = 0;
 
-  constructor(plan: FlushPlan, engine: StoreEngine, pace: Pace) {
+  constructor(plan: FlushPlan, sink: BlockSink, pace: Pace) {
     this.#plan = plan;
-    this.#engine = engine;
+    this.#sink = sink;
     this.#pace = pace;
     this.#index = new IndexBuilder(plan.startMs);
     this.#digests = plan.skipsDigests === true ? undefined : new Map();
   }
 
   /**
-   * Writes all series, which must come in the order of `compareMetricFirst` and lie within the block. `alongside` is
-   * written in one with the header: what the block replaces disappears as it appears. Gives undefined, and writes
-   * only `alongside`, when there is no sample.
+   * Writes all series, which must come in the order of `compareMetricFirst` and lie within the block.
+   * Gives undefined when there is no sample.
    */
   async write(
     series: SeriesSource,
-    alongside: readonly KeyOperation[] = [],
-  ): Promise<BlockHeader | undefined> {
+  ): Promise<(WrittenBlock & { readonly digests: Digests | undefined }) | undefined> {
     for await (const one of series) {
       if (one !== undefined && one.count > 0) await this.#add(one);
       await this.#pace.pauseIfDue();
     }
     for (const page of this.#pages) await this.#closePage(page);
-    if (this.#samples === 0) {
-      if (alongside.length > 0) await this.#engine.write(alongside, true);
-      return undefined;
-    }
-    const header = await this.#writeIndex();
-    await this.#flush();
-    await this.#engine.write([...alongside, headerPut(this.#plan.shard, header, this.#digests)], true);
-    return header;
+    if (this.#samples === 0) return undefined;
+    return { ...(await this.#sink.finish(await this.#writeIndex())), digests: this.#digests };
   }
 
   async #add(series: FlushSeries): Promise<void> {
@@ -181,7 +158,7 @@ export class BlockWriter {
 
   #putPage(number: number, bytes: Uint8Array): Promise<void> {
     this.#pageBytes += bytes.length;
-    return this.#put(blockKey(this.#plan.shard, KeyKind.Page, this.#plan, number), bytes);
+    return this.#put({ kind: KeyKind.Page, number, section: 0, bytes });
   }
 
   async #writeIndex(): Promise<BlockHeader> {
@@ -190,11 +167,14 @@ export class BlockWriter {
     for (const chunk of this.#index.chunks()) {
       if (chunk !== undefined) {
         firstItems.get(chunk.section)?.push(chunk.firstItem);
-        const key = blockKey(this.#plan.shard, KeyKind.Index, this.#plan, number++);
-        const value = frameChunk(key, chunk.section, chunk.payload);
-        this.#indexBytes += value.length;
+        this.#indexBytes += frameBytes + chunk.payload.length;
         this.#checksum = crc32(chunk.payload, this.#checksum);
-        await this.#put(key, value);
+        await this.#put({
+          kind: KeyKind.Index,
+          number: number++,
+          section: chunk.section,
+          bytes: chunk.payload,
+        });
       }
       await this.#pace.pauseIfDue();
     }
@@ -232,16 +212,8 @@ export class BlockWriter {
     };
   }
 
-  async #put(key: Uint8Array, value: Uint8Array): Promise<void> {
-    this.#pending.push({ type: 'put', key, value });
-    this.#pendingBytes += value.length;
-    if (this.#pendingBytes >= batchBytesMax) await this.#flush();
-  }
-
-  async #flush(): Promise<void> {
-    const operations = this.#pending;
-    this.#pending = [];
-    this.#pendingBytes = 0;
-    if (operations.length > 0) await this.#engine.write(operations, false);
+  #put(item: BlockItem): Promise<void> {
+    this.#sink.add(item);
+    return this.#sink.drain();
   }
 }

@@ -6,7 +6,7 @@ import { crc32 } from 'node:zlib';
 import { damaged } from './errors.ts';
 
 const blockIndexVersion = 1;
-const frameBytes = 6;
+export const frameBytes = 6;
 
 /** What an index value holds. */
 export const Section = {

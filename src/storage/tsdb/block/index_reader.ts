@@ -19,6 +19,7 @@ import {
   parsePairs,
   SeriesChunk,
 } from './index_chunks.ts';
+import { passesFilter } from './label_filter.ts';
 import { readsAtOnceMax } from './limits.ts';
 import { allOrdinals, intersect, type Ordinals, subtract, uniteDisjoint } from './ordinals.ts';
 import { mapPaced } from './pace.ts';
@@ -71,6 +72,8 @@ export class IndexReader {
 
   /** The ordinals of the series that pass all matchers, ascending. */
   async find(matchers: readonly Matcher[], pace: Pace): Promise<Ordinals> {
+    const filter = this.#header.file?.labelFilter;
+    if (filter !== undefined && !passesFilter(filter, matchers)) return noOrdinals;
     let found: Ordinals | undefined;
     const needed: (() => Ordinals | Promise<Ordinals>)[] = [];
     // Most blocks lack a value that a selective query names: then no posting list is read, and no regular expression

@@ -7,7 +7,7 @@ import type { KeyRange } from '../engine.ts';
 import { shardMax } from '../wal/keys.ts';
 
 /** The kinds of a shard's keys that belong to blocks. */
-export const KeyKind = { Index: 0x49, Page: 0x50, Tombstone: 0x54 } as const;
+export const KeyKind = { Catalog: 0x42, Index: 0x49, Page: 0x50, Tombstone: 0x54 } as const;
 export type BlockKind = typeof KeyKind.Index | typeof KeyKind.Page;
 
 /** Pages of times are numbered from here. */
@@ -25,13 +25,15 @@ export interface BlockId {
   readonly generation: number;
 }
 
+export const nameOfId = ({ startMs, generation }: BlockId): string => `${startMs}/${generation}`;
+
 export function isSameBlock(a: BlockId, b: BlockId): boolean {
   return a.startMs === b.startMs && a.generation === b.generation;
 }
 
 export function blockKey(
   shard: number,
-  kind: BlockKind,
+  kind: BlockKind | typeof KeyKind.Catalog,
   id: BlockId,
   number: number,
 ): Uint8Array<ArrayBuffer> {

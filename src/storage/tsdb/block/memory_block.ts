@@ -6,7 +6,7 @@ import { type BlockCopy, copyOfBlock } from './block_copy.ts';
 import type { BlockHeader } from './block_header.ts';
 import { BlockWriter, type FlushSeries } from './block_writer.ts';
 import { ByteCache } from './byte_cache.ts';
-import { HeapEngine } from './heap_engine.ts';
+import { MemoryContents, type WrittenBlock } from './stored/contents.ts';
 
 /** For the index, which is read in order. */
 const cacheBytes = 4 << 20;
@@ -15,8 +15,8 @@ const copyMax = { samples: 16_000_000, series: 50_000 } as const;
 
 type Span = Pick<BlockHeader, 'startMs' | 'lengthMs' | 'epoch'>;
 
-export const blockIn = (engine: HeapEngine, header: BlockHeader): Block =>
-  new Block(0, header, { engine, cache: new ByteCache(cacheBytes) });
+export const blockIn = ({ header, contents }: WrittenBlock): Block =>
+  new Block(0, header, { contents, cache: new ByteCache(cacheBytes) });
 
 /** Undefined when there is no sample. */
 export async function copyOfSeries(
@@ -24,10 +24,9 @@ export async function copyOfSeries(
   series: AsyncIterable<FlushSeries>,
   pace: Pace,
 ): Promise<BlockCopy | undefined> {
-  const engine = new HeapEngine();
-  const plan = { startMs, lengthMs, epoch, shard: 0, generation: 0, sequence: 0, skipsDigests: true };
-  const header = await new BlockWriter(plan, engine, pace).write(series);
-  return header && copyOfBlock(blockIn(engine, header), engine);
+  const plan = { startMs, lengthMs, epoch, generation: 0, sequence: 0, skipsDigests: true };
+  const written = await new BlockWriter(plan, new MemoryContents(), pace).write(series);
+  return written && copyOfBlock(blockIn(written));
 }
 
 /** The same for any number of series, as several blocks of bounded size. */

@@ -11,13 +11,13 @@ import type { BlockHeader } from './block_header.ts';
 import type { FlushSeries } from './block_writer.ts';
 import { ColumnArena } from './column_arena.ts';
 import { damaged } from './errors.ts';
-import { HeapEngine } from './heap_engine.ts';
 import { blockRangeMs, compactedBlockRangeMs, importedEpoch } from './limits.ts';
 import { blockIn, copyOfSeries } from './memory_block.ts';
 import { compareMetricFirst } from './order.ts';
 import { storagePace } from './pace.ts';
 import { columnsOf, partOf } from './select_blocks.ts';
 import { mergeParts, type SeriesPart } from './series_part.ts';
+import { MemoryContents } from './stored/contents.ts';
 
 /** "TRBK" */
 const magic = 0x4b425254;
@@ -98,13 +98,13 @@ export class PortableBlock {
   /** Decodes the series in the order of `compareMetricFirst`. Throws BlockError where they contradict the header. */
   async *series({ clock, breathe }: Pausing): AsyncGenerator<SeriesColumns> {
     const { header } = this;
-    const engine = new HeapEngine();
-    const intake = new BlockIntake(0, header, engine, () => Promise.resolve());
+    const contents = new MemoryContents();
+    const intake = new BlockIntake(header, contents, () => Promise.resolve());
     for await (const piece of this.copy.pieces()) await intake.put(piece);
     await intake.end();
     let previous: SeriesPart | undefined;
     let samples = 0;
-    for await (const part of blockIn(engine, header).stream(storagePace(clock, breathe))) {
+    for await (const part of blockIn({ header, contents }).stream(storagePace(clock, breathe))) {
       const isInOrder = previous === undefined || compareMetricFirst(previous.labels, part.labels) < 0;
       const hasOrderedTimes = part.times === previous?.times || ascendsWithin(part.times, header);
       if (!isInOrder || !hasOrderedTimes || !hasDisjointSummaries(part, header) || part.epochs !== undefined)

@@ -70,8 +70,8 @@ export async function usageOf(
   const seen = new Set(inHead.map(idOf));
   let bytes = 0;
   for (const block of blocks) {
-    const { series, indexBytes } = block.header;
-    const sizes = new Float64Array(series).fill(indexBytes / series);
+    const { series, pageBytes } = block.header;
+    const sizes = new Float64Array(series).fill((block.bytes - pageBytes) / series);
     for (const { firstOrdinal, lastOrdinal, bytes: ofPage } of await block.index.pages())
       for (let i = firstOrdinal; i <= lastOrdinal; i++)
         sizes[i] = (sizes[i] as number) + ofPage / (lastOrdinal - firstOrdinal + 1);

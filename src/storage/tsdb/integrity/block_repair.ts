@@ -1,18 +1,20 @@
 /** Verifies the blocks of a shard, and replaces a damaged block by one that has its readable series. */
-
 import { errorText, type Pace } from '../../../lib/base/index.ts';
-import { Block } from '../block/block.ts';
 import { type Catalog, openCatalog } from '../block/block_catalog.ts';
-import { verifyBlock } from '../block/block_copy.ts';
-import { type BlockHeader, headerRemoval } from '../block/block_header.ts';
+import type { BlockHeader } from '../block/block_header.ts';
+import { indexItems } from '../block/block_items.ts';
 import { BlockSet } from '../block/block_set.ts';
 import type { BlockSetDeps } from '../block/block_set_deps.ts';
 import { BlockWriter } from '../block/block_writer.ts';
+import { openChunk, Section } from '../block/chunk_frame.ts';
 import { mergedStream } from '../block/compaction.ts';
-import { isMismatch } from '../block/errors.ts';
+import { damaged, isMismatch } from '../block/errors.ts';
 import { type BlockId, blockKeyRange, KeyKind, kindRange } from '../block/keys.ts';
 import { storagePace } from '../block/pace.ts';
-import type { KeyRange } from '../engine.ts';
+import { BlockStorage } from '../block/stored/block_storage.ts';
+import { headerKey, headerRemoval } from '../block/stored/catalog_entry.ts';
+import { blockFileName } from '../block/stored/file_format.ts';
+import { blocksPath, type KeyRange } from '../engine.ts';
 import { blockRange, hex } from './lost_ranges.ts';
 import type { StoreIntegrity } from './store_integrity.ts';
 
@@ -34,14 +36,20 @@ export async function openBlocks(
 
 /** Reads the block from the disk and resolves with what is wrong with it. */
 export async function blockDamage(
-  shard: number,
+  storage: BlockStorage,
   header: BlockHeader,
-  deps: BlockSetDeps,
   pause: () => Promise<void>,
 ): Promise<string | undefined> {
+  const { shard, engine } = storage;
   try {
-    // A new instance shares no cache entries with the one that queries use.
-    await verifyBlock(new Block(shard, header, deps), deps.engine, pause);
+    const [key, name] = [headerKey(shard, header), blockFileName(shard, header)];
+    openChunk(key, Section.Header, await engine.get(key));
+    // An open descriptor still reads a file that was deleted.
+    if (header.file !== undefined && (await engine.files.size(name)) === undefined)
+      throw damaged(`block file ${name}`, 'it is missing');
+    const block = storage.open(header);
+    for await (const _ of indexItems(block));
+    await block.verifyPages(pause);
     return undefined;
   } catch (error) {
     ignoreDamage(error);
@@ -58,34 +66,39 @@ class BlockRepair {
   readonly #shard: number;
   readonly #deps: BlockSetDeps;
   readonly #integrity: StoreIntegrity;
+  readonly #storage: BlockStorage;
   readonly #pace: Pace;
 
   constructor(shard: number, deps: BlockSetDeps, integrity: StoreIntegrity) {
     this.#shard = shard;
     this.#deps = deps;
     this.#integrity = integrity;
+    this.#storage = new BlockStorage(shard, deps);
     this.#pace = storagePace(deps.clock, deps.breathe);
   }
 
   async run(): Promise<void> {
-    const { engine, log } = this.#deps;
-    const shard = this.#shard;
     const remove = (id: BlockId): Promise<void> => this.#removeHeaderless(id);
-    const catalog = await openCatalog(shard, engine, log, remove).catch(ignoreDamage);
+    const catalog = await openCatalog(this.#storage, this.#deps.log, remove).catch(ignoreDamage);
     if (catalog === undefined) return this.#removeAll();
-    await catalog.sweepPages();
+    await catalog.sweep();
     for (const id of catalog.damaged) await remove(id);
     for (const header of catalog.headers) {
-      const cause = await blockDamage(shard, header, this.#deps, async () => this.#pace.pauseIfDue());
+      // Damage to the engine says nothing about the files, and reading them all could take hours.
+      const isRequested = this.#integrity.request?.blockFiles?.includes(blockFileName(this.#shard, header));
+      if (header.file !== undefined && isRequested !== true && !catalog.missing.includes(header)) continue;
+      const cause = await blockDamage(this.#storage, header, async () => this.#pace.pauseIfDue());
       if (cause !== undefined) await this.#rewrite(header, cause, catalog);
     }
   }
 
-  async #removeHeaderless(block: BlockId): Promise<void> {
+  async #removeHeaderless(block: Catalog['damaged'][number]): Promise<void> {
     const shard = this.#shard;
     const cause = `the block of shard ${shard} at ${new Date(block.startMs).toISOString()} has no readable header`;
     const id = await this.#integrity.record(cause, [{ kind: 'block', shard, ...blockRange(block.startMs) }]);
-    await this.#remove(id, this.#rangesOf(block));
+    if (block.names === undefined) return this.#remove(id, this.#rangesOf(block));
+    await this.#quarantineFiles(id, block.names);
+    await this.#storage.removeFiles({ names: block.names, entries: [block] });
   }
 
   /** Without the tombstone, any block could bring deleted samples back. */
@@ -95,9 +108,21 @@ class BlockRepair {
     const id = await this.#integrity.record(`a tombstone of shard ${shard} is damaged`, [
       { kind: 'keys', first: hex(from), last: hex(to) },
     ]);
+    const { files } = this.#deps.engine;
+    const names = (await files.list(`${shard}`)).map((entry) => `${shard}/${entry}`);
+    await this.#quarantineFiles(id, names);
+    await this.#storage.removeFiles({ names, entries: [] });
+    await files.sync(`${shard}`);
     await this.#remove(
       id,
       Object.values(KeyKind).map((kind) => kindRange(shard, kind)),
+    );
+  }
+
+  #quarantineFiles(incidentId: string, names: readonly string[]): Promise<void> {
+    return this.#deps.engine.files.linkInto(
+      blocksPath(this.#integrity.files.quarantinePath(incidentId)),
+      names,
     );
   }
 
@@ -106,17 +131,20 @@ class BlockRepair {
     for (const range of ranges) await this.#deps.engine.clear(range);
   }
 
-  /** The old keys lose their header in the same write that adds the new block, and are swept when the shard opens. */
-  async #rewrite(header: BlockHeader, cause: string, { generations }: Catalog): Promise<void> {
+  /** The old block loses its header in the same write that adds the new one, and is swept later. */
+  async #rewrite(header: BlockHeader, cause: string, { generations, missing }: Catalog): Promise<void> {
     const shard = this.#shard;
     const { engine } = this.#deps;
     const { startMs, lengthMs, epoch, sequence, minTimeMs: fromMs, maxTimeMs: toMs } = header;
     const id = await this.#integrity.record(cause, [{ kind: 'block', shard, fromMs, toMs }]);
-    for (const range of this.#rangesOf(header)) await this.#integrity.quarantineKeys(id, engine, range);
-    const block = new Block(shard, header, this.#deps);
+    if (header.file === undefined)
+      for (const range of this.#rangesOf(header)) await this.#integrity.quarantineKeys(id, engine, range);
+    else if (!missing.includes(header)) await this.#quarantineFiles(id, [blockFileName(shard, header)]);
+    const block = this.#storage.open(header);
     const readable = { header, stream: (pace: Pace) => block.salvage(pace) };
-    const plan = { shard, startMs, lengthMs, epoch, sequence, generation: generations.take(startMs) };
-    await new BlockWriter(plan, engine, this.#pace).write(mergedStream([readable], [], this.#pace), [
+    const plan = { startMs, lengthMs, epoch, sequence, generation: generations.take(startMs) };
+    const series = mergedStream([readable], [], this.#pace);
+    await this.#storage.write(plan, (sink) => new BlockWriter(plan, sink, this.#pace).write(series), [
       headerRemoval(shard, header),
     ]);
   }

@@ -1,5 +1,5 @@
 /** An engine whose writes are numbered by a CommitCounter, and which reports the corruption that it runs into. */
-import { CommitCounter, isCorruption } from '../../disk/index.ts';
+import { CommitCounter, type FileTree, isCorruption } from '../../disk/index.ts';
 import {
   type EngineCapabilities,
   type Entry,
@@ -16,6 +16,7 @@ const slots: KeyRange = { from: storeKey('W'), to: storeKey('X') };
 
 export class CountedEngine implements StoreEngine {
   readonly capabilities: EngineCapabilities;
+  readonly files: FileTree;
   readonly #engine: StoreEngine;
   readonly #counter: CommitCounter;
   readonly #onCorruption: () => void;
@@ -23,6 +24,7 @@ export class CountedEngine implements StoreEngine {
   #writeFailure: unknown;
 
   private constructor(engine: StoreEngine, counter: CommitCounter, onCorruption: () => void) {
+    this.files = engine.files;
     this.capabilities = engine.capabilities;
     this.#engine = engine;
     this.#counter = counter;

@@ -19,6 +19,7 @@ import {
   type TableInfo,
   unlessMissing,
 } from '../../disk/index.ts';
+import { blocksPath } from '../engine.ts';
 import { type EngineName, engineNamed } from '../engines.ts';
 import { allKeys, type Finding, type Incident, type RepairRequest } from './incident.ts';
 import { hex } from './lost_ranges.ts';
@@ -97,8 +98,7 @@ export class DiskStoreFiles implements StoreFiles {
   }
 
   async repairTables(requested: readonly string[], record: RecordDamage): Promise<void> {
-    // A crash interrupted a rebuild between its two renames.
-    if (!existsSync(this.#path)) await unlessMissing(rename(`${this.#path}.rebuilt`, this.#path));
+    await this.#recoverRebuild();
     const tables = await this.#listTables();
     if (typeof tables === 'string') return this.rebuild(tables, record);
     let budget = checkedAtStartBytes;
@@ -126,7 +126,15 @@ export class DiskStoreFiles implements StoreFiles {
     return this.#engine === 'level' ? listTables(this.#path) : [];
   }
 
+  /** A crash between the renames of a rebuild leaves the block files, or the whole store, in the new directory. */
+  async #recoverRebuild(): Promise<void> {
+    const rebuilt = `${this.#path}.rebuilt`;
+    if (existsSync(this.#path)) await unlessMissing(rename(blocksPath(rebuilt), blocksPath(this.#path)));
+    else await unlessMissing(rename(rebuilt, this.#path));
+  }
+
   async rebuild(reason: string, record: RecordDamage): Promise<void> {
+    await this.#recoverRebuild();
     const quarantine = this.quarantinePath(await record(reason, [allKeys]));
     const [scratch, rebuilt] = [`${this.#path}.salvage`, `${this.#path}.rebuilt`];
     for (const path of [scratch, rebuilt]) await rm(path, { recursive: true, force: true });
@@ -136,6 +144,7 @@ export class DiskStoreFiles implements StoreFiles {
     await rm(scratch, { recursive: true });
     let kept = join(quarantine, this.name);
     while (existsSync(kept)) kept += '.again';
+    await unlessMissing(rename(blocksPath(this.#path), blocksPath(rebuilt)));
     await rename(this.#path, kept);
     await rename(rebuilt, this.#path);
   }

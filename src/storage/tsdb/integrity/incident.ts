@@ -40,6 +40,8 @@ export interface Incident {
 export interface RepairRequest {
   readonly tables: readonly string[];
   readonly shards: readonly number[];
+  /** The damaged block files of those shards. Their other files are not read again. */
+  readonly blockFiles?: readonly string[];
   /** Set when the store has to be rebuilt from its readable keys. */
   readonly rebuildReason?: string;
   /** Whether the repair interrupts `torchring cluster verify`. */

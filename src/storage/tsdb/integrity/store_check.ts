@@ -1,8 +1,10 @@
 /** Looks for damage in an open store. It changes no data: what it finds is repaired when the store is opened next. */
 import { errorText } from '../../../lib/base/index.ts';
 import { isCorruption } from '../../disk/index.ts';
+import type { BlockHeader } from '../block/block_header.ts';
 import type { BlockSet } from '../block/block_set.ts';
 import type { BlockSetDeps } from '../block/block_set_deps.ts';
+import { blockFileName } from '../block/stored/file_format.ts';
 import { kindRange, shardRange, storeKey, WalKeyKind } from '../wal/keys.ts';
 import { blockDamage } from './block_repair.ts';
 import type { RepairRequest } from './incident.ts';
@@ -25,17 +27,21 @@ export async function checkStore(
   await flushDamagedLogs(files, deps);
   const found = await files.checkTables((done) => pause(done / 2), record);
   const damaged: number[] = [];
+  const blockFiles: string[] = [];
   let { rebuildReason } = found;
   for (const [i, shard] of shards.entries()) {
     try {
       const rest = (): Promise<void> => pause(0.5 + i / shards.length / 2);
-      if (await isShardDamaged(shard, blocks.get(shard), deps, rest)) damaged.push(shard);
+      const headers = await damagedBlocks(shard, blocks.get(shard), deps, rest);
+      if (headers.length > 0) damaged.push(shard);
+      for (const header of headers)
+        if (header.file !== undefined) blockFiles.push(blockFileName(shard, header));
     } catch (error) {
       if (!isCorruption(error)) throw error;
       if (found.tables.length === 0) rebuildReason ??= errorText(error);
     }
   }
-  const request = { tables: found.tables, shards: damaged };
+  const request = { tables: found.tables, shards: damaged, ...(blockFiles.length > 0 && { blockFiles }) };
   if (rebuildReason !== undefined) return { ...request, rebuildReason };
   return found.tables.length + damaged.length > 0 ? request : undefined;
 }
@@ -48,22 +54,22 @@ async function flushDamagedLogs(files: StoreFiles, { engine, log }: BlockSetDeps
   await engine.compact({ from: storeKey('V'), to: storeKey('W') });
 }
 
-async function isShardDamaged(
+async function damagedBlocks(
   shard: number,
   blocks: BlockSet | undefined,
   deps: BlockSetDeps,
   pause: () => Promise<void>,
-): Promise<boolean> {
+): Promise<BlockHeader[]> {
   // A shard that failed to open has no list of blocks: all of its keys are read instead.
   const ranges =
     blocks === undefined
       ? [shardRange(shard)]
       : Object.values(WalKeyKind).map((kind) => kindRange(shard, kind));
   for (const range of ranges) for await (const _ of deps.engine.blocks(range)) await pause();
-  for (const header of blocks?.blocks() ?? []) {
-    const cause = await blockDamage(shard, header, deps, pause);
-    // Compaction or retention may have removed the block while it was read.
-    if (cause !== undefined && blocks?.blocks().includes(header) === true) return true;
-  }
-  return false;
+  if (blocks === undefined) return [];
+  const damaged: BlockHeader[] = [];
+  for (const header of blocks.blocks())
+    if ((await blockDamage(blocks.storage, header, pause)) !== undefined) damaged.push(header);
+  // Compaction or retention may have removed a block while it was read.
+  return damaged.filter((header) => blocks.blocks().includes(header));
 }

@@ -35,7 +35,7 @@ export interface StoreFiles {
   ): Promise<Omit<RepairRequest, 'shards'>>;
   /** While the store is closed: verifies the newest tables and the requested ones, and replaces the damaged. */
   repairTables(requested: readonly string[], record: RecordDamage): Promise<void>;
-  /** While the store is closed: quarantines all of it and builds a new one from the readable keys. */
+  /** While the store is closed: quarantines its database and builds a new one from the readable keys. Block files stay. */
   rebuild(reason: string, record: RecordDamage): Promise<void>;
 
   /** Rejects unless the disk has room to reopen the engine. */

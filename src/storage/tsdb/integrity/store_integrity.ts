@@ -172,7 +172,7 @@ export class StoreIntegrity {
     for (const range of removed) await this.quarantineKeys(id, engine, range);
   }
 
-  /** Whether every block of the shard has to be verified before the shard opens. */
+  /** Whether every block that the shard has in the engine has to be verified before the shard opens. */
   mustVerifyBlocks(shard: number): boolean {
     if (this.#request?.shards.includes(shard) === true) return true;
     return this.unassessed?.findings.some((finding) => mayAffectBlocks(finding, shard)) === true;

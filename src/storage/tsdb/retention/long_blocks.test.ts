@@ -17,7 +17,7 @@ import {
   originMs,
   sampledSeries,
 } from '../testing/history_store.ts';
-import { MemoryDisk } from '../testing/memory_engine.ts';
+import type { MemoryDisk } from '../testing/memory_engine.ts';
 
 const named = (name: string) => compileScope([matching(name)]).flat();
 const noise = (timeMs: number): number => Math.round(Math.sin(timeMs) * 1000);
@@ -164,21 +164,9 @@ test('a crash at any write of compaction, expiry or downsampling loses nothing',
     world.follow(rules);
     await world.maintain();
     const { blocks, samples, blocksBytes } = world.store.stats();
-    return [blocks, samples, blocksBytes, disk.keys.length, await world.store.select([], 0, Infinity)];
+    return [blocks, samples, blocksBytes, disk.everything.length, await world.store.select([], 0, Infinity)];
   };
-  const copyOf = (from: MemoryDisk): MemoryDisk => {
-    const disk = new MemoryDisk();
-    disk.apply(
-      from.keys.map((key) => ({
-        type: 'put',
-        key: Buffer.from(key, 'hex'),
-        value: from.value(key) as Uint8Array,
-      })),
-      true,
-    );
-    return disk;
-  };
-  const running = copyOf(source.disk);
+  const running = source.disk.copy();
   const crashed: MemoryDisk[] = [];
   let isInBatch = false;
   const [apply, remove] = [running.apply.bind(running), running.delete.bind(running)];
@@ -186,15 +174,15 @@ test('a crash at any write of compaction, expiry or downsampling loses nothing',
     isInBatch = true;
     apply(operations, sync);
     isInBatch = false;
-    crashed.push(copyOf(running));
+    crashed.push(running.copy());
   };
   // A batch is atomic, but clearing a range is not.
   running.delete = (key) => {
     remove(key);
-    if (!isInBatch) crashed.push(copyOf(running));
+    if (!isInBatch) crashed.push(running.copy());
   };
   const expected = await settled(running);
-  assert.ok(crashed.length > 20, `${crashed.length} steps`);
+  assert.ok(crashed.length > 10, `${crashed.length} steps`);
   for (const disk of crashed) assert.deepEqual(await settled(disk), expected);
 });
 

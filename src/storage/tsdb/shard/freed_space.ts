@@ -17,9 +17,9 @@ export class FreedSpace {
     this.#ranges.push(kindRange(shard, WalKeyKind.Snapshot), kindRange(shard, WalKeyKind.Record));
   }
 
-  /** A flushed block is left to the engine, which soon writes beside it anyway. */
-  noteBlock(shard: number, header: BlockHeader): void {
-    if (header.lengthMs < compactedBlockRangeMs) return;
+  /** While blocks are still written to the engine, it soon compacts the range of a flushed one by itself. */
+  noteBlock(shard: number, header: BlockHeader, isMigrating: boolean): void {
+    if (header.file !== undefined || (!isMigrating && header.lengthMs < compactedBlockRangeMs)) return;
     this.#ranges.push(
       blockKeyRange(shard, KeyKind.Index, header),
       blockKeyRange(shard, KeyKind.Page, header),

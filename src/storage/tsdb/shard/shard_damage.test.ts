@@ -16,7 +16,7 @@ import { beginMs, hourMs, labelSets, type SampleSpec, tickMs } from '../testing/
 import type { OpenedStore } from '../testing/shard_world.ts';
 import { LogSpy } from '../testing/trouble_suite.ts';
 import type { ShardStore } from './shard_store.ts';
-import { openStoreDirectory } from './store_directory.ts';
+import { openStoreDirectory, type StoreDirectory } from './store_directory.ts';
 
 const number = 3;
 const blockRangeMs = 2 * hourMs;
@@ -50,12 +50,12 @@ const damages: readonly Damage[] = [
   { name: 'nothing there', isGone: true, apply: () => undefined },
 ];
 
-function openStore(disk: MemoryDisk, spy: LogSpy): Promise<OpenedStore> {
+function openStore(disk: MemoryDisk, spy: LogSpy): Promise<StoreDirectory> {
   const { openEngine } = disk;
   const clock = new VirtualClock(nowMs);
   const retentionMs = 1000 * hourMs;
   const conditions = { openEngine, clock, retentionMs, outOfOrderWindowMs: 20 * hourMs, log: spy.logger };
-  return openStoreDirectory('', storeOptions({ ...conditions, snapshotSamplesMin: 1 }));
+  return openStoreDirectory('', storeOptions({ ...conditions, snapshotSamplesMin: 1, awaitsUpgrade: true }));
 }
 
 /**
@@ -77,6 +77,8 @@ async function populate(disk: MemoryDisk): Promise<string[]> {
       .filter((series) => !isLast || series < 3)
       .map((series) => ({ series, back: 0, value: (t / tickMs + series) % 9, start: series === 1 ? 1 : 0 }));
     await append(t, specs);
+    // The older blocks stay in the engine.
+    if (isLast) await store.migration.allow();
     await shard.maintain(t);
   }
   await append(beginMs + blockRangeMs, [{ series: 0, back: 0, value: 3, start: 0 }], 2);
@@ -92,12 +94,6 @@ async function populate(disk: MemoryDisk): Promise<string[]> {
   await shard.delete([Matcher.create(MatchType.Equal, 'Zone', 'x')], nowMs + tickMs, nowMs + 2 * tickMs);
   await store.close();
   return written;
-}
-
-function copyOf(disk: MemoryDisk): MemoryDisk {
-  const copy = new MemoryDisk();
-  for (const key of disk.keys) copy.set(key, (disk.value(key) as Uint8Array).slice());
-  return copy;
 }
 
 /**
@@ -195,16 +191,16 @@ async function readBlocks(shard: ShardStore): Promise<{ found: string[]; refused
 test('no damage to any value on the disk makes a wrong sample, or takes more than it names', async (t) => {
   const disk = new MemoryDisk();
   const written = await populate(disk);
-  const store = await openStore(copyOf(disk), new LogSpy());
+  const store = await openStore(disk.copy(), new LogSpy());
   const expected = printSamples(await readAll(await store.openShard(number)));
   await store.close();
   const byKind = Map.groupBy(disk.keys, kindOf);
-  assert.deepEqual([...byKind.keys()].sort(), ['H', 'I', 'L', 'M', 'P', 'S', 'T', 'store']);
+  assert.deepEqual([...byKind.keys()].sort(), ['B', 'H', 'I', 'L', 'M', 'P', 'S', 'T', 'store']);
   for (const [kind, keys] of byKind) {
     await t.test(`${keys.length} values of kind ${kind}`, async () => {
       for (const key of keys) {
         for (const damage of damages) {
-          const copy = copyOf(disk);
+          const copy = disk.copy();
           const value = damage.apply(copy.value(key) as Uint8Array);
           if (value === undefined) copy.delete(key);
           else copy.set(key, value);

@@ -110,7 +110,7 @@ test('the cardinality of some shards counts their series alone', async () => {
 test('a shard with a damaged block is named, and the others are listed', async () => {
   const disk = new MemoryDisk();
   const { directory, shards } = await filled(disk);
-  for (const key of disk.keys) if (/^000149.*00000001$/.test(key)) disk.set(key, new Uint8Array(9));
+  for (const name of disk.files.names) if (name.startsWith('1/')) disk.files.set(name, new Uint8Array(9));
   const sources = shards.map(({ labelSource }) => labelSource);
   const query = { name: 'pod', matchers: [], fromMs: 0, toMs: nowMs };
   const failed: number[] = [];

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
-import test from 'node:test';
+import { mock, test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import { seededRandom } from '../../../lib/base/index.ts';
 import {
@@ -88,7 +88,9 @@ async function digestsOn(disk: MemoryDisk, shard: number): Promise<{ digests: Di
     if (key.slice(4, 6) === '50') pages++;
     return value(key);
   };
-  const result = { digests: await store.scan.digests(allTime), pages };
+  const { mock: reads } = mock.method(disk.files, 'read');
+  const result = { digests: await store.scan.digests(allTime), pages: pages + reads.callCount() };
+  reads.restore();
   disk.value = value;
   assert.deepEqual(result.digests, digestsOf(await store.select([], 0, Infinity)));
   await directory.close();

@@ -191,8 +191,8 @@ export interface ShardStore {
   receiveBlock(head: Uint8Array, passOn?: PassOn): Promise<BlockIntake | undefined>;
   /** Whether the same block is here. */
   hasBlock(head: Uint8Array): Promise<boolean>;
-  /** The shard's keys and values as they are at the first step; written to an empty store they are the same shard. */
-  snapshot(): AsyncIterable<Entry>;
+  /** The shard's keys and values as they are at the first step, for the empty store at `path`. Links its block files there. */
+  snapshot(path: string): AsyncIterable<Entry>;
   /**
    * Deletes the shard: in memory at once, on disk when this resolves. If the disk refuses, that is done later, before
    * the next append. A crash before leaves all of the shard or nothing, so the caller has to repeat it.

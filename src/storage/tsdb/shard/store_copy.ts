@@ -1,9 +1,10 @@
 /**
  * A copy of a store directory's shards in a new folder, which can be opened as a store: the backup that the snapshot
- * endpoint makes. Each shard is copied as it is at its first step, while writes go on.
+ * endpoint makes. Each shard is copied as it is at its first step, while writes go on. Block files are hard links.
  */
 import type { KeyOperation, OpenEngine } from '../engine.ts';
 import type { ShardStore } from './shard_store.ts';
+import { StoreFormat } from './store_format.ts';
 
 /** Bytes that are written at a time. */
 const batchBytesMax = 1024 * 1024;
@@ -19,7 +20,7 @@ export async function copyStore(
     for (const shard of shards) {
       let batch: KeyOperation[] = [];
       let bytes = 0;
-      for await (const [key, value] of shard.snapshot()) {
+      for await (const [key, value] of shard.snapshot(path)) {
         batch.push({ type: 'put', key, value });
         bytes += key.length + value.length;
         if (bytes < batchBytesMax) continue;
@@ -29,6 +30,7 @@ export async function copyStore(
       }
       await engine.write(batch, true);
     }
+    await StoreFormat.open(engine, path, true);
   } finally {
     await engine.close();
   }

@@ -25,7 +25,7 @@ import { blockMetrics } from '../block/metrics.ts';
 import { storagePace } from '../block/pace.ts';
 import { enforceSize } from '../block/size_retention.ts';
 import type { Cardinality } from '../cardinality.ts';
-import type { OpenEngine, StoreEngine } from '../engine.ts';
+import type { OpenEngine } from '../engine.ts';
 import { isDiskTrouble, StoreError, storeErrorCodes } from '../errors.ts';
 import { type FsyncPolicy, GroupCommit } from '../group_commit.ts';
 import { openBlocks } from '../integrity/block_repair.ts';
@@ -41,11 +41,12 @@ import { ReopenableEngine } from '../reopenable_engine.ts';
 import { type ClusterHistory, History, type NodeRetention } from '../retention/history.ts';
 import type { Stage } from '../retention/stage.ts';
 import { StoreTime } from '../retention/store_time.ts';
-import { shardOfKey, shardsFrom, storeKey } from '../wal/keys.ts';
+import { shardOfKey, shardsFrom } from '../wal/keys.ts';
 import { type WalMetrics, walMetrics } from '../wal/metrics.ts';
 import { ShardWal } from '../wal/shard_wal.ts';
 import { type ActiveSeriesRequest, visitActiveSeries } from './active_series.ts';
 import { Admission } from './admission.ts';
+import { BlockMigration } from './block_migration.ts';
 import { FreedSpace } from './freed_space.ts';
 import { Maintenance } from './maintenance.ts';
 import { ReplayLot } from './replay_lot.ts';
@@ -53,12 +54,9 @@ import type { SeriesQuotas } from './series_quotas.ts';
 import type { SeriesReserve } from './series_reserve.ts';
 import type { ShardStore } from './shard_store.ts';
 import { HeadSnapshotter, SnapshotPace } from './snapshotter.ts';
+import { StoreFormat, shardsWithFiles } from './store_format.ts';
 import { TsdbShard } from './tsdb_shard.ts';
 
-/** The layout of keys in a store; see docs/formats/wal-frame.md. */
-const storeFormatVersion = 2;
-/** Versions that this program reads, and marks as its own. */
-const olderVersions: readonly number[] = [1];
 /** WALs read at once: they keep the disk busy, and each gathers its samples in 3 MB. */
 const replaysMax = 4;
 const exemplarsMaxDefault = 100_000;
@@ -85,6 +83,8 @@ export interface StoreOptions extends Partial<StoreSettings> {
   readonly log: Logger;
   readonly registry: Registry;
   readonly clock?: Clock;
+  /** Keeps a store readable by release 0.3.0 until `migration.allow` is called. */
+  readonly awaitsUpgrade?: boolean;
   readonly openEngine?: OpenEngine;
   /** Without it, damaged data is left in place and only kept out of results. */
   readonly integrity?: StoreIntegrity;
@@ -133,6 +133,7 @@ export interface StoreDirectory {
   listShards(): Promise<number[]>;
   configure(settings: StoreSettings): void;
   follow(cluster: ClusterHistory): void;
+  readonly migration: Pick<BlockMigration, 'allow' | 'progress'>;
   readonly stage: Pick<Stage, 'id' | 'beforeMs'>;
   /** Flushes, compacts and deletes what is due in all open shards, one after another. See `ShardStore.maintain`. */
   maintain(appliesAllDeletions?: boolean): Promise<void>;
@@ -156,32 +157,16 @@ export async function openStoreDirectory(path: string, options: StoreOptions): P
   const { openEngine = openLevelEngine, integrity } = options;
   const engine = await ReopenableEngine.open(path, integrity?.guard(openEngine) ?? openEngine);
   try {
-    await checkVersion(engine, path);
+    const format = await StoreFormat.open(engine, path, options.awaitsUpgrade === true);
+    return new EngineStoreDirectory(path, engine, format, options);
   } catch (error) {
     await engine.close();
     throw error;
   }
-  return new EngineStoreDirectory(path, engine, options);
-}
-
-async function checkVersion(engine: StoreEngine, path: string): Promise<void> {
-  const key = storeKey('V');
-  const value = await engine.get(key);
-  const version = value?.length === 1 ? (value[0] as number) : undefined;
-  if (version === storeFormatVersion) return;
-  if (value !== undefined && (version === undefined || !olderVersions.includes(version))) {
-    const message = `the store in ${path} has format version ${version ?? 'unreadable'}, this program knows ${storeFormatVersion}`;
-    throw new StoreError(storeErrorCodes.open, message);
-  }
-  try {
-    await engine.write([{ type: 'put', key, value: new Uint8Array([storeFormatVersion]) }], true);
-  } catch (cause) {
-    const message = `cannot write to the store in ${path}: ${errorText(cause)}`;
-    throw new StoreError(storeErrorCodes.open, message, { cause });
-  }
 }
 
 class EngineStoreDirectory implements StoreDirectory {
+  readonly migration: BlockMigration;
   readonly #engine: ReopenableEngine;
   readonly #options: StoreOptions;
   readonly #clock: Clock;
@@ -216,7 +201,7 @@ class EngineStoreDirectory implements StoreDirectory {
   });
   #closed: Promise<void> | undefined;
 
-  constructor(path: string, engine: ReopenableEngine, options: StoreOptions) {
+  constructor(path: string, engine: ReopenableEngine, format: StoreFormat, options: StoreOptions) {
     const { fsync, log, registry } = options;
     this.#engine = engine;
     this.#options = options;
@@ -251,6 +236,7 @@ class EngineStoreDirectory implements StoreDirectory {
     this.#retentionBytes = options.retentionBytes ?? 0;
     this.#blockDeps = {
       engine,
+      format,
       cache: new ByteCache(options.cacheBytes ?? cacheBytesDefault),
       clock,
       log,
@@ -258,9 +244,13 @@ class EngineStoreDirectory implements StoreDirectory {
       metrics: blockMetrics(registry),
       history: this.#rules,
       closing: this.#closing.signal,
-      onRetired: (shard, header) => this.#freed.noteBlock(shard, header),
+      onRetired: (shard, header) => this.#freed.noteBlock(shard, header, format.hasBlockFiles),
       onDamage: (shard) => options.integrity?.suspects.add(shard),
     };
+    this.migration = new BlockMigration({
+      ...{ format, clock, log, sets: this.#blocks, commit: this.#commit, closing: this.#closing.signal },
+      reclaimSpace: () => this.#reclaimSpace(),
+    });
     this.#snapshotPace = new SnapshotPace(clock);
     this.#maintenance = new Maintenance(() => clock.nowMs(), log);
   }
@@ -279,14 +269,14 @@ class EngineStoreDirectory implements StoreDirectory {
   }
 
   async listShards(): Promise<number[]> {
-    const shards: number[] = [];
+    const shards = new Set(await shardsWithFiles(this.#engine));
     let key = await this.#engine.firstKey(shardsFrom(0));
     while (key !== undefined) {
       const shard = shardOfKey(key);
-      shards.push(shard);
+      shards.add(shard);
       key = await this.#engine.firstKey(shardsFrom(shard + 1));
     }
-    return shards;
+    return [...shards].sort((a, b) => a - b);
   }
 
   configure(settings: StoreSettings): void {
@@ -380,6 +370,7 @@ class EngineStoreDirectory implements StoreDirectory {
       await this.#enforceSize(this.#retentionBytes * this.sizeWeight);
     this.#logExpiry();
     await this.#saveTime();
+    await this.migration.runRound();
     await this.#reclaimSpace();
   }
 

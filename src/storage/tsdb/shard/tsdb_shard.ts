@@ -26,12 +26,11 @@ import {
 } from '../block/limits.ts';
 import { storagePace } from '../block/pace.ts';
 import type { Cardinality } from '../cardinality.ts';
-import { type Entry, entriesOf, type StoreEngine } from '../engine.ts';
+import type { Entry, StoreEngine } from '../engine.ts';
 import type { GroupCommit } from '../group_commit.ts';
 import type { ExemplarRing } from '../memory/exemplar_ring.ts';
 import type { TsdbMetrics } from '../metrics.ts';
 import { DamagedSnapshotError } from '../wal/head_snapshot_store.ts';
-import { shardRange } from '../wal/keys.ts';
 import { encodeSamples } from '../wal/record.ts';
 import type { RecordPage } from '../wal/record_pages.ts';
 import type { RecordOptions, ShardWal } from '../wal/shard_wal.ts';
@@ -381,10 +380,10 @@ export class TsdbShard implements ShardStore {
     return this.#deps.blocks.copies.has(head);
   }
 
-  async *snapshot(): AsyncIterable<Entry> {
+  async *snapshot(path: string): AsyncIterable<Entry> {
     if (this.#isEraseDue) await this.#erase();
     await this.#deps.log.settled();
-    yield* entriesOf(this.#deps.engine, shardRange(this.shard));
+    yield* this.#deps.blocks.storage.snapshot(path);
   }
 
   async deleteAll(): Promise<void> {

@@ -2,6 +2,8 @@
  * A disk that misbehaves on demand, around any engine: full, read-only or broken for as long as a test wants, a write that
  * lands in part, values that come back damaged or not at all, and slowness that a test holds by a gate.
  */
+
+import type { FileTree } from '../../disk/index.ts';
 import {
   type EngineCapabilities,
   type Entry,
@@ -12,6 +14,7 @@ import {
   type ReadOptions,
   type StoreEngine,
 } from '../engine.ts';
+import { interceptedFiles } from './memory_file_tree.ts';
 
 /** An error as the system gives it. */
 export function diskError(code: 'ENOSPC' | 'EROFS' | 'EIO'): Error {
@@ -31,6 +34,8 @@ export class FaultyDisk {
   tearAfter: number | undefined;
   /** The value that a read returns in place of the stored one; undefined for a missing key. */
   damage: ((key: Uint8Array, value: Uint8Array) => Uint8Array | undefined) | undefined;
+  /** The same for a read from a block file. */
+  damageFile: ((name: string, bytes: Uint8Array) => Uint8Array) | undefined;
   /** Writes wait for it. */
   gate: Promise<void> | undefined;
   /** Openings and writes that failed. */
@@ -48,8 +53,7 @@ export class FaultyDisk {
   };
 
   async write(engine: StoreEngine, operations: readonly KeyOperation[], sync: boolean): Promise<void> {
-    await this.gate;
-    this.#check();
+    await this.beforeChange();
     const torn = this.tearAfter;
     this.tearAfter = undefined;
     if (torn === undefined) return engine.write(operations, sync);
@@ -59,9 +63,13 @@ export class FaultyDisk {
   }
 
   async clear(engine: StoreEngine, range: KeyRange): Promise<void> {
+    await this.beforeChange();
+    await engine.clear(range);
+  }
+
+  async beforeChange(): Promise<void> {
     await this.gate;
     this.#check();
-    await engine.clear(range);
   }
 
   #check(): void {
@@ -73,12 +81,18 @@ export class FaultyDisk {
 
 class FaultyEngine implements StoreEngine {
   readonly capabilities: EngineCapabilities;
+  readonly files: FileTree;
   readonly #disk: FaultyDisk;
   readonly #engine: StoreEngine;
 
   constructor(disk: FaultyDisk, engine: StoreEngine) {
     this.#disk = disk;
     this.#engine = engine;
+    this.files = interceptedFiles(
+      engine.files,
+      () => disk.beforeChange(),
+      (bytes, name) => disk.damageFile?.(name, bytes) ?? bytes,
+    );
     this.capabilities = engine.capabilities;
   }
 

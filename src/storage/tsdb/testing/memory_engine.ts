@@ -11,9 +11,11 @@ import type {
   ReadOptions,
   StoreEngine,
 } from '../engine.ts';
+import { MemoryFileTree } from './memory_file_tree.ts';
 
 /** What survives the engine. Keys are hexadecimal, which sorts as the bytes do. */
 export class MemoryDisk {
+  readonly files: MemoryFileTree = new MemoryFileTree();
   readonly #current = new Map<string, Uint8Array>();
   /** For each key that has changed since the last sync, its value then. */
   readonly #synced = new Map<string, Uint8Array | undefined>();
@@ -26,6 +28,19 @@ export class MemoryDisk {
 
   get keys(): string[] {
     return [...this.#current.keys()].sort();
+  }
+
+  /** Keys and file names. */
+  get everything(): string[] {
+    return [...this.keys, ...this.files.names];
+  }
+
+  /** With everything synced. */
+  copy(): MemoryDisk {
+    const copy = new MemoryDisk();
+    for (const [key, value] of this.#current) copy.#current.set(key, value.slice());
+    for (const name of this.files.names) copy.files.set(name, this.files.contents(name).slice());
+    return copy;
   }
 
   /** The stored bytes themselves, so that a test can damage them. */
@@ -42,8 +57,9 @@ export class MemoryDisk {
     if (!this.#synced.has(key)) this.#synced.set(key, this.#current.get(key));
   }
 
-  /** Everything since the last sync is gone. */
-  cutPower(): void {
+  /** Everything since the last sync is gone, except the changes of folders that `survives` picks. */
+  cutPower(survives?: () => boolean): void {
+    this.files.cutPower(survives);
     for (const [key, value] of this.#synced) {
       if (value === undefined) this.#current.delete(key);
       else this.#current.set(key, value);
@@ -78,10 +94,12 @@ export class MemoryDisk {
 
 class MemoryEngine implements StoreEngine {
   readonly capabilities: EngineCapabilities = { sizeFromIndex: true };
+  readonly files: MemoryFileTree;
   readonly #disk: MemoryDisk;
 
   constructor(disk: MemoryDisk) {
     this.#disk = disk;
+    this.files = disk.files;
   }
 
   async get(key: Uint8Array): Promise<Uint8Array | undefined> {

@@ -8,6 +8,7 @@ import type { OpenEngine } from '../engine.ts';
 import type { ShardStore } from '../shard/shard_store.ts';
 import { SampleVerdict } from '../shard/verdicts.ts';
 import { MemoryDisk } from './memory_engine.ts';
+import { snapshotPath } from './memory_file_tree.ts';
 import { type NaiveAppend, type NaiveSample, NaiveShard, type ReadSample } from './naive_store.ts';
 import { copyBlock, giveBlocks } from './other_replica.ts';
 import { PossibleStates } from './possible_states.ts';
@@ -526,13 +527,15 @@ export class ShardWorld {
     const disk = new MemoryDisk();
     await (await this.#emptyStore(disk, this.#scenario.retentionMs)).close();
     const engine = await disk.openEngine('');
-    const entries = store.snapshot()[Symbol.asyncIterator]();
+    const path = snapshotPath();
+    const entries = store.snapshot(path)[Symbol.asyncIterator]();
     let entry = await entries.next();
     for (const step of steps) await this.#step(step);
     for (; entry.done !== true; entry = await entries.next()) {
       const [key, value] = entry.value;
       await engine.write([{ type: 'put', key, value }], false);
     }
+    await disk.files.takeSnapshot(path);
     const copy = await this.#emptyStore(disk, this.#scenario.retentionMs);
     const read = await readAll(await copy.openShard(shardNumbers[shard] as number));
     await copy.close();

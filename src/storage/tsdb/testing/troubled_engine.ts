@@ -2,6 +2,8 @@
  * A disk that fails after so many more writes or reads, whose owner can be killed, and that counts syncs, around any engine.
  * What a killed owner still tries to write does not land.
  */
+
+import type { FileTree } from '../../disk/index.ts';
 import {
   type EngineCapabilities,
   type Entry,
@@ -13,6 +15,7 @@ import {
   type StoreEngine,
 } from '../engine.ts';
 import { diskError } from './faulty_disk.ts';
+import { interceptedFiles } from './memory_file_tree.ts';
 
 export class TroubledDisk {
   readonly #open: OpenEngine;
@@ -70,6 +73,7 @@ export class TroubledDisk {
 
 class TroubledEngine implements StoreEngine {
   readonly capabilities: EngineCapabilities;
+  readonly files: FileTree;
   readonly #disk: TroubledDisk;
   readonly #engine: StoreEngine;
   readonly #assertAlive: () => void;
@@ -78,6 +82,17 @@ class TroubledEngine implements StoreEngine {
     this.#disk = disk;
     this.#engine = engine;
     this.#assertAlive = assertAlive;
+    this.files = interceptedFiles(
+      engine.files,
+      () => {
+        assertAlive();
+        disk.spendWrite();
+      },
+      (bytes) => {
+        disk.spendRead();
+        return bytes;
+      },
+    );
     this.capabilities = engine.capabilities;
   }
 

@@ -10,6 +10,7 @@ import type { FlushSeries } from '../block_writer.ts';
 import { ByteCache } from '../byte_cache.ts';
 import { mergedStream } from '../compaction.ts';
 import { compareMetricFirst } from '../order.ts';
+import { decodeTrailer, footerBytes, type OffsetTable, trailerLength } from '../stored/file_format.ts';
 
 export const everything: readonly [number, number] = [Number.NEGATIVE_INFINITY, Number.POSITIVE_INFINITY];
 
@@ -84,4 +85,8 @@ export function storedSeries(set: BlockSet): AsyncGenerator<StoredSeries> {
       for await (const series of mergedStream([block], tombstones, pace))
         yield { ...series, epoch: block.header.epoch };
   });
+}
+
+export function offsetsOf(file: Uint8Array): OffsetTable {
+  return decodeTrailer(file.subarray(-trailerLength(file.subarray(-footerBytes)))).offsets;
 }

@@ -2,7 +2,7 @@
  * A query over many small blocks reads a few keys of each, and a call into the engine costs more than those keys do. Reads
  * that are requested in the same turn of the event loop therefore become one call.
  */
-import type { StoreEngine } from '../engine.ts';
+import type { StoreEngine } from '../../engine.ts';
 
 type Values = readonly (Uint8Array | undefined)[];
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { MemoryDisk } from '../testing/memory_engine.ts';
+import { MemoryDisk } from '../../testing/memory_engine.ts';
 import { readJointly } from './joint_reads.ts';
 
 test('reads of one turn are one call, and a key that fails takes no other read with it', async () => {

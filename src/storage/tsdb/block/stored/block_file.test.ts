@@ -1,0 +1,104 @@
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { test } from 'node:test';
+import { Matcher, MatchType } from '../../../../lib/model/index.ts';
+import { MemoryDisk } from '../../testing/memory_engine.ts';
+import { everything, inOrder, oneSeries, openSet, shown } from '../testing/fixtures.ts';
+
+const name = '3/0-0-1.block';
+const series = [oneSeries({ __name__: 'up', job: 'a' }, [1000, 1], [16_000, 0])];
+const expected = ['up{job="a"} 1000=1 16000=0'];
+const readAll = async (disk: MemoryDisk): Promise<string[]> =>
+  shown(await (await openSet(disk)).select([], ...everything));
+
+async function written(): Promise<MemoryDisk> {
+  const disk = new MemoryDisk();
+  await (await openSet(disk)).flush({ startMs: 0, epoch: 1, series });
+  return disk;
+}
+
+test('a file of version 1 is read without a catalog, through its label filter', async () => {
+  const golden = readFileSync(new URL('../testdata/block-file-v1.hex', import.meta.url), 'utf8');
+  const disk = new MemoryDisk();
+  disk.files.set(name, new Uint8Array(Buffer.from(golden.trim(), 'hex')));
+  const set = await openSet(disk);
+  assert.deepEqual(
+    shown(await set.select([Matcher.create(MatchType.Equal, 'job', 'a')], ...everything)),
+    expected,
+  );
+});
+
+test('a flipped bit or a cut at any byte of a file is reported as damage', async () => {
+  const disk = await written();
+  const sound = disk.files.contents(name);
+  for (const [at, byte] of sound.entries()) {
+    for (const bytes of [sound.with(at, byte ^ (1 << (at % 8))), sound.subarray(0, at)]) {
+      disk.files.set(name, bytes);
+      const set = await openSet(disk);
+      await assert.rejects(
+        set.select([Matcher.create(MatchType.Equal, 'job', 'a')], ...everything),
+        { code: 'window_damaged' },
+        `byte ${at}`,
+      );
+    }
+  }
+});
+
+test('a file under the name of another is reported as damage', async () => {
+  const disk = await written();
+  await (await openSet(disk)).flush({
+    startMs: 0,
+    epoch: 1,
+    series: [oneSeries({ __name__: 'up', job: 'b' }, [1000, 1], [16_000, 0])],
+  });
+  disk.files.set(name, disk.files.contents('3/0-1-2.block'));
+  await assert.rejects(readAll(disk), /it holds another block/);
+});
+
+test('lost and damaged catalog entries are rebuilt with the precedence of their blocks', async () => {
+  const disk = await written();
+  const set = await openSet(disk);
+  await set.flush({ startMs: 0, epoch: 1, series: [oneSeries({ __name__: 'up', job: 'a' }, [1000, 7])] });
+  const [first = '', second = ''] = disk.keys;
+  disk.delete(first);
+  disk.set(second, new Uint8Array());
+  assert.deepEqual(await readAll(disk), expected);
+  assert.deepEqual((await openSet(disk)).blocks(), set.blocks());
+});
+
+test('a moved block keeps its pending deletions, and a reader that began before the move finishes', async () => {
+  const [disk, format] = [new MemoryDisk(), { hasBlockFiles: false }];
+  const set = await openSet(disk, { format });
+  const header = (await set.flush({ startMs: 0, epoch: 1, series })) ?? assert.fail();
+  const copies = set.copies.except(new Set());
+  const copy = (await copies.next()).value;
+  await set.delete([Matcher.create(MatchType.Equal, 'job', 'a')], 0, 1000);
+  format.hasBlockFiles = true;
+  await set.moveToFile(header);
+  assert.ok((await copy.pieces().next()).value.length > header.pageBytes);
+  await copies.return(undefined);
+  assert.deepEqual(disk.files.names, ['3/0-1-1.block']);
+  assert.deepEqual(await readAll(disk), ['up{job="a"} 16000=0']);
+});
+
+test('the label filter spares the file for absent pairs, and hides no series of a label with too many values', async (t) => {
+  const disk = new MemoryDisk();
+  const set = await openSet(disk);
+  const many = Array.from({ length: 2000 }, (_, i) =>
+    oneSeries({ __name__: `m${i % 50}`, id: `${i}`, zone: `é${i % 3}` }, [1, 1]),
+  );
+  await set.flush({ startMs: 0, epoch: 1, series: inOrder(many) });
+  const count = async (label: string, value: string): Promise<number> =>
+    (await set.series([Matcher.create(MatchType.Regexp, label, value)], ...everything)).length;
+  const read = t.mock.method(disk.files, 'read');
+  assert.deepEqual(
+    [await count('__name__', 'm50'), await count('zone', 'a|b'), await count('other', 'm1')],
+    [0, 0, 0],
+  );
+  assert.equal(read.mock.callCount(), 0);
+  for (let i = 0; i < 50; i++) assert.equal(await count('__name__', `m${i}|absent`), 40);
+  assert.deepEqual(
+    [await count('id', '1999'), await count('zone', 'é2'), await count('other', 'x|')],
+    [1, 666, 2000],
+  );
+});

@@ -1,0 +1,71 @@
+/** A block's pages and index chunks, wherever they are kept: in a file, in memory, or in the engine as before release 0.4.0. */
+import type { BlockHeader } from '../block_header.ts';
+import { frameChunk, type Section } from '../chunk_frame.ts';
+import { type BlockKind, blockKey, KeyKind } from '../keys.ts';
+
+/** A page, or the payload of an index chunk. */
+export interface BlockItem {
+  readonly kind: BlockKind;
+  readonly number: number;
+  /** 0 for a page. */
+  readonly section: Section;
+  readonly bytes: Uint8Array;
+}
+
+export interface BlockContents {
+  /** Pages or framed chunks; undefined for a missing one. The values may share a buffer. */
+  read(kind: BlockKind, numbers: readonly number[]): Promise<readonly (Uint8Array | undefined)[]>;
+  /** The key that the chunk's checksum covers. */
+  chunkKey(number: number): Uint8Array;
+}
+
+export interface WrittenBlock {
+  readonly header: BlockHeader;
+  readonly contents: BlockContents;
+}
+
+/** Takes a new block, which is no part of a shard until its header is committed to the catalog. */
+export interface BlockSink {
+  /** Pages, pages of times and chunks each come in the order of their numbers. */
+  add(item: BlockItem): void;
+  /** Writes the added items once there are enough. It may be repeated after a failure. */
+  drain(): Promise<void>;
+  finish(header: BlockHeader): Promise<WrittenBlock>;
+  /** Deletes what was written. */
+  abandon(): Promise<void>;
+}
+
+/** Outside the engine a chunk's checksum does not depend on the shard or the replica. */
+export const portableChunkKey = (number: number): Uint8Array =>
+  blockKey(0, KeyKind.Index, { startMs: 0, generation: 0 }, number);
+
+export function storedValue(
+  { kind, number, section, bytes }: BlockItem,
+  chunkKey: BlockContents['chunkKey'],
+): Uint8Array {
+  return kind === KeyKind.Index ? frameChunk(chunkKey(number), section, bytes) : bytes;
+}
+
+/** Keeps the pages that it is given, and hands them out without copying. */
+export class MemoryContents implements BlockSink, BlockContents {
+  readonly chunkKey: BlockContents['chunkKey'] = portableChunkKey;
+  readonly #values = new Map<string, Uint8Array>();
+
+  add(item: BlockItem): void {
+    this.#values.set(`${item.kind}/${item.number}`, storedValue(item, this.chunkKey));
+  }
+
+  async drain(): Promise<void> {}
+
+  async finish(header: BlockHeader): Promise<WrittenBlock> {
+    return { header, contents: this };
+  }
+
+  async abandon(): Promise<void> {
+    this.#values.clear();
+  }
+
+  async read(kind: BlockKind, numbers: readonly number[]): Promise<(Uint8Array | undefined)[]> {
+    return numbers.map((number) => this.#values.get(`${kind}/${number}`));
+  }
+}

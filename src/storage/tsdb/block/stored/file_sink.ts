@@ -1,0 +1,80 @@
+/** Writes a block file under its temporary name. It keeps no file open between writes. */
+import { ByteWriter } from '../../../../lib/base/index.ts';
+import type { FileTree } from '../../../disk/index.ts';
+import type { BlockHeader } from '../block_header.ts';
+import type { ByteCache } from '../byte_cache.ts';
+import { damaged } from '../errors.ts';
+import { KeyKind } from '../keys.ts';
+import { LabelFilterBuilder } from '../label_filter.ts';
+import {
+  type BlockItem,
+  type BlockSink,
+  portableChunkKey,
+  storedValue,
+  type WrittenBlock,
+} from './contents.ts';
+import { encodeTrailer, type FileId, type OffsetTable, placeOf, temporaryFileName } from './file_format.ts';
+import { FileContents } from './file_reader.ts';
+
+/** Written and synced at a time, so that a sync of the WAL never waits for a whole block to reach the disk. */
+const batchBytes = 4 << 20;
+
+export class FileSink implements BlockSink {
+  readonly #shard: number;
+  readonly #name: string;
+  readonly #files: FileTree;
+  readonly #cache: ByteCache;
+  readonly #offsets: OffsetTable = [[], [], []];
+  readonly #filter = new LabelFilterBuilder();
+  readonly #pending = new ByteWriter();
+  #writtenBytes = 0;
+  #finished: BlockHeader | undefined;
+
+  constructor(shard: number, id: FileId, files: FileTree, cache: ByteCache) {
+    this.#shard = shard;
+    this.#name = temporaryFileName(shard, id);
+    this.#files = files;
+    this.#cache = cache;
+  }
+
+  add(item: BlockItem): void {
+    const [list, position] = placeOf(item.kind, item.number);
+    if (position * 2 !== this.#offsets[list].length)
+      throw damaged(`block file ${this.#name}`, `item ${item.number} is out of order`);
+    if (item.kind === KeyKind.Index) this.#filter.addChunk(item.section, item.bytes);
+    const value = storedValue(item, portableChunkKey);
+    const offset = this.#writtenBytes + this.#pending.length;
+    this.#offsets[list].push(offset, offset + value.length);
+    this.#pending.raw(value);
+  }
+
+  async drain(): Promise<void> {
+    if (this.#pending.length >= batchBytes) await this.#write();
+  }
+
+  async finish(header: BlockHeader): Promise<WrittenBlock> {
+    this.#finished ??= this.#addTrailer(header);
+    await this.#write();
+    await this.#files.sync(`${this.#shard}`);
+    const contents = new FileContents(this.#files, this.#name, this.#finished, this.#cache);
+    return { header: this.#finished, contents };
+  }
+
+  abandon(): Promise<void> {
+    return this.#files.remove(this.#name);
+  }
+
+  #addTrailer(header: BlockHeader): BlockHeader {
+    const labelFilter = this.#filter.finish();
+    const trailer = encodeTrailer({ header, labelFilter, offsets: this.#offsets });
+    this.#pending.raw(trailer);
+    return { ...header, file: { trailerBytes: trailer.length, labelFilter } };
+  }
+
+  async #write(): Promise<void> {
+    const { bytes, length } = this.#pending;
+    await this.#files.write(this.#name, this.#writtenBytes, bytes.subarray(0, length));
+    this.#writtenBytes += length;
+    this.#pending.reset();
+  }
+}
