@@ -216,7 +216,11 @@ export class ClusterNode {
   keyed(space: EntrySpace): KeyedEntries {
     const { node } = this.#started().group;
     const state = node.isCurrent ? node.state : (this.#provisional.loggedState(space) ?? node.state);
-    return { get: (key) => state.get(space, key), entries: () => state.entries(space) };
+    return {
+      get: (key) => state.get(space, key),
+      entries: () => state.entries(space),
+      changesSince: (mark) => state.changesSince(space, mark),
+    };
   }
 
   /** Calls the hooks on every change, and at once with the current state. Returns a function that unsubscribes. */

@@ -1,4 +1,6 @@
 /** The events and read access that the cluster module offers to other modules. */
+
+import type { EntryChanges } from './control/bounded_space.ts';
 import type { EntrySpace, KeyedEntry } from './control/commands.ts';
 import type { Member } from './gossip/types.ts';
 import type { ShardTable } from './ring/shard_table.ts';
@@ -21,4 +23,5 @@ export interface ClusterHooks {
 export interface KeyedEntries {
   get(key: string): KeyedEntry | undefined;
   entries(): Iterable<KeyedEntry>;
+  changesSince?(mark: object | undefined): EntryChanges;
 }

@@ -10,7 +10,7 @@ import {
   poolQuantiles,
   Registry,
 } from '../lib/base/index.ts';
-import { buildInfo, version } from './version.ts';
+import { alertmanagerVersion, buildInfo, version } from './version.ts';
 
 const workerDeadlineMs = 2_000;
 /** The sampling interval of event loop lag. Each sample wakes an idle process, and the default is 100 a second. */
@@ -47,21 +47,36 @@ export function createRegistry(configStatus: () => ConfigStatus, isReady: () => 
     1,
   );
   new Gauge({
-    name: 'prometheus_config_last_reload_successful',
-    help: 'Whether the last configuration reload attempt was successful.',
+    name: 'alertmanager_build_info',
+    help: 'A constant 1 with the version of Alertmanager whose API is served.',
+    labelNames: ['version', 'revision'],
     registers,
-    collect() {
-      this.set(configStatus().isLastReloadGood ? 1 : 0);
-    },
-  });
-  new Gauge({
-    name: 'prometheus_config_last_reload_success_timestamp_seconds',
-    help: 'Timestamp of the last successful configuration reload.',
-    registers,
-    collect() {
-      this.set(configStatus().lastConfigMs / 1000);
-    },
-  });
+  }).set({ version: alertmanagerVersion, revision: `torchring-${version}` }, 1);
+  // One reload covers the files of both.
+  for (const [success, time] of [
+    ['prometheus_config_last_reload_successful', 'prometheus_config_last_reload_success_timestamp_seconds'],
+    [
+      'alertmanager_config_last_reload_successful',
+      'alertmanager_config_last_reload_success_timestamp_seconds',
+    ],
+  ] as const) {
+    new Gauge({
+      name: success,
+      help: 'Whether the last configuration reload attempt was successful.',
+      registers,
+      collect() {
+        this.set(configStatus().isLastReloadGood ? 1 : 0);
+      },
+    });
+    new Gauge({
+      name: time,
+      help: 'Timestamp of the last successful configuration reload.',
+      registers,
+      collect() {
+        this.set(configStatus().lastConfigMs / 1000);
+      },
+    });
+  }
   new Gauge({
     name: 'prometheus_ready',
     help: 'Whether Prometheus startup was fully completed and the server is ready for normal operation.',

@@ -9,31 +9,11 @@ import { Labels, WriteBatchBuilder } from '../../src/lib/model/index.ts';
 import { encodeRemoteWrite } from '../../src/remote/protocol/testing/encode_write.ts';
 import { currentProgram, type TestNode } from '../harness/node.ts';
 import type { TestNodes } from '../harness/nodes.ts';
+import { type Headers, type LabelSet, postJson, send, silence, silences } from './requests.ts';
 import { declaredRoutes } from './routes.ts';
 import { accessFile, as, securedCluster, tokenOf, users } from './secured_cluster.ts';
 
-type Headers = Record<string, string>;
-type LabelSet = Record<string, string>;
-
 const nowSeconds = Math.floor(Date.now() / 1000);
-
-async function send(node: TestNode, path: string, headers: Headers, init: RequestInit = {}) {
-  const response = await fetch(node.url + path, {
-    ...init,
-    headers,
-    redirect: 'manual',
-    signal: AbortSignal.timeout(waitMs),
-  });
-  return { status: response.status, text: await response.text() };
-}
-
-const postJson = (node: TestNode, path: string, headers: Headers, body: unknown) =>
-  send(
-    node,
-    path,
-    { ...headers, 'content-type': 'application/json' },
-    { method: 'POST', body: JSON.stringify(body) },
-  );
 
 function write(node: TestNode, headers: Headers, series: readonly LabelSet[], path = '/api/v1/write') {
   const builder = new WriteBatchBuilder();
@@ -55,16 +35,6 @@ async function labelsOf(node: TestNode, headers: Headers, query: string, prefix 
   assert.equal(status, 200, text);
   return JSON.parse(text).data.result.map(({ metric }: { metric: LabelSet }) => metric);
 }
-
-const silence = (matchers: LabelSet, more = {}) => ({
-  matchers: Object.entries(matchers).map(([name, value]) => ({ name, value, isRegex: value.includes('|') })),
-  startsAt: new Date(),
-  endsAt: new Date(Date.now() + 3_600_000),
-  createdBy: 'somebody else',
-  comment: 'test',
-  ...more,
-});
-const silences = '/alertmanager/api/v2/silences';
 
 test('access control on a cluster', async (context) => {
   const { nodes, members } = await securedCluster(context);
@@ -143,7 +113,7 @@ async function checkIsolation([first, second]: [TestNode, TestNode]): Promise<vo
   assert.equal((await alert({ alertname: 'Own', team: 'shop' })).status, 200);
 
   // These report the node's own progress, or never end.
-  const changing = /runtimeinfo|notifications\/live|alerts\/delivery/;
+  const changing = /runtimeinfo|status\/usage|notifications\/live|alerts\/delivery/;
   const routes = (await declaredRoutes()).filter(
     ({ listener, method, url, access }) =>
       listener === 'main' &&

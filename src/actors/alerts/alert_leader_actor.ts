@@ -6,8 +6,10 @@
  */
 
 import {
+  type AlertCounts,
   type AlertmanagerConfig,
   type AlertmanagerMetrics,
+  countAlerts,
   Dispatcher,
   type DispatcherEffect,
   type DispatcherOptions,
@@ -23,7 +25,7 @@ import {
 } from '../../alerts/alertmanager/index.ts';
 import { type AlertsViewKind, type AlertsViewQuery, viewOf } from '../../alerts/state/index.ts';
 import type { ShardFence } from '../../cluster/index.ts';
-import { ClockSteps, CodedError, errorText } from '../../lib/base/index.ts';
+import { ClockSteps, CodedError, errorText, inSlices, Pace } from '../../lib/base/index.ts';
 import type { ActorContext, ActorProps, Behavior, PayloadCodec, ReplyTo } from '../../lib/runtime/index.ts';
 import { settle } from '../../lib/runtime/index.ts';
 import { jsonMessages } from '../json_messages.ts';
@@ -35,6 +37,7 @@ export type AlertLeaderMessage =
       readonly alerts: unknown;
       /** The fence of the rule group that sends the alerts. */
       readonly fence?: ShardFence | undefined;
+      readonly holder?: string | undefined;
       /** Sent by a former stand-in. Alerts that this leader received directly are newer. */
       readonly isHandoff?: boolean;
       readonly replyTo: ReplyTo<void>;
@@ -47,6 +50,7 @@ export type AlertLeaderMessage =
   /** A former leader still has the requests of these intents in flight. */
   | { readonly type: 'stillSending'; readonly keys: readonly string[]; readonly replyTo: ReplyTo<void> }
   | { readonly type: 'tick' }
+  | { readonly type: 'count'; readonly replyTo: ReplyTo<AlertCounts> }
   | { readonly type: 'committed'; readonly record: NotificationRecord }
   | { readonly type: 'commitFailed'; readonly record: NotificationRecord; readonly error: unknown }
   | { readonly type: 'notified'; readonly key: string; readonly failure: NotifyFailure | undefined }
@@ -66,7 +70,8 @@ export const alertLeaderMessages: PayloadCodec<AlertLeaderMessage> = jsonMessage
   'view',
 ]);
 
-export interface AlertLeaderDeps extends Pick<DispatcherOptions, 'perAlertnameLimit' | 'retentionMs'> {
+export interface AlertLeaderDeps
+  extends Pick<DispatcherOptions, 'perAlertnameLimit' | 'retentionMs' | 'onRefusal'> {
   readonly restoreAlerts: () => readonly StoredAlert[];
   /** Resolves when the alerts are replicated. */
   readonly saveAlerts: (alerts: readonly StoredAlert[], removed: readonly string[]) => Promise<void>;
@@ -98,6 +103,8 @@ class AlertLeaderBehavior implements Behavior<AlertLeaderMessage> {
   readonly #dispatcher: Dispatcher;
   #steps: ClockSteps | undefined;
   #startedAtMs = 0;
+  /** Silences are read when they are next needed, so that the cost of a change does not grow with their number. */
+  #hasOldSilences = false;
   #dueMs: number | undefined;
   /** The latest save of alerts. */
   #saved: Promise<void> = Promise.resolve();
@@ -115,6 +122,7 @@ class AlertLeaderBehavior implements Behavior<AlertLeaderMessage> {
       retentionMs: deps.retentionMs,
       onQuorumLoss: deps.onQuorumLoss,
       metrics: deps.metrics,
+      onRefusal: deps.onRefusal,
     });
   }
 
@@ -129,6 +137,10 @@ class AlertLeaderBehavior implements Behavior<AlertLeaderMessage> {
     const nowMs = context.clock.nowMs();
     const stepMs = this.#steps?.take() ?? 0;
     if (stepMs !== 0) this.#step({ kind: 'clockStepped', stepMs }, context);
+    if (this.#hasOldSilences && message.type !== 'silences' && message.type !== 'alerts') {
+      this.#hasOldSilences = false;
+      this.#step({ kind: 'silences', silences: this.#deps.silences() }, context);
+    }
     switch (message.type) {
       case 'alerts':
         if (message.fence !== undefined && this.#deps.isFencedOff(message.fence))
@@ -142,7 +154,13 @@ class AlertLeaderBehavior implements Behavior<AlertLeaderMessage> {
         this.#step({ kind: 'config', config: message.config }, context);
         break;
       case 'silences':
-        this.#step({ kind: 'silences', silences: this.#deps.silences() }, context);
+        this.#hasOldSilences = true;
+        break;
+      case 'count':
+        settle(
+          inSlices(countAlerts(this.#dispatcher, nowMs), new Pace(context.clock, context.signal)),
+          message.replyTo,
+        );
         break;
       case 'told':
         this.#step({ kind: 'told', outcome: message.outcome }, context);
@@ -174,7 +192,7 @@ class AlertLeaderBehavior implements Behavior<AlertLeaderMessage> {
   }
 
   #receiveAlerts(
-    { alerts: posted, isHandoff, replyTo }: Extract<AlertLeaderMessage, { type: 'alerts' }>,
+    { alerts: posted, holder, isHandoff, replyTo }: Extract<AlertLeaderMessage, { type: 'alerts' }>,
     context: ActorContext<AlertLeaderMessage>,
   ): void {
     let outcome: ReturnType<typeof parsePostedAlerts>;
@@ -189,10 +207,9 @@ class AlertLeaderBehavior implements Behavior<AlertLeaderMessage> {
       replyTo.fail(error instanceof Error ? error : new Error(String(error)));
       return;
     }
-    this.#step(
-      { kind: 'alerts', alerts: isHandoff === true ? this.#unheardOf(outcome.alerts) : outcome.alerts },
-      context,
-    );
+    const alerts =
+      holder === undefined ? outcome.alerts : outcome.alerts.map((alert) => ({ ...alert, holder }));
+    this.#step({ kind: 'alerts', alerts: isHandoff === true ? this.#unheardOf(alerts) : alerts }, context);
     const [firstError] = outcome.errors;
     if (firstError === undefined) settle(this.#saved, replyTo);
     else replyTo.fail(new CodedError('bad_alerts', outcome.errors.join('; ')));

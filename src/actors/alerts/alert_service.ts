@@ -6,6 +6,7 @@
  */
 
 import {
+  type AlertCounts,
   type AlertmanagerConfig,
   type AlertmanagerMetrics,
   Dispatcher,
@@ -37,6 +38,7 @@ import {
   delay,
   errorText,
   type Logger,
+  type OnRefusal,
   type Problem,
   type Random,
 } from '../../lib/base/index.ts';
@@ -57,6 +59,7 @@ import {
 const postDeadlineMs = 5_000;
 /** Pause before alerts are offered to a leader again. */
 const leaderPauseMs = 250;
+const countDeadlineMs = 1_000;
 const viewDeadlineMs = 5_000;
 /** How long a stop waits for requests in flight, and then for their outcomes to be committed. */
 const stopRequestsMs = 15_000;
@@ -89,6 +92,7 @@ export interface AlertServiceDeps {
   /** `--shadow`: notifications are recorded instead of sent. */
   readonly isShadow?: boolean;
   readonly perAlertnameLimit?: number;
+  readonly onRefusal?: OnRefusal;
   /** Retention of the notification log and history. */
   readonly retentionMs?: number;
   /** Whether notifications are sent, possibly twice, or held while there is no quorum to record them. */
@@ -276,6 +280,7 @@ export class AlertService {
       // A leader that cannot commit has been deposed, and its successor sends.
       onQuorumLoss: role === 'standIn' ? 'notify' : 'hold',
       perAlertnameLimit,
+      onRefusal: this.#deps.onRefusal,
       retentionMs,
       externalUrl: this.#deps.externalUrl,
       metrics,
@@ -341,12 +346,15 @@ export class AlertService {
   }
 
   /** Posts alerts to the leader. Rejects when nobody took them, or with `bad_alerts` when some are malformed. */
-  async post(alerts: unknown, fence?: ShardFence): Promise<void> {
+  async post(alerts: unknown, fence?: ShardFence, holder?: string): Promise<void> {
     const isConfigured = this.#dispatching !== undefined;
     if (!isConfigured && (this.notifier === undefined || this.notifier === this.#deps.cluster.nodeId)) return;
     const leader = this.#deps.cluster.leader();
     try {
-      await this.#tellNotifier((replyTo) => ({ type: 'alerts', alerts, fence, replyTo }), isConfigured);
+      await this.#tellNotifier(
+        (replyTo) => ({ type: 'alerts', alerts, fence, holder, replyTo }),
+        isConfigured,
+      );
       this.silentLeader.clear();
     } catch (error) {
       const lacksDispatcher = error instanceof CodedError && error.code === runtimeErrorCodes.notFound;
@@ -388,6 +396,15 @@ export class AlertService {
       if (!isLeaderless(error) || what === 'delivery') throw error;
       return this.#replicatedView(what, query);
     }
+  }
+
+  /** Those of this node's dispatcher. */
+  async counts(): Promise<AlertCounts> {
+    const counting = this.#actor?.ask<AlertCounts>(
+      (replyTo) => ({ type: 'count', replyTo }),
+      countDeadlineMs,
+    );
+    return counting ?? { active: 0, suppressed: 0, unprocessed: 0 };
   }
 
   #replicatedView(what: AlertsViewKind, query: AlertsViewQuery): Promise<unknown> {

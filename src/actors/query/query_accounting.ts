@@ -10,6 +10,7 @@ import {
   type StatsJson,
   statsJson,
 } from '../../query/serving/index.ts';
+import type { Caller } from './caller_usage.ts';
 import { QueryActivity } from './query_activity.ts';
 
 /** The query's origin as the query log names it: `httpRequest` or `ruleGroup` with its fields. */
@@ -32,9 +33,7 @@ export interface QueryAccountingDeps {
 }
 
 /** Receives the time that a query waited in the queue. */
-export interface Turn {
-  /** The user or tenant, between whom the queue is fair. */
-  readonly caller?: string | undefined;
+export interface Turn extends Caller {
   queueSeconds: number;
 }
 
@@ -64,7 +63,12 @@ export class QueryAccounting {
     const span = this.#tracer.beginRequest('promql query', asked, { query: expr, ...times });
     const spec = span === undefined ? plain : { ...plain, traceparent: span.traceparent };
     const startedMs = this.#clock.monotonicMs();
-    const turn = { queueSeconds: 0, caller: origin['httpRequest']?.['caller'] };
+    const turn = {
+      queueSeconds: 0,
+      caller: origin['httpRequest']?.['caller'],
+      holder: plain.holder,
+      scope: plain.scope,
+    };
     const finish = this.activity.begin({
       query: expr,
       rangeSeconds: (Math.floor((endMs - startMs) / stepMs) * stepMs) / 1000,

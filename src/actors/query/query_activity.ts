@@ -60,7 +60,7 @@ export function mergeQueryActivity(reports: readonly QueryActivityReport[]): Que
 }
 
 /** Copies the text, because a slice would keep the whole of a long query in memory. */
-function shortened(query: string): string {
+export function shortened(query: string): string {
   return query.length > queryLengthMax ? `${Buffer.from(query.slice(0, queryLengthMax))}…` : query;
 }
 

@@ -2,13 +2,14 @@
  * Runs the queries of the HTTP APIs: a limited number at a time, the rest in a bounded queue, on the
  * workers in turn. A query is cancelled when its client disconnects.
  */
-import { type Clock, CodedError, Gate } from '../../lib/base/index.ts';
+import { type Clock, CodedError, Gate, type OnRefusal } from '../../lib/base/index.ts';
 import { type ActorRef, type MakeAsk, runtimeErrorCodes } from '../../lib/runtime/index.ts';
 import { QueryCanceledError, QueryTimeoutError } from '../../query/promql/language.ts';
 import type { LookupSpec, QuerySpec, ResponseMessage } from '../../query/serving/index.ts';
 import { actorErrorCodes } from '../../storage/shards/index.ts';
 import type { LocalWorkers } from '../control/local_workers.ts';
 import type { WorkerMessage } from '../worker/messages.ts';
+import { type Caller, CallerUsage } from './caller_usage.ts';
 import {
   QueryAccounting,
   type QueryAccountingDeps,
@@ -16,6 +17,7 @@ import {
   type Turn,
 } from './query_accounting.ts';
 import type { QueryActivity } from './query_activity.ts';
+import { RunningQueries } from './running_queries.ts';
 
 /** Time that the coordinating worker may take beyond the query's timeout. */
 const marginMs = 1_000;
@@ -26,6 +28,7 @@ const waitingPerRunningMax = 50;
 export interface QueryServiceDeps extends QueryAccountingDeps {
   readonly workers: LocalWorkers;
   readonly concurrencyMax: number;
+  readonly onRefusal?: OnRefusal;
   /**
    * Resolves, within the given time, when a query may begin, with whether the shard table is current. If absent,
    * queries begin at once.
@@ -34,6 +37,8 @@ export interface QueryServiceDeps extends QueryAccountingDeps {
 }
 
 export class QueryService {
+  readonly usage: CallerUsage;
+  readonly cancelable: RunningQueries;
   readonly #accounting: QueryAccounting;
   readonly #workers: LocalWorkers;
   readonly #gate: Gate;
@@ -44,13 +49,20 @@ export class QueryService {
   constructor(deps: QueryServiceDeps) {
     const { workers, concurrencyMax, clock, ready = () => Promise.resolve(true) } = deps;
     this.#accounting = new QueryAccounting(deps);
+    this.usage = new CallerUsage(clock);
+    this.cancelable = new RunningQueries(clock);
     this.#ready = ready;
     this.#workers = workers;
     this.#gate = new Gate({
       max: concurrencyMax,
       waitingMax: concurrencyMax * waitingPerRunningMax,
-      whenFull: () =>
-        new CodedError(actorErrorCodes.tooManyQueries, 'too many queries are waiting, try again later'),
+      whenFull: (holder) => {
+        deps.onRefusal?.('query_queue', holder);
+        return new CodedError(
+          actorErrorCodes.tooManyQueries,
+          'too many queries are waiting, try again later',
+        );
+      },
     });
     this.#clock = clock;
   }
@@ -73,18 +85,21 @@ export class QueryService {
         spec: within(traced, left),
         replyTo,
       });
-      return this.#run(spec.limits.timeoutMs, signal, turn, ask, worker);
+      return this.cancelable.track(spec.expr, turn.caller ?? '', signal, (either) =>
+        this.#run(spec.limits.timeoutMs, either, turn, ask, worker),
+      );
     });
   }
 
-  lookup(spec: LookupSpec, signal: AbortSignal, caller?: string): Promise<ResponseMessage> {
-    const turn = { queueSeconds: 0, caller };
-    return this.#run(lookupTimeoutMs, signal, turn, (id, { isTableOld }) => (replyTo) => ({
-      type: 'lookup',
-      id,
-      spec: { ...spec, isTableOld },
-      replyTo,
-    }));
+  lookup(spec: LookupSpec, signal: AbortSignal, { caller, holder }: Caller = {}): Promise<ResponseMessage> {
+    const turn = { queueSeconds: 0, caller, holder, scope: spec.scope };
+    const ask: Ask<ResponseMessage> =
+      (id, { isTableOld }) =>
+      (replyTo) => ({ type: 'lookup', id, spec: { ...spec, isTableOld }, replyTo });
+    const text = `${spec.what}(${[spec.label, spec.selectors].flat().filter(Boolean).join(', ')})`;
+    return this.cancelable.track(text, caller ?? '', signal, (either) =>
+      this.#run(lookupTimeoutMs, either, turn, ask),
+    );
   }
 
   /** For other kinds of reads: whether a read that begins now has a current shard table. */
@@ -93,15 +108,15 @@ export class QueryService {
   }
 
   /** Rejects with `too_many_queries`, QueryCanceledError, or QueryTimeoutError after `waitMs`. */
-  async #enter(signal: AbortSignal, waitMs: number, { caller }: Turn): Promise<void> {
+  async #enter(signal: AbortSignal, waitMs: number, { holder }: Turn): Promise<void> {
     signal.throwIfAborted();
-    if (this.#gate.tryEnter(caller)) return;
+    if (this.#gate.tryEnter(holder)) return;
     const waiting = new AbortController();
     const onAbort = (): void => waiting.abort(new QueryCanceledError('query queue'));
     const timer = this.#clock.after(waitMs, () => waiting.abort(new QueryTimeoutError('query queue')));
     signal.addEventListener('abort', onAbort, { once: true });
     try {
-      await this.#gate.enter(waiting.signal, caller);
+      await this.#gate.enter(waiting.signal, holder);
     } finally {
       timer.cancel();
       signal.removeEventListener('abort', onAbort);
@@ -145,7 +160,9 @@ export class QueryService {
         signal.removeEventListener('abort', cancel);
       }
     } finally {
-      this.#gate.leave(turn.caller);
+      this.#gate.leave(turn.holder);
+      const querySeconds = (this.#clock.monotonicMs() - startedMs) / 1000 - queueSeconds;
+      this.usage.add(turn, { queries: 1, querySeconds });
     }
   }
 }

@@ -79,6 +79,7 @@ export type ReportKind =
   | 'senders'
   | 'largeTargets'
   | 'seriesQuotas'
+  | 'seriesGroups'
   | 'moves';
 
 /** Filters a report. Each kind of report uses the fields that apply to it. */
@@ -91,6 +92,8 @@ export interface ReportFilter {
    */
   readonly limit?: number;
   readonly limitPerMetric?: number;
+  /** The query to cancel. */
+  readonly queryId?: string;
   /** Of series quotas: applied before the report is made. */
   readonly grants?: Grants;
   /** A selector that the labels of targets must pass. */

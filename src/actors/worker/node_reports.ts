@@ -25,6 +25,8 @@ export type NodeReport =
   | 'clock'
   | 'rules'
   | 'queries'
+  | 'callers'
+  | 'cancelQuery'
   | 'metricUse'
   | 'shadow'
   | 'usage';
@@ -41,7 +43,7 @@ export class Reports {
   readonly #cluster: Pick<ClusterNode, 'nodeId' | 'members' | 'client' | 'problems'>;
   readonly #workers: LocalWorkers;
   readonly #rules: Pick<RuleManager, 'views'>;
-  readonly #providers = new Map<string, () => Promise<object>>();
+  readonly #providers = new Map<string, (filter: ReportFilter) => Promise<object>>();
   /** Supplies the `clock` report. */
   clockReading: (() => object) | undefined;
 
@@ -56,7 +58,7 @@ export class Reports {
   }
 
   /** Adds a report to which this node contributes one item. */
-  provide(kind: NodeReport, item: () => Promise<object>): void {
+  provide(kind: NodeReport, item: (filter: ReportFilter) => Promise<object>): void {
     this.#providers.set(kind, item);
   }
 
@@ -64,7 +66,7 @@ export class Reports {
   async local(kind: string, filterBytes: Uint8Array): Promise<Uint8Array[]> {
     const filter = filterBytes.length === 0 ? {} : (JSON.parse(decoder.decode(filterBytes)) as ReportFilter);
     const provider = this.#providers.get(kind);
-    if (provider !== undefined) return [encoder.encode(JSON.stringify([await provider()]))];
+    if (provider !== undefined) return [encoder.encode(JSON.stringify([await provider(filter)]))];
     switch (kind) {
       case 'rules':
         return this.#rules.views();
@@ -82,6 +84,7 @@ export class Reports {
       case 'senders':
       case 'largeTargets':
       case 'seriesQuotas':
+      case 'seriesGroups':
       case 'moves':
         // The report would silently lack the data of a restarting worker.
         if (!this.#workers.isComplete)

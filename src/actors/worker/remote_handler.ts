@@ -1,6 +1,7 @@
 /** A worker's handler for remote write, OTLP and remote read requests. */
 
 import { type Clock, errorText, type Logger, type Registry } from '../../lib/base/index.ts';
+import { withOwnedMetadata } from '../../lib/model/index.ts';
 import type { ReplyTo } from '../../lib/runtime/index.ts';
 import { settle } from '../../lib/runtime/index.ts';
 import type { Replicas } from '../../query/distributed/index.ts';
@@ -83,7 +84,9 @@ export class RemoteHandler {
     const admitted = admitBatch(translated.batch, admission(sender));
     if (firstError !== undefined)
       this.#deps.log.warn({ refused, err: firstError }, 'Dropped OTLP metrics that cannot be translated');
-    const stored = await this.#deps.router.ingest(admitted.batch, { isPromised: true });
+    const stored = await this.#deps.router.ingest(withOwnedMetadata(admitted.batch, sender.metadataOwner), {
+      isPromised: true,
+    });
     const outcome = otlpOutcome(translated, admitted, stored);
     const labels = { protocol: 'otlp' };
     this.#metrics.samples.inc(labels, outcome.samplesWritten + outcome.histogramsWritten);

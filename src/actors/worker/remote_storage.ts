@@ -1,6 +1,6 @@
 /** A worker's `remote_write`, `remote_read` and agent mode. Their module is loaded when a configuration first uses them. */
 import type { Clock, Logger, Registry, Timer } from '../../lib/base/index.ts';
-import { type BatchMetadata, notePrefix } from '../../lib/model/index.ts';
+import { type BatchMetadata, sentMetadata } from '../../lib/model/index.ts';
 import type { ExternalSources } from '../../query/distributed/index.ts';
 import type { RemoteReader, RemoteStorageSettings, RemoteWriter } from '../../remote/client/index.ts';
 import type { ClusterView, HostedShards } from '../../storage/shards/index.ts';
@@ -78,8 +78,10 @@ export class RemoteStorage {
       for (const { family: metric, type, help, unit } of families)
         if (!all.has(metric)) all.set(metric, { metric, type, help, unit });
     for (const shard of hosted.hosted)
-      for (const [metric, entry] of hosted.store(shard)?.metadata() ?? [])
-        if (!all.has(metric) && !metric.startsWith(notePrefix)) all.set(metric, entry);
+      for (const stored of hosted.store(shard)?.metadata().values() ?? []) {
+        const entry = sentMetadata(stored)?.entry;
+        if (entry !== undefined && !all.has(entry.metric)) all.set(entry.metric, entry);
+      }
     return all;
   }
 }

@@ -3,14 +3,15 @@
 import type { MetricMetadata } from '../../collect/scrape/index.ts';
 import { type Clock, Problems, type Registry } from '../../lib/base/index.ts';
 import {
+  isSubscope,
   type Labels,
   LabelsBuilder,
   type Matcher,
   matchesAll,
   metricNameLabel,
-  notePrefix,
   type SeriesScope,
   scopeTest,
+  sentMetadata,
 } from '../../lib/model/index.ts';
 import { parseSelector } from '../../query/promql/index.ts';
 import type { Router } from '../../storage/ingest/index.ts';
@@ -22,7 +23,7 @@ import type { ReportFilter, ReportKind } from './messages.ts';
 import type { SeriesLimiter } from './series_limiter.ts';
 
 interface Sources {
-  readonly limiter: Pick<SeriesLimiter, 'report'>;
+  readonly limiter: Pick<SeriesLimiter, 'report' | 'groups'>;
   readonly router: Pick<Router, 'senders'>;
   readonly repair: Pick<Repair, 'scrubber'>;
   readonly registry: Registry;
@@ -61,6 +62,8 @@ export async function reportOf(
       return sources.router.senders.uses();
     case 'seriesQuotas':
       return [sources.limiter.report(filter.grants)];
+    case 'seriesGroups':
+      return sources.limiter.groups();
     case 'largeTargets':
       return largeTargets(sources);
     case 'moves':
@@ -92,6 +95,16 @@ function metadataIn(
   }));
 }
 
+/** Written metadata has no labels, so a reader gets that of the writers whose series are all in their scope. */
+function ownerTest(scope: SeriesScope | undefined): (owner: string) => boolean {
+  if (scope === undefined) return () => true;
+  const known = new Map([['', false]]);
+  return (owner) => {
+    if (!known.has(owner)) known.set(owner, isSubscope(JSON.parse(owner), scope));
+    return known.get(owner) === true;
+  };
+}
+
 /** Metadata from targets and from writes: each distinct entry once, for the first metrics by name. */
 function metadata({ scrapes, hosted }: Sources, filter: ReportFilter): Entry[] {
   const byMetric = new Map<string, Map<string, Entry>>();
@@ -106,10 +119,12 @@ function metadata({ scrapes, hosted }: Sources, filter: ReportFilter): Entry[] {
   for (const { families } of metadataIn(filter.scope, scrapes)) {
     for (const { family: metric, type, help, unit } of families) add({ metric, type, help, unit });
   }
-  // Written metadata has no labels to filter by.
-  for (const shard of filter.scope === undefined ? hosted.hosted : []) {
-    for (const { metric, type, help, unit } of hosted.store(shard)?.metadata().values() ?? []) {
-      if (!metric.startsWith(notePrefix)) add({ metric, type: type === '' ? 'unknown' : type, help, unit });
+  const mayRead = ownerTest(filter.scope);
+  for (const shard of hosted.hosted) {
+    for (const stored of hosted.store(shard)?.metadata().values() ?? []) {
+      const sent = sentMetadata(stored);
+      if (sent !== undefined && mayRead(sent.owner))
+        add({ ...sent.entry, type: sent.entry.type || 'unknown' });
     }
   }
   const metrics = [...byMetric.keys()].sort().slice(0, filter.limit ?? byMetric.size);

@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { type Clock, errorText, type Logger } from '../../lib/base/index.ts';
 import type { Labels, SeriesLimit } from '../../lib/model/index.ts';
 import type { ClusterView, HostedShards } from '../../storage/shards/index.ts';
-import type { Census, GroupUse, SeriesQuotas } from '../../storage/tsdb/index.ts';
+import type { Census, Grant, GroupUse, SeriesQuotas } from '../../storage/tsdb/index.ts';
 
 /** A series without a sample in this time has ended, as has one whose last sample is a staleness marker. */
 const activeMs = 5 * 60_000;
@@ -26,7 +26,7 @@ export interface QuotaReport {
 }
 
 /** By the ID of a report: the allowance of each group that does not have the default. */
-export type Grants = Readonly<Record<string, readonly (readonly [key: string, allowance: number])[]>>;
+export type Grants = Readonly<Record<string, readonly Grant[]>>;
 
 interface Deps {
   readonly quotas: SeriesQuotas;
@@ -76,9 +76,13 @@ export class SeriesLimiter {
     const { quotas } = this.#deps;
     const granted = grants[`${this.#name}/${this.#generation}`];
     const id = `${this.#name}/${++this.#generation}`;
-    if (granted !== undefined) quotas.grant(new Map(granted));
+    if (granted !== undefined) quotas.grant(granted);
     const countedFor = this.#counted === this.#wanted ? this.#counted.limits : '';
     return { id, countedFor, shards: this.#counted.complete, share: quotas.share, groups: quotas.report() };
+  }
+
+  groups(): GroupUse[] {
+    return this.#deps.quotas.uses();
   }
 
   async #count(): Promise<void> {

@@ -12,6 +12,8 @@ export interface StoredAlert {
   /** The end was not given by the client but set by `resolve_timeout`. */
   readonly timeout: boolean;
   readonly generatorUrl: string;
+  /** The user or tenant that posted it. */
+  readonly holder?: string | undefined;
 }
 
 export function isResolved(alert: StoredAlert, nowMs: number): boolean {

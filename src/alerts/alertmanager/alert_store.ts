@@ -1,7 +1,17 @@
 /** The dispatcher's alerts by fingerprint, and the limits on their number. */
+
+import { FairPool } from '../../lib/base/index.ts';
 import { isResolved, mergeAlerts, type StoredAlert } from './alert.ts';
 
-const alertsMax = 200_000;
+const allAlerts = { limit: 200_000 };
+const charactersPerAlert = 2_048;
+
+/** A user's large alert counts as several, which bounds their memory too. */
+function weightOf({ holder, labels, annotations, generatorUrl }: StoredAlert): number {
+  if (holder === undefined) return 1;
+  const texts = [...labels.flat, ...Object.entries(annotations).flat(), generatorUrl];
+  return Math.ceil(texts.reduce((sum, { length }) => sum + length, 1) / charactersPerAlert);
+}
 
 function sameTexts(a: StoredAlert['annotations'], b: StoredAlert['annotations']): boolean {
   const names = Object.keys(a);
@@ -10,9 +20,10 @@ function sameTexts(a: StoredAlert['annotations'], b: StoredAlert['annotations'])
 
 export class AlertStore {
   readonly #alerts = new Map<string, StoredAlert>();
+  readonly #pool = new FairPool<string>();
   readonly #perAlertnameLimit: number;
   /** The fingerprints that count against the limit of each alert name. */
-  readonly #counted = new Map<string, Set<string>>();
+  readonly #counted = new Map<string, FairPool<string>>();
 
   /** `perAlertnameLimit` 0: no limit. */
   constructor(perAlertnameLimit: number) {
@@ -28,15 +39,16 @@ export class AlertStore {
   }
 
   /** The limit that this alert would exceed, if any. */
-  exceededLimit({ fingerprint, labels }: StoredAlert, nowMs: number): 'total' | 'alertname' | undefined {
-    if (this.#alerts.size >= alertsMax && !this.#alerts.has(fingerprint)) return 'total';
+  exceededLimit(alert: StoredAlert, nowMs: number): 'total' | 'alertname' | undefined {
+    const { fingerprint, labels, holder = '' } = alert;
+    if (!this.#pool.admits(allAlerts, fingerprint, holder, weightOf(alert))) return 'total';
     const counted = this.#counted.get(labels.get('alertname'));
-    if (counted === undefined || counted.size < this.#perAlertnameLimit || counted.has(fingerprint))
-      return undefined;
-    for (const other of counted) {
+    const perName = { limit: this.#perAlertnameLimit };
+    if (counted === undefined || counted.admits(perName, fingerprint, holder)) return undefined;
+    for (const other of counted.keys()) {
       if (isResolved(this.#alerts.get(other) as StoredAlert, nowMs)) counted.delete(other);
     }
-    return counted.size < this.#perAlertnameLimit ? undefined : 'alertname';
+    return counted.admits(perName, fingerprint, holder) ? undefined : 'alertname';
   }
 
   /** Merges a report into the stored alert. Unchanged parts are shared, so a renewal leaves little garbage behind. */
@@ -56,9 +68,12 @@ export class AlertStore {
       };
     }
     this.#alerts.set(alert.fingerprint, alert);
+    this.#pool.set(alert.fingerprint, alert.holder ?? '', weightOf(alert));
     if (this.#perAlertnameLimit > 0) {
       const name = alert.labels.get('alertname');
-      this.#counted.set(name, (this.#counted.get(name) ?? new Set<string>()).add(alert.fingerprint));
+      const counted = this.#counted.get(name) ?? new FairPool();
+      counted.set(alert.fingerprint, alert.holder ?? '');
+      this.#counted.set(name, counted);
     }
     return alert;
   }
@@ -78,8 +93,10 @@ export class AlertStore {
 
   delete({ fingerprint, labels }: StoredAlert): void {
     this.#alerts.delete(fingerprint);
+    this.#pool.delete(fingerprint);
     const name = labels.get('alertname');
     const counted = this.#counted.get(name);
-    if (counted?.delete(fingerprint) === true && counted.size === 0) this.#counted.delete(name);
+    counted?.delete(fingerprint);
+    if (counted?.used === 0) this.#counted.delete(name);
   }
 }

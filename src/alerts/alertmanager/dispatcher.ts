@@ -5,6 +5,7 @@
  * leader, built from that log and the replicated alerts, neither repeats nor loses a notification.
  */
 
+import type { OnRefusal } from '../../lib/base/index.ts';
 import type { Labels } from '../../lib/model/index.ts';
 import { AggregationGroup, groupId, groupKey } from './aggregation_group.ts';
 import { compareAlerts, isResolved, type StoredAlert } from './alert.ts';
@@ -18,6 +19,7 @@ import {
   type NotifyRequest,
   warning,
 } from './effects.ts';
+import { GroupTable, groupsMax } from './group_table.ts';
 import { InheritedIntents } from './inherited_intents.ts';
 import { type LoggedIntegration, withLogKeys } from './log_slots.ts';
 import type { AlertmanagerMetrics } from './metrics.ts';
@@ -66,10 +68,10 @@ export interface DispatcherOptions {
   /** Without a quorum: notify anyway (a duplicate is better than a loss), or hold notifications back. */
   readonly onQuorumLoss: 'notify' | 'hold';
   readonly metrics?: AlertmanagerMetrics;
+  readonly onRefusal?: OnRefusal | undefined;
 }
 
 export const defaultStartDelayMs = 5_000;
-const groupsMax = 50_000;
 /** Resolved alerts stay in the store this long, for inhibition and merging. */
 const resolvedRetentionMs = 15 * 60_000;
 const gcIntervalMs = 60_000;
@@ -98,7 +100,7 @@ export class Dispatcher {
   #silences: readonly Silence[];
   #integrations: ReadonlyMap<string, readonly Integration[]>;
   readonly #alerts: AlertStore;
-  #groups = new Map<string, AggregationGroup>();
+  #groups = new GroupTable();
   readonly #inFlight = new Map<string, InFlight>();
   /** Keys of `#inFlight` by integration and group: one at a time. */
   readonly #running = new Map<string, string>();
@@ -152,10 +154,6 @@ export class Dispatcher {
 
   get muting(): Muting {
     return this.#muting;
-  }
-
-  get silences(): readonly Silence[] {
-    return this.#silences;
   }
 
   get alerts(): readonly StoredAlert[] {
@@ -218,6 +216,7 @@ export class Dispatcher {
       if (limit === undefined) alerts.push(this.#accept(report, nowMs, effects));
       else {
         (limit === 'total' ? metrics?.limited : metrics?.limitedByName)?.inc();
+        this.#options.onRefusal?.(limit === 'total' ? 'alerts' : 'alerts_per_name', report.holder ?? '');
         const fields = { limit, alert: report.labels.get('alertname') };
         if (effects.length === 1) effects.push(warning('alert refused: too many alerts', fields));
       }
@@ -266,14 +265,14 @@ export class Dispatcher {
       existing.alerts.set(alert.fingerprint, alert);
       return [];
     }
-    if (this.#groups.size >= groupsMax) {
+    const group = new AggregationGroup(route, labels, 0);
+    if (!this.#groups.add(group, alert.holder)) {
+      this.#options.onRefusal?.('alert_groups', alert.holder ?? '');
       this.#options.metrics?.limited.inc();
       return [warning('alert refused: too many aggregation groups', { groupsMax })];
     }
-    const group = new AggregationGroup(route, labels, 0);
     group.alerts.set(alert.fingerprint, alert);
     group.nextFlushMs = this.#firstFlushMs(group, alert, nowMs);
-    this.#groups.set(group.id, group);
     this.#options.metrics?.groups.set(this.#groups.size);
     return [];
   }
@@ -573,7 +572,7 @@ export class Dispatcher {
     this.#root = new RouteNode(config.route);
     this.#muting = new Muting(config, this.#silences);
     this.#integrations = integrationsByReceiver(config);
-    this.#groups = new Map();
+    this.#groups = new GroupTable();
     const effects: DispatcherEffect[] = [];
     for (const alert of this.#alerts.values()) {
       this.#muting.inhibitor.put(alert);

@@ -34,7 +34,7 @@ export {
 export { fingerprint } from './fingerprint.ts';
 export { parseMatcher } from './matcher_text.ts';
 export { compileMatchers } from './matchers.ts';
-export { type AlertmanagerMetrics, createAlertmanagerMetrics } from './metrics.ts';
+export { type AlertmanagerMetrics, createAlertmanagerMetrics, registerStateMetrics } from './metrics.ts';
 export {
   entryRetentionMs,
   type IntegrationKey,
@@ -71,10 +71,12 @@ export {
 } from './silence.ts';
 export { inTimeInterval } from './time_interval.ts';
 export {
+  type AlertCounts,
   type AlertFilter,
   type AlertGroupView,
   alertGroupsView,
   alertsView,
+  countAlerts,
   type GettableAlert,
   type GettableSilence,
   receiversView,

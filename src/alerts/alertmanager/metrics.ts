@@ -98,3 +98,31 @@ function alertMetrics(
     }),
   };
 }
+
+/** Each source returns the count of each state. */
+export function registerStateMetrics(
+  registry: Registry,
+  sources: Record<'alerts' | 'silences', () => Promise<Record<string, number>>>,
+): void {
+  const gauges = [
+    [
+      'alertmanager_alerts',
+      'Alerts by state, on the node that sends notifications; 0 on the others.',
+      sources.alerts,
+    ],
+    ['alertmanager_silences', 'Silences by state.', sources.silences],
+  ] as const;
+  for (const [name, help, count] of gauges) {
+    new Gauge({
+      name,
+      help,
+      labelNames: ['state'],
+      registers: [registry],
+      async collect() {
+        // A busy or stopping dispatcher must not fail the scrape; the last counts stay.
+        const counts = await count().catch((): Record<string, number> => ({}));
+        for (const [state, value] of Object.entries(counts)) this.set({ state }, value);
+      },
+    });
+  }
+}

@@ -23,6 +23,8 @@ export interface Silence {
   readonly comment: string;
   /** Absent in silences stored by 0.1.0. */
   readonly annotations?: Readonly<Record<string, string>>;
+  /** The user or tenant whose share of the limits it uses. */
+  readonly holder?: string | undefined;
 }
 
 export type SilenceState = 'pending' | 'active' | 'expired';
@@ -61,24 +63,41 @@ function compileSilenceMatcher(matcher: SilenceMatcher): Matcher {
   return Matcher.createSingleLine(silenceMatchType(matcher), matcher.name, matcher.value);
 }
 
+const compiled = new WeakMap<Silence, readonly Matcher[]>();
+
+function matchersOf(silence: Silence): readonly Matcher[] {
+  if (!compiled.has(silence)) compiled.set(silence, silence.matchers.map(compileSilenceMatcher));
+  return compiled.get(silence) as Matcher[];
+}
+
 /** Finds the silences that mute a label set. */
 export class Silencer {
-  readonly #compiled: readonly { readonly silence: Silence; readonly matchers: readonly Matcher[] }[];
+  readonly #silences: readonly Silence[];
+  /** Positions in `#silences`, by a label pair that the silence requires, or by '' if it requires none. */
+  readonly #byPair: ReadonlyMap<string, readonly number[]>;
 
   constructor(silences: readonly Silence[]) {
-    this.#compiled = silences.map((silence) => ({
-      silence,
-      matchers: silence.matchers.map(compileSilenceMatcher),
-    }));
+    this.#silences = silences;
+    this.#byPair = Map.groupBy(silences.keys(), (at) => {
+      const pair = silences[at]?.matchers.find(
+        ({ isEqual, isRegex, value }) => isEqual && !isRegex && value !== '',
+      );
+      return pair === undefined ? '' : `${pair.name}\0${pair.value}`;
+    });
   }
 
   /** Ids of the active silences that match. */
   silencedBy(labels: Labels, nowMs: number): string[] {
-    const ids: string[] = [];
-    for (const { silence, matchers } of this.#compiled) {
-      if (silenceState(silence, nowMs) === 'active' && matchesAll(matchers, labels)) ids.push(silence.id);
-    }
-    return ids;
+    if (this.#silences.length === 0) return [];
+    const pairs = ['', ...Array.from(labels, ([name, value]) => `${name}\0${value}`)];
+    return pairs
+      .flatMap((pair) => this.#byPair.get(pair) ?? [])
+      .sort((a, b) => a - b)
+      .map((at) => this.#silences[at] as Silence)
+      .filter(
+        (silence) => silenceState(silence, nowMs) === 'active' && matchesAll(matchersOf(silence), labels),
+      )
+      .map(({ id }) => id);
   }
 }
 
@@ -135,11 +154,11 @@ function withinSize(silence: Silence, bytesMax: number): Silence {
 
 /** Creates or edits a silence. Throws BadSilenceError, SilenceNotFoundError. */
 export function putSilence(
-  existing: ReadonlyMap<string, Silence>,
+  existing: Pick<Map<string, Silence>, 'get'>,
   request: SilenceRequest,
   nowMs: number,
   newId: () => string,
-  { countMax, sizeBytesMax }: SilenceLimits = defaultSilenceLimits,
+  { sizeBytesMax }: SilenceLimits = defaultSilenceLimits,
 ): SilenceChange {
   checkRequest(request, nowMs);
   const before = request.id === '' ? undefined : existing.get(request.id);
@@ -147,9 +166,6 @@ export function putSilence(
   if (before !== undefined && sameScope(before, request, nowMs)) {
     const { startsAtMs } = silenceState(before, nowMs) === 'active' ? before : request;
     return { id: before.id, put: [withinSize({ ...request, startsAtMs, updatedAtMs: nowMs }, sizeBytesMax)] };
-  }
-  if (countMax > 0 && existing.size >= countMax) {
-    throw new BadSilenceError(`exceeded maximum number of silences: ${existing.size} (limit: ${countMax})`);
   }
   const id = newId();
   const startsAtMs = Math.max(request.startsAtMs, nowMs);
@@ -160,7 +176,7 @@ export function putSilence(
 
 /** Ends a silence now. Throws SilenceNotFoundError, BadSilenceError. */
 export function expireSilence(
-  existing: ReadonlyMap<string, Silence>,
+  existing: Pick<Map<string, Silence>, 'get'>,
   id: string,
   nowMs: number,
 ): SilenceChange {

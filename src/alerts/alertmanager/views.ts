@@ -2,6 +2,8 @@
  * The Alertmanager API v2 as pure functions from the dispatcher's state to JSON values: alerts, groups,
  * silences, receivers, status. The HTTP plugin parses parameters and serves the results.
  */
+
+import type { Steps } from '../../lib/base/index.ts';
 import { compareBytes, type Labels, type Matcher, matchesAll } from '../../lib/model/index.ts';
 import type { AggregationGroup } from './aggregation_group.ts';
 import { compareAlerts, compareLabelSets, isResolved, type StoredAlert } from './alert.ts';
@@ -121,6 +123,17 @@ export function alertsView(dispatcher: Dispatcher, filter: AlertFilter, nowMs: n
     if (wanted(alert, status, filter, nowMs)) views.push(alertView(alert, status, receivers));
   }
   return views.sort((a, b) => compareBytes(a.fingerprint, b.fingerprint));
+}
+
+export type AlertCounts = Record<AlertStatusView['state'], number>;
+
+export function* countAlerts(dispatcher: Dispatcher, nowMs: number): Steps<AlertCounts> {
+  const counts = { active: 0, suppressed: 0, unprocessed: 0 };
+  for (const alert of dispatcher.alerts) {
+    if (!isResolved(alert, nowMs)) counts[statusOf(dispatcher, alert.labels, [], nowMs).state]++;
+    yield;
+  }
+  return counts;
 }
 
 function compareGroups(a: AggregationGroup, b: AggregationGroup): number {

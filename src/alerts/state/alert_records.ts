@@ -28,6 +28,8 @@ type AlertRecord = readonly [
   updatedAtMs: number,
   timeout: boolean,
   generatorUrl: string,
+  /** The Raft state machine reads this position when it evicts. */
+  holder?: string,
 ];
 
 interface Saved {
@@ -62,7 +64,7 @@ export class AlertRecords {
   restore(entries: Pick<KeyedEntries, 'entries'>, nowMs: number): StoredAlert[] {
     this.#saved.clear();
     return [...entries.entries()].map((entry) => {
-      const [ending, flat, annotations, startsAtMs, endsAtMs, updatedAtMs, timeout, generatorUrl] =
+      const [ending, flat, annotations, startsAtMs, endsAtMs, updatedAtMs, timeout, generatorUrl, holder] =
         readJson<AlertRecord>(entry);
       const labels = Labels.fromSortedFlat(flat);
       const alert = {
@@ -74,6 +76,7 @@ export class AlertRecords {
         updatedAtMs,
         timeout,
         generatorUrl,
+        ...(holder !== undefined && { holder }),
       };
       this.#saved.set(entry.key, { alert, ending });
       // The previous leader's clock may have been ahead.
@@ -101,6 +104,7 @@ export class AlertRecords {
         updatedAtMs,
         timeout,
         generatorUrl,
+        ...(alert.holder === undefined ? ([] as const) : ([alert.holder] as const)),
       ];
       updates.push(putJson('alert', alert.fingerprint, record, neverMs));
     }

@@ -1,8 +1,9 @@
 /** Silences in the Raft state: read on any node, changed by a proposal. */
 import { randomUUID } from 'node:crypto';
-import type { ClusterNode } from '../../cluster/index.ts';
-import { type Clock, CodedError } from '../../lib/base/index.ts';
+import { type ClusterNode, type KeyedEntry, spaceLimits } from '../../cluster/index.ts';
+import { type Clock, CodedError, FairPool, type OnRefusal } from '../../lib/base/index.ts';
 import {
+  BadSilenceError,
   defaultSilenceLimits,
   expireSilence,
   parsePostedSilence,
@@ -19,45 +20,91 @@ const formatVersion = 1;
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
+/** A Raft command holds 1 MiB. */
+const entryBytesMax = 1_000_000;
+const totalBytes = { limit: 8 * 1024 * 1024 };
+
+function decode({ key, payload }: KeyedEntry): Silence {
+  const { version, silence } = JSON.parse(decoder.decode(payload)) as { version: number; silence: Silence };
+  if (version === formatVersion) return silence;
+  throw new CodedError('silence_format', `silence ${key} has format version ${version}`);
+}
+
 export class SilenceStore {
   readonly #cluster: Pick<ClusterNode, 'keyed' | 'propose'>;
   readonly #clock: Clock;
   readonly #limits: SilenceLimits;
+  readonly #onRefusal: OnRefusal | undefined;
+  /** Decoded once, when they change. */
+  readonly #silences = new Map<string, Silence>();
+  /** These also count the silences that this node is committing. */
+  readonly #count = new FairPool<string>();
+  readonly #bytes = new FairPool<string>();
+  #mark: object | undefined;
 
   constructor(
     cluster: Pick<ClusterNode, 'keyed' | 'propose'>,
     clock: Clock,
     limits: SilenceLimits = defaultSilenceLimits,
+    onRefusal?: OnRefusal,
   ) {
+    this.#onRefusal = onRefusal;
     this.#limits = limits;
     this.#cluster = cluster;
     this.#clock = clock;
   }
 
   all(): readonly Silence[] {
-    return [...this.#byId().values()];
+    this.#catchUp();
+    return [...this.#silences.values()].filter((silence) => this.#isRetained(silence));
   }
 
-  #byId(): Map<string, Silence> {
-    const silences = new Map<string, Silence>();
-    for (const { key, payload } of this.#cluster.keyed('silence').entries()) {
-      const { version, silence } = JSON.parse(decoder.decode(payload)) as {
-        version: number;
-        silence: Silence;
-      };
-      if (version !== formatVersion) {
-        throw new CodedError('silence_format', `silence ${key} has format version ${version}`);
-      }
-      if (!silenceForgettable(silence, this.#clock.nowMs(), this.#limits.retentionMs))
-        silences.set(key, silence);
+  get(id: string): Silence | undefined {
+    this.#catchUp();
+    const silence = this.#silences.get(id);
+    return silence && this.#isRetained(silence) ? silence : undefined;
+  }
+
+  counts(): Record<string, number> {
+    const counts = { active: 0, pending: 0, expired: 0 };
+    const nowMs = this.#clock.nowMs();
+    for (const silence of this.all()) counts[silenceState(silence, nowMs)]++;
+    return counts;
+  }
+
+  #isRetained(silence: Silence): boolean {
+    return !silenceForgettable(silence, this.#clock.nowMs(), this.#limits.retentionMs);
+  }
+
+  #catchUp(): void {
+    const space = this.#cluster.keyed('silence');
+    const changes = space.changesSince?.(this.#mark);
+    const ids =
+      changes?.keys ?? new Set([...this.#silences.keys(), ...Array.from(space.entries(), ({ key }) => key)]);
+    for (const id of ids) this.#read(id);
+    this.#mark = changes?.mark;
+  }
+
+  #read(id: string): void {
+    const entry = this.#cluster.keyed('silence').get(id);
+    const silence = entry && decode(entry);
+    if (entry === undefined || silence === undefined || !this.#isRetained(silence)) {
+      for (const index of [this.#silences, this.#count, this.#bytes]) index.delete(id);
+    } else {
+      this.#silences.set(id, silence);
+      this.#hold(entry, silence.holder);
     }
-    return silences;
+  }
+
+  #hold({ key, payload }: KeyedEntry, holder = ''): void {
+    this.#count.set(key, holder);
+    this.#bytes.set(key, holder, payload.length);
   }
 
   /** A new silence, or an edit of an old one. Rejects with BadSilenceError, SilenceNotFoundError, ProposalError. */
-  async put(posted: unknown): Promise<string> {
-    const request = parsePostedSilence(posted);
-    return this.#commit(putSilence(this.#byId(), request, this.#clock.nowMs(), randomUUID, this.#limits));
+  async put(posted: unknown, holder?: string): Promise<string> {
+    const request = { ...parsePostedSilence(posted), holder };
+    return this.#commitWithinLimits(putSilence(this, request, this.#clock.nowMs(), randomUUID, this.#limits));
   }
 
   /** Adds an entry of `all` from a backup under its old ID, unless that is known. Rejects like `put`. */
@@ -69,29 +116,63 @@ export class SilenceStore {
     const wasNeverActive = request.endsAtMs <= request.startsAtMs;
     if (wasNeverActive || silenceForgettable(silence, nowMs, this.#limits.retentionMs)) return 'expired';
     const { put } = putSilence(
-      this.#byId(),
-      { ...request, id: '' },
+      this,
+      { ...request, id: '', holder: silence.holder },
       request.startsAtMs,
       () => id,
       this.#limits,
     );
-    await this.#commit({ id, put: put.map((one) => ({ ...one, updatedAtMs: silence.updatedAtMs })) });
+    await this.#commitWithinLimits({
+      id,
+      put: put.map((one) => ({ ...one, updatedAtMs: silence.updatedAtMs })),
+    });
     return 'added';
   }
 
   /** One that has expired already stays as it is. Rejects with SilenceNotFoundError, ProposalError. */
   async expire(id: string): Promise<void> {
-    const known = this.#byId().get(id);
+    const known = this.get(id);
     if (known !== undefined && silenceState(known, this.#clock.nowMs()) === 'expired') return;
-    await this.#commit(expireSilence(this.#byId(), id, this.#clock.nowMs()));
+    await this.#commit(expireSilence(this, id, this.#clock.nowMs()));
+  }
+
+  #entryOf(silence: Silence): KeyedEntry {
+    const payload = encoder.encode(JSON.stringify({ version: formatVersion, silence }));
+    return { key: silence.id, payload, expiresAtMs: silence.endsAtMs + this.#limits.retentionMs };
+  }
+
+  #refusalOf({ key, payload }: KeyedEntry, holder: string): string | undefined {
+    const ceiling = spaceLimits.silence.entries;
+    const limit = Math.min(this.#limits.countMax || ceiling, ceiling);
+    if (!this.#count.admits({ limit, ceiling }, key, holder))
+      return `exceeded maximum number of silences: ${this.#count.used} (limit: ${limit})`;
+    if (this.#bytes.admits(totalBytes, key, holder, payload.length)) return undefined;
+    return `exceeded maximum size of all silences: ${this.#bytes.used + payload.length} bytes (limit: ${totalBytes.limit} bytes)`;
+  }
+
+  async #commitWithinLimits(change: SilenceChange): Promise<string> {
+    const silence = change.put[0] as Silence;
+    const [entry, holder = ''] = [this.#entryOf(silence), silence.holder];
+    if (entry.payload.length > entryBytesMax)
+      throw new BadSilenceError(
+        `silence exceeded maximum size: ${entry.payload.length} bytes (limit: ${entryBytesMax} bytes)`,
+      );
+    this.#catchUp();
+    // Raft removes a silence some time after its retention has ended.
+    if (this.#refusalOf(entry, holder) !== undefined)
+      for (const old of this.#silences.values()) if (!this.#isRetained(old)) this.#read(old.id);
+    const refusal = this.#refusalOf(entry, holder);
+    if (refusal !== undefined) {
+      this.#onRefusal?.('silences', holder);
+      throw new BadSilenceError(refusal);
+    }
+    this.#hold(entry, holder);
+    return this.#commit(change).finally(() => this.#read(change.id));
   }
 
   async #commit({ id, put }: SilenceChange): Promise<string> {
-    for (const silence of put) {
-      const payload = encoder.encode(JSON.stringify({ version: formatVersion, silence }));
-      const entry = { key: silence.id, payload, expiresAtMs: silence.endsAtMs + this.#limits.retentionMs };
-      await this.#cluster.propose({ kind: 'setSilence', entry });
-    }
+    for (const silence of put)
+      await this.#cluster.propose({ kind: 'setSilence', entry: this.#entryOf(silence) });
     return id;
   }
 }

@@ -8,6 +8,7 @@ import { previewPolicy } from '../check_policy.ts';
 import type { Cli } from '../command.ts';
 import { withCluster } from '../history_options.ts';
 import { addNames, httpConfigOption, type QueriedNodeValues, urlOption } from '../options.ts';
+import { warnOfPolicy } from '../policy_warnings.ts';
 
 const checkDescriptions: Readonly<Record<CheckKind, string>> = {
   config: 'Check prometheus.yml files, and the rule files that they name',
@@ -58,6 +59,8 @@ export function register(program: Command, cli: Cli, run: typeof runCheck = runC
         };
         const exitCode = await run(kind, files, options, cli);
         cli.setExitCode(exitCode);
+        if (kind === 'policy' && exitCode === 0)
+          for (const file of files) await warnOfPolicy(file, values, cli);
         const { url } = values;
         if (exitCode !== 0 || url === undefined) return;
         await withCluster({ ...values, url }, cli, async (client, progress) => {

@@ -1,4 +1,6 @@
-/** The keyed entries of one space, bounded by count and size. The entries written longest ago are evicted first. */
+/** The keyed entries of one space, bounded by count and size. */
+
+import { FairPool } from '../../lib/base/index.ts';
 import type { EntrySpace, KeyedEntry } from './commands.ts';
 
 const mebibyte = 1024 * 1024;
@@ -25,12 +27,49 @@ export const spaceLimits: Readonly<Record<EntrySpace, { entries: number; bytes?:
 
 const sizeOf = ({ key, payload }: KeyedEntry): number => key.length + payload.length;
 
+/** For the spaces that users can fill: the fields of the JSON payload, or of the JSON key, that name an entry's holder. */
+const holderFields: Partial<
+  Record<EntrySpace, { of: 'payload' | 'key'; fields: readonly (string | number)[] }>
+> = {
+  notification: { of: 'key', fields: [0] },
+  alert: { of: 'payload', fields: [8] },
+  history: { of: 'payload', fields: ['receiver'] },
+  session: { of: 'payload', fields: ['identity'] },
+  // With the outcome, so that failed requests do not push out the same user's changes.
+  audit: { of: 'payload', fields: ['user', 'outcome'] },
+};
+
+const decoder = new TextDecoder();
+
+export function holderOfEntry(space: EntrySpace, { key, payload }: KeyedEntry): string {
+  const { of, fields = [] } = holderFields[space] ?? {};
+  try {
+    const value = JSON.parse(of === 'key' ? key : decoder.decode(payload));
+    return JSON.stringify(fields.map((field) => value[field]));
+  } catch {
+    // The state machine must accept any entry.
+    return '';
+  }
+}
+
+export interface EntryChanges {
+  /** The keys that were put or removed. Undefined if they are not known, so that the caller must read all entries. */
+  readonly keys: Iterable<string> | undefined;
+  /** For the next call. */
+  readonly mark: object;
+}
+
 export class BoundedSpace {
+  readonly #space: EntrySpace;
   readonly #limits: (typeof spaceLimits)[EntrySpace];
   readonly #entries = new Map<string, KeyedEntry>();
   #bytes = 0;
+  /** Built at the first eviction, since most spaces never fill up. */
+  #holders: FairPool<string> | undefined;
+  #changed: Set<string> | undefined;
 
   constructor(space: EntrySpace) {
+    this.#space = space;
     this.#limits = spaceLimits[space];
   }
 
@@ -47,19 +86,49 @@ export class BoundedSpace {
     return this.#entries.values();
   }
 
-  put(entry: KeyedEntry): void {
+  /** Serves one reader: each call ends the previous mark. */
+  changesSince(mark: object | undefined): EntryChanges {
+    const keys = mark === this.#changed ? this.#changed : undefined;
+    this.#changed = new Set();
+    return { keys, mark: this.#changed };
+  }
+
+  /** `isFair`: evict from the largest holder, as all members do from cluster version 0.4. */
+  put(entry: KeyedEntry, isFair = false): void {
     const { entries, bytes = Number.POSITIVE_INFINITY } = this.#limits;
     this.delete(entry.key);
     while (this.size >= entries || this.#bytes + sizeOf(entry) > bytes) {
-      const evicted = this.#nextToEvict();
+      const evicted =
+        isFair && this.#space in holderFields ? this.#oldestOfLargest() : this.#nextToEvict()?.key;
       if (evicted === undefined) break;
-      this.delete(evicted.key);
+      this.delete(evicted);
     }
     this.#entries.set(entry.key, entry);
     this.#bytes += sizeOf(entry);
+    this.#hold(entry);
+    this.#noteChange(entry.key);
   }
 
-  /** The spaces of release 0.1.0, which have no size limit, evict the entry that expires first. */
+  #oldestOfLargest(): string | undefined {
+    if (this.#holders === undefined) {
+      this.#holders = new FairPool();
+      for (const entry of this.values()) this.#hold(entry);
+    }
+    return this.#holders.nextToEvict();
+  }
+
+  /** An entry weighs the larger of its shares of the two limits. */
+  #hold(entry: KeyedEntry): void {
+    const { entries, bytes } = this.#limits;
+    const weight = bytes === undefined ? 1 : Math.max(sizeOf(entry), Math.floor(bytes / entries));
+    this.#holders?.set(entry.key, holderOfEntry(this.#space, entry), weight);
+  }
+
+  #noteChange(key: string): void {
+    if ((this.#changed?.add(key).size ?? 0) > this.#limits.entries) this.#changed = undefined;
+  }
+
+  /** The entry written longest ago. The spaces of release 0.1.0, which have no size limit, evict the entry that expires first. */
   #nextToEvict(): KeyedEntry | undefined {
     if (this.#limits.bytes !== undefined) return this.values().next().value;
     let first: KeyedEntry | undefined;
@@ -74,10 +143,14 @@ export class BoundedSpace {
     if (entry === undefined) return;
     this.#entries.delete(key);
     this.#bytes -= sizeOf(entry);
+    this.#holders?.delete(key);
+    this.#noteChange(key);
   }
 
   clear(): void {
     this.#entries.clear();
+    this.#holders = undefined;
+    this.#changed = undefined;
     this.#bytes = 0;
   }
 }

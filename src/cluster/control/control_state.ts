@@ -8,8 +8,8 @@ import { ByteReader, ByteWriter } from '../../lib/base/index.ts';
 import { ClusterFormatError } from '../../lib/rpc/index.ts';
 import { dataNodes, type ShardEntry, type ShardTable } from '../ring/shard_table.ts';
 import { changeSync, withLastLeave, withoutDisk, withoutPower } from '../ring/sync_set.ts';
-import { BoundedSpace, spaceLimits } from './bounded_space.ts';
-import { oldestVersion } from './cluster_version.ts';
+import { BoundedSpace, type EntryChanges, spaceLimits } from './bounded_space.ts';
+import { clusterVersions, oldestVersion } from './cluster_version.ts';
 import {
   type ControlCommand,
   type EntrySpace,
@@ -70,6 +70,10 @@ export class ControlState {
 
   entries(space: EntrySpace): IterableIterator<KeyedEntry> {
     return this.#spaces[space].values();
+  }
+
+  changesSince(space: EntrySpace, mark: object | undefined): EntryChanges {
+    return this.#spaces[space].changesSince(mark);
   }
 
   /** Returns what the command changed. */
@@ -203,7 +207,7 @@ export class ControlState {
   }
 
   #put(space: EntrySpace, entry: KeyedEntry): readonly ControlChange[] {
-    this.#spaces[space].put(entry);
+    this.#spaces[space].put(entry, this.version >= clusterVersions['0.4']);
     return [space];
   }
 
@@ -213,7 +217,7 @@ export class ControlState {
   }: Extract<ControlCommand, { kind: 'updateEntries' }>): readonly ControlChange[] {
     if (fence !== undefined && this.table?.shards[fence.shard]?.epoch !== fence.epoch) return [];
     for (const update of updates) {
-      if ('put' in update) this.#spaces[update.space].put(update.put);
+      if ('put' in update) this.#put(update.space, update.put);
       else this.#spaces[update.space].delete(update.remove);
     }
     return updates.map(({ space }) => space);

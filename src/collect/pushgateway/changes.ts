@@ -13,6 +13,8 @@ interface Push {
   /** 0 means no expiry. */
   readonly ttlMs: number;
   readonly limits: PushLimits;
+  /** As in the group, for the leader's queue. */
+  readonly holder?: string | undefined;
 }
 
 /** Adds a group from a backup with its old times, unless the group exists. */
@@ -94,5 +96,10 @@ function updated(old: Group, pushed: Group, kind: Push['kind'], nowMs: number): 
   const names = new Set(pushed.families.map(({ name }) => name));
   const kept = kind === 'merge' ? old.families.filter(({ name }) => !names.has(name)) : [];
   const added = pushed.families.filter(({ metrics }) => metrics.length > 0);
-  return { ...old, pushedMs, families: [...kept, ...added.map((family) => ({ ...family, pushedMs }))] };
+  return {
+    ...old,
+    holder: pushed.holder,
+    pushedMs,
+    families: [...kept, ...added.map((family) => ({ ...family, pushedMs }))],
+  };
 }

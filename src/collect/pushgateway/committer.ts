@@ -9,7 +9,7 @@ import {
   ProposalError,
   proposalErrorCodes,
 } from '../../cluster/index.ts';
-import type { Clock, Logger } from '../../lib/base/index.ts';
+import { type Clock, FairPool, type Logger } from '../../lib/base/index.ts';
 import { type Change, type Decision, decide, neverMs, removeGroups } from './changes.ts';
 import { decodeGroup } from './group.ts';
 import { GroupIndex } from './group_index.ts';
@@ -43,6 +43,7 @@ export class Committer {
   readonly #clock: Clock;
   readonly #log: Logger;
   readonly #waiting: Waiting[] = [];
+  readonly #holders = new FairPool<object>();
   #current: { readonly term: number; readonly index: GroupIndex } | undefined;
   #isRunning = false;
   #nextSweepMs = 0;
@@ -55,10 +56,12 @@ export class Committer {
 
   /** The change is proposed in `term` or never, so that a delayed message cannot undo later changes. */
   async submit(change: Change, term: number): Promise<Outcome> {
-    if (!this.#leadsIn(term) || this.#waiting.length >= waitingMax) return { kind: 'retry' };
+    const [place, holder = ''] = [{}, 'holder' in change ? change.holder : ''];
+    if (!this.#leadsIn(term) || !this.#holders.take({ limit: waitingMax }, place, holder))
+      return { kind: 'retry' };
     const outcome = new Promise<Outcome>((resolve) => this.#waiting.push({ change, term, resolve }));
     if (!this.#isRunning) void this.#drain();
-    return outcome;
+    return outcome.finally(() => this.#holders.delete(place));
   }
 
   #leadsIn(term: number): boolean {

@@ -33,18 +33,19 @@ interface PushRequest {
   readonly contentType: string;
   readonly encoding: string;
   readonly ttl: string | undefined;
+  readonly holder?: string | undefined;
 }
 
 const commitDeadlineMs = 15_000;
 const retryMs = 100;
 
 /** Parsing and rendering need much memory, so only two of each run at a time. */
-function limiter(waitingMax: number): <T>(run: () => Promise<T>) => Promise<T> {
+function limiter(waitingMax: number): <T>(run: () => Promise<T>, holder?: string) => Promise<T> {
   const whenFull = (): Error => new PushError(503, 'too many concurrent requests, try again later');
   const gate = new Gate({ max: 2, waitingMax, whenFull });
-  return async (run) => {
-    if (!gate.tryEnter()) await gate.enter(new AbortController().signal);
-    return run().finally(() => gate.leave());
+  return async (run, holder) => {
+    if (!gate.tryEnter(holder)) await gate.enter(new AbortController().signal, holder);
+    return run().finally(() => gate.leave(holder));
   };
 }
 
@@ -56,8 +57,8 @@ function parseTtl(text: string): number {
   }
 }
 
-const encodePush = (labels: LabelPairs, families: StoredFamily[]): string =>
-  encodeGroup({ labels, families, pushedMs: 0, failedMs: 0 }).toString('base64');
+const encodePush = (labels: LabelPairs, families: StoredFamily[], { holder }: PushRequest): string =>
+  encodeGroup({ labels, families, pushedMs: 0, failedMs: 0, holder }).toString('base64');
 
 /** The request methods reject with PushError. */
 export class Gateway {
@@ -76,14 +77,14 @@ export class Gateway {
   async push(request: PushRequest): Promise<void> {
     const labels = parseGroupingKey(request.path);
     const ttlMs = request.ttl === undefined ? this.#deps.ttlMs : parseTtl(request.ttl);
-    const settings = { ttlMs, limits: this.#deps.limits };
+    const settings = { ttlMs, limits: this.#deps.limits, holder: request.holder };
     try {
-      const group = await this.#parsing(() => this.#parse(request, labels));
+      const group = await this.#parsing(() => this.#parse(request, labels), request.holder);
       await this.#commit({ kind: request.isReplace ? 'replace' : 'merge', group, ...settings });
     } catch (error) {
       if (error instanceof InconsistentPush) {
         // The client needs the reason for the refusal, even if the failure cannot be recorded.
-        await this.#commit({ kind: 'fail', group: encodePush(labels, []), ...settings }).catch(
+        await this.#commit({ kind: 'fail', group: encodePush(labels, [], request), ...settings }).catch(
           () => undefined,
         );
       }
@@ -96,7 +97,7 @@ export class Gateway {
     const body = await decompress(request.body, request.encoding, this.#deps.bodyBytesMax, pace);
     const parse = isDelimitedProtobuf(request.contentType) ? parseProtobuf : parseText;
     const parsed = await runSteps(pace, parse(body));
-    return encodePush(labels, await runSteps(pace, validateFamilies(parsed, labels)));
+    return encodePush(labels, await runSteps(pace, validateFamilies(parsed, labels)), request);
   }
 
   async delete(path: string): Promise<void> {

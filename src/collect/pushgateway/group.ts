@@ -39,6 +39,8 @@ export interface Group {
   /** 0 means never. */
   readonly pushedMs: number;
   readonly failedMs: number;
+  /** The user or tenant of the last push. */
+  readonly holder?: string | undefined;
 }
 
 export const pushTimeName = 'push_time_seconds';

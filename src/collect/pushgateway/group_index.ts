@@ -1,5 +1,6 @@
 /** The leader's index of all groups. It checks a push against the others in time proportional to the pushed group. */
 import { type KeyedEntry, spaceLimits } from '../../cluster/index.ts';
+import { FairPool, type PoolLimits } from '../../lib/base/index.ts';
 import { quoteGo } from '../../lib/model/index.ts';
 import { InconsistentPush, PushError } from './errors.ts';
 import {
@@ -23,7 +24,12 @@ export interface PushLimits {
 const resources = ['groups', 'series', 'storedBytes', 'exposedBytes'] as const;
 type Usage = Record<(typeof resources)[number], number>;
 
-const byteLimits = { storedBytes: spaceLimits.push.bytes ?? 0, exposedBytes: 64 * 1024 * 1024 };
+const poolLimits = ({ groups, series }: PushLimits): Record<keyof Usage, PoolLimits> => ({
+  groups: { limit: groups, ceiling: spaceLimits.push.entries },
+  series: { limit: series },
+  storedBytes: { limit: spaceLimits.push.bytes ?? 0, ceiling: spaceLimits.push.bytes ?? 0 },
+  exposedBytes: { limit: 64 * 1024 * 1024 },
+});
 const limitNames: Record<keyof Usage, string> = {
   groups: 'groups (--pushgateway.max-groups)',
   series: 'series (--pushgateway.max-series)',
@@ -43,7 +49,12 @@ export class GroupIndex {
   readonly #groups = new Map<string, IndexedGroup>();
   readonly #families = new Map<string, { type: MetricType; groups: number }>();
   readonly #metricKeys = new Set<string>();
-  readonly #usage: Usage = { groups: 0, series: 0, storedBytes: 0, exposedBytes: 0 };
+  readonly #pools: Record<keyof Usage, FairPool<string>> = {
+    groups: new FairPool(),
+    series: new FairPool(),
+    storedBytes: new FairPool(),
+    exposedBytes: new FairPool(),
+  };
 
   get(key: string): KeyedEntry | undefined {
     return this.#groups.get(key)?.entry;
@@ -60,11 +71,13 @@ export class GroupIndex {
     const old = this.#groups.get(entry.key);
     const indexed = yield* this.#describe(entry, group, old);
     yield* this.#checkTypes(indexed, old);
-    if (limits !== undefined) this.#checkLimits(indexed.usage, old?.usage, { ...limits, ...byteLimits });
+    const { holder = '' } = group;
+    if (limits !== undefined) this.#checkLimits(indexed, holder, poolLimits(limits));
     this.remove(entry.key);
     this.#groups.set(entry.key, indexed);
     for (const key of indexed.metricKeys) this.#metricKeys.add(key);
     this.#count(indexed, 1);
+    for (const resource of resources) this.#pools[resource].set(entry.key, holder, indexed.usage[resource]);
   }
 
   /** Returns the group's storage ID, if it existed. */
@@ -74,11 +87,11 @@ export class GroupIndex {
     this.#groups.delete(key);
     for (const metricKey of old.metricKeys) this.#metricKeys.delete(metricKey);
     this.#count(old, -1);
+    for (const resource of resources) this.#pools[resource].delete(key);
     return old.storageId;
   }
 
-  #count({ types, usage }: IndexedGroup, sign: 1 | -1): void {
-    for (const resource of resources) this.#usage[resource] += sign * usage[resource];
+  #count({ types }: IndexedGroup, sign: 1 | -1): void {
     for (const [name, type] of types) {
       const groups = (this.#families.get(name)?.groups ?? 0) + sign;
       if (groups === 0) this.#families.delete(name);
@@ -149,13 +162,16 @@ export class GroupIndex {
   }
 
   /** A push that adds nothing is accepted also after a limit has been lowered. */
-  #checkLimits(usage: Usage, old: Usage | undefined, limits: Usage): void {
+  #checkLimits(
+    { entry, usage }: IndexedGroup,
+    holder: string,
+    limits: Record<keyof Usage, PoolLimits>,
+  ): void {
     for (const resource of resources) {
-      const growth = usage[resource] - (old?.[resource] ?? 0);
-      if (growth <= 0 || this.#usage[resource] + growth <= limits[resource]) continue;
+      if (this.#pools[resource].admits(limits[resource], entry.key, holder, usage[resource])) continue;
       throw new PushError(
         429,
-        `the push would exceed the limit of ${limits[resource]} ${limitNames[resource]}; delete unused groups or set a TTL`,
+        `the push would exceed ${holder === '' ? '' : 'your share of '}the limit of ${limits[resource].limit} ${limitNames[resource]}; delete unused groups or set a TTL`,
       );
     }
   }

@@ -1,41 +1,38 @@
 /** A semaphore with a bounded queue that is fair between callers, and first in, first out for each. */
+import { FairPool } from './fair_pool.ts';
 
 export interface GateOptions {
-  /** Maximum number of holders; 0 means no limit. */
+  /** Maximum number of holders, beyond which only callers with few enter; 0 means no limit. */
   readonly max: number;
-  /** Per caller. All callers together may have `fullQueuesMax` times as many. */
+  /** Beyond this many waiters, the callers with the most are refused. */
   readonly waitingMax: number;
   /** Creates the error for a caller that finds the queue full. */
-  readonly whenFull: () => Error;
+  readonly whenFull: (caller: string) => Error;
 }
-
-const fullQueuesMax = 10;
 
 export class Gate {
   readonly #options: GateOptions;
   /** By caller; the one that was admitted longest ago comes first. */
   readonly #queues = new Map<string, Set<() => void>>();
-  readonly #holders = new Map<string, number>();
-  #inside = 0;
-  #waiting = 0;
+  readonly #holders = new FairPool<string>();
+  readonly #waiting = new FairPool<object>();
 
   constructor(options: GateOptions) {
     this.#options = options;
   }
 
   get inside(): number {
-    return this.#inside;
+    return this.#holders.used;
   }
 
   /** The number of holders and waiters. */
   get size(): number {
-    return this.#inside + this.#waiting;
+    return this.inside + this.#waiting.used;
   }
 
   /** Enters if no waiting is needed, and returns whether it did. */
   tryEnter(caller = ''): boolean {
-    const { max } = this.#options;
-    if (max !== 0 && this.#inside >= max) return false;
+    if (!this.#admits(caller)) return false;
     this.#count(caller, 1);
     return true;
   }
@@ -46,12 +43,14 @@ export class Gate {
     if (this.tryEnter(caller)) return;
     const { waitingMax, whenFull } = this.#options;
     const queue = this.#queues.get(caller) ?? new Set();
-    if (queue.size >= waitingMax || this.#waiting >= waitingMax * fullQueuesMax) throw whenFull();
+    const waiter = {};
+    if (!this.#waiting.take({ limit: waitingMax, reserve: waitingMax }, waiter, caller))
+      throw whenFull(caller);
     await new Promise<void>((resolve, reject) => {
       const dequeue = (): void => {
         signal.removeEventListener('abort', onAbort);
         queue.delete(wake);
-        this.#waiting--;
+        this.#waiting.delete(waiter);
         if (queue.size === 0) this.#queues.delete(caller);
       };
       const wake = (): void => {
@@ -63,29 +62,36 @@ export class Gate {
         reject(signal.reason);
       };
       this.#queues.set(caller, queue.add(wake));
-      this.#waiting++;
       signal.addEventListener('abort', onAbort, { once: true });
     });
   }
 
-  /** Admits the waiting caller with the fewest holders, counting the one that leaves. */
+  /** Admits the waiting callers with the fewest holders. */
   leave(caller = ''): void {
-    const holders = (one: string): number => this.#holders.get(one) ?? 0;
-    let next: string | undefined;
-    for (const one of this.#queues.keys()) if (next === undefined || holders(one) < holders(next)) next = one;
     this.#count(caller, -1);
-    const queue = next === undefined ? undefined : this.#queues.get(next);
-    if (next === undefined || queue === undefined) return;
-    this.#queues.delete(next);
-    this.#queues.set(next, queue);
-    this.#count(next, 1);
-    queue.values().next().value?.();
+    const holders = (one: string): number => this.#holders.sizeOf(one);
+    for (;;) {
+      let next: string | undefined;
+      for (const one of this.#queues.keys())
+        if (next === undefined || holders(one) < holders(next)) next = one;
+      const queue = next === undefined ? undefined : this.#queues.get(next);
+      if (next === undefined || queue === undefined || !this.tryEnter(next)) return;
+      this.#queues.delete(next);
+      this.#queues.set(next, queue);
+      queue.values().next().value?.();
+    }
+  }
+
+  #admits(caller: string): boolean {
+    const { max } = this.#options;
+    return (
+      max === 0 || this.#holders.admits({ limit: max }, caller, caller, this.#holders.sizeOf(caller) + 1)
+    );
   }
 
   #count(caller: string, change: 1 | -1): void {
-    const holders = (this.#holders.get(caller) ?? 0) + change;
-    if (holders > 0) this.#holders.set(caller, holders);
+    const holders = this.#holders.sizeOf(caller) + change;
+    if (holders > 0) this.#holders.set(caller, caller, holders);
     else this.#holders.delete(caller);
-    this.#inside += change;
   }
 }

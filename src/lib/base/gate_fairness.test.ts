@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Gate } from './gate.ts';
 
-test('with 100 of one caller waiting, another caller is admitted next, and has a queue of its own', async () => {
+test('with 100 of one caller waiting, another caller enters at once, and a third is next', async () => {
   const gate = new Gate({ max: 2, waitingMax: 100, whenFull: () => new Error('full') });
   const { signal } = new AbortController();
   const admitted: string[] = [];
@@ -12,6 +12,8 @@ test('with 100 of one caller waiting, another caller is admitted next, and has a
   await assert.rejects(enter('heavy'), /full/);
   void enter('small');
   void enter('other');
+  await new Promise(setImmediate);
+  assert.deepEqual(admitted, ['heavy', 'heavy', 'small']);
   for (const leaving of ['heavy', 'small', 'other']) gate.leave(leaving);
   await new Promise(setImmediate);
   assert.deepEqual(admitted, ['heavy', 'heavy', 'small', 'other', 'heavy']);

@@ -4,6 +4,7 @@ export { ByteFormatError, ByteReader, ByteWriter, concatBytes } from './bytes.ts
 export { type Clock, delay, systemClock, type Timer } from './clock.ts';
 export { ClockSteps, wallOriginMs } from './clock_steps.ts';
 export { CodedError, errorText } from './errors.ts';
+export { FairPool, type PoolLimits } from './fair_pool.ts';
 export { Gate } from './gate.ts';
 export { createLogger, type LogFormat, type Logger, type LogLevel, logLevels, silentLogger } from './log.ts';
 export { forgetStart, keepHeapSmall } from './memory.ts';
@@ -19,6 +20,7 @@ export {
 export { clockToleranceMs, NodeClock } from './node_clock.ts';
 export { nextTurn, Pace } from './pace.ts';
 export { predecessors } from './pairing.ts';
+export { type OnRefusal, refusalReporter } from './pool_refusals.ts';
 export { type ProblemCode, problemKinds } from './problem_kinds.ts';
 export { type Problem, Problems } from './problems.ts';
 export { ProtobufCursor, Wire } from './protobuf_cursor.ts';

@@ -133,6 +133,11 @@ export const problemKinds = {
     title: 'New series refused',
     remedy: 'Drop the metric or label that the message names, or raise the limit that it names.',
   },
+  pool_full: {
+    title: 'Shared limit reached',
+    remedy:
+      'Reduce the use of the user or tenant that the message names, or raise the limit. This warning ends five minutes after the last refusal.',
+  },
   clock_offset: {
     title: 'Wrong clock',
     remedy: 'Check NTP on the machine.',

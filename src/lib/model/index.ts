@@ -61,15 +61,17 @@ export {
   unescapeName,
 } from './names.ts';
 export { formatFloat, formatFloatE, formatFloatG, formatFloatJson, parseFloatText } from './numbers.ts';
+export { sentMetadata, withOwnedMetadata } from './owned_metadata.ts';
 export { type PartColumn, PartMemory } from './part_memory.ts';
 export { changedSince, type PastChangeList, PastChanges } from './past_changes.ts';
 export { PieceTable } from './piece_table.ts';
 export { quoteGo } from './quote.ts';
 export { AnchoredRegex } from './regex/anchored_regex.ts';
 export { re2 } from './regex/engine.ts';
-export type { SeriesLimit } from './series_limit.ts';
+export { limitId, type SeriesLimit } from './series_limit.ts';
 export {
   compileScope,
+  isSubscope,
   isWithinScope,
   type MatcherSpec,
   type SeriesScope,

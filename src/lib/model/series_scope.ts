@@ -37,3 +37,7 @@ export function isWithinScope(matchers: readonly Matcher[], scope: SeriesScope):
     );
   return compileScope(scope).some((selector) => selector.every(follows));
 }
+
+/** Whether every series of `inner` is in `outer`. It errs on the side of false, like `isWithinScope`. */
+export const isSubscope = (inner: SeriesScope, outer: SeriesScope): boolean =>
+  compileScope(inner).every((matchers) => isWithinScope(matchers, outer));

@@ -1,8 +1,8 @@
 /** Records in a space of the Raft log. Changes that are not committed yet, as without a quorum, apply on this node. */
 
 import { EntryQueue, putJson, readJson } from '../../alerts/state/index.ts';
-import { type ClusterNode, type EntrySpace, spaceLimits } from '../../cluster/index.ts';
-import { type Clock, delay } from '../../lib/base/index.ts';
+import { type ClusterNode, type EntrySpace, holderOfEntry, spaceLimits } from '../../cluster/index.ts';
+import { type Clock, delay, FairPool } from '../../lib/base/index.ts';
 import type { SharedRecords } from '../../server/access/index.ts';
 
 const waitMs = 2_000;
@@ -15,6 +15,7 @@ export class RaftRecords<T> implements SharedRecords<T> {
   readonly #clock: Clock;
   readonly #queue: EntryQueue;
   readonly #uncommitted = new Map<string, { readonly value: T | undefined }>();
+  readonly #holders = new FairPool<string>();
   #catchingUp: Promise<unknown> | undefined;
 
   /** `cluster` is undefined while the node starts. */
@@ -45,12 +46,15 @@ export class RaftRecords<T> implements SharedRecords<T> {
     const space = this.#space;
     const change = { value };
     this.#uncommitted.set(key, change);
-    const [oldest = ''] = this.#uncommitted.keys();
-    if (this.#uncommitted.size > spaceLimits[space].entries) this.#uncommitted.delete(oldest);
     const update = value === undefined ? { space, remove: key } : putJson(space, key, value, expiresAtMs);
+    this.#holders.set(key, 'put' in update ? holderOfEntry(space, update.put) : '');
+    for (const evicted of this.#holders.evictTo(spaceLimits[space].entries))
+      this.#uncommitted.delete(evicted);
     const ended = new AbortController();
     const committed = this.#queue.write([update]).then(() => {
-      if (this.#uncommitted.get(key) === change) this.#uncommitted.delete(key);
+      if (this.#uncommitted.get(key) !== change) return;
+      this.#uncommitted.delete(key);
+      this.#holders.delete(key);
     });
     // A change that can never be committed, because the node stops, stays local.
     await Promise.race([committed, delay(this.#clock, waitMs, ended.signal)]).catch(() => undefined);

@@ -21,7 +21,7 @@ export interface AlertmanagerParts {
   readonly alerts: Pick<AlertService, 'isConfigured' | 'post' | 'view'> & {
     readonly history: Pick<AlertService['history'], 'list'>;
   };
-  readonly silences: Pick<SilenceStore, 'all' | 'put' | 'expire'>;
+  readonly silences: Pick<SilenceStore, 'all' | 'get' | 'put' | 'expire'>;
   readonly config: () => (AlertmanagerConfig & { readonly shownYaml: string }) | undefined;
 }
 
@@ -87,15 +87,15 @@ export class NodeAlertmanagerBackend implements AlertmanagerBackend {
     return this.#parts.alerts.history.list(query);
   }
 
-  async postAlerts(alerts: readonly unknown[]): Promise<void> {
+  async postAlerts(alerts: readonly unknown[], holder?: string): Promise<void> {
     const { alerts: service } = this.#parts;
     if (!service.isConfigured)
       throw new CodedError('not_supported', 'this node has no --alertmanager.config.file');
-    await service.post(alerts);
+    await service.post(alerts, undefined, holder);
   }
 
-  async postCanaryAlerts(alerts: readonly unknown[]): Promise<void> {
-    await this.postAlerts(alerts.map(asCanary));
+  async postCanaryAlerts(alerts: readonly unknown[], holder?: string): Promise<void> {
+    await this.postAlerts(alerts.map(asCanary), holder);
   }
 
   async silences(filter: readonly string[]): Promise<unknown> {
@@ -104,13 +104,13 @@ export class NodeAlertmanagerBackend implements AlertmanagerBackend {
   }
 
   async silence(id: string): Promise<unknown> {
-    const found = this.#parts.silences.all().find((silence) => silence.id === id);
+    const found = this.#parts.silences.get(id);
     if (found === undefined) throw new CodedError('silence_not_found', `silence ${id} not found`);
     return silenceView(found, this.#deps.clock.nowMs());
   }
 
-  async postSilence(silence: unknown): Promise<{ readonly silenceID: string }> {
-    return { silenceID: await this.#parts.silences.put(silence) };
+  async postSilence(silence: unknown, holder?: string): Promise<{ readonly silenceID: string }> {
+    return { silenceID: await this.#parts.silences.put(silence, holder) };
   }
 
   async expireSilence(id: string): Promise<void> {

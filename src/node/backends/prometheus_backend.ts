@@ -170,6 +170,7 @@ export class NodeBackend implements PrometheusBackend {
     return {
       expr,
       ...range,
+      ...(options.holder !== undefined && { holder: options.holder }),
       ...(options.scope && { scope: options.scope }),
       limits: {
         samplesMax,
@@ -201,12 +202,12 @@ export class NodeBackend implements PrometheusBackend {
   #lookup(
     what: LookupSpec['what'],
     label: string,
-    { selectors, fromMs, toMs, limit = 0, scope, caller, ...options }: SelectorsRequest,
+    { selectors, fromMs, toMs, limit = 0, scope, ...options }: SelectorsRequest,
     signal: AbortSignal,
   ): Promise<Reply> {
     const { partialResponse = this.#deps.partialResponse } = options;
     const spec = { what, label, selectors, fromMs, toMs, limit, partialResponse, scope };
-    return this.#withInfos(this.#parts.queries.lookup(spec, signal, caller));
+    return this.#withInfos(this.#parts.queries.lookup(spec, signal, options));
   }
 
   exemplars(expr: string, request: Omit<SelectorsRequest, 'selectors'>, signal: AbortSignal): Promise<Reply> {

@@ -8,10 +8,11 @@ import {
   errorText,
   Gate,
   Gauge,
+  type OnRefusal,
   type Registry,
 } from '../../lib/base/index.ts';
 import type { ActorRef } from '../../lib/runtime/index.ts';
-import type { OtlpRules } from '../../remote/protocol/index.ts';
+import type { OtlpRules, WriteRules } from '../../remote/protocol/index.ts';
 import { federateContentType, negotiateFederateFormat } from '../../remote/protocol/settings.ts';
 import type {
   FederateResponse,
@@ -49,6 +50,10 @@ export interface RemoteBackendDeps {
   readonly config: () => Pick<PrometheusConfig, 'global' | 'otlp'> | undefined;
   /** That of the policy in force. Throws CodedError `unavailable` while it is not known. */
   readonly replicaLabel?: () => string | undefined;
+  /** Whether every member can read metadata that is stored by its writer. */
+  readonly canOwnMetadata?: () => boolean;
+  readonly onWritten?: (permit: Permit, samples: number) => void;
+  readonly onRefusal?: OnRefusal;
   readonly clock: Clock;
   readonly registry: Registry;
 }
@@ -67,7 +72,10 @@ export class NodeRemoteBackend implements RemoteBackend {
     const gate = new Gate({
       max: deps.limits.readsMax,
       waitingMax: readsWaitingMax,
-      whenFull: () => new CodedError('too_many_reads', 'too many remote reads are waiting, try again later'),
+      whenFull: (holder) => {
+        deps.onRefusal?.('remote_read_queue', holder);
+        return new CodedError('too_many_reads', 'too many remote reads are waiting, try again later');
+      },
     });
     this.#gate = gate;
     const registers = [deps.registry];
@@ -95,11 +103,17 @@ export class NodeRemoteBackend implements RemoteBackend {
     body: Uint8Array,
     protocol: WriteProtocol,
     _signal?: AbortSignal,
-    { scope, tenant }: Permit = {},
+    permit: Permit = {},
   ): Promise<WriteResponse> {
-    return unlessUnavailable(() => {
+    return this.#counted(permit, () => {
       const replicaLabel = this.#deps.replicaLabel?.();
-      const request = { body, protocol, zeroSamples: this.#zeroSamples, scope, tenant, replicaLabel };
+      const request = {
+        body,
+        protocol,
+        zeroSamples: this.#zeroSamples,
+        ...this.#writeRules(permit),
+        replicaLabel,
+      };
       return this.#deps.workers
         .next()
         .ask<WriteResponse>(
@@ -110,10 +124,10 @@ export class NodeRemoteBackend implements RemoteBackend {
     });
   }
 
-  async otlp(body: OtlpBody, _signal?: AbortSignal, { scope, tenant }: Permit = {}): Promise<WriteResponse> {
-    return unlessUnavailable(() => {
+  async otlp(body: OtlpBody, _signal?: AbortSignal, permit: Permit = {}): Promise<WriteResponse> {
+    return this.#counted(permit, () => {
       const rules = otlpRules(this.#config().otlp, this.#deltaRule());
-      const request = { body, rules, scope, tenant };
+      const request = { body, rules, ...this.#writeRules(permit) };
       return this.#deps.workers
         .next()
         .ask<WriteResponse>(
@@ -124,8 +138,25 @@ export class NodeRemoteBackend implements RemoteBackend {
     });
   }
 
-  async read(body: Uint8Array, signal: AbortSignal, { scope, caller }: Permit = {}): Promise<ReadResponse> {
-    await this.#gate.enter(signal, caller);
+  #writeRules({ scope, tenant, holder }: Permit): WriteRules {
+    return {
+      scope,
+      tenant,
+      holder,
+      metadataOwner: this.#deps.canOwnMetadata?.() === true ? scope : undefined,
+    };
+  }
+
+  async #counted(permit: Permit, write: () => Promise<WriteResponse>): Promise<WriteResponse> {
+    const response = await unlessUnavailable(write);
+    // After a 503 the sender sends the samples again.
+    if (response.status !== 503)
+      this.#deps.onWritten?.(permit, response.samplesWritten + response.histogramsWritten);
+    return response;
+  }
+
+  async read(body: Uint8Array, signal: AbortSignal, { scope, holder }: Permit = {}): Promise<ReadResponse> {
+    await this.#gate.enter(signal, holder);
     const id = ++this.#lastId;
     let worker: ActorRef<WorkerMessage> | undefined;
     let isOver = false;
@@ -134,7 +165,7 @@ export class NodeRemoteBackend implements RemoteBackend {
       if (isOver) return;
       isOver = true;
       worker?.tell({ type: 'remoteReadEnd', id });
-      this.#gate.leave(caller);
+      this.#gate.leave(holder);
     };
     signal.addEventListener('abort', end, { once: true });
     try {

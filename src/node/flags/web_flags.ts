@@ -81,7 +81,7 @@ export const webFlags: FlagsOf<WebFlags> = {
   webMaxConnections: {
     name: 'web.max-connections',
     group: 'Web',
-    help: 'Maximum number of simultaneous connections per address.',
+    help: 'Concurrent requests per listen address, beyond which the clients with the most are refused.',
     value: 'n',
     initial: 512,
     parse: wholeNumber(1, 1_000_000),

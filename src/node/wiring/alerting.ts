@@ -1,12 +1,13 @@
 /** Wires rule evaluation, silences and notifications. */
 
 import { AlertService, RuleManager, ruleSupportName, ruleSupportProps } from '../../actors/index.ts';
-import { createAlertmanagerMetrics } from '../../alerts/alertmanager/index.ts';
+import { createAlertmanagerMetrics, registerStateMetrics } from '../../alerts/alertmanager/index.ts';
 import type { AlertmanagerEndpoints } from '../../alerts/external/index.ts';
 import { AlertSender, UnsentAlerts } from '../../alerts/external/index.ts';
 import type { PostedAlert } from '../../alerts/rules/index.ts';
 import { capacityProblems, QuorumWatch, SilenceStore } from '../../alerts/state/index.ts';
 import type { ShardFence } from '../../cluster/index.ts';
+import { refusalReporter } from '../../lib/base/index.ts';
 import type { PresentTable } from '../../storage/shards/index.ts';
 import type { ClusterContext } from './context.ts';
 
@@ -24,11 +25,13 @@ export function wireAlerting(
   endpoints: AlertmanagerEndpoints,
 ): AlertingServices {
   const { cluster, system, link, flags, externalUrl, clock, random, log, registry } = context;
-  const silences = new SilenceStore(cluster, clock, {
+  const onRefusal = refusalReporter(context);
+  const limits = {
     countMax: flags.silencesMax,
     sizeBytesMax: flags.silenceSizeBytesMax,
     retentionMs: flags.dataRetentionMs,
-  });
+  };
+  const silences = new SilenceStore(cluster, clock, limits, onRefusal);
   const unsent = flags.isShadow ? new UnsentAlerts(clock) : undefined;
   const sender = new AlertSender(endpoints, { clock, log, registry, unsent });
   const quorum = new QuorumWatch(cluster, clock, flags.minorityAlertDelayMs);
@@ -44,6 +47,7 @@ export function wireAlerting(
     quorum,
     notify: context.notify,
     isShadow: flags.isShadow,
+    onRefusal,
     perAlertnameLimit: flags.alertsPerNameMax,
     retentionMs: flags.dataRetentionMs,
     onQuorumLoss: flags.clusterOnQuorumLoss,
@@ -55,6 +59,7 @@ export function wireAlerting(
     metrics: createAlertmanagerMetrics(registry),
     resendAlerts: () => rules.resendAlerts(),
   });
+  registerStateMetrics(registry, { alerts: () => alerts.counts(), silences: async () => silences.counts() });
   cluster.problems.watch(() => [
     ...quorum.problems(),
     ...capacityProblems(cluster),

@@ -1,6 +1,7 @@
 /** Wires the backends of the HTTP APIs. They exist before the services do, and respond "unavailable" until then. */
 
 import { ruleGroupKey } from '../../alerts/rules/index.ts';
+import { refusalReporter } from '../../lib/base/index.ts';
 import { agreedSection } from '../../storage/limits/index.ts';
 import { type AlertmanagerParts, NodeAlertmanagerBackend } from '../backends/alertmanager_backend.ts';
 import { inspectionBackend } from '../backends/inspection_backend.ts';
@@ -10,6 +11,7 @@ import { type ClusterParts, NodeBackend } from '../backends/prometheus_backend.t
 import { pushgatewayBackend } from '../backends/pushgateway_backend.ts';
 import { NodeRemoteBackend } from '../backends/remote_backend.ts';
 import { transferBackend } from '../backends/transfer_backend.ts';
+import { usageBackend } from '../backends/usage_backend.ts';
 import type { LoadedConfig } from '../config/load_config.ts';
 import { featureList } from '../flags/feature_list.ts';
 import { countsSteps } from '../flags/features.ts';
@@ -36,6 +38,7 @@ export interface NodeControl extends Pick<UsedNode, 'useCounts' | 'dashboards'> 
 export interface Backends {
   readonly pendingSync: NodeControl['pendingSync'];
   readonly inspection: ReturnType<typeof inspectionBackend>;
+  readonly usage: ReturnType<typeof usageBackend>;
   readonly metricUse: ReturnType<typeof metricUseBackend>;
   readonly prometheus: NodeBackend;
   readonly alertmanager: NodeAlertmanagerBackend;
@@ -73,6 +76,7 @@ export function createBackends(context: NodeContext, node: NodeControl): Backend
     prometheus,
     pendingSync: node.pendingSync,
     inspection: inspectionBackend(node),
+    usage: usageBackend(node),
     metricUse: metricUseBackend(node),
     alertmanager: new NodeAlertmanagerBackend(common),
     transfer: transferBackend(context, node),
@@ -94,13 +98,16 @@ function backendParts(node: NodeControl): (ClusterParts & AlertmanagerParts) | u
 }
 
 function remoteBackend(
-  { flags, workers, clock, registry }: NodeContext,
+  { flags, workers, clock, log, registry }: NodeContext,
   node: NodeControl,
 ): NodeRemoteBackend {
   const { enableFeatures: features, queryLookbackDeltaMs: lookbackMs } = flags;
   return new NodeRemoteBackend({
     workers,
     features,
+    canOwnMetadata: () => node.services()?.cluster.hasVersion('0.4') === true,
+    onWritten: (permit, samples) => node.services()?.queries.usage.add(permit, { samples }),
+    onRefusal: refusalReporter({ clock, log, registry }),
     partialResponse: flags.queryPartialResponse,
     isTablePresent: async () => (await node.services()?.queries.isTablePresent()) === true,
     limits: {

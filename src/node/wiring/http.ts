@@ -1,9 +1,15 @@
 /** The node's HTTP listeners and the routes mounted on them. */
 import type { FastifyInstance } from 'fastify';
-import { delay } from '../../lib/base/index.ts';
+import { delay, refusalReporter } from '../../lib/base/index.ts';
 import { AnchoredRegex } from '../../lib/model/index.ts';
 import { type AccessControl, accessRoutes, controlAccess } from '../../server/access/index.ts';
-import { alertmanagerApi, needs, prometheusApi, pushgatewayApi } from '../../server/api/index.ts';
+import {
+  alertmanagerApi,
+  limitRequests,
+  needs,
+  prometheusApi,
+  pushgatewayApi,
+} from '../../server/api/index.ts';
 import {
   DashboardCatalog,
   type HttpListener,
@@ -87,6 +93,7 @@ export class HttpServer {
     const options = { flag, settings: this.#web, limits, hasAccessControl: flags.webAccessFile !== '' };
     const mountGuarded = (app: FastifyInstance): Promise<void> => {
       controlAccess(app, this.#control);
+      limitRequests(app, flags.webMaxConnections, refusalReporter(this.#context));
       return mount(app);
     };
     this.#listeners.push(await listen(address, mountGuarded, options));
@@ -98,6 +105,7 @@ export class HttpServer {
     await app.register(prometheusApi, {
       backend: this.#backends.prometheus,
       inspection: this.#backends.inspection,
+      usage: this.#backends.usage,
       metricUse: this.#backends.metricUse,
       dashboards: this.dashboards,
       registerPages: (scope) => registerUi(scope, 'prometheus', { homeDashboard: flags.webDashboardsHome }),

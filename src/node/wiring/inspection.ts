@@ -1,4 +1,4 @@
-/** Wires this node's part of /api/v1/status/queries. */
+/** Wires this node's part of /api/v1/status/queries and /api/v1/status/usage. */
 
 import type { Reports } from '../../actors/index.ts';
 import { mergeQueryActivity, type QueryService, type RuleManager } from '../../actors/index.ts';
@@ -11,6 +11,13 @@ export function wireInspection(
   rules: RuleManager,
 ): void {
   const node = cluster.nodeId;
+  reports.provide('callers', async () => ({
+    users: queries.usage.report(),
+    running: queries.cancelable.list(node),
+  }));
+  reports.provide('cancelQuery', async ({ queryId = '' }) => ({
+    canceled: queries.cancelable.cancel(queryId),
+  }));
   reports.provide('queries', async () =>
     mergeQueryActivity([queries.activity.report(node), ...(await rules.queryActivity())]),
   );

@@ -1,5 +1,6 @@
 /** Wires the query service. */
 import { QueryService } from '../../actors/index.ts';
+import { refusalReporter } from '../../lib/base/index.ts';
 import type { PresentTable } from '../../storage/shards/index.ts';
 import type { ClusterContext } from './context.ts';
 
@@ -9,6 +10,7 @@ export function wireQueries(context: ClusterContext, table: PresentTable): Query
     // Without a shard table the query fails anyway.
     ready: (withinMs) => (cluster.readyForService ? table.ready(withinMs) : Promise.resolve(true)),
     workers,
+    onRefusal: refusalReporter(context),
     concurrencyMax: flags.queryMaxConcurrency,
     clock,
     metrics: context.queryMetrics,

@@ -160,6 +160,7 @@ export class Queries {
     return this.#cache.run(
       {
         key: `${isNear} ${lookbackMs} ${subqueryStepMs} ${JSON.stringify(spec.scope ?? [])} ${expr}`,
+        holder: spec.holder,
         startMs,
         endMs,
         stepMs,

@@ -15,6 +15,10 @@ export interface WriteRules {
   readonly scope?: SeriesScope | undefined;
   /** The label to set on every series, replacing any value that was sent. */
   readonly tenant?: { readonly label: string; readonly value: string } | undefined;
+  /** The scope that the sender's metadata is stored under. Absent: it is shared. */
+  readonly metadataOwner?: SeriesScope | undefined;
+  /** Whose share of the series caches the sender uses. */
+  readonly holder?: string | undefined;
   /** The label that tells redundant senders apart. It becomes `senderLabel`. */
   readonly replicaLabel?: string | undefined;
 }

@@ -53,23 +53,33 @@ export function permitFor(
       'this endpoint covers all series, so it is refused to a restricted user and with a tenant header',
     );
   const caller = [name, named.join('|')].filter((part) => part).join(' as tenant ') || undefined;
+  const isRestricted = grants.every(({ selectors, tenants }) => selectors ?? tenants);
   const [value] = named;
   const { label } = tenancy;
   const tenant =
     role === 'writer' && label !== undefined && value !== undefined ? { label, value } : undefined;
+  const silenced = named.length > 0 ? named : ownTenants(grants);
+  const hasMatcher = role === 'responder' && label !== undefined && silenced.length > 0;
   return {
     ...(name !== undefined && { user: name }),
-    ...(caller !== undefined && { caller }),
+    ...(caller !== undefined && { caller, holder: isRestricted ? name : caller }),
     ...(scope && { scope }),
     ...(tenant && { tenant }),
+    ...(hasMatcher && { tenantMatcher: tenantMatcher(label, silenced) }),
   };
+}
+
+/** Empty if the user is not limited to tenants. */
+function ownTenants(grants: readonly Grant[]): readonly string[] {
+  if (grants.some(({ tenants }) => tenants === undefined)) return [];
+  return [...new Set(grants.flatMap(({ tenants = [] }) => tenants))];
 }
 
 /** A write has one tenant. A writer with only one need not name it. */
 function writtenTenants({ name }: User, grants: readonly Grant[], { named }: Tenancy): readonly string[] {
   if (named.length > 1) throw new Denial(400, 'a write must name one tenant, not several');
-  if (named.length === 1 || grants.some(({ tenants }) => tenants === undefined)) return named;
-  const own = [...new Set(grants.flatMap(({ tenants = [] }) => tenants))];
+  if (named.length === 1) return named;
+  const own = ownTenants(grants);
   if (own.length > 1)
     throw new Denial(400, `user ${name} has several tenants; name one in the X-Scope-OrgID header`);
   return own;

@@ -1,6 +1,6 @@
 /** What each route requires of its caller, and what the caller may then do. `src/server/access` enforces it. */
 import type { FastifyRequest } from 'fastify';
-import type { SeriesScope } from '../../lib/model/index.ts';
+import type { MatcherSpec, SeriesScope } from '../../lib/model/index.ts';
 
 export const roles = ['viewer', 'responder', 'writer', 'admin'] as const;
 export type Role = (typeof roles)[number];
@@ -46,10 +46,14 @@ export const needs: {
 export interface Permit {
   /** The authenticated user, if any. */
   readonly user?: string | undefined;
-  /** Who asks, for the query queue and query activity: the user, the tenant or both. */
+  /** Who asks, for query activity and usage: the user, the tenant or both. */
   readonly caller?: string | undefined;
+  /** Whose share of the pools the request uses. A restricted user has one share, whichever tenants they name. */
+  readonly holder?: string | undefined;
   /** The series that the caller may read or write. Absent: all. */
   readonly scope?: SeriesScope | undefined;
+  /** For silences: matches the request's tenants. */
+  readonly tenantMatcher?: MatcherSpec | undefined;
   /** For writes: the label to set on every series. */
   readonly tenant?: { readonly label: string; readonly value: string } | undefined;
 }

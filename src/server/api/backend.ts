@@ -325,13 +325,13 @@ export interface AlertmanagerBackend {
   alertDelivery(query: AlertsQuery): Promise<unknown>;
   notifications(query: NotificationsQuery): Promise<unknown>;
   /** The list as posted, each an object with labels. The error message names the malformed alert. */
-  postAlerts(alerts: readonly unknown[]): Promise<void>;
+  postAlerts(alerts: readonly unknown[], holder?: string): Promise<void>;
   /** The same for alerts that must reach no receiver. */
-  postCanaryAlerts(alerts: readonly unknown[]): Promise<void>;
+  postCanaryAlerts(alerts: readonly unknown[], holder?: string): Promise<void>;
   silences(filter: readonly string[]): Promise<unknown>;
   silence(id: string): Promise<unknown>;
   /** The object as posted, with all required fields. */
-  postSilence(silence: unknown): Promise<{ readonly silenceID: string }>;
+  postSilence(silence: unknown, holder?: string): Promise<{ readonly silenceID: string }>;
   expireSilence(id: string): Promise<void>;
   reload(): Promise<void>;
 }

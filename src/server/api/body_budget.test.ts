@@ -5,15 +5,13 @@ import { connect } from 'node:net';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import fastify from 'fastify';
-import { ByteBudget } from '../../lib/base/index.ts';
 import { limitBodies } from './body_budget.ts';
 
 test('bodies beyond the budget get 503, and a disconnected sender releases its bytes', async (context) => {
-  const budget = new ByteBudget(100);
   const app = fastify();
   context.after(() => app.close());
   app.addContentTypeParser('*', { parseAs: 'buffer' }, (_request, body, done) => done(null, body));
-  limitBodies(app, budget, 80);
+  const budget = limitBodies(app, 100, 80);
   app.post('/', { bodyLimit: 80 }, async () => 'ok');
   await app.listen({ port: 0, host: '127.0.0.1' });
   const { port } = app.server.address() as { port: number };
@@ -22,7 +20,7 @@ test('bodies beyond the budget get 503, and a disconnected sender releases its b
   await once(slow, 'connect');
   slow.write('POST / HTTP/1.1\r\nhost: x\r\ncontent-type: a/b\r\ncontent-length: 60\r\n\r\n1');
   await new Promise<void>((resolve) => {
-    const look = (): void => (budget.bytes === 60 ? resolve() : void setImmediate(look));
+    const look = (): void => (budget.used === 60 ? resolve() : void setImmediate(look));
     look();
   });
   const post = (length: number): Promise<Response> =>
@@ -37,17 +35,16 @@ test('bodies beyond the budget get 503, and a disconnected sender releases its b
   assert.equal((await post(81)).status, 413);
   slow.destroy();
   await new Promise<void>((resolve) => {
-    const look = (): void => (budget.bytes === 0 ? resolve() : void setImmediate(look));
+    const look = (): void => (budget.used === 0 ? resolve() : void setImmediate(look));
     look();
   });
   assert.equal((await post(80)).status, 200);
 });
 
 test('chunked bodies are charged for the bytes received', { timeout: 60_000 }, async (context) => {
-  const budget = new ByteBudget(100);
   const app = fastify({ forceCloseConnections: true });
   context.after(() => app.close());
-  limitBodies(app, budget, 80);
+  const budget = limitBodies(app, 100, 80);
   const handled: unknown[] = [];
   app.post('/', { bodyLimit: 80 }, async ({ body }) => handled.push(body));
   const url = await app.listen({ port: 0, host: '127.0.0.1' });
@@ -59,7 +56,7 @@ test('chunked bodies are charged for the bytes received', { timeout: 60_000 }, a
   const finish = async (post: ClientRequest): Promise<number> =>
     (await once(post.end(), 'response'))[0].resume().statusCode;
   const charged = async (bytes: number): Promise<void> => {
-    while (budget.bytes !== bytes) await sleep(5, undefined, { signal: context.signal });
+    while (budget.used !== bytes) await sleep(5, undefined, { signal: context.signal });
   };
 
   const small = Array.from({ length: 20 }, () => begin('four'));

@@ -4,32 +4,34 @@
  */
 import { Transform } from 'node:stream';
 import type { FastifyInstance } from 'fastify';
-import type { ByteBudget } from '../../lib/base/index.ts';
+import { FairPool } from '../../lib/base/index.ts';
 import { plainError } from './refusals.ts';
-
-export const retryAfterSeconds = 2;
+import { holderOf, retryAfterSeconds, whenOver } from './request_pool.ts';
 
 /**
  * Holds the routes that are added to `app` from now on to the budget. A body with a Content-Length is charged before it is
  * read; a chunked one is charged as it arrives.
  */
-export function limitBodies(app: FastifyInstance, budget: ByteBudget, bodyBytesMax: number): void {
+export function limitBodies(
+  app: FastifyInstance,
+  totalBytesMax: number,
+  bodyBytesMax: number,
+): { readonly used: number } {
+  const pool = new FairPool<object>();
+  const limits = { limit: Math.max(totalBytesMax, bodyBytesMax) };
   app.addHook('preParsing', (request, reply, body, done) => {
     // The client may have disconnected during authentication.
     if (request.raw.destroyed) return done(new Error('the client closed the connection'));
-    let charged = 0;
+    const holder = holderOf(request);
     let isOver = false;
-    // Also when the client goes away, after which there is no response.
-    reply.raw.once('close', () => {
+    whenOver(reply, () => {
       isOver = true;
-      budget.giveBack(charged);
+      pool.delete(request);
     });
     const charge = (bytes: number): boolean => {
       if (isOver) return false;
-      if (budget.take(bytes)) {
-        charged += bytes;
-        return true;
-      }
+      if (pool.take(limits, request, holder, pool.sizeOf(request) + bytes)) return true;
+      app.onPoolRefusal?.('request_bodies', holder);
       isOver = true;
       reply.header('retry-after', String(retryAfterSeconds));
       plainError(reply, 503, 'too many bytes are being received, try again later');
@@ -50,4 +52,5 @@ export function limitBodies(app: FastifyInstance, budget: ByteBudget, bodyBytesM
       done(null, body);
     }
   });
+  return pool;
 }

@@ -36,6 +36,7 @@ export { Params } from './params.ts';
 export type { InspectionBackend } from './prometheus/inspection_routes.ts';
 export type { MetricUseBackend, MetricUseRecord } from './prometheus/metric_use_routes.ts';
 export { type PrometheusApiOptions, prometheusApi } from './prometheus/plugin.ts';
+export type { UsageBackend } from './prometheus/usage_routes.ts';
 export { type PushgatewayApiOptions, pushgatewayApi } from './pushgateway/plugin.ts';
 export { plainError, plainErrorHandler } from './refusals.ts';
 export type {
@@ -46,5 +47,6 @@ export type {
   WriteProtocol,
   WriteResponse,
 } from './remote_backend.ts';
+export { limitRequests } from './request_pool.ts';
 export { sendData } from './respond.ts';
 export { httpServerOptions } from './server_options.ts';

@@ -4,7 +4,7 @@
  */
 import { createHash } from 'node:crypto';
 import { Worker } from 'node:worker_threads';
-import { CodedError } from '../../lib/base/index.ts';
+import { CodedError, FairPool } from '../../lib/base/index.ts';
 
 /** Outcomes that are remembered. */
 const rememberedMax = 200;
@@ -23,6 +23,8 @@ const nobodysHash = '$2y$10$QOauhQNbBCuQDKes6eFzPeMqBSjb7Mr5DUmpZ/VcEd00UAV/LDeS
 
 export class PasswordCheck {
   readonly #outcomes = new Map<string, boolean>();
+  readonly #remembered = new FairPool<string>();
+  readonly #queue = new FairPool<number>();
   readonly #running = new Map<string, Promise<boolean>>();
   readonly #waiting = new Map<number, (outcome: boolean | Error) => void>();
   #worker: Worker | undefined;
@@ -35,11 +37,11 @@ export class PasswordCheck {
     const key = createHash('sha256').update(text).digest('base64');
     const known = this.#outcomes.get(key);
     if (known !== undefined) return known && hash !== undefined;
-    const running = this.#running.get(key) ?? this.#check(hash ?? nobodysHash, password);
+    const running = this.#running.get(key) ?? this.#check(user, hash ?? nobodysHash, password);
     this.#running.set(key, running);
     try {
       const isRight = await running;
-      this.#remember(key, isRight);
+      this.#remember(key, user, isRight);
       return isRight && hash !== undefined;
     } finally {
       this.#running.delete(key);
@@ -50,21 +52,23 @@ export class PasswordCheck {
     await this.#worker?.terminate();
   }
 
-  #remember(key: string, isRight: boolean): void {
-    const [oldest] = this.#outcomes.keys();
-    if (this.#outcomes.size >= rememberedMax && oldest !== undefined) this.#outcomes.delete(oldest);
+  #remember(key: string, user: string, isRight: boolean): void {
     this.#outcomes.set(key, isRight);
+    // All wrong guesses count as one holder, so they evict each other.
+    this.#remembered.set(key, isRight ? user : '');
+    for (const evicted of this.#remembered.evictTo(rememberedMax)) this.#outcomes.delete(evicted);
   }
 
-  #check(hash: string, password: string): Promise<boolean> {
-    if (this.#waiting.size >= waitingMax) {
+  #check(user: string, hash: string, password: string): Promise<boolean> {
+    const id = ++this.#lastId;
+    if (!this.#queue.take({ limit: waitingMax }, id, user)) {
       throw new CodedError('unavailable', 'too many passwords wait to be checked, try again later');
     }
-    const id = ++this.#lastId;
     const worker = this.#start();
     return new Promise((resolve, reject) => {
       this.#waiting.set(id, (outcome) => {
         this.#waiting.delete(id);
+        this.#queue.delete(id);
         if (typeof outcome === 'boolean') resolve(outcome);
         else reject(outcome);
       });

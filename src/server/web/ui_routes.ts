@@ -18,6 +18,7 @@ const pagesOf: Readonly<Record<Api, readonly string[]>> = {
     'dashboards',
     'tsdb-status',
     'query-activity',
+    'usage',
     'rules',
     'targets',
     'service-discovery',

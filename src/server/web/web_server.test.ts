@@ -10,6 +10,7 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { hashSync } from 'bcryptjs';
 import { createLogger, systemClock } from '../../lib/base/index.ts';
+import { until } from '../../lib/base/testing/until.ts';
 import { listen } from './http_server.ts';
 import { RateLimiter } from './rate_limiter.ts';
 import { type ServerLimits, WebSettings } from './web_server.ts';
@@ -216,12 +217,22 @@ test('a request that does not arrive in time is cut off', async (context) => {
   assert.match(text, /^HTTP\/1\.1 408 /);
 });
 
-test('more connections than allowed are closed', async (context) => {
+test('a new client is served when there are too many idle connections, and the oldest is closed', async (context) => {
   const { port } = await serve(context, '', { connectionsMax: 1 });
-  const first = connect(port, '127.0.0.1');
-  await new Promise((resolve) => first.on('connect', resolve));
-  await assert.rejects(ask(port));
-  first.destroy();
+  const closed: number[] = [];
+  const sockets = [];
+  try {
+    for (let i = 0; i < 513; i++) {
+      const socket = connect(port, '127.0.0.1').on('close', () => closed.push(i));
+      sockets.push(socket);
+      await new Promise((resolve) => socket.on('connect', resolve));
+    }
+    assert.equal((await ask(port)).status, 200);
+    await until('a connection is closed', () => closed.length > 0);
+    assert.deepEqual(closed, [0]);
+  } finally {
+    for (const socket of sockets) socket.destroy();
+  }
 });
 
 test('rate_limit refuses requests beyond the burst, except probes', async (context) => {

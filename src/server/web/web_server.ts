@@ -10,6 +10,7 @@ import type { PeerCertificate, TLSSocket } from 'node:tls';
 import type { FastifyInstance } from 'fastify';
 import { CodedError, errorText, type Logger, systemClock } from '../../lib/base/index.ts';
 import { plainError } from '../api/index.ts';
+import { limitIdleConnections } from './idle_connections.ts';
 import { PasswordCheck } from './password_check.ts';
 import { respondToPlainClients } from './plain_clients.ts';
 import { RateLimiter } from './rate_limiter.ts';
@@ -26,6 +27,8 @@ const headerBytesMax = 1024 * 1024;
 const streamsMax = 250;
 /** A connection whose answer takes long is silent meanwhile: queries take minutes. */
 const silentMsMin = 5 * 60 * 1000;
+/** Room for a burst of connections whose first request has not been read yet. */
+const newConnectionsMax = 512;
 const checkIntervalMsMax = 30_000;
 /** Exempt from the rate limit, so that a busy client cannot get the node restarted. */
 const probePath = /^[^?#]*\/-\/(healthy|ready|in-sync)$/;
@@ -117,7 +120,10 @@ export function webServer(settings: WebSettings, limits: ServerLimits, handle: R
     keepTlsCurrent(server, settings);
     respondToPlainClients(server, readTimeoutMs);
   }
-  server.maxConnections = connectionsMax;
+  const idleMax = connectionsMax + newConnectionsMax;
+  limitIdleConnections(server, idleMax);
+  // Protects the file descriptors. Idle connections and admitted requests together stay far below it.
+  server.maxConnections = 8 * idleMax;
   server.setTimeout(Math.max(readTimeoutMs, silentMsMin));
   return server;
 }

@@ -2,8 +2,8 @@
  * Handles remote write requests in a worker: decodes them, routes the samples to their owners and reports the
  * outcome. One decoder per protocol caches the series of all senders.
  */
-import { errorText, systemRandom } from '../../lib/base/index.ts';
-import type { WriteBatch } from '../../lib/model/index.ts';
+import { errorText, FairPool, systemRandom } from '../../lib/base/index.ts';
+import { type WriteBatch, withOwnedMetadata } from '../../lib/model/index.ts';
 import {
   admission,
   type DecodedRemoteWrite,
@@ -19,7 +19,7 @@ import type { Router } from './router.ts';
 /** Bytes of a request, uncompressed. */
 const requestBytesMax = 64 * 1024 * 1024;
 
-/** After this many samples are refused by a limit, the decoders clear their series caches. */
+/** After this many samples are refused by a limit, the sender with the most of them loses its series cache. */
 const limitedMax = 20_000;
 
 /** Senders with other tenants or selectors need their own series cache. */
@@ -31,9 +31,10 @@ export class RemoteWrites {
   readonly #router: Pick<Router, 'ingest'>;
   readonly #metrics: RemoteWriteMetrics;
   readonly #hashSeed = systemRandom().below(2 ** 32);
-  /** By protocol, tenant and scope, least recently used first. */
+  /** By protocol, tenant and scope. */
   readonly #decoders = new Map<string, Decoder>();
-  #limited = 0;
+  readonly #holders = new FairPool<string>();
+  readonly #limited = new FairPool<string>();
 
   constructor(router: Pick<Router, 'ingest'>, metrics: RemoteWriteMetrics) {
     this.#router = router;
@@ -43,23 +44,21 @@ export class RemoteWrites {
   /** Never rejects because of the request's content. */
   async write({ body, ...sender }: RemoteWriteRequest): Promise<RemoteWriteOutcome> {
     const { protocol } = sender;
-    const decoder = this.#decoder(sender);
+    const key = JSON.stringify(sender);
+    const decoder = this.#decoder(key, sender);
     let decoded: DecodedRemoteWrite;
     try {
       decoded = decoder.decode(body);
     } catch (error) {
       return { status: 400, message: errorText(error), ...nothingWritten };
     }
-    const outcome = await this.#router.ingest(decoded.batch, {
+    const outcome = await this.#router.ingest(withOwnedMetadata(decoded.batch, sender.metadataOwner), {
       isPromised: true,
       hasSenders: sender.replicaLabel !== undefined,
     });
     decoder.settled(decoded.batch, outcome.isHeld === true);
-    this.#limited += outcome.limited;
-    if (this.#limited > limitedMax) {
-      this.#limited = 0;
-      this.#decoders.clear();
-    }
+    if (outcome.limited > 0) this.#limited.set(key, key, this.#limited.sizeOf(key) + outcome.limited);
+    this.#forget(this.#limited.evictTo(limitedMax));
     let response = remoteWriteOutcome(decoded, outcome);
     const { exemplarsOutOfOrder } = outcome;
     // Only protocol 2 reports exemplars to the sender.
@@ -77,11 +76,14 @@ export class RemoteWrites {
     return response;
   }
 
-  #decoder(sender: Omit<RemoteWriteRequest, 'body'>): Decoder {
+  #forget(keys: readonly string[]): void {
+    for (const key of keys)
+      for (const index of [this.#decoders, this.#holders, this.#limited]) index.delete(key);
+  }
+
+  #decoder(key: string, sender: Omit<RemoteWriteRequest, 'body'>): Decoder {
     const { protocol, zeroSamples } = sender;
-    const key = JSON.stringify(sender);
     let decoder = this.#decoders.get(key);
-    this.#decoders.delete(key);
     if (decoder === undefined) {
       const options = { sizeMax: requestBytesMax, hashSeed: this.#hashSeed, admit: admission(sender) };
       decoder =
@@ -90,8 +92,8 @@ export class RemoteWrites {
           : new RemoteWrite2Decoder({ ...options, zeroSamples });
     }
     this.#decoders.set(key, decoder);
-    const [oldest = ''] = this.#decoders.keys();
-    if (this.#decoders.size > decodersMax) this.#decoders.delete(oldest);
+    this.#holders.set(key, sender.holder ?? '');
+    this.#forget(this.#holders.evictTo(decodersMax));
     return decoder;
   }
 }

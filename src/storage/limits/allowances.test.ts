@@ -4,6 +4,7 @@ import fc from 'fast-check';
 import { Labels } from '../../lib/model/index.ts';
 import { parsePolicy } from '../../storage/policy/index.ts';
 import { RefusedSeries, SeriesQuotas } from '../../storage/tsdb/index.ts';
+import type { Grant } from '../tsdb/index.ts';
 import { areComplete, divide, fullGroupsOf, grantsFor } from './allowances.ts';
 
 const maxSeries = 1000;
@@ -16,7 +17,7 @@ const series = Labels.fromRecord({ __name__: 'm', team: 'a' });
 class Worker {
   readonly quotas = new SeriesQuotas({ monotonicMs: () => 0 });
   active = 0;
-  grant: [string, number][] | undefined;
+  grant: Grant[] | undefined;
 
   /** Offers that many series, of which the accepted ones are known. */
   scrape(exposed: number): void {
@@ -31,7 +32,7 @@ class Worker {
 /** `between` runs after each worker has reported, which is when a scrape is the most harmful. */
 function round(workers: readonly Worker[], between: (i: number) => void): void {
   const reports = workers.map(({ quotas, grant }, i) => {
-    if (grant !== undefined) quotas.grant(new Map(grant));
+    if (grant !== undefined) quotas.grant(grant);
     const report = {
       id: String(i),
       countedFor: 'limits',

@@ -1,6 +1,7 @@
 /** Divides each series limit among the workers. Pure. See docs/design/series-limits.md. */
 import type { QuotaReport } from '../../actors/index.ts';
 import { assert } from '../../lib/base/index.ts';
+import type { Grant, GroupUse, MetricCount } from '../tsdb/index.ts';
 
 interface Use {
   readonly share: number;
@@ -74,9 +75,17 @@ export function fullGroupsOf(reports: readonly QuotaReport[], before: readonly s
     });
 }
 
+/** The metric with the most series of one group, among each worker's largest. */
+export function largestMetric(uses: readonly Pick<GroupUse, 'largest'>[]): MetricCount | undefined {
+  const counts = new Map<string, number>();
+  for (const [metric, series] of uses.flatMap(({ largest = [] }) => largest))
+    counts.set(metric, (counts.get(metric) ?? 0) + series);
+  return [...counts].sort(([, a], [, b]) => b - a)[0];
+}
+
 /** By the ID of each of the complete reports. */
-export function grantsFor(reports: readonly QuotaReport[]): Map<string, [string, number][]> {
-  const grants = new Map(reports.map(({ id }) => [id, [] as [string, number][]]));
+export function grantsFor(reports: readonly QuotaReport[]): Map<string, Grant[]> {
+  const grants = new Map(reports.map(({ id }) => [id, [] as Grant[]]));
   const byWorker = reports.map(({ groups }) => new Map(groups.map((group) => [group.key, group])));
   const groups = new Map(
     reports.flatMap((report) => report.groups.map(({ key, maxSeries }) => [key, maxSeries] as const)),
@@ -92,8 +101,9 @@ export function grantsFor(reports: readonly QuotaReport[]): Map<string, [string,
     // Far from the limit the default shares serve, and nothing is sent.
     if (uses.every(({ active, wanted, share }) => wanted === 0 && active <= (maxSeries * share) / 2))
       continue;
+    const largest = largestMetric(uses);
     for (const [i, allowance] of divide(uses, maxSeries).entries())
-      grants.get(reports[i]?.id ?? '')?.push([key, allowance]);
+      grants.get(reports[i]?.id ?? '')?.push(largest ? [key, allowance, largest] : [key, allowance]);
   }
   return grants;
 }

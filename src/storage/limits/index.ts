@@ -1,4 +1,5 @@
 export { agreedSection, PolicyAgreement, policyInForce } from './policy_agreement.ts';
+export { policyUsage } from './policy_usage.ts';
 export { RetentionMonitor } from './retention_monitor.ts';
 export { SeriesLimitRounds } from './series_limit_rounds.ts';
 export { TargetSpreader } from './target_spreader.ts';

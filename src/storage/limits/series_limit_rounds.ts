@@ -5,6 +5,7 @@ import { neverMs, putJson, readJson } from '../../alerts/state/index.ts';
 import { type ClusterNode, isLiving } from '../../cluster/index.ts';
 import { type Clock, errorText, type Logger, type Timer } from '../../lib/base/index.ts';
 import type { SeriesLimit } from '../../lib/model/index.ts';
+import type { Grant } from '../tsdb/index.ts';
 import { areComplete, fullGroupsOf, grantsFor } from './allowances.ts';
 import { policyInForce } from './policy_agreement.ts';
 
@@ -29,7 +30,7 @@ export class SeriesLimitRounds {
   #isStopped = false;
   #isDividing = false;
   /** By node. They go out with the next round's request. */
-  #grants = new Map<string, Record<string, [string, number][]>>();
+  #grants = new Map<string, Record<string, Grant[]>>();
 
   constructor(deps: Deps) {
     this.#deps = deps;

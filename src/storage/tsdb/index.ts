@@ -50,7 +50,14 @@ export { IdTable } from './shard/id_table.ts';
 export type { ShardObserver } from './shard/observer.ts';
 export { ReplicaBatches } from './shard/replica_batches.ts';
 export { SentRecords } from './shard/sent_records.ts';
-export { type Census, type GroupUse, RefusedSeries, SeriesQuotas } from './shard/series_quotas.ts';
+export {
+  type Census,
+  type Grant,
+  type GroupUse,
+  type MetricCount,
+  RefusedSeries,
+  SeriesQuotas,
+} from './shard/series_quotas.ts';
 export type { DeletionCursor } from './shard/series_reads.ts';
 export { SeriesReserve } from './shard/series_reserve.ts';
 export { findLabels } from './shard/shard_labels.ts';

@@ -7,6 +7,7 @@ import {
   Crosshair,
   FileCode,
   Flag,
+  Gauge,
   GitFork,
   Inbox,
   Info,
@@ -33,6 +34,7 @@ import { AuditPage } from '../pages/status/audit_page.tsx';
 import { CardinalityPage } from '../pages/status/cardinality_page.tsx';
 import { QueryActivityPage } from '../pages/status/query_activity_page.tsx';
 import { AlertmanagersPage, ConfigPage, FlagsPage, StatusPage } from '../pages/status/status_pages.tsx';
+import { UsagePage } from '../pages/status/usage_page.tsx';
 import { DiscoveryPage } from '../pages/targets/discovery_page.tsx';
 import { PushGroupsPage } from '../pages/targets/push_groups_page.tsx';
 import { SendersPage } from '../pages/targets/senders_page.tsx';
@@ -76,6 +78,7 @@ const routes: Record<string, PageRoute[]> = {
       page: QueryActivityPage,
       needs: 'unrestricted',
     },
+    { path: '/usage', title: 'Usage', icon: Gauge, page: UsagePage },
   ],
   Alerting: [
     { path: '/alerts', title: 'Alerts', icon: Bell, page: AlertsPage, alertmanager: true },

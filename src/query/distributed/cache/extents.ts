@@ -1,4 +1,6 @@
-/** An LRU cache of computed range query steps, by query. Pure. */
+/** A cache of computed range query steps, by query. Its largest holder loses the least recently used. Pure. */
+
+import { FairPool } from '../../../lib/base/index.ts';
 import { lowerBound } from '../../../lib/model/index.ts';
 import type { MatrixSeries } from '../../promql/index.ts';
 
@@ -33,41 +35,36 @@ function bytesOf({ series }: Extent): number {
 
 export class Extents {
   readonly bytesMax: number;
-  /** Least recently used first. */
-  readonly #extents = new Map<string, { readonly extent: Extent; readonly bytes: number }>();
-  #bytes = 0;
+  readonly #extents = new Map<string, { readonly extent: Extent; readonly holder: string }>();
+  readonly #pool = new FairPool<string>();
 
   constructor(bytesMax: number) {
     this.bytesMax = bytesMax;
   }
 
   get bytes(): number {
-    return this.#bytes;
+    return this.#pool.used;
   }
 
   get(key: string): Extent | undefined {
     const found = this.#extents.get(key);
     if (found === undefined) return undefined;
-    this.#extents.delete(key);
-    this.#extents.set(key, found);
+    this.#pool.set(key, found.holder, this.#pool.sizeOf(key));
     return found.extent;
   }
 
   /** One that would take more than a quarter of the memory is not kept. */
-  set(key: string, extent: Extent): void {
+  set(key: string, extent: Extent, holder = ''): void {
     this.delete(key);
     const bytes = bytesOf(extent) + key.length;
     if (bytes > this.bytesMax / 4) return;
-    this.#extents.set(key, { extent, bytes });
-    this.#bytes += bytes;
-    for (const oldest of this.#extents.keys()) {
-      if (this.#bytes <= this.bytesMax) break;
-      this.delete(oldest);
-    }
+    this.#extents.set(key, { extent, holder });
+    this.#pool.set(key, holder, bytes);
+    for (const evicted of this.#pool.evictTo(this.bytesMax)) this.#extents.delete(evicted);
   }
 
   delete(key: string): void {
-    this.#bytes -= this.#extents.get(key)?.bytes ?? 0;
+    this.#pool.delete(key);
     this.#extents.delete(key);
   }
 }

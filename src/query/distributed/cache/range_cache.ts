@@ -16,6 +16,7 @@ const stepsMin = 8;
 export interface CachedRange {
   /** Queries with the same text mean the same, but for their range. */
   readonly key: string;
+  readonly holder?: string | undefined;
   readonly startMs: number;
   readonly endMs: number;
   readonly stepMs: number;
@@ -118,7 +119,7 @@ export class RangeCache {
       series = joined(series, within(known.series, lastMs + 1, youngerMs));
       extent = { marks, startMs: olderMs, endMs: youngerMs, series, infos };
     }
-    this.#extents.set(key, extent);
+    this.#extents.set(key, extent, range.holder);
   }
 }
 

@@ -23,7 +23,7 @@ const trueWords: ReadonlySet<string> = new Set([
   'yes',
 ]);
 
-/** Whether the response includes alerts of that kind; true by default. */
+/** Whether the response includes alerts or silences of that kind; true by default. */
 function isWanted(params: Params, name: string): boolean {
   const text = params.text(name);
   return text === undefined || trueWords.has(text.toLowerCase());
@@ -95,7 +95,9 @@ async function unlessNotFound(reply: FastifyReply, act: () => Promise<FastifyRep
  */
 export function registerApiRoutes(app: FastifyInstance, all: AlertmanagerBackend): void {
   const backend = (request: FastifyRequest): PermittedAlertmanager => withPermit(all, permitOf(request));
-  app.get('/status', needs.fullViewer, async (_request, reply) => sendValue(reply, await all.status()));
+  app.get('/status', needs.viewer, async (request, reply) =>
+    sendValue(reply, await backend(request).status()),
+  );
   app.get('/receivers', needs.fullViewer, async (request, reply) =>
     sendValue(reply, await all.receivers(Params.of(request).all('receiver_matchers'))),
   );
@@ -121,9 +123,17 @@ export function registerApiRoutes(app: FastifyInstance, all: AlertmanagerBackend
     await backend(request).postCanaryAlerts(alertsBody(request));
     return reply.send();
   });
-  app.get('/silences', needs.viewer, async (request, reply) =>
-    sendValue(reply, await backend(request).silences(Params.of(request).all('filter'))),
-  );
+  app.get('/silences', needs.viewer, async (request, reply) => {
+    const params = Params.of(request);
+    const silences = (await backend(request).silences(params.all('filter'))) as {
+      status: { state: string };
+    }[];
+    const unwanted = ['active', 'pending', 'expired'].filter((state) => !isWanted(params, state));
+    return sendValue(
+      reply,
+      silences.filter(({ status }) => unwanted.every((state) => state !== status.state)),
+    );
+  });
   app.post('/silences', needs.responder('set_silence'), async (request, reply) => {
     const posted = await backend(request).postSilence(silenceBody(request));
     auditNotes.set(request, { subject: posted.silenceID });

@@ -13,7 +13,7 @@ import type { Permit } from '../access.ts';
 import type { AlertmanagerBackend, AlertsQuery } from '../backend.ts';
 import { ApiError } from '../errors.ts';
 
-export type PermittedAlertmanager = Omit<AlertmanagerBackend, 'status' | 'receivers' | 'reload'>;
+export type PermittedAlertmanager = Omit<AlertmanagerBackend, 'receivers' | 'reload'>;
 
 interface Alert {
   readonly labels: Readonly<Record<string, string>>;
@@ -54,22 +54,43 @@ const everyAlert: AlertsQuery = {
 const forbidden = (message: string): ApiError => new ApiError('bad_data', message, { status: 403 });
 
 export function withPermit(backend: AlertmanagerBackend, permit: Permit): PermittedAlertmanager {
-  const { scope, user } = permit;
+  const { scope, user, holder } = permit;
   const postSilence = (silence: unknown): ReturnType<AlertmanagerBackend['postSilence']> =>
-    backend.postSilence(user === undefined ? silence : { ...(silence as object), createdBy: user });
+    backend.postSilence(user === undefined ? silence : { ...(silence as object), createdBy: user }, holder);
   const all: PermittedAlertmanager = {
+    status: () => backend.status(),
     alerts: (query) => backend.alerts(query),
     alertGroups: (query) => backend.alertGroups(query),
     alertDelivery: (query) => backend.alertDelivery(query),
     notifications: (query) => backend.notifications(query),
-    postAlerts: (alerts) => backend.postAlerts(admitAlerts(alerts as Alert[], permit)),
-    postCanaryAlerts: (alerts) => backend.postCanaryAlerts(admitAlerts(alerts as Alert[], permit)),
+    postAlerts: (alerts) => backend.postAlerts(admitAlerts(alerts as Alert[], permit), holder),
+    postCanaryAlerts: (alerts) => backend.postCanaryAlerts(admitAlerts(alerts as Alert[], permit), holder),
     silences: (filter) => backend.silences(filter),
     silence: (id) => backend.silence(id),
     postSilence,
     expireSilence: (id) => backend.expireSilence(id),
   };
-  return scope === undefined ? all : { ...all, ...scopedAlerts(all, scope), ...scopedSilences(all, scope) };
+  if (scope === undefined) return all;
+  const status = async (): Promise<unknown> => withoutSetup((await all.status()) as { cluster: object });
+  return { ...all, status, ...scopedAlerts(all, scope), ...scopedSilences(all, scope, permit.tenantMatcher) };
+}
+
+/** Keeps every field that the API's schema requires. */
+function withoutSetup(status: { cluster: object }): object {
+  return { ...status, cluster: { ...status.cluster, peers: [] }, config: { original: '' } };
+}
+
+/** A silence that is already limited to the tenants stays as it is, so that an edit keeps its ID. */
+function withTenant(silence: Silence, tenant: Permit['tenantMatcher']): Silence {
+  const matchers = silence.matchers.flatMap(compiled);
+  if (tenant === undefined || isWithinScope(matchers, [[tenant]])) return silence;
+  // One that names another tenant is left to be refused, since it would silence nothing.
+  if (matchers.some(({ name, type }) => name === tenant.name && type === MatchType.Equal)) return silence;
+  const { name, value, type } = tenant;
+  return {
+    ...silence,
+    matchers: [...silence.matchers, { name, value, isRegex: type === MatchType.Regexp, isEqual: true }],
+  };
 }
 
 function admitAlerts(alerts: readonly Alert[], { scope, tenant }: Permit): readonly Alert[] {
@@ -130,7 +151,11 @@ function withoutError<T extends Attempt>(attempt: T): T {
   return { ...attempt, error: hidden, ...(message !== undefined && { message: shown }) };
 }
 
-function scopedSilences(all: PermittedAlertmanager, scope: SeriesScope): Partial<PermittedAlertmanager> {
+function scopedSilences(
+  all: PermittedAlertmanager,
+  scope: SeriesScope,
+  tenant: Permit['tenantMatcher'],
+): Partial<PermittedAlertmanager> {
   const isOwn = (silence: unknown): boolean =>
     isWithinScope((silence as Silence).matchers.flatMap(compiled), scope);
   const silence = async (id: string): Promise<unknown> => {
@@ -141,12 +166,13 @@ function scopedSilences(all: PermittedAlertmanager, scope: SeriesScope): Partial
   return {
     silence,
     silences: async (filter) => ((await all.silences(filter)) as Silence[]).filter(isOwn),
-    async postSilence(posted) {
+    async postSilence(given) {
+      const posted = withTenant(given as Silence, tenant);
       if (!isOwn(posted))
         throw forbidden(
           `the silence must include the matchers of one of your selectors: ${scopeText(scope)}`,
         );
-      const { id } = posted as Silence;
+      const { id } = posted;
       if ((id ?? '') !== '') await silence(String(id));
       return all.postSilence(posted);
     },

@@ -2,7 +2,6 @@
 
 import { BinaryWriter, WireType } from '@bufbuild/protobuf/wire';
 import type { FastifyInstance, RouteHandlerMethod } from 'fastify';
-import { ByteBudget } from '../../../lib/base/index.ts';
 import { needs, permitOf } from '../access.ts';
 import { limitBodies } from '../body_budget.ts';
 import { plainError, plainErrorHandler } from '../refusals.ts';
@@ -29,7 +28,7 @@ export async function registerOtlpRoute(
   { isEnabled }: OtlpOptions,
 ): Promise<void> {
   await app.register(async (route) => {
-    limitBodies(route, new ByteBudget(bodiesBytesMax), bodyBytesMax);
+    limitBodies(route, bodiesBytesMax, bodyBytesMax);
     const options = { ...needs.writer, bodyLimit: bodyBytesMax, errorHandler: plainErrorHandler };
     const receive: RouteHandlerMethod = async (request, reply) => {
       if (!isEnabled) {

@@ -25,6 +25,7 @@ import { registerRemoteReadRoute } from './remote_read_route.ts';
 import { type RemoteWriteOptions, registerRemoteWriteRoute } from './remote_write_route.ts';
 import { registerStatusRoutes } from './status_routes.ts';
 import { registerTransferRoute, type TransferOptions } from './transfer_route.ts';
+import { registerUsageRoutes, type UsageBackend } from './usage_routes.ts';
 
 /** Bytes of a form body. */
 const formBytesMax = 10 * 1024 * 1024;
@@ -32,6 +33,7 @@ const formBytesMax = 10 * 1024 * 1024;
 export interface PrometheusApiOptions extends ManagementOptions, AdminOptions, TransferOptions {
   readonly backend: PrometheusBackend;
   readonly inspection?: InspectionBackend;
+  readonly usage?: UsageBackend;
   readonly metricUse?: MetricUseBackend;
   readonly dashboards?: DashboardBackend;
   /** Adds `/` and the other pages of the web UI. */
@@ -103,6 +105,7 @@ export const prometheusApi: FastifyPluginAsync<PrometheusApiOptions> = async (ap
         if (options.inspection !== undefined) registerInspectionRoutes(readable, options.inspection);
         if (options.metricUse !== undefined) registerMetricUseRoute(readable, options.metricUse);
         if (options.dashboards !== undefined) registerDashboardRoutes(readable, options.dashboards);
+        if (options.usage !== undefined) registerUsageRoutes(readable, options.usage);
         registerAdminRoutes(readable, backend, options);
         registerClusterRoutes(readable, backend);
         registerClusterReloadRoute(readable, backend, options.isLifecycleEnabled);

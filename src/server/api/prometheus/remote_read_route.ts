@@ -2,7 +2,6 @@
 
 import { Readable } from 'node:stream';
 import type { FastifyInstance } from 'fastify';
-import { ByteBudget } from '../../../lib/base/index.ts';
 import { needs, permitOf } from '../access.ts';
 import { limitBodies } from '../body_budget.ts';
 import { plainError, plainErrorHandler } from '../refusals.ts';
@@ -18,7 +17,7 @@ const chunksType = 'application/x-streamed-protobuf; proto=prometheus.ChunkedRea
 /** POST /read: 200 with the answer in one piece or in frames, else a line of text with what is wrong. */
 export async function registerRemoteReadRoute(app: FastifyInstance, backend: RemoteBackend): Promise<void> {
   await app.register(async (route) => {
-    limitBodies(route, new ByteBudget(bodiesBytesMax), bodyBytesMax);
+    limitBodies(route, bodiesBytesMax, bodyBytesMax);
     const options = { ...needs.viewer, bodyLimit: bodyBytesMax, errorHandler: plainErrorHandler };
     route.post('/read', options, async (request, reply) => {
       const body = request.body instanceof Uint8Array ? request.body : new Uint8Array(0);

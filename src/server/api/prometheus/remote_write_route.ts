@@ -1,11 +1,11 @@
 /** The remote write receiver. The body goes to a worker unchanged; only the headers are checked here. */
 
 import type { FastifyInstance, FastifyReply, RouteHandlerMethod } from 'fastify';
-import { ByteBudget } from '../../../lib/base/index.ts';
 import { needs, permitOf } from '../access.ts';
-import { limitBodies, retryAfterSeconds } from '../body_budget.ts';
+import { limitBodies } from '../body_budget.ts';
 import { plainError, plainErrorHandler } from '../refusals.ts';
 import type { RemoteBackend, WriteProtocol, WriteResponse } from '../remote_backend.ts';
+import { retryAfterSeconds } from '../request_pool.ts';
 import { clientSignal } from '../respond.ts';
 
 /** Bytes of a request, compressed. */
@@ -74,7 +74,7 @@ export async function registerRemoteWriteRoute(
   { isEnabled, acceptedMessages }: RemoteWriteOptions,
 ): Promise<void> {
   await app.register(async (route) => {
-    limitBodies(route, new ByteBudget(bodiesBytesMax), bodyBytesMax);
+    limitBodies(route, bodiesBytesMax, bodyBytesMax);
     const options = { ...needs.writer, bodyLimit: bodyBytesMax, errorHandler: plainErrorHandler };
     const receive: RouteHandlerMethod = async (request, reply) => {
       noteWritten(reply, { samplesWritten: 0, histogramsWritten: 0, exemplarsWritten: 0 });

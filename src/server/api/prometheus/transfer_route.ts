@@ -1,7 +1,6 @@
 /** /api/v1/admin/transfer: the binary protocol that the import, export, backup and restore commands use. */
 
 import type { FastifyInstance } from 'fastify';
-import { ByteBudget } from '../../../lib/base/index.ts';
 import { auditNotes, needs } from '../access.ts';
 import { limitBodies } from '../body_budget.ts';
 import { assertSameOrigin } from '../cross_origin.ts';
@@ -28,7 +27,7 @@ export async function registerTransferRoute(
       const message = 'admin APIs disabled; start the node with --web.enable-admin-api';
       if (!isAdminEnabled) throw new ApiError('unavailable', message, { status: 500 });
     });
-    limitBodies(route, new ByteBudget(bodiesBytesMax), bodyBytesMax);
+    limitBodies(route, bodiesBytesMax, bodyBytesMax);
     route.post('/admin/transfer', { ...needs.admin(), bodyLimit: bodyBytesMax }, async (request, reply) => {
       const body = request.body instanceof Uint8Array ? request.body : new Uint8Array();
       const response = await transfer(body, (action) =>

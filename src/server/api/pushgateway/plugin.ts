@@ -2,13 +2,14 @@
 
 import type { IncomingHttpHeaders } from 'node:http';
 import type { FastifyInstance, FastifyPluginAsync, FastifyReply, FastifyRequest } from 'fastify';
-import { ByteBudget, errorText } from '../../../lib/base/index.ts';
+import { errorText } from '../../../lib/base/index.ts';
 import { needs, type Permit, permitOf } from '../access.ts';
-import { limitBodies, retryAfterSeconds } from '../body_budget.ts';
+import { limitBodies } from '../body_budget.ts';
 import { sendParts } from '../compression.ts';
 import { assertSameOrigin } from '../cross_origin.ts';
 import { ApiError } from '../errors.ts';
 import { plainError, plainRefusal, refuseOtherMethods } from '../refusals.ts';
+import { retryAfterSeconds } from '../request_pool.ts';
 
 /** A refusal is an error with a `statusCode`. A `path` is the part after `/metrics/`. */
 interface PushgatewayBackend {
@@ -19,6 +20,7 @@ interface PushgatewayBackend {
     contentType: string;
     encoding: string;
     ttl: string | undefined;
+    holder: string | undefined;
   }): Promise<void>;
   delete(path: string): Promise<void>;
   wipe(): Promise<void>;
@@ -48,6 +50,7 @@ function sendError(error: unknown, reply: FastifyReply, bodyBytesMax: number): F
     return plainError(reply, 413, `the body exceeds --pushgateway.max-body-size (${bodyBytesMax} bytes)`);
   }
   const status = error instanceof ApiError ? (error.status ?? 500) : statusCode;
+  if (status === 429) reply.server.onPoolRefusal?.('pushed_groups', permitOf(reply.request).holder ?? '');
   if (status === 503) reply.header('retry-after', retryAfterSeconds);
   return plainError(reply, status, errorText(error));
 }
@@ -78,6 +81,7 @@ function registerChanges(
     }
     await gateway.push({
       path,
+      holder: permitOf(request).holder,
       isReplace: method === 'PUT',
       body: (request.body as Buffer | undefined) ?? Buffer.alloc(0),
       contentType: contentTypes.get(request) ?? '',
@@ -122,7 +126,7 @@ export const pushgatewayApi: FastifyPluginAsync<PushgatewayApiOptions> = async (
   app.addContentTypeParser('*', { parseAs: 'buffer', bodyLimit: bodyBytesMax }, (_request, body, done) =>
     done(null, body),
   );
-  limitBodies(app, new ByteBudget(bodiesInFlightBytesMax), bodyBytesMax);
+  limitBodies(app, bodiesInFlightBytesMax, bodyBytesMax);
   app.setErrorHandler((error, _request, reply) => sendError(error, reply, bodyBytesMax));
   app.setNotFoundHandler((_request, reply) => notFound(reply));
   app.addHook('onRequest', async (request) => assertSameOrigin(request));

@@ -19,6 +19,7 @@ import { type ExemplarRing, ExemplarVerdict } from '../memory/exemplar_ring.ts';
 import type { HeadStore } from '../memory/head_store.ts';
 import { Verdict } from '../memory/verdict.ts';
 import type { NewSeries, SampleParts } from '../wal/record.ts';
+import { admitsMetadata } from './metadata_limit.ts';
 import { setMetadata } from './observer.ts';
 import type { Refusal } from './refusals.ts';
 import { RefusedSeries, type SeriesQuotas } from './series_quotas.ts';
@@ -418,15 +419,12 @@ function takeMetadata({ metadata }: AdmitPlace, batch: WriteBatch): BatchMetadat
   for (const one of batch.metadata ?? []) {
     const known = metadata.get(one.metric);
     if (known?.type === one.type && known.unit === one.unit && known.help === one.help) continue;
-    if (known === undefined && metadata.size >= metadataMax) continue;
+    if (known === undefined && !admitsMetadata(metadata, one)) continue;
     setMetadata(metadata, one);
     changed.push(one);
   }
   return changed;
 }
-
-/** Metric names that a shard keeps metadata of. */
-const metadataMax = 100_000;
 
 function isRefusal(verdict: SampleVerdict, rules: AdmitRules): boolean {
   if (verdict === SampleVerdict.duplicate) return false;

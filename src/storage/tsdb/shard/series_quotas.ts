@@ -3,11 +3,11 @@
  * The worker accepts a new series while each of its groups is below its allowance. That is the worker's share of the limit,
  * by the shards that it owns, unless the leader has granted another. See docs/design/series-limits.md.
  */
-import { hash } from 'node:crypto';
 import type { Clock } from '../../../lib/base/index.ts';
 import {
   compileScope,
   type Labels,
+  limitId,
   type Matcher,
   MatchType,
   matchesAll,
@@ -15,7 +15,11 @@ import {
   type SeriesLimit,
 } from '../../../lib/model/index.ts';
 import { NewValues } from './new_values.ts';
-import { isReportSeries, labelText, metricText, type Refusal, reportedMs } from './refusals.ts';
+import { isReportSeries, labelText, metricText, quoted, type Refusal, reportedMs } from './refusals.ts';
+
+export type MetricCount = readonly [metric: string, series: number];
+
+export type Grant = readonly [key: string, allowance: number, largest?: MetricCount];
 
 export interface GroupUse {
   readonly key: string;
@@ -24,6 +28,8 @@ export interface GroupUse {
   readonly allowance: number;
   /** An estimate of the series that are being refused. */
   readonly wanted: number;
+  /** The metrics with the most series at the last count. Absent from nodes of 0.3.0. */
+  readonly largest?: readonly MetricCount[];
 }
 
 /** Visits the active series that pass the matchers, in the shards that the worker owns. */
@@ -33,6 +39,7 @@ export type Census = (matchers: readonly Matcher[], visit: (labels: Labels) => v
 const wantedMs = 5 * 60_000;
 /** Of a batch, to name the cause of its refusals. */
 const sourcesMax = 32;
+const largestMax = 3;
 
 interface Limit extends SeriesLimit {
   /** Depends on `match` and `per` only, so that a group keeps its key through other changes of the policy. */
@@ -44,7 +51,7 @@ interface Limit extends SeriesLimit {
 function compileLimits(limits: readonly SeriesLimit[]): Limit[] {
   const byId = new Map<string, Limit>();
   for (const limit of limits.toSorted((a, b) => b.maxSeries - a.maxSeries)) {
-    const id = hash('sha256', JSON.stringify([limit.match, limit.per]), 'base64url').slice(0, 8);
+    const id = limitId(limit);
     byId.set(id, { ...limit, id, matchers: compileScope([limit.match]).flat() });
   }
   return [...byId.values()];
@@ -57,9 +64,12 @@ class Group {
   /** Since the running count began. */
   added = 0;
   granted: number | undefined;
+  largest: readonly MetricCount[] = [];
+  /** From the last grant. */
+  largestInCluster: MetricCount | undefined;
   wanted = 0;
   refusedSinceReport = 0;
-  refusedAtMs = Number.NEGATIVE_INFINITY;
+  refusedAtMs: number = Number.NEGATIVE_INFINITY;
 
   constructor(key: string, limit: Limit) {
     this.key = key;
@@ -71,7 +81,7 @@ class Group {
 export class RefusedSeries {
   readonly #sources = new Map<string, { job: string; metric: string; refused: number; values: NewValues }>();
 
-  add(labels: Labels, limit: SeriesLimit): Refusal {
+  add(labels: Labels, group: Group, share: number): Refusal {
     const [job, metric] = [labels.get('job'), labels.get(metricNameLabel)];
     const key = `${job}\0${metric}`;
     const source = this.#sources.get(key) ?? { job, metric, refused: 0, values: new NewValues() };
@@ -80,12 +90,18 @@ export class RefusedSeries {
     source.values.add(labels);
     return () => {
       const most = [...this.#sources.values()].reduce((a, b) => (b.refused > a.refused ? b : a), source);
+      const { limit, largestInCluster: [largest, series] = [undefined, (limit.maxSeries * share) / 2] } =
+        group;
+      const cause =
+        most.metric === largest || most.refused > series
+          ? `${metricText(most.metric, most.job)} has the most of them${labelText(most)}`
+          : `no room is left for ${metricText(most.metric, most.job)}${labelText(most)}; the Usage page shows the largest metric`;
       const own = limit.per.map((name) => ({ type: MatchType.Equal, name, value: labels.get(name) }));
       const selector = compileScope([[...limit.match, ...own]])
         .flat()
         .join(', ');
       return (
-        `new series refused because of a series limit: ${metricText(most.metric, most.job)} has the most of them${labelText(most)}. ` +
+        `new series refused because of a series limit: ${cause}. ` +
         `This worker's part of the ${limit.maxSeries} series for {${selector}} is used up. ` +
         'Drop the metric or the label with metric_relabel_configs or in the sender, or raise max_series'
       );
@@ -103,7 +119,7 @@ export class SeriesQuotas {
   readonly #clock: Pick<Clock, 'monotonicMs'>;
   #limits: readonly Limit[] = [];
   #groups = new Map<string, Group>();
-  #refused: { readonly refusal: Refusal; readonly atMs: number } | undefined;
+  #refused: { readonly refusal: Refusal; readonly group: Group; readonly atMs: number } | undefined;
 
   constructor(clock: Pick<Clock, 'monotonicMs'>) {
     this.#clock = clock;
@@ -113,10 +129,14 @@ export class SeriesQuotas {
     return this.#limits.length > 0;
   }
 
-  /** The message of the last refusal, if that was recent. */
+  /** The message of the last refusal, if that was recent. It is for the status, so it may name any tenant's metric. */
   get recentRefusal(): string | undefined {
     const refused = this.#refused;
-    return refused && this.#clock.monotonicMs() - refused.atMs <= reportedMs ? refused.refusal() : undefined;
+    if (refused === undefined || this.#clock.monotonicMs() - refused.atMs > reportedMs) return undefined;
+    const [largest] = refused.group.largestInCluster ?? [];
+    return (
+      refused.refusal() + (largest === undefined ? '' : `. The group's largest metric is ${quoted(largest)}`)
+    );
   }
 
   /** Counts again; until then the previous limits apply. A group that remains keeps its room, plus its share of a change. */
@@ -147,7 +167,7 @@ export class SeriesQuotas {
       const atMs = this.#clock.monotonicMs();
       group.wanted = Math.max(group.wanted, ++group.refusedSinceReport);
       group.refusedAtMs = atMs;
-      this.#refused = { refusal: refused.add(labels, limit), atMs };
+      this.#refused = { refusal: refused.add(labels, group, this.share), group, atMs };
       return this.#refused.refusal;
     }
     return undefined;
@@ -167,18 +187,21 @@ export class SeriesQuotas {
   /** Series that moved to another worker take their part of a granted allowance with them; those that ended leave it here. */
   async recount(census: Census, haveShardsMoved: () => boolean): Promise<void> {
     for (const group of this.#groups.values()) group.added = 0;
-    const counts = new Map<Group, number>();
+    const counts = new Map<Group, Map<string, number>>();
     for (const limit of this.#limits) {
       await census(limit.matchers, (labels) => {
         const group = this.#groupOf(limit, labels);
-        counts.set(group, (counts.get(group) ?? 0) + 1);
+        const [byMetric = new Map(), metric] = [counts.get(group), labels.get(metricNameLabel)];
+        counts.set(group, byMetric.set(metric, (byMetric.get(metric) ?? 0) + 1));
       });
     }
     const nowMs = this.#clock.monotonicMs();
     // Asked last, because shards can move during the census.
     const isMove = haveShardsMoved();
     for (const group of this.#groups.values()) {
-      const counted = counts.get(group) ?? 0;
+      const metrics = [...(counts.get(group) ?? [])].sort(([, a], [, b]) => b - a);
+      const counted = metrics.reduce((sum, [, series]) => sum + series, 0);
+      group.largest = metrics.slice(0, largestMax);
       if (isMove && group.granted !== undefined)
         group.granted = Math.max(0, group.granted + counted - group.active);
       // A series that was added meanwhile may be in the count too. Reported twice, it would gain the worker room that others
@@ -192,20 +215,35 @@ export class SeriesQuotas {
   }
 
   /** Replaces all grants. */
-  grant(allowances: ReadonlyMap<string, number>): void {
+  grant(grants: Iterable<Grant>): void {
     this.hasCurrentGrant = true;
-    for (const group of this.#groups.values()) group.granted = undefined;
-    for (const [key, allowance] of allowances) {
+    for (const group of this.#groups.values())
+      [group.granted, group.largestInCluster] = [undefined, undefined];
+    for (const [key, allowance, largest] of grants) {
       const limit = this.#limits.find(({ id }) => key.startsWith(id));
-      if (limit !== undefined) this.#group(key, limit).granted = allowance;
+      if (limit === undefined) continue;
+      const group = this.#group(key, limit);
+      [group.granted, group.largestInCluster] = [allowance, largest];
     }
   }
 
+  /** Ends a round of counting refused series. */
   report(): GroupUse[] {
+    for (const group of this.#groups.values()) group.refusedSinceReport = 0;
+    return this.uses();
+  }
+
+  uses(): GroupUse[] {
     return Array.from(this.#groups.values(), (group) => {
-      const { key, limit, active, wanted } = group;
-      group.refusedSinceReport = 0;
-      return { key, maxSeries: limit.maxSeries, active, wanted, allowance: this.#allowanceOf(group) };
+      const { key, limit, active, wanted, largest } = group;
+      return {
+        key,
+        maxSeries: limit.maxSeries,
+        active,
+        wanted,
+        largest,
+        allowance: this.#allowanceOf(group),
+      };
     });
   }
 

@@ -1,0 +1,21 @@
+/** The dispatcher's groups by ID, and the limit on their number. A group counts for the holder of its first alert. */
+import { FairPool } from '../../lib/base/index.ts';
+import type { AggregationGroup } from './aggregation_group.ts';
+
+export const groupsMax = 50_000;
+
+export class GroupTable extends Map<string, AggregationGroup> {
+  readonly #pool = new FairPool<string>();
+
+  /** False if the limit refuses the group. */
+  add(group: AggregationGroup, holder = ''): boolean {
+    const isAdmitted = this.#pool.take({ limit: groupsMax }, group.id, holder);
+    if (isAdmitted) this.set(group.id, group);
+    return isAdmitted;
+  }
+
+  override delete(id: string): boolean {
+    this.#pool.delete(id);
+    return super.delete(id);
+  }
+}

@@ -1,0 +1,70 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { ControlState } from '../../cluster/testing/control_state.ts';
+import { VirtualClock } from '../../lib/runtime/testing/index.ts';
+import { SilenceStore } from './silence_store.ts';
+
+function world(countMax: number) {
+  const [state, clock, seen] = [new ControlState(), new VirtualClock(), { reads: 0 }];
+  const counted = <T>(value: T): T => {
+    seen.reads++;
+    return value;
+  };
+  const store = new SilenceStore(
+    {
+      keyed: (space) => ({
+        get: (key) => counted(state.get(space, key)),
+        entries: () => Array.from(state.entries(space), counted),
+        changesSince: (mark) => state.changesSince(space, mark),
+      }),
+      propose: async (command) => void state.apply(await command),
+    },
+    clock,
+    { countMax, sizeBytesMax: 0, retentionMs: 1_000 },
+  );
+  const put = (holder: string, comment = '') => {
+    const [startsAt, endsAt] = [0, 60_000].map((inMs) => new Date(clock.nowMs() + inMs).toISOString());
+    return store.put(
+      { matchers: [{ name: 'a', value: 'b', isRegex: false }], startsAt, endsAt, createdBy: holder, comment },
+      holder,
+    );
+  };
+  return { state, clock, seen, store, put };
+}
+
+test('a silence reads as many entries beside 2,000 others as beside one', async () => {
+  const { seen, put } = world(10_000);
+  const reads = [];
+  for (let i = 0; i <= 2_000; i++) {
+    seen.reads = 0;
+    await put('shop');
+    reads.push(seen.reads);
+  }
+  assert.equal(reads.at(-1), reads[1]);
+});
+
+test('concurrent silences stop at the limit, and free it when their retention ends', async () => {
+  const { store, clock, put } = world(4);
+  await Promise.allSettled(Array.from({ length: 20 }, () => put('shop')));
+  assert.equal(store.all().length, 4);
+  await clock.advance(62_000);
+  await put('shop');
+  assert.equal(store.all().length, 1);
+});
+
+test("one user's large silences leave room for another's", async () => {
+  const { put } = world(0);
+  const large = 'x'.repeat(900_000);
+  for (let i = 0; i < 9; i++) await put('shop', large);
+  await assert.rejects(put('shop', large), /exceeded maximum size of all silences/);
+  await put('root', large);
+});
+
+test('an installed snapshot replaces the silences', async () => {
+  const [own, other] = [world(4), world(4)];
+  await own.put('shop');
+  assert.equal(own.store.all().length, 1);
+  await other.put('root');
+  own.state.restore(other.state.snapshot());
+  assert.deepEqual(own.store.all(), other.store.all());
+});

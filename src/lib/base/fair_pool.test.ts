@@ -1,0 +1,56 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { FairPool, type PoolLimits } from './fair_pool.ts';
+import { silentLogger } from './log.ts';
+import { Registry } from './metrics.ts';
+import { refusalReporter } from './pool_refusals.ts';
+import { Problems } from './problems.ts';
+
+/** Each holder in turn takes all that it can. */
+function shares(limits: PoolLimits, holders: readonly string[]): number[] {
+  const pool = new FairPool<object>();
+  return holders.map((holder) => {
+    let taken = 0;
+    while (pool.take(limits, {}, holder)) taken++;
+    return taken;
+  });
+}
+
+test('the first holder stops at the limit, and each further one leaves half of the reserve', () => {
+  assert.deepEqual(shares({ limit: 160 }, ['a', 'b', 'c', 'a', 'b']), [160, 20, 10, 0, 0]);
+  assert.deepEqual(shares({ limit: 1 }, ['a', 'b', 'c']), [1, 1, 0]);
+});
+
+test('the reserve fits below a ceiling, all of which is usable without users', () => {
+  assert.deepEqual(shares({ limit: 100, ceiling: 100 }, ['a', 'b', '']), [80, 10, 10]);
+  assert.deepEqual(shares({ limit: 100, ceiling: 100 }, ['', 'a']), [100, 0]);
+});
+
+test('an item over a lowered limit may be replaced, but not grow', () => {
+  const pool = new FairPool<string>();
+  pool.set('x', 'a', 10);
+  assert.deepEqual(
+    [10, 11].map((size) => pool.admits({ limit: 4 }, 'x', 'a', size)),
+    [true, false],
+  );
+});
+
+test('the largest holder loses its oldest item, and equal holders go by age', () => {
+  const pool = new FairPool<string>();
+  for (const key of ['a1', 'b1', 'b2', 'b3', 'c1', 'b1']) pool.set(key, key.charAt(0));
+  assert.deepEqual(pool.evictTo(0), ['b2', 'b3', 'a1', 'c1', 'b1']);
+});
+
+test('a refusal is in the status for five minutes, however many another pool has', () => {
+  let nowMs = 0;
+  const registry = new Registry();
+  const refuse = refusalReporter({ registry, log: silentLogger, clock: { monotonicMs: () => nowMs } });
+  refuse('silences', 'shop');
+  for (let i = 0; i < 100; i++) refuse('requests', `user${i}`);
+  assert.match(
+    Problems.of(registry).list()[0]?.message ?? '',
+    /^"shop" was refused at the limit of silences/,
+  );
+  nowMs += 5 * 60_000;
+  assert.deepEqual(Problems.of(registry).list(), []);
+});

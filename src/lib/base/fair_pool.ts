@@ -1,0 +1,109 @@
+/**
+ * Counts who holds how much of a bounded resource, so that the largest holder is refused or evicted first. A holder is a
+ * user or tenant, or '' if there is none. Pure. See docs/design/pools.md.
+ */
+
+export interface PoolLimits {
+  /** Up to this total, everyone is admitted. */
+  readonly limit: number;
+  /** Room beyond the limit for the smaller holders; at most the limit, and by default a quarter of it. */
+  readonly reserve?: number;
+  /** A total that must never be exceeded. Named holders get a lower limit if the reserve would not fit below it. */
+  readonly ceiling?: number;
+}
+
+interface Holding<K> {
+  readonly holder: string;
+  /** Oldest first. */
+  readonly items: Map<K, { readonly size: number; readonly serial: number }>;
+  size: number;
+}
+
+export class FairPool<K> {
+  readonly #byHolder = new Map<string, Holding<K>>();
+  readonly #byKey = new Map<K, Holding<K>>();
+  #used = 0;
+  #serial = 0;
+
+  get used(): number {
+    return this.#used;
+  }
+
+  keys(): Iterable<K> {
+    return this.#byKey.keys();
+  }
+
+  sizeOf(key: K): number {
+    return this.#byKey.get(key)?.items.get(key)?.size ?? 0;
+  }
+
+  /**
+   * Whether the item may be added, or grow to this size. Beyond the limit, a holder may have no more than is left of the
+   * reserve, so each leaves room for the next.
+   */
+  admits(limits: PoolLimits, key: K, holder: string, size = 1): boolean {
+    const { ceiling = Number.POSITIVE_INFINITY } = limits;
+    const stated = Math.min(limits.limit, ceiling);
+    const growth = size - this.sizeOf(key);
+    const limit = Math.min(stated, Math.floor(ceiling * 0.8));
+    if (growth <= 0 || this.#used + growth <= (holder === '' ? stated : limit)) return true;
+    const { reserve = Math.ceil(limit / 4) } = limits;
+    const left = Math.min(reserve, Math.min(limit + reserve, ceiling) - this.#used);
+    const holding = this.#byHolder.get(holder);
+    return (holding?.size ?? 0) - (holding?.items.get(key)?.size ?? 0) + size <= left;
+  }
+
+  /** Sets the item if it is admitted, and returns whether it was. */
+  take(limits: PoolLimits, key: K, holder: string, size = 1): boolean {
+    const isAdmitted = this.admits(limits, key, holder, size);
+    if (isAdmitted) this.set(key, holder, size);
+    return isAdmitted;
+  }
+
+  /** Adds or replaces an item, as its holder's newest. Sizes are whole numbers. */
+  set(key: K, holder: string, size = 1): void {
+    this.delete(key);
+    const holding = this.#byHolder.get(holder) ?? { holder, items: new Map(), size: 0 };
+    holding.items.set(key, { size, serial: this.#serial++ });
+    holding.size += size;
+    this.#used += size;
+    this.#byHolder.set(holder, holding);
+    this.#byKey.set(key, holding);
+  }
+
+  delete(key: K): void {
+    const holding = this.#byKey.get(key);
+    if (holding === undefined) return;
+    const size = this.sizeOf(key);
+    holding.size -= size;
+    this.#used -= size;
+    holding.items.delete(key);
+    this.#byKey.delete(key);
+    if (holding.items.size === 0) this.#byHolder.delete(holding.holder);
+  }
+
+  /**
+   * The oldest item of the largest holder, or of all that are equally large. The Raft state machine evicts by this, so the
+   * order must not change without a cluster version.
+   */
+  nextToEvict(): K | undefined {
+    let largest: Holding<K> | undefined;
+    const oldest = ({ items }: Holding<K>): number => items.values().next().value?.serial ?? 0;
+    for (const holding of this.#byHolder.values()) {
+      if (largest === undefined || (holding.size - largest.size || oldest(largest) - oldest(holding)) > 0)
+        largest = holding;
+    }
+    return largest?.items.keys().next().value;
+  }
+
+  /** Removes items until the total is within the limit, and returns them. */
+  evictTo(limit: number): K[] {
+    const evicted: K[] = [];
+    while (this.#used > limit) {
+      const key = this.nextToEvict() as K;
+      this.delete(key);
+      evicted.push(key);
+    }
+    return evicted;
+  }
+}

@@ -1,0 +1,65 @@
+/** Shows whom a full pool has refused: in the status, the log and a metric. */
+import type { Clock } from './clock.ts';
+import { FairPool } from './fair_pool.ts';
+import type { Logger } from './log.ts';
+import { Counter, type Registry } from './metrics.ts';
+import { type Problem, Problems } from './problems.ts';
+
+const poolTexts = {
+  requests: 'concurrent requests (--web.max-connections)',
+  request_bodies: 'bytes of request bodies in flight',
+  query_queue: 'queued queries (50 times --query.max-concurrency)',
+  remote_read_queue: 'queued remote reads',
+  silences: 'silences (--silences.max-silences, or their total size)',
+  alerts: 'active alerts',
+  alerts_per_name: 'alerts of one name (--alerts.per-alertname-limit)',
+  alert_groups: 'alert groups',
+  pushed_groups: 'pushed metrics (--pushgateway.max-groups, --pushgateway.max-series, or their total size)',
+} as const;
+
+export type PoolName = keyof typeof poolTexts;
+export type OnRefusal = (pool: PoolName, holder: string) => void;
+
+const listedMs = 5 * 60_000;
+const listedMax = 20;
+
+interface Deps {
+  readonly registry: Registry;
+  readonly clock: Pick<Clock, 'monotonicMs'>;
+  readonly log: Logger;
+}
+
+const reporters = new WeakMap<Registry, OnRefusal>();
+
+/** There is one for each registry. */
+export function refusalReporter(deps: Deps): OnRefusal {
+  const reporter = reporters.get(deps.registry) ?? newReporter(deps);
+  reporters.set(deps.registry, reporter);
+  return reporter;
+}
+
+function newReporter({ registry, clock, log }: Deps): OnRefusal {
+  const counter = new Counter({
+    name: 'torchring_pool_refusals_total',
+    help: 'Requests and alerts that were refused because a shared pool was full.',
+    labelNames: ['pool'],
+    registers: [registry],
+  });
+  const untilMs = new Map<string, number>();
+  const listed = new FairPool<string>();
+  const isRecent = (message: string): boolean => (untilMs.get(message) ?? -1) > clock.monotonicMs();
+  Problems.of(registry).watch(() =>
+    [...untilMs.keys()]
+      .filter(isRecent)
+      .map((message): Problem => ({ code: 'pool_full', severity: 'warning', message })),
+  );
+  return (pool, holder) => {
+    counter.inc({ pool });
+    const who = holder === '' ? 'A source without a user or tenant' : JSON.stringify(holder.slice(0, 200));
+    const message = `${who} was refused at the limit of ${poolTexts[pool]}`;
+    if (!isRecent(message)) log.warn({ pool, user: holder }, message);
+    untilMs.set(message, clock.monotonicMs() + listedMs);
+    listed.set(message, pool);
+    for (const evicted of listed.evictTo(listedMax)) untilMs.delete(evicted);
+  };
+}

@@ -1,0 +1,65 @@
+/** Limits the requests that a listener serves at a time. Probes are always served. */
+import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
+import { FairPool, type OnRefusal } from '../../lib/base/index.ts';
+import { permitOf } from './access.ts';
+import { plainError } from './refusals.ts';
+
+declare module 'fastify' {
+  interface FastifyInstance {
+    onPoolRefusal?: OnRefusal;
+  }
+}
+
+export const retryAfterSeconds = 2;
+
+const probe = /\/-\/(healthy|ready|in-sync)$/;
+
+/** The user or tenant, or else the client's address. */
+export const holderOf = (request: FastifyRequest): string =>
+  permitOf(request).holder ?? (request.ip ?? '').replace(/^::ffff:/, '');
+
+/** Calls `release` when the response has ended or the client has gone, which may have happened during authentication. */
+export function whenOver({ raw, request }: FastifyReply, release: () => void): void {
+  const { socket } = request.raw;
+  if (socket.destroyed) {
+    release();
+    return;
+  }
+  // A pipelined response that waits for its turn gets no event of its own.
+  const isPipelined = raw.socket === null;
+  const end = (): void => {
+    if (isPipelined) socket.off('close', end);
+    raw.off('close', end);
+    release();
+  };
+  raw.on('close', end);
+  if (isPipelined) socket.setMaxListeners(0).on('close', end);
+}
+
+/** A client has a share for each kind, so that its queries block neither its writes nor the means to cancel them. */
+const kindOf = (url: string, role = ''): string =>
+  /\/(metrics|cluster|status\/usage)$/.test(url) && role === 'viewer' ? 'status' : role;
+
+/** Call after access control and before any route is added. */
+export function limitRequests(app: FastifyInstance, limit: number, onRefusal: OnRefusal): void {
+  const pool = new FairPool<FastifyRequest>();
+  const limits = { limit, reserve: limit };
+  app.decorate('onPoolRefusal', onRefusal);
+  app.addHook('onRequest', (request, reply, done) => {
+    const { url = '', config } = request.routeOptions;
+    if (probe.test(url) && (request.method === 'GET' || request.method === 'HEAD')) return done();
+    const [holder, role] = [holderOf(request), config.access?.role];
+    if (pool.take(limits, request, `${kindOf(url, role)} ${holder}`)) {
+      whenOver(reply, () => pool.delete(request));
+      return done();
+    }
+    onRefusal('requests', holder);
+    reply.header('retry-after', retryAfterSeconds);
+    // Prometheus drops its samples at a 429, and retries a 503.
+    plainError(
+      reply,
+      role === 'writer' ? 503 : 429,
+      `too many concurrent requests from ${holder} (--web.max-connections is ${limit}), try again later`,
+    );
+  });
+}

@@ -1,0 +1,27 @@
+/** The limit on a shard's metadata entries. Notes are never refused. */
+import { FairPool } from '../../../lib/base/index.ts';
+import { type BatchMetadata, sentMetadata } from '../../../lib/model/index.ts';
+
+const limits = { limit: 100_000 };
+
+type Stored = ReadonlyMap<string, BatchMetadata>;
+
+/** Only full shards have one. */
+const pools = new WeakMap<Stored, FairPool<string>>();
+
+/** For an entry whose name is new. The caller stores it if it is admitted. */
+export function admitsMetadata(stored: Stored, entry: BatchMetadata): boolean {
+  if (stored.size < limits.limit) {
+    pools.delete(stored);
+    return true;
+  }
+  const owner = sentMetadata(entry)?.owner;
+  return owner === undefined || (pools.get(stored) ?? newPool(stored)).take(limits, entry.metric, owner);
+}
+
+function newPool(stored: Stored): FairPool<string> {
+  const pool = new FairPool<string>();
+  for (const [name, entry] of stored) pool.set(name, sentMetadata(entry)?.owner ?? '');
+  pools.set(stored, pool);
+  return pool;
+}
