@@ -1,10 +1,12 @@
 /** Three nodes write to Prometheus and VictoriaMetrics through node kills, a receiver outage and a scale-out. */
+
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { until } from '../../src/lib/base/testing/until.ts';
 import { query, targets } from '../harness/api.ts';
 import type { TestNode } from '../harness/node.ts';
@@ -81,7 +83,12 @@ remote_write: [${receivers.map(({ url }) => `{url: "${url}/api/v1/write", queue_
       const responses = await Promise.all(nodes.map(({ url }) => fetch(`${url}/-/in-sync`)));
       return responses.every(({ ok }) => ok) || undefined;
     });
+    // While the others are paused, scrapes reach only this node's WAL.
+    const others = nodes.filter((other) => other !== node(index));
+    for (const other of others) other.pause();
+    await sleep(1_000);
     await node(index).kill();
+    for (const other of others) other.resume();
     await progress(node(index + 1), 3);
     nodes[index % nodes.length] = await node(index).restart();
     report(`killed and restarted ${node(index).id}`);

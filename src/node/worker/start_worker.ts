@@ -157,7 +157,8 @@ export async function startWorker(
   const handOver = new Handoff(view, hosted, router, { ...shared, peers, moves, queryTimeoutMs, notesOf });
   const replication = new Replication(view, hosted, { ...shared, system, moves, peers });
   const shareBlock = blockSharer(view, hosted, handOver);
-  const antiEntropy = new AntiEntropy({ ...shared, view, hosted, router, peers, shareBlock });
+  const resendNotes = (times: Float64Array) => remoteStorage.resendNotes(times);
+  const antiEntropy = new AntiEntropy({ ...shared, view, hosted, router, peers, shareBlock, resendNotes });
   const repairParts = { view, hosted, antiEntropy, disk };
   const parts = {
     connections,

@@ -3,6 +3,7 @@
  * start or a change of owner, since records in flight are on some replicas only and nobody repeats a scrape. An owner
  * reconciles each quarter of an hour. The scrub reconciles the whole retention.
  */
+
 import {
   CodedError,
   Counter,
@@ -11,6 +12,7 @@ import {
   type Random,
   type Registry,
 } from '../../../lib/base/index.ts';
+import { type BatchMetadata, WriteBatchBuilder } from '../../../lib/model/index.ts';
 import { type HostedShards, isListed, missedDeletionError, type PeerChannel } from '../../shards/index.ts';
 import { digestSliceMs, formatRange, sliceAt, type TimeRange } from '../../tsdb/index.ts';
 import { compareKind, decodeRequest, RemoteReplica, Responder } from './protocol.ts';
@@ -35,6 +37,9 @@ const requestDeadlineMs = 120_000;
 interface Job {
   readonly trigger: keyof typeof retryMs;
   readonly reconciliation: Reconciliation;
+  readonly range: TimeRange;
+  /** After a start: the other replicas that have stayed in sync since then, and so have copied nothing from this one. */
+  independent: readonly string[];
   attempts: number;
   dueMs: number;
 }
@@ -43,6 +48,8 @@ export interface AntiEntropyDeps
   extends Pick<ReconciliationDeps, 'view' | 'router' | 'shareBlock' | 'clock'> {
   readonly hosted: ReconciliationDeps['hosted'] & Pick<HostedShards, 'hosted' | 'isMine'>;
   readonly peers: Pick<PeerChannel, 'execute'>;
+  /** The notes that make remote write send samples with these timestamps. */
+  readonly resendNotes?: (times: Float64Array) => readonly BatchMetadata[];
   readonly random: Random;
   readonly log: Logger;
   readonly registry: Registry;
@@ -109,6 +116,7 @@ export class AntiEntropy {
     const { compared, differences, merged } = this.#metrics;
     return new Reconciliation(shard, range, {
       ...this.#deps,
+      router: isAfterCrash ? this.#resendingRouter() : this.#deps.router,
       replicaOn: (node) => this.#replicaOn(node, shard),
       onCompared: () => compared.inc(),
       onMerged: (samples) => merged.inc(samples),
@@ -119,6 +127,18 @@ export class AntiEntropy {
         this.#deps.log.error(fields, 'Anti-entropy found a replica that differs from its owner');
       },
     });
+  }
+
+  /**
+   * An owner may return from a crash with samples that no other node has, and take the shard back with the remote write
+   * position of its substitute. They are then duplicates to it, which it would never send.
+   */
+  #resendingRouter(): ReconciliationDeps['router'] {
+    const { router, resendNotes } = this.#deps;
+    return {
+      write: (shard, batch, options) =>
+        router.write(shard, { ...batch, metadata: resendNotes?.(batch.timestamps) ?? [] }, options),
+    };
   }
 
   /** To be called every second, one call at a time. */
@@ -147,32 +167,48 @@ export class AntiEntropy {
       job.trigger === 'crash' ? entry !== undefined && isListed(entry, view.self) : view.owns(shard);
     const failed = (error: unknown): void =>
       log.debug({ shard, err: errorText(error) }, 'Failed to reconcile the replicas of a shard; retrying');
-    const result = isWanted ? await job.reconciliation.attempt().catch(failed) : 'equal';
+    const result = isWanted ? await this.#reconcile(job, entry?.inSync ?? []).catch(failed) : 'equal';
     if (result !== 'blocked') job.attempts++;
     job.dueMs = clock.monotonicMs() + retryMs[job.trigger];
     if (result === 'equal' || result === 'partial' || job.attempts >= attemptsMax) this.#jobs.delete(job);
   }
 
-  #add(trigger: Job['trigger'], shard: number, range: TimeRange): void {
+  /** Without an independent replica, no comparison shows which samples only this one had: remote write repeats them all. */
+  async #reconcile(job: Job, inSync: readonly string[]): ReturnType<Reconciliation['attempt']> {
+    const { router, resendNotes } = this.#deps;
+    const { range, reconciliation } = job;
+    const independent = job.independent.filter((node) => inSync.includes(node));
+    if (independent.length === 0 && job.independent.length > 0) {
+      const metadata = resendNotes?.(Float64Array.of(range.fromMs, range.toMs)) ?? [];
+      const batch = { ...new WriteBatchBuilder().finish(), metadata };
+      if (metadata.length > 0) await router.write(reconciliation.shard, batch, { handOverEpoch: 0 });
+    }
+    job.independent = independent;
+    return reconciliation.attempt();
+  }
+
+  #add(trigger: Job['trigger'], shard: number, range: TimeRange, independent: readonly string[] = []): void {
     const same = [...this.#jobs].filter(
       (job) => job.reconciliation.shard === shard && job.trigger === trigger,
     );
     if (same.length >= jobsPerShardMax) this.#jobs.delete(same[0] as Job);
     const reconciliation = this.reconciliation(shard, range, trigger === 'crash');
-    this.#jobs.add({ trigger, reconciliation, attempts: 0, dueMs: 0 });
+    this.#jobs.add({ trigger, reconciliation, range, independent, attempts: 0, dueMs: 0 });
   }
 
   #addAfterCrash(): void {
     const { view, hosted, clock } = this.#deps;
     const nowMs = clock.nowMs();
-    const add = (shard: number, newestMs: number, untilMs: number): void => {
+    const add = (shard: number, newestMs: number, untilMs: number, independent?: string[]): void => {
       if (newestMs < 0) return;
       const fromMs = Math.max(0, Math.floor(Math.min(newestMs, nowMs) - inFlightMs));
-      this.#add('crash', shard, { fromMs, toMs: Math.ceil(Math.max(newestMs, untilMs)) });
+      this.#add('crash', shard, { fromMs, toMs: Math.ceil(Math.max(newestMs, untilMs)) }, independent);
     };
     // An owner may also lack what it sent to its replicas just before it crashed.
-    for (const [shard, newestMs] of this.#replayedMs)
-      add(shard, newestMs, view.owns(shard) ? nowMs : newestMs);
+    for (const [shard, newestMs] of this.#replayedMs) {
+      const others = view.table.shards[shard]?.inSync.filter((node) => node !== view.self);
+      add(shard, newestMs, view.owns(shard) ? nowMs : newestMs, others);
+    }
     this.#replayedMs.clear();
     const epochs = view.table.shards.map(({ epoch }) => epoch);
     for (const shard of this.#epochs === undefined ? [] : hosted.hosted)
