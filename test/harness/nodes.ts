@@ -130,7 +130,9 @@ export async function startJoiner(
   const joins = cluster.map(({ clusterAddress }) => `--cluster.join=${clusterAddress}`);
   const spec = { name: `node-${cluster.length + 1}`, ...sharedSpec(configFile, [...joins, ...flags]) };
   const node = await new TestNodes(context).start(spec);
-  await node.ready();
+  await node.ready().catch((error: unknown) => {
+    throw new Error([error, ...cluster.map((member) => member.logTail())].join('\n'));
+  });
   return node;
 }
 

@@ -22,7 +22,7 @@ const quick = [
   'test/upgrade/released_data.test.ts',
 ];
 
-/** Exceptions from `quick`: comparisons with the real programs, real timeouts, and long randomized runs. */
+/** Exceptions from the other tiers: comparisons with the real programs, real timeouts, and runs that take minutes. */
 const slow = [
   'src/**/{fuzz,peer,peers,*_model}.test.ts',
   'src/cluster/{cluster_node,ring/table}.test.ts',
@@ -39,6 +39,7 @@ const slow = [
   'src/storage/shards/{downsampling,totals}.test.ts',
   'src/storage/tsdb/{engines,full_disk}.test.ts',
   'src/storage/tsdb/shard/*',
+  'test/simulation/nodes/{large_cluster,large_rule,lost_disks,partition,retention,series_limits,staleness}.test.ts',
 ];
 
 /** One file for each group of src/, and one for the UI. `test/scenario/processes.test.ts` covers the node as a whole. */
