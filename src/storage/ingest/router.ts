@@ -6,7 +6,15 @@
  */
 
 import { placementShard } from '../../cluster/index.ts';
-import { type Clock, CodedError, errorText, inSlices, Pace, type Random } from '../../lib/base/index.ts';
+import {
+  assert,
+  type Clock,
+  CodedError,
+  errorText,
+  inSlices,
+  Pace,
+  type Random,
+} from '../../lib/base/index.ts';
 import {
   type Labels,
   type SeriesColumns,
@@ -85,6 +93,7 @@ export class Router {
   readonly #cutter = new BatchCutter();
   readonly #sent: SentBatches;
   readonly #owners: OwnerWatch;
+  readonly #stored: StoredSamples;
   readonly #totals: EarlierTotals;
   /** Shard of a target's labels, as long as the set lives. */
   #shardOf = new WeakMap<Labels, number>();
@@ -109,6 +118,7 @@ export class Router {
     this.#peers = peers;
     this.#clock = clock;
     const stored = new StoredSamples(view, select);
+    this.#stored = stored;
     this.senders = new Senders(view, stored, clock);
     this.#totals = new EarlierTotals(view, stored, (shard) =>
       this.write(shard, new WriteBatchBuilder().finish()),
@@ -204,6 +214,8 @@ export class Router {
   /** `outcomes` are those of the parts. */
   #joined(batch: WriteBatch, parts: readonly BatchPart[], outcomes: readonly IngestOutcome[]): IngestOutcome {
     this.#splitter.noteStoreRefs(batch);
+    const routed = parts.reduce((samples, part) => samples + part.batch.refs.length, 0);
+    assert(routed === batch.refs.length, 'ingest invariant violated: each sample goes to one shard');
     const sum = emptyOutcome();
     for (const outcome of outcomes) addOutcome(sum, outcome);
     if (outcomes.every(({ verdicts }) => verdicts === undefined)) return sum;
@@ -281,6 +293,7 @@ export class Router {
     deadlineMs: number = attemptDeadlineMs,
   ): Promise<AppendOutcome> {
     const { epoch, mayWait = false, isPromised = false, isRuleResult = false } = own;
+    assert(this.#view.owns(store.shard), 'ingest invariant violated: only the owner appends to a shard');
     // A sample that fills a gap of another sender is merged too.
     const isLate = own.isLate === true || own.hasSenders === true;
     const append = (
@@ -303,13 +316,17 @@ export class Router {
             mayBeRetry: isPromised,
             isRuleResult,
             earlierTotals,
+            mayBeLiveElsewhere: (labels, timeMs) =>
+              this.#stored.mayBeLiveElsewhere(store.shard, labels, timeMs),
             replyTo,
           }),
           deadlineMs,
         ),
       );
-    if (hasDeltas(own.batch))
+    if (hasDeltas(own.batch)) {
+      assert(!own.bypassOutOfOrder, 'ingest invariant violated: a handoff carries totals, not deltas');
       return this.#totals.append(store, own.batch, (earlier) => append(own.batch, false, true, earlier));
+    }
     if (own.hasSenders !== true) return append(own.batch, own.bypassOutOfOrder, own.isRepeated);
     return this.senders.append(store, own.batch, (chosen, kind) =>
       append(chosen, kind === 'fill', kind === 'repeat' || own.isRepeated),

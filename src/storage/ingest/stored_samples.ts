@@ -46,6 +46,13 @@ export class StoredSamples {
     return this.hasMoved(range) || this.#view.awaitsHandoff(shard, Number.POSITIVE_INFINITY);
   }
 
+  /** Whether another shard or node, reachable or not, may have a sample that a staleness marker of that time ends. */
+  mayBeLiveElsewhere(shard: number, labels: Labels, timeMs: number): boolean {
+    const { hasQuorum, table, state } = this.#view;
+    if (!hasQuorum || state.unlisted?.length || table.shards[shard]?.holders.length) return true;
+    return this.hasMoved({ labels, fromMs: timeMs, toMs: timeMs });
+  }
+
   /** The result may exceed the range. Rejects with CodedError. */
   read(store: ShardReader, range: SeriesRange): Promise<SeriesColumns | undefined> {
     if (!this.mayBeElsewhere(store.shard, range))

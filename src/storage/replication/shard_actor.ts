@@ -174,6 +174,7 @@ class ShardActor implements Behavior<ReplicaMessage>, RunningReplica {
           isRepeated,
           mayBeRetry: change.mayBeRetry === true,
           isRuleResult,
+          mayBeLiveElsewhere: change.mayBeLiveElsewhere,
           earlierTotals: change.earlierTotals,
           nowMs,
         });

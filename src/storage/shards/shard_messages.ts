@@ -1,7 +1,7 @@
 /** The changes of a shard. Its ShardActor (src/storage/replication/shard_actor.ts) starts them in the order in which they arrive. */
 import type { Matcher, SeriesColumns, WriteBatch } from '../../lib/model/index.ts';
 import type { ReplyTo } from '../../lib/runtime/index.ts';
-import type { AppendOutcome, BlockCopy } from '../tsdb/index.ts';
+import type { AppendOptions, AppendOutcome, BlockCopy } from '../tsdb/index.ts';
 
 export type ShardChange =
   /** Stores a block on the owner and its in-sync replicas. */
@@ -38,6 +38,7 @@ export type ShardMessage =
       readonly isRepeated?: boolean;
       readonly mayBeRetry?: boolean;
       readonly isRuleResult?: boolean;
+      readonly mayBeLiveElsewhere?: AppendOptions['mayBeLiveElsewhere'];
       readonly earlierTotals?: ReadonlyMap<number, SeriesColumns> | undefined;
       readonly replyTo: ReplyTo<AppendOutcome>;
     }

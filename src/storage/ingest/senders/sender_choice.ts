@@ -265,7 +265,10 @@ export class SenderChoice {
         if (this.#isUp && sample.value === 0) store('late', sample, feed.sender);
         continue;
       }
-      assert(sample.timeMs > this.#lastMs, 'held samples are newer than the stored ones');
+      assert(
+        sample.timeMs > this.#lastMs,
+        'ingest invariant violated: held samples are newer than the stored ones',
+      );
       this.#activeSinceMs = Math.min(this.#activeSinceMs, sample.timeMs);
       this.#noteStored(sample);
       store('next', sample, feed.sender);

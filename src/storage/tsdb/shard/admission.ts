@@ -42,6 +42,8 @@ export interface AdmitRules {
   /** See AppendOptions. */
   readonly isRuleResult: boolean;
   /** See AppendOptions. */
+  readonly mayBeLiveElsewhere?: ((labels: Labels, timeMs: number) => boolean) | undefined;
+  /** See AppendOptions. */
   readonly isReplica: boolean;
   /** How much older than the shard's newest a sample may be that comes after newer ones of its series; 0: none may. */
   readonly outOfOrderWindowMs: number;
@@ -288,11 +290,14 @@ export class Admission {
     const quotas = this.#quotas?.hasLimits === true ? this.#quotas : undefined;
     if (reserve === undefined && quotas === undefined) return SampleVerdict.ok;
     // The series was refused, or has long ended: its staleness marker would hide nothing. A late one may precede a handoff.
-    if (!merge && isStaleAt(batch, i)) return SampleVerdict.duplicate;
+    const isMarker = !merge && isStaleAt(batch, i);
+    if (isMarker && rules.mayBeLiveElsewhere?.(labels, batch.timestamps[i] as number) !== true)
+      return SampleVerdict.duplicate;
     this.#overLimit ??= new RefusedSeries();
     const overLimit = isRuleResult ? undefined : quotas?.refusalOf(labels, this.#overLimit);
     const refusal = overLimit ?? reserve?.take({ labels, isRuleResult, freeSlots });
     if (refusal === undefined) quotas?.add(labels);
+    else if (isMarker) return SampleVerdict.duplicate;
     this.#refusal ??= refusal;
     return refusal === undefined ? SampleVerdict.ok : SampleVerdict.limited;
   }

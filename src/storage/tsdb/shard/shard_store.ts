@@ -48,6 +48,8 @@ export interface AppendOptions {
   readonly mayBeRetry?: boolean;
   /** Stored totals that the head may lack, by the place in the batch of a series with deltas. */
   readonly earlierTotals?: ReadonlyMap<number, SeriesColumns> | undefined;
+  /** Under a limit, a staleness marker creates its series only if this says that it may end one. */
+  readonly mayBeLiveElsewhere?: ((labels: Labels, timeMs: number) => boolean) | undefined;
   /** Near the memory limit, new series are refused only if their own rule has grown too much. */
   readonly isRuleResult?: boolean;
   /** For a batch from another replica: the deletions that it has missed, at the moment when it is stored. */

@@ -72,6 +72,7 @@ export class ShardTime {
       // Merged samples are never out of order, and may carry a higher epoch.
       isRepeated: !merge && options.isRepeated === true,
       mayBeRetry: !merge && options.mayBeRetry === true,
+      mayBeLiveElsewhere: options.mayBeLiveElsewhere,
       isRuleResult: options.isRuleResult === true,
       isReplica: options.isReplica === true,
     };
