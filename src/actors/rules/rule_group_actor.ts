@@ -4,7 +4,7 @@
  */
 
 import { type RuleGroup, type RuleGroupView, ruleGroupView } from '../../alerts/rules/index.ts';
-import { ClockSteps } from '../../lib/base/index.ts';
+import { assert, ClockSteps } from '../../lib/base/index.ts';
 import type { ActorContext, ActorProps, Behavior, ReplyTo } from '../../lib/runtime/index.ts';
 
 export type RuleGroupMessage =
@@ -82,6 +82,7 @@ class RuleGroupBehavior implements Behavior<RuleGroupMessage> {
   }
 
   #reconfigure(): void {
+    assert(!this.#isEvaluating, 'rule invariant violated: a group is replaced between evaluations');
     this.#isOutdated = false;
     const next = this.#deps.makeGroup();
     next.inherit(this.#group);

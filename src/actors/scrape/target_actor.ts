@@ -11,7 +11,7 @@ import {
   type ScrapeResult,
   scrapeTimestampMs,
 } from '../../collect/scrape/index.ts';
-import { errorText } from '../../lib/base/index.ts';
+import { assert, errorText } from '../../lib/base/index.ts';
 import type { WriteBatch } from '../../lib/model/index.ts';
 import type { ActorContext, ActorProps, Behavior } from '../../lib/runtime/index.ts';
 import { type IngestOutcome, shortSamplesMax } from '../../storage/ingest/index.ts';
@@ -131,6 +131,7 @@ class TargetBehavior implements Behavior<TargetMessage> {
       this.#scraped(loop().fail(timestampMs, refusal), context);
       return;
     }
+    assert(!this.#deps.status.isScraping, 'scrape invariant violated: a target has one scrape at a time');
     this.#deps.status.isScraping = true;
     context.pipe(
       loop().scrape(timestampMs, context.signal),

@@ -1,6 +1,6 @@
 /** Keeps a worker's series quotas in step with the policy, with the shards that it owns, and with the series that end. */
 import { isDeepStrictEqual } from 'node:util';
-import { type Clock, errorText, type Logger } from '../../lib/base/index.ts';
+import { assert, type Clock, errorText, type Logger } from '../../lib/base/index.ts';
 import type { Labels, SeriesLimit } from '../../lib/model/index.ts';
 import type { ClusterView, HostedShards } from '../../storage/shards/index.ts';
 import type { Census, Grant, GroupUse, SeriesQuotas } from '../../storage/tsdb/index.ts';
@@ -76,7 +76,13 @@ export class SeriesLimiter {
     const { quotas } = this.#deps;
     const granted = grants[`${this.#name}/${this.#generation}`];
     const id = `${this.#name}/${++this.#generation}`;
-    if (granted !== undefined) quotas.grant(granted);
+    if (granted !== undefined) {
+      assert(
+        this.#counted === this.#wanted,
+        'limit invariant violated: a grant is for the shards that were counted',
+      );
+      quotas.grant(granted);
+    }
     const countedFor = this.#counted === this.#wanted ? this.#counted.limits : '';
     return { id, countedFor, shards: this.#counted.complete, share: quotas.share, groups: quotas.report() };
   }

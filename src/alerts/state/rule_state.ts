@@ -4,7 +4,7 @@
  */
 
 import type { EntryUpdate, KeyedEntry, ShardFence } from '../../cluster/index.ts';
-import { type Clock, errorText, type Logger } from '../../lib/base/index.ts';
+import { assert, type Clock, errorText, type Logger } from '../../lib/base/index.ts';
 import { Labels } from '../../lib/model/index.ts';
 import type { Alert, AlertingRule, SharedGroupState } from '../rules/index.ts';
 import { inBatches } from './entry_queue.ts';
@@ -107,6 +107,10 @@ export class ReplicatedRuleState implements SharedGroupState {
 
   attach(rules: readonly AlertingRule[]): void {
     const keys = this.#currentKeys();
+    assert(
+      keys.prefixes.length === rules.length,
+      'alerting invariant violated: each rule has a key for its alerts',
+    );
     this.#keys = keys;
     this.#prefixes = new Map(rules.map((rule, i) => [rule, keys.prefixes[i] as string]));
     this.#mayHaveDetached = true;
@@ -114,7 +118,8 @@ export class ReplicatedRuleState implements SharedGroupState {
 
   async takeOver(): Promise<void> {
     const epoch = this.#deps.authority().epochs[this.#shard] ?? 0;
-    const keys = this.#keys as RuleStateKeys;
+    const keys = this.#keys;
+    assert(keys !== undefined, 'alerting invariant violated: the rules are attached before a takeover');
     const stored = Map.groupBy(await this.#deps.load(keys.namespaces), ({ key }) => prefixOf(key));
     // Between consecutive epochs there was no other owner, so memory is at least as new as the saved state.
     const isContinued = epoch - 1 === this.#epoch;
