@@ -77,6 +77,8 @@ export class SenderChoice {
   /** The time of the first stored sample of the active sender. */
   #activeSinceMs = Number.POSITIVE_INFINITY;
   #lastMs = Number.NEGATIVE_INFINITY;
+  /** The sample at `#lastMs` is deleted, so the next one of any sender is stored. */
+  #isLastDeleted = false;
   /** NaN after a staleness marker. */
   #lastLevel = Number.NaN;
   /** One bit for each of the last eight stored samples that fell, except in a lone reset. None: it may be a counter. */
@@ -144,7 +146,7 @@ export class SenderChoice {
       feed.pendingCount = feed.pending.length;
     }
     this.#runFromMs = Number.POSITIVE_INFINITY;
-    if (this.#lastMs >= fromMs && this.#lastMs <= toMs) this.#active = undefined;
+    if (this.#lastMs >= fromMs && this.#lastMs <= toMs) this.#isLastDeleted = true;
   }
 
   offer(sender: string, sample: Sample, store: Store): void {
@@ -244,7 +246,8 @@ export class SenderChoice {
       for (const one of this.#feeds) if (!one.isFailing && timeMs - one.newestMs <= windowMs) return one;
       if (this.#feeds.length === 1 && timeMs - this.#resumedMs <= windowMs) return undefined;
       if (active?.isFailing !== true) return feed;
-    } else if (active === undefined || active.isFailing || feed.sender === this.#target?.sender) return feed;
+    } else if (this.#isLastDeleted || active?.isFailing !== false || feed.sender === this.#target?.sender)
+      return feed;
     const leadMs = timeMs - this.#lastMs;
     const isAhead =
       leadMs > leadMsMin && (feed.pendingCount >= 2 || leadMs > gapIntervals * this.#intervalMs);
@@ -291,6 +294,7 @@ export class SenderChoice {
     const stepMs = sample.timeMs - this.#lastMs;
     // The sender has recovered since, and the other one was in use meanwhile.
     if (this.#isFailure(sample)) return feed.isFailing && at === feed.pendingCount - 1;
+    if (this.#isLastDeleted) return true;
     if (stepMs < this.#intervalMs / 10 && stepMs < 1_000) return false;
     const level = levelOf(sample);
     const skewMs = Math.max(this.#intervalMs, skewMsMax);
@@ -321,6 +325,7 @@ export class SenderChoice {
       this.#levelBeforeReset = this.#lastLevel;
     }
     this.#lastMs = timeMs;
+    this.#isLastDeleted = false;
     this.#lastLevel = level;
   }
 }

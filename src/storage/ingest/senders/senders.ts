@@ -13,7 +13,7 @@ export class Senders {
   readonly #view: ClusterView;
   readonly #stored: StoredSamples;
   readonly #clock: Clock;
-  readonly #shards = new Map<number, { epoch: number; store: ShardReader; senders: ShardSenders }>();
+  readonly #shards = new Map<number, { term: string; store: ShardReader; senders: ShardSenders }>();
   #isSweepDue = false;
 
   constructor(view: ClusterView, stored: StoredSamples, clock: Clock) {
@@ -24,17 +24,17 @@ export class Senders {
 
   /** Stores one series of those that differ only in their sender label. */
   append(store: ShardReader, batch: WriteBatch, append: Append): Promise<AppendOutcome> {
-    const epoch = this.#view.sampleEpoch(store.shard);
+    const term = `${this.#view.sampleEpoch(store.shard)} ${this.#view.placedSince}`;
     let known = this.#shards.get(store.shard);
-    // Another owner may have stored samples between two ownerships.
-    if (known?.epoch !== epoch || known.store !== store) {
+    // Another owner may have stored samples between two ownerships, and another shard under other placement rules.
+    if (known?.term !== term || known.store !== store) {
       // Without the samples on other nodes some copies are stored too, which is better than refusing the write.
       const read = (range: SeriesRange) =>
         this.#stored
           .read(store, range)
           .catch(() => store.bySeries.samples(range.labels, range.fromMs, range.toMs));
       known = {
-        epoch,
+        term,
         store,
         senders: new ShardSenders(
           { read, lastDeletion: () => store.bySeries.lastDeletion },

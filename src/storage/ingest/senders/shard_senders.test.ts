@@ -184,3 +184,11 @@ test("a deletion removes the standby's held samples, and none that arrives after
   await send('c', [10]);
   assert.deepEqual(await stored(), [10, 50]);
 });
+
+test("a deleted sample does not stand for the other sender's sample just after it", async (context) => {
+  const { store, send, stored } = await storedPair(context);
+  await send('a', [0, 15, 30]);
+  await store.delete([Matcher.create('=', '__name__', 'm')], 0, 2 * startMs);
+  await send('b', [30.5]);
+  assert.deepEqual(await stored(), [30.5]);
+});
