@@ -97,9 +97,9 @@ function backendParts(node: NodeControl): (ClusterParts & AlertmanagerParts) | u
   };
 }
 
-function remoteBackend(
+export function remoteBackend(
   { flags, workers, clock, log, registry }: NodeContext,
-  node: NodeControl,
+  node: Pick<NodeControl, 'services' | 'config'>,
 ): NodeRemoteBackend {
   const { enableFeatures: features, queryLookbackDeltaMs: lookbackMs } = flags;
   return new NodeRemoteBackend({

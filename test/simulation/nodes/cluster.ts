@@ -2,6 +2,8 @@
 
 import type { NodeRole, ShardEntry, ShardTable } from '../../../src/cluster/index.ts';
 import { delay } from '../../../src/lib/base/index.ts';
+import type { Labels } from '../../../src/lib/model/index.ts';
+import type { VirtualConfig } from './config.ts';
 import { VirtualNetwork } from './network.ts';
 import { type NodeParts, type NodeShape, VirtualNode } from './node.ts';
 import { VirtualStreams } from './streams.ts';
@@ -42,7 +44,11 @@ export class VirtualCluster {
   readonly #parts: NodeParts;
   /** The newest committed table that any node has used. */
   table: ShardTable = { version: 0, shards: [] };
+  /** Until then, on the monotonic clock, a recovery had given up the only replicas of some shards. */
+  shardsGoneUntilMs = -1;
+  #forkedUntilMs = -1;
   #apartMs = 0;
+  #reloaded: VirtualConfig = {};
 
   constructor(shape: ClusterShape) {
     this.shape = shape;
@@ -50,7 +56,7 @@ export class VirtualCluster {
     this.world = world;
     this.network = new VirtualNetwork(world);
     this.targets = new VirtualTargets(shape.targets ?? 0, shape.scrapeIntervalMs ?? scrapeIntervalMs, {
-      isConnected: () => world.clock.monotonicMs() - this.#apartMs > scrapeIntervalMs,
+      isConnected: () => this.connectedForMs > scrapeIntervalMs,
       fault: (text) => this.fault(text),
     });
     const [transports, lines] = [new VirtualTransports(this.network), new VirtualStreams(this.network)];
@@ -71,6 +77,11 @@ export class VirtualCluster {
 
   get withData(): readonly VirtualNode[] {
     return this.nodes.filter(({ isWitness }) => !isWitness);
+  }
+
+  /** For how long all running nodes have been able to reach each other and a quorum. */
+  get connectedForMs(): number {
+    return this.world.clock.monotonicMs() - this.#apartMs;
   }
 
   node(id: string): VirtualNode {
@@ -108,9 +119,23 @@ export class VirtualCluster {
       ...{ httpAddress: '', alertmanagerAddress: '' },
       join: Array.from({ length: expect }, (_, i) => addressOf(i)).filter((seed) => seed !== listenAddress),
     };
-    const node = new VirtualNode(options, this.shape, this.#parts);
+    const node = new VirtualNode(options, { ...this.shape, ...this.#reloaded }, this.#parts);
     this.nodes.push(node);
     return node;
+  }
+
+  /** Changes the files of all nodes, also of those that are down or join later. */
+  async reload(changes: VirtualConfig): Promise<void> {
+    this.#reloaded = { ...this.#reloaded, ...changes };
+    await Promise.all(this.nodes.map((node) => node.reload(changes)));
+  }
+
+  /**
+   * Whether a shard may have had two owners since then, or one that was not in sync. That lasts until the cluster is
+   * found whole.
+   */
+  wasForkedSince(sinceMs: number): boolean {
+    return this.#forkedUntilMs >= sinceMs || this.withData.some((node) => node.wasFrozenSince(sinceMs));
   }
 
   pause(ms: number): Promise<void> {
@@ -131,8 +156,8 @@ export class VirtualCluster {
    * Waits until every node is up, the voters are complete, every node uses the newest table and has no unlisted data,
    * and every shard is fully replicated. One more node may then be lost.
    */
-  whole(): Promise<void> {
-    return this.until('every shard has its copies', () => {
+  async whole(): Promise<void> {
+    await this.until('every shard has its copies', () => {
       const copies = Math.min(this.shape.copies, this.withData.length);
       const hasReplicas = ({ replicas, inSync, holders }: ShardEntry): boolean =>
         inSync.length === copies && holders.length === 0 && replicas.every((id) => inSync.includes(id));
@@ -144,18 +169,21 @@ export class VirtualCluster {
         this.table.shards.every(hasReplicas)
       );
     });
+    const nowMs = this.world.clock.monotonicMs();
+    this.#forkedUntilMs = Math.min(this.#forkedUntilMs, nowMs);
+    this.shardsGoneUntilMs = Math.min(this.shardsGoneUntilMs, nowMs);
   }
 
   /**
    * All replicas of each shard have the same samples up to now, within that time. The default leaves time for
    * anti-entropy.
    */
-  async converged(withinMs: number = comparedMs): Promise<void> {
+  async converged(withinMs: number = comparedMs, isCompared?: (labels: Labels) => boolean): Promise<void> {
     const nowMs = this.world.clock.nowMs();
     for (let pauseMs = lookMs; this.faults.length === 0; pauseMs = Math.min(pauseMs * 2, 60_000)) {
       await this.pause(pauseMs);
       await this.whole();
-      const shard = await this.differingShard(nowMs);
+      const shard = await this.differingShard(nowMs, isCompared);
       if (shard === undefined) return;
       if (this.world.clock.nowMs() > nowMs + withinMs) this.fault(`the replicas of S${shard} differ`);
     }
@@ -163,13 +191,24 @@ export class VirtualCluster {
   }
 
   /** The first shard whose replicas differ up to that time. */
-  async differingShard(toMs: number): Promise<number | undefined> {
+  async differingShard(
+    toMs: number,
+    isCompared: (labels: Labels) => boolean = () => true,
+  ): Promise<number | undefined> {
     for (const [shard, { inSync }] of this.table.shards.entries()) {
       const copies = await Promise.all(inSync.map((id) => this.node(id).copyOf(shard, toMs)));
       const texts = copies.map((copy) =>
-        copy.map((one) => `${one.labels} ${one.timestamps} ${one.values}`).join(),
+        copy
+          .filter(({ labels }) => isCompared(labels))
+          .map((one) => `${one.labels} ${one.timestamps} ${one.values}`),
       );
-      if (new Set(texts).size > 1) return shard;
+      const differing = texts.flatMap((own, i) =>
+        own
+          .filter((text) => !texts.every((all) => all.includes(text)))
+          .map((text) => `${inSync[i]} has ${text}`),
+      );
+      for (const line of differing) this.note(`S${shard} differs: ${line}`);
+      if (differing.length > 0) return shard;
     }
     return undefined;
   }
@@ -184,6 +223,8 @@ export class VirtualCluster {
     const { clock } = this.world;
     const isApart = this.nodes.some(({ isPaused, cluster }) => isPaused || cluster?.isFrozen === true);
     if (isApart || !this.network.isWhole) this.#apartMs = clock.monotonicMs();
+    if (this.withData.some((node) => node.wasFrozenSince(clock.monotonicMs() - lookMs)))
+      this.#forkedUntilMs = Number.POSITIVE_INFINITY;
     clock.after(lookMs, () => this.#watchConnection());
   }
 
@@ -192,6 +233,8 @@ export class VirtualCluster {
     const before = this.table.shards.map(describe);
     for (const [shard, text] of table.shards.map(describe).entries())
       if (text !== before[shard]) this.note(`table ${table.version} S${shard} ${text}`);
+    if (table.shards.some(({ owner }, shard) => this.table.shards[shard]?.inSync.includes(owner) === false))
+      this.#forkedUntilMs = Number.POSITIVE_INFINITY;
     this.table = table;
   }
 }

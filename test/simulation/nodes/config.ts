@@ -18,6 +18,8 @@ export interface VirtualConfig {
   readonly policy?: string;
   /** `storage.tsdb.retention.time` in prometheus.yml. */
   readonly retentionTime?: string;
+  /** `storage.tsdb.out_of_order_time_window` in prometheus.yml. */
+  readonly outOfOrderWindow?: string;
   /** How long receivers take to respond. Default: up to 200 ms. */
   readonly notificationMs?: number;
   /** Stands for every receiver. */
@@ -32,13 +34,23 @@ export function virtualFlags({ shards }: ClusterOptions, { flags }: VirtualConfi
 
 export function loadVirtualConfig(
   targets: VirtualTargets,
-  { sections, rules, alertmanager, policy = '{}', retentionTime = '0' }: VirtualConfig,
+  {
+    sections,
+    rules,
+    alertmanager,
+    policy = '{}',
+    retentionTime = '0',
+    outOfOrderWindow = '0',
+  }: VirtualConfig,
 ): Promise<LoadedConfig> {
   const files: Record<string, string | undefined> = {
     '/prometheus.yml': JSON.stringify({
       ...(sections ?? targets.configSections),
       rule_files: rules === undefined ? [] : ['/rules.yml'],
-      storage: { exemplars: { max_exemplars: 10 }, tsdb: { retention: { time: retentionTime } } },
+      storage: {
+        exemplars: { max_exemplars: 10 },
+        tsdb: { retention: { time: retentionTime }, out_of_order_time_window: outOfOrderWindow },
+      },
     }),
     '/rules.yml': rules,
     '/alertmanager.yml': alertmanager,

@@ -2,8 +2,21 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { drawHistory, type HistoryOptions, type HistoryResult, runHistory } from './history.ts';
 import type { Injury } from './injuries.ts';
+import { allFeatures } from './workload/features.ts';
 
-const seeds = 200;
+const seeds = 12;
+/** What the clients must have done with all features. */
+const exercised = [
+  'backups',
+  'downsampled series',
+  'exact totals',
+  'imports',
+  'deletions acknowledged',
+  'placement changes',
+  'policies lifted',
+  'restores',
+  'writes refused',
+];
 
 async function passed(options: HistoryOptions): Promise<HistoryResult> {
   const result = await runHistory(options);
@@ -20,14 +33,24 @@ const ofThree = (seed: number, copies: number, injury: Injury): HistoryOptions =
   rounds: Array.from({ length: 6 }, () => [injury]),
 });
 
-test(`${seeds} seeded clusters of whole nodes lose nothing that was acknowledged, and scrape each target once`, async () => {
-  let responses = 0;
-  for (let seed = 1; seed <= seeds; seed++) responses += (await passed(drawHistory(seed))).completeAnswers;
-  assert.ok(responses > 10 * seeds, `only ${responses} answers were complete: the runs prove little`);
+test(`${seeds} random combinations of features and faults agree with the model`, async () => {
+  let results = 0;
+  for (let seed = 1; seed <= seeds; seed++)
+    results += (await passed(drawHistory(seed))).counts['results'] ?? 0;
+  assert.ok(results > 5 * seeds, `only ${results} results were complete`);
 });
 
-test('a seed replays exactly', async () => {
-  assert.deepEqual(await runHistory(drawHistory(7)), await runHistory(drawHistory(7)));
+test('a history with all features uses each of them, and replays exactly', async () => {
+  const options: HistoryOptions = {
+    ...{ seed: 7, nodes: 3, copies: 2, shards: 4, features: allFeatures, liftsPolicy: true },
+    rounds: [['pause'], ['drain'], ['loseDisk']],
+  };
+  const result = await passed(options);
+  assert.deepEqual(
+    exercised.filter((what) => !(what in result.counts)),
+    [],
+  );
+  assert.deepEqual(await runHistory(options), result);
 });
 
 test('nodes lose their disks again and again', async () => {

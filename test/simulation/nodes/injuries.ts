@@ -18,6 +18,7 @@ export type Injury =
   | (typeof passingInjuries | typeof moves | typeof losses | typeof diskFaults)[number]
   | (typeof clockFaults)[number]
   | 'oversleep'
+  | 'recover'
   | 'loseAlone';
 
 type Injure = (cluster: VirtualCluster, node: VirtualNode) => Promise<void>;
@@ -120,6 +121,29 @@ const injure: Readonly<Record<Injury, Injure>> = {
     );
     node.resume();
     await setMember(cluster, id, 'active');
+  },
+  /** All other nodes crash and are declared gone, but then return with their disks. */
+  recover: async (cluster, node) => {
+    const gone = cluster.nodes.filter((one) => one !== node);
+    for (const one of gone) one.kill();
+    await awhile(cluster);
+    if (cluster.table.shards.some(({ inSync }) => !inSync.includes(node.id)))
+      cluster.shardsGoneUntilMs = Number.POSITIVE_INFINITY;
+    await cluster.until('the quorum is recovered', () =>
+      node
+        .use(({ recovery }) =>
+          recovery.run(
+            gone.map(({ id }) => id),
+            true,
+          ),
+        )
+        .then(
+          () => true,
+          () => false,
+        ),
+    );
+    await awhile(cluster);
+    await Promise.all(gone.map((one) => one.start()));
   },
   join: async (cluster) => {
     const node = cluster.add('node');

@@ -13,18 +13,25 @@ import {
   Registry,
   seededRandom,
 } from '../../../src/lib/base/index.ts';
-import { encodeWriteBatch, type SeriesColumns, type WriteBatch } from '../../../src/lib/model/index.ts';
+import {
+  encodeWriteBatch,
+  type SeriesColumns,
+  type SeriesScope,
+  type WriteBatch,
+} from '../../../src/lib/model/index.ts';
 import { ChannelClient, type OpenPorts } from '../../../src/lib/rpc/index.ts';
 import { type ActorSystem, connectThread } from '../../../src/lib/runtime/index.ts';
 import { transferBackend } from '../../../src/node/backends/transfer_backend.ts';
 import type { WorkerSettings } from '../../../src/node/index.ts';
 import { clusterState } from '../../../src/node/peers/cluster_state.ts';
+import { remoteBackend } from '../../../src/node/wiring/backends.ts';
 import { createContext } from '../../../src/node/wiring/context.ts';
 import { type NodeServices, startServices } from '../../../src/node/wiring/services.ts';
 import { startWorker } from '../../../src/node/worker/start_worker.ts';
 import { ExecuteKind, encodeSelect } from '../../../src/query/distributed/payload.ts';
 import { openResponse } from '../../../src/query/distributed/response.ts';
 import { decodeSeries, type EvaluationRange } from '../../../src/query/promql/index.ts';
+import type { RemoteBackend } from '../../../src/server/api/index.ts';
 import type { IngestOutcome } from '../../../src/storage/ingest/ingest_outcome.ts';
 import type { ApiResponse } from '../../peers/compare.ts';
 import type { Series } from '../../replication/client.ts';
@@ -43,13 +50,14 @@ interface Life {
   readonly workers: LocalWorkers;
   readonly services: NodeServices;
   readonly transfer: ReturnType<typeof transferBackend>;
+  readonly remote: RemoteBackend;
   readonly stop: () => Promise<void>;
 }
 
 export interface NodeShape extends VirtualConfig {
   /** Default 1. */
   readonly workers?: number;
-  readonly engine?: Pick<WorkerSettings, 'limits' | 'features'>;
+  readonly engine?: Partial<Pick<WorkerSettings, 'limits' | 'features' | 'queryCacheBytes'>>;
 }
 
 export interface NodeParts {
@@ -163,16 +171,19 @@ export class VirtualNode {
       web: { scheme: 'http' },
     });
     const stopObserving = this.#observe(cluster);
-    const config = await loadVirtualConfig(targets, this.#config);
+    const files = this.#config;
+    const config = await loadVirtualConfig(targets, files);
     await services.applier.apply(config);
-    const transfer = transferBackend(context, { services: () => services, config: () => config });
+    const node = { services: () => services, config: () => services.applier.config ?? config };
+    const [transfer, remote] = [transferBackend(context, node), remoteBackend(context, node)];
     const stop = async (): Promise<void> => {
       stopObserving();
       await services.stop();
       await cluster.leave();
       await Promise.all(stops.map((stopWorker) => stopWorker()));
     };
-    this.#life = { process: clock, cluster, workers, services, transfer, stop };
+    this.#life = { process: clock, cluster, workers, services, transfer, remote, stop };
+    if (this.#config !== files) await this.reload({});
   }
 
   async #startWorker(
@@ -220,9 +231,13 @@ export class VirtualNode {
   /** Changes the node's files, and reloads them if it is running. */
   async reload(changes: VirtualConfig): Promise<void> {
     this.#config = { ...this.#config, ...changes };
-    if (this.#life === undefined) return;
+    const life = this.#life;
+    if (life === undefined) return;
     const config = await loadVirtualConfig(this.#parts.targets, this.#config);
-    await this.#serve(({ services }) => services.applier.apply(config));
+    await new Promise<unknown>((resolve, reject) => {
+      life.process.onEnd(() => resolve(undefined));
+      life.process.enter(() => void life.services.applier.apply(config).then(resolve, reject));
+    });
   }
 
   /** As a process ends that is killed. */
@@ -290,14 +305,30 @@ export class VirtualNode {
     );
   }
 
+  /** A remote write or OTLP request. */
+  receive<T>(request: (backend: RemoteBackend) => Promise<T>): Promise<T> {
+    return this.#serve(({ remote }) => request(remote));
+  }
+
+  use<T>(request: (services: NodeServices) => Promise<T>): Promise<T> {
+    return this.#serve(({ services }) => request(services));
+  }
+
   transfer(request: Uint8Array): Promise<Uint8Array> {
     return this.#serve(({ transfer }) => transfer(request, () => undefined));
   }
 
   /** Rejects with the query's error, too. */
-  answer(expr: string, range: EvaluationRange): Promise<ApiResponse> {
+  answer(expr: string, range: EvaluationRange, scope?: SeriesScope): Promise<ApiResponse> {
     return this.#serve(async ({ services: { queries } }) => {
-      const spec = { expr, ...range, limits: this.#settings.limits, partialResponse: true, seriesMax: 0 };
+      const spec = {
+        expr,
+        ...range,
+        limits: this.#settings.limits,
+        partialResponse: true,
+        seriesMax: 0,
+        ...(scope && { scope }),
+      };
       const { data, warnings, infos } = await queries.query(spec, new AbortController().signal, {});
       return { status: 'success', data: JSON.parse(new TextDecoder().decode(data)), warnings, infos };
     });

@@ -1,9 +1,9 @@
-/** Retention by selector and downsampling while nodes fail, move and lose their disks. TORCHRING_SEED varies the runs. */
+/** Nodes that disagree about retention. history.ts covers expiry and downsampling under faults. TORCHRING_SEED varies the runs. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Labels, WriteBatchBuilder } from '../../../src/lib/model/index.ts';
 import { VirtualCluster } from './cluster.ts';
-import { hurt, losses, moves, passingInjuries } from './injuries.ts';
+import { hurt } from './injuries.ts';
 import type { VirtualNode } from './node.ts';
 import { forSeeds } from './seeds.ts';
 
@@ -120,39 +120,6 @@ test('a node that misses the undoing of a policy removes nothing when the grace 
     await cluster.pause(2 * minuteMs);
     await run.assertWhole(envs);
     assert.equal(await run.points(absent, 'slo'), run.written()[0]);
-    assert.equal(await cluster.differingShard(world.clock.nowMs()), undefined);
-  }));
-
-test('faults during expiry and downsampling change no total, and bring no expired sample back', () =>
-  forSeeds(6, runOf, async (run) => {
-    const { cluster } = run;
-    const { world } = cluster;
-    const policy = policyWith(Math.floor(world.between(0, 2 * minuteMs)));
-    await run.load(policy);
-    for (let round = 0; round < 6; round++) {
-      await cluster.pause(world.between(0, minuteMs));
-      await hurt(
-        cluster,
-        world.oneOf(cluster.nodes),
-        world.oneOf([...passingInjuries, ...moves, ...losses, ...losses]),
-      );
-      await cluster.whole();
-      // A node that has joined has no policy file yet.
-      await run.load(policy);
-      await run.assertWhole(['prod', 'slo']);
-      const [most = 0] = run.written(3 * dayMs);
-      const [count = 0] = await run.totals(world.oneOf(cluster.nodes), 'dev');
-      assert.ok(count <= most && count >= (run.written(3 * dayMs)[0] ?? 0), `dev has ${count} samples`);
-    }
-    await cluster.pause(5 * minuteMs);
-
-    // Without the policy, results show what is still stored.
-    await run.load('{}');
-    await cluster.pause(minuteMs);
-    await run.assertWhole(['prod', 'slo']);
-    const node = world.oneOf(cluster.nodes);
-    assert.ok((await run.points(node, 'dev')) <= (run.written(4 * dayMs)[0] ?? 0), 'dev is removed');
-    assert.ok((await run.points(node, 'slo')) < 0.6 * (run.written()[0] ?? 0), 'slo is downsampled');
     assert.equal(await cluster.differingShard(world.clock.nowMs()), undefined);
   }));
 

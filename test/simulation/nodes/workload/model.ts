@@ -1,0 +1,165 @@
+/**
+ * What clients did to the cluster, and what a result may therefore contain. It knows nothing of shards or replicas:
+ * - a sample is required if a write of it was acknowledged before the read, and began after all its deletions had ended;
+ * - a sample is allowed unless every write of it had ended before an acknowledged deletion of it began.
+ */
+import type { Labels } from '../../../../src/lib/model/index.ts';
+
+/** One request. If it takes effect, it does so between these two times of the monotonic clock. */
+export interface Operation {
+  readonly beganMs: number;
+  endedMs: number;
+  outcome: 'acknowledged' | 'refused' | 'unknown';
+}
+
+/** A number is a float, or the count of a native histogram. */
+export type Value = number | 'stale';
+export type Point = readonly [timeMs: number, value: Value];
+
+export interface Sample {
+  readonly timeMs: number;
+  /** `any`: a total of deltas that may have started again. */
+  value: Value | 'any';
+  readonly writes: Operation[];
+}
+
+export interface Deletion {
+  readonly fromMs: number;
+  readonly toMs: number;
+  readonly operation: Operation;
+}
+
+export interface Traits {
+  readonly isHistogram?: boolean;
+  /** For redundant senders: a stored sample stands for the others within this distance. */
+  readonly coversMs?: number;
+  /** The series may be downsampled to this resolution. */
+  readonly resolutionMs?: number;
+  /** Samples before that time expire when the policy takes effect, whenever they are written. */
+  readonly expiry?: { readonly beforeMs: number; policy?: Operation };
+}
+
+export interface Read {
+  readonly beganMs: number;
+  /** Queries hide staleness markers; replicas and backups have them. */
+  readonly hasMarkers?: boolean;
+  /** The operator has declared nodes gone that had the only replicas of some shards. */
+  readonly mayLackShards?: boolean;
+  /** The result cache keeps expired samples for a while. */
+  readonly mayBeCached?: boolean;
+}
+
+const lookbackMs = 300_000;
+
+const precedes = (operation: Operation | undefined, read: Read): boolean =>
+  operation?.outcome === 'acknowledged' && operation.endedMs < read.beganMs;
+
+export class ModelSeries {
+  readonly labels: Labels;
+  readonly traits: Traits;
+  readonly samples: Map<number, Sample> = new Map();
+  readonly deletions: Deletion[] = [];
+
+  constructor(labels: Labels, traits: Traits = {}) {
+    this.labels = labels;
+    this.traits = traits;
+  }
+
+  add([timeMs, value]: Point): Sample {
+    const sample = this.samples.get(timeMs) ?? { timeMs, value, writes: [] };
+    this.samples.set(timeMs, sample);
+    return sample;
+  }
+
+  /** The deletions that may remove a sample of that time, or the point that stands for it. */
+  deletionsNear(timeMs: number): Deletion[] {
+    const [firstMs, lastMs] = this.#standIns(timeMs);
+    return this.deletions.filter(({ fromMs, toMs }) => fromMs <= lastMs && toMs >= firstMs);
+  }
+
+  isRequired({ timeMs, value, writes }: Sample, read: Read): boolean {
+    const { expiry } = this.traits;
+    if (read.mayLackShards || (expiry?.policy !== undefined && timeMs < expiry.beforeMs)) return false;
+    if (value === 'stale' && !(read.hasMarkers && this.#endsSeries(timeMs))) return false;
+    const deletedMs = Math.max(...this.deletionsNear(timeMs).map(({ operation }) => operation.endedMs));
+    return writes.some((write) => precedes(write, read) && write.beganMs >= deletedMs);
+  }
+
+  isAllowed({ timeMs, value, writes }: Sample, read: Read): boolean {
+    const { expiry } = this.traits;
+    if (expiry && timeMs < expiry.beforeMs && precedes(expiry.policy, read) && !read.mayBeCached)
+      return false;
+    if (value === 'stale' && !read.hasMarkers) return false;
+    const [, pointMs] = this.#interval(timeMs);
+    const deletions = this.deletions.filter(
+      ({ fromMs, toMs, operation }) => fromMs <= timeMs && toMs >= pointMs && precedes(operation, read),
+    );
+    const deletedMs = Math.max(...deletions.map(({ operation }) => operation.beganMs));
+    return writes.some(({ outcome, endedMs }) => outcome !== 'refused' && endedMs >= deletedMs);
+  }
+
+  /** What is wrong with these points as the whole series, if anything. */
+  faultOfPoints(points: readonly Point[], read: Read): string | undefined {
+    const times = new Set<number>();
+    for (const [timeMs, value] of points) {
+      const sample = this.samples.get(timeMs);
+      if (times.has(timeMs)) return `has two samples at ${timeMs}`;
+      if (sample === undefined) return `has ${value} at ${timeMs}, which nobody wrote`;
+      if (sample.value !== value && sample.value !== 'any') return `has ${value} for ${this.#story(sample)}`;
+      if (!this.isAllowed(sample, read)) return `must not have ${this.#story(sample)}`;
+      times.add(timeMs);
+    }
+    for (const sample of this.samples.values()) {
+      if (times.has(sample.timeMs) || !this.isRequired(sample, read)) continue;
+      const [firstMs, lastMs] = this.#standIns(sample.timeMs);
+      if (!points.some(([timeMs, value]) => timeMs >= firstMs && timeMs <= lastMs && value !== 'stale'))
+        return `lacks ${this.#story(sample)}`;
+    }
+    return undefined;
+  }
+
+  /** The same for the count or the sum of the samples, which downsampling keeps. No value is negative. */
+  faultOfTotal(kind: 'count' | 'sum', total: number, read: Read): string | undefined {
+    let [least, most] = [0, 0];
+    for (const sample of this.samples.values()) {
+      const part = kind === 'count' ? 1 : sample.value;
+      if (this.isAllowed(sample, read)) most += typeof part === 'number' ? part : Number.POSITIVE_INFINITY;
+      if (this.traits.coversMs === undefined && typeof part === 'number' && this.isRequired(sample, read))
+        least += part;
+    }
+    return total >= least && total <= most ? undefined : `has a ${kind} of ${total}, not ${least} to ${most}`;
+  }
+
+  /** Whether a staleness marker of that time hides a sample that was sent before it. Otherwise it need not be stored. */
+  #endsSeries(timeMs: number): boolean {
+    const sent = [...this.samples.values()];
+    const previous = sent[sent.findIndex((one) => one.timeMs === timeMs) - 1];
+    if (previous === undefined || previous.value === 'stale' || this.traits.coversMs !== undefined)
+      return false;
+    const ageMs = timeMs - previous.timeMs;
+    return ageMs > 0 && ageMs < lookbackMs && this.deletionsNear(previous.timeMs).length === 0;
+  }
+
+  /** The first and last millisecond that downsampling may merge with this one. */
+  #interval(timeMs: number): [number, number] {
+    const { resolutionMs = 1 } = this.traits;
+    const lastMs = Math.ceil(timeMs / resolutionMs) * resolutionMs;
+    return [lastMs - resolutionMs + 1, lastMs];
+  }
+
+  #standIns(timeMs: number): [number, number] {
+    const { coversMs } = this.traits;
+    return coversMs === undefined ? this.#interval(timeMs) : [timeMs - coversMs, timeMs + coversMs];
+  }
+
+  #story({ timeMs, value, writes }: Sample): string {
+    const deletions = this.deletionsNear(timeMs).map(({ operation }) => operation);
+    return `${value} at ${timeMs} (writes: ${describe(writes)}; deletions: ${describe(deletions)})`;
+  }
+}
+
+export const seconds = (ms: number): string => (ms / 1000).toFixed(3);
+
+const describe = (operations: readonly Operation[]): string =>
+  operations.map((one) => `${seconds(one.beganMs)}-${seconds(one.endedMs)} ${one.outcome}`).join(', ') ||
+  'none';

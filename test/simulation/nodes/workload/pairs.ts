@@ -1,0 +1,96 @@
+/** Two senders scrape the same counters at different offsets. Each may fail a scrape, fall silent, or send a backlog. */
+import type { Clients } from './clients.ts';
+import { minuteMs } from './features.ts';
+import type { ModelSeries } from './model.ts';
+import { type Entry, store } from './requests.ts';
+import { mayHaveLostTrack } from './senders.ts';
+
+const intervalMs = 4_000;
+/** A standby takes over when it is this far ahead. */
+const coversMs = 7_000;
+
+interface Sender {
+  readonly name: string;
+  /** Of its next scrape. */
+  nextMs: number;
+  silentUntilMs: number;
+  /** Its newest scrape, while that is a successful one and acknowledged. */
+  good?: { readonly timeMs: number; readonly sentMs: number } | undefined;
+}
+
+class Pair {
+  readonly #clients: Clients;
+  readonly #series: readonly ModelSeries[];
+  readonly #startMs: number;
+
+  constructor(clients: Clients) {
+    this.#clients = clients;
+    const tenant = clients.drawTenant();
+    this.#series = [false, clients.has('histograms')].map((isHistogram) =>
+      clients.newSeries('pair', tenant, { coversMs, isHistogram }),
+    );
+    this.#startMs = clients.world.clock.nowMs();
+  }
+
+  /** With backlogs, the link has been down: `a` has restarted and is heard first, and only `b` has the time before. */
+  async start(): Promise<void> {
+    const clients = this.#clients;
+    const { world } = clients;
+    const backlogMs = clients.has('backlogs') ? world.oneOf([1, 1, 12]) * minuteMs : 0;
+    const a = { name: 'a', nextMs: this.#startMs - 3 * intervalMs, silentUntilMs: 0 };
+    const b = {
+      name: 'b',
+      nextMs: a.nextMs - backlogMs + 1 + world.random.below(intervalMs - 1),
+      silentUntilMs: this.#startMs + Math.min(backlogMs, world.between(0, 15_000)),
+    };
+    await this.#send(a);
+    clients.repeat(intervalMs, () => this.#step(a, b));
+    clients.repeat(intervalMs, () => this.#step(b, a));
+  }
+
+  async #step(sender: Sender, other: Sender): Promise<void> {
+    const clients = this.#clients;
+    const nowMs = clients.world.clock.nowMs();
+    if (nowMs < Math.max(sender.silentUntilMs, sender.nextMs)) return;
+    if (clients.oneIn(4)) await this.#failScrape(sender, other);
+    else await this.#send(sender);
+    if (!clients.oneIn(10)) return;
+    const scrapes = 1 + clients.world.random.below(5);
+    if (clients.has('backlogs')) sender.silentUntilMs = nowMs + scrapes * intervalMs;
+    else sender.nextMs += scrapes * intervalMs;
+  }
+
+  async #send(sender: Sender): Promise<void> {
+    const { clock } = this.#clients.world;
+    const entries: Entry[] = [];
+    for (; sender.nextMs <= clock.nowMs(); sender.nextMs += intervalMs)
+      for (const one of this.#series)
+        entries.push([one, [sender.nextMs, sender.nextMs - this.#startMs + 1e6]]);
+    const sentMs = clock.monotonicMs();
+    await store(this.#clients, entries, sender.name);
+    sender.good = { timeMs: sender.nextMs - intervalMs, sentMs };
+  }
+
+  /** The markers must not be stored while the other sender reaches the target. */
+  async #failScrape(sender: Sender, other: Sender): Promise<void> {
+    const clients = this.#clients;
+    const [timeMs, { good }] = [sender.nextMs, other];
+    if (sender.good === undefined || good === undefined || Math.abs(timeMs - good.timeMs) > intervalMs)
+      return;
+    sender.good = undefined;
+    sender.nextMs += intervalMs;
+    await store(
+      clients,
+      this.#series.map((one) => [one, [timeMs, 'stale']]),
+      sender.name,
+    );
+    for (const one of this.#series) {
+      const isRepeated = one.samples.get(timeMs)?.writes.length !== 1;
+      if (isRepeated || mayHaveLostTrack(clients, one, good.sentMs - coversMs)) continue;
+      one.samples.delete(timeMs);
+      clients.count('markers dropped');
+    }
+  }
+}
+
+export const startPair = (clients: Clients): Promise<void> => new Pair(clients).start();

@@ -1,0 +1,139 @@
+/** Reads the cluster in every way, and compares the results with the model. */
+import { isStaleAt, Labels, MatchType, type SeriesColumns } from '../../../../src/lib/model/index.ts';
+import type { VirtualNode } from '../node.ts';
+import type { Clients } from './clients.ts';
+import { dayMs, hourMs, metricName } from './features.ts';
+import { type ModelSeries, type Point, type Read, seconds } from './model.ts';
+
+export const queryKinds = ['samples', 'count', 'sum', 'countByDay'] as const;
+type QueryKind = (typeof queryKinds)[number];
+
+type JsonPoint = readonly [seconds: number, value: string | { readonly count: string }];
+interface JsonSeries {
+  readonly metric: Record<string, string>;
+  readonly value?: JsonPoint;
+  readonly histogram?: JsonPoint;
+  readonly values?: readonly JsonPoint[];
+  readonly histograms?: readonly JsonPoint[];
+}
+
+/** By the text of the series' labels. */
+type Found = Map<string, Point[]>;
+
+const days = 90;
+
+function pointsOf({ value, histogram, values = [], histograms = [] }: JsonSeries): Point[] {
+  return [value, histogram, ...values, ...histograms]
+    .filter((point) => point !== undefined)
+    .map(([time, one]) => [Math.round(time * 1000), Number(typeof one === 'string' ? one : one.count)]);
+}
+
+function compare(
+  clients: Clients,
+  what: string,
+  found: Found,
+  faultOf: (series: ModelSeries, points: readonly Point[]) => string | undefined,
+  tenant = '',
+): void {
+  for (const [id, series] of clients.series) {
+    const { labels } = series;
+    if (tenant !== '' && labels.get('tenant') !== tenant) continue;
+    const fault = faultOf(series, found.get(String(labels)) ?? []);
+    if (fault !== undefined)
+      clients.cluster.fault(`${what}: ${id} of S${clients.shardsOf(labels).join('/')} ${fault}`);
+    found.delete(String(labels));
+  }
+  for (const labels of found.keys()) clients.cluster.fault(`${what}: must not have ${labels}`);
+}
+
+function queryOf({ world }: Clients, kind: QueryKind): Parameters<VirtualNode['answer']> {
+  const nowMs = world.clock.nowMs();
+  const total = (expr: string): string => `sum by (job, instance, id, tenant) (${expr})`;
+  if (kind === 'countByDay') {
+    const endMs = Math.ceil(nowMs / dayMs) * dayMs;
+    const range = { startMs: endMs - days * dayMs, endMs, stepMs: dayMs, instant: false };
+    return [total(`count_over_time(${metricName}[1d])`), range];
+  }
+  const all = `${metricName}[${days}d] @ ${nowMs / 1000}`;
+  // A query of recent data is small and is read locally; one of old data is executed by the owners.
+  const atMs = nowMs - world.random.below(2) * 2 * hourMs;
+  return [
+    kind === 'samples' ? all : total(`${kind}_over_time(${all})`),
+    { startMs: atMs, endMs: atMs, stepMs: 1, instant: true },
+  ];
+}
+
+/** Resolves with whether the node gave a result without a warning. Only such a result is checked. */
+export async function checkQuery(
+  clients: Clients,
+  node: VirtualNode,
+  kind: QueryKind,
+  tenant = '',
+): Promise<boolean> {
+  const read = Object.assign(clients.beginRead(), { mayBeCached: kind === 'countByDay' });
+  const [expr, range] = queryOf(clients, kind);
+  const scope = tenant === '' ? undefined : [[{ type: MatchType.Equal, name: 'tenant', value: tenant }]];
+  const response = await node.answer(expr, range, scope).catch(() => undefined);
+  if (response === undefined || response.warnings?.some((text) => !text.startsWith('PromQL'))) return false;
+  const found: Found = new Map();
+  for (const one of (response.data as { result: readonly JsonSeries[] }).result) {
+    const key = String(Labels.fromRecord({ __name__: metricName, ...one.metric }));
+    found.set(key, [...(found.get(key) ?? []), ...pointsOf(one)]);
+  }
+  const faultOf = (series: ModelSeries, points: readonly Point[]): string | undefined => {
+    if (kind === 'samples') return series.faultOfPoints(points, read);
+    // Downsampling keeps no sum of native histograms.
+    if (kind === 'sum' && series.traits.isHistogram && series.traits.resolutionMs) return undefined;
+    const total = points.reduce((sum, [, value]) => sum + Number(value), 0);
+    return series.faultOfTotal(kind === 'sum' ? kind : 'count', total, read);
+  };
+  compare(clients, `${kind} at ${node.id} from ${seconds(read.beganMs)}`, found, faultOf, tenant);
+  clients.count('results');
+  return true;
+}
+
+/** `stored` is the content of all shards. A write that was repeated while its job was spread is in two of them. */
+export function checkStored(
+  clients: Clients,
+  what: string,
+  stored: readonly SeriesColumns[],
+  read: Read,
+): void {
+  const found: Found = new Map();
+  for (const columns of stored) {
+    const { labels, timestamps, values, histograms, summaries } = columns;
+    if (labels.get('__name__') !== metricName) continue;
+    if (summaries !== undefined) clients.count('downsampled series');
+    const points = Array.from(
+      timestamps,
+      (timeMs, i): Point => [
+        timeMs,
+        isStaleAt(columns, i) ? 'stale' : (histograms?.[i]?.count ?? (values[i] as number)),
+      ],
+    );
+    const earlier = found.get(String(labels)) ?? [];
+    const others = clients.has('spreading')
+      ? earlier.filter(([timeMs]) => !timestamps.includes(timeMs))
+      : earlier;
+    found.set(String(labels), [...others, ...points]);
+  }
+  compare(clients, `${what} from ${seconds(read.beganMs)}`, found, (series, points) =>
+    series.faultOfPoints(points, { ...read, hasMarkers: true }),
+  );
+}
+
+/** Queries read one in-sync replica of each shard; the others must be right too. */
+export async function checkReplicas(clients: Clients): Promise<void> {
+  const { cluster, world } = clients;
+  const read = clients.beginRead();
+  await cluster.whole();
+  const { shards } = cluster.table;
+  for (let replica = 0; replica < cluster.shape.copies; replica++) {
+    const ids = shards.map(({ inSync }) => inSync[replica] as string);
+    const stored = (
+      await Promise.all(ids.map((id, shard) => cluster.node(id).copyOf(shard, world.clock.nowMs())))
+    ).flat();
+    cluster.targets.checkStored(stored.filter(({ labels }) => labels.get('__name__') !== metricName));
+    checkStored(clients, `the replicas on ${ids.join('').replaceAll('node-', '')}`, stored, read);
+  }
+}
