@@ -92,4 +92,30 @@ export const dataMutations: readonly Mutation[] = [
     'each node has offsets of its own',
     scrapes('xxHash64([deps.clusterName])', 'xxHash64([view.self])'),
   ),
+  broken(
+    'model: a replica applies a missed deletion to what was written after it',
+    inSource('storage/replication/shard_actor')(
+      "this.#applyDeletions();\n    if (message.type !== 'event')",
+      "if (message.type === 'awaitDeletions') this.#applyDeletions();\n    if (message.type !== 'event')",
+    ),
+    inSource('storage/shards/deletion_fence')('if (last !== this.#last) {', 'if (false) {'),
+  ),
+  broken(
+    "model: drops a sender's backlog from before the first stored sample",
+    inSource('storage/ingest/senders/coverage')(
+      'const sinceMs =',
+      'if (before === undefined) return true; const sinceMs =',
+    ),
+  ),
+  broken(
+    "model: stores one sender's staleness marker of a native histogram",
+    inSource('storage/ingest/senders/sample')(
+      'isStaleAt(columns, at)',
+      'isStaleAt({ values: columns.values }, at)',
+    ),
+  ),
+  broken(
+    'model: totals of deltas start again when their job is spread',
+    inSource('storage/replication/shard_actor')('earlierTotals: change.earlierTotals,', ''),
+  ),
 ];

@@ -43,6 +43,7 @@ test(`${seeds} random combinations of features and faults agree with the model`,
 test('a history with all features uses each of them, and replays exactly', async () => {
   const options: HistoryOptions = {
     ...{ seed: 7, nodes: 3, copies: 2, shards: 4, features: allFeatures, liftsPolicy: true },
+    pace: { lateMs: 20, copyMs: 100, diskMs: 0 },
     rounds: [['pause'], ['drain'], ['loseDisk']],
   };
   const result = await passed(options);
