@@ -30,6 +30,7 @@ export class Clients {
   readonly pastShard: number | undefined;
   readonly #loops: Promise<void>[] = [];
   readonly #unsettled: Operation[] = [];
+  #wholeMs = 0;
   #isOver = false;
 
   constructor(cluster: VirtualCluster, features: readonly Feature[]) {
@@ -136,6 +137,7 @@ export class Clients {
     const mayHaveQuorum = nodes.length > 2 || nodes.some((one) => one.cluster?.group()?.voters.length === 1);
     const isApart = mayHaveQuorum && node?.wasFrozenSince(operation.beganMs) === true;
     operation.outcome = outcome;
+    if (isApart) operation.apartSinceMs = Math.min(this.#wholeMs, operation.beganMs);
     if (outcome === 'unknown' || isApart) this.#unsettled.push(operation);
     else operation.endedMs = this.world.clock.monotonicMs();
   }
@@ -143,6 +145,7 @@ export class Clients {
   /** Waits until the cluster is whole. */
   async settle(): Promise<void> {
     await this.cluster.whole();
-    for (const operation of this.#unsettled.splice(0)) operation.endedMs = this.world.clock.monotonicMs();
+    this.#wholeMs = this.world.clock.monotonicMs();
+    for (const operation of this.#unsettled.splice(0)) operation.endedMs = this.#wholeMs;
   }
 }

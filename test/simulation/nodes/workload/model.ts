@@ -10,6 +10,8 @@ export interface Operation {
   readonly beganMs: number;
   endedMs: number;
   outcome: 'acknowledged' | 'refused' | 'unknown';
+  /** Its node had no quorum and may have missed the deletions since then, so it has no order relative to them. */
+  apartSinceMs?: number;
 }
 
 /** A number is a float, or the count of a native histogram. */
@@ -25,7 +27,8 @@ export interface Sample {
 
 export interface Deletion {
   readonly fromMs: number;
-  readonly toMs: number;
+  /** No later than the time of its acknowledgement. */
+  toMs: number;
   readonly operation: Operation;
 }
 
@@ -82,7 +85,9 @@ export class ModelSeries {
     if (read.mayLackShards || (expiry?.policy !== undefined && timeMs < expiry.beforeMs)) return false;
     if (value === 'stale' && !(read.hasMarkers && this.#endsSeries(timeMs))) return false;
     const deletedMs = Math.max(...this.deletionsNear(timeMs).map(({ operation }) => operation.endedMs));
-    return writes.some((write) => precedes(write, read) && write.beganMs >= deletedMs);
+    return writes.some(
+      (write) => precedes(write, read) && (write.apartSinceMs ?? write.beganMs) >= deletedMs,
+    );
   }
 
   isAllowed({ timeMs, value, writes }: Sample, read: Read): boolean {
