@@ -166,6 +166,7 @@ export class ConfigApplier {
   tellAll(worker: ActorRef<WorkerMessage>): void {
     const config = this.#config;
     if (config === undefined) return;
+    this.#toldDeletion.delete(worker);
     // The cluster state goes first, so that writes and queries work even if the scrape jobs fail.
     this.#tellCluster(worker);
     this.#configure(worker, config)

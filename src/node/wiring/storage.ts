@@ -12,6 +12,7 @@ import type { ClusterContext } from './context.ts';
 
 /** How long a deletion is remembered when retention is unlimited. */
 const longestMs = 10 * 365 * 86_400_000;
+const ignoredText = 'Ignored a deletion from another node: --web.enable-admin-api is not set';
 
 export interface StorageServices {
   /** What the workers have to apply. */
@@ -35,7 +36,7 @@ export function wireStorage(context: ClusterContext, onChange: () => void): Stor
     log,
     perform: async (deletion) => {
       if (isAdminAllowed) await actOnStores(workers, { type: 'delete', ...deletion });
-      else log.warn(deletion, 'Ignored a deletion from another node: --web.enable-admin-api is not set');
+      else log.warn(deletion, ignoredText);
     },
     onCaughtUp: onChange,
   });
@@ -48,7 +49,14 @@ export function wireStorage(context: ClusterContext, onChange: () => void): Stor
   }
   context.onStop(keepDeclared({ cluster, workers, clock, log }));
   const admin = new Admin(cluster, workers, dataPath, { ...shared, deletions03, seriesDeletion });
-  const deletions = (): DeletionList =>
-    isAdminAllowed ? seriesDeletion.log.list : { ...seriesDeletion.log.list, entries: [] };
+  let ignored = 0;
+  const deletions = (): DeletionList => {
+    const { list } = seriesDeletion.log;
+    if (isAdminAllowed) return list;
+    if (list.last > ignored && cluster.controlMembers().length > 1)
+      log.warn({ ...list.entries.at(-1) }, ignoredText);
+    ignored = list.last;
+    return { ...list, entries: [] };
+  };
   return { deletions, deletions03, seriesDeletion, admin };
 }

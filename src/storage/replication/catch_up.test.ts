@@ -103,6 +103,16 @@ class Pair {
     assert.deepEqual(b, a);
   }
 
+  /** The samples of metric `a` on each replica. */
+  samplesOfA(): Promise<number[]> {
+    const matchers = [Matcher.create(MatchType.Equal, '__name__', 'a')];
+    return Promise.all(
+      this.stores.map(
+        async (store) => (await store.select(matchers, 0, Infinity))[0]?.timestamps.length ?? 0,
+      ),
+    );
+  }
+
   count(kind: string): number {
     return this.kinds.filter((one) => one === kind).length;
   }
@@ -163,4 +173,82 @@ test('a catch-up whose reads fail is tried again', async (context) => {
   read.mock.mockImplementationOnce(() => Promise.reject(new Error('the disk')));
   await pair.assertCaughtUp();
   assert.equal(read.mock.callCount(), 2);
+});
+
+test("a record keeps the owner's order with a deletion, whichever replica learns of that first", async (context) => {
+  for (const [first, second, left] of [
+    ['a', 'b', 1],
+    ['b', 'a', 0],
+  ] as const) {
+    const pair = await Pair.open(context);
+    pair[first].learnDeletion('a');
+    const written = pair.scrapeNow();
+    await pair.pass(500);
+    pair[second].learnDeletion('a');
+    await pair.assertCaughtUp();
+    await written;
+    assert.deepEqual(await pair.samplesOfA(), [left, left]);
+  }
+});
+
+test('a handed-off batch loses what was deleted since it was read, and waits for a deletion that it has seen', async (context) => {
+  const pair = await Pair.open(context);
+  const handOff = (lastDeletion: number) =>
+    pair.scheduler.runUntilSettled(
+      pair.a.append(batchOf([{ __name__: 'a' }, beginMs + 90_000, 1]), lastDeletion),
+    );
+  await assert.rejects(handOff(1), /has not applied the latest deletion/);
+  for (const node of [pair.a, pair.b]) node.learnDeletion('a');
+  await handOff(0);
+  assert.deepEqual(await pair.samplesOfA(), [0, 0]);
+  await handOff(1);
+  assert.deepEqual(await pair.samplesOfA(), [1, 1]);
+});
+
+test('a deletion at any step of a full copy applies to the copied samples', async (context) => {
+  for (const step of ['window', 'piece', 'windowEnd', 'batch']) {
+    const pair = await Pair.open(context);
+    await pair.miss(() =>
+      step === 'batch' ? pair.stores[0].applyDeletions([], 0) : pair.stores[0].flushHead(),
+    );
+    pair.intercept = (frames) => {
+      if (frames.some(({ kind }) => kind === step))
+        for (const node of [pair.a, pair.b]) node.learnDeletion('a');
+      return undefined;
+    };
+    await pair.assertCaughtUp();
+    assert.deepEqual(await pair.samplesOfA(), [0, 0], step);
+  }
+});
+
+test('a block without deleted series is not copied again after a deletion', async (context) => {
+  const pair = await Pair.open(context);
+  for (const store of pair.stores) await store.flushHead();
+  pair.second += 7_200;
+  await pair.miss(async () => {
+    for (const node of [pair.a, pair.b]) node.learnDeletion('new_7270');
+  });
+  await pair.assertCaughtUp();
+  assert.deepEqual([pair.count('window'), pair.count('piece')], [1, 0]);
+});
+
+test('a stalled copy delays neither a deletion nor a flush, and includes the flushed samples', async (context) => {
+  const [store] = (await Pair.open(context)).stores;
+  const blocks: number[] = [];
+  for await (const part of store.copy(1)) {
+    if ('head' in part) blocks.push(part.samples);
+    if (store.stats().blocks > 0) continue;
+    await store.delete([Matcher.create(MatchType.Equal, '__name__', 'b')], 0, Infinity);
+    await store.flushHead();
+  }
+  assert.deepEqual(blocks, [120]);
+});
+
+test('a shard with too many tombstones refuses a new deletion, but applies committed ones', async (context) => {
+  const [store] = (await Pair.open(context)).stores;
+  await store.flushHead();
+  store.assertRoomForDeletion();
+  const range = { matchers: [Matcher.create(MatchType.Equal, '__name__', 'a')], fromMs: 0, toMs: Infinity };
+  await store.applyDeletions(Array(1025).fill(range), 1);
+  assert.throws(() => store.assertRoomForDeletion(), { code: 'window_tombstones_full' });
 });

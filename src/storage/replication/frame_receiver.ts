@@ -151,10 +151,11 @@ export class FrameReceiver {
       if (kind === 'window') {
         if (block !== undefined && block.stream !== stream && nowMs - block.lastFrameMs < turnMs)
           return 'failed';
+        // The sender has to apply the deletions up to the start of the intake. Later ones cover the block with tombstones.
+        const isBehind = (): boolean => lastDeletion < this.#deps.view.deletions.appliedTo(this.#store);
+        if (isBehind()) return (await this.#store.hasBlock(bytes)) ? 'hasBlock' : 'noBlock';
         const intake = await this.#store.receiveBlock(bytes, passOn);
-        // From here on, tombstones cover the block. The sender has to apply the deletions before this moment.
-        if (intake !== undefined && lastDeletion < this.#deps.view.deletions.appliedTo(this.#store))
-          return 'noBlock';
+        if (intake !== undefined && isBehind()) return 'noBlock';
         if (intake !== undefined) this.#block = { intake, stream, lastFrameMs: nowMs };
         return intake === undefined ? 'hasBlock' : 'ok';
       }

@@ -59,9 +59,16 @@ export class ReplicaNode {
     this.replication.reconcile();
   }
 
-  append(batch: WriteBatch): Promise<AppendOutcome> {
+  /** The worker learns of deletion 1. */
+  learnDeletion(selector: string): void {
+    const entries = [{ number: 1, selectors: [selector], fromMs: 0, toMs: Infinity }];
+    this.view.update({ ...this.view.state, deletions: { last: 1, entries } });
+    this.replication.reconcile();
+  }
+
+  append(batch: WriteBatch, lastDeletion?: number): Promise<AppendOutcome> {
     return this.actor.ask(
-      (replyTo) => ({ type: 'append', batch, epoch: 1, bypassOutOfOrder: false, replyTo }),
+      (replyTo) => ({ type: 'append', batch, epoch: 1, bypassOutOfOrder: false, lastDeletion, replyTo }),
       600_000,
     );
   }

@@ -9,7 +9,8 @@ import { mergedStream } from './compaction.ts';
 import { isDamage } from './errors.ts';
 import { importedEpoch } from './limits.ts';
 import { copiesOfSeries } from './memory_block.ts';
-import { covers } from './tombstone.ts';
+import { shareIn } from './series_sets.ts';
+import { covers, type Tombstone } from './tombstone.ts';
 
 export class BlockCopies {
   /** The shard's; it changes in the same step as the tombstones. */
@@ -30,6 +31,7 @@ export class BlockCopies {
       (header) => !copied.has(header),
       async function* (block, pace) {
         const { header } = block;
+        await spareIfUntouched(block, set.deletions, pace);
         const { deletions } = set;
         const { lastDeletion } = set.copies;
         if (set.hasDeletions(header))
@@ -50,10 +52,11 @@ export class BlockCopies {
     const { startMs, epoch } = readHead(head);
     // In a cluster with release 0.3.0, the sender may not have applied the deletion yet.
     const mayLackDeletion = this.lastDeletion === 0 && epoch !== importedEpoch;
-    const mayBeSame = (header: BlockHeader): boolean =>
-      header.startMs === startMs && (mayLackDeletion || !this.#set.hasDeletions(header));
-    const compared = this.#each(mayBeSame, async function* (block) {
-      yield await isHeadOf(head, block);
+    const set = this.#set;
+    const mayBeSame = (header: BlockHeader): boolean => header.startMs === startMs;
+    const compared = this.#each(mayBeSame, async function* (block, pace) {
+      await spareIfUntouched(block, set.deletions, pace);
+      if (mayLackDeletion || !set.hasDeletions(block.header)) yield await isHeadOf(head, block);
     });
     try {
       for await (const isSame of compared) if (isSame) return true;
@@ -73,4 +76,10 @@ export class BlockCopies {
         if (isWanted(block.header)) yield* read(block, pace);
     });
   }
+}
+
+/** A new tombstone covers all blocks of its range, and those without a matching series need not be sent again. */
+async function spareIfUntouched(block: Block, tombstones: readonly Tombstone[], pace: Pace): Promise<void> {
+  for (const one of tombstones)
+    if (covers(one, block.header) && (await shareIn(block, one, pace)) === 0) one.spared.add(block.header);
 }
