@@ -1,6 +1,9 @@
 /** The contents of the data directories in `fixtures/`: what is written to a release, and what must be read back. */
 import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { waitMs } from '../../src/lib/base/testing/until.ts';
 import { FloatHistogram, Labels, type WriteBatch, WriteBatchBuilder } from '../../src/lib/model/index.ts';
 import { query } from '../harness/api.ts';
 import type { TestNode } from '../harness/node.ts';
@@ -86,4 +89,19 @@ export function assertGroupExists(node: TestNode): Promise<void> {
   return node.waitFor('the pushed group', async () =>
     /^backup_bytes\{.*job="nightly".*\} 1024$/m.test(await (await node.get('/pushgateway/metrics')).text()),
   );
+}
+
+/** Shows the policy in force: the header has an effect only under a policy with a tenant label. */
+export async function metricsOfTenant({ url }: TestNode, tenant: string): Promise<string> {
+  const response = await fetch(`${url}/api/v1/label/__name__/values`, {
+    headers: { 'x-scope-orgid': tenant },
+  });
+  return ((await response.json()) as { data: string[] }).data.join();
+}
+
+/** Runs a command of `program` against the node, and resolves with its output. */
+export async function runCommand(program: string, { url }: TestNode, ...words: string[]): Promise<string> {
+  return (
+    await promisify(execFile)(process.execPath, [program, ...words, `--url=${url}`], { timeout: waitMs })
+  ).stdout;
 }

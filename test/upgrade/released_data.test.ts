@@ -1,13 +1,21 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { globSync, readdirSync } from 'node:fs';
+import { globSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { test } from 'node:test';
-import { waitMs } from '../../src/lib/base/testing/until.ts';
-import { currentProgram } from '../harness/node.ts';
+import { type TestContext, test } from 'node:test';
+import { currentProgram, type TestNode } from '../harness/node.ts';
 import { TestNodes } from '../harness/nodes.ts';
 import { write } from '../replication/client.ts';
 import { assertSilenceExists, fireAlert, startReceiver } from './alerting.ts';
+import {
+  assertHistory,
+  clusterNames,
+  clusterShards,
+  cookiesFile,
+  startFixtureCluster,
+  userOf,
+  writtenAtMs,
+} from './cluster_fixture.ts';
 import {
   assertGroupExists,
   assertSamples,
@@ -17,13 +25,31 @@ import {
   fixtureNode,
   fixturePushNode,
   fixturesDirectory,
+  metricsOfTenant,
+  runCommand,
   steps,
 } from './fixture.ts';
 
+function unpack(context: TestContext, archive: string): TestNodes {
+  const nodes = new TestNodes(context);
+  execFileSync('tar', ['-xzf', join(fixturesDirectory, archive), '-C', nodes.directory]);
+  return nodes;
+}
+
+function untilBlocksAreFiles(node: TestNode): Promise<void> {
+  return node.waitFor('the blocks are files', async () => {
+    // This runs a round of maintenance, which otherwise comes once a minute.
+    await node.post('/api/v1/admin/tsdb/clean_tombstones');
+    return (
+      globSync('store-*/blocks/*/*.block', { cwd: node.data }).length > 0 &&
+      !(await node.hasProblem('storage_migrating'))
+    );
+  });
+}
+
 for (const archive of readdirSync(fixturesDirectory)) {
   test(`the released data directory ${archive} opens whole and accepts more samples`, async (context) => {
-    const nodes = new TestNodes(context);
-    execFileSync('tar', ['-xzf', join(fixturesDirectory, archive), '-C', nodes.directory]);
+    const nodes = unpack(context, archive);
     const { flag, received } = await startReceiver(context, nodes);
     const node = await nodes.start({ name: fixtureNode, flags: [...fixtureFlags, flag] });
     await node.ready();
@@ -35,14 +61,7 @@ for (const archive of readdirSync(fixturesDirectory)) {
       [],
     );
 
-    // This runs a round of maintenance, which otherwise comes once a minute.
-    await node.waitFor('the blocks are files', async () => {
-      await node.post('/api/v1/admin/tsdb/clean_tombstones');
-      return (
-        globSync('store-*/blocks/*/*.block', { cwd: node.data }).length > 0 &&
-        !(await node.hasProblem('storage_migrating'))
-      );
-    });
+    await untilBlocksAreFiles(node);
     await assertSamples(node, steps);
 
     // The notification log says that Paged was sent. Its group is flushed before that of the later alert.
@@ -59,20 +78,59 @@ for (const archive of readdirSync(fixturesDirectory)) {
   });
 
   if (archive.startsWith('0.1.')) continue;
+  const hasCluster = !archive.startsWith('0.2.');
   test(`the released pushed group in ${archive} opens, and its backups restore whole`, async (context) => {
-    const nodes = new TestNodes(context);
-    execFileSync('tar', ['-xzf', join(fixturesDirectory, archive), '-C', nodes.directory]);
+    const nodes = unpack(context, archive);
     const { flag } = await startReceiver(context, nodes);
     const pushed = await nodes.start({ name: fixturePushNode, flags: [...fixtureFlags, flag] });
     await assertGroupExists(pushed);
     const node = await nodes.start({ name: 'restored', flags: [...fixtureFlags, flag] });
     await node.ready();
-    for (const name of [fixtureNode, fixturePushNode]) {
-      const restore = [currentProgram, 'restore', join(nodes.directory, backupOf(name)), `--url=${node.url}`];
-      execFileSync(process.execPath, restore, { timeout: waitMs });
-    }
+    for (const name of [fixtureNode, fixturePushNode, ...(hasCluster ? [clusterNames[0]] : [])])
+      await runCommand(currentProgram, node, 'restore', join(nodes.directory, backupOf(name)));
     await assertSamples(node, steps);
     await assertSilenceExists(node);
     await assertGroupExists(node);
+    if (hasCluster) await assertHistory(node);
+  });
+
+  if (!hasCluster) continue;
+  test(`the released cluster in ${archive} keeps its history, placement, policy and logins, and finishes a deletion`, async (context) => {
+    const nodes = unpack(context, archive);
+    const nowMs = writtenAtMs + 3_600_000;
+    // One of two nodes is no majority, so only the stored policy and placement rules can be in force.
+    const [first, second] = await startFixtureCluster(nodes, {
+      nowMs,
+      configured: ['first'],
+      program: currentProgram,
+    });
+    await assertHistory(first);
+    assert.equal(
+      await first.metric('prometheus_tsdb_blocks_loaded'),
+      clusterShards,
+      'one long block per shard',
+    );
+    await second.waitFor(
+      'the stored policy',
+      async () => (await metricsOfTenant(second, 'shop')) === 'coarse',
+    );
+    await second.waitFor('the stored placement rules', async () =>
+      (await second.view()).placement.some(
+        ({ job, labels, settled }) => job === 'gateway' && labels.join() === 'path' && settled,
+      ),
+    );
+    const { lasting, ended } = JSON.parse(readFileSync(join(nodes.directory, cookiesFile), 'utf8'));
+    await second.waitFor('the login', async () => (await userOf(second, lasting)) === 'visitor');
+    assert.equal(await userOf(second, ended), null);
+
+    await untilBlocksAreFiles(second);
+    // The stored table lists both as in sync. That is current only once a write has reached every shard.
+    await first.waitFor('a write', async () => (await write(first.url, batchOf(0, 1))) === 204);
+    await first.waitFor('both are in sync', async () =>
+      (await first.view()).shards.every(({ inSync }) => inSync.length === 2),
+    );
+    // Only the replicas that missed the deletion remain.
+    assert.equal(await first.stop(), 0);
+    await assertHistory(second);
   });
 }

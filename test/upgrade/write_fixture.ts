@@ -1,12 +1,25 @@
 /** Has the release named in release.ts write its data directory into `fixtures/`. Run once per release. */
+
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
-import { test } from 'node:test';
+import { type TestContext, test } from 'node:test';
 import { waitMs } from '../../src/lib/base/testing/until.ts';
+import type { TestNode } from '../harness/node.ts';
 import { TestNodes } from '../harness/nodes.ts';
 import { write } from '../replication/client.ts';
 import { createSilence, fireAlert, startReceiver } from './alerting.ts';
+import {
+  assertHistory,
+  clusterNames,
+  clusterShards,
+  compactedSamples,
+  cookiesFile,
+  historyText,
+  loginToken,
+  startFixtureCluster,
+  writtenAtMs,
+} from './cluster_fixture.ts';
 import {
   assertSamples,
   backupOf,
@@ -17,19 +30,23 @@ import {
   fixturePushNode,
   fixturesDirectory,
   pushGroup,
+  runCommand,
   steps,
 } from './fixture.ts';
 import { installRelease, release } from './release.ts';
 
 const stepsPerBatch = 20;
 
-test(`release ${release.version} writes its fixture`, async (context) => {
-  const nodes = new TestNodes(context);
+const program = installRelease();
+
+const backUp = (node: TestNode): Promise<string> => runCommand(program, node, 'backup', backupOf(node.data));
+
+async function writeSingleNodes(context: TestContext, nodes: TestNodes): Promise<void> {
   const { flag, received } = await startReceiver(context, nodes);
   const node = await nodes.start({
     name: fixtureNode,
     flags: [...fixtureFlags, flag],
-    program: installRelease(),
+    program,
   });
   await node.ready();
   await fireAlert(node, 'Paged');
@@ -53,13 +70,56 @@ test(`release ${release.version} writes its fixture`, async (context) => {
   const pushed = await nodes.start({ ...node.spec, name: fixturePushNode });
   await pushed.ready();
   await pushGroup(pushed);
-  for (const { spec, url } of [node, pushed]) {
-    const backup = [installRelease(), 'backup', join(nodes.directory, backupOf(spec.name)), `--url=${url}`];
-    execFileSync(process.execPath, backup, { timeout: waitMs });
-  }
+  await backUp(node);
+  await backUp(pushed);
   assert.deepEqual([await node.stop(), await pushed.stop()], [0, 0]);
+}
 
+async function logIn({ url }: TestNode): Promise<string> {
+  const body = new URLSearchParams({ secret: loginToken });
+  const response = await fetch(`${url}/api/v1/access/login`, { method: 'POST', body });
+  assert.equal(response.status, 204);
+  return response.headers.get('set-cookie')?.split(';')[0] ?? '';
+}
+
+async function writeCluster(nodes: TestNodes): Promise<void> {
+  const [first, second, witness] = await startFixtureCluster(nodes, {
+    nowMs: writtenAtMs,
+    configured: clusterNames,
+    program,
+  });
+  await first.replicated(2);
+  await first.waitFor('the job is spread', async () => (await first.view()).placement[0]?.settled === true);
+  await runCommand(program, first, 'import', 'openmetrics', nodes.file('history.txt', historyText()));
+  for (const node of [first, second]) {
+    const isCompacted = async (): Promise<boolean> => {
+      await node.post('/api/v1/admin/tsdb/clean_tombstones');
+      const blocks = await node.metric('prometheus_tsdb_blocks_loaded');
+      const samples = await node.metric('torchring_tsdb_sealed_samples');
+      if (blocks === clusterShards && samples === compactedSamples) return true;
+      throw new Error(`${samples} samples in ${blocks} blocks`);
+    };
+    await node.waitFor(`${compactedSamples} samples in one block per shard`, isCompacted, waitMs, 1000);
+  }
+  const [lasting, ended] = [await logIn(first), await logIn(first)];
+  await fetch(`${first.url}/api/v1/access/logout`, { method: 'POST', headers: { cookie: ended } });
+  nodes.file(cookiesFile, JSON.stringify({ lasting, ended }));
+
+  assert.equal(await second.stop(), 0);
+  await first.waitFor(
+    'the deletion is accepted',
+    async () => (await first.post('/api/v1/admin/tsdb/delete_series?match[]=doomed')).ok,
+  );
+  await assertHistory(first);
+  await backUp(first);
+  assert.deepEqual([await first.stop(), await witness.stop()], [0, 0]);
+}
+
+test(`release ${release.version} writes its fixture`, async (context) => {
+  const nodes = new TestNodes(context);
+  await Promise.all([writeSingleNodes(context, nodes), writeCluster(nodes)]);
   const archive = join(fixturesDirectory, `${release.version}.tar.gz`);
   const contents = [fixtureNode, fixturePushNode].flatMap((name) => [name, backupOf(name)]);
+  contents.push(...clusterNames, backupOf(clusterNames[0]), cookiesFile);
   execFileSync('tar', ['-czf', archive, '--exclude=LOG*', '-C', nodes.directory, ...contents]);
 });
