@@ -4,6 +4,7 @@ export { holderOfEntry, spaceLimits } from './control/bounded_space.ts';
 export { type ClusterVersion, clusterVersions, memberHasVersion } from './control/cluster_version.ts';
 export type { ControlCommand, EntrySpace, EntryUpdate, KeyedEntry, ShardFence } from './control/commands.ts';
 export { deletionKey, deletionNumber, lastDeletionNumber } from './control/deletion_entries.ts';
+export { castsVote, majorityVote } from './control/majority.ts';
 export type { ControlMember, SettableStatus } from './control/members.ts';
 export { type LogReport, mostCompleteLog, type RecoveryPlan } from './control/recovery_plan.ts';
 export { spreadKey, spreadRules } from './control/spread_rules.ts';
@@ -26,3 +27,4 @@ export {
 } from './ring/shard_table.ts';
 export { readersOf } from './ring/sync_set.ts';
 export { startCluster } from './start_cluster.ts';
+export { VoteProposer } from './vote_proposer.ts';

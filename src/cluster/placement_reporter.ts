@@ -2,15 +2,14 @@
  * Reports this node's configured placement rules, and the rules that it uses, whenever the Raft group's record is out
  * of date.
  */
-import { type Clock, errorText, type Logger, type Timer } from '../lib/base/index.ts';
+
+import type { Clock, Logger } from '../lib/base/index.ts';
 import type { ControlCommand } from './control/commands.ts';
 import type { ControlState } from './control/control_state.ts';
-import type { PlacementReport } from './control/placement_rules.ts';
+import { castsVote } from './control/majority.ts';
 import { spreadRules, withSpreadRules } from './control/spread_rules.ts';
 import type { PlacementRule } from './ring/placement.ts';
-
-/** Pause before the group is told again. */
-const retryMs = 5_000;
+import { VoteProposer } from './vote_proposer.ts';
 
 interface Deps {
   readonly clock: Clock;
@@ -24,14 +23,14 @@ export class PlacementReporter {
   readonly #nodeId: string;
   readonly #deps: Deps;
   #wanted: { readonly rules: readonly PlacementRule[]; readonly keptMs: number } | undefined;
-  #isTelling = false;
-  #retry: Timer | undefined;
+  readonly #proposer: VoteProposer;
   /** The rules that were logged last. */
   #logged = 0;
 
   constructor(nodeId: string, deps: Deps) {
     this.#nodeId = nodeId;
     this.#deps = deps;
+    this.#proposer = new VoteProposer(() => this.#news(), deps);
   }
 
   /** What the configuration says, in the order of jobs and labels. `keptMs`: how long samples are kept; Infinity: for ever. */
@@ -43,43 +42,11 @@ export class PlacementReporter {
   /** Call when the replicated state has changed, after the modules that place series have been notified. */
   check(): void {
     this.#logChange();
-    if (this.#isTelling || this.#retry !== undefined) return;
-    const command = this.#news();
-    if (command === undefined) return;
-    this.#tell(command).catch((error: unknown) =>
-      this.#deps.log.error({ err: errorText(error) }, 'Failed to report placement rules'),
-    );
-  }
-
-  async #tell(command: ControlCommand): Promise<void> {
-    const before = this.#told();
-    this.#isTelling = true;
-    try {
-      await this.#deps.propose(command);
-    } catch (error) {
-      this.#deps.log.debug(
-        { err: errorText(error) },
-        'The Raft group did not accept the placement rules report',
-      );
-    }
-    this.#isTelling = false;
-    // The report may have changed the rules in force, which must be reported in turn.
-    if (this.#told() !== before) this.check();
-    else if (this.#news() !== undefined) {
-      this.#retry = this.#deps.clock.after(retryMs, () => {
-        this.#retry = undefined;
-        this.check();
-      });
-    }
-  }
-
-  #told(): PlacementReport | undefined {
-    return this.#deps.state()?.placement.reportOf(this.#nodeId);
+    this.#proposer.check();
   }
 
   stop(): void {
-    this.#wanted = undefined;
-    this.#retry?.cancel();
+    this.#proposer.stop();
   }
 
   #logChange(): void {
@@ -93,12 +60,11 @@ export class PlacementReporter {
   #news(): ControlCommand | undefined {
     const state = this.#deps.state();
     if (this.#wanted === undefined || state === undefined) return undefined;
-    const self = state.members.find(({ id }) => id === this.#nodeId);
-    if (self?.role !== 'node' || self.status === 'forgotten') return undefined;
+    if (!castsVote(state.members, this.#nodeId)) return undefined;
     const { keptMs } = this.#wanted;
     const rules = withSpreadRules(this.#wanted.rules, spreadRules(state.entries('policy')));
     const since = state.table?.placement?.since ?? 0;
-    const told = this.#told();
+    const told = state.placement.reportOf(this.#nodeId);
     // A node without rules, in a cluster that never had any, has nothing to report.
     if (told === undefined && rules.length === 0 && since === 0) return undefined;
     const isKnown =

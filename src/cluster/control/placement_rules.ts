@@ -1,14 +1,15 @@
 /**
- * How the members agree on placement rules. Each reports its configured rules and the rules it uses. Rules that more
- * than half have configured are in force, so a node with an old configuration changes nothing, even as the leader.
+ * The placement rules in force. Each member reports its configured rules, as its vote (see majority.ts), and those it uses.
  * Pure: every node computes the same rules. After a change, a series of the affected jobs may be in several shards,
  * so queries over those samples merge series first. Once all members use the new rules, newer samples are in one
  * shard again.
  */
+
 import type { ByteReader, ByteWriter } from '../../lib/base/index.ts';
 import { compareBytes } from '../../lib/model/index.ts';
 import { type JobPlacement, type Placement, type PlacementRule, unsettledMs } from '../ring/placement.ts';
 import { readList, readText, writeList, writeText } from './lists.ts';
+import { majorityVote } from './majority.ts';
 import type { ControlMember } from './members.ts';
 
 /** What one member says. */
@@ -67,7 +68,7 @@ export class PlacementAgreement {
     members: readonly ControlMember[],
     version: number,
   ): Placement | undefined {
-    const wanted = this.#wanted(members);
+    const wanted = majorityVote(members, (id) => this.#reports.get(id)?.rules ?? []);
     if (wanted === undefined) return placement;
     const before = new Map(placement?.jobs.map((one) => [one.job, one]));
     const after = new Map(before);
@@ -77,20 +78,6 @@ export class PlacementAgreement {
     if (isSame || after.size > jobsMax) return placement;
     const jobs = [...after.values()].sort((a, b) => compareBytes(a.job, b.job));
     return { since: version, jobs };
-  }
-
-  /** The rules that more than half of the shard-owning members have configured, if any. */
-  #wanted(members: readonly ControlMember[]): readonly PlacementRule[] | undefined {
-    const voters = members.filter(({ role, status }) => role === 'node' && status === 'active');
-    const votes = new Map<string, number>();
-    for (const { id } of voters) {
-      const rules = this.#reports.get(id)?.rules ?? [];
-      const text = JSON.stringify(rules);
-      const count = (votes.get(text) ?? 0) + 1;
-      if (count * 2 > voters.length) return rules;
-      votes.set(text, count);
-    }
-    return undefined;
   }
 
   #settled(placement: Placement, members: readonly ControlMember[]): Placement {

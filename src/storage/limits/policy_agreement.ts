@@ -1,18 +1,19 @@
 /**
- * Puts a policy in force for the whole cluster at one point of the Raft log. Each node commits the digest of its own
- * policy file. A node whose digest is that of more than half of the members then commits the policy itself, so a node
- * with an old file changes nothing, even as the leader.
+ * Puts a policy in force for the whole cluster at one point of the Raft log. Each node votes with the digest of its own
+ * policy file. A node whose digest has the majority then commits the policy itself.
  */
+
 import { neverMs, putJson, readJson } from '../../alerts/state/index.ts';
-import type { ClusterNode, EntryUpdate, KeyedEntry } from '../../cluster/index.ts';
 import {
-  type Clock,
-  CodedError,
-  errorText,
-  type Logger,
-  type Problem,
-  type Timer,
-} from '../../lib/base/index.ts';
+  type ClusterNode,
+  type ControlCommand,
+  castsVote,
+  type EntryUpdate,
+  type KeyedEntry,
+  majorityVote,
+  VoteProposer,
+} from '../../cluster/index.ts';
+import { type Clock, CodedError, type Logger, type Problem } from '../../lib/base/index.ts';
 import { digestOf } from '../../lib/config/index.ts';
 import {
   type ChangedPolicy,
@@ -25,7 +26,6 @@ import {
 
 const inForceKey = 'in-force';
 const votePrefix = 'node/';
-const retryMs = 1_000;
 /** Nodes reload one after the other, so a difference is reported only when it lasts. */
 const differenceToleranceMs = 60_000;
 
@@ -68,14 +68,18 @@ export class PolicyAgreement {
   readonly #unsubscribe: () => void;
   /** Undefined before the configuration is loaded, and after the stop. */
   #own: PolicyInForce | undefined;
-  #isProposing = false;
-  #retry: Timer | undefined;
+  readonly #proposer: VoteProposer;
   #loggedDigest: string | undefined;
 
   constructor({ cluster, clock, log }: { cluster: Cluster; clock: Clock; log: Logger }) {
     this.#cluster = cluster;
     this.#clock = clock;
     this.#log = log;
+    const next = (): ControlCommand | undefined => {
+      const updates = this.#updates();
+      return updates.length === 0 ? undefined : { kind: 'updateEntries', updates };
+    };
+    this.#proposer = new VoteProposer(next, { clock, log, propose: (command) => cluster.propose(command) });
     const check = (): void => this.#check();
     const onEntries = (space: string): void => (space === 'policy' ? check() : undefined);
     this.#unsubscribe = cluster.subscribe({ onEntries, onMembers: check, onTable: check, onLeader: check });
@@ -116,33 +120,14 @@ export class PolicyAgreement {
   stop(): void {
     this.#own = undefined;
     this.#unsubscribe();
-    this.#retry?.cancel();
+    this.#proposer.stop();
   }
 
   #check(): void {
     const digest = policyInForce(this.#cluster)?.digest;
     if (digest !== this.#loggedDigest) this.#log.info({ digest }, 'The policy is in force');
     this.#loggedDigest = digest;
-    if (this.#isProposing || this.#retry !== undefined) return;
-    const updates = this.#updates();
-    if (updates.length > 0) void this.#propose(updates);
-  }
-
-  async #propose(updates: readonly EntryUpdate[]): Promise<void> {
-    this.#isProposing = true;
-    let pauseMs = 0;
-    try {
-      await this.#cluster.propose({ kind: 'updateEntries', updates });
-    } catch (error) {
-      this.#log.debug({ err: errorText(error) }, 'Failed to commit the policy; retrying');
-      pauseMs = retryMs;
-    }
-    this.#isProposing = false;
-    if (this.#own === undefined) return;
-    this.#retry = this.#clock.after(pauseMs, () => {
-      this.#retry = undefined;
-      this.#check();
-    });
+    this.#proposer.check();
   }
 
   #updates(): EntryUpdate[] {
@@ -152,8 +137,8 @@ export class PolicyAgreement {
     const space = cluster.keyed('policy');
     // A cluster in which no node has ever had a policy stores nothing.
     if (Object.keys(own.policy).length === 0 && [...space.entries()].length === 0) return [];
-    const members = cluster.controlMembers().filter(({ role }) => role === 'node');
-    if (!members.some(({ id, status }) => id === cluster.nodeId && status !== 'forgotten')) return [];
+    const members = cluster.controlMembers();
+    if (!castsVote(members, cluster.nodeId)) return [];
     const voteOf = (id: string): string | undefined => {
       const entry = space.get(votePrefix + id);
       return entry && readJson<string>(entry);
@@ -161,9 +146,8 @@ export class PolicyAgreement {
     if (voteOf(cluster.nodeId) !== own.digest)
       return [putJson('policy', votePrefix + cluster.nodeId, own.digest, neverMs)];
 
-    const active = members.filter(({ status }) => status === 'active');
-    const votes = active.filter(({ id }) => voteOf(id) === own.digest).length;
-    if (votes * 2 <= active.length || policyInForce(cluster)?.digest === own.digest) return [];
+    if (majorityVote(members, voteOf) !== own.digest || policyInForce(cluster)?.digest === own.digest)
+      return [];
     const forgotten = members.filter(({ status }) => status === 'forgotten');
     const sinceMs = Math.floor(this.#clock.nowMs());
     const historyChange = changeTo(own.policy, policyInForce(cluster), sinceMs);
