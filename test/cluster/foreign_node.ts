@@ -7,12 +7,8 @@ import { memberFlags, TestNodes } from '../harness/nodes.ts';
 import { samplesSince, write } from '../replication/client.ts';
 import { Ledger } from '../replication/ledger.ts';
 
-/** The foreign node runs `program` under the node ID `foreignId`. Resolves with a surviving member. */
-export async function checkForeignNodeStaysOut(
-  context: TestContext,
-  program: string,
-  foreignId: string,
-): Promise<TestNode> {
+/** Resolves with a surviving member. */
+export async function checkForeignNodeStaysOut(context: TestContext): Promise<TestNode> {
   const nodes = new TestNodes(context);
   const addresses = (await freePorts(3)).map((port) => `127.0.0.1:${port}`);
   const [a, b, c] = await Promise.all(
@@ -34,12 +30,8 @@ export async function checkForeignNodeStaysOut(
     );
   }
 
-  const flags = [
-    `--node.id=${foreignId}`,
-    `--cluster.listen-address=${addresses[2]}`,
-    '--web.enable-admin-api',
-  ];
-  const foreign = await nodes.start({ name: 'foreign', flags, program });
+  const flags = ['--node.id=c', `--cluster.listen-address=${addresses[2]}`, '--web.enable-admin-api'];
+  const foreign = await nodes.start({ name: 'foreign', flags });
   await foreign.ready();
   await a.waitFor('the cluster has met the foreign node', async () => {
     const { problems = [] } = await a.view();

@@ -6,7 +6,7 @@ import { currentProgram } from '../harness/node.ts';
 import { checkForeignNodeStaysOut } from './foreign_node.ts';
 
 test("a separate node with a dead member's address and ID neither joins nor deletes data", async (context) => {
-  const member = await checkForeignNodeStaysOut(context, currentProgram, 'c');
+  const member = await checkForeignNodeStaysOut(context);
 
   await context.test('cluster status prints the warnings of all nodes and still exits 0', async () => {
     assert.equal((await member.post('/api/v1/cluster/forget?id=c')).status, 204);

@@ -25,9 +25,13 @@ export interface Receiver {
 /** The long repeat interval keeps entries of the notification log from expiring. */
 export async function startReceiver(context: TestContext, nodes: TestNodes): Promise<Receiver> {
   const received: string[] = [];
+  const keys = new Set<unknown>();
   const server = createServer(async (request, response) => {
     const body = (await json(request)) as { status: string; groupLabels: { alertname: string } };
-    received.push(`${body.status} ${body.groupLabels.alertname}`);
+    // After a failover, the next leader repeats a notification in flight under the same key.
+    const key = request.headers['x-torchring-idempotency-key'];
+    if (key === undefined || !keys.has(key)) received.push(`${body.status} ${body.groupLabels.alertname}`);
+    keys.add(key);
     response.end();
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');
@@ -52,6 +56,11 @@ export async function createSilence(node: TestNode): Promise<void> {
   assert.equal(response.status, 200, await response.text());
 }
 
-export async function assertSilenceExists(node: TestNode): Promise<void> {
-  assert.partialDeepStrictEqual(await (await node.get('/alertmanager/api/v2/silences')).json(), [silence]);
+export function assertSilenceExists(node: TestNode): Promise<void> {
+  return node.waitFor('the silence', async () => {
+    const silences = await (await node.get('/alertmanager/api/v2/silences')).json();
+    if (!Array.isArray(silences) || silences.length === 0) return false;
+    assert.partialDeepStrictEqual(silences, [silence]);
+    return true;
+  });
 }
