@@ -36,6 +36,8 @@ export interface ClusterOptions {
   readonly dataPath: string;
   /** The stores may lack what this node has acknowledged before this start. Default false. */
   readonly hasLostPower?: boolean;
+  /** Keeps the cluster version from rising to that of this release. */
+  readonly holdsVersion?: boolean;
   readonly tls?: ClusterTlsFiles | undefined;
   readonly gossip?: Partial<GossipOptions> | undefined;
   readonly raft?: Partial<RaftOptions> | undefined;

@@ -24,6 +24,7 @@ export function ownMeta(
     role,
     protocolMin,
     protocolMax,
+    ...(options.holdsVersion === true && { holdsVersion: true }),
     // They open when there are other nodes.
     streamPorts: [],
     ...rest,

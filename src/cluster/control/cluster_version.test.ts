@@ -69,3 +69,14 @@ test('a new cluster commits its version before its first table, and a restart kn
   const stored = { bootstrap: undefined, raft: { ...emptyRaft, entries } };
   assert.equal(new GroupNode(settings, stored, seededRandom(2)).version, 2);
 });
+
+test('one member holds the version, also while it is down, until it returns without the flag', () => {
+  const versions = new AnnouncedVersions();
+  const members = [member('a'), member('b')];
+  const common = (...holds: boolean[]): number => {
+    const alive = holds.map((holdsVersion, i) => ({ id: 'ab'.charAt(i), protocolMax: 3, holdsVersion }));
+    versions.observe(alive, members);
+    return versions.common(members, ['a']);
+  };
+  assert.deepEqual([common(false, true), common(false), common(false, false)], [2, 2, 3]);
+});

@@ -1,7 +1,7 @@
 /**
  * The cluster version gates new wire formats and Raft commands during a rolling upgrade. Each node announces the
  * highest version that it understands as `protocolMax`. The leader commits the lowest of all members, and the
- * committed version never goes back.
+ * committed version never goes back. A node that holds the version counts as one of the release before its own.
  */
 import type { ControlMember } from './members.ts';
 
@@ -29,13 +29,14 @@ export class AnnouncedVersions {
   #alive: readonly string[] = [];
 
   observe(
-    alive: readonly { readonly id: string; readonly protocolMax: number }[],
+    alive: readonly { readonly id: string; readonly protocolMax: number; readonly holdsVersion?: boolean }[],
     members: readonly ControlMember[],
   ): void {
     this.#alive = alive.map(({ id }) => id);
     const known = new Set(members.map(({ id }) => id));
     for (const id of this.#announced.keys()) if (!known.has(id)) this.#announced.delete(id);
-    for (const { id, protocolMax } of alive) this.#announced.set(id, protocolMax);
+    for (const { id, protocolMax, holdsVersion } of alive)
+      this.#announced.set(id, holdsVersion === true ? protocolMax - 1 : protocolMax);
   }
 
   /** The highest version that all nodes understand. Members that are down count, because they will replay the log. */

@@ -62,6 +62,7 @@ export interface GroupPeer {
   readonly zone: string;
   readonly role: NodeRole;
   readonly protocolMax: number;
+  readonly holdsVersion?: boolean;
   readonly isDiskFull?: boolean;
   readonly isStopping?: boolean;
   /** Two members at one address: the older is gone, and gossip has not noticed yet. */

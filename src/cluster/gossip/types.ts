@@ -36,6 +36,8 @@ export interface MemberMeta {
   readonly isStopping?: boolean;
   /** It has no shard table, as with a new disk, so it can do no work until the cluster has a quorum. */
   readonly lacksState?: boolean;
+  /** It keeps the cluster version from rising to that of this release. */
+  readonly holdsVersion?: boolean;
   /** For each store, the port on which its worker accepts worker streams; empty if it accepts none. */
   readonly streamPorts: readonly number[];
 }

@@ -23,6 +23,7 @@ import { isRaftId, nodeOf } from '../raft/raft_id.ts';
 
 const textLengthMax = 512;
 const storesMax = 1_024;
+const holdVersion = 'hold-version';
 const portMax = 65_535;
 /** Bounds every 64-bit field: exact in a double, with room for refutations above a claimed incarnation. */
 const wholeMax: bigint = 2n ** 52n;
@@ -62,6 +63,7 @@ function metaToWire(meta: MemberMeta): Init<WireMeta> {
     isDiskFull: meta.isDiskFull === true,
     isStopping: meta.isStopping === true,
     lacksState: meta.lacksState === true,
+    capabilities: meta.holdsVersion === true ? [holdVersion] : [],
   };
 }
 
@@ -165,6 +167,7 @@ function metaFromWire(wire: WireMeta): MemberMeta {
     hasUnlistedData,
     ...(wire.isDiskFull ? { isDiskFull: true } : {}),
     ...(wire.isStopping ? { isStopping: true } : {}),
+    ...(wire.capabilities.includes(holdVersion) ? { holdsVersion: true } : {}),
     ...(wire.lacksState ? { lacksState: true } : {}),
     streamPorts,
   };

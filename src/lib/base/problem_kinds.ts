@@ -76,6 +76,10 @@ export const problemKinds = {
     title: 'Outdated node',
     remedy: 'Upgrade the node that was refused.',
   },
+  version_held: {
+    title: 'Cluster version held',
+    remedy: 'To complete the upgrade, restart the named members without --cluster.hold-version.',
+  },
   upgrade_pending: {
     title: 'Upgrade pending',
     remedy: 'Upgrade the remaining members, and forget those that will not return.',

@@ -6,6 +6,7 @@ import {
   oneOf,
   optionalAddress,
   parseAddress,
+  parseSwitch,
   peers,
   wholeNumber,
 } from './flag_parsers.ts';
@@ -30,6 +31,7 @@ export interface ClusterFlags {
   readonly clusterJoin: readonly string[];
   /** Nodes that the first election waits for. */
   readonly clusterExpect: number;
+  readonly clusterHoldVersion: boolean;
   readonly clusterRole: NodeRole;
   readonly clusterShards: number;
   readonly clusterReplicationFactor: number;
@@ -121,6 +123,13 @@ export const clusterFlags: FlagsOf<ClusterFlags> = {
     value: 'n',
     initial: 1,
     parse: wholeNumber(1, nodesMax),
+  },
+  clusterHoldVersion: {
+    name: 'cluster.hold-version',
+    group: 'Cluster',
+    help: 'Keep the cluster and its data compatible with the previous release, so that an upgrade can be undone.',
+    initial: false,
+    parse: parseSwitch,
   },
   clusterRole: {
     name: 'cluster.role',

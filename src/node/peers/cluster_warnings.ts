@@ -17,7 +17,7 @@ interface Deps {
 }
 
 export function watchClusterWarnings({ cluster, flags, log }: Deps): void {
-  cluster.problems.watch(() => pendingUpgrade(cluster));
+  cluster.problems.watch(() => [...pendingUpgrade(cluster), ...heldVersion(cluster)]);
   if (flags.clusterSecretFile !== '' || flags.clusterTlsCertFile !== '') return;
   const expectsPeers = flags.clusterJoin.length > 0 || flags.clusterExpect > 1;
   let isReported = false;
@@ -44,4 +44,19 @@ function pendingUpgrade(cluster: ClusterNode): Problem[] {
   if (behind.length === 0) return [];
   const message = `New cluster features stay off until these members run this version or are forgotten: ${behind.join(', ')}`;
   return [{ code: 'upgrade_pending', severity: 'warning', message }];
+}
+
+function heldVersion(cluster: ClusterNode): Problem[] {
+  const holding = cluster
+    .members()
+    .filter(({ state, meta }) => state !== 'forgotten' && meta.holdsVersion === true);
+  if (holding.length === 0) return [];
+  const flag = `--cluster.hold-version on ${holding
+    .map(({ meta }) => meta.id)
+    .sort()
+    .join(', ')}`;
+  const message = cluster.hasVersion('0.4')
+    ? `${flag} has no effect: the upgrade is complete, and nodes cannot go back to 0.3.0`
+    : `${flag} keeps new cluster features and storage formats off, so nodes can go back to 0.3.0`;
+  return [{ code: 'version_held', severity: 'warning', message }];
 }

@@ -41,6 +41,7 @@ export function clusterOptions({ flags, settings }: NodeContext, state: StartSta
     configHash: state.configHash,
     join: isOnlyPod ? [] : seedAddresses(flags),
     expect: flags.clusterExpect,
+    holdsVersion: flags.clusterHoldVersion,
     shards: settings.layout.shards,
     dataPath: join(settings.dataPath, 'control'),
     hasLostPower: state.hasLostPower,
