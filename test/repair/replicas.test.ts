@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { execFileSync, spawnSync } from 'node:child_process';
 import { globSync, readFileSync, rmSync, statSync, truncateSync } from 'node:fs';
-import { basename, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { until } from '../../src/lib/base/testing/until.ts';
 import type { TestNode } from '../harness/node.ts';
@@ -103,6 +103,23 @@ test(
     assert.equal(code, 3);
     await writeMore(2);
     await assertRepaired(node);
+  }),
+);
+
+test(
+  'a missing block file is fetched from a replica, and only its shard is repaired',
+  cluster.logged(async () => {
+    const node = cluster.node(1);
+    const file = largestFile(join(node.data, 'store-0'), /\.block$/);
+    const before = (await node.view()).shards;
+    rmSync(file);
+    assert.match((await verify(cluster.node(2))).out, /n1: store-0: block file \S+ it is missing/);
+    await assertRepaired(node);
+    const { shards } = await node.view();
+    const changed = [...before.keys()].filter((shard) => before[shard]?.epoch !== shards[shard]?.epoch);
+    assert.ok(changed.includes(Number(basename(dirname(file)))));
+    // Ownership may be rebalanced meanwhile, which changes an epoch too.
+    assert.ok(before.some(({ inSync }, shard) => inSync.includes(node.id) && !changed.includes(shard)));
   }),
 );
 

@@ -7,13 +7,16 @@ import type { DiskMessage } from '../../storage/replication/index.ts';
 
 export const diskName = 'disk';
 
-type Cluster = Pick<ClusterNode, 'nodeId' | 'propose' | 'table' | 'isProvisional' | 'diskState'>;
+type Cluster = Pick<
+  ClusterNode,
+  'nodeId' | 'propose' | 'table' | 'isProvisional' | 'diskState' | 'hasVersion'
+>;
 
 export function diskProps(cluster: Cluster): ActorProps<DiskMessage> {
   const refusingWorkers = new Set<number>();
   const receive = (message: DiskMessage): void => {
     if (message.type === 'dataLost') {
-      settle(reportLoss(cluster), message.replyTo);
+      settle(reportLoss(cluster, message.shards), message.replyTo);
       return;
     }
     if (message.isWritable) refusingWorkers.delete(message.worker);
@@ -25,8 +28,11 @@ export function diskProps(cluster: Cluster): ActorProps<DiskMessage> {
 }
 
 /** To the cluster, damage is the same as a power loss: the node has valid samples, but perhaps not all of them. */
-async function reportLoss(cluster: Cluster): Promise<number> {
-  await cluster.propose({ kind: 'powerLost', nodeId: cluster.nodeId });
+async function reportLoss(cluster: Cluster, shards: readonly number[]): Promise<number> {
+  const { nodeId } = cluster;
+  await cluster.propose(
+    cluster.hasVersion('0.4') ? { kind: 'shardsDamaged', nodeId, shards } : { kind: 'powerLost', nodeId },
+  );
   const table = cluster.table();
   if (table === undefined || cluster.isProvisional)
     throw new CodedError('unavailable', 'there is no committed shard table');

@@ -86,6 +86,8 @@ export type ControlCommand =
   | { readonly kind: 'diskLost'; readonly nodeId: string; readonly version: number }
   /** The node may have lost its latest writes. Harmless however late it is applied. */
   | { readonly kind: 'powerLost'; readonly nodeId: string }
+  /** As `powerLost`, for these shards only. Requires cluster version 0.4. */
+  | { readonly kind: 'shardsDamaged'; readonly shards: readonly number[]; readonly nodeId: string }
   /** No effect when it is refused; `refusalOf` gives the reason. */
   | { readonly kind: 'setMember'; readonly nodeId: string; readonly status: SettableStatus }
   | { readonly kind: 'recordNotification'; readonly entry: KeyedEntry }
@@ -122,6 +124,7 @@ const kinds = [
   'powerLost',
   'updateEntries',
   'raiseVersion',
+  'shardsDamaged',
 ] as const;
 const shardsMax = 65_536;
 
@@ -140,6 +143,7 @@ export function encodeCommand(command: ControlCommand): Uint8Array {
       writer.varint(command.epoch);
       writer.text(command.nodeId);
       break;
+    case 'shardsDamaged':
     case 'holderFound':
       writer.text(command.nodeId);
       writeList(writer, command.shards, writeNumber);
@@ -212,6 +216,7 @@ function readBody(kind: ControlCommand['kind'], reader: ByteReader, version: num
       return { kind, table: readTable(reader), members: readList(reader, readFacts) };
     case 'holderDone':
       return { kind, shard: reader.varint(), epoch: reader.varint(), nodeId: reader.text() };
+    case 'shardsDamaged':
     case 'holderFound': {
       const nodeId = reader.text();
       return { kind, nodeId, shards: readNumbers(reader) };

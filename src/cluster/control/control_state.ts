@@ -113,6 +113,10 @@ export class ControlState {
         return this.#changeShards((entry) => withoutDisk(entry, command.nodeId));
       case 'powerLost':
         return this.#changeShards((entry) => withoutPower(entry, command.nodeId));
+      case 'shardsDamaged':
+        return this.#changeShards((entry, shard) =>
+          command.shards.includes(shard) ? withoutPower(entry, command.nodeId) : entry,
+        );
       case 'setMember':
         return this.#setMember(command.nodeId, command.status);
       case 'recordNotification':

@@ -352,7 +352,8 @@ export class GroupNode {
     const decoded = (this.#settings.decode ?? decodeCommand)(command);
     if (decoded.kind === 'diskLost' && decoded.version === this.state.table?.version)
       this.#noteDisk(decoded.nodeId, index);
-    if (decoded.kind === 'powerLost') this.#disks.set(decoded.nodeId, index);
+    if (decoded.kind === 'powerLost' || decoded.kind === 'shardsDamaged')
+      this.#disks.set(decoded.nodeId, index);
     for (const change of this.state.apply(decoded)) changes.add(change);
     // A transfer from an older term was meant for another leader.
     if (decoded.kind === 'transfer' && term === this.term) this.transfer(decoded.nodeId);

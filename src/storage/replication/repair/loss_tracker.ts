@@ -1,6 +1,6 @@
 /**
  * Follows the samples that this worker's stores lost, from detection to repair. Until the Raft group has taken the node
- * out of the in-sync sets, the worker gets no committed table, so it serves no query and takes no write.
+ * out of those shards' in-sync sets, the worker gets no committed table, so it serves no query and takes no write.
  */
 
 import { emptyTable, type ShardEntry, type ShardTable } from '../../../cluster/index.ts';
@@ -101,10 +101,14 @@ export class LossTracker {
   /** Rejects only when the worker stops. */
   async #report(): Promise<void> {
     const { disk, clock, log, signal } = this.#deps;
+    const shards = [...shardsOf(this.#hosted.damage.losses.filter(({ state }) => state === 'detected'))];
     let version: number | undefined;
     while (!this.#isReported) {
       try {
-        version ??= await disk.ask<number>((replyTo) => ({ type: 'dataLost', replyTo }), reportDeadlineMs);
+        version ??= await disk.ask<number>(
+          (replyTo) => ({ type: 'dataLost', shards, replyTo }),
+          reportDeadlineMs,
+        );
         const state = this.#latest;
         if (state !== undefined && isCommitted(state) && state.table.version >= version) {
           await repeatDeletions(this.#hosted, this.#deps.view, this.#repairable(state.table, state.self));
