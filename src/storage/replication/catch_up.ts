@@ -1,6 +1,7 @@
 /** The reading and sending of a catch-up. The state machine decides on its phases. */
 import { encodeWriteBatch, WriteBatchBuilder } from '../../lib/model/index.ts';
 import type { ShardStore } from '../tsdb/index.ts';
+import { encodeCopiedBatch } from './copied_batches.ts';
 import { frameOf } from './frames.ts';
 import type { CatchUp, CatchUpResult, Follower } from './machine/state.ts';
 import type { Delivery } from './peer_link.ts';
@@ -50,7 +51,7 @@ async function copyShard(
     if ('head' in part) delivery = await peer.sendBlock(follower, part, isOver);
     else {
       const frame = {
-        ...frameOf(follower, 'batch', encodeWriteBatch(part), lastDeletion),
+        ...frameOf(follower, 'batch', encodeCopiedBatch(part, peer.readsCompressedBatches), lastDeletion),
         dataEpoch: part.epoch,
       };
       await peer.budget(follower, { samples: part.refs.length, bytes: frame.bytes.length });

@@ -1,6 +1,5 @@
 /** Stores the frames that a ShardActor receives: records and blocks from the owner, or blocks handed off to the owner. */
 import { type Clock, CodedError, errorText, type Logger } from '../../lib/base/index.ts';
-import { decodeWriteBatch } from '../../lib/model/index.ts';
 import { runtimeErrorCodes } from '../../lib/runtime/index.ts';
 import type { ClusterView } from '../shards/index.ts';
 import {
@@ -11,6 +10,7 @@ import {
   ReplicaBatches,
   type ShardStore,
 } from '../tsdb/index.ts';
+import { decodeCopiedBatch } from './copied_batches.ts';
 import { blockKinds, type FrameStatus, type ReplicaFrame } from './frames.ts';
 
 /** A replica that was down for long receives thousands of records at once; other work gets a turn after this many. */
@@ -92,7 +92,7 @@ export class FrameReceiver {
     }
     const missedDeletions = () => this.#deps.view.deletions.after(lastDeletion);
     if (kind === 'batch')
-      return this.#store.append(decodeWriteBatch(bytes), {
+      return this.#store.append(decodeCopiedBatch(bytes), {
         epoch: dataEpoch,
         nowMs,
         bypassOutOfOrder: true,

@@ -73,6 +73,10 @@ export class ReplicaPeer {
     });
   }
 
+  get readsCompressedBatches(): boolean {
+    return this.#deps.view.hasVersion('0.4');
+  }
+
   async sendBlock(follower: Follower, copy: BlockCopy, isOver: () => boolean): Promise<Delivery> {
     const budget = (bytes: number): Promise<void> => this.budget(follower, { bytes });
     const lastDeletion = this.#deps.view.deletions.appliedTo(copy);
