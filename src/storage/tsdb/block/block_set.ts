@@ -38,6 +38,7 @@ import { headerRemoval } from './stored/catalog_entry.ts';
 import type { WrittenBlock } from './stored/contents.ts';
 import type { FileId } from './stored/file_format.ts';
 import { covers, createTombstone, type Tombstone, tombstonePut } from './tombstone.ts';
+import { WaitingFlushes } from './waiting_flushes.ts';
 
 export class BlockSet {
   readonly shard: number;
@@ -69,6 +70,7 @@ export class BlockSet {
   #arriving: BlockIntake | undefined;
   /** The blocks of each streaming read. Their tombstones stay, even if compaction has replaced them. */
   readonly #streamed = new Set<readonly Block[]>();
+  readonly #flushes = new WaitingFlushes();
   readonly #retiring = new Set<Promise<void>>();
   readonly #metrics: BlockMetrics | undefined;
   readonly #gauges: SetGauges;
@@ -104,9 +106,8 @@ export class BlockSet {
     const { startMs, epoch, series, alongside = [] } = request;
     assert(startMs % blockRangeMs === 0, `a block starts at a multiple of two hours, not at ${startMs} ms`);
     const span = { startMs, lengthMs: blockRangeMs, epoch, alongside, sequence: ++this.#sequence };
-    return this.#exclusively(() =>
-      timed(this.#deps, 'flushSeconds', () => this.#write(span, [], () => series)),
-    );
+    const write = () => timed(this.#deps, 'flushSeconds', () => this.#write(span, [], () => series));
+    return this.#flushes.add(write, (change) => this.#exclusively(change));
   }
 
   /** Whether a series that passes the matchers may have a sample in the range, both ends included. Reads nothing. */
@@ -436,13 +437,15 @@ export class BlockSet {
     assert(lengthMs <= longestBlockMs, `a block of ${lengthMs} ms is too long`);
     const { history, closing } = this.#deps;
     const stage = history?.stage ?? Stage.none;
-    const tombstones = this.#tombstones;
+    const [tombstones, flushes] = [this.#tombstones, this.#flushes];
     const span = { startMs, lengthMs, epoch: epochOf(group), sequence, alongside: [] };
+    const mayFlush = (): boolean => flushes.size > 0 && !this.#isUncertain;
     // Changes are serialized, so nothing retires the group while it is read.
     await this.#write({ ...span, downsampledAs: stage.markOf(span) }, group, async function* (pace) {
       for await (const series of stage.applied(mergedStream(group, tombstones, pace))) {
         closing?.throwIfAborted();
         yield series;
+        if (mayFlush()) await flushes.runNext();
       }
     });
     if (startMs < stage.beforeMs) history?.noteRewritten(startMs);
@@ -472,6 +475,7 @@ export class BlockSet {
     const added = header === undefined ? [] : [this.storage.open(header)];
     this.#blocks = [...this.#blocks.filter((block) => !replaced.includes(block)), ...added];
     this.#retire(replaced);
+    this.#tell();
     return header;
   }
 
@@ -524,10 +528,10 @@ export class BlockSet {
     }
   }
 
-  /** Those that cover no block any more. */
+  /** Those that cover no block any more. After a failed write, the disk may have a block that is not listed. */
   async #forgetTombstones(): Promise<void> {
     const done = this.#tombstones.filter((tombstone) => !this.#isOfUse(tombstone));
-    if (done.length === 0) return;
+    if (done.length === 0 || this.#isUncertain) return;
     const operations = done.map(
       ({ number }): KeyOperation => ({ type: 'del', key: tombstoneKey(this.shard, number) }),
     );

@@ -1,25 +1,17 @@
-/**
- * Runs the maintenance of a store's shards one at a time, in request order, so that flushing takes the memory and
- * time of one shard however many are due.
- */
+/** Runs one kind of maintenance on a store's shards one at a time, in request order, which bounds its memory. */
 import { errorText, type Logger } from '../../../lib/base/index.ts';
 import { isDiskTrouble } from '../errors.ts';
 
-export interface Maintained {
-  readonly shard: number;
-  maintain(nowMs: number): Promise<void>;
-}
-
-export class Maintenance {
-  readonly #nowMs: () => number;
+export class Maintenance<Maintained extends { readonly shard: number }> {
+  readonly #work: (shard: Maintained) => Promise<void>;
   readonly #log: Logger;
   /** Rounds that have not begun, by shard. A running round does not count: it used an older time. */
   readonly #waiting = new Map<Maintained, Promise<void>>();
   #last: Promise<void> = Promise.resolve();
   #isStopped = false;
 
-  constructor(nowMs: () => number, log: Logger) {
-    this.#nowMs = nowMs;
+  constructor(work: (shard: Maintained) => Promise<void>, log: Logger) {
+    this.#work = work;
     this.#log = log;
   }
 
@@ -45,7 +37,7 @@ export class Maintenance {
   async #run(shard: Maintained): Promise<void> {
     if (this.#isStopped) return;
     try {
-      await shard.maintain(this.#nowMs());
+      await this.#work(shard);
     } catch (error) {
       // Disk trouble was already logged where it began.
       if (isDiskTrouble(error) || this.#isStopped) return;

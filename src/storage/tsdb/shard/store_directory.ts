@@ -185,7 +185,9 @@ class EngineStoreDirectory implements StoreDirectory {
   /** The cutoff of the last deletion that was logged, or found at the start. */
   #loggedExpiryMs = Number.NEGATIVE_INFINITY;
   sizeWeight = 1;
-  readonly #maintenance: Maintenance;
+  readonly #maintenance: Maintenance<TsdbShard>;
+  /** Beside the rest of maintenance, where a compaction may take minutes. */
+  readonly #flushes: Maintenance<TsdbShard>;
   readonly #snapshotPace: SnapshotPace;
   readonly #shards = new Map<number, Promise<TsdbShard>>();
   readonly #blocks = new Map<number, BlockSet>();
@@ -252,7 +254,8 @@ class EngineStoreDirectory implements StoreDirectory {
       reclaimSpace: () => this.#reclaimSpace(),
     });
     this.#snapshotPace = new SnapshotPace(clock);
-    this.#maintenance = new Maintenance(() => clock.nowMs(), log);
+    this.#maintenance = new Maintenance((shard) => shard.maintain(clock.nowMs()), log);
+    this.#flushes = new Maintenance((shard) => shard.flushIfDue(clock.nowMs()), log);
   }
 
   openShard(shard: number): Promise<ShardStore> {
@@ -448,7 +451,7 @@ class EngineStoreDirectory implements StoreDirectory {
   }
 
   async #close(): Promise<void> {
-    const stopped = this.#maintenance.stop();
+    const stopped = Promise.all([this.#maintenance.stop(), this.#flushes.stop()]);
     this.#closing.abort(new StoreError(storeErrorCodes.closed, 'the store is closing'));
     const shards = await this.#openShards();
     await stopped;
@@ -499,7 +502,10 @@ class EngineStoreDirectory implements StoreDirectory {
       clock: this.#clock,
       breathe: this.#blockDeps.breathe,
       snapshotter: new HeadSnapshotter(this.#snapshotPace, this.#options.snapshotSamplesMin),
-      requestMaintenance: (due) => this.#maintenance.request(due),
+      requestMaintenance: (due) => {
+        void this.#maintenance.request(due);
+        return this.#flushes.request(due);
+      },
       onTruncated: (one) => this.#freed.noteWal(one),
     });
     try {

@@ -85,7 +85,7 @@ export interface ShardDeps extends ShardTimeDeps {
   readonly breathe: () => Promise<void>;
   /** The shard's own. */
   readonly snapshotter: HeadSnapshotter;
-  /** Asks for `maintain` soon, because something is due; at most one of a store runs at a time. */
+  /** Asks for `maintain` soon, because something is due. Resolves after the flush, which waits for no compaction. */
   readonly requestMaintenance: (shard: TsdbShard) => Promise<void>;
   /** Records of the shard's WAL were deleted. */
   readonly onTruncated: (shard: number) => void;
@@ -109,9 +109,7 @@ export class TsdbShard implements ShardStore {
   /** WAL ids of series that are gone and whose definitions may still be on the disk. */
   #gone: number[] = [];
   incarnation = 0;
-  /**
-   * The WAL sequence at the last deletion or received block: records up to here do not describe the shard's contents.
-   */
+  /** The WAL sequence at the last deletion or received block: records up to here do not describe the shard's contents. */
   #unloggedThrough = 0;
   #isFlushing = false;
   /** A flush failed: the floor may not be on the disk, and the samples below it may be in no block. */
@@ -430,11 +428,7 @@ export class TsdbShard implements ShardStore {
     return this.#changes.make(async () => {
       this.isCompactionDue = false;
       if (this.#isEraseDue) await this.#erase();
-      await this.#headChanges.make(async () => {
-        if (this.#isFlushDue(nowMs)) await this.#flush(this.#time.dueMs(nowMs));
-        const earlyMs = this.#time.earlyFloorMs(nowMs);
-        if (earlyMs !== undefined) await this.#flush(earlyMs);
-      });
+      await this.flushIfDue(nowMs);
       // A deletion that the disk has refused must not reach it in part, through a compacted block.
       // A day is not over while a lagging sender still fills it.
       const presentMs = Math.min(nowMs, this.#time.horizonMs, head.minTimeMs(this.shard) + blockRangeMs);
@@ -445,6 +439,14 @@ export class TsdbShard implements ShardStore {
         await this.#dropBefore(this.#time.expiryMs(nowMs));
         if (this.#isSnapshotDue() && !this.#isCutOpen && !commit.isInTrouble) await this.#makeSnapshot();
       });
+    });
+  }
+
+  flushIfDue(nowMs: number): Promise<void> {
+    return this.#headChanges.make(async () => {
+      if (this.#isFlushDue(nowMs)) await this.#flush(this.#time.dueMs(nowMs));
+      const earlyMs = this.#time.earlyFloorMs(nowMs);
+      if (earlyMs !== undefined) await this.#flush(earlyMs);
     });
   }
 
