@@ -30,7 +30,6 @@ export function clusterState(cluster: KnownCluster, table: ShardTable): ClusterS
     version: cluster.version,
     policy: inForce?.policy,
     history: inForce && historyOf(inForce),
-    memberVersions: new Map(members.map(({ meta }) => [meta.id, meta.protocolMax])),
     disks: new Map(members.map(({ meta: { id } }) => [id, cluster.diskOf(id)])),
     listeners: new Map(members.map(({ meta }) => [meta.id, listenersOf(meta)])),
   };

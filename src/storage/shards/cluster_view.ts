@@ -178,12 +178,6 @@ export class ClusterView {
     return (this.#state.version ?? Number.POSITIVE_INFINITY) >= clusterVersions[version];
   }
 
-  /** Whether this node understands the formats of this release. False if it is unknown. */
-  peerHasVersion(nodeId: string, version: ClusterVersion): boolean {
-    const { memberVersions } = this.#state;
-    return memberVersions === undefined || (memberVersions.get(nodeId) ?? 0) >= clusterVersions[version];
-  }
-
   /** Whether the cluster has no other member, up or down. */
   get isOnlyMember(): boolean {
     return this.#state.disks?.size === 1;

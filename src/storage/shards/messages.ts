@@ -30,8 +30,6 @@ export interface ClusterState {
   readonly listeners?: ReadonlyMap<string, StreamListeners>;
   /** The committed cluster version. Absent: that of this release. */
   readonly version?: number;
-  /** By member: the highest version that it understands. Absent: all run this release. */
-  readonly memberVersions?: ReadonlyMap<string, number>;
   /** The policy in force, if any. */
   readonly policy?: Policy | undefined;
   /** Its retention and downsampling. */

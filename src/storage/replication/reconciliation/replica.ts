@@ -44,13 +44,13 @@ export interface Replica {
 }
 
 /** One of 4,096 groups. */
-export const groupOf = (labels: Labels): number => labels.hashWords().high >>> 20;
+const groupOf = (labels: Labels): number => labels.hashWords().high >>> 20;
 
 /** The first slice that is compared on a replica whose retention begins at that time. */
-export const comparableFromMs = (retainedFromMs: number): number =>
+const comparableFromMs = (retainedFromMs: number): number =>
   Math.max(0, Math.ceil((retainedFromMs + expiryMarginMs) / digestSliceMs) * digestSliceMs);
 
-export async function digestsByGroup(all: AsyncIterable<StoredSeries>): Promise<Digests> {
+async function digestsByGroup(all: AsyncIterable<StoredSeries>): Promise<Digests> {
   const digests: Digests = new Map();
   for await (const { labels, timestamps: times, values, summaries } of all)
     addSamples(
