@@ -15,15 +15,10 @@ import {
   Pace,
   type Random,
 } from '../../lib/base/index.ts';
-import {
-  type Labels,
-  type SeriesColumns,
-  type WriteBatch,
-  WriteBatchBuilder,
-} from '../../lib/model/index.ts';
+import { type Labels, type WriteBatch, WriteBatchBuilder } from '../../lib/model/index.ts';
 import type { ClusterView, HostedShards, PeerChannel } from '../shards/index.ts';
 import { actorErrorCodes, notOwnerError } from '../shards/index.ts';
-import { type AppendOutcome, hasDeltas } from '../tsdb/index.ts';
+import { type AppendOptions, type AppendOutcome, hasDeltas } from '../tsdb/index.ts';
 import { type BatchPart, BatchSplitter, noVerdict, Placer } from './batch_split.ts';
 import { EarlierTotals } from './earlier_totals.ts';
 import type { IngestOutcome } from './ingest_outcome.ts';
@@ -300,7 +295,7 @@ export class Router {
       batch: WriteBatch,
       bypassOutOfOrder: boolean,
       isRepeated: boolean,
-      earlierTotals?: ReadonlyMap<number, SeriesColumns>,
+      { earlierTotals, precondition }: Pick<AppendOptions, 'earlierTotals' | 'precondition'> = {},
     ): Promise<AppendOutcome> =>
       this.withReplicas(store.shard, isPromised, () =>
         actor.ask<AppendOutcome>(
@@ -316,6 +311,7 @@ export class Router {
             mayBeRetry: isPromised,
             isRuleResult,
             earlierTotals,
+            precondition,
             mayBeLiveElsewhere: (labels, timeMs) =>
               this.#stored.mayBeLiveElsewhere(store.shard, labels, timeMs),
             replyTo,
@@ -325,11 +321,13 @@ export class Router {
       );
     if (hasDeltas(own.batch)) {
       assert(!own.bypassOutOfOrder, 'ingest invariant violated: a handoff carries totals, not deltas');
-      return this.#totals.append(store, own.batch, (earlier) => append(own.batch, false, true, earlier));
+      return this.#totals.append(store, own.batch, (earlierTotals) =>
+        append(own.batch, false, true, { earlierTotals }),
+      );
     }
     if (own.hasSenders !== true) return append(own.batch, own.bypassOutOfOrder, own.isRepeated);
-    return this.senders.append(store, own.batch, (chosen, kind) =>
-      append(chosen, kind === 'fill', kind === 'repeat' || own.isRepeated),
+    return this.senders.append(store, own.batch, deadlineMs, (chosen, kind, precondition) =>
+      append(chosen, kind === 'fill', kind === 'repeat' || own.isRepeated, { precondition }),
     );
   }
 

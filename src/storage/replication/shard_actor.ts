@@ -175,6 +175,7 @@ class ShardActor implements Behavior<ReplicaMessage>, RunningReplica {
           mayBeRetry: change.mayBeRetry === true,
           isRuleResult,
           mayBeLiveElsewhere: change.mayBeLiveElsewhere,
+          precondition: change.precondition,
           earlierTotals: change.earlierTotals,
           nowMs,
         });

@@ -39,6 +39,7 @@ export type ShardMessage =
       readonly mayBeRetry?: boolean;
       readonly isRuleResult?: boolean;
       readonly mayBeLiveElsewhere?: AppendOptions['mayBeLiveElsewhere'];
+      readonly precondition?: AppendOptions['precondition'];
       readonly earlierTotals?: ReadonlyMap<number, SeriesColumns> | undefined;
       readonly replyTo: ReplyTo<AppendOutcome>;
     }

@@ -30,7 +30,7 @@ function series({ isUp = false, target = { sender: '' } as TargetChoice } = {}) 
       choice.offer(sender, sample(seconds, value), (kind, one, from) => {
         if (kind === 'next') assert.ok(one.timeMs > (samples().at(-1)?.timeMs ?? -1));
         if (kind === 'next') stored.set(one.timeMs, { ...one });
-        else late.push([from, { ...one }]);
+        else if (kind === 'late') late.push([from, { ...one }]);
       });
       for (const [from, one] of late)
         if (choice.judgeLate(from, one, samples()) === 'fill') stored.set(one.timeMs, one);

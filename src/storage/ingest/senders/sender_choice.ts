@@ -6,8 +6,11 @@ import { assert } from '../../../lib/base/index.ts';
 import { gapIntervals, isCovered, skewMsMax } from './coverage.ts';
 import { levelOf, newSample, type Sample } from './sample.ts';
 
-/** `next` follows the newest stored sample. A `late` one must be compared with the stored ones, by `judgeLate`. */
-export type Store = (kind: 'next' | 'late', sample: Sample, sender: string) => void;
+/**
+ * `next` follows the newest stored sample. A `late` one must be compared with the stored ones, by `judgeLate`. A `copy` is
+ * covered by the samples chosen so far.
+ */
+export type Store = (kind: 'next' | 'late' | 'copy', sample: Sample, sender: string) => void;
 
 /** Shared by the series of a target that have the same senders, so that they follow the same one. */
 export interface TargetChoice {
@@ -24,6 +27,7 @@ const intervalMsMax = 5 * 60_000;
 const stepsPerRound = 3;
 const pendingMax = 64;
 const sendersMax = 8;
+export const heldMax = pendingMax * sendersMax;
 const forgetSenderMs = 3_600_000;
 
 class Feed {
@@ -55,6 +59,17 @@ class Feed {
     held.isStale = sample.isStale;
     held.histogram = sample.histogram;
     held.startMs = sample.startMs;
+  }
+
+  /** As `hold`, for a sample that may be held already, or be older than one that is. */
+  insert(sample: Sample): void {
+    if (this.held.some(({ timeMs }) => timeMs === sample.timeMs)) return;
+    this.hold(sample);
+    this.pending = this.held.sort((a, b) => a.timeMs - b.timeMs);
+  }
+
+  get held(): Sample[] {
+    return this.pending.slice(0, this.pendingCount);
   }
 
   dropPending(count: number): void {
@@ -109,6 +124,10 @@ export class SenderChoice {
     return this.#feeds;
   }
 
+  get held(): { readonly sender: string; readonly sample: Sample }[] {
+    return this.#feeds.flatMap(({ sender, held }) => held.map((sample) => ({ sender, sample })));
+  }
+
   get activeSender(): string | undefined {
     return this.#active?.sender;
   }
@@ -140,13 +159,19 @@ export class SenderChoice {
   /** Held samples were acknowledged before the deletion, and deleted samples cover nothing. */
   noteDeletion(fromMs: number, toMs: number): void {
     for (const feed of this.#feeds) {
-      feed.pending = feed.pending
-        .slice(0, feed.pendingCount)
-        .filter(({ timeMs }) => timeMs < fromMs || timeMs > toMs);
+      feed.pending = feed.held.filter(({ timeMs }) => timeMs < fromMs || timeMs > toMs);
       feed.pendingCount = feed.pending.length;
     }
     this.#runFromMs = Number.POSITIVE_INFINITY;
     if (this.#lastMs >= fromMs && this.#lastMs <= toMs) this.#isLastDeleted = true;
+  }
+
+  /** Takes back a sample that was held before a failed append. The next offer chooses the sender. */
+  restore(sender: string, sample: Sample, store: Store): void {
+    const feed = this.#feedOf(sender, sample.timeMs);
+    if (sample.timeMs > feed.newestMs) this.#noteNewest(feed, sample);
+    if (sample.timeMs <= this.#lastMs) store('late', sample, sender);
+    else feed.insert(sample);
   }
 
   offer(sender: string, sample: Sample, store: Store): void {
@@ -157,7 +182,11 @@ export class SenderChoice {
       this.#offerLate(feed, sample, store);
       return;
     }
-    if (!isNewest) return;
+    if (!isNewest) {
+      // A retry can be older than a restored sample.
+      if (feed.pendingCount > 0) feed.insert(sample);
+      return;
+    }
     feed.hold(sample);
     const chosen = this.#choose(feed, sample.timeMs);
     if (chosen === undefined) return;
@@ -198,7 +227,7 @@ export class SenderChoice {
 
   #offerLate(feed: Feed, sample: Sample, store: Store): void {
     const isInRun = sample.timeMs >= this.#runFromMs && this.#runStepMs <= gapIntervals * this.#intervalMs;
-    if (!isInRun || this.#wasInUse(feed, sample)) store('late', sample, feed.sender);
+    store(!isInRun || this.#wasInUse(feed, sample) ? 'late' : 'copy', sample, feed.sender);
   }
 
   #feedOf(sender: string, timeMs: number): Feed {

@@ -23,7 +23,7 @@ export class Senders {
   }
 
   /** Stores one series of those that differ only in their sender label. */
-  append(store: ShardReader, batch: WriteBatch, append: Append): Promise<AppendOutcome> {
+  append(store: ShardReader, batch: WriteBatch, deadlineMs: number, append: Append): Promise<AppendOutcome> {
     const term = `${this.#view.sampleEpoch(store.shard)} ${this.#view.placedSince}`;
     let known = this.#shards.get(store.shard);
     // Another owner may have stored samples between two ownerships, and another shard under other placement rules.
@@ -44,7 +44,13 @@ export class Senders {
       this.#shards.set(store.shard, known);
     }
     this.#scheduleSweep();
-    return known.senders.append(batch, this.#clock.nowMs(), append);
+    const untilMs = this.#clock.monotonicMs() + deadlineMs;
+    return known.senders.append(
+      batch,
+      this.#clock.nowMs(),
+      append,
+      () => this.#clock.monotonicMs() > untilMs,
+    );
   }
 
   uses(): SenderUse[] {

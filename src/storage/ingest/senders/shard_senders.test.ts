@@ -11,7 +11,7 @@ import {
 import { emptyOutcome, openStoreDirectory } from '../../tsdb/index.ts';
 import { storeOptions } from '../../tsdb/testing/fixtures.ts';
 import { MemoryDisk } from '../../tsdb/testing/memory_engine.ts';
-import { ShardSenders } from './shard_senders.ts';
+import { type Append, ShardSenders } from './shard_senders.ts';
 
 const nothingStored = { read: async () => undefined, lastDeletion: () => ({}) };
 
@@ -109,16 +109,16 @@ async function storedPair(context: TestContext) {
     undefined,
   );
   const nowMs = startMs + 3_600_000;
+  /** Each runs before one append reaches the store. */
+  const delays: (() => Promise<unknown>)[] = [];
+  const append: Append = async (batch, kind, precondition) => {
+    await delays.shift()?.();
+    const order = { bypassOutOfOrder: kind === 'fill', isRepeated: kind === 'repeat' };
+    return store.append(batch, { epoch: 1, nowMs, precondition, ...order });
+  };
   const send = async (sender: string, seconds: number[], histogram?: FloatHistogram): Promise<void> => {
     for (const second of seconds) {
-      const { firstError } = await senders.append(batchOf(sender, second, histogram), nowMs, (batch, kind) =>
-        store.append(batch, {
-          epoch: 1,
-          nowMs,
-          bypassOutOfOrder: kind === 'fill',
-          isRepeated: kind === 'repeat',
-        }),
-      );
+      const { firstError } = await senders.append(batchOf(sender, second, histogram), nowMs, append);
       assert.equal(firstError, undefined);
     }
   };
@@ -127,7 +127,7 @@ async function storedPair(context: TestContext) {
       (await store.bySeries.samples(labels, 0, nowMs))?.timestamps ?? [],
       (ms) => (ms - startMs) / 1000,
     );
-  return { store, senders, send, stored, forget: () => senders.sweep(2 * nowMs) };
+  return { store, senders, send, stored, delays, forget: () => senders.sweep(2 * nowMs) };
 }
 
 for (const place of ['the head', 'a block'])
@@ -191,4 +191,80 @@ test("a deleted sample does not stand for the other sender's sample just after i
   await store.delete([Matcher.create('=', '__name__', 'm')], 0, 2 * startMs);
   await send('b', [30.5]);
   assert.deepEqual(await stored(), [30.5]);
+});
+
+const refuse = () => Promise.reject(new Error('too few replicas'));
+
+for (const [failed, retried, expected] of [
+  [
+    ['b', 50],
+    ['b', 50],
+    [35, 50],
+  ],
+  [
+    ['a', 45],
+    ['b', 50],
+    [35, 50],
+  ],
+  [
+    ['a', 30],
+    ['b', 50],
+    [35, 50],
+  ],
+  [['a', 45], ['a', 45], [45]],
+] as const)
+  test(`a held sample outlasts failed appends of ${failed.join('@')}, and is judged with ${retried.join('@')}`, async (context) => {
+    const { senders, send, stored, delays } = await storedPair(context);
+    await send('a', [0, 15, 30]);
+    await send('b', [35]);
+    for (let attempt = 0; attempt < 2; attempt++) {
+      delays.push(refuse);
+      await assert.rejects(send(failed[0], [failed[1]]), /too few/);
+      senders.sweep(startMs);
+    }
+    await send(retried[0], [retried[1]]);
+    assert.deepEqual(await stored(), [0, 15, 30, ...expected]);
+  });
+
+test('a held sample is kept when another writer has stored a newer one', async (context) => {
+  const { send, stored } = await storedPair(context);
+  await send('a', [0, 15, 30]);
+  await send('b', [44]);
+  await send('', [300]);
+  await send('b', [59]);
+  assert.deepEqual(await stored(), [0, 15, 30, 44, 59, 300]);
+});
+
+for (const [role, sender] of [
+  ['continues the series', 'b'],
+  ['fills a gap', 'a'],
+] as const)
+  test(`a held sample that ${role} stays deleted if the deletion overtakes its append`, async (context) => {
+    const { store, send, stored, delays } = await storedPair(context);
+    await send('a', [0, 15, 30]);
+    await send('b', [44]);
+    if (sender === 'a') delays.push(async () => undefined);
+    delays.push(() => store.delete([Matcher.create('=', '__name__', 'm')], 0, startMs + 45_000));
+    await send(sender, [90]).catch(() => send(sender, [90]));
+    assert.deepEqual(await stored(), [90]);
+  });
+
+test('batches behind a slow read are limited in number, and dropped after their deadline', async () => {
+  const read = Promise.withResolvers<undefined>();
+  const senders = new ShardSenders({ ...nothingStored, read: () => read.promise }, undefined);
+  const sent = every(1, 0, 1024).map((at) =>
+    senders
+      .append(
+        batchOf('a', at),
+        startMs,
+        async () => emptyOutcome(),
+        () => at === 1,
+      )
+      .then(
+        () => [],
+        (error: Error) => [`${at}: ${error.message}`],
+      ),
+  );
+  read.resolve(undefined);
+  assert.match((await Promise.all(sent)).flat().join('\n'), /^1: .*timed out.*\n1024: 1024 writes.*$/);
 });

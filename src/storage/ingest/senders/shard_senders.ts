@@ -1,4 +1,5 @@
 /** The choice between redundant senders for all series of one shard, during one ownership of it. */
+import { CodedError } from '../../../lib/base/index.ts';
 import {
   type LabelSets,
   type Labels,
@@ -7,6 +8,7 @@ import {
   senderLabel,
   type WriteBatch,
 } from '../../../lib/model/index.ts';
+import { actorErrorCodes } from '../../shards/index.ts';
 import {
   type AppendOutcome,
   countVerdict,
@@ -16,8 +18,9 @@ import {
 } from '../../tsdb/index.ts';
 import type { SeriesRange } from '../stored_samples.ts';
 import { ChosenBatch, type StoredSeries } from './chosen_batch.ts';
+import { type HeldSample, isDeleted, ReleasedSamples } from './held_samples.ts';
 import { newSample, readSample, type Sample, samplesOf } from './sample.ts';
-import { SenderChoice, type Store, type TargetChoice } from './sender_choice.ts';
+import { heldMax, SenderChoice, type Store, type TargetChoice } from './sender_choice.ts';
 import type { SenderUse } from './sender_uses.ts';
 
 /** How far before a series' first received sample a new owner looks for stored ones. */
@@ -26,12 +29,26 @@ const resumeMs = 10 * 60_000;
 const idleMs = 10 * 60_000;
 /** The store refuses such samples, so they must not move the choice. */
 const futureMsMax = 10 * 60_000;
+/** Batches wait here before they reach the shard's mailbox, so its limit does not cover them. */
+const batchesMax = 1024;
 /** The labels by which the UI tells sites apart, beside the tenant label. */
 const siteLabels = ['cluster', 'site', 'prometheus'];
 const senderLabels = new Set([senderLabel]);
 
 /** Appends to the shard. With `fill` the samples are older than their series' newest; with `repeat` some may be stored. */
-export type Append = (batch: WriteBatch, kind: 'next' | 'fill' | 'repeat') => Promise<AppendOutcome>;
+export type Append = (
+  batch: WriteBatch,
+  kind: 'next' | 'fill' | 'repeat',
+  precondition: () => void,
+) => Promise<AppendOutcome>;
+
+interface Write {
+  readonly batch: WriteBatch;
+  readonly nowMs: number;
+  readonly append: Append;
+  /** Whether the caller has stopped waiting. */
+  readonly isOverdue: () => boolean;
+}
 
 interface Stored {
   readonly read: (range: SeriesRange) => Promise<SeriesColumns | undefined>;
@@ -46,6 +63,8 @@ interface Series extends StoredSeries {
   readonly choice: SenderChoice;
   usedMs: number;
   isForgotten: boolean;
+  /** Held samples from before a failed append. The choice takes them back with the series' next sample. */
+  carried: HeldSample[] | undefined;
   /** The last one that the choice knows of. */
   deletion: DeletionCursor;
   /** Resolves when the samples chosen so far are stored. Their copies are not acknowledged before. */
@@ -90,6 +109,7 @@ export class ShardSenders {
   #turn: Promise<unknown> = Promise.resolve();
   /** The late samples of a batch are judged when those of earlier batches are stored. */
   #lateTurn: Promise<unknown> = Promise.resolve();
+  #batches = 0;
 
   constructor(stored: Stored, tenantLabel: string | undefined) {
     this.#stored = stored;
@@ -101,21 +121,40 @@ export class ShardSenders {
   }
 
   /** Samples that are not chosen count as duplicates. Rejects as `append` does. */
-  async append(batch: WriteBatch, nowMs: number, append: Append): Promise<AppendOutcome> {
-    const outcome = await this.#attempt(batch, nowMs, append);
-    // A handoff may have stored newer samples than the choice knew of. The second attempt resumes from them.
-    return outcome.outOfOrder === 0
-      ? outcome
-      : this.#attempt(batch, nowMs, (chosen, kind) => append(chosen, kind === 'next' ? 'repeat' : kind));
+  async append(
+    batch: WriteBatch,
+    nowMs: number,
+    append: Append,
+    isOverdue = () => false,
+  ): Promise<AppendOutcome> {
+    if (this.#batches === batchesMax)
+      throw new CodedError(
+        'mailbox_full',
+        `${batchesMax} writes of redundant senders are waiting for the shard`,
+      );
+    this.#batches++;
+    try {
+      const outcome = await this.#attempt({ batch, nowMs, append, isOverdue });
+      if (outcome.outOfOrder === 0) return outcome;
+      // A handoff may have stored newer samples than the choice knew of. The second attempt resumes from them.
+      const repeat: Append = (chosen, kind, precondition) =>
+        append(chosen, kind === 'next' ? 'repeat' : kind, precondition);
+      return await this.#attempt({ batch, nowMs, append: repeat, isOverdue });
+    } finally {
+      this.#batches--;
+    }
   }
 
-  async #attempt(batch: WriteBatch, nowMs: number, append: Append): Promise<AppendOutcome> {
+  async #attempt(write: Write): Promise<AppendOutcome> {
+    const { batch, nowMs } = write;
     const started = this.#turn.then(async () => {
+      requireInTime(write);
       const slots = await this.#slotsOf(batch, nowMs);
-      return { slots, done: this.#choose(batch, slots, nowMs, append) };
+      const released = new ReleasedSamples(this.#stored.lastDeletion());
+      return { slots, released, done: this.#choose(write, slots, released) };
     });
     this.#turn = started.catch(() => undefined);
-    const { slots, done } = await started;
+    const { slots, released, done } = await started;
     // The choice has moved past samples that were not stored, so the next batch starts again from the store.
     const forget = (ref: number): void => {
       const series = slots[ref]?.series;
@@ -123,6 +162,7 @@ export class ShardSenders {
     };
     const outcome = await done.catch((error: unknown) => {
       for (const ref of batch.refs) forget(ref);
+      this.#carry(batch, slots, released);
       throw error;
     });
     if (outcome.limited + outcome.tooOld + outcome.outOfOrder > 0) {
@@ -132,11 +172,22 @@ export class ShardSenders {
     return outcome;
   }
 
+  #carry(batch: WriteBatch, slots: Slots, released: ReleasedSamples): void {
+    for (const [ref, held] of Map.groupBy(released.list(), (one) => one.ref)) {
+      const key = storedLabels(batch)(ref).key();
+      // A later batch may have replaced the series.
+      const series = this.#series.get(key) ?? (slots[ref]?.series as Series);
+      this.#series.set(key, series);
+      series.carried = [...(series.carried ?? []), ...held].slice(0, heldMax);
+    }
+  }
+
   sweep(nowMs: number): void {
     const targets = new Set<TargetChoice | undefined>();
     for (const [key, series] of this.#series) {
-      series.isForgotten ||= nowMs - series.usedMs > idleMs;
-      if (series.isForgotten) this.#series.delete(key);
+      const isIdle = nowMs - series.usedMs > idleMs;
+      series.isForgotten ||= isIdle;
+      if (isIdle || (series.isForgotten && heldBy(series) === undefined)) this.#series.delete(key);
       else targets.add(series.choice.target);
     }
     for (const [key, target] of this.#targets) if (!targets.has(target)) this.#targets.delete(key);
@@ -217,6 +268,7 @@ export class ShardSenders {
       place: 0,
       usedMs: nowMs,
       isForgotten: false,
+      carried: heldBy(this.#series.get(labels.key())),
       written: undefined,
       deletion: this.#stored.lastDeletion(),
     };
@@ -235,7 +287,15 @@ export class ShardSenders {
   }
 
   /** Offers all samples and starts the append before it first waits. */
-  async #choose(batch: WriteBatch, slots: Slots, nowMs: number, append: Append): Promise<AppendOutcome> {
+  async #choose(write: Write, slots: Slots, released: ReleasedSamples): Promise<AppendOutcome> {
+    const { batch, nowMs, append } = write;
+    const precondition = (): void => {
+      if (released.hasDeleted(storedLabels(batch)))
+        throw new CodedError(
+          actorErrorCodes.unavailable,
+          "a standby sender's samples were deleted during the write",
+        );
+    };
     const next = new ChosenBatch();
     const late: LateSample[] = [];
     const sample = newSample();
@@ -243,8 +303,9 @@ export class ShardSenders {
     let slot: Slot;
     const store: Store = (kind, chosen, sender) => {
       const source = chosen.timeMs === sample.timeMs && sender === slot.sender ? at : -1;
+      if (source < 0) released.add(ref, sender, chosen);
       if (kind === 'next') next.add(slot.stored, ref, chosen, source);
-      else late.push({ sender, sample: { ...chosen }, ref, source });
+      else if (kind === 'late') late.push({ sender, sample: { ...chosen }, ref, source });
     };
     const earlier = new Set<Promise<void> | undefined>();
     for (; at < batch.refs.length; at++) {
@@ -254,6 +315,8 @@ export class ShardSenders {
       const { series, sender } = slot;
       earlier.add(series?.written);
       if (series?.deletion.next !== undefined) applyDeletions(series, storedLabels(batch)(ref));
+      if (series?.carried !== undefined)
+        restore(series, storedLabels(batch)(ref), sender, sample.timeMs, store);
       if (series === undefined || sample.timeMs > nowMs + futureMsMax) store('next', sample, sender);
       else series.choice.offer(sender, sample, store);
     }
@@ -266,7 +329,7 @@ export class ShardSenders {
       ...(batch.metadata && { metadata: batch.metadata }),
     };
     const isEmpty = chosen.series.length === 0 && chosen.metadata === undefined;
-    const outcome = isEmpty ? emptyOutcome() : append(chosen, 'next');
+    const outcome = isEmpty ? emptyOutcome() : append(chosen, 'next', precondition);
     const written = Promise.all([outcome, ...earlier]).then(() => undefined);
     for (let i = 0; i < batch.refs.length; i++) {
       const series = slots[batch.refs[i] as number]?.series;
@@ -277,8 +340,9 @@ export class ShardSenders {
     await written;
     next.noteStoreRefs(chosen);
     const appended: Appended[] = [{ sources: next.sources, outcome: await outcome }];
+    if (appended[0]?.outcome.outOfOrder) this.#carry(batch, slots, released);
     if (late.length > 0) {
-      const filled = this.#lateTurn.then(() => this.#fill(batch, slots, late, append));
+      const filled = this.#lateTurn.then(() => this.#fill(write, slots, late, precondition));
       this.#lateTurn = filled.catch(() => undefined);
       appended.push(await filled);
     }
@@ -287,11 +351,13 @@ export class ShardSenders {
 
   /** Stores the late samples whose time the stored series does not cover. */
   async #fill(
-    batch: WriteBatch,
+    write: Write,
     slots: Slots,
     late: readonly LateSample[],
-    append: Append,
+    precondition: () => void,
   ): Promise<Appended> {
+    requireInTime(write);
+    const { batch, append } = write;
     const chosen = { fill: new ChosenBatch(), repeat: new ChosenBatch() };
     const labelsAt = storedLabels(batch);
     const judge = async ([series, samples]: [Series, LateSample[]]): Promise<void> => {
@@ -307,10 +373,39 @@ export class ShardSenders {
     };
     await Promise.all([...Map.groupBy(late, ({ ref }) => slots[ref]?.series as Series)].map(judge));
     const store = (kind: 'fill' | 'repeat') =>
-      chosen[kind].sources.length === 0 ? emptyOutcome() : append(chosen[kind].finish(labelsAt), kind);
+      chosen[kind].sources.length === 0
+        ? emptyOutcome()
+        : append(chosen[kind].finish(labelsAt), kind, precondition);
     const [outcome] = await Promise.all([store('fill'), store('repeat')]);
     return { sources: chosen.fill.sources, outcome };
   }
+}
+
+function requireInTime({ isOverdue }: Write): void {
+  if (isOverdue())
+    throw new CodedError(
+      actorErrorCodes.unavailable,
+      "a redundant sender's write timed out behind earlier ones",
+    );
+}
+
+function heldBy(series: Series | undefined): HeldSample[] | undefined {
+  if (series === undefined) return undefined;
+  const { carried = [], choice, deletion } = series;
+  const held = [...carried, ...choice.held.map((one) => ({ ...one, deletion }))];
+  return held.length > 0 ? held.slice(0, heldMax) : undefined;
+}
+
+/** Precedes the offer of the sender's sample of that time. Its later ones stay carried, so that the choice gets them in order. */
+function restore(series: Series, labels: Labels, sender: string, timeMs: number, store: Store): void {
+  const later: HeldSample[] = [];
+  for (const held of series.carried ?? []) {
+    if (isDeleted(held, labels)) continue;
+    if (held.sender !== sender || held.sample.timeMs < timeMs)
+      series.choice.restore(held.sender, held.sample, store);
+    else if (held.sample.timeMs > timeMs) later.push(held);
+  }
+  series.carried = later.length > 0 ? later : undefined;
 }
 
 function applyDeletions(series: Series, labels: Labels): void {

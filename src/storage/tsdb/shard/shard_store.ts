@@ -52,6 +52,8 @@ export interface AppendOptions {
   readonly mayBeLiveElsewhere?: ((labels: Labels, timeMs: number) => boolean) | undefined;
   /** Near the memory limit, new series are refused only if their own rule has grown too much. */
   readonly isRuleResult?: boolean;
+  /** Runs in the same step as the append. If it throws, nothing is stored. */
+  readonly precondition?: (() => void) | undefined;
   /** For a batch from another replica: the deletions that it has missed, at the moment when it is stored. */
   readonly missedDeletions?: (() => readonly DeletedRange[]) | undefined;
   /** No client waits: the append may take up to 250 ms longer, so that the WAL is written less often. */

@@ -166,6 +166,7 @@ export class TsdbShard implements ShardStore {
       await this.#deps.requestMaintenance(this);
       commit.assertReady();
     }
+    options.precondition?.();
     const sent = withoutRanges(whole, options.missedDeletions?.());
     const isReplica = options.isReplica === true;
     const batch = hasDeltas(sent) ? withTotals(sent, this.#deps.head, this.shard, options) : sent;
