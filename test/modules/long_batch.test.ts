@@ -201,7 +201,10 @@ test('a huge target is stored whole and lets others in meanwhile', { timeout: 12
     registry,
   });
   context.after(() => replication.stop());
-  const router = new Router(view, hosted, undefined as never, clock, seededRandom(1), async () => []);
+  const router = new Router(view, hosted, undefined as never, clock, seededRandom(1), async () => ({
+    series: [],
+    isIncomplete: false,
+  }));
   const address = `127.0.0.1:${(server.address() as AddressInfo).port}`;
   const config = scrapeConfig({ fallbackScrapeProtocol: 'PrometheusText0.0.4' });
   await using loop = await loopOver(address, config);

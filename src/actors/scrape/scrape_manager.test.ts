@@ -38,7 +38,7 @@ class World {
     undefined as never,
     this.scheduler.clock,
     seededRandom(1),
-    async () => [],
+    async () => ({ series: [], isIncomplete: false }),
   );
   /** `time url` per scrape, in milliseconds since the start. */
   readonly scrapes: string[] = [];

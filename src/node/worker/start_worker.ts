@@ -133,7 +133,7 @@ export async function startWorker(
   const thread = connectThread(system, link, 'control');
   const control = thread.remoteRef<ControlMessage>(`/${controlName}`);
   const disk = thread.remoteRef<DiskMessage>(`/${diskName}`);
-  const { layout, nodeId, version, limits, features } = settings;
+  const { layout, nodeId, version, limits, features, minInSync } = settings;
   const { hasRoom, reserve, quotas } = guardMemory(index, settings, { clock, log, registry });
   const hosted = await HostedShards.open(
     { ...settings, workerIndex: index, reserve, quotas, ...diskAccess(settings, deps) },
@@ -149,7 +149,7 @@ export async function startWorker(
   const peers = new PeerChannel(view, connections, tracer);
   const replicasFor = (deadlineMs: number, query?: AskingQuery): RemoteReplicas =>
     new RemoteReplicas({ view, hosted, clock, peers }, deadlineMs, query);
-  const router = new Router(view, hosted, peers, clock, random, selector(replicasFor), settings.minInSync);
+  const router = new Router(view, hosted, peers, clock, random, selector(replicasFor), minInSync, log);
   const engine = new Engine({ limits, features, clock, hasRoom });
   const { timeoutMs: queryTimeoutMs, memoryMax = 0 } = limits;
   const moves = new Moves(view, hosted, control, clock);
@@ -192,10 +192,10 @@ export async function startWorker(
 /** A write waits for these reads, so they end before its attempt does. */
 function selector(replicasFor: (deadlineMs: number) => RemoteReplicas): SelectFromCluster {
   const limits = { timeoutMs: 4_000, memoryMax: 256 * 2 ** 20 };
-  return async (matchers, fromMs, toMs) => {
+  return (matchers, fromMs, toMs) => {
     const request = { matchers, fromMs, toMs, stepMs: 0 };
     const { signal } = new AbortController();
-    return (await selectSeries(replicasFor(limits.timeoutMs), request, limits, signal)).series;
+    return selectSeries(replicasFor(limits.timeoutMs), request, limits, signal);
   };
 }
 

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';
 import { placementShard, singleEntry, unsettledMs } from '../../cluster/index.ts';
+import type { Logger } from '../../lib/base/index.ts';
 import {
   deltaStartTime,
   Labels,
@@ -16,7 +17,7 @@ import { openStoreDirectory, type ShardStore } from '../tsdb/index.ts';
 import { storeOptions } from '../tsdb/testing/fixtures.ts';
 import { MemoryDisk } from '../tsdb/testing/memory_engine.ts';
 import { EarlierTotals } from './earlier_totals.ts';
-import { StoredSamples } from './stored_samples.ts';
+import { type SelectFromCluster, StoredSamples } from './stored_samples.ts';
 
 const shards = 128;
 /** The start of a block's range. */
@@ -31,19 +32,30 @@ async function setUp(context: TestContext) {
   context.after(() => directory.close());
   const home = await directory.openShard(placementShard(labels, shards));
   const spread = await directory.openShard(placementShard(labels, shards, ['path']));
-  const view = new ClusterView('a', shards, new VirtualClock());
-  const state = { selects: 0, fence: Promise.resolve() };
+  const clock = new VirtualClock(nowMs);
+  const view = new ClusterView('a', shards, clock);
+  const state = { selects: 0, fence: Promise.resolve(), isDown: false, warnings: 0, rangeMs: 0 };
   const united = async () => {
     const found = await Promise.all(
       [home, spread].map((store) => store.bySeries.samples(labels, 0, 2 * nowMs)),
     );
     return seriesOfPoints(labels, found.flatMap((one) => (one ? [pointsOf(one)] : [])).reduce(unitePoints));
   };
-  const stored = new StoredSamples(view, async () => {
+  const select: SelectFromCluster = async (_, fromMs, toMs) => {
     state.selects++;
-    return [await united()];
-  });
-  const totals = new EarlierTotals(view, stored, () => state.fence);
+    state.rangeMs = toMs - fromMs;
+    const all = await united();
+    const isFound = !state.isDown && all.timestamps.some((timeMs) => timeMs <= toMs);
+    return { series: isFound ? [all] : [], isIncomplete: state.isDown };
+  };
+  const log = { warn: () => state.warnings++ } as unknown as Logger;
+  const totals = new EarlierTotals(
+    view,
+    new StoredSamples(view, select, clock),
+    () => state.fence,
+    clock,
+    log,
+  );
   const add = (store: ShardStore, second: number) => {
     const builder = new WriteBatchBuilder();
     builder.add(labels, nowMs + second * 1000, 5, deltaStartTime);
@@ -58,7 +70,7 @@ async function setUp(context: TestContext) {
     const entries = Array.from({ length: shards }, () => singleEntry('a', 1));
     view.update({ self: 'a', table: { version, shards: entries, placement }, live: ['a'] });
   };
-  return { home, spread, state, add, placeBy, values: async () => [...(await united()).values] };
+  return { clock, home, spread, state, add, placeBy, values: async () => [...(await united()).values] };
 }
 
 test('a total follows its series to another shard and back, with one read of the cluster for each move', async (context) => {
@@ -93,4 +105,31 @@ test('a total continues from a block', async (context) => {
   await home.flushHead();
   await add(home, 1);
   assert.deepEqual(await values(), [5, 10]);
+});
+
+for (const [outcome, isDown, expected] of [
+  ['continues when the node returns', false, [5, 10]],
+  ['starts again after a minute, with a warning', true, [5, 5]],
+] as const)
+  test(`a total on an unreachable node ${outcome}`, async (context) => {
+    const { clock, home, spread, state, add, placeBy, values } = await setUp(context);
+    await add(home, 1);
+    placeBy('path');
+    state.isDown = true;
+    await assert.rejects(add(spread, 2), /is unreachable/);
+    clock.advance(60_000);
+    state.isDown = isDown;
+    await add(spread, 2);
+    assert.deepEqual(await values(), expected);
+    assert.equal(state.warnings, Number(isDown));
+  });
+
+test('an old delta reads two hours from the cluster, and does not replace the current total', async (context) => {
+  const { home, spread, state, add, placeBy, values } = await setUp(context);
+  for (const second of [1, 2]) await add(home, second);
+  placeBy('path');
+  await add(spread, -4_000);
+  assert.equal(state.rangeMs, 7_200_000);
+  await add(spread, 3);
+  assert.equal((await values()).at(-1), 15);
 });

@@ -2,17 +2,30 @@
  * Finds the totals that deltas continue where the owner's head lacks them: in a block, on a former owner, or in the shard
  * that the series was in before its job's placement changed. src/storage/tsdb/shard/delta_totals.ts adds them up.
  */
-import { CodedError } from '../../lib/base/index.ts';
-import { deltaStartTime, type Labels, type SeriesColumns, type WriteBatch } from '../../lib/model/index.ts';
+import { type Clock, CodedError, type Logger } from '../../lib/base/index.ts';
+import {
+  deltaStartTime,
+  type Labels,
+  pointsOf,
+  type SeriesColumns,
+  seriesOfPoints,
+  unitePoints,
+  type WriteBatch,
+} from '../../lib/model/index.ts';
 import { actorErrorCodes, type ClusterView } from '../shards/index.ts';
 import { type AppendOutcome, SampleVerdict, type ShardReader, totalIdleMsMax } from '../tsdb/index.ts';
 import { Placer } from './batch_split.ts';
+import { ContinuedTotals } from './continued_totals.ts';
 import type { SeriesRange, StoredSamples } from './stored_samples.ts';
 
 /** How long deltas wait for a handoff, since the former owner may still be adding to the totals. Below the route deadline. */
 const handoffWaitMs = 10_000;
-/** Beyond this many series, `#continued` starts again, which costs one more read of each. */
-const continuedMax = 200_000;
+/** How long deltas are refused while a node that may have their totals is unreachable. Long enough for a restart. */
+const outageWaitMs = 60_000;
+/** Incomplete reads that are further apart belong to different outages. */
+const outageGapMs = 10 * 60_000;
+const warningIntervalMs = 60_000;
+const endOfTimeMs = Number.MAX_SAFE_INTEGER;
 
 /** `at` is the place of the series' oldest delta in the batch. */
 type Needed = SeriesRange & { readonly at: number };
@@ -21,11 +34,22 @@ export class EarlierTotals {
   readonly #view: ClusterView;
   readonly #stored: StoredSamples;
   readonly #writeNothing: (shard: number) => Promise<unknown>;
-  /** For series with totals elsewhere: the time from which this worker's head has the newest. */
-  readonly #continued = new Map<string, number>();
+  readonly #clock: Clock;
+  readonly #log: Logger;
+  readonly #continued = new WeakMap<ShardReader, { term: string; totals: ContinuedTotals }>();
+  #outage: { readonly sinceMs: number; lastMs: number } | undefined;
+  #warnedMs = Number.NEGATIVE_INFINITY;
   #fence: { readonly placedSince: number; readonly passed: Promise<unknown> } | undefined;
 
-  constructor(view: ClusterView, stored: StoredSamples, writeNothing: (shard: number) => Promise<unknown>) {
+  constructor(
+    view: ClusterView,
+    stored: StoredSamples,
+    writeNothing: (shard: number) => Promise<unknown>,
+    clock: Clock,
+    log: Logger,
+  ) {
+    this.#clock = clock;
+    this.#log = log;
     this.#view = view;
     this.#stored = stored;
     this.#writeNothing = writeNothing;
@@ -41,7 +65,8 @@ export class EarlierTotals {
     if (this.#view.awaitsHandoff(shard, handoffWaitMs))
       throw unavailable(`the totals of shard ${shard} are being handed off`);
     const term = this.#termOf(shard);
-    const ranges = rangesOf(batch);
+    const ranges = rangesOf(batch, this.#clock.nowMs());
+    const continued = this.#continuedIn(store, term);
     const placer = new Placer(this.#view.table);
     if (ranges.some((range) => this.#stored.hasMoved(range) && placer.shardOf(range.labels) !== shard))
       throw unavailable('the deltas were routed by former placement rules');
@@ -50,44 +75,75 @@ export class EarlierTotals {
       // A retry is recognized by the total before it, which may have left the head.
       if (timeMs <= (store.bySeries.newestMs(range.labels) ?? timeMs)) return true;
       return (
-        this.#stored.mayBeElsewhere(shard, range) &&
-        timeMs <= (this.#continued.get(term + range.labels.key()) ?? timeMs)
+        this.#stored.mayBeElsewhere(shard, range) && timeMs <= (continued.sinceMs(range.labels) ?? timeMs)
       );
     });
-    const earlier = needed.length === 0 ? new Map() : await this.#read(store, batch, needed);
+    const earlier = needed.length === 0 ? new Map() : await this.#read(store, batch, needed, continued);
     if (this.#termOf(shard) !== term)
       throw unavailable(`the owner or the series of shard ${shard} have changed`);
     const outcome = await append(earlier);
-    if (this.#continued.size > continuedMax) this.#continued.clear();
     for (const range of needed) {
       const isAdded = (outcome.verdicts?.[range.at] ?? SampleVerdict.ok) === SampleVerdict.ok;
-      if (!isAdded || !this.#stored.mayBeElsewhere(shard, range)) continue;
+      if (!isAdded || range.toMs < endOfTimeMs || !this.#stored.mayBeElsewhere(shard, range)) continue;
       const timeMs = batch.timestamps[range.at] as number;
       // A retry may have stored an older total only.
       if (timeMs >= (earlier.get(batch.refs[range.at])?.timestamps.at(-1) ?? timeMs))
-        this.#continued.set(term + range.labels.key(), timeMs);
+        continued.note(range.labels, timeMs);
     }
     return outcome;
   }
 
   /** While this stays the same, no other worker adds to the totals of the shard's series. */
   #termOf(shard: number): string {
-    return `${this.#view.sampleEpoch(shard)} ${this.#view.placedSince} `;
+    return `${this.#view.sampleEpoch(shard)} ${this.#view.placedSince}`;
+  }
+
+  #continuedIn(store: ShardReader, term: string): ContinuedTotals {
+    const known = this.#continued.get(store);
+    if (known?.term === term) return known.totals;
+    const totals = new ContinuedTotals(store.bySeries);
+    this.#continued.set(store, { term, totals });
+    return totals;
   }
 
   async #read(
     store: ShardReader,
     { refs }: WriteBatch,
     needed: readonly Needed[],
+    continued: ContinuedTotals,
   ): Promise<Map<number, SeriesColumns>> {
     if (needed.some((range) => this.#stored.hasMoved(range))) await this.#fenceFormerShards();
     const earlier = new Map<number, SeriesColumns>();
     const read = async (range: Needed): Promise<void> => {
-      const totals = await this.#stored.read(store, range);
+      const { labels, toMs } = range;
+      const { samples, isIncomplete } = await this.#stored.read(store, range);
+      // Even a total that was found may be outdated, if the series has moved away and back.
+      if (isIncomplete && continued.sinceMs(labels) === undefined) this.#refuseOrWarn(labels);
+      // An old total in the head would hide a newer one in this shard's blocks.
+      const later = toMs < endOfTimeMs ? await store.bySeries.samples(labels, toMs, endOfTimeMs) : undefined;
+      const totals =
+        samples && later
+          ? seriesOfPoints(labels, unitePoints(pointsOf(samples), pointsOf(later)))
+          : (samples ?? later);
       if (totals !== undefined) earlier.set(refs[range.at] as number, totals);
     };
     await Promise.all(needed.map(read));
     return earlier;
+  }
+
+  #refuseOrWarn(labels: Labels): void {
+    const nowMs = this.#clock.monotonicMs();
+    if (this.#outage === undefined || nowMs - this.#outage.lastMs > outageGapMs)
+      this.#outage = { sinceMs: nowMs, lastMs: nowMs };
+    this.#outage.lastMs = nowMs;
+    if (nowMs - this.#outage.sinceMs < outageWaitMs)
+      throw unavailable(`a node that may have the total of ${labels} is unreachable`);
+    if (nowMs - this.#warnedMs < warningIntervalMs) return;
+    this.#warnedMs = nowMs;
+    this.#log.warn(
+      { series: `${labels}` },
+      'Failed to read OTLP delta totals from an unreachable node; the totals may start again',
+    );
   }
 
   /** An owner accepts an empty write once it has this node's placement rules. From then on it refuses misplaced deltas. */
@@ -106,12 +162,17 @@ export class EarlierTotals {
 
 const unavailable = (reason: string): CodedError => new CodedError(actorErrorCodes.unavailable, reason);
 
-function rangesOf({ series, refs, timestamps, startTimes }: WriteBatch): Needed[] {
+/** A series whose deltas are all old needs only the totals near them. */
+function rangesOf({ series, refs, timestamps, startTimes }: WriteBatch, nowMs: number): Needed[] {
   const ranges = new Map<number, Needed>();
   for (const [at, ref] of refs.entries()) {
-    const fromMs = (timestamps[at] as number) - totalIdleMsMax;
-    if (startTimes?.[at] === deltaStartTime && fromMs <= (ranges.get(ref)?.fromMs ?? fromMs))
-      ranges.set(ref, { at, labels: series.at(ref) as Labels, fromMs, toMs: Number.MAX_SAFE_INTEGER });
+    if (startTimes?.[at] !== deltaStartTime) continue;
+    const timeMs = timestamps[at] as number;
+    const known = ranges.get(ref);
+    const [fromMs, reachMs] = [timeMs - totalIdleMsMax, timeMs + totalIdleMsMax];
+    const toMs = Math.max(reachMs < nowMs ? reachMs : endOfTimeMs, known?.toMs ?? reachMs);
+    if (known !== undefined && known.fromMs < fromMs) ranges.set(ref, { ...known, toMs });
+    else ranges.set(ref, { at, labels: series.at(ref) as Labels, fromMs, toMs });
   }
   return [...ranges.values()];
 }

@@ -34,13 +34,19 @@ class World {
       isMine: () => true,
       host: async (shard: number) => {
         this.onHost();
-        return { actor: { ask: this.#ask }, store: { shard, bySeries: { newestMs: () => 0 } } };
+        return {
+          actor: { ask: this.#ask },
+          store: {
+            shard,
+            bySeries: { newestMs: () => 0, headRef: () => -1, samples: async () => undefined },
+          },
+        };
       },
     } as unknown as HostedShards,
     inboxPeers(this.peers),
     this.scheduler.clock,
     seededRandom(1),
-    async () => [],
+    async () => ({ series: [], isIncomplete: false }),
     2,
   );
   #version = 0;

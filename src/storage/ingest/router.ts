@@ -12,8 +12,10 @@ import {
   CodedError,
   errorText,
   inSlices,
+  type Logger,
   Pace,
   type Random,
+  silentLogger,
 } from '../../lib/base/index.ts';
 import { type Labels, type WriteBatch, WriteBatchBuilder } from '../../lib/model/index.ts';
 import type { ClusterView, HostedShards, PeerChannel } from '../shards/index.ts';
@@ -106,17 +108,22 @@ export class Router {
     random: Random,
     select: SelectFromCluster,
     minInSync = 1,
+    log: Logger = silentLogger,
   ) {
     this.#minInSync = minInSync;
     this.#view = view;
     this.#hosted = hosted;
     this.#peers = peers;
     this.#clock = clock;
-    const stored = new StoredSamples(view, select);
+    const stored = new StoredSamples(view, select, clock);
     this.#stored = stored;
     this.senders = new Senders(view, stored, clock);
-    this.#totals = new EarlierTotals(view, stored, (shard) =>
-      this.write(shard, new WriteBatchBuilder().finish()),
+    this.#totals = new EarlierTotals(
+      view,
+      stored,
+      (shard) => this.write(shard, new WriteBatchBuilder().finish()),
+      clock,
+      log,
     );
     this.#owners = new OwnerWatch(view);
     this.#sent = new SentBatches(random.below(2 ** 32), clock);

@@ -27,7 +27,7 @@ const intervalMsMax = 5 * 60_000;
 const stepsPerRound = 3;
 const pendingMax = 64;
 const sendersMax = 8;
-export const heldMax = pendingMax * sendersMax;
+export const heldMax: number = pendingMax * sendersMax;
 const forgetSenderMs = 3_600_000;
 
 class Feed {

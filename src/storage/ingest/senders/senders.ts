@@ -32,6 +32,7 @@ export class Senders {
       const read = (range: SeriesRange) =>
         this.#stored
           .read(store, range)
+          .then(({ samples }) => samples)
           .catch(() => store.bySeries.samples(range.labels, range.fromMs, range.toMs));
       known = {
         term,

@@ -27,6 +27,15 @@ export class SeriesReads {
     this.lastDeletion = this.lastDeletion.next;
   }
 
+  /** -1 if the series is not in the head. */
+  headRef(labels: Labels): number {
+    return this.#parts.head.find(this.#shard, labels);
+  }
+
+  isInHead(ref: number): boolean {
+    return this.#parts.head.isOf(ref, this.#shard);
+  }
+
   /** The time of the series' newest sample in the head. */
   newestMs(labels: Labels): number | undefined {
     const { head } = this.#parts;
