@@ -105,7 +105,7 @@ export const problemKinds = {
   history_change_pending: {
     title: 'Change of retention or downsampling pending',
     remedy:
-      'Run "torchring check policy FILE --url=…" to see what it removes. To keep the samples, undo the change and reload.',
+      'Run "torchring check policy FILE --url=…" to see what it removes. To keep those samples, load a policy that retains them.',
   },
   setting_without_effect: {
     title: 'Setting without effect',
