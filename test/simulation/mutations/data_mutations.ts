@@ -45,8 +45,11 @@ export const dataMutations: readonly Mutation[] = [
     find: 'present.filter((id) => this.#survivors.includes(id));',
     replace: 'present;',
   }),
-  broken('drops a resubmission', handOver('else await this.#giveBatch(shard, owner, part);', '')),
-  broken('resubmits within the out-of-order window only', handOver('{ handOverEpoch: batch.epoch }', '{}')),
+  broken(
+    'drops a resubmission',
+    handOver('else await this.#giveBatch(shard, owner, part, lastDeletion);', ''),
+  ),
+  broken('resubmits within the out-of-order window only', handOver('handOverEpoch: batch.epoch, ', '')),
   broken('resubmits no sealed windows', handOver('await this.handOffBlock(shard, part);', 'continue;')),
   broken(
     'copies a shard without its sealed windows',
@@ -98,7 +101,6 @@ export const dataMutations: readonly Mutation[] = [
       "this.#applyDeletions();\n    if (message.type !== 'event')",
       "if (message.type === 'awaitDeletions') this.#applyDeletions();\n    if (message.type !== 'event')",
     ),
-    inSource('storage/shards/deletion_fence')('if (last !== this.#last) {', 'if (false) {'),
   ),
   broken(
     "model: drops a sender's backlog from before the first stored sample",

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { VirtualCluster } from './cluster.ts';
 import { diskFaults } from './disk_faults.ts';
 import { runHistory } from './history.ts';
-import { Ledger } from './ledger.ts';
+import { ledgerBatch } from './ledger.ts';
 
 for (const fault of diskFaults) {
   test(`${fault}, again and again, loses nothing that was acknowledged`, async () => {
@@ -25,9 +25,9 @@ test('the background scrub repairs a difference in samples that are weeks old', 
   const run = async (): Promise<void> => {
     await cluster.start();
     const timeMs = cluster.world.clock.nowMs() - 20 * 86_400_000;
-    const [ledger, node] = [new Ledger(), cluster.node('node-2')];
+    const node = cluster.node('node-2');
     const instances = Array.from({ length: 30 }, (_, i) => `i${i}`);
-    for (const ago of [1, 0]) await node.ingest(ledger.next(instances, timeMs - ago).batch);
+    for (const ago of [1, 0]) await node.ingest(ledgerBatch(instances, timeMs - ago));
     node.cutPower();
     node.disk.hasLostPower = false;
     await node.start();

@@ -23,7 +23,7 @@ function untilRepaired(cluster: VirtualCluster, { id, disk }: VirtualNode): Prom
 }
 
 /** As `torchring cluster verify` does. A repair that a query triggers may restart the node meanwhile. */
-async function scrub(cluster: VirtualCluster, node: VirtualNode): Promise<void> {
+export async function scrub(cluster: VirtualCluster, node: VirtualNode): Promise<void> {
   let kind: 'startScrub' | 'scrub' = 'startScrub';
   await cluster.until(`${node.id} is scrubbed`, async () => {
     const asked = node.services?.reports.here(kind).catch(() => undefined);

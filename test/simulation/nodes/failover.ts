@@ -2,7 +2,7 @@
 import { longestGap } from '../../replication/target_watch.ts';
 import { type ClusterShape, VirtualCluster } from './cluster.ts';
 import { hurt } from './injuries.ts';
-import { Ledger } from './ledger.ts';
+import { ledgerBatch } from './ledger.ts';
 import type { VirtualNode } from './node.ts';
 
 export interface FailoverCost {
@@ -140,13 +140,12 @@ async function measure(cluster: VirtualCluster, options: FailoverOptions): Promi
 /** Each node gets one write after the other, to every shard. `stop` resolves with the longest wait. */
 function startWriters(cluster: VirtualCluster, nodes: readonly VirtualNode[]): { stop(): Promise<number> } {
   const { clock } = cluster.world;
-  const ledger = new Ledger();
   let isStopped = false;
   let longestMs = 0;
   const write = async (node: VirtualNode): Promise<void> => {
     const instances = Array.from({ length: 16 }, (_, i) => `${node.id}-${i}`);
     while (!isStopped) {
-      const { batch } = ledger.next(instances, Math.round(clock.nowMs()));
+      const batch = ledgerBatch(instances, Math.round(clock.nowMs()));
       const sentMs = clock.monotonicMs();
       while ((await node.ingest(batch).catch(() => undefined))?.unavailable !== 0) await cluster.pause(50);
       longestMs = Math.max(longestMs, clock.monotonicMs() - sentMs);

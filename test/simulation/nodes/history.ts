@@ -10,13 +10,14 @@
 
 import { errorText, seededRandom, shuffle } from '../../../src/lib/base/index.ts';
 import { pick } from '../../../src/lib/base/testing/pick.ts';
+import type { Labels } from '../../../src/lib/model/index.ts';
 import { longestGap } from '../../replication/target_watch.ts';
 import { type ClusterShape, VirtualCluster } from './cluster.ts';
-import { diskFaults } from './disk_faults.ts';
+import { diskFaults, scrub } from './disk_faults.ts';
 import { clockFaults, hurt, type Injury, losses, moves, passingInjuries } from './injuries.ts';
 import type { VirtualNode } from './node.ts';
 import { type ServedScrape, scrapeIntervalMs } from './targets.ts';
-import { Clients } from './workload/clients.ts';
+import { Clients, spreadJob } from './workload/clients.ts';
 import { configOf, drawFeatures, type Feature } from './workload/features.ts';
 import { Operator } from './workload/operator.ts';
 import { startPair } from './workload/pairs.ts';
@@ -101,8 +102,8 @@ class History {
       await this.#startClients();
       for (const injuries of rounds) await this.#round(injuries);
       await clients.stop();
-      // Each replica downsamples by its own timer, and by a time that a wrong clock sets back.
-      await cluster.converged(agreeMs, (labels) => !labels.get('id').startsWith('coarse'));
+      await this.#checkEqual();
+      // A wrong clock sets back the time by which a node applies the policy.
       const isOnTime = !clockFaults.some((fault) => rounds.flat().includes(fault));
       if (this.#operator.hasHistoryPolicy && isOnTime && liftsPolicy) await this.#operator.liftPolicy();
       await checkReplicas(clients);
@@ -138,6 +139,19 @@ class History {
     });
     await cluster.pause(world.between(0, scrapeIntervalMs));
     await cluster.until('all targets are scraped', () => targets.areScrapedSince(0));
+  }
+
+  async #checkEqual(): Promise<void> {
+    const cluster = this.#cluster;
+    // Each replica downsamples by its own timer.
+    const isRaw = (labels: Labels): boolean => !labels.get('id').startsWith('coarse');
+    if (this.#clients.has('spreading')) {
+      await cluster.converged(agreeMs, (labels) => labels.get('job') !== spreadJob);
+      // A failed write of old samples may have been repeated in another shard. Only the scrub compares what it left behind.
+      if ((await cluster.differingShard(cluster.world.clock.nowMs(), isRaw)) === undefined) return;
+      for (const node of cluster.withData) await scrub(cluster, node);
+    }
+    await cluster.converged(agreeMs, isRaw);
   }
 
   async #checkNodes(

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { VirtualCluster } from './cluster.ts';
-import { Ledger } from './ledger.ts';
+import { ledgerBatch } from './ledger.ts';
 
 const instances = Array.from({ length: 30 }, (_, i) => `i${i}`);
 
@@ -11,7 +11,7 @@ function survives(injure: (cluster: VirtualCluster) => Promise<void>): Promise<v
   const run = async (): Promise<void> => {
     await cluster.start();
     const timeMs = cluster.world.clock.nowMs();
-    const { unavailable } = await cluster.node('node-1').ingest(new Ledger().next(instances, timeMs).batch);
+    const { unavailable } = await cluster.node('node-1').ingest(ledgerBatch(instances, timeMs));
     assert.equal(unavailable, 0);
     await injure(cluster);
     await cluster.whole();

@@ -1,7 +1,7 @@
 /** A team at its series limit, with more series waiting, while nodes fail and shards move. TORCHRING_SEED varies the runs. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Labels, WriteBatchBuilder } from '../../../src/lib/model/index.ts';
+import { Labels, setStaleNaN, WriteBatchBuilder } from '../../../src/lib/model/index.ts';
 import { VirtualCluster } from './cluster.ts';
 import { hurt, moves, passingInjuries } from './injuries.ts';
 import { forSeeds } from './seeds.ts';
@@ -171,3 +171,31 @@ test('the series of a removed target make room for the others', () =>
     await cluster.pause(40_000);
     assert.ok((await run.count('next')) >= maxSeries - 2 * 5 - 6);
   }));
+
+test('a staleness marker ends its series under a limit, also just after the job was spread', () => {
+  const cluster = new VirtualCluster({
+    seed: 1,
+    nodes: 1,
+    shards: 8,
+    copies: 1,
+    policy: policyOf(maxSeries),
+  });
+  const { world } = cluster;
+  const value = Float64Array.of(1);
+  const writeAndCount = async (): Promise<number | undefined> => {
+    await cluster.pause(5_000);
+    const [builder, node, nowMs] = [new WriteBatchBuilder(), cluster.node('node-1'), world.clock.nowMs()];
+    for (const id of 'abcdef')
+      builder.addFrom(Labels.fromRecord({ __name__: 'x', job: 'j', instance: 'i', id }), nowMs, value, 0);
+    await node.ingest(builder.finish());
+    return (await node.query('x', nowMs))?.length;
+  };
+  const run = async (): Promise<void> => {
+    await cluster.start();
+    assert.equal(await writeAndCount(), 6);
+    await cluster.reload({ sections: { scrape_configs: [{ job_name: 'j', placement_labels: ['id'] }] } });
+    setStaleNaN(value, 0);
+    assert.equal(await writeAndCount(), 0);
+  };
+  return world.runUntil(run());
+});

@@ -120,7 +120,8 @@ export class Operator {
     const selector = `{id=~"${series.map(({ labels }) => labels.get('id')).join('|')}"}`;
     const [fromMs, toMs] = this.#drawRange(series);
     const operation = clients.begin();
-    for (const { deletions } of series) deletions.push({ fromMs, toMs, operation });
+    const deletion = { fromMs, toMs, operation };
+    for (const { deletions } of series) deletions.push(deletion);
     cluster.note(`${node.id} deletes ${selector} from ${fromMs} to ${toMs}`);
     const failure = await node
       .use(({ admin }) => admin.deleteSeries([selector], fromMs, toMs))
@@ -131,6 +132,7 @@ export class Operator {
       world.clock.monotonicMs() > operation.beganMs + deletionMsMax
     )
       cluster.fault(`${node.id} took more than ${deletionMsMax} ms to respond to a deletion`);
+    if (failure === undefined) deletion.toMs = Math.min(toMs, world.clock.nowMs());
     clients.count(`deletions ${operation.outcome}`);
     cluster.note(`${node.id} ${failure ?? 'acknowledges the deletion'}`);
     if (clients.oneIn(5)) void node.use(({ admin }) => admin.cleanTombstones()).catch(() => undefined);
