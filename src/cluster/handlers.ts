@@ -8,6 +8,7 @@ import type { RaftGroup } from './raft_group.ts';
 import type { UnlistedData } from './unlisted_data.ts';
 import { packetFromWire, responseToWire } from './wire/gossip_codec.ts';
 import { bootstrapFromWire, raftFromWire, raftResponseToWire } from './wire/raft_codec.ts';
+import { SnapshotJoiner } from './wire/snapshot_parts.ts';
 
 /** The calls that other modules handle. */
 export type UpperHandlers = Partial<Pick<NodeHandlers, 'deliver' | 'channel'>>;
@@ -35,11 +36,12 @@ export function nodeHandlers(targets: HandlerTargets): NodeHandlers {
     if (handler === undefined) throw notServed(`this node does not serve ${name} calls yet`);
     return handler;
   };
+  const snapshots = new SnapshotJoiner();
   return {
     gossip: async (request) => responseToWire(parts().membership.receive(packetFromWire(request))),
     raft: async (request, { from }) => {
       const { group, unlisted } = parts();
-      const messages = raftFromWire(request);
+      const messages = raftFromWire(snapshots.join(request));
       unlisted.hear(from, Number(request.unlistedIncarnation));
       return raftResponseToWire(group.receive(request.groupId, messages), unlisted.incarnation);
     },

@@ -10,6 +10,7 @@ import { nodeOf } from './raft/raft_id.ts';
 import type { RaftMessage } from './raft/types.ts';
 import type { UnlistedData } from './unlisted_data.ts';
 import { bootstrapToWire, raftFromWire, raftToWire } from './wire/raft_codec.ts';
+import { snapshotPartBytes, splitSnapshots } from './wire/snapshot_parts.ts';
 
 const callDeadlineMs = 5_000;
 const waitingMax = 256;
@@ -17,12 +18,18 @@ const bootstrapDeadlineMs = 2_000;
 
 type Receive = (message: RaftMessage) => void;
 
+const isLargeSnapshot = ({ body }: RaftMessage): boolean =>
+  body.kind === 'snapshot' && body.snapshot.state.length > snapshotPartBytes;
+
 export class PeerOutbox {
   readonly #pool: Calls;
   readonly #addressOf: (id: string) => string | undefined;
   readonly #metrics: ClusterMetrics;
   readonly #log: Logger;
   readonly #unlisted: Pick<UnlistedData, 'incarnation' | 'hear'>;
+  readonly #canSplitSnapshots: () => boolean;
+  /** The peers that a large snapshot is being sent to. */
+  readonly #restoring = new Set<string>();
   readonly #waiting = new Map<string, RaftMessage[]>();
   readonly #busy = new Set<string>();
   /** The peer whose call is being handled: messages to it go with the response. */
@@ -35,8 +42,10 @@ export class PeerOutbox {
       readonly metrics: ClusterMetrics;
       readonly log: Logger;
       readonly unlisted: Pick<UnlistedData, 'incarnation' | 'hear'>;
+      readonly canSplitSnapshots: () => boolean;
     },
   ) {
+    this.#canSplitSnapshots = deps.canSplitSnapshots;
     this.#pool = pool;
     this.#addressOf = addressOf;
     this.#metrics = deps.metrics;
@@ -47,6 +56,8 @@ export class PeerOutbox {
   add(message: RaftMessage): void {
     const to = nodeOf(message.to);
     const waiting = this.#waiting.get(to) ?? [];
+    // Raft repeats a snapshot after an election timeout, which a large one may outlast.
+    if (isLargeSnapshot(message) && (this.#restoring.has(to) || waiting.some(isLargeSnapshot))) return;
     if (waiting.length >= waitingMax) waiting.shift();
     waiting.push(message);
     this.#waiting.set(to, waiting);
@@ -60,6 +71,8 @@ export class PeerOutbox {
     } finally {
       this.#answering = undefined;
     }
+    // A response cannot be split, so a large snapshot waits for the next flush. A newer term must not overtake it.
+    if (this.#restoring.has(id) || this.#waiting.get(id)?.some(isLargeSnapshot)) return [];
     return this.#take(id) ?? [];
   }
 
@@ -89,16 +102,24 @@ export class PeerOutbox {
     const address = this.#addressOf(id);
     if (address === undefined) return [];
     try {
-      const batch = raftToWire(groupId, waiting, this.#unlisted.incarnation);
-      const answer = await this.#pool.call(address, 'raft', batch, { deadlineMs: callDeadlineMs });
-      this.#metrics.raftCalls.inc({ outcome: 'ok' });
-      this.#unlisted.hear(id, Number(answer.unlistedIncarnation));
-      return raftFromWire(answer);
+      const whole = raftToWire(groupId, waiting, this.#unlisted.incarnation);
+      const isLarge = waiting.some(isLargeSnapshot);
+      if (isLarge) this.#restoring.add(id);
+      const replies: RaftMessage[] = [];
+      for (const batch of isLarge && this.#canSplitSnapshots() ? splitSnapshots(whole) : [whole]) {
+        const answer = await this.#pool.call(address, 'raft', batch, { deadlineMs: callDeadlineMs });
+        this.#metrics.raftCalls.inc({ outcome: 'ok' });
+        this.#unlisted.hear(id, Number(answer.unlistedIncarnation));
+        replies.push(...raftFromWire(answer));
+      }
+      return replies;
     } catch (error) {
       this.#metrics.raftCalls.inc({ outcome: 'failed' });
       this.#log.debug({ peer: id, err: error }, 'Failed to deliver Raft messages');
       this.#waiting.delete(id);
       return [];
+    } finally {
+      this.#restoring.delete(id);
     }
   }
 

@@ -146,6 +146,8 @@ function bodyFromWire(body: WireBody): RaftBody {
     }
     case 'timeoutNow':
       return { kind: 'timeoutNow' };
+    case 'snapshotPart':
+      throw new ClusterFormatError('unexpected part of a Raft snapshot');
     case undefined:
       throw new ClusterFormatError('a raft message of a kind that this version does not know');
   }

@@ -12,7 +12,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file torchring/v1/raft.proto.
  */
 export const file_torchring_v1_raft: GenFile = /*@__PURE__*/
-  fileDesc("Chd0b3JjaHJpbmcvdjEvcmFmdC5wcm90bxIMdG9yY2hyaW5nLnYxIkkKCVJhZnRFbnRyeRINCgVpbmRleBgBIAEoBBIMCgR0ZXJtGAIgASgEEg8KB2NvbW1hbmQYAyABKAwSDgoGdm90ZXJzGAQgAygJIlwKD1JhZnRWb3RlUmVxdWVzdBIQCghwcmVfdm90ZRgBIAEoCBISCgpsYXN0X2luZGV4GAIgASgEEhEKCWxhc3RfdGVybRgDIAEoBBIQCgh0cmFuc2ZlchgEIAEoCCI1ChBSYWZ0Vm90ZVJlc3BvbnNlEhAKCHByZV92b3RlGAEgASgIEg8KB2dyYW50ZWQYAiABKAgiewoKUmFmdEFwcGVuZBIWCg5wcmV2aW91c19pbmRleBgBIAEoBBIVCg1wcmV2aW91c190ZXJtGAIgASgEEhQKDGNvbW1pdF9pbmRleBgDIAEoBBIoCgdlbnRyaWVzGAQgAygLMhcudG9yY2hyaW5nLnYxLlJhZnRFbnRyeSI7ChJSYWZ0QXBwZW5kUmVzcG9uc2USEAoIcmVqZWN0ZWQYASABKAgSEwoLbWF0Y2hfaW5kZXgYAiABKAQiVAoMUmFmdFNuYXBzaG90EhIKCmxhc3RfaW5kZXgYASABKAQSEQoJbGFzdF90ZXJtGAIgASgEEg0KBXN0YXRlGAMgASgMEg4KBnZvdGVycxgEIAMoCSIQCg5SYWZ0VGltZW91dE5vdyKMAwoLUmFmdE1lc3NhZ2USDAoEZnJvbRgBIAEoCRIKCgJ0bxgCIAEoCRIMCgR0ZXJtGAMgASgEEjUKDHZvdGVfcmVxdWVzdBgEIAEoCzIdLnRvcmNocmluZy52MS5SYWZ0Vm90ZVJlcXVlc3RIABI3Cg12b3RlX3Jlc3BvbnNlGAUgASgLMh4udG9yY2hyaW5nLnYxLlJhZnRWb3RlUmVzcG9uc2VIABIqCgZhcHBlbmQYBiABKAsyGC50b3JjaHJpbmcudjEuUmFmdEFwcGVuZEgAEjsKD2FwcGVuZF9yZXNwb25zZRgHIAEoCzIgLnRvcmNocmluZy52MS5SYWZ0QXBwZW5kUmVzcG9uc2VIABIuCghzbmFwc2hvdBgIIAEoCzIaLnRvcmNocmluZy52MS5SYWZ0U25hcHNob3RIABIzCgt0aW1lb3V0X25vdxgKIAEoCzIcLnRvcmNocmluZy52MS5SYWZ0VGltZW91dE5vd0gAEg8KB3NlbnRfbXMYCSABKARCBgoEYm9keSJuCglSYWZ0QmF0Y2gSEAoIZ3JvdXBfaWQYASABKAkSKwoIbWVzc2FnZXMYAiADKAsyGS50b3JjaHJpbmcudjEuUmFmdE1lc3NhZ2USHAoUdW5saXN0ZWRfaW5jYXJuYXRpb24YBCABKARKBAgDEAQiZAoRUmFmdEJhdGNoUmVzcG9uc2USKwoIbWVzc2FnZXMYASADKAsyGS50b3JjaHJpbmcudjEuUmFmdE1lc3NhZ2USHAoUdW5saXN0ZWRfaW5jYXJuYXRpb24YAyABKARKBAgCEAMiZAoRQm9vdHN0cmFwUHJvcG9zYWwSFAoMYm9vdHN0cmFwX2lkGAEgASgJEhMKC2Nvb3JkaW5hdG9yGAIgASgJEhQKDHBhcnRpY2lwYW50cxgDIAMoCRIOCgZ2b3RlcnMYBCADKAkiTAoQQm9vdHN0cmFwUHJvbWlzZRIUCgxib290c3RyYXBfaWQYASABKAkSEAoIcHJvbWlzZWQYAiABKAgSEAoIZ3JvdXBfaWQYAyABKAkiOwoQQm9vdHN0cmFwT3V0Y29tZRIUCgxib290c3RyYXBfaWQYASABKAkSEQoJY29tbWl0dGVkGAIgASgIIiYKDkJvb3RzdHJhcFF1ZXJ5EhQKDGJvb3RzdHJhcF9pZBgBIAEoCSL+AQoQQm9vdHN0cmFwTWVzc2FnZRIMCgRmcm9tGAEgASgJEgoKAnRvGAIgASgJEjMKCHByb3Bvc2FsGAMgASgLMh8udG9yY2hyaW5nLnYxLkJvb3RzdHJhcFByb3Bvc2FsSAASMQoHcHJvbWlzZRgEIAEoCzIeLnRvcmNocmluZy52MS5Cb290c3RyYXBQcm9taXNlSAASLQoFcXVlcnkYBSABKAsyHC50b3JjaHJpbmcudjEuQm9vdHN0cmFwUXVlcnlIABIxCgdvdXRjb21lGAYgASgLMh4udG9yY2hyaW5nLnYxLkJvb3RzdHJhcE91dGNvbWVIAEIGCgRib2R5IhMKEUJvb3RzdHJhcFJlc3BvbnNlIiEKDlByb3Bvc2VSZXF1ZXN0Eg8KB2NvbW1hbmQYASABKAwiywEKD1Byb3Bvc2VSZXNwb25zZRI0CgZzdGF0dXMYASABKA4yJC50b3JjaHJpbmcudjEuUHJvcG9zZVJlc3BvbnNlLlN0YXR1cxINCgVpbmRleBgCIAEoBBIOCgZsZWFkZXIYAyABKAkiYwoGU3RhdHVzEhYKElNUQVRVU19VTlNQRUNJRklFRBAAEhQKEFNUQVRVU19DT01NSVRURUQQARIVChFTVEFUVVNfTk9UX0xFQURFUhACEhQKEFNUQVRVU19VTkNFUlRBSU4QA2IGcHJvdG8z");
+  fileDesc("Chd0b3JjaHJpbmcvdjEvcmFmdC5wcm90bxIMdG9yY2hyaW5nLnYxIkkKCVJhZnRFbnRyeRINCgVpbmRleBgBIAEoBBIMCgR0ZXJtGAIgASgEEg8KB2NvbW1hbmQYAyABKAwSDgoGdm90ZXJzGAQgAygJIlwKD1JhZnRWb3RlUmVxdWVzdBIQCghwcmVfdm90ZRgBIAEoCBISCgpsYXN0X2luZGV4GAIgASgEEhEKCWxhc3RfdGVybRgDIAEoBBIQCgh0cmFuc2ZlchgEIAEoCCI1ChBSYWZ0Vm90ZVJlc3BvbnNlEhAKCHByZV92b3RlGAEgASgIEg8KB2dyYW50ZWQYAiABKAgiewoKUmFmdEFwcGVuZBIWCg5wcmV2aW91c19pbmRleBgBIAEoBBIVCg1wcmV2aW91c190ZXJtGAIgASgEEhQKDGNvbW1pdF9pbmRleBgDIAEoBBIoCgdlbnRyaWVzGAQgAygLMhcudG9yY2hyaW5nLnYxLlJhZnRFbnRyeSI7ChJSYWZ0QXBwZW5kUmVzcG9uc2USEAoIcmVqZWN0ZWQYASABKAgSEwoLbWF0Y2hfaW5kZXgYAiABKAQiVAoMUmFmdFNuYXBzaG90EhIKCmxhc3RfaW5kZXgYASABKAQSEQoJbGFzdF90ZXJtGAIgASgEEg0KBXN0YXRlGAMgASgMEg4KBnZvdGVycxgEIAMoCSJhChBSYWZ0U25hcHNob3RQYXJ0EhAKCHBvc2l0aW9uGAEgASgNEg0KBWNvdW50GAIgASgNEiwKCHNuYXBzaG90GAMgASgLMhoudG9yY2hyaW5nLnYxLlJhZnRTbmFwc2hvdCIQCg5SYWZ0VGltZW91dE5vdyLFAwoLUmFmdE1lc3NhZ2USDAoEZnJvbRgBIAEoCRIKCgJ0bxgCIAEoCRIMCgR0ZXJtGAMgASgEEjUKDHZvdGVfcmVxdWVzdBgEIAEoCzIdLnRvcmNocmluZy52MS5SYWZ0Vm90ZVJlcXVlc3RIABI3Cg12b3RlX3Jlc3BvbnNlGAUgASgLMh4udG9yY2hyaW5nLnYxLlJhZnRWb3RlUmVzcG9uc2VIABIqCgZhcHBlbmQYBiABKAsyGC50b3JjaHJpbmcudjEuUmFmdEFwcGVuZEgAEjsKD2FwcGVuZF9yZXNwb25zZRgHIAEoCzIgLnRvcmNocmluZy52MS5SYWZ0QXBwZW5kUmVzcG9uc2VIABIuCghzbmFwc2hvdBgIIAEoCzIaLnRvcmNocmluZy52MS5SYWZ0U25hcHNob3RIABIzCgt0aW1lb3V0X25vdxgKIAEoCzIcLnRvcmNocmluZy52MS5SYWZ0VGltZW91dE5vd0gAEjcKDXNuYXBzaG90X3BhcnQYDCABKAsyHi50b3JjaHJpbmcudjEuUmFmdFNuYXBzaG90UGFydEgAEg8KB3NlbnRfbXMYCSABKARCBgoEYm9keSJuCglSYWZ0QmF0Y2gSEAoIZ3JvdXBfaWQYASABKAkSKwoIbWVzc2FnZXMYAiADKAsyGS50b3JjaHJpbmcudjEuUmFmdE1lc3NhZ2USHAoUdW5saXN0ZWRfaW5jYXJuYXRpb24YBCABKARKBAgDEAQiZAoRUmFmdEJhdGNoUmVzcG9uc2USKwoIbWVzc2FnZXMYASADKAsyGS50b3JjaHJpbmcudjEuUmFmdE1lc3NhZ2USHAoUdW5saXN0ZWRfaW5jYXJuYXRpb24YAyABKARKBAgCEAMiZAoRQm9vdHN0cmFwUHJvcG9zYWwSFAoMYm9vdHN0cmFwX2lkGAEgASgJEhMKC2Nvb3JkaW5hdG9yGAIgASgJEhQKDHBhcnRpY2lwYW50cxgDIAMoCRIOCgZ2b3RlcnMYBCADKAkiTAoQQm9vdHN0cmFwUHJvbWlzZRIUCgxib290c3RyYXBfaWQYASABKAkSEAoIcHJvbWlzZWQYAiABKAgSEAoIZ3JvdXBfaWQYAyABKAkiOwoQQm9vdHN0cmFwT3V0Y29tZRIUCgxib290c3RyYXBfaWQYASABKAkSEQoJY29tbWl0dGVkGAIgASgIIiYKDkJvb3RzdHJhcFF1ZXJ5EhQKDGJvb3RzdHJhcF9pZBgBIAEoCSL+AQoQQm9vdHN0cmFwTWVzc2FnZRIMCgRmcm9tGAEgASgJEgoKAnRvGAIgASgJEjMKCHByb3Bvc2FsGAMgASgLMh8udG9yY2hyaW5nLnYxLkJvb3RzdHJhcFByb3Bvc2FsSAASMQoHcHJvbWlzZRgEIAEoCzIeLnRvcmNocmluZy52MS5Cb290c3RyYXBQcm9taXNlSAASLQoFcXVlcnkYBSABKAsyHC50b3JjaHJpbmcudjEuQm9vdHN0cmFwUXVlcnlIABIxCgdvdXRjb21lGAYgASgLMh4udG9yY2hyaW5nLnYxLkJvb3RzdHJhcE91dGNvbWVIAEIGCgRib2R5IhMKEUJvb3RzdHJhcFJlc3BvbnNlIiEKDlByb3Bvc2VSZXF1ZXN0Eg8KB2NvbW1hbmQYASABKAwiywEKD1Byb3Bvc2VSZXNwb25zZRI0CgZzdGF0dXMYASABKA4yJC50b3JjaHJpbmcudjEuUHJvcG9zZVJlc3BvbnNlLlN0YXR1cxINCgVpbmRleBgCIAEoBBIOCgZsZWFkZXIYAyABKAkiYwoGU3RhdHVzEhYKElNUQVRVU19VTlNQRUNJRklFRBAAEhQKEFNUQVRVU19DT01NSVRURUQQARIVChFTVEFUVVNfTk9UX0xFQURFUhACEhQKEFNUQVRVU19VTkNFUlRBSU4QA2IGcHJvdG8z");
 
 /**
  * @generated from message torchring.v1.RaftEntry
@@ -197,6 +197,39 @@ export const RaftSnapshotSchema: GenMessage<RaftSnapshot> = /*@__PURE__*/
   messageDesc(file_torchring_v1_raft, 5);
 
 /**
+ * From cluster version 0.4, a large snapshot is sent in parts.
+ *
+ * @generated from message torchring.v1.RaftSnapshotPart
+ */
+export type RaftSnapshotPart = Message<"torchring.v1.RaftSnapshotPart"> & {
+  /**
+   * From 0.
+   *
+   * @generated from field: uint32 position = 1;
+   */
+  position: number;
+
+  /**
+   * @generated from field: uint32 count = 2;
+   */
+  count: number;
+
+  /**
+   * With this part's slice of the state.
+   *
+   * @generated from field: torchring.v1.RaftSnapshot snapshot = 3;
+   */
+  snapshot?: RaftSnapshot | undefined;
+};
+
+/**
+ * Describes the message torchring.v1.RaftSnapshotPart.
+ * Use `create(RaftSnapshotPartSchema)` to create a new message.
+ */
+export const RaftSnapshotPartSchema: GenMessage<RaftSnapshotPart> = /*@__PURE__*/
+  messageDesc(file_torchring_v1_raft, 6);
+
+/**
  * The leader hands over to the receiver, which campaigns at once.
  *
  * @generated from message torchring.v1.RaftTimeoutNow
@@ -209,7 +242,7 @@ export type RaftTimeoutNow = Message<"torchring.v1.RaftTimeoutNow"> & {
  * Use `create(RaftTimeoutNowSchema)` to create a new message.
  */
 export const RaftTimeoutNowSchema: GenMessage<RaftTimeoutNow> = /*@__PURE__*/
-  messageDesc(file_torchring_v1_raft, 6);
+  messageDesc(file_torchring_v1_raft, 7);
 
 /**
  * @generated from message torchring.v1.RaftMessage
@@ -269,6 +302,12 @@ export type RaftMessage = Message<"torchring.v1.RaftMessage"> & {
      */
     value: RaftTimeoutNow;
     case: "timeoutNow";
+  } | {
+    /**
+     * @generated from field: torchring.v1.RaftSnapshotPart snapshot_part = 12;
+     */
+    value: RaftSnapshotPart;
+    case: "snapshotPart";
   } | { case: undefined; value?: undefined };
 
   /**
@@ -284,7 +323,7 @@ export type RaftMessage = Message<"torchring.v1.RaftMessage"> & {
  * Use `create(RaftMessageSchema)` to create a new message.
  */
 export const RaftMessageSchema: GenMessage<RaftMessage> = /*@__PURE__*/
-  messageDesc(file_torchring_v1_raft, 7);
+  messageDesc(file_torchring_v1_raft, 8);
 
 /**
  * @generated from message torchring.v1.RaftBatch
@@ -314,7 +353,7 @@ export type RaftBatch = Message<"torchring.v1.RaftBatch"> & {
  * Use `create(RaftBatchSchema)` to create a new message.
  */
 export const RaftBatchSchema: GenMessage<RaftBatch> = /*@__PURE__*/
-  messageDesc(file_torchring_v1_raft, 8);
+  messageDesc(file_torchring_v1_raft, 9);
 
 /**
  * What the receiver has to say back at once: most answers need no call of their own.
@@ -340,7 +379,7 @@ export type RaftBatchResponse = Message<"torchring.v1.RaftBatchResponse"> & {
  * Use `create(RaftBatchResponseSchema)` to create a new message.
  */
 export const RaftBatchResponseSchema: GenMessage<RaftBatchResponse> = /*@__PURE__*/
-  messageDesc(file_torchring_v1_raft, 9);
+  messageDesc(file_torchring_v1_raft, 10);
 
 /**
  * Bootstrap of a group: the coordinator asks every participant to promise itself, and commits last.
@@ -374,7 +413,7 @@ export type BootstrapProposal = Message<"torchring.v1.BootstrapProposal"> & {
  * Use `create(BootstrapProposalSchema)` to create a new message.
  */
 export const BootstrapProposalSchema: GenMessage<BootstrapProposal> = /*@__PURE__*/
-  messageDesc(file_torchring_v1_raft, 10);
+  messageDesc(file_torchring_v1_raft, 11);
 
 /**
  * @generated from message torchring.v1.BootstrapPromise
@@ -405,7 +444,7 @@ export type BootstrapPromise = Message<"torchring.v1.BootstrapPromise"> & {
  * Use `create(BootstrapPromiseSchema)` to create a new message.
  */
 export const BootstrapPromiseSchema: GenMessage<BootstrapPromise> = /*@__PURE__*/
-  messageDesc(file_torchring_v1_raft, 11);
+  messageDesc(file_torchring_v1_raft, 12);
 
 /**
  * @generated from message torchring.v1.BootstrapOutcome
@@ -429,7 +468,7 @@ export type BootstrapOutcome = Message<"torchring.v1.BootstrapOutcome"> & {
  * Use `create(BootstrapOutcomeSchema)` to create a new message.
  */
 export const BootstrapOutcomeSchema: GenMessage<BootstrapOutcome> = /*@__PURE__*/
-  messageDesc(file_torchring_v1_raft, 12);
+  messageDesc(file_torchring_v1_raft, 13);
 
 /**
  * @generated from message torchring.v1.BootstrapQuery
@@ -446,7 +485,7 @@ export type BootstrapQuery = Message<"torchring.v1.BootstrapQuery"> & {
  * Use `create(BootstrapQuerySchema)` to create a new message.
  */
 export const BootstrapQuerySchema: GenMessage<BootstrapQuery> = /*@__PURE__*/
-  messageDesc(file_torchring_v1_raft, 13);
+  messageDesc(file_torchring_v1_raft, 14);
 
 /**
  * @generated from message torchring.v1.BootstrapMessage
@@ -497,7 +536,7 @@ export type BootstrapMessage = Message<"torchring.v1.BootstrapMessage"> & {
  * Use `create(BootstrapMessageSchema)` to create a new message.
  */
 export const BootstrapMessageSchema: GenMessage<BootstrapMessage> = /*@__PURE__*/
-  messageDesc(file_torchring_v1_raft, 14);
+  messageDesc(file_torchring_v1_raft, 15);
 
 /**
  * @generated from message torchring.v1.BootstrapResponse
@@ -510,7 +549,7 @@ export type BootstrapResponse = Message<"torchring.v1.BootstrapResponse"> & {
  * Use `create(BootstrapResponseSchema)` to create a new message.
  */
 export const BootstrapResponseSchema: GenMessage<BootstrapResponse> = /*@__PURE__*/
-  messageDesc(file_torchring_v1_raft, 15);
+  messageDesc(file_torchring_v1_raft, 16);
 
 /**
  * @generated from message torchring.v1.ProposeRequest
@@ -530,7 +569,7 @@ export type ProposeRequest = Message<"torchring.v1.ProposeRequest"> & {
  * Use `create(ProposeRequestSchema)` to create a new message.
  */
 export const ProposeRequestSchema: GenMessage<ProposeRequest> = /*@__PURE__*/
-  messageDesc(file_torchring_v1_raft, 16);
+  messageDesc(file_torchring_v1_raft, 17);
 
 /**
  * @generated from message torchring.v1.ProposeResponse
@@ -557,7 +596,7 @@ export type ProposeResponse = Message<"torchring.v1.ProposeResponse"> & {
  * Use `create(ProposeResponseSchema)` to create a new message.
  */
 export const ProposeResponseSchema: GenMessage<ProposeResponse> = /*@__PURE__*/
-  messageDesc(file_torchring_v1_raft, 17);
+  messageDesc(file_torchring_v1_raft, 18);
 
 /**
  * @generated from enum torchring.v1.ProposeResponse.Status
@@ -599,5 +638,5 @@ export type ProposeResponse_Status = (typeof ProposeResponse_Status)[keyof typeo
  * Describes the enum torchring.v1.ProposeResponse.Status.
  */
 export const ProposeResponse_StatusSchema: GenEnum<ProposeResponse_Status> = /*@__PURE__*/
-  enumDesc(file_torchring_v1_raft, 17, 0);
+  enumDesc(file_torchring_v1_raft, 18, 0);
 
