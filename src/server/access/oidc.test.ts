@@ -77,6 +77,9 @@ test('an unverified address gives no role', async (context) => {
     assert.match(await bearer(), /^403 .* has not verified the email of user kim/);
     assert.match(await (await begin()).finish(), /^403 .* has not verified/);
   }
+  provider.idClaims = { email };
+  provider.userInfo = { email, email_verified: false };
+  assert.match(await (await begin()).finish(), /^403 .* has not verified/);
 });
 
 test("Keycloak's realm roles are found, also if only the access token has them", async (context) => {
@@ -116,6 +119,10 @@ test('a withdrawn key stops working after ten minutes, and a reused key ID is pi
   time.elapsedMs += 601_000;
   assert.match(await bearer(old), /^401/);
   provider.rotate('first');
+  provider.failing = /keys/;
+  time.elapsedMs += 5_000;
+  assert.match(await bearer(), /^503/);
+  provider.failing = /^$/;
   time.elapsedMs += 5_000;
   assert.equal(await bearer(), '200 data');
 });

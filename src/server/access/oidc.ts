@@ -94,7 +94,10 @@ export class OidcProvider {
     const idToken = tokens.claims() as client.IDToken;
     const hasGroups = (claims: Claims): boolean => claimAt(claims, groupsClaim) !== undefined;
     // Some providers put only the subject into the ID token.
-    const needsMore = !hasGroups(idToken) && config.serverMetadata().userinfo_endpoint !== undefined;
+    // Others include the address, but say only in the user info whether it is verified.
+    const lacksProof = groupsClaim === 'email' && idToken['email_verified'] === undefined;
+    const needsMore =
+      (!hasGroups(idToken) || lacksProof) && config.serverMetadata().userinfo_endpoint !== undefined;
     const more = needsMore ? await client.fetchUserInfo(config, tokens.access_token, idToken.sub) : {};
     const claims = { ...more, ...idToken };
     if (hasGroups(claims)) return claims;

@@ -26,7 +26,7 @@ export class SigningKeys {
     this.#clock = clock;
   }
 
-  /** Rejects with Denial if the token's key is not known. */
+  /** Rejects with Denial if the token's key is not known, or may have changed during an outage. */
   async haveSigned(token: string): Promise<boolean> {
     if (this.#clock.monotonicMs() - this.#fetchedAtMs > refreshIntervalMs) {
       const refreshed = this.refresh();
@@ -37,7 +37,8 @@ export class SigningKeys {
     // Also after a wrong signature, since some providers reuse a key ID.
     await this.refresh();
     const result = await this.#check(token);
-    if (result !== 'unknown key') return result === 'valid';
+    if (result === 'valid') return true;
+    if (result === 'invalid' && this.#failure === undefined) return false;
     throw new Denial(
       503,
       this.#failure === undefined

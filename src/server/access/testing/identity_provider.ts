@@ -14,6 +14,7 @@ export class IdentityProvider {
   keyRequests = 0;
   idClaims: object = { groups: ['sre'] };
   accessClaims: object = {};
+  userInfo: object = {};
   #keys = generateKeyPair('RS256');
   #kid = 'first';
 
@@ -48,6 +49,7 @@ export class IdentityProvider {
       this.keyRequests++;
       return { keys: [{ ...(await exportJWK((await this.#keys).publicKey)), kid: this.#kid }] };
     }
+    if (path === '/userinfo') return { sub: 'kim', ...this.userInfo };
     if (path === '/token') {
       // Tests use the nonce as the authorization code.
       const id_token = await this.sign({ ...this.idClaims, nonce: form.get('code') });
@@ -57,6 +59,7 @@ export class IdentityProvider {
       issuer,
       authorization_endpoint: `${issuer}/authorize`,
       token_endpoint: `${issuer}/token`,
+      userinfo_endpoint: `${issuer}/userinfo`,
       jwks_uri: `${issuer}/keys`,
       scopes_supported: ['openid', 'email', 'groups'],
     };
