@@ -1,6 +1,6 @@
 export { ClockMonitor, type ClockReading } from './clocks/clock_monitor.ts';
 export type { ClusterDeps, ClusterNode } from './cluster_node.ts';
-export { holderOfEntry, spaceLimits } from './control/bounded_space.ts';
+export { holderOfEntry, spaceLimits, spaceLimitsAt } from './control/bounded_space.ts';
 export { type ClusterVersion, clusterVersions, memberHasVersion } from './control/cluster_version.ts';
 export type { ControlCommand, EntrySpace, EntryUpdate, KeyedEntry, ShardFence } from './control/commands.ts';
 export { deletionKey, deletionNumber, lastDeletionNumber } from './control/deletion_entries.ts';

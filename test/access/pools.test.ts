@@ -119,6 +119,7 @@ async function checkDataSource(node: TestNode): Promise<void> {
   );
   assert.deepEqual(await postJson(node, silences, eu, { ...stored, comment: 'edited' }), created);
   assert.equal((await postJson(node, silences, eu, silence({ tenant: 'us' }))).status, 403);
+  assert.equal((await postJson(node, silences, eu, silence({ pod: '' }))).status, 400);
 
   const large = await postJson(node, silences, eu, silence({ a: 'b' }, { comment: 'x'.repeat(1 << 20) }));
   assert.match(`${large.status} ${large.text}`, /^400 .*silence exceeded maximum size/);

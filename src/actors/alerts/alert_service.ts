@@ -137,8 +137,8 @@ export class AlertService {
     this.#handoff = new LeaderHandoff({
       hasLeader: () => !this.#isStopped && deps.cluster.leader() !== undefined,
       sendOutcome: (outcome) => this.#tellNotifier((replyTo) => ({ type: 'told', outcome, replyTo })),
-      sendAlerts: (alerts) =>
-        this.#tellNotifier((replyTo) => ({ type: 'alerts', alerts, isHandoff: true, replyTo })),
+      sendAlerts: (alerts, holder) =>
+        this.#tellNotifier((replyTo) => ({ type: 'alerts', alerts, holder, isHandoff: true, replyTo })),
       clock: deps.clock,
       log: deps.log,
     });

@@ -26,7 +26,7 @@ const callersMax = 5_000;
 
 export class CallerUsage {
   readonly #clock: Pick<Clock, 'monotonicMs'>;
-  readonly #callers = new Map<string, { scope: Caller['scope']; buckets: Bucket[] }>();
+  readonly #callers = new Map<string, { name: string; scope: Caller['scope']; buckets: Bucket[] }>();
   readonly #holders = new FairPool<string>();
 
   constructor(clock: Pick<Clock, 'monotonicMs'>) {
@@ -38,7 +38,8 @@ export class CallerUsage {
     { samples = 0, queries = 0, querySeconds = 0 }: Partial<Counts>,
   ): void {
     const nowMs = this.#clock.monotonicMs();
-    const buckets = this.#recent(caller, nowMs);
+    const key = JSON.stringify([caller, scope]);
+    const buckets = this.#recent(key, nowMs);
     const last = buckets.at(-1);
     if (last === undefined || nowMs - last.startMs >= bucketMs)
       buckets.push({ startMs: nowMs, samples, queries, querySeconds });
@@ -47,15 +48,15 @@ export class CallerUsage {
       last.queries += queries;
       last.querySeconds += querySeconds;
     }
-    this.#callers.set(caller, { scope, buckets });
-    this.#holders.set(caller, holder);
+    this.#callers.set(key, { name: caller, scope, buckets });
+    this.#holders.set(key, holder);
     for (const evicted of this.#holders.evictTo(callersMax)) this.#callers.delete(evicted);
   }
 
   report(): CallerUse[] {
     const nowMs = this.#clock.monotonicMs();
-    return [...this.#callers].flatMap(([name, { scope }]) => {
-      const buckets = this.#recent(name, nowMs);
+    return [...this.#callers].flatMap(([key, { name, scope }]) => {
+      const buckets = this.#recent(key, nowMs);
       if (buckets[0] === undefined) return [];
       const total = (count: keyof Counts): number => buckets.reduce((sum, bucket) => sum + bucket[count], 0);
       const seconds = Math.max(bucketMs, nowMs - buckets[0].startMs) / 1000;
@@ -69,7 +70,7 @@ export class CallerUsage {
     });
   }
 
-  #recent(caller: string, nowMs: number): Bucket[] {
-    return this.#callers.get(caller)?.buckets.filter(({ startMs }) => nowMs - startMs < windowMs) ?? [];
+  #recent(key: string, nowMs: number): Bucket[] {
+    return this.#callers.get(key)?.buckets.filter(({ startMs }) => nowMs - startMs < windowMs) ?? [];
   }
 }

@@ -85,7 +85,7 @@ export class QueryService {
         spec: within(traced, left),
         replyTo,
       });
-      return this.cancelable.track(spec.expr, turn.caller ?? '', signal, (either) =>
+      return this.cancelable.track(spec.expr, turn, signal, (either) =>
         this.#run(spec.limits.timeoutMs, either, turn, ask, worker),
       );
     });
@@ -97,7 +97,7 @@ export class QueryService {
       (id, { isTableOld }) =>
       (replyTo) => ({ type: 'lookup', id, spec: { ...spec, isTableOld }, replyTo });
     const text = `${spec.what}(${[spec.label, spec.selectors].flat().filter(Boolean).join(', ')})`;
-    return this.cancelable.track(text, caller ?? '', signal, (either) =>
+    return this.cancelable.track(text, turn, signal, (either) =>
       this.#run(lookupTimeoutMs, either, turn, ask),
     );
   }

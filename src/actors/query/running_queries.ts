@@ -1,6 +1,7 @@
 /** The API's queries that are running or queued on this node, which an admin can cancel. */
 import { randomUUID } from 'node:crypto';
 import { type Clock, CodedError } from '../../lib/base/index.ts';
+import type { Caller } from './caller_usage.ts';
 import { shortened } from './query_activity.ts';
 
 export interface RunningQuery {
@@ -8,6 +9,7 @@ export interface RunningQuery {
   readonly query: string;
   /** The user or tenant, or empty. */
   readonly user: string;
+  readonly scope: Caller['scope'];
   readonly node: string;
   readonly elapsedSeconds: number;
 }
@@ -16,7 +18,7 @@ export class RunningQueries {
   readonly #clock: Pick<Clock, 'monotonicMs'>;
   readonly #queries = new Map<
     string,
-    { query: string; user: string; startedMs: number; abort: AbortController }
+    { query: string; user: string; scope: Caller['scope']; startedMs: number; abort: AbortController }
   >();
 
   constructor(clock: Pick<Clock, 'monotonicMs'>) {
@@ -26,7 +28,7 @@ export class RunningQueries {
   /** `run` gets a signal that both the client and `cancel` abort. */
   async track<R>(
     query: string,
-    user: string,
+    { caller: user = '', scope }: Caller,
     client: AbortSignal,
     run: (signal: AbortSignal) => Promise<R>,
   ): Promise<R> {
@@ -34,7 +36,7 @@ export class RunningQueries {
     const [id, abort] = [randomUUID(), new AbortController()];
     const onAbort = (): void => abort.abort(client.reason);
     client.addEventListener('abort', onAbort);
-    this.#queries.set(id, { query, user, abort, startedMs: this.#clock.monotonicMs() });
+    this.#queries.set(id, { query, user, scope, abort, startedMs: this.#clock.monotonicMs() });
     try {
       return await run(abort.signal);
     } catch (error) {
@@ -54,10 +56,11 @@ export class RunningQueries {
 
   list(node: string): RunningQuery[] {
     const nowMs = this.#clock.monotonicMs();
-    return Array.from(this.#queries, ([id, { query, user, startedMs }]) => ({
+    return Array.from(this.#queries, ([id, { query, user, scope, startedMs }]) => ({
       id,
       query: shortened(query),
       user,
+      scope,
       node,
       elapsedSeconds: (nowMs - startedMs) / 1000,
     }));

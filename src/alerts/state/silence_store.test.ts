@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { clusterVersions } from '../../cluster/index.ts';
 import { ControlState } from '../../cluster/testing/control_state.ts';
 import { VirtualClock } from '../../lib/runtime/testing/index.ts';
 import { SilenceStore } from './silence_store.ts';
@@ -17,6 +18,7 @@ function world(countMax: number) {
         entries: () => Array.from(state.entries(space), counted),
         changesSince: (mark) => state.changesSince(space, mark),
       }),
+      hasVersion: () => true,
       propose: async (command) => void state.apply(await command),
     },
     clock,
@@ -54,8 +56,8 @@ test('concurrent silences stop at the limit, and free it when their retention en
 
 test("one user's large silences leave room for another's", async () => {
   const { put } = world(0);
-  const large = 'x'.repeat(900_000);
-  for (let i = 0; i < 9; i++) await put('shop', large);
+  const large = 'x'.repeat(1_040_000);
+  for (let i = 0; i < 64; i++) await put('shop', large);
   await assert.rejects(put('shop', large), /exceeded maximum size of all silences/);
   await put('root', large);
 });
@@ -67,4 +69,15 @@ test('an installed snapshot replaces the silences', async () => {
   await other.put('root');
   own.state.restore(other.state.snapshot());
   assert.deepEqual(own.store.all(), other.store.all());
+});
+
+test('the Raft state holds more than 50,000 silences only from cluster version 0.4, also after a snapshot', () => {
+  const [state, restored] = [new ControlState(), new ControlState()];
+  const put = (key: string) =>
+    state.apply({ kind: 'setSilence', entry: { key, payload: new Uint8Array(), expiresAtMs: 1 } });
+  for (let i = 0; i < 50_005; i++) put(`${i}`);
+  state.apply({ kind: 'raiseVersion', version: clusterVersions['0.4'] });
+  put('reserve');
+  restored.restore(state.snapshot());
+  assert.equal([...restored.entries('silence')].length, 50_001);
 });

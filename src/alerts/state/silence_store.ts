@@ -1,6 +1,6 @@
 /** Silences in the Raft state: read on any node, changed by a proposal. */
 import { randomUUID } from 'node:crypto';
-import { type ClusterNode, type KeyedEntry, spaceLimits } from '../../cluster/index.ts';
+import { type ClusterNode, type KeyedEntry, spaceLimitsAt } from '../../cluster/index.ts';
 import { type Clock, CodedError, FairPool, type OnRefusal } from '../../lib/base/index.ts';
 import {
   BadSilenceError,
@@ -20,9 +20,10 @@ const formatVersion = 1;
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
-/** A Raft command holds 1 MiB. */
-const entryBytesMax = 1_000_000;
-const totalBytes = { limit: 8 * 1024 * 1024 };
+/** A Raft command holds 1 MiB, including the key and its own fields. */
+const entryBytesMax = 1024 * 1024 - 128;
+const silencesMax = 50_000;
+const totalBytes = { limit: 64 * 1024 * 1024 };
 
 function decode({ key, payload }: KeyedEntry): Silence {
   const { version, silence } = JSON.parse(decoder.decode(payload)) as { version: number; silence: Silence };
@@ -31,7 +32,7 @@ function decode({ key, payload }: KeyedEntry): Silence {
 }
 
 export class SilenceStore {
-  readonly #cluster: Pick<ClusterNode, 'keyed' | 'propose'>;
+  readonly #cluster: Pick<ClusterNode, 'keyed' | 'propose' | 'hasVersion'>;
   readonly #clock: Clock;
   readonly #limits: SilenceLimits;
   readonly #onRefusal: OnRefusal | undefined;
@@ -43,7 +44,7 @@ export class SilenceStore {
   #mark: object | undefined;
 
   constructor(
-    cluster: Pick<ClusterNode, 'keyed' | 'propose'>,
+    cluster: Pick<ClusterNode, 'keyed' | 'propose' | 'hasVersion'>,
     clock: Clock,
     limits: SilenceLimits = defaultSilenceLimits,
     onRefusal?: OnRefusal,
@@ -142,8 +143,8 @@ export class SilenceStore {
   }
 
   #refusalOf({ key, payload }: KeyedEntry, holder: string): string | undefined {
-    const ceiling = spaceLimits.silence.entries;
-    const limit = Math.min(this.#limits.countMax || ceiling, ceiling);
+    const ceiling = spaceLimitsAt(this.#cluster.hasVersion('0.4')).silence.entries;
+    const limit = Math.min(this.#limits.countMax || silencesMax, silencesMax);
     if (!this.#count.admits({ limit, ceiling }, key, holder))
       return `exceeded maximum number of silences: ${this.#count.used} (limit: ${limit})`;
     if (this.#bytes.admits(totalBytes, key, holder, payload.length)) return undefined;

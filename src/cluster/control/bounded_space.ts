@@ -5,25 +5,31 @@ import type { EntrySpace, KeyedEntry } from './commands.ts';
 
 const mebibyte = 1024 * 1024;
 
-/**
- * Eviction is part of the replicated state machine, so a released limit never changes. All spaces together must fit
- * into a snapshot message of 64 MiB.
- */
+/** Eviction is part of the replicated state machine, so a limit changes only with the cluster version. */
 export const spaceLimits: Readonly<Record<EntrySpace, { entries: number; bytes?: number }>> = {
   notification: { entries: 50_000 },
-  silence: { entries: 50_000 },
+  silence: { entries: 62_500 },
   deletion: { entries: 50_000 },
   feature: { entries: 1_000, bytes: mebibyte },
   alert: { entries: 200_000, bytes: 20 * mebibyte },
   rule: { entries: 200_000, bytes: 16 * mebibyte },
   history: { entries: 10_000, bytes: 6 * mebibyte },
   // Never evicted: the leader refuses a push that would exceed these.
-  push: { entries: 30_000, bytes: 12 * mebibyte },
+  push: { entries: 37_500, bytes: 17 * mebibyte },
   pushState: { entries: 100, bytes: 65_536 },
   policy: { entries: 10_000, bytes: mebibyte },
   session: { entries: 5_000, bytes: mebibyte },
   audit: { entries: 10_000, bytes: 2 * mebibyte },
 };
+
+/** Before cluster version 0.4, these spaces have no room for a reserve. Log entries of that time are replayed with these limits. */
+const earlierLimits: typeof spaceLimits = {
+  ...spaceLimits,
+  silence: { entries: 50_000 },
+  push: { entries: 30_000, bytes: 12 * mebibyte },
+};
+
+export const spaceLimitsAt = (isFair: boolean): typeof spaceLimits => (isFair ? spaceLimits : earlierLimits);
 
 const sizeOf = ({ key, payload }: KeyedEntry): number => key.length + payload.length;
 
@@ -93,9 +99,9 @@ export class BoundedSpace {
     return { keys, mark: this.#changed };
   }
 
-  /** `isFair`: evict from the largest holder, as all members do from cluster version 0.4. */
+  /** `isFair`: allow for reserves and evict from the largest holder, as all members do from cluster version 0.4. */
   put(entry: KeyedEntry, isFair = false): void {
-    const { entries, bytes = Number.POSITIVE_INFINITY } = this.#limits;
+    const { entries, bytes = Number.POSITIVE_INFINITY } = spaceLimitsAt(isFair)[this.#space];
     this.delete(entry.key);
     while (this.size >= entries || this.#bytes + sizeOf(entry) > bytes) {
       const evicted =

@@ -274,7 +274,8 @@ export class ControlState {
     const entries = this.#spaces[space];
     const count = reader.varint();
     if (count > spaceLimits[space].entries) throw new Error(`${count} entries`);
-    for (let i = 0; i < count; i++) entries.put(readKeyed(reader));
+    // The cluster version is read last. The entries of any version fit the newest limits.
+    for (let i = 0; i < count; i++) entries.put(readKeyed(reader), true);
   }
 
   #readLaterSpaces(reader: ByteReader, version: number): void {

@@ -9,7 +9,7 @@ import {
   ProposalError,
   proposalErrorCodes,
 } from '../../cluster/index.ts';
-import { type Clock, FairPool, type Logger } from '../../lib/base/index.ts';
+import { type Clock, FairPool, type Logger, type OnRefusal } from '../../lib/base/index.ts';
 import { type Change, type Decision, decide, neverMs, removeGroups } from './changes.ts';
 import { decodeGroup } from './group.ts';
 import { GroupIndex } from './group_index.ts';
@@ -42,13 +42,15 @@ export class Committer {
   readonly #cluster: Cluster;
   readonly #clock: Clock;
   readonly #log: Logger;
+  readonly #onRefusal: OnRefusal | undefined;
   readonly #waiting: Waiting[] = [];
   readonly #holders = new FairPool<object>();
   #current: { readonly term: number; readonly index: GroupIndex } | undefined;
   #isRunning = false;
   #nextSweepMs = 0;
 
-  constructor(deps: { cluster: Cluster; clock: Clock; log: Logger }) {
+  constructor(deps: { cluster: Cluster; clock: Clock; log: Logger; onRefusal?: OnRefusal }) {
+    this.#onRefusal = deps.onRefusal;
     this.#cluster = deps.cluster;
     this.#clock = deps.clock;
     this.#log = deps.log;
@@ -57,8 +59,11 @@ export class Committer {
   /** The change is proposed in `term` or never, so that a delayed message cannot undo later changes. */
   async submit(change: Change, term: number): Promise<Outcome> {
     const [place, holder = ''] = [{}, 'holder' in change ? change.holder : ''];
-    if (!this.#leadsIn(term) || !this.#holders.take({ limit: waitingMax }, place, holder))
+    if (!this.#leadsIn(term)) return { kind: 'retry' };
+    if (!this.#holders.take({ limit: waitingMax }, place, holder)) {
+      this.#onRefusal?.('push_queue', holder);
       return { kind: 'retry' };
+    }
     const outcome = new Promise<Outcome>((resolve) => this.#waiting.push({ change, term, resolve }));
     if (!this.#isRunning) void this.#drain();
     return outcome.finally(() => this.#holders.delete(place));

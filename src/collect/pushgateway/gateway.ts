@@ -1,6 +1,6 @@
 /** The Pushgateway of one node: parses requests, forwards changes to the Raft leader and renders the local replica. */
 import type { IncomingHttpHeaders } from 'node:http';
-import { delay, errorText, Gate } from '../../lib/base/index.ts';
+import { delay, errorText, Gate, type OnRefusal } from '../../lib/base/index.ts';
 import { parseDuration } from '../../lib/model/index.ts';
 import { federateContentType, negotiateFederateFormat } from '../../remote/protocol/settings.ts';
 import type { Change } from './changes.ts';
@@ -19,7 +19,8 @@ import { newPace, runSteps, type Steps } from './steps.ts';
 import { validateFamilies } from './validate.ts';
 
 interface Deps extends ReplicaDeps {
-  readonly limits: PushLimits;
+  readonly limits: () => PushLimits;
+  readonly onRefusal: OnRefusal;
   readonly bodyBytesMax: number;
   readonly ttlMs: number;
   /** Calls `committer.submit` on that node, at most once. */
@@ -40,8 +41,14 @@ const commitDeadlineMs = 15_000;
 const retryMs = 100;
 
 /** Parsing and rendering need much memory, so only two of each run at a time. */
-function limiter(waitingMax: number): <T>(run: () => Promise<T>, holder?: string) => Promise<T> {
-  const whenFull = (): Error => new PushError(503, 'too many concurrent requests, try again later');
+function limiter(
+  waitingMax: number,
+  onFull: (holder: string) => void,
+): <T>(run: () => Promise<T>, holder?: string) => Promise<T> {
+  const whenFull = (holder: string): Error => {
+    onFull(holder);
+    return new PushError(503, 'too many concurrent requests, try again later');
+  };
   const gate = new Gate({ max: 2, waitingMax, whenFull });
   return async (run, holder) => {
     if (!gate.tryEnter(holder)) await gate.enter(new AbortController().signal, holder);
@@ -65,8 +72,8 @@ export class Gateway {
   readonly committer: Committer;
   readonly replica: Replica;
   readonly #deps: Deps;
-  readonly #parsing = limiter(4_096);
-  readonly #rendering = limiter(64);
+  readonly #parsing = limiter(4_096, (holder) => this.#deps.onRefusal('push_queue', holder));
+  readonly #rendering = limiter(64, (holder) => this.#deps.onRefusal('push_read_queue', holder));
 
   constructor(deps: Deps) {
     this.#deps = deps;
@@ -74,10 +81,12 @@ export class Gateway {
     this.replica = new Replica(deps);
   }
 
-  async push(request: PushRequest): Promise<void> {
+  async push(given: PushRequest): Promise<void> {
+    const limits = this.#deps.limits();
+    const request = limits.isFair === true ? given : { ...given, holder: undefined };
     const labels = parseGroupingKey(request.path);
     const ttlMs = request.ttl === undefined ? this.#deps.ttlMs : parseTtl(request.ttl);
-    const settings = { ttlMs, limits: this.#deps.limits, holder: request.holder };
+    const settings = { ttlMs, limits, holder: request.holder };
     try {
       const group = await this.#parsing(() => this.#parse(request, labels), request.holder);
       await this.#commit({ kind: request.isReplace ? 'replace' : 'merge', group, ...settings });
@@ -117,7 +126,7 @@ export class Gateway {
       kind: 'restore',
       group: encodeGroup(group).toString('base64'),
       expiresAtMs,
-      limits,
+      limits: limits(),
     });
     return 'added';
   }

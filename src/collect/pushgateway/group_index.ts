@@ -1,5 +1,5 @@
 /** The leader's index of all groups. It checks a push against the others in time proportional to the pushed group. */
-import { type KeyedEntry, spaceLimits } from '../../cluster/index.ts';
+import { type KeyedEntry, spaceLimitsAt } from '../../cluster/index.ts';
 import { FairPool, type PoolLimits } from '../../lib/base/index.ts';
 import { quoteGo } from '../../lib/model/index.ts';
 import { InconsistentPush, PushError } from './errors.ts';
@@ -17,6 +17,8 @@ import type { Steps } from './steps.ts';
 import { metricError } from './validate.ts';
 
 export interface PushLimits {
+  /** From cluster version 0.4: groups name their holder, and the Raft space has room for a reserve. */
+  readonly isFair?: boolean;
   readonly groups: number;
   readonly series: number;
 }
@@ -24,12 +26,19 @@ export interface PushLimits {
 const resources = ['groups', 'series', 'storedBytes', 'exposedBytes'] as const;
 type Usage = Record<(typeof resources)[number], number>;
 
-const poolLimits = ({ groups, series }: PushLimits): Record<keyof Usage, PoolLimits> => ({
-  groups: { limit: groups, ceiling: spaceLimits.push.entries },
-  series: { limit: series },
-  storedBytes: { limit: spaceLimits.push.bytes ?? 0, ceiling: spaceLimits.push.bytes ?? 0 },
-  exposedBytes: { limit: 64 * 1024 * 1024 },
-});
+/** 12 MiB of metrics, and room for the holders' names. */
+const storedBytesMax = 13 * 1024 * 1024;
+
+function poolLimits({ groups, series, isFair = false }: PushLimits): Record<keyof Usage, PoolLimits> {
+  const { entries, bytes = 0 } = spaceLimitsAt(isFair).push;
+  return {
+    groups: { limit: groups, ceiling: entries },
+    series: { limit: series },
+    storedBytes: { limit: Math.min(storedBytesMax, bytes), ceiling: bytes },
+    exposedBytes: { limit: 64 * 1024 * 1024 },
+  };
+}
+
 const limitNames: Record<keyof Usage, string> = {
   groups: 'groups (--pushgateway.max-groups)',
   series: 'series (--pushgateway.max-series)',

@@ -21,9 +21,19 @@ test('the first holder stops at the limit, and each further one leaves half of t
   assert.deepEqual(shares({ limit: 1 }, ['a', 'b', 'c']), [1, 1, 0]);
 });
 
-test('the reserve fits below a ceiling, all of which is usable without users', () => {
-  assert.deepEqual(shares({ limit: 100, ceiling: 100 }, ['a', 'b', '']), [80, 10, 10]);
-  assert.deepEqual(shares({ limit: 100, ceiling: 100 }, ['', 'a']), [100, 0]);
+test('a ceiling shortens the reserve, but not the limit', () => {
+  assert.deepEqual(shares({ limit: 100, ceiling: 110 }, ['a', 'b', 'c', 'd', 'e']), [100, 5, 3, 1, 1]);
+  assert.deepEqual(shares({ limit: 100, ceiling: 100 }, ['a', 'b']), [100, 0]);
+});
+
+test('the second largest holder is admitted although it holds more than the reserve', () => {
+  const pool = new FairPool<string>();
+  pool.set('x', 'shop', 70);
+  pool.set('y', 'root', 30);
+  assert.deepEqual(
+    ['shop', 'root'].map((holder) => pool.admits({ limit: 100 }, 'z', holder)),
+    [false, true],
+  );
 });
 
 test('an item over a lowered limit may be replaced, but not grow', () => {

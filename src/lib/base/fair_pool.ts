@@ -8,7 +8,7 @@ export interface PoolLimits {
   readonly limit: number;
   /** Room beyond the limit for the smaller holders; at most the limit, and by default a quarter of it. */
   readonly reserve?: number;
-  /** A total that must never be exceeded. Named holders get a lower limit if the reserve would not fit below it. */
+  /** A total that must never be exceeded, not even by the reserve. */
   readonly ceiling?: number;
 }
 
@@ -39,18 +39,21 @@ export class FairPool<K> {
 
   /**
    * Whether the item may be added, or grow to this size. Beyond the limit, a holder may have no more than is left of the
-   * reserve, so each leaves room for the next.
+   * reserve, so each leaves room for the next. The first half of the reserve is also open to all but the largest holder.
    */
   admits(limits: PoolLimits, key: K, holder: string, size = 1): boolean {
     const { ceiling = Number.POSITIVE_INFINITY } = limits;
-    const stated = Math.min(limits.limit, ceiling);
+    const limit = Math.min(limits.limit, ceiling);
     const growth = size - this.sizeOf(key);
-    const limit = Math.min(stated, Math.floor(ceiling * 0.8));
-    if (growth <= 0 || this.#used + growth <= (holder === '' ? stated : limit)) return true;
-    const { reserve = Math.ceil(limit / 4) } = limits;
-    const left = Math.min(reserve, Math.min(limit + reserve, ceiling) - this.#used);
+    if (growth <= 0 || this.#used + growth <= limit) return true;
+    const reserve = Math.min(limits.reserve ?? Math.ceil(limit / 4), ceiling - limit);
     const holding = this.#byHolder.get(holder);
-    return (holding?.size ?? 0) - (holding?.items.get(key)?.size ?? 0) + size <= left;
+    const held = (holding?.size ?? 0) - (holding?.items.get(key)?.size ?? 0) + size;
+    if (held <= Math.min(reserve, limit + reserve - this.#used)) return true;
+    return (
+      this.#used + growth <= limit + reserve / 2 &&
+      [...this.#byHolder.values()].some((other) => other.size > held)
+    );
   }
 
   /** Sets the item if it is admitted, and returns whether it was. */

@@ -4,11 +4,13 @@ import { FairPool } from './fair_pool.ts';
 export interface GateOptions {
   /** Maximum number of holders, beyond which only callers with few enter; 0 means no limit. */
   readonly max: number;
-  /** Beyond this many waiters, the callers with the most are refused. */
+  /** Per caller. Beyond `fullQueuesMax` times as many in all, the callers with the most are refused. */
   readonly waitingMax: number;
   /** Creates the error for a caller that finds the queue full. */
   readonly whenFull: (caller: string) => Error;
 }
+
+const fullQueuesMax = 10;
 
 export class Gate {
   readonly #options: GateOptions;
@@ -44,7 +46,10 @@ export class Gate {
     const { waitingMax, whenFull } = this.#options;
     const queue = this.#queues.get(caller) ?? new Set();
     const waiter = {};
-    if (!this.#waiting.take({ limit: waitingMax, reserve: waitingMax }, waiter, caller))
+    if (
+      queue.size >= waitingMax ||
+      !this.#waiting.take({ limit: waitingMax * fullQueuesMax }, waiter, caller)
+    )
       throw whenFull(caller);
     await new Promise<void>((resolve, reject) => {
       const dequeue = (): void => {

@@ -19,3 +19,11 @@ test('with 100 of one caller waiting, another caller enters at once, and a third
   assert.deepEqual(admitted, ['heavy', 'heavy', 'small', 'other', 'heavy']);
   assert.deepEqual([gate.inside, gate.size], [2, 101]);
 });
+
+test('ten callers can each fill a queue, and another can still wait', () => {
+  const gate = new Gate({ max: 1, waitingMax: 4, whenFull: () => new Error('full') });
+  for (const caller of 'yz') gate.tryEnter(caller);
+  for (const caller of `${'abcdefghij'.repeat(5)}k`)
+    gate.enter(new AbortController().signal, caller).catch(() => undefined);
+  assert.equal(gate.size - gate.inside, 41);
+});

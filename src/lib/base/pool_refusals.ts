@@ -15,6 +15,11 @@ const poolTexts = {
   alerts_per_name: 'alerts of one name (--alerts.per-alertname-limit)',
   alert_groups: 'alert groups',
   pushed_groups: 'pushed metrics (--pushgateway.max-groups, --pushgateway.max-series, or their total size)',
+  push_queue: 'queued pushes',
+  push_read_queue: 'queued reads of the Pushgateway',
+  password_queue: 'queued password checks',
+  metadata: 'metric metadata entries per shard',
+  live_notifications: 'subscribers to live notifications (--web.max-notifications-subscribers)',
 } as const;
 
 export type PoolName = keyof typeof poolTexts;
@@ -41,7 +46,7 @@ export function refusalReporter(deps: Deps): OnRefusal {
 function newReporter({ registry, clock, log }: Deps): OnRefusal {
   const counter = new Counter({
     name: 'torchring_pool_refusals_total',
-    help: 'Requests and alerts that were refused because a shared pool was full.',
+    help: 'Requests, alerts and metadata entries that were refused because a shared pool was full.',
     labelNames: ['pool'],
     registers: [registry],
   });

@@ -60,3 +60,11 @@ test('live notifications are server-sent events, and a listener over the limit g
   const event = (active: boolean): string => `data: ${JSON.stringify({ text: 'a', date, active })}\n\n`;
   assert.deepEqual(events, [event(true), event(false)]);
 });
+
+test("one user's listeners leave room for another's", () => {
+  const notifications = told();
+  assert.deepEqual(
+    ['shop', 'shop', 'bank'].map((user) => notifications.subscribe(() => undefined, user) !== undefined),
+    [true, false, true],
+  );
+});

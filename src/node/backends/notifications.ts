@@ -1,6 +1,6 @@
 /** The notices for the UI's banner: listed by the API, and streamed to a limited number of listeners. */
 
-import { Counter, Gauge, type Registry } from '../../lib/base/index.ts';
+import { Counter, FairPool, Gauge, type Registry } from '../../lib/base/index.ts';
 import type { LiveNotifications, Notification } from '../../server/api/index.ts';
 
 export const notificationTexts = {
@@ -12,7 +12,7 @@ export const notificationTexts = {
 
 export class Notifications implements LiveNotifications {
   readonly #active = new Map<string, Notification>();
-  readonly #listeners = new Set<(notification: Notification) => void>();
+  readonly #listeners = new FairPool<(notification: Notification) => void>();
   readonly #listenersMax: number;
   readonly #nowMs: () => number;
   readonly #listenersCount: Gauge;
@@ -53,19 +53,18 @@ export class Notifications implements LiveNotifications {
   }
 
   /** Sends the active notifications, then every change, until the returned function is called. */
-  subscribe(listener: (notification: Notification) => void): (() => void) | undefined {
-    if (this.#listeners.size >= this.#listenersMax) return undefined;
-    this.#listeners.add(listener);
-    this.#listenersCount.set(this.#listeners.size);
+  subscribe(listener: (notification: Notification) => void, holder = ''): (() => void) | undefined {
+    if (!this.#listeners.take({ limit: this.#listenersMax }, listener, holder)) return undefined;
+    this.#listenersCount.set(this.#listeners.used);
     for (const notification of this.#active.values()) listener(notification);
     return () => {
       this.#listeners.delete(listener);
-      this.#listenersCount.set(this.#listeners.size);
+      this.#listenersCount.set(this.#listeners.used);
     };
   }
 
   #tell(notification: Notification): void {
-    for (const listener of this.#listeners) {
+    for (const listener of this.#listeners.keys()) {
       this.#sent.inc();
       listener(notification);
     }

@@ -49,9 +49,10 @@ export function usageBackend(node: { readonly services: () => Services | undefin
 
 /** A restricted reader sees their own queries, and the users whose series are all in their scope. */
 function callersFor({ scope, caller }: Permit, reports: readonly CallersReport[]): object {
-  const visible = reports
-    .flatMap(({ users }) => users)
-    .filter((use) => scope === undefined || (use.scope !== undefined && isSubscope(use.scope, scope)));
+  // A name alone proves nothing: users of an OpenID Connect provider may be able to choose theirs.
+  const isInScope = (use: Pick<CallerUse, 'scope'>): boolean =>
+    scope === undefined || (use.scope !== undefined && isSubscope(use.scope, scope));
+  const visible = reports.flatMap(({ users }) => users).filter(isInScope);
   const users = Array.from(
     Map.groupBy(visible, ({ name }) => name),
     ([name, uses]) => {
@@ -70,6 +71,8 @@ function callersFor({ scope, caller }: Permit, reports: readonly CallersReport[]
     running: reports
       .flatMap(({ running }) => running)
       .filter(({ user }) => scope === undefined || user === caller)
+      .filter(isInScope)
+      .map(({ scope: _, ...query }) => query)
       .sort((a, b) => b.elapsedSeconds - a.elapsedSeconds),
   };
 }

@@ -81,7 +81,7 @@ export const webFlags: FlagsOf<WebFlags> = {
   webMaxConnections: {
     name: 'web.max-connections',
     group: 'Web',
-    help: 'Concurrent requests per listen address, beyond which the clients with the most are refused.',
+    help: 'Connections with a request in progress per listen address, beyond which the clients with the most are refused.',
     value: 'n',
     initial: 512,
     parse: wholeNumber(1, 1_000_000),

@@ -37,6 +37,7 @@ export class HttpServer {
     this.#control = control;
     this.#context = context;
     this.#web = web;
+    web.passwords.onRefusal = refusalReporter(context);
     this.#backends = backends;
     this.dashboards = new DashboardCatalog(context.flags.webDashboardsPath, context.log);
   }
@@ -120,6 +121,7 @@ export class HttpServer {
       pendingSync: this.#backends.pendingSync,
       isLifecycleEnabled: flags.webEnableLifecycle,
       isAdminEnabled: flags.webEnableAdminApi,
+      hasAccessControl: flags.webAccessFile !== '',
       isAgent: flags.isAgent,
       corsOrigin: AnchoredRegex.compile(flags.webCorsOrigin),
       ...(prefix === '' ? {} : { prefix }),

@@ -4,7 +4,7 @@
  */
 import { jsonMessages } from '../../actors/index.ts';
 import type { Change, Gateway, Outcome } from '../../collect/pushgateway/index.ts';
-import { CodedError } from '../../lib/base/index.ts';
+import { CodedError, refusalReporter } from '../../lib/base/index.ts';
 import { encodeWriteBatch, type WriteBatch } from '../../lib/model/index.ts';
 import { type ActorRef, type ReplyTo, settle } from '../../lib/runtime/index.ts';
 import type { IngestOutcome } from '../../storage/ingest/index.ts';
@@ -70,7 +70,12 @@ async function createGateway(context: ClusterContext, config: Config, refOf: Ref
     cluster,
     clock,
     log,
-    limits: { groups: flags.pushgatewayGroupsMax, series: flags.pushgatewaySeriesMax },
+    onRefusal: refusalReporter(context),
+    limits: () => ({
+      groups: flags.pushgatewayGroupsMax,
+      series: flags.pushgatewaySeriesMax,
+      isFair: cluster.hasVersion('0.4'),
+    }),
     bodyBytesMax: flags.pushgatewayBodyBytesMax,
     ttlMs: flags.pushgatewayTtlMs,
     intervalMs: () => Math.min(intervalMsMax, config()?.global.scrapeIntervalMs ?? intervalMsMax),

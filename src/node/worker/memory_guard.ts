@@ -7,6 +7,7 @@ import {
   type Problem,
   Problems,
   type Registry,
+  refusalReporter,
 } from '../../lib/base/index.ts';
 import { SeriesQuotas, SeriesReserve } from '../../storage/tsdb/index.ts';
 import { MemoryPressure } from './memory_pressure.ts';
@@ -32,7 +33,7 @@ export function guardMemory(
   { memoryLimitBytes: limitBytes, layout }: MemorySettings,
   { clock, log, registry }: { readonly clock: Clock; readonly log: Logger; readonly registry: Registry },
 ): MemoryGuard {
-  const quotas = new SeriesQuotas(clock);
+  const quotas = new SeriesQuotas(clock, refusalReporter({ clock, log, registry }));
   reportRefusals(quotas, registry);
   if (limitBytes === undefined) return { hasRoom: () => true, quotas };
   const pressure = new MemoryPressure(limitBytes, clock);

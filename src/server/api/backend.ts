@@ -95,7 +95,7 @@ export interface LiveNotifications {
    * Sends the active notifications and every change until the returned function is called. Undefined when there are
    * too many listeners.
    */
-  subscribe(listener: (notification: Notification) => void): (() => void) | undefined;
+  subscribe(listener: (notification: Notification) => void, holder: string): (() => void) | undefined;
 }
 
 /** Each operation runs on all nodes, and rejects with CodedError `unavailable`, naming the nodes where it failed. */

@@ -1,4 +1,5 @@
-/** Limits the requests that a listener serves at a time. Probes are always served. */
+/** Limits a listener's connections that have a request in progress. Probes are always served. */
+import type { Http2ServerRequest } from 'node:http2';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { FairPool, type OnRefusal } from '../../lib/base/index.ts';
 import { permitOf } from './access.ts';
@@ -40,17 +41,27 @@ export function whenOver({ raw, request }: FastifyReply, release: () => void): v
 const kindOf = (url: string, role = ''): string =>
   /\/(metrics|cluster|status\/usage)$/.test(url) && role === 'viewer' ? 'status' : role;
 
+const connectionOf = ({ raw }: FastifyRequest): object =>
+  (raw as unknown as Partial<Http2ServerRequest>).stream?.session ?? raw.socket;
+
 /** Call after access control and before any route is added. */
 export function limitRequests(app: FastifyInstance, limit: number, onRefusal: OnRefusal): void {
-  const pool = new FairPool<FastifyRequest>();
+  const pool = new FairPool<object>();
+  const inProgress = new WeakMap<object, Set<FastifyRequest>>();
   const limits = { limit, reserve: limit };
   app.decorate('onPoolRefusal', onRefusal);
   app.addHook('onRequest', (request, reply, done) => {
     const { url = '', config } = request.routeOptions;
     if (probe.test(url) && (request.method === 'GET' || request.method === 'HEAD')) return done();
     const [holder, role] = [holderOf(request), config.access?.role];
-    if (pool.take(limits, request, `${kindOf(url, role)} ${holder}`)) {
-      whenOver(reply, () => pool.delete(request));
+    const connection = connectionOf(request);
+    const requests = inProgress.get(connection) ?? new Set();
+    if (requests.size > 0 || pool.take(limits, connection, `${kindOf(url, role)} ${holder}`)) {
+      inProgress.set(connection, requests.add(request));
+      whenOver(reply, () => {
+        requests.delete(request);
+        if (requests.size === 0) pool.delete(connection);
+      });
       return done();
     }
     onRefusal('requests', holder);

@@ -4,7 +4,7 @@
  */
 import { createHash } from 'node:crypto';
 import { Worker } from 'node:worker_threads';
-import { CodedError, FairPool } from '../../lib/base/index.ts';
+import { CodedError, FairPool, type OnRefusal } from '../../lib/base/index.ts';
 
 /** Outcomes that are remembered. */
 const rememberedMax = 200;
@@ -22,6 +22,7 @@ interface Checked {
 const nobodysHash = '$2y$10$QOauhQNbBCuQDKes6eFzPeMqBSjb7Mr5DUmpZ/VcEd00UAV/LDeSi';
 
 export class PasswordCheck {
+  onRefusal: OnRefusal | undefined;
   readonly #outcomes = new Map<string, boolean>();
   readonly #remembered = new FairPool<string>();
   readonly #queue = new FairPool<number>();
@@ -62,6 +63,8 @@ export class PasswordCheck {
   #check(user: string, hash: string, password: string): Promise<boolean> {
     const id = ++this.#lastId;
     if (!this.#queue.take({ limit: waitingMax }, id, user)) {
+      // An unknown name may be a mistyped secret.
+      this.onRefusal?.('password_queue', hash === nobodysHash ? '' : user);
       throw new CodedError('unavailable', 'too many passwords wait to be checked, try again later');
     }
     const worker = this.#start();

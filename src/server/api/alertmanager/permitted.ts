@@ -86,6 +86,11 @@ function withTenant(silence: Silence, tenant: Permit['tenantMatcher']): Silence 
   if (tenant === undefined || isWithinScope(matchers, [[tenant]])) return silence;
   // One that names another tenant is left to be refused, since it would silence nothing.
   if (matchers.some(({ name, type }) => name === tenant.name && type === MatchType.Equal)) return silence;
+  // With the tenant's matcher, this mistake would pass validation and could silence all of the tenant's alerts.
+  const matchesEmpty = (one: (typeof matchers)[number]): boolean =>
+    (one.type === MatchType.Equal || one.type === MatchType.Regexp) && one.matches('');
+  if (matchers.filter(matchesEmpty).length === silence.matchers.length)
+    throw new ApiError('bad_data', 'at least one matcher must not match the empty string', { status: 400 });
   const { name, value, type } = tenant;
   return {
     ...silence,

@@ -1,9 +1,10 @@
 /** /api/v1/notifications, and the same live as server-sent events. */
 
 import type { FastifyInstance } from 'fastify';
-import { needs } from '../access.ts';
+import { needs, permitOf } from '../access.ts';
 import type { Notification, PrometheusBackend } from '../backend.ts';
 import { goJson } from '../go_json.ts';
+import { whenOver } from '../request_pool.ts';
 import { sendData } from '../respond.ts';
 
 /** A listener with more unread bytes than this is disconnected. */
@@ -12,7 +13,8 @@ const unreadBytesMax = 64 * 1024;
 /** The live ones end with the connection, or with 204 at once when there are too many listeners. */
 export function registerNotificationRoutes(app: FastifyInstance, backend: PrometheusBackend): void {
   app.get('/notifications', needs.viewer, (_request, reply) => sendData(reply, backend.notifications.list()));
-  app.get('/notifications/live', needs.viewer, (_request, reply) => {
+  app.get('/notifications/live', needs.viewer, (request, reply) => {
+    const { holder = '' } = permitOf(request);
     const { raw } = reply;
     const waiting: Notification[] = [];
     let isOpen = false;
@@ -21,11 +23,14 @@ export function registerNotificationRoutes(app: FastifyInstance, backend: Promet
       else if (raw.writableLength > unreadBytesMax) raw.destroy();
       else raw.write(`data: ${goJson(notification)}\n\n`);
     };
-    const unsubscribe = backend.notifications.subscribe(tell);
+    const unsubscribe = backend.notifications.subscribe(tell, holder);
     reply.headers({ 'content-type': 'text/event-stream', 'cache-control': 'no-cache' });
-    if (unsubscribe === undefined) return reply.code(204).send();
+    if (unsubscribe === undefined) {
+      app.onPoolRefusal?.('live_notifications', holder);
+      return reply.code(204).send();
+    }
     reply.hijack();
-    raw.on('close', unsubscribe);
+    whenOver(reply, unsubscribe);
     raw.writeHead(200, Object.fromEntries(Object.entries(reply.getHeaders())) as Record<string, string>);
     raw.flushHeaders();
     isOpen = true;

@@ -33,6 +33,7 @@ const formBytesMax = 10 * 1024 * 1024;
 export interface PrometheusApiOptions extends ManagementOptions, AdminOptions, TransferOptions {
   readonly backend: PrometheusBackend;
   readonly inspection?: InspectionBackend;
+  readonly hasAccessControl?: boolean;
   readonly usage?: UsageBackend;
   readonly metricUse?: MetricUseBackend;
   readonly dashboards?: DashboardBackend;
@@ -105,7 +106,12 @@ export const prometheusApi: FastifyPluginAsync<PrometheusApiOptions> = async (ap
         if (options.inspection !== undefined) registerInspectionRoutes(readable, options.inspection);
         if (options.metricUse !== undefined) registerMetricUseRoute(readable, options.metricUse);
         if (options.dashboards !== undefined) registerDashboardRoutes(readable, options.dashboards);
-        if (options.usage !== undefined) registerUsageRoutes(readable, options.usage);
+        if (options.usage !== undefined)
+          registerUsageRoutes(
+            readable,
+            options.usage,
+            options.isAdminEnabled || options.hasAccessControl === true,
+          );
         registerAdminRoutes(readable, backend, options);
         registerClusterRoutes(readable, backend);
         registerClusterReloadRoute(readable, backend, options.isLifecycleEnabled);

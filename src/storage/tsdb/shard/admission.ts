@@ -347,7 +347,7 @@ export class Admission {
     exemplars: NonNullable<SampleParts['exemplars']>,
     epoch: number,
   ): SampleParts | undefined {
-    const metadata = takeMetadata(place, batch);
+    const metadata = takeMetadata(place, batch, this.#quotas);
     const isNothing = this.#count === 0 && exemplars.length === 0 && metadata.length === 0;
     // A refused exemplar may have brought a new series, whose number later records use.
     if (isNothing && this.#newSeries.length === 0) return undefined;
@@ -419,12 +419,12 @@ function isOfOneTime({ timestamps, histograms, startTimes }: WriteBatch): boolea
 }
 
 /** The metadata entries that changed. */
-function takeMetadata({ metadata }: AdmitPlace, batch: WriteBatch): BatchMetadata[] {
+function takeMetadata({ metadata }: AdmitPlace, batch: WriteBatch, quotas?: SeriesQuotas): BatchMetadata[] {
   const changed: BatchMetadata[] = [];
   for (const one of batch.metadata ?? []) {
     const known = metadata.get(one.metric);
     if (known?.type === one.type && known.unit === one.unit && known.help === one.help) continue;
-    if (known === undefined && !admitsMetadata(metadata, one)) continue;
+    if (known === undefined && !admitsMetadata(metadata, one, quotas?.onRefusal)) continue;
     setMetadata(metadata, one);
     changed.push(one);
   }

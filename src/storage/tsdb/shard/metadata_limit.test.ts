@@ -10,8 +10,12 @@ test("a shard that is full of shared metadata still takes a tenant's, and notes"
   const { metadata = [] } = withOwnedMetadata(batch, [
     [{ type: MatchType.Equal, name: 'tenant', value: 'eu' }],
   ]);
+  const refused: string[] = [];
   assert.deepEqual(
-    [entry('new'), ...metadata, entry(`${notePrefix}position`)].map((one) => admitsMetadata(stored, one)),
+    [entry('new'), ...metadata, entry(`${notePrefix}position`)].map((one) =>
+      admitsMetadata(stored, one, (pool) => refused.push(pool)),
+    ),
     [false, true, true],
   );
+  assert.deepEqual(refused, ['metadata']);
 });

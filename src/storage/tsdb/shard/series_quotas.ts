@@ -3,7 +3,7 @@
  * The worker accepts a new series while each of its groups is below its allowance. That is the worker's share of the limit,
  * by the shards that it owns, unless the leader has granted another. See docs/design/series-limits.md.
  */
-import type { Clock } from '../../../lib/base/index.ts';
+import type { Clock, OnRefusal } from '../../../lib/base/index.ts';
 import {
   compileScope,
   type Labels,
@@ -110,6 +110,8 @@ export class RefusedSeries {
 }
 
 export class SeriesQuotas {
+  /** Reports refusals at the shards' fixed limits. */
+  readonly onRefusal: OnRefusal | undefined;
   /** The fraction of all shards that this worker owns. */
   share = 0;
   /** The keys of the groups that are near their limit in the whole cluster. */
@@ -121,7 +123,8 @@ export class SeriesQuotas {
   #groups = new Map<string, Group>();
   #refused: { readonly refusal: Refusal; readonly group: Group; readonly atMs: number } | undefined;
 
-  constructor(clock: Pick<Clock, 'monotonicMs'>) {
+  constructor(clock: Pick<Clock, 'monotonicMs'>, onRefusal?: OnRefusal) {
+    this.onRefusal = onRefusal;
     this.#clock = clock;
   }
 
