@@ -143,7 +143,7 @@ class WorkerBehavior implements Behavior<Message> {
         void this.#parts.staleness.markPushed(message.takeover);
         break;
       case 'drainScrapes':
-        settle(this.#parts.scrapes.drain(), message.replyTo);
+        settle(this.#drain(), message.replyTo);
         break;
       case 'flushRemoteWrite':
         settle(this.#parts.remoteStorage.flush(), message.replyTo);
@@ -239,6 +239,12 @@ class WorkerBehavior implements Behavior<Message> {
       throw new CodedError(actorErrorCodes.unavailable, 'the in-sync replica set is out of date');
     }
     await this.#parts.handOver.declareAll(version, timesShared);
+  }
+
+  async #drain(): Promise<void> {
+    await Promise.all([this.#parts.scrapes.drain(), this.#parts.router.senders.drain()]);
+    // Other nodes have forwarded more writes meanwhile.
+    await this.#parts.router.senders.drain();
   }
 
   async #ingest(batch: Uint8Array): Promise<IngestOutcome> {

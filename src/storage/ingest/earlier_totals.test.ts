@@ -70,7 +70,7 @@ async function setUp(context: TestContext) {
     const entries = Array.from({ length: shards }, () => singleEntry('a', 1));
     view.update({ self: 'a', table: { version, shards: entries, placement }, live: ['a'] });
   };
-  return { clock, home, spread, state, add, placeBy, values: async () => [...(await united()).values] };
+  return { view, clock, home, spread, state, add, placeBy, values: async () => [...(await united()).values] };
 }
 
 test('a total follows its series to another shard and back, with one read of the cluster for each move', async (context) => {
@@ -132,4 +132,13 @@ test('an old delta reads two hours from the cluster, and does not replace the cu
   assert.equal(state.rangeMs, 7_200_000);
   await add(spread, 3);
   assert.equal((await values()).at(-1), 15);
+});
+
+test('a total starts again with a warning if the node with the pending handoff is dead', async (context) => {
+  const { view, home, state, add, values } = await setUp(context);
+  const entries = Array.from({ length: shards }, () => ({ ...singleEntry('a', 2), holders: ['b'] }));
+  view.update({ self: 'a', table: { version: 1, shards: entries }, live: ['a'] });
+  for (const second of [1, 2]) await add(home, second);
+  assert.deepEqual(await values(), [5, 10]);
+  assert.equal(state.warnings, 1);
 });

@@ -82,6 +82,9 @@ export class EarlierTotals {
     if (this.#termOf(shard) !== term)
       throw unavailable(`the owner or the series of shard ${shard} have changed`);
     const outcome = await append(earlier);
+    // A dead node may never return, so deltas do not wait for its handoff.
+    if (this.#view.table.shards[shard]?.holders.some((nodeId) => !this.#view.isLive(nodeId)))
+      this.#warn((needed[0] ?? (ranges[0] as Needed)).labels);
     for (const range of needed) {
       const isAdded = (outcome.verdicts?.[range.at] ?? SampleVerdict.ok) === SampleVerdict.ok;
       if (!isAdded || range.toMs < endOfTimeMs || !this.#stored.mayBeElsewhere(shard, range)) continue;
@@ -138,6 +141,11 @@ export class EarlierTotals {
     this.#outage.lastMs = nowMs;
     if (nowMs - this.#outage.sinceMs < outageWaitMs)
       throw unavailable(`a node that may have the total of ${labels} is unreachable`);
+    this.#warn(labels);
+  }
+
+  #warn(labels: Labels): void {
+    const nowMs = this.#clock.monotonicMs();
     if (nowMs - this.#warnedMs < warningIntervalMs) return;
     this.#warnedMs = nowMs;
     this.#log.warn(

@@ -53,7 +53,7 @@ type PartOutcome = AppendOutcome & Pick<IngestOutcome, 'verdicts'>;
 export interface RouteOptions {
   /** Handed-over data: merged at any age under its own epoch. */
   readonly handOverEpoch?: number;
-  /** With `handOverEpoch`. See AppendOptions. */
+  /** With `handOverEpoch`, see AppendOptions. With `hasSenders`, an owner has held the samples, and `lastDeletion` applies. */
   readonly isLate?: boolean;
   /** With `handOverEpoch`, for stored samples: the last deletion that was applied to them. The owner applies later ones. */
   readonly lastDeletion?: number | undefined;
@@ -117,7 +117,12 @@ export class Router {
     this.#clock = clock;
     const stored = new StoredSamples(view, select, clock);
     this.#stored = stored;
-    this.senders = new Senders(view, stored, clock);
+    this.senders = new Senders(view, stored, clock, async (batch, lastDeletion) => {
+      const outcome = await this.ingest(batch, { hasSenders: true, isLate: true, lastDeletion });
+      const err = outcome.unavailableReason ?? outcome.firstError;
+      if (err !== undefined)
+        log.warn({ err }, "Failed to store a standby sender's held samples; their series may have a gap");
+    });
     this.#totals = new EarlierTotals(
       view,
       stored,
@@ -333,8 +338,13 @@ export class Router {
       );
     }
     if (own.hasSenders !== true) return append(own.batch, own.bypassOutOfOrder, own.isRepeated);
-    return this.senders.append(store, own.batch, deadlineMs, (chosen, kind, precondition) =>
-      append(chosen, kind === 'fill', kind === 'repeat' || own.isRepeated, { precondition }),
+    return this.senders.append(
+      store,
+      own.batch,
+      deadlineMs,
+      (chosen, kind, precondition) =>
+        append(chosen, kind === 'fill', kind === 'repeat' || own.isRepeated, { precondition }),
+      own.isLate === true ? (own.lastDeletion ?? 0) : undefined,
     );
   }
 

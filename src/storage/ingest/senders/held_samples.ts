@@ -1,6 +1,6 @@
 /** A standby's held samples are acknowledged, so they must outlast a failed append, but not a deletion. */
 import { type Labels, matchesAll } from '../../../lib/model/index.ts';
-import type { DeletionCursor } from '../../tsdb/index.ts';
+import type { DeletedRange, DeletionCursor } from '../../tsdb/index.ts';
 import { newSample, type Sample } from './sample.ts';
 
 export interface HeldSample {
@@ -10,9 +10,12 @@ export interface HeldSample {
   readonly deletion: DeletionCursor;
 }
 
+export const isInRanges = (ranges: readonly DeletedRange[], labels: Labels, timeMs: number): boolean =>
+  ranges.some((one) => one.fromMs <= timeMs && timeMs <= one.toMs && matchesAll(one.matchers, labels));
+
 export function isDeleted({ sample: { timeMs }, deletion }: HeldSample, labels: Labels): boolean {
   for (let one = deletion.next; one !== undefined; one = one.next)
-    if (one.fromMs <= timeMs && timeMs <= one.toMs && matchesAll(one.matchers, labels)) return true;
+    if (isInRanges([one], labels, timeMs)) return true;
   return false;
 }
 

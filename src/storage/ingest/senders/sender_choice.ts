@@ -145,6 +145,12 @@ export class SenderChoice {
     return Math.min(this.#shortestStepMs, intervalMsMax);
   }
 
+  /** Whether the newest stored sample covers the time of a later one. */
+  covers({ timeMs }: Sample): boolean {
+    if (this.#isLastDeleted || Number.isNaN(this.#lastLevel) || timeMs <= this.#lastMs) return false;
+    return this.#shortestStepMs < Number.POSITIVE_INFINITY && timeMs - this.#lastMs <= this.#intervalMs / 2;
+  }
+
   /** Continues after the samples that a former owner of the shard stored, in ascending order. */
   resume(stored: readonly Sample[]): void {
     const steps = stored.slice(1).map(({ timeMs }, at) => timeMs - (stored[at] as Sample).timeMs);
@@ -153,7 +159,7 @@ export class SenderChoice {
     // The replicas may lack these samples, so a retry must reach the store.
     this.#runFromMs = Number.POSITIVE_INFINITY;
     const newest = stored.at(-1);
-    if (newest !== undefined && !this.#isFailure(newest)) this.#resumedMs = newest.timeMs;
+    if (newest !== undefined && !this.isFailure(newest)) this.#resumedMs = newest.timeMs;
   }
 
   /** Held samples were acknowledged before the deletion, and deleted samples cover nothing. */
@@ -247,7 +253,7 @@ export class SenderChoice {
     if (stepMs < Number.POSITIVE_INFINITY && !sample.isStale && (this.#isUp || !feed.isFailing))
       this.#noteStep(stepMs);
     feed.newestMs = sample.timeMs;
-    feed.isFailing = this.#isFailure(sample);
+    feed.isFailing = this.isFailure(sample);
     if (sample.isStale) return;
     const level = levelOf(sample);
     if (level < feed.level) feed.fellMs = sample.timeMs;
@@ -263,7 +269,7 @@ export class SenderChoice {
     this.#shortestOfRoundMs = Number.POSITIVE_INFINITY;
   }
 
-  #isFailure({ isStale, value }: Sample): boolean {
+  isFailure({ isStale, value }: Sample): boolean {
     return isStale || (this.#isUp && value === 0);
   }
 
@@ -322,7 +328,7 @@ export class SenderChoice {
     const sample = feed.pending[at] as Sample;
     const stepMs = sample.timeMs - this.#lastMs;
     // The sender has recovered since, and the other one was in use meanwhile.
-    if (this.#isFailure(sample)) return feed.isFailing && at === feed.pendingCount - 1;
+    if (this.isFailure(sample)) return feed.isFailing && at === feed.pendingCount - 1;
     if (this.#isLastDeleted) return true;
     if (stepMs < this.#intervalMs / 10 && stepMs < 1_000) return false;
     const level = levelOf(sample);

@@ -2,23 +2,25 @@
 import { CodedError } from '../../../lib/base/index.ts';
 import {
   type LabelSets,
-  type Labels,
+  Labels,
   matchesAll,
   type SeriesColumns,
   senderLabel,
   type WriteBatch,
+  WriteBatchBuilder,
 } from '../../../lib/model/index.ts';
 import { actorErrorCodes } from '../../shards/index.ts';
 import {
   type AppendOutcome,
   countVerdict,
+  type DeletedRange,
   type DeletionCursor,
   emptyOutcome,
   SampleVerdict,
 } from '../../tsdb/index.ts';
 import type { SeriesRange } from '../stored_samples.ts';
 import { ChosenBatch, type StoredSeries } from './chosen_batch.ts';
-import { type HeldSample, isDeleted, ReleasedSamples } from './held_samples.ts';
+import { type HeldSample, isDeleted, isInRanges, ReleasedSamples } from './held_samples.ts';
 import { newSample, readSample, type Sample, samplesOf } from './sample.ts';
 import { heldMax, SenderChoice, type Store, type TargetChoice } from './sender_choice.ts';
 import type { SenderUse } from './sender_uses.ts';
@@ -48,6 +50,8 @@ interface Write {
   readonly append: Append;
   /** Whether the caller has stopped waiting. */
   readonly isOverdue: () => boolean;
+  /** For samples that were held before: the deletions since then. */
+  readonly missedDeletions: (() => readonly DeletedRange[]) | undefined;
 }
 
 interface Stored {
@@ -60,6 +64,7 @@ interface Target extends TargetChoice {
 }
 
 interface Series extends StoredSeries {
+  readonly labels: Labels;
   readonly choice: SenderChoice;
   usedMs: number;
   isForgotten: boolean;
@@ -126,6 +131,7 @@ export class ShardSenders {
     nowMs: number,
     append: Append,
     isOverdue = () => false,
+    missedDeletions?: Write['missedDeletions'],
   ): Promise<AppendOutcome> {
     if (this.#batches === batchesMax)
       throw new CodedError(
@@ -134,12 +140,12 @@ export class ShardSenders {
       );
     this.#batches++;
     try {
-      const outcome = await this.#attempt({ batch, nowMs, append, isOverdue });
+      const outcome = await this.#attempt({ batch, nowMs, append, isOverdue, missedDeletions });
       if (outcome.outOfOrder === 0) return outcome;
       // A handoff may have stored newer samples than the choice knew of. The second attempt resumes from them.
       const repeat: Append = (chosen, kind, precondition) =>
         append(chosen, kind === 'next' ? 'repeat' : kind, precondition);
-      return await this.#attempt({ batch, nowMs, append: repeat, isOverdue });
+      return await this.#attempt({ batch, nowMs, append: repeat, isOverdue, missedDeletions });
     } finally {
       this.#batches--;
     }
@@ -182,15 +188,19 @@ export class ShardSenders {
     }
   }
 
-  sweep(nowMs: number): void {
+  /** Forgets idle series. Returns their held samples that no stored sample covers, with the sender label. */
+  sweep(nowMs: number): WriteBatch {
+    const uncovered = new WriteBatchBuilder();
     const targets = new Set<TargetChoice | undefined>();
     for (const [key, series] of this.#series) {
       const isIdle = nowMs - series.usedMs > idleMs;
+      if (isIdle) addUncovered(series, uncovered);
       series.isForgotten ||= isIdle;
       if (isIdle || (series.isForgotten && heldBy(series) === undefined)) this.#series.delete(key);
       else targets.add(series.choice.target);
     }
     for (const [key, target] of this.#targets) if (!targets.has(target)) this.#targets.delete(key);
+    return uncovered.finish();
   }
 
   uses(): SenderUse[] {
@@ -263,6 +273,7 @@ export class ShardSenders {
       this.#lastTargets = { prefix, find: this.#targetsAt(prefix, site) };
     const choice = new SenderChoice(labels.metricName === 'up', this.#lastTargets.find);
     const series = {
+      labels,
       choice,
       storeRef: -1,
       place: 0,
@@ -308,11 +319,13 @@ export class ShardSenders {
       else if (kind === 'late') late.push({ sender, sample: { ...chosen }, ref, source });
     };
     const earlier = new Set<Promise<void> | undefined>();
+    const missed = write.missedDeletions?.();
     for (; at < batch.refs.length; at++) {
       ref = batch.refs[at] as number;
       slot = slots[ref] as Slot;
       readSample(batch, at, sample);
       const { series, sender } = slot;
+      if (missed !== undefined && isInRanges(missed, storedLabels(batch)(ref), sample.timeMs)) continue;
       earlier.add(series?.written);
       if (series?.deletion.next !== undefined) applyDeletions(series, storedLabels(batch)(ref));
       if (series?.carried !== undefined)
@@ -394,6 +407,20 @@ function heldBy(series: Series | undefined): HeldSample[] | undefined {
   const { carried = [], choice, deletion } = series;
   const held = [...carried, ...choice.held.map((one) => ({ ...one, deletion }))];
   return held.length > 0 ? held.slice(0, heldMax) : undefined;
+}
+
+/** Leaves out failed scrapes, which were held because the other sender may still reach the target. */
+function addUncovered(series: Series, batch: WriteBatchBuilder): void {
+  const { labels, choice } = series;
+  const isChoiceCurrent = !series.isForgotten && series.deletion.next === undefined;
+  for (const held of heldBy(series)?.sort((a, b) => a.sample.timeMs - b.sample.timeMs) ?? []) {
+    const { sender, sample } = held;
+    if (choice.isFailure(sample) || isDeleted(held, labels) || (isChoiceCurrent && choice.covers(sample)))
+      continue;
+    const sent = Labels.fromRecord({ ...labels.toRecord(), [senderLabel]: sender });
+    if (sample.histogram === null) batch.add(sent, sample.timeMs, sample.value, sample.startMs);
+    else batch.addHistogram(sent, sample.timeMs, sample.histogram, sample.startMs);
+  }
 }
 
 /** Precedes the offer of the sender's sample of that time. Its later ones stay carried, so that the choice gets them in order. */
