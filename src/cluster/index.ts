@@ -16,6 +16,7 @@ export type { ClusterOptions } from './options.ts';
 export { identityOf } from './protocol.ts';
 export type { RecoveryRequest } from './quorum_recovery.ts';
 export type { Group } from './raft/bootstrap_types.ts';
+export { generationOf } from './raft/generation.ts';
 export { type PlacementRule, placementShard, unsettledMs } from './ring/placement.ts';
 export {
   dataNodes,

@@ -168,6 +168,11 @@ export const problemKinds = {
     title: 'Storage migration in progress',
     remedy: 'No action is needed unless attempts fail. The node works normally, and may be restarted.',
   },
+  deletion_applied_late: {
+    title: 'Deletion applied late',
+    remedy:
+      'If samples of that range were written after the deletion, write them again. This warning ends after an hour.',
+  },
   data_quarantined: {
     title: 'Damaged data repaired',
     remedy: 'Replace the disk if it is failing. This warning ends when the directory is removed.',

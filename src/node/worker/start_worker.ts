@@ -166,7 +166,7 @@ export async function startWorker(
     antiEntropy,
     repair: startRepair(index, settings, { ...deps, ...shared, ...repairParts }),
     moves,
-    ...{ view, hosted, router, handOver, deletionFence: new DeletionFence(view, hosted) },
+    ...{ view, hosted, router, handOver, deletionFence: new DeletionFence(view, hosted, clock) },
     ...startScraping({ ...deps, ...shared, system, view, hosted, router, replicasFor }, settings),
     queries: new Queries(engine, replicasFor, {
       clock,

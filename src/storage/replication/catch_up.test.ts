@@ -252,3 +252,26 @@ test('a shard with too many tombstones refuses a new deletion, but applies commi
   await store.applyDeletions(Array(1025).fill(range), 1);
   assert.throws(() => store.assertRoomForDeletion(), { code: 'window_tombstones_full' });
 });
+
+test('a deletion does not hide a received block from a catch-up', async (context) => {
+  const [store, other] = (await Pair.open(context)).stores;
+  await other.append(batchOf([{ __name__: 'c' }, beginMs, 1]), { epoch: 1, nowMs: beginMs });
+  await other.flushHead();
+  for await (const { head, pieces } of other.copyBlocks(0, Infinity)) {
+    const intake = await store.receiveBlock(head);
+    for await (const piece of pieces()) await intake?.put(piece);
+    await intake?.end();
+  }
+  await store.applyDeletions([], 1);
+  assert.equal(await store.recordsSince(store.lastSequence, 1), undefined);
+});
+
+test('while a deletion is delayed, newer samples are stored and older ones wait', async (context) => {
+  const pair = await Pair.open(context);
+  context.mock.method(pair.stores[0], 'applyDeletions', () => new Promise(() => undefined));
+  pair.a.learnDeletion('b', beginMs + 61_000);
+  await pair.scheduler.runUntilSettled(pair.a.append(batchOf([{ __name__: 'c' }, beginMs + 62_000, 1])));
+  void pair.scrapeNow();
+  await pair.pass(1_000);
+  assert.deepEqual(await pair.samplesOfA(), [60, 60]);
+});

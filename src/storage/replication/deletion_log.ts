@@ -1,5 +1,11 @@
 /** The cluster's numbered deletions on the control thread: commits new ones, and lists them for the workers. */
-import { type ClusterNode, deletionKey, deletionNumber, lastDeletionNumber } from '../../cluster/index.ts';
+import {
+  type ClusterNode,
+  deletionKey,
+  deletionNumber,
+  generationOf,
+  lastDeletionNumber,
+} from '../../cluster/index.ts';
 import { type Clock, CodedError, type Random, type Timer } from '../../lib/base/index.ts';
 import type { Deletion, DeletionList } from '../shards/index.ts';
 
@@ -8,11 +14,13 @@ const pollMs = 2_000;
 const commitDeadlineMs = 10_000;
 /** Of the unexpired entries. Each new one sends the list to the workers, and Raft snapshots contain it. */
 const limits = { entries: 40_000, bytes: 8 << 20 };
+/** More than any time in milliseconds. Numbers stay safe integers up to the last generation. */
+const generations = { numbers: 2 ** 43, max: 1_000 };
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
 interface Parts {
-  readonly cluster: Pick<ClusterNode, 'keyed' | 'propose' | 'subscribe' | 'catchUp' | 'isFrozen'>;
+  readonly cluster: Pick<ClusterNode, 'keyed' | 'propose' | 'subscribe' | 'catchUp' | 'isFrozen' | 'term'>;
   /** Passes on what each reachable node knows after that number. */
   readonly askPeers: (after: number, take: (list: DeletionList) => void) => void;
   readonly onChange: () => void;
@@ -65,8 +73,8 @@ export class DeletionLog {
   }
 
   /**
-   * Resolves with the deletion's number, which exceeds `above`. Numbers follow the clock, so that they also exceed those of
-   * a lost Raft group on nodes that are down. Rejects with CodedError.
+   * Resolves with the deletion's number, which exceeds `above`. Numbers follow the Raft generation and the clock, so
+   * that they also exceed those of a former Raft group on nodes that are down. Rejects with CodedError.
    */
   async commit(deletion: Deletion, above: number, expiresAtMs: number): Promise<number> {
     const { cluster, clock, random } = this.#parts;
@@ -74,7 +82,8 @@ export class DeletionLog {
     const payload = encoder.encode(JSON.stringify({ version: formatVersion, id, deletion }));
     this.#assertRoom(payload.length);
     for (const endMs = clock.monotonicMs() + commitDeadlineMs; clock.monotonicMs() < endMs; ) {
-      const number = Math.max(above + 1, this.list.last + 1, Math.ceil(clock.nowMs()));
+      const first = Math.min(generationOf(cluster.term()), generations.max) * generations.numbers;
+      const number = Math.max(above + 1, this.list.last + 1, first + Math.ceil(clock.nowMs()));
       const key = deletionKey(number);
       await cluster.propose({ kind: 'recordDeletion', entry: { key, payload, expiresAtMs } });
       const stored = cluster.keyed('deletion').get(key);

@@ -141,8 +141,16 @@ class ShardActor implements Behavior<ReplicaMessage>, RunningReplica {
     return this.#deps.view.deletions.appliedTo(this.#store);
   }
 
+  /** An append of samples newer than all pending deletions need not wait for them, unless it would overtake another change. */
+  #mayPass(operation: Operation, held: readonly Operation[]): boolean {
+    if (operation.type !== 'append' || held.some(({ type }) => type !== 'awaitDeletions')) return false;
+    const pending = this.#deps.view.deletions.after(this.#lastDeletion);
+    const newestMs = pending.reduce((max, { toMs }) => Math.max(max, toMs), Number.NEGATIVE_INFINITY);
+    return operation.batch.timestamps.every((timeMs) => timeMs > newestMs);
+  }
+
   #start(message: Operation): void {
-    if (this.#held !== undefined) {
+    if (this.#held !== undefined && !this.#mayPass(message, this.#held)) {
       if (this.#held.length < heldMax) this.#held.push(message);
       else message.replyTo.fail(missedDeletionError(this.#deps.view.self));
       return;

@@ -1,15 +1,20 @@
 /** Delays a worker's reads until its shards have applied the deletions that the reader knows. */
+import { type Clock, delay } from '../../lib/base/index.ts';
 import type { ClusterView } from './cluster_view.ts';
 import { missedDeletionError } from './errors.ts';
 import type { HostedShards } from './hosted_shards.ts';
 
+const waitMaxMs = 1_000;
+
 export class DeletionFence {
   readonly #view: ClusterView;
   readonly #hosted: Pick<HostedShards, 'hosted' | 'change'>;
+  readonly #clock: Clock;
   #last = 0;
   #applying: Promise<void> | undefined;
 
-  constructor(view: ClusterView, hosted: Pick<HostedShards, 'hosted' | 'change'>) {
+  constructor(view: ClusterView, hosted: Pick<HostedShards, 'hosted' | 'change'>, clock: Clock) {
+    this.#clock = clock;
     this.#view = view;
     this.#hosted = hosted;
   }
@@ -27,7 +32,12 @@ export class DeletionFence {
       this.#last = last;
       const hosted = this.#hosted;
       const applied = hosted.hosted.map((shard) => hosted.change(shard, { type: 'awaitDeletions' }));
-      this.#applying = Promise.allSettled(applied).then(() => {
+      const ends: Promise<unknown>[] = [Promise.allSettled(applied)];
+      // A flush may delay a shard. Unless this node has been unreachable, the request to delete is still waiting for it too.
+      const { isUnlisted, table, self } = this.#view;
+      if (!isUnlisted && !table.shards.some(({ holders }) => holders.includes(self)))
+        ends.push(delay(this.#clock, waitMaxMs));
+      this.#applying = Promise.race(ends).then(() => {
         if (this.#last === last) this.#applying = undefined;
       });
     }

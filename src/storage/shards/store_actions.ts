@@ -61,7 +61,13 @@ export async function repeatDeletions(
 ): Promise<void> {
   for (const { integrity, shards: own } of hosted.damage.stores) {
     const unnumbered = (await integrity.files.readNote('deletions')) ?? [];
-    const deletions = [...unnumbered.flatMap(rangesOf), ...view.deletions.after(0)];
+    // A block holds no tombstone, and a lost tail takes the shard's deletion number with it.
+    const mayBeUndone = integrity.incidents.some(
+      ({ losses = [], findings }) =>
+        losses.some(({ state }) => state === 'detected') &&
+        findings.some(({ kind }) => kind !== 'block' && kind !== 'tail'),
+    );
+    const deletions = [...unnumbered.flatMap(rangesOf), ...(mayBeUndone ? view.deletions.after(0) : [])];
     for (const store of own.flatMap((shard) => (shards.has(shard) && hosted.store(shard)) || [])) {
       for (const { matchers, fromMs, toMs } of deletions) {
         if ((await store.series(matchers, fromMs, toMs)).length === 0) continue;

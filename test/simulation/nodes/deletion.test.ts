@@ -115,6 +115,23 @@ test('a partitioned node loses the deleted samples, and keeps those that it acce
     await scene.write(c, scene.nowMs + 1);
     scene.cluster.network.mend(c.id);
     await scene.assertSamples(1);
+    const warnings = scene.cluster.trace.filter((line) => line.includes('deletion_applied_late'));
+    assert.equal(warnings.length, 1);
+    assert.match(warnings.join(), /node-3 The deletion of m \(1970/);
+    assert.equal(await c.counted('torchring_node_problem'), 1);
+  }));
+
+test('a deletion after a recovery applies to members whose old group has committed a later one', () =>
+  DeletionScene.run({}, async (scene, a, b, c) => {
+    await scene.write(a, scene.nowMs);
+    scene.cluster.network.cut(a.id);
+    await scene.cluster.pause(30_000);
+    await a.services?.recovery.run([b.id, c.id], true);
+    await scene.delete(a);
+    await scene.cluster.pause(1_000);
+    await scene.delete(b, 'other');
+    scene.cluster.network.mend(a.id);
+    await scene.assertSamples(0);
   }));
 
 test('without a quorum, a node learns of a missed deletion from its peers', () =>

@@ -1,6 +1,7 @@
 /** Starts a worker's handling of damaged data, full disks and replicas that differ. */
 import { CodedError, errorText, type Timer } from '../../../lib/base/index.ts';
 import type { ActorRef } from '../../../lib/runtime/index.ts';
+import { watchLateDeletions } from '../late_deletions.ts';
 import type { AntiEntropy } from '../reconciliation/anti_entropy.ts';
 import { DiskWatch } from './disk_watch.ts';
 import { LossTracker } from './loss_tracker.ts';
@@ -37,6 +38,7 @@ export function startRepair(
       .catch(failed)
       .then(() => signal.aborted || timers.set(task, clock.after(tickMs, again)));
   };
+  watchLateDeletions(deps);
   const losses = new LossTracker(hosted, { ...deps, signal });
   const scrubber = new Scrubber({ ...deps, signal });
   const watch = new DiskWatch(hosted.damage.stores, { ...deps, workerIndex, minFreeBytes });

@@ -60,8 +60,8 @@ export class ReplicaNode {
   }
 
   /** The worker learns of deletion 1. */
-  learnDeletion(selector: string): void {
-    const entries = [{ number: 1, selectors: [selector], fromMs: 0, toMs: Infinity }];
+  learnDeletion(selector: string, toMs: number = Infinity): void {
+    const entries = [{ number: 1, selectors: [selector], fromMs: 0, toMs }];
     this.view.update({ ...this.view.state, deletions: { last: 1, entries } });
     this.replication.reconcile();
   }

@@ -292,9 +292,7 @@ export class TsdbShard implements ShardStore {
     return this.#deps.blocks.copies.lastDeletion;
   }
 
-  assertRoomForDeletion(): void {
-    assertRoomForTombstones(this.#deps.blocks);
-  }
+  readonly assertRoomForDeletion = (): void => assertRoomForTombstones(this.#deps.blocks);
 
   delete(matchers: readonly Matcher[], fromMs: number, toMs: number): Promise<void> {
     return this.applyDeletions([{ matchers, fromMs, toMs }]);
@@ -302,12 +300,16 @@ export class TsdbShard implements ShardStore {
 
   applyDeletions(ranges: readonly DeletedRange[], lastDeletion?: number): Promise<void> {
     const { head, log } = this.#deps;
+    const own = { shard: this.shard, bySeries: this.bySeries, write: this.#write.bind(this) };
+    const apply = (): Promise<void> => {
+      this.#unloggedThrough = Math.max(this.#unloggedThrough, log.lastSequence);
+      return deleteRanges({ ...this.#deps, ...own }, ranges, lastDeletion);
+    };
+    if (!this.#isEraseDue && ranges.every(({ matchers }) => this.matchCount(matchers) === 0)) return apply();
     // During a flush, the deleted samples might or might not be in the new block.
     return this.#headChanges.make(async () => {
       while (this.#isEraseDue && lastDeletion !== undefined) await this.#erase();
-      this.#unloggedThrough = log.lastSequence;
-      const own = { shard: this.shard, bySeries: this.bySeries, write: this.#write.bind(this) };
-      await deleteRanges({ ...this.#deps, ...own }, ranges, lastDeletion);
+      if (this.lastDeletion < (lastDeletion ?? Infinity)) await apply();
       for (const id of await dropped(head.dropEmpty(this.shard), this.#pace())) this.#gone.push(id);
       this.#countSeries();
     });
@@ -488,10 +490,7 @@ export class TsdbShard implements ShardStore {
     return this.#changeHead(() => this.#flush((Math.floor(newestMs / blockRangeMs) + 1) * blockRangeMs));
   }
 
-  /**
-   * Comes before blocks that end at `endMs` are dropped. An out-of-order sample that lost a conflict with one of theirs
-   * would otherwise become visible.
-   */
+  /** Precedes dropping the blocks up to `endMs`, which would expose out-of-order samples that lost a conflict. */
   async flushOutOfOrder(endMs: number): Promise<void> {
     const { head } = this.#deps;
     if (head.timesBelowFloor(this.shard).minTimeMs >= endMs) return;
