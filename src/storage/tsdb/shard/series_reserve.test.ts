@@ -10,6 +10,7 @@ import {
   WriteBatchBuilder,
 } from '../../../lib/model/index.ts';
 import { storeOptions } from '../testing/fixtures.ts';
+import { importSeries, sampledSeries } from '../testing/history_store.ts';
 import { MemoryDisk } from '../testing/memory_engine.ts';
 import { SeriesReserve } from './series_reserve.ts';
 import type { AppendOptions, ShardStore } from './shard_store.ts';
@@ -261,6 +262,24 @@ test('a replica that receives an early block after its range has ended still acc
   }
   assert.equal(await sampleCount(replica, ofShop), 1000);
   assert.equal((await replica.write(1, pod, {}, 10 * minuteMs)).appended, 1);
+});
+
+test('a replica that receives a merged day accepts the backfill that is still within that day', async (context) => {
+  const [owner, replica] = [await World.open(context), await World.open(context)];
+  for (const { clock } of [owner, replica]) clock.advance(48 * 60 * minuteMs);
+  for (let hours = 67; hours > 57; hours--) await owner.write(1, pod, {}, hours * 60 * minuteMs);
+  // An imported block spans its day, and so does the block that it is merged into.
+  await importSeries(owner.shard, [
+    sampledSeries({ __name__: 'old' }, minuteMs, 5 * minuteMs, minuteMs, () => 1),
+  ]);
+  await owner.shard.maintain(owner.clock.nowMs(), true);
+  for await (const copy of owner.shard.copyBlocks(0, replica.clock.nowMs())) {
+    const intake = await replica.shard.receiveBlock(copy.head);
+    for await (const piece of copy.pieces()) await intake?.put(piece);
+    await intake?.end();
+  }
+  for (const world of [owner, replica])
+    assert.equal((await world.write(1, pod, {}, 57 * 60 * minuteMs)).appended, 1);
 });
 
 test('under pressure a sender that works through an old backlog is still accepted', async (context) => {

@@ -346,10 +346,11 @@ export class TsdbShard implements ShardStore {
         if (epoch === importedEpoch) return;
         // A block from a replica whose clock is ahead must not raise the floor above the present.
         if (this.#deps.time !== undefined && startMs + lengthMs > clock.nowMs()) return;
-        // Writers may still be sending samples for the rest of a block that was flushed early.
+        // Writers may still be sending samples for the rest of a block that was flushed early, or merged into a day.
         const isEarly = this.#deps.time !== undefined && startMs + lengthMs > clock.nowMs() - lagMaxMs;
+        const isOpen = isEarly || lengthMs >= compactedBlockRangeMs;
         // In-order head samples would win over a block's value for the same timestamp.
-        await this.#changeHead(() => this.#raiseFloor(isEarly ? maxTimeMs + 1 : startMs + lengthMs));
+        await this.#changeHead(() => this.#raiseFloor(isOpen ? maxTimeMs + 1 : startMs + lengthMs));
       },
       after: ({ minTimeMs, maxTimeMs, epoch }) => {
         // A replica that has all records still lacks this block.
