@@ -1,6 +1,6 @@
 /** Real files of both engines, damaged while the store is closed. */
 import assert from 'node:assert/strict';
-import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join, relative } from 'node:path';
 import { after, test } from 'node:test';
@@ -205,4 +205,14 @@ test('a bit flipped anywhere in a table yields no wrong sample and no silent los
     const share = 1 - random.next() / 10 ** (i % 5);
     await survives('level', (path) => flipBit(path, share), table);
   }
+});
+
+test('block files that were absent at one start are served when they are put back', async () => {
+  const path = await copyOfStore('level', true);
+  renameSync(join(path, 'blocks'), `${path}.aside`);
+  await (await open(path, 'level')).directory.close();
+  renameSync(`${path}.aside`, join(path, 'blocks'));
+  const { directory, shard } = await open(path, 'level');
+  assert.equal((await shard.select([], startMs, startMs)).length, seriesCount);
+  await directory.close();
 });

@@ -47,7 +47,7 @@ class Node {
     const { files } = this.disk;
     const read = files.read.bind(files);
     files.read = (name, offset, length) => {
-      const starts = pageOffsets(files.contents(name));
+      const starts = files.blockNames.includes(name) ? pageOffsets(files.contents(name)) : [];
       this.pagesRead += starts.filter((start) => start >= offset && start < offset + length).length;
       return read(name, offset, length);
     };
@@ -184,7 +184,7 @@ class Pair {
 
 const extra = (timeMs: number, value = 1): Row => [{ __name__: 'm0', i: '0' }, timeMs, value];
 const pagesOn = ({ disk }: Node): number =>
-  disk.files.names.flatMap((name) => pageOffsets(disk.files.contents(name))).length;
+  disk.files.blockNames.flatMap((name) => pageOffsets(disk.files.contents(name))).length;
 
 test('equal replicas are compared without reading a page; a difference costs a fixed number of passes', async () => {
   const work: { requests: number; passes: number; pages: number }[] = [];

@@ -31,6 +31,11 @@ export class Generations {
     this.#next.set(id.startMs, Math.max(this.#next.get(id.startMs) ?? 0, id.generation + 1));
   }
 
+  /** For a block of which nothing is on the disk, so that endless failures do not use up the generations. */
+  giveBack({ startMs, generation }: BlockId): void {
+    if (this.#next.get(startMs) === generation + 1) this.#next.set(startMs, generation);
+  }
+
   take(startMs: number): number {
     const generation = this.#next.get(startMs) ?? 0;
     assert(generation <= generationMax, `the window at ${startMs} ms has too many generations`);

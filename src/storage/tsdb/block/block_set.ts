@@ -24,7 +24,7 @@ import { countCardinality } from './cardinality.ts';
 import { epochOf, mergedStream } from './compaction.ts';
 import { Compactor } from './compactor.ts';
 import { isDamage } from './errors.ts';
-import { isSameBlock, KeyKind, kindRange, tombstoneKey } from './keys.ts';
+import { isSameBlock, tombstoneKey } from './keys.ts';
 import { addKnownLabels, type Listing, listLabels, listSeries } from './label_lists.ts';
 import { blockRangeMs, longestBlockMs } from './limits.ts';
 import { type BlockMetrics, SetGauges, timed } from './metrics.ts';
@@ -337,8 +337,7 @@ export class BlockSet {
       await abandoned;
       const gone = this.#blocks.filter(({ header }) => header.sequence <= throughSequence);
       await this.#remove(gone, write);
-      // A write that a failing disk completed late may have left keys that are not tracked.
-      await this.#deps.engine.clear(kindRange(this.shard, KeyKind.Tombstone));
+      await this.storage.clearDeletions();
     });
   }
 
@@ -380,9 +379,7 @@ export class BlockSet {
   #adopt({ headers, tombstones, damaged, missing, sweep }: Catalog): void {
     this.#pendingSweep = sweep;
     const known = new Map(this.#blocks.map((block) => [nameOfBlock(block.header), block]));
-    const unwritten = this.#unwritten.filter(
-      (one) => !tombstones.some(({ number }) => number === one.number),
-    );
+    const unwritten = this.#unwritten.filter((one) => tombstones.every((t) => t.number !== one.number));
     // A header that was read once is still right where it can't be read now.
     const kept = this.#blocks.filter(({ header }) => damaged.some((id) => isSameBlock(id, header)));
     const found = headers.map((header) => known.get(nameOfBlock(header)) ?? this.storage.open(header));
@@ -471,7 +468,10 @@ export class BlockSet {
     alongside: readonly KeyOperation[] = [],
   ): Promise<BlockHeader | undefined> {
     const others = [...replaced.map(({ header }) => headerRemoval(this.shard, header)), ...alongside];
-    const header = await this.#writing(() => this.storage.write(id, fill, others));
+    const header = await this.storage.write(id, fill, others, (isUndone) => {
+      if (isUndone) this.#generations.giveBack(id);
+      else this.#isUncertain = true;
+    });
     const added = header === undefined ? [] : [this.storage.open(header)];
     this.#blocks = [...this.#blocks.filter((block) => !replaced.includes(block)), ...added];
     this.#retire(replaced);

@@ -137,9 +137,11 @@ class BlockRepair {
     const { engine } = this.#deps;
     const { startMs, lengthMs, epoch, sequence, minTimeMs: fromMs, maxTimeMs: toMs } = header;
     const id = await this.#integrity.record(cause, [{ kind: 'block', shard, fromMs, toMs }]);
+    // Not marked obsolete, so that a file which the operator puts back is taken in again.
+    if (missing.includes(header)) return this.#storage.removeFiles({ names: [], entries: [header] });
     if (header.file === undefined)
       for (const range of this.#rangesOf(header)) await this.#integrity.quarantineKeys(id, engine, range);
-    else if (!missing.includes(header)) await this.#quarantineFiles(id, [blockFileName(shard, header)]);
+    else await this.#quarantineFiles(id, [blockFileName(shard, header)]);
     const block = this.#storage.open(header);
     const readable = { header, stream: (pace: Pace) => block.salvage(pace) };
     const plan = { startMs, lengthMs, epoch, sequence, generation: generations.take(startMs) };

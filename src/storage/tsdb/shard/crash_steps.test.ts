@@ -100,7 +100,7 @@ for (const { name, hasFiles, blocks, run } of operations) {
         assert.deepEqual(await read(second), expected);
         await second.directory.close();
         assert.deepEqual(
-          disk.files.names.map((file) => file.split('.')[1]),
+          disk.files.blockNames.map((file) => file.split('.')[1]),
           Array(blocks).fill('block'),
         );
         assert.equal(keysOfKind(disk, /B/).length, blocks);
@@ -116,7 +116,7 @@ test('a store stays in the format of release 0.3.0 until the migration is allowe
   const { directory } = await open(disk.openEngine, 5 * hourMs);
   const state = (): unknown => [
     disk.value('ffff56')?.[0],
-    disk.files.names.length,
+    disk.files.blockNames.length,
     directory.migration.progress.blocksLeft,
   ];
   await directory.maintain();
@@ -129,4 +129,25 @@ test('a store stays in the format of release 0.3.0 until the migration is allowe
   disk.files.isFull = false;
   await directory.maintain();
   assert.deepEqual(state(), [3, 2, 0]);
+});
+
+test('a catalog that is rebuilt from the files has the tombstones and the number of the last deletion', async () => {
+  const disk = await populated(true);
+  const first = await open(disk.openEngine, 5 * hourMs);
+  await first.shard.applyDeletions(
+    [{ matchers: [Matcher.create(MatchType.Equal, 'i', 'a')], fromMs: 0, toMs: 6 * hourMs }],
+    7,
+  );
+  await first.shard.append(batchOf([{ i: 'a' }, hourMs, 42]), {
+    epoch: 1,
+    nowMs: 5 * hourMs,
+    bypassOutOfOrder: true,
+  });
+  await first.shard.flushHead();
+  const expected = await read(first);
+  assert.match(JSON.stringify(expected), /3600000=4045/);
+  await first.directory.close();
+  for (const key of disk.keys) disk.delete(key);
+  const second = await open(disk.openEngine, 5 * hourMs);
+  assert.deepEqual([await read(second), second.shard.lastDeletion], [expected, 7]);
 });

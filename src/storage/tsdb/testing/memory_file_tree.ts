@@ -42,6 +42,11 @@ export class MemoryFileTree implements FileTree {
     return [...this.#current.keys()].sort();
   }
 
+  /** Finished or not. */
+  get blockNames(): string[] {
+    return this.names.filter((name) => /\.(block|tmp)$/.test(name));
+  }
+
   /** The stored bytes themselves, so that a test can damage them. */
   contents(name: string): Uint8Array {
     return this.#file(name).bytes;

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
+import { waitMs } from '../../../../lib/base/testing/until.ts';
 import { Matcher, MatchType } from '../../../../lib/model/index.ts';
 import { MemoryDisk } from '../../testing/memory_engine.ts';
 import { everything, inOrder, oneSeries, openSet, shown } from '../testing/fixtures.ts';
@@ -77,7 +78,7 @@ test('a moved block keeps its pending deletions, and a reader that began before 
   await set.moveToFile(header);
   assert.ok((await copy.pieces().next()).value.length > header.pageBytes);
   await copies.return(undefined);
-  assert.deepEqual(disk.files.names, ['3/0-1-1.block']);
+  assert.deepEqual(disk.files.blockNames, ['3/0-1-1.block']);
   assert.deepEqual(await readAll(disk), ['up{job="a"} 16000=0']);
 });
 
@@ -101,4 +102,24 @@ test('the label filter spares the file for absent pairs, and hides no series of 
     [await count('id', '1999'), await count('zone', 'é2'), await count('other', 'x|')],
     [1, 666, 2000],
   );
+});
+
+test('a snapshot fails if a block file is missing', async () => {
+  const disk = await written();
+  const { storage } = await openSet(disk);
+  disk.files.set(name, undefined);
+  await assert.rejects(storage.snapshot('unused').next(), /a block file is missing/);
+});
+
+test('after a full disk, a flush does not wait for the reader of a dropped block', {
+  timeout: waitMs,
+}, async () => {
+  const disk = await written();
+  const set = await openSet(disk);
+  await set.copies.except(new Set()).next();
+  await set.dropOldest();
+  disk.files.isFull = true;
+  await assert.rejects(set.flush({ startMs: 0, epoch: 1, series }), /No space/);
+  disk.files.isFull = false;
+  assert.equal((await set.flush({ startMs: 0, epoch: 1, series }))?.generation, 1);
 });

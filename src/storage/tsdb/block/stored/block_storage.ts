@@ -8,10 +8,12 @@ import { shardRange } from '../../wal/keys.ts';
 import { Block } from '../block.ts';
 import type { BlockHeader } from '../block_header.ts';
 import type { BlockSetDeps } from '../block_set_deps.ts';
-import { KeyKind, nameOfId, parseBlockKey } from '../keys.ts';
+import { damaged } from '../errors.ts';
+import { KeyKind, kindRange, nameOfId, parseBlockKey } from '../keys.ts';
 import { fileEntryKey, headerPut, isObsoleteMark } from './catalog_entry.ts';
 import { engineSink } from './compat/engine_sink.ts';
 import type { BlockSink } from './contents.ts';
+import { deletionsFileName, saveDeletions } from './deletions_file.ts';
 import { clearEngineBlock, engineContents } from './engine_blocks.ts';
 import type { Leftovers } from './file_catalog.ts';
 import { blockFileName, type FileId, parseFileName, temporaryFileName } from './file_format.ts';
@@ -57,30 +59,59 @@ export class BlockStorage {
     return new FileSink(this.shard, id, this.engine.files, this.#deps.cache);
   }
 
-  /** Creates, fills and commits a block. If `fill` gives none, only `alongside` is written. */
-  async write(id: FileId, fill: Fill, alongside: readonly KeyOperation[]): Promise<BlockHeader | undefined> {
+  /**
+   * Creates, fills and commits a block. If `fill` gives none, only `alongside` is written. `onFailure` learns whether
+   * the disk is known to be as before.
+   */
+  async write(
+    id: FileId,
+    fill: Fill,
+    alongside: readonly KeyOperation[],
+    onFailure?: (isUndone: boolean) => void,
+  ): Promise<BlockHeader | undefined> {
     const sink = this.create(id);
-    const block = await fill(sink).catch(async (error: unknown) => {
-      // At once, because the disk may be full. After a failure the next sweep deletes it.
-      await sink.abandon().catch(() => undefined);
+    let isUndone = false;
+    try {
+      const block = await fill(sink).catch(async (error: unknown) => {
+        // At once, because the disk may be full. After a failure the next sweep deletes it.
+        isUndone = await sink.abandon().then(
+          () => true,
+          () => false,
+        );
+        throw error;
+      });
+      if (block !== undefined) await this.commit(block, alongside);
+      else if (alongside.length > 0) await this.engine.write(alongside, true);
+      return block?.header;
+    } catch (error) {
+      onFailure?.(isUndone);
       throw error;
-    });
-    if (block !== undefined) await this.commit(block, alongside);
-    else if (alongside.length > 0) await this.engine.write(alongside, true);
-    return block?.header;
+    }
   }
 
   /** One synced write with `alongside`. After a rejection, only the catalog tells whether it took effect. */
-  commit({ header, digests }: NewBlock, alongside: readonly KeyOperation[] = []): Promise<void> {
-    const { shard, engine } = this;
-    const committed = engine
-      .write([...alongside, headerPut(shard, header, digests)], true)
-      .then(
-        () =>
-          header.file && engine.files.rename(temporaryFileName(shard, header), blockFileName(shard, header)),
-      );
+  commit(block: NewBlock, alongside: readonly KeyOperation[] = []): Promise<void> {
+    const committed = this.#commit(block, alongside);
     this.#committing = committed.catch(() => undefined);
     return committed;
+  }
+
+  async #commit({ header, digests }: NewBlock, alongside: readonly KeyOperation[]): Promise<void> {
+    const { shard, engine } = this;
+    if (header.file !== undefined) await saveDeletions(shard, engine);
+    await engine.write([...alongside, headerPut(shard, header, digests)], true);
+    if (header.file === undefined) return;
+    await engine.files.rename(temporaryFileName(shard, header), blockFileName(shard, header));
+    // From here on the file outlives its entry, so the other copies of its samples may go.
+    await engine.files.sync(`${shard}`);
+  }
+
+  /** For a shard without blocks. A write that a failing disk completed late may have left tombstones that are not tracked. */
+  async clearDeletions(): Promise<void> {
+    const name = deletionsFileName(this.shard);
+    await this.engine.clear(kindRange(this.shard, KeyKind.Tombstone));
+    for (const entry of await this.engine.files.list(`${this.shard}`))
+      if (`${this.shard}/${entry}`.startsWith(name)) await this.engine.files.remove(`${this.shard}/${entry}`);
   }
 
   /** Deletes the contents of a block whose `headerRemoval` is on the disk. */
@@ -134,6 +165,7 @@ export class BlockStorage {
       const id = parseFileName(entry);
       return id !== undefined && wanted.has(nameOfId(id)) ? [`${this.shard}/${entry}`] : [];
     });
+    if (names.length < wanted.size) throw damaged(`shard ${this.shard}`, 'a block file is missing');
     await files.linkInto(blocksPath(path), names);
   }
 }

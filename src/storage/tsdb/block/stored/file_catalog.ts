@@ -8,6 +8,7 @@ import type { BlockHeader } from '../block_header.ts';
 import { isMismatch } from '../errors.ts';
 import { type BlockId, KeyKind, kindRange, nameOfId, parseBlockKey } from '../keys.ts';
 import { decodeFileEntry, headerPut } from './catalog_entry.ts';
+import { lostDeletions } from './deletions_file.ts';
 import { blockFileName, type FileId, parseFileName, temporaryFileName } from './file_format.ts';
 import { readFileHeader } from './file_reader.ts';
 
@@ -59,11 +60,9 @@ export async function openFileCatalog(shard: number, engine: StoreEngine, log: L
     else if (files.has(temporary)) await engine.files.rename(temporary, final);
     else missing.push(header);
   }
-  if (rebuilt.length > 0) {
-    await engine.write(
-      rebuilt.map((header) => headerPut(shard, header)),
-      true,
-    );
+  const deletions = headers.length > 0 ? await lostDeletions(shard, engine, rebuilt.length > 0) : [];
+  if (rebuilt.length + deletions.length > 0) {
+    await engine.write([...deletions, ...rebuilt.map((header) => headerPut(shard, header))], true);
     log.warn({ shard, blocks: rebuilt.length }, 'Rebuilt lost catalog entries from the block files');
   }
   return { headers, missing, damaged, leftovers, ids: all.map(({ id }) => id) };
