@@ -77,7 +77,11 @@ export function startDeltas(clients: Clients): void {
       if (refusal !== undefined && isExact()) cluster.fault(`a delta is refused: ${refusal}`);
     }
     if (!isExact()) return;
-    sample.value = counter.total;
+    // An abandoned attempt that arrives after a deletion starts the total again.
+    const [{ total }, attempts] = [counter, [...sample.writes]];
+    const mayRestart = (): boolean =>
+      series.deletions.some(({ operation }) => attempts.some(({ endedMs }) => endedMs >= operation.beganMs));
+    Object.defineProperty(sample, 'value', { get: () => (mayRestart() ? 'any' : total) });
     clients.count('exact totals');
   });
 }
