@@ -98,11 +98,15 @@ class WorkerBehavior implements Behavior<Message> {
         break;
       case 'remoteWrite':
       case 'otlp':
-      case 'remoteRead':
       case 'remoteReadNext':
       case 'remoteReadEnd':
-      case 'federate':
         this.#parts.remote.receive(message);
+        break;
+      case 'remoteRead':
+      case 'federate':
+        this.#whenReadable(async () => this.#parts.remote.receive(message)).catch((error: Error) =>
+          message.replyTo.fail(error),
+        );
         break;
       case 'query':
       case 'lookup':
@@ -247,6 +251,11 @@ class WorkerBehavior implements Behavior<Message> {
     await this.#parts.router.senders.drain();
   }
 
+  /** A read waits until this worker has reported its losses and applied the deletions that it knows. */
+  #whenReadable<T>(read: () => Promise<T>): Promise<T> {
+    return this.#parts.repair.losses.whenServing(() => this.#parts.deletionFence.pass(read));
+  }
+
   async #ingest(batch: Uint8Array): Promise<IngestOutcome> {
     return this.#parts.router.ingest(decodeWriteBatch(batch));
   }
@@ -258,8 +267,7 @@ class WorkerBehavior implements Behavior<Message> {
     execute: (signal: AbortSignal) => Promise<R>,
     buffers?: (result: R) => readonly ArrayBuffer[],
   ): void {
-    const run = (signal: AbortSignal): Promise<R> =>
-      this.#parts.repair.losses.whenServing(() => this.#parts.deletionFence.pass(() => execute(signal)));
+    const run = (signal: AbortSignal): Promise<R> => this.#whenReadable(() => execute(signal));
     const deps = { run, replyTo, ...(buffers === undefined ? {} : { buffersOf: buffers }) };
     const actor = context.spawn(queryProps(deps), `query-${id}`);
     this.#running.set(id, actor);
