@@ -79,7 +79,7 @@ export async function deliver(
   for (; ; await cluster.pause(200)) {
     const node = world.oneOf(cluster.withData);
     if (node.cluster === undefined) continue;
-    const [write, { table }] = [clients.begin(), cluster];
+    const [write, version] = [clients.begin(), node.cluster.table()?.version];
     for (const { writes } of samples) writes.push(write);
     const attempt = async (): Promise<{ refusal: string | undefined } | undefined> => {
       const response = await node.receive(request).catch(() => undefined);
@@ -88,7 +88,7 @@ export async function deliver(
       const refusal = response.status === 400 ? response.message : response.dropped?.reason;
       const isPartial = response.samplesWritten + response.histogramsWritten > 0;
       // The response is that of the last owner. A former one may have stored the samples.
-      const hasMoved = cluster.table !== table || cluster.wasForkedSince(write.beganMs);
+      const hasMoved = cluster.table.version !== version || cluster.wasForkedSince(write.beganMs);
       if (refusal === undefined) clients.end(write, 'acknowledged', node);
       else clients.end(write, isPartial || hasMoved ? 'unknown' : 'refused');
       clients.count(`writes ${write.outcome}`);
