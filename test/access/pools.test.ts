@@ -77,7 +77,7 @@ async function checkQueries([first, second]: Members): Promise<void> {
   const clients = Array.from({ length: 600 }, () => new AbortController());
   // Naming many tenants gains a restricted user nothing.
   for (const [i, { signal }] of clients.entries())
-    fetch(first.url + stalledQuery, { headers: inTenant('shop', `t${i}`), signal })
+    void fetch(first.url + stalledQuery, { headers: inTenant('shop', `t${i}`), signal })
       .then(async (response) => `${response.status} ${await response.text()}`)
       .catch(String)
       .then((outcome) => ended.push(outcome));

@@ -71,6 +71,7 @@ for (const windowMinutes of [0, 30]) {
     const nowMs = Date.now();
     // Time advances from four hours ago to now, so that the head is flushed to blocks on the way.
     const startMs = nowMs - 240 * minuteMs;
+    const accepted = new Set<string>();
     for (let i = 0; i < requests; i++) {
       const presentMs = startMs + ((nowMs - startMs) * i) / requests;
       const share = random.below(1000) / 1000;
@@ -84,6 +85,10 @@ for (const windowMinutes of [0, 30]) {
       const body = encodeRemoteWrite(builder.finish());
       const expected = await write(real.url, body);
       const got = await write(ours.url, body);
+      // Unlike Prometheus, Torchring accepts the retry of an older sample that its head has.
+      const sample = `${name} ${timeMs} ${value}`;
+      if (got === '204 ' && accepted.has(sample)) continue;
+      if (expected === '204 ') accepted.add(sample);
       const age = Math.round((timeMs - presentMs) / minuteMs);
       assert.equal(got, expected, `request ${i}: ${name} ${age} minutes from the present (seed ${seed})`);
     }

@@ -88,8 +88,8 @@ test('suites are listed, exist, get their options and a fresh seed, and run ever
   for (const [name, { program }] of Object.entries(longSuites)) {
     assert.match(list, new RegExp(`^${name} +\\w`, 'm'));
     assert.notDeepEqual(globSync(program.slice(-1)), [], name);
-    // .ci/run has the upgrade, and the chart needs a Kubernetes node.
-    if (name !== 'upgrade' && name !== 'chart') assert.match(nightly, new RegExp(` ${name}\\n`));
+    // These run on each change.
+    if (!['upgrade', 'rollback', 'chart'].includes(name)) assert.match(nightly, new RegExp(` ${name}\\n`));
   }
   const { status, stdout } = run([], '--suite', 'fuzz-promql', '--texts', '10', '--fresh-seeds');
   assert.equal(status, 0);

@@ -14,6 +14,11 @@ export const longSuites: Readonly<Record<string, LongSuite>> = {
     description: 'A rolling upgrade from the last release; needs the git history',
     program: ['test/upgrade/run.ts'],
   },
+  rollback: {
+    description:
+      'An upgrade with --cluster.hold-version, and the return to the last release; needs the git history',
+    program: ['test/upgrade/going_back.ts'],
+  },
   simulation: {
     description:
       'Gossip, Raft, placement and storage in the simulator (--seeds, --seed, --minutes, --storage)',

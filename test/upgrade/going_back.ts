@@ -1,4 +1,4 @@
-/** Part of `npm run test:upgrade`, and runs alone too: an upgrade under `--cluster.hold-version` is undone and repeated. */
+/** `npm test -- --suite rollback`: an upgrade under `--cluster.hold-version` is undone and repeated. */
 import assert from 'node:assert/strict';
 import { globSync } from 'node:fs';
 import { test } from 'node:test';

@@ -5,7 +5,6 @@ import { currentProgram, type TestNode } from '../harness/node.ts';
 import { metricsOfTenant, runCommand } from './fixture.ts';
 import { installRelease, refusedRelease, release } from './release.ts';
 import { type Name, names, UpgradingCluster } from './upgrading_cluster.ts';
-import './going_back.ts';
 
 const program = installRelease();
 const refusedProgram = installRelease(refusedRelease);
