@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
+import { waitMs } from '../../lib/base/testing/until.ts';
 
 const program = fileURLToPath(new URL('../../../bin/torchring', import.meta.url));
 
@@ -34,7 +35,7 @@ test('an engine that is not installed is one line and exit code 2, and marks no 
     const { status, stderr } = spawnSync(process.execPath, ['--import', withoutBinding, program, ...words], {
       encoding: 'utf8',
       env: { ...process.env, NODE_OPTIONS: `--import=${withoutBinding}` },
-      timeout: 30_000,
+      timeout: waitMs,
     });
     const lines = stderr.split('\n').filter((line) => line.startsWith('torchring: '));
     assert.equal(status, 2, stderr);
