@@ -3,7 +3,14 @@
  * them. All are encoded in the caller's writer.
  */
 import type { ByteWriter } from '../../../lib/base/index.ts';
-import type { BatchMetadata, FloatHistogram, Labels, WriteBatch } from '../../../lib/model/index.ts';
+import {
+  type BatchMetadata,
+  type FloatHistogram,
+  isStaleAt,
+  type Labels,
+  type WriteBatch,
+} from '../../../lib/model/index.ts';
+import type { HeadStore } from '../memory/head_store.ts';
 import { encodeSamples, type NewSeries, noSamples, type SampleParts } from '../wal/record.ts';
 import { SampleVerdict } from './verdicts.ts';
 
@@ -16,14 +23,15 @@ export function copyOf({ bytes, length }: ByteWriter): Uint8Array<ArrayBuffer> {
 }
 
 /**
- * Encodes the samples that a batch repeated, with the series IDs from `idOf` (0: none). It uses the lowest epoch, so
+ * Encodes the samples that a batch repeated, with the series IDs from the head. It uses the lowest epoch, so
  * it only fills gaps. If nothing was repeated the record is empty but keeps its place in the order.
  */
 export function repeatedRecord(
   payload: ByteWriter,
   batch: WriteBatch,
   verdicts: Uint8Array | undefined,
-  idOf: (labels: Labels) => number,
+  head: HeadStore,
+  shard: number,
 ): Uint8Array<ArrayBuffer> {
   const { refs, timestamps, values } = batch;
   const ids = new Uint32Array(refs.length);
@@ -32,20 +40,24 @@ export function repeatedRecord(
   const from = new Uint32Array(values.buffer, values.byteOffset, refs.length * 2);
   const words = new Uint32Array(refs.length * 2);
   const histograms: (FloatHistogram | null)[] = [];
-  let [count, series, id] = [0, -1, 0];
+  let [count, series, ref, id] = [0, -1, -1, 0];
   for (let i = 0; i < refs.length; i++) {
     if (verdicts?.[i] !== SampleVerdict.duplicate) continue;
     // What is handed off comes series by series.
     if (refs[i] !== series) {
       series = refs[i] as number;
-      id = idOf(batch.series.at(series) as Labels);
+      ref = head.find(shard, batch.series.at(series) as Labels);
+      id = ref < 0 ? 0 : head.idOf(ref);
     }
     if (id === 0) continue;
+    const histogram = batch.histograms?.[i] ?? null;
+    // The dropped marker of an unknown series also counts as a duplicate, and a later sample may have created the series.
+    if (isStaleAt(batch, i) && !head.holds(ref, timestamps[i] as number, values, i, histogram)) continue;
     ids[count] = id;
     times[count] = timestamps[i] as number;
     words[count * 2] = from[i * 2] as number;
     words[count * 2 + 1] = from[i * 2 + 1] as number;
-    if (batch.histograms !== undefined) histograms.push(batch.histograms[i] ?? null);
+    if (batch.histograms !== undefined) histograms.push(histogram);
     count++;
   }
   return recordOf(payload, {

@@ -12,6 +12,7 @@ import {
 import { storeOptions } from '../testing/fixtures.ts';
 import { importSeries, sampledSeries } from '../testing/history_store.ts';
 import { MemoryDisk } from '../testing/memory_engine.ts';
+import { ReplicaBatches } from './replica_batches.ts';
 import { SeriesReserve } from './series_reserve.ts';
 import type { AppendOptions, ShardStore } from './shard_store.ts';
 import { openStoreDirectory, type StoreDirectory } from './store_directory.ts';
@@ -166,6 +167,20 @@ test('the staleness marker of a refused series creates no series and is no error
   setStaleNaN(batch.values, 0);
   const outcome = await shard.append(batch, { epoch: 1, nowMs: clock.nowMs() });
   assert.deepEqual([outcome.firstError, shard.stats().series], [undefined, 0]);
+});
+
+test('a dropped staleness marker is not replicated, and a repeated one is', async (context) => {
+  const { shard, clock } = await World.open(context);
+  const nowMs = clock.nowMs();
+  const batches = new ReplicaBatches();
+  const replicated: number[] = [];
+  shard.setReplicator((record) => void replicated.push(...batches.batchOf(record).batch.timestamps));
+  const builder = new WriteBatchBuilder();
+  for (const ageMs of [2, 1, 0, 0]) builder.add(Labels.fromRecord(requests(0)), nowMs - ageMs, 1);
+  const batch = builder.finish();
+  for (const i of [0, 2, 3]) setStaleNaN(batch.values, i);
+  await shard.append(batch, { epoch: 1, nowMs });
+  assert.deepEqual(replicated, [nowMs - 1, nowMs, nowMs]);
 });
 
 test('growth is remembered over a short relief, and forgotten after a long one', async (context) => {

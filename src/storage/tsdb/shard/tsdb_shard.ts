@@ -231,11 +231,7 @@ export class TsdbShard implements ShardStore {
   #repeat(batch: WriteBatch, { verdicts }: AppendOutcome): Promise<void> | undefined {
     if (this.#replicate === undefined) return undefined;
     const { head, payload } = this.#deps;
-    const idOf = (labels: Labels): number => {
-      const ref = head.find(this.shard, labels);
-      return ref < 0 ? 0 : head.idOf(ref);
-    };
-    return this.#replicate(repeatedRecord(payload, batch, verdicts, idOf), false);
+    return this.#replicate(repeatedRecord(payload, batch, verdicts, head, this.shard), false);
   }
 
   select(
