@@ -97,7 +97,7 @@ async function populate(disk: MemoryDisk): Promise<string[]> {
 }
 
 /**
- * Deleted samples come back if the deletion itself is lost: with the WAL's tail, or where nothing shows that it
+ * Deleted samples come back if the deletion itself is lost: with its WAL record, or where nothing shows that it
  * existed.
  */
 function isDeletionLost(kind: string, damage: Damage): boolean {
@@ -213,6 +213,33 @@ test('no damage to any value on the disk makes a wrong sample, or takes more tha
       }
     });
   }
+});
+
+test('deletions after a damaged WAL record stay in effect, also at the next start', async () => {
+  const disk = new MemoryDisk();
+  const session = async (use: (shard: ShardStore) => Promise<unknown>) => {
+    const spy = new LogSpy();
+    const options = { openEngine: disk.openEngine, clock: new VirtualClock(nowMs), log: spy.logger };
+    const store = await openStoreDirectory('', storeOptions(options));
+    const shard = await store.openShard(number);
+    await use(shard);
+    const values = (await shard.select([], 0, 2 * nowMs)).flatMap((one) => [...one.values]);
+    await store.close();
+    return { values, isTruncated: JSON.stringify(spy.lines).includes('Truncating') };
+  };
+  const append = (shard: ShardStore, at: number) =>
+    shard.append(batchOf([fresh, nowMs + at, at]), { epoch: 1, nowMs });
+  await session(async (shard) => {
+    const matchers = [Matcher.create(MatchType.Equal, '__name__', 'fresh')];
+    for (const at of [1, 2, 3, 4]) await append(shard, at);
+    for (const at of [2, 3]) {
+      await shard.applyDeletions([{ matchers, fromMs: nowMs + at, toMs: nowMs + at }], at);
+      await append(shard, at + 3);
+    }
+  });
+  disk.set(disk.keys.filter((key) => kindOf(key) === 'L').sort()[3] as string, new Uint8Array());
+  assert.deepEqual(await session((shard) => append(shard, 7)), { values: [1, 7], isTruncated: true });
+  assert.deepEqual(await session((shard) => append(shard, 8)), { values: [1, 7, 8], isTruncated: false });
 });
 
 /** The letter of a shard's key. */

@@ -1,8 +1,8 @@
 /**
  * One reading of a shard's WAL: how far it is flushed, what ids stand for, then record after record in the order in
  * which they were written. A sample that is flushed is left out; so is one whose series can't be told any more, and
- * those are counted: no sample is ever given to another series. Reading ends at the first record that can't be
- * trusted.
+ * those are counted: no sample is ever given to another series. After the first damaged record, only deletions
+ * are applied.
  */
 import { ByteFormatError, type Logger } from '../../../lib/base/index.ts';
 import type { BatchMetadata, Labels } from '../../../lib/model/index.ts';
@@ -24,7 +24,7 @@ import {
   WalKeyKind,
 } from './keys.ts';
 import type { WalMetrics } from './metrics.ts';
-import { type RecordSink, snapshotKindMin } from './record.ts';
+import { RecordKind, type RecordSink, snapshotKindMin } from './record.ts';
 import { isExpired, type RecordGroup, type RecordGroups } from './record_groups.ts';
 import { type RecordColumns, RecordReader, type SamplesRecord, type WalRecord } from './record_reader.ts';
 import {
@@ -52,6 +52,8 @@ export interface Cut {
   readonly key: Uint8Array;
   readonly position: RecordPosition | undefined;
   readonly reason: string;
+  /** The keys of the intact deletions after it, in ascending order. These records stay. */
+  readonly deletionKeys: Uint8Array[];
 }
 
 export class WalReplay {
@@ -232,9 +234,12 @@ export class WalReplay {
     const range = { from: this.#from === undefined ? from : recordKey(shard, this.#from), to };
     for await (const block of engine.blocks(range)) {
       for (const [key, value] of block) {
+        if (this.#cut !== undefined) {
+          this.#keepIfDeletion(this.#cut, key, value);
+          continue;
+        }
         if (value[0] === batchFrameVersion) this.#ids ??= await this.#idsByLabels();
         this.#readRecord(key, value);
-        if (this.#cut !== undefined) return;
       }
     }
   }
@@ -250,11 +255,24 @@ export class WalReplay {
     }
     const result = this.#read(position, decodeFrame(key, value));
     if (typeof result === 'string') {
-      this.#cut = { key: plainBytes(key), position, reason: result };
+      this.#cut = { key: plainBytes(key), position, reason: result, deletionKeys: [] };
       return;
     }
     const { record, at } = result;
     this.#note(record, at, bytes);
+    this.#deliver(record, at.sequence);
+  }
+
+  /** `lastDeletion` still counts a deletion after the cut, so nothing else would apply it to the earlier records. */
+  #keepIfDeletion(cut: Cut, key: Uint8Array, value: Uint8Array): void {
+    const frame = decodeFrame(key, value);
+    if (!frame.ok || frame.version === batchFrameVersion || frame.payload[0] !== RecordKind.Deletion) return;
+    const result = this.#read(parseRecordKey(key), frame);
+    if (typeof result === 'string' || result.at.sequence <= this.#state.deletedThrough) return;
+    const { record, at } = result;
+    cut.deletionKeys.push(plainBytes(key));
+    this.#knownGapsThrough = Math.max(this.#knownGapsThrough, at.sequence);
+    this.#note(record, at, key.length + value.length);
     this.#deliver(record, at.sequence);
   }
 

@@ -1,7 +1,7 @@
 /**
  * One shard's WAL: an entry per accepted batch, in the order of their sequences. A WAL is a prefix of what was
  * written: at the first record that can't be trusted, replay cuts it, so that nothing after a hole is taken for
- * complete; every record before it stays. Records go when all they hold is flushed; what series their ids stand for
+ * complete; earlier records and later deletions stay. Records go when all they hold is flushed; what series their ids stand for
  * is written down before. Everything is written through the store's group commit, so it reaches the disk in the order
  * of the calls.
  */
@@ -412,7 +412,7 @@ export class ShardWal {
     }
   }
 
-  async #cut({ key, position, reason }: Cut): Promise<void> {
+  async #cut({ key, position, reason, deletionKeys }: Cut): Promise<void> {
     this.#metrics.logCorruptions.inc();
     this.#log.warn(
       { shard: this.#shard, ...position, records: this.records, reason },
@@ -420,7 +420,12 @@ export class ShardWal {
     );
     const rest = { from: key, to: kindRange(this.#shard, WalKeyKind.Record).to };
     await this.#onDamage?.(`a record is damaged (${reason})`, [rest]);
-    await unlessInTrouble(this.#commit.clear(rest));
+    if (deletionKeys.length > 0)
+      await unlessInTrouble(this.#commit.write([knownGapsOperation(this.#shard, this.#lastSequence)]));
+    const starts = [key, ...deletionKeys.map((kept) => Uint8Array.of(...kept, 0))];
+    const ranges = starts.map((from, at) => ({ from, to: deletionKeys[at] ?? rest.to }));
+    // The range with the damaged record goes last, so that a replay after a crash finds the same cut.
+    for (const range of ranges.reverse()) await unlessInTrouble(this.#commit.clear(range));
   }
 
   #countBytes(): void {
