@@ -31,7 +31,7 @@ export interface Incident {
   /** The name of its quarantine directory. */
   readonly id: string;
   readonly causes: string[];
-  findings: Finding[];
+  readonly findings: Finding[];
   /** Absent until the findings are assessed; a start that was interrupted before that continues the incident. */
   losses?: Loss[];
 }

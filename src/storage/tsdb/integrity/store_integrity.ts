@@ -188,7 +188,6 @@ export class StoreIntegrity {
         ),
       );
       incident.losses = losses;
-      incident.findings = [];
       this.#assessed = incident;
       await this.save(incident);
       const { id, causes } = incident;
