@@ -108,15 +108,10 @@ step('what is written to any node is queryable at every node', async () => {
   }
   pushedAtSeconds = Math.ceil(endMs / 1000) + 1;
   for (const node of nodes) assert.equal(await countAt(node), pushedCount);
-  // A sender that lost the acknowledgement repeats itself: what is older than the newest is out of order, as in Prometheus.
+  // A sender that lost the acknowledgement retries, possibly at another node.
   const [first, second] = nodes;
   assert.ok(first && second);
-  // While a shard moves the node tries again itself, and says that some of it may be there: then it is taken.
-  await until('what is there already is refused', async () => {
-    const status = await remoteWrite(second, pushed(first.id, endMs));
-    assert.ok(status === 400 || status === 204, `${status}`);
-    return status === 400 ? true : undefined;
-  });
+  assert.equal(await remoteWrite(second, pushed(first.id, endMs)), 204);
   for (const node of nodes) assert.equal(await countAt(node), pushedCount);
 });
 
