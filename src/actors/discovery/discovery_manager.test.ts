@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import test from 'node:test';
 import { Registry } from 'prom-client';
-import { createDiscoveryMetrics } from '../../collect/discovery/index.ts';
+import { createDiscovery, createDiscoveryMetrics } from '../../collect/discovery/index.ts';
 import { scrapeConfig } from '../../collect/scrape/testing/fixtures.ts';
 import { seededRandom, silentLogger } from '../../lib/base/index.ts';
 import { testWorld } from '../../lib/runtime/testing/index.ts';
@@ -14,11 +15,9 @@ const section = (...addresses: string[]): { mechanism: string } => {
   return config;
 };
 
-/** A section that never publishes, in virtual time. */
-const pending = (): { mechanism: string } => {
-  const config = { mechanism: 'dns', names: ['x.invalid.'], type: 'A', port: 1, refreshIntervalMs: 60_000 };
-  return config;
-};
+/** A section that never publishes. */
+const pending = () => ({ mechanism: 'pending' });
+const silent = { start: async (_: unknown, signal: AbortSignal) => void (await once(signal, 'abort')) };
 
 const job = (jobName: string, ...sections: { mechanism: string }[]): Job =>
   ({ ...scrapeConfig({ jobName }), serviceDiscoveryConfigs: sections }) as unknown as Job;
@@ -45,6 +44,7 @@ class World {
           this.isComplete = isComplete;
         },
       },
+      (config, given) => (config.mechanism === 'pending' ? silent : createDiscovery(config, given)),
     );
   }
 
