@@ -15,6 +15,7 @@ export {
 export { durationMaxMs, formatDuration, parseDuration, parseSignedDuration } from './durations.ts';
 export { BadRegexError, DurationError, HistogramError } from './errors.ts';
 export { exemplarLabels } from './exemplar_labels.ts';
+export { emptyFingerprint, hashOfBytes, hashOfText, mixHash } from './fingerprint.ts';
 export { fromFlat, type LabelsFlat } from './flat_labels.ts';
 export { parseGoBool } from './go_bool.ts';
 export { type AdditionRemarks, HistogramAccumulator } from './histogram/accumulator.ts';
@@ -39,6 +40,14 @@ export {
   longestRetentionMs,
   type RetentionRule,
 } from './history_rules.ts';
+export {
+  keepingLabels,
+  type LabelFunction,
+  labelCache,
+  labelCacheBytesDefault,
+  withoutLabels,
+} from './label_cache.ts';
+export { sortByLabels } from './label_order.ts';
 export { type LabelSets, LabelSetTable, NumberedLabelSets } from './label_sets.ts';
 export {
   compareBytes,
@@ -50,6 +59,7 @@ export {
   senderLabel,
 } from './labels.ts';
 export { readLabels, writeLabels } from './labels_codec.ts';
+export { LabelsIndex, LabelsMap } from './labels_map.ts';
 export { Matcher, MatchType, matchesAll } from './matcher.ts';
 export {
   type EscapingScheme,

@@ -3,6 +3,7 @@
  * label is absent). Immutable, so that one object can be shared by head, scrape cache and query.
  */
 import { CodedError } from '../base/index.ts';
+import { fingerprintOf } from './fingerprint.ts';
 import { isValidLabelName, isValidMetricName } from './names.ts';
 import { quoteGo } from './quote.ts';
 import { type Hash64, hashMod, hashToBigInt, xxHash64Words } from './xxhash64.ts';
@@ -66,6 +67,11 @@ export class Labels {
   readonly flat: readonly string[];
   #hash: Hash64 | undefined;
   #key: string | undefined;
+  #fingerprint: number | undefined;
+  #cacheId = -1;
+  /** The sort that last ranked this set, or 0, and its place in that order. */
+  #ranking = 0;
+  #rank = 0;
 
   private constructor(flat: readonly string[]) {
     this.flat = flat;
@@ -77,6 +83,14 @@ export class Labels {
    */
   static fromSortedFlat(flat: readonly string[]): Labels {
     return flat.length === 0 ? Labels.empty : new Labels(flat);
+  }
+
+  /** As `fromSortedFlat`, for a caller that has computed the fingerprint. Only the label cache passes an ID. */
+  static withFingerprint(flat: readonly string[], fingerprint: number, cacheId = -1): Labels {
+    const labels = new Labels(flat);
+    labels.#fingerprint = fingerprint;
+    labels.#cacheId = cacheId;
+    return labels;
   }
 
   /** Sorts and drops empty values. Throws DuplicateLabelError when a name occurs twice. */
@@ -139,18 +153,45 @@ export class Labels {
     return hashMod(this.hashWords(), modulus);
   }
 
-  /** A canonical string, equal exactly for equal label sets: for Map keys. */
+  /** A canonical string, equal exactly for equal label sets. It stays in memory with the set, so prefer LabelsMap for many. */
   key(): string {
     this.#key ??= keyOf(this.flat);
     return this.#key;
   }
 
+  /** A hash for this thread's tables; see fingerprint.ts. */
+  fingerprint(): number {
+    this.#fingerprint ??= fingerprintOf(this.flat);
+    return this.#fingerprint;
+  }
+
+  /** Meaningful only while `labelCache.has` the set. */
+  get cacheId(): number {
+    return this.#cacheId;
+  }
+
   equals(other: Labels): boolean {
-    return this === other || this.key() === other.key();
+    if (this === other) return true;
+    const a = this.flat;
+    const b = other.flat;
+    if (a.length !== b.length) return false;
+    for (let i = a.length - 1; i >= 0; i--) if (a[i] !== b[i]) return false;
+    return true;
+  }
+
+  /** For sortByLabels: the ranks of one ranking must ascend strictly with the labels. */
+  setRank(ranking: number, rank: number): void {
+    this.#ranking = ranking;
+    this.#rank = rank;
+  }
+
+  isRankedWith(other: Labels): boolean {
+    return this.#ranking === other.#ranking && this.#ranking !== 0;
   }
 
   /** Orders as Prometheus does: pair by pair, then the shorter set first. */
   compare(other: Labels): number {
+    if (this.isRankedWith(other)) return this.#rank - other.#rank;
     const a = this.flat;
     const b = other.flat;
     const shared = Math.min(a.length, b.length);
@@ -162,25 +203,28 @@ export class Labels {
     return a.length - b.length;
   }
 
-  #filter(keep: (name: string) => boolean): Labels {
-    const flat: string[] = [];
-    for (let i = 0; i < this.flat.length; i += 2) {
-      const name = this.flat[i] as string;
-      if (keep(name)) flat.push(name, this.flat[i + 1] as string);
-    }
-    return flat.length === this.flat.length ? this : Labels.fromSortedFlat(flat);
-  }
-
   without(names: ReadonlySet<string>): Labels {
-    return this.#filter((name) => !names.has(name));
+    return filtered(this, names, false);
   }
 
   keeping(names: ReadonlySet<string>): Labels {
-    return this.#filter((name) => names.has(name));
+    return filtered(this, names, true);
   }
 
   withoutMetricName(): Labels {
-    return this.#filter((name) => name !== metricNameLabel);
+    return filtered(this, nameOnly, false);
+  }
+
+  /** Sets one label; '' deletes it. */
+  with(name: string, value: string): Labels {
+    const { flat } = this;
+    let at = 0;
+    while (at < flat.length && compareBytes(flat[at] as string, name) < 0) at += 2;
+    const replaced = flat[at] === name ? 2 : 0;
+    if (value === (replaced === 0 ? '' : flat[at + 1])) return this;
+    return Labels.fromSortedFlat(
+      value === '' ? flat.toSpliced(at, 2) : flat.toSpliced(at, replaced, name, value),
+    );
   }
 
   toRecord(): Record<string, string> {
@@ -200,6 +244,21 @@ export class Labels {
     const head = classicMetric ? metric : '';
     return parts.length === 0 && head !== '' ? head : `${head}{${parts.join(', ')}}`;
   }
+}
+
+const nameOnly: ReadonlySet<string> = new Set([metricNameLabel]);
+/** Results are collected here and then copied, so that they have no spare capacity. */
+const scratch: string[] = [];
+
+function filtered(labels: Labels, names: ReadonlySet<string>, keepsNamed: boolean): Labels {
+  const { flat } = labels;
+  let length = 0;
+  for (let i = 0; i < flat.length; i += 2) {
+    if (names.has(flat[i] as string) !== keepsNamed) continue;
+    scratch[length++] = flat[i] as string;
+    scratch[length++] = flat[i + 1] as string;
+  }
+  return length === flat.length ? labels : Labels.fromSortedFlat(scratch.slice(0, length));
 }
 
 /** Edits a label set; setting '' deletes. */
