@@ -100,9 +100,9 @@ export class Membership {
     this.#step({ kind: 'meta', changes });
   }
 
-  /** Drops a member that is gone for good, here and everywhere; a living one stays. */
-  forget(id: string): void {
-    this.#step({ kind: 'forget', id });
+  /** Drops a member that is gone for good, here and everywhere; a living one stays, unless the caller found it silent. */
+  forget(id: string, { isSilent = false }: { isSilent?: boolean } = {}): void {
+    this.#step({ kind: 'forget', id, isSilent });
   }
 
   /** Tells the others that this node leaves; resolves when they were told, or after the calls' deadline. */

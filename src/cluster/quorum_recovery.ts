@@ -98,8 +98,9 @@ export class QuorumRecovery {
     });
     if (!isConfirmed) return plan;
     log.warn({ ...plan }, 'Forming a new Raft group from the log of this node');
+    // The new leader would add any member that gossip still counts as living.
+    for (const id of plan.gone) membership.forget(id, { isSilent: true });
     group.step({ kind: 'recover', snapshot });
-    for (const id of plan.gone) membership.forget(id);
     const endMs = clock.monotonicMs() + electionDeadlineMs;
     while (!group.node.isCurrent || group.node.applied.index <= snapshot.lastIndex) {
       if (clock.monotonicMs() >= endMs)

@@ -124,7 +124,7 @@ export class GossipNode {
         this.#assertSelf(this.#incarnation, nowMs);
         break;
       case 'forget':
-        this.#forget(event.id, nowMs);
+        this.#forget(event.id, event.isSilent === true, nowMs);
         break;
       case 'leave':
         this.#leave(nowMs);
@@ -376,9 +376,10 @@ export class GossipNode {
     if (outcome !== undefined) this.#effects.push({ kind: 'changed', ...outcome });
   }
 
-  #forget(id: string, nowMs: number): void {
+  #forget(id: string, isSilent: boolean, nowMs: number): void {
     const member = this.#members.get(id);
-    if (member !== undefined && !isLiving(member.state)) this.#claim(member, 'forgotten', nowMs);
+    if (member !== undefined && (isSilent || !isLiving(member.state)))
+      this.#claim(member, 'forgotten', nowMs);
   }
 
   /** Tells as many members as an update is ever sent to, since no later packet will. */

@@ -108,8 +108,8 @@ export type GossipEvent =
   | { readonly kind: 'seeds'; readonly addresses: readonly string[] }
   /** Something about this node changed. */
   | { readonly kind: 'meta'; readonly changes: Partial<Omit<MemberMeta, 'id' | 'startedAtMs'>> }
-  /** An operator says that a member that is gone will not come back. */
-  | { readonly kind: 'forget'; readonly id: string }
+  /** An operator says that a member will not come back. One that counts as living stays, unless it `isSilent`. */
+  | { readonly kind: 'forget'; readonly id: string; readonly isSilent?: boolean }
   | { readonly kind: 'leave' };
 
 export type GossipEffect =

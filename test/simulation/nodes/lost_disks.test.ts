@@ -250,3 +250,19 @@ test('voters that were only cut off give up their group for the recovered one, a
       }
     },
   ));
+
+test('members that are named as gone are removed, even if gossip has not declared them dead yet', () =>
+  Scene.run({ targets: 0 }, async (scene, [survivor, ...lost]) => {
+    assert.ok(survivor?.cluster);
+    const { cluster } = survivor;
+    for (const node of lost) node.pause();
+    await scene.cluster.until('there is no leader', () => cluster.leader() === undefined);
+    assert.ok(cluster.members().filter(({ state }) => state !== 'dead').length > 1);
+    const gone = lost.map(({ id }) => id);
+    await cluster.recovery.recover({ reports: [cluster.recovery.report()], gone, isConfirmed: true });
+    await scene.cluster.pause(30_000);
+    assert.deepEqual(
+      [cluster.controlMembers().map(({ id }) => id), cluster.members().map(({ meta }) => meta.id)],
+      [[survivor.id], [survivor.id]],
+    );
+  }));
