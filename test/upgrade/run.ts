@@ -1,7 +1,10 @@
 /** `npm run test:upgrade`: runs this checkout together with the last two releases, built from the git history. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { Labels, WriteBatchBuilder } from '../../src/lib/model/index.ts';
+import { query } from '../harness/api.ts';
 import { currentProgram, type TestNode } from '../harness/node.ts';
+import { write } from '../replication/client.ts';
 import { metricsOfTenant, runCommand } from './fixture.ts';
 import { installRelease, refusedRelease, release } from './release.ts';
 import { type Name, names, UpgradingCluster } from './upgrading_cluster.ts';
@@ -48,6 +51,17 @@ async function checkCommands(command: string, node: TestNode): Promise<void> {
   );
 }
 
+/** Writes two series to each shard, and deletes one of them at `node`. */
+async function deleteHalf(node: TestNode): Promise<void> {
+  const builder = new WriteBatchBuilder();
+  for (let i = 0; i < 64; i++)
+    for (const fate of ['kept', 'deleted'])
+      builder.add(Labels.fromRecord({ __name__: 'half', instance: `${node.name}${i}`, fate }), Date.now(), 1);
+  assert.equal(await write(node.url, builder.finish()), 204);
+  const selector = encodeURIComponent(`half{fate="deleted",instance=~"${node.name}.+"}`);
+  assert.equal((await node.post(`/api/v1/admin/tsdb/delete_series?match[]=${selector}`)).status, 204);
+}
+
 /** Even a member that has restarted without its quorum knows the cluster's version and ID. */
 async function checkRefusals(cluster: UpgradingCluster): Promise<void> {
   await Promise.all(names.map((name) => cluster.node(name).kill()));
@@ -73,7 +87,10 @@ async function checkRefusals(cluster: UpgradingCluster): Promise<void> {
 
 test(`three nodes upgrade from ${release.version} one at a time under writes and queries`, async (context) => {
   const cluster = new UpgradingCluster(context);
-  await cluster.start(program, [`--policy.file=${cluster.nodes.file('policy.yml', '{}')}`]);
+  await cluster.start(program, [
+    `--policy.file=${cluster.nodes.file('policy.yml', '{}')}`,
+    '--web.enable-admin-api',
+  ]);
 
   await cluster.replace('a', currentProgram);
   const a = cluster.node('a');
@@ -83,6 +100,7 @@ test(`three nodes upgrade from ${release.version} one at a time under writes and
   await agree(cluster, ['a', 'b'], 'team', 'shop');
   await checkCommands(program, a);
   await checkCommands(currentProgram, cluster.node('b'));
+  for (const node of [a, cluster.node('b')]) await deleteHalf(node);
   await cluster.lead('a');
   await agree(cluster, ['a', 'c'], 'site', 'eu');
 
@@ -98,6 +116,13 @@ test(`three nodes upgrade from ${release.version} one at a time under writes and
     .waitFor('the upgrade is complete', async () => !(await cluster.node('a').hasProblem('upgrade_pending')));
 
   await cluster.assertNothingLost();
+  for (const name of names) {
+    const { data } = await query(cluster.node(name).url, 'count by (fate) (last_over_time(half[1h]))');
+    assert.deepEqual(
+      data.result.map(({ metric, value }) => [metric['fate'], value[1]]),
+      [['kept', '128']],
+    );
+  }
   cluster.assertUninterrupted();
   assert.deepEqual(cluster.logLines(/level\W+error/i), []);
   await checkRefusals(cluster);
