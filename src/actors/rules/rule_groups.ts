@@ -52,7 +52,7 @@ export interface RuleGroupsDeps {
   readonly nodeId: string;
   readonly system: ActorSystem;
   readonly support: ActorRef<RuleSupportMessage>;
-  readonly sources: Pick<RuleSources, 'forGroups' | 'configure' | 'activity' | 'plannedReads'>;
+  readonly sources: Pick<RuleSources, 'within' | 'configure' | 'activity' | 'plannedReads'>;
   readonly staleness: Pick<Staleness, 'open' | 'setRules'>;
   readonly clock: Clock;
   readonly log: Logger;
@@ -175,8 +175,7 @@ export class RuleGroups {
     const namesakes = (): PlacedGroup[] => this.#byName.get(slot.group.config.name) ?? [];
     const keys = (): RuleStateKeys => new RuleStateKeys(slot.group, namesakes);
     const shared = new ReplicatedRuleState(shard, keys, this.#stateDeps());
-    const deps: RuleGroupDeps = {
-      ...sources.forGroups,
+    const deps: Omit<RuleGroupDeps, 'query' | 'append'> = {
       ...{ shared, clock, log, metrics: this.#metrics },
       stepInputs: {
         plannedReads: (expr, timeMs) => sources.plannedReads(expr, timeMs),
@@ -192,7 +191,11 @@ export class RuleGroups {
       );
       replaceLeases(slot, leases);
       const onStored: RuleGroupDeps['onStored'] = (index, timeMs) => leases[index]?.wrote(timeMs);
-      slot.current = new RuleGroup(group.config, options, { ...deps, onStored });
+      slot.current = new RuleGroup(group.config, options, {
+        ...deps,
+        ...sources.within(group.config.confinement),
+        onStored,
+      });
       return slot.current;
     };
     return { makeGroup };

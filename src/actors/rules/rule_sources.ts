@@ -2,13 +2,14 @@
 
 import {
   type BatchQueryFunc,
+  type Confinement,
   type PlannedRead,
   type QueryResponse,
   ResultsRefusedError,
   type RuleGroupDeps,
 } from '../../alerts/rules/index.ts';
 import { type Clock, CodedError, Gate, type Logger, type Registry } from '../../lib/base/index.ts';
-import type { WriteBatch } from '../../lib/model/index.ts';
+import { isSubscope, type WriteBatch } from '../../lib/model/index.ts';
 import type { ActorRef } from '../../lib/runtime/index.ts';
 import type { Tracer } from '../../lib/tracing/index.ts';
 import {
@@ -87,27 +88,37 @@ export class RuleSources {
     this.#options = options;
   }
 
-  readonly forGroups: Pick<RuleGroupDeps, 'query' | 'queryBatch' | 'append' | 'readSeries'> = {
-    query: async (expr, timeMs, signal, { file, name }) =>
-      responseOf(
-        await this.#accounting.one(
-          { ...this.#specAt(timeMs), expr },
-          { ruleGroup: { file, name } },
-          (turn, spec) =>
-            this.#run(spec, turn, signal, (admitted) => this.#deps.queries.vector(admitted, signal)),
+  /** A confined group runs each query alone, because batches are not scoped. */
+  within(
+    confinement: Confinement | undefined,
+  ): Pick<RuleGroupDeps, 'query' | 'queryBatch' | 'append' | 'readSeries'> {
+    const { reads, writes, holder } = confinement ?? {};
+    // Raw reads cover the group's inputs and its own results.
+    const rawScope = reads && writes && (isSubscope(writes, reads) ? reads : [...reads, ...writes]);
+    return {
+      query: async (expr, timeMs, signal, { file, name }) =>
+        responseOf(
+          await this.#accounting.one(
+            { ...this.#specAt(timeMs), expr, ...(reads && { scope: reads, holder }) },
+            { ruleGroup: { file, name } },
+            (turn, spec) =>
+              this.#run(spec, turn, signal, (admitted) => this.#deps.queries.vector(admitted, signal)),
+          ),
         ),
-      ),
-    queryBatch: (...args) => this.#queryBatch(...args),
-    append: (batch) => this.#append(batch),
-    readSeries: async (matchers, fromMs, toMs, signal, memoryMax = 0) => {
-      const { series, isIncomplete } = await this.#deps.queries.select(
-        { matchers, fromMs, toMs, stepMs: 0 },
-        { timeoutMs: readDeadlineMs, memoryMax },
-        signal,
-      );
-      return { series, incomplete: isIncomplete };
-    },
-  };
+      ...(confinement === undefined && { queryBatch: this.#queryBatch }),
+      // The results of a tenant or a restricted editor count against series limits, like their other writes.
+      append: (batch) => this.#append(batch, { isRuleResult: writes === undefined }),
+      readSeries: async (matchers, fromMs, toMs, signal, memoryMax = 0) => {
+        const { series, isIncomplete } = await this.#deps.queries.select(
+          { matchers, fromMs, toMs, stepMs: 0 },
+          { timeoutMs: readDeadlineMs, memoryMax },
+          signal,
+          rawScope,
+        );
+        return { series, incomplete: isIncomplete };
+      },
+    };
+  }
 
   plannedReads(expr: string, timeMs: number): Promise<readonly PlannedRead[]> {
     return this.#deps.queries.plannedReads({ ...this.#specAt(timeMs), expr });
@@ -134,9 +145,9 @@ export class RuleSources {
   ): Promise<R> {
     const { clock, whenServing } = this.#deps;
     const gate = this.#gate;
-    if (!gate.tryEnter()) {
+    if (!gate.tryEnter(spec.holder)) {
       const startMs = clock.monotonicMs();
-      await gate.enter(signal);
+      await gate.enter(signal, spec.holder);
       turn.queueSeconds = (clock.monotonicMs() - startMs) / 1000;
     }
     try {
@@ -144,7 +155,7 @@ export class RuleSources {
       signal.throwIfAborted();
       return await whenServing(() => execute({ ...spec, isTableOld }));
     } finally {
-      gate.leave();
+      gate.leave(spec.holder);
     }
   }
 
@@ -162,8 +173,8 @@ export class RuleSources {
   }
 
   /** Rejects if some samples could not be stored or met a limit. Other rejected samples are the rule's own mistake, and are only logged. */
-  async #append(batch: WriteBatch): Promise<void> {
-    const outcome = await this.#deps.router.ingest(batch, { isRuleResult: true });
+  async #append(batch: WriteBatch, origin: { readonly isRuleResult: boolean }): Promise<void> {
+    const outcome = await this.#deps.router.ingest(batch, origin);
     const { unavailable, unavailableReason, limited, firstError } = outcome;
     if (limited > 0 && unavailable === 0) throw new ResultsRefusedError(firstError ?? 'new series refused');
     if (firstError !== undefined)

@@ -22,6 +22,21 @@ export interface Alert {
   unconfirmedUntilMs?: number | undefined;
 }
 
+export function pendingAlert(labels: Labels, value: number, activeAtMs: number): Alert {
+  return {
+    labels,
+    annotations: {},
+    state: 'pending',
+    value,
+    activeAtMs,
+    firedAtMs: undefined,
+    resolvedAtMs: undefined,
+    lastSentAtMs: undefined,
+    validUntilMs: undefined,
+    keepFiringSinceMs: undefined,
+  };
+}
+
 /** A resolved alert is kept and resent for 15 minutes, since receivers may have been down. */
 export const resolvedRetentionMs: number = 15 * 60_000;
 

@@ -15,8 +15,16 @@ import {
   TemplateStruct,
   type TemplateValue,
 } from '../../lib/template/index.ts';
-import { type Alert, type AlertState, isUnconfirmed, needsSending, resolvedRetentionMs } from './alert.ts';
+import {
+  type Alert,
+  type AlertState,
+  isUnconfirmed,
+  needsSending,
+  pendingAlert,
+  resolvedRetentionMs,
+} from './alert.ts';
 import type { RuleConfig } from './config.ts';
+import type { Confine } from './confinement.ts';
 import { DuplicateAlertLabelsError, PartialDataError, RuleLimitError } from './errors.ts';
 import { forEachPaced } from './paced.ts';
 import { RuleStatus } from './rule_status.ts';
@@ -35,6 +43,7 @@ export interface AlertingRuleOptions {
   readonly groupLabels: Readonly<Record<string, string>>;
   readonly externalLabels: Labels;
   readonly externalUrl: string;
+  readonly confine?: Confine | undefined;
 }
 
 export interface EvaluationContext {
@@ -56,6 +65,8 @@ interface ExpandableText {
   readonly template: CompiledTemplate | undefined;
   readonly compileError: string;
 }
+
+type Expand = (text: ExpandableText) => Promise<string>;
 
 function compileText(rule: string, name: string, text: string): ExpandableText {
   const templateName = `__alert_${rule}`;
@@ -139,7 +150,11 @@ export class AlertingRule {
    */
   async evaluate(context: EvaluationContext): Promise<VectorSample[]> {
     const vector = await queryVector(this.config.expr, context);
-    const found = await this.#foundAlerts(vector, context);
+    return this.advance(await this.#foundAlerts(vector, context), context);
+  }
+
+  /** One step of the state machine. `found` has the alerts that the expression returned, by label set; the rule keeps the new ones. */
+  async advance(found: ReadonlyMap<string, Alert>, context: EvaluationContext): Promise<VectorSample[]> {
     for (const [key, alert] of found) this.#merge(key, alert);
     this.inheritedActiveAtMs = undefined;
     const samples: VectorSample[] = [];
@@ -185,27 +200,34 @@ export class AlertingRule {
 
   async #newAlert(sample: VectorSample, context: EvaluationContext): Promise<Alert> {
     const expand = this.#expander(sample, context);
-    const builder = new LabelsBuilder(sample.labels).delete(metricNameLabel);
-    for (const text of this.#labelTexts) builder.set(text.name, await expand(text));
-    builder.set(alertNameLabel, this.name);
-    const annotations: [string, string][] = [];
-    for (const text of this.#annotationTexts) annotations.push([text.name, await expand(text)]);
-    return {
-      labels: builder.labels(),
-      // Not by assignment, which for a name like __proto__ means something else.
-      annotations: Object.fromEntries(annotations),
-      state: 'pending',
-      value: sample.value,
-      activeAtMs: context.timeMs,
-      firedAtMs: undefined,
-      resolvedAtMs: undefined,
-      lastSentAtMs: undefined,
-      validUntilMs: undefined,
-      keepFiringSinceMs: undefined,
-    };
+    const alert = pendingAlert(await this.#labels(sample, expand), sample.value, context.timeMs);
+    alert.annotations = await this.#annotations(expand);
+    return alert;
   }
 
-  #expander(sample: VectorSample, context: EvaluationContext): (text: ExpandableText) => Promise<string> {
+  labelsOf(sample: VectorSample, context: EvaluationContext): Promise<Labels> {
+    return this.#labels(sample, this.#expander(sample, context));
+  }
+
+  annotationsOf(sample: VectorSample, context: EvaluationContext): Promise<Alert['annotations']> {
+    return this.#annotations(this.#expander(sample, context));
+  }
+
+  async #labels(sample: VectorSample, expand: Expand): Promise<Labels> {
+    const builder = new LabelsBuilder(sample.labels).delete(metricNameLabel);
+    for (const text of this.#labelTexts) builder.set(text.name, await expand(text));
+    const labels = builder.set(alertNameLabel, this.name).labels();
+    return this.#options.confine?.(labels) ?? labels;
+  }
+
+  async #annotations(expand: Expand): Promise<Alert['annotations']> {
+    const annotations: [string, string][] = [];
+    for (const text of this.#annotationTexts) annotations.push([text.name, await expand(text)]);
+    // Not by assignment, which for a name like __proto__ means something else.
+    return Object.fromEntries(annotations);
+  }
+
+  #expander(sample: VectorSample, context: EvaluationContext): Expand {
     const { externalLabels, externalUrl } = this.#options;
     const labels = TemplateMap.ofStrings(sample.labels);
     const external = TemplateMap.ofStrings(externalLabels);

@@ -2,6 +2,7 @@
 
 import { type Decoder, decode, decodeYaml, type Report } from '../../lib/config/index.ts';
 import { isValidLabelName, isValidMetricName } from '../../lib/model/index.ts';
+import type { Confinement } from './confinement.ts';
 import type { PartialDataPolicy } from './types.ts';
 
 const { field, string, int, duration, list } = decode;
@@ -32,6 +33,10 @@ export interface RuleGroupConfig {
   readonly labels: Readonly<Record<string, string>>;
   /** Absent: hold. */
   readonly partialData?: PartialDataPolicy;
+  /** Evaluations are at whole multiples of the interval. */
+  readonly isAligned?: true;
+  /** Set by the node, from the group's tenant and owner. */
+  readonly confinement?: Confinement | undefined;
   readonly rules: readonly RuleConfig[];
 }
 

@@ -53,3 +53,13 @@ export class RuleSuspendedError extends CodedError {
     );
   }
 }
+
+export class OutsideScopeError extends CodedError {
+  override readonly name = 'OutsideScopeError';
+  constructor(result: string, scope: string) {
+    super(
+      'outside_scope',
+      `the result ${result} is outside the group's selectors ${scope}; keep their labels in the expression, or set them in the rule's labels`,
+    );
+  }
+}

@@ -9,6 +9,7 @@ import { type Labels, setStaleNaN, WriteBatchBuilder } from '../../lib/model/ind
 import { type Alert, isUnconfirmed, shiftAlert } from './alert.ts';
 import { AlertingRule, type EvaluationContext } from './alerting_rule.ts';
 import type { RuleGroupConfig } from './config.ts';
+import { confiner } from './confinement.ts';
 import { PartialDataError, ResultsRefusedError, RuleSuspendedError } from './errors.ts';
 import { forgetGroup, type RuleMetrics } from './metrics.ts';
 import { MissedSteps } from './missed_steps.ts';
@@ -19,7 +20,7 @@ import { RecordingRule } from './recording_rule.ts';
 import { type RestoreOptions, restoreForState } from './restore.ts';
 import { resumeRule } from './resume.ts';
 import type { Rule } from './rule.ts';
-import { type GroupSchedule, groupSchedule, nextSlot } from './schedule.ts';
+import { type GroupSchedule, nextSlot, scheduleOf } from './schedule.ts';
 import type { SharedGroupState } from './shared_state.ts';
 import type { StepInputs } from './step_inputs.ts';
 import type {
@@ -107,16 +108,17 @@ export class RuleGroup {
   constructor(config: RuleGroupConfig, options: RuleGroupOptions, deps: RuleGroupDeps) {
     this.config = config;
     this.key = ruleGroupKey(config.file, config.name);
-    this.schedule = groupSchedule(config.file, config.name, config.intervalMs || options.defaultIntervalMs);
+    this.schedule = scheduleOf(config, options.defaultIntervalMs);
     this.queryOffsetMs = config.queryOffsetMs ?? options.defaultQueryOffsetMs;
     this.#options = options;
     this.#deps = deps;
     this.#restorePending = deps.readSeries !== undefined;
     const { externalLabels, externalUrl } = options.outgoing;
+    const ofGroup = { groupLabels: config.labels, confine: confiner(config.confinement) };
     this.rules = config.rules.map((rule) =>
       rule.alert === ''
-        ? new RecordingRule({ config: rule, groupLabels: config.labels })
-        : new AlertingRule({ config: rule, groupLabels: config.labels, externalLabels, externalUrl }),
+        ? new RecordingRule({ config: rule, ...ofGroup })
+        : new AlertingRule({ config: rule, ...ofGroup, externalLabels, externalUrl }),
     );
     for (const rule of this.alertingRules) rule.restored = !this.#restorePending;
     this.#seriesBefore = this.rules.map(() => new Map());

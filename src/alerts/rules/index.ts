@@ -2,6 +2,7 @@ export type { Alert, AlertState } from './alert.ts';
 export { resolvedRetentionMs } from './alert.ts';
 export { AlertingRule, alertNameLabel, alertsForStateMetric, alertsMetric } from './alerting_rule.ts';
 export { parseRuleFile, type RuleConfig, type RuleFileChecks, type RuleGroupConfig } from './config.ts';
+export { type Confinement, confinementOf, confiner } from './confinement.ts';
 export {
   DuplicateAlertLabelsError,
   DuplicateRecordingLabelsError,
@@ -23,7 +24,14 @@ export { ruleProblems } from './problems.ts';
 export { RecordingRule } from './recording_rule.ts';
 export { defaultRestoreOptions, type RestoreOptions } from './restore.ts';
 export type { Rule } from './rule.ts';
-export { type GroupSchedule, groupOffsetMs, groupSchedule, nextSlot, slotBefore } from './schedule.ts';
+export {
+  type GroupSchedule,
+  groupOffsetMs,
+  groupSchedule,
+  nextSlot,
+  scheduleOf,
+  slotBefore,
+} from './schedule.ts';
 export type { SharedGroupState } from './shared_state.ts';
 export type { PlannedRead, StepInputs } from './step_inputs.ts';
 export { checkRuleTemplate } from './template_check.ts';

@@ -2,6 +2,7 @@
 import { Labels, LabelsBuilder, metricNameLabel } from '../../lib/model/index.ts';
 import { type EvaluationContext, queryVector } from './alerting_rule.ts';
 import type { RuleConfig } from './config.ts';
+import type { Confine } from './confinement.ts';
 import { DuplicateRecordingLabelsError, RuleLimitError } from './errors.ts';
 import { forEachPaced } from './paced.ts';
 import { RuleStatus } from './rule_status.ts';
@@ -13,8 +14,14 @@ export class RecordingRule {
   readonly config: RuleConfig;
   readonly labels: Labels;
   readonly status: RuleStatus = new RuleStatus();
+  readonly #confine: Confine | undefined;
 
-  constructor(options: { config: RuleConfig; groupLabels: Readonly<Record<string, string>> }) {
+  constructor(options: {
+    config: RuleConfig;
+    groupLabels: Readonly<Record<string, string>>;
+    confine?: Confine | undefined;
+  }) {
+    this.#confine = options.confine;
     this.config = options.config;
     this.name = options.config.record;
     this.labels = Labels.fromRecord({ ...options.groupLabels, ...options.config.labels });
@@ -28,7 +35,7 @@ export class RecordingRule {
     await forEachPaced(vector, context, ({ labels, ...sample }) => {
       const builder = new LabelsBuilder(labels).set(metricNameLabel, this.name);
       for (const [name, text] of this.labels) builder.set(name, text);
-      const recorded = builder.labels();
+      const recorded = this.#confine?.(builder.labels()) ?? builder.labels();
       seen.add(recorded.key());
       samples.push({ ...sample, labels: recorded });
     });

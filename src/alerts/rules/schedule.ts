@@ -5,6 +5,7 @@
  */
 import { assert } from '../../lib/base/index.ts';
 import { xxHash64Bytes } from '../../lib/model/index.ts';
+import type { RuleGroupConfig } from './config.ts';
 
 const nsPerMs = 1_000_000n;
 
@@ -40,6 +41,11 @@ export function groupSchedule(file: string, name: string, intervalMs: number): G
     `a rule group's interval is positive, got ${intervalMs}`,
   );
   return { intervalMs, offsetMs: groupOffsetMs(file, name, intervalMs) };
+}
+
+export function scheduleOf(config: RuleGroupConfig, defaultIntervalMs: number): GroupSchedule {
+  const schedule = groupSchedule(config.file, config.name, config.intervalMs || defaultIntervalMs);
+  return config.isAligned ? { ...schedule, offsetMs: 0 } : schedule;
 }
 
 /** The last slot at or before `nowMs`. */

@@ -11,6 +11,8 @@ export interface ExternalSeries {
   /** One sorted list per source. A source that fails adds a warning instead. */
   select(request: SelectRequest, signal: AbortSignal): Promise<readonly (readonly SeriesColumns[])[]>;
   readonly warnings: ReadonlySet<string>;
+  /** The cluster's series that these replace. */
+  readonly hides?: (labels: Labels) => boolean;
 }
 
 /** Returns undefined when no source would be read. `reads` is only called if there are sources. */
@@ -29,7 +31,8 @@ export function withExternal(storage: Storage, external: ExternalSeries | undefi
         storage.select(whole, signal),
         external.select(whole, signal),
       ]);
-      return inSlices(mergeSeries([own, ...others]), request.pace);
+      const kept = own.filter(({ labels }) => external.hides?.(labels) !== true);
+      return inSlices(mergeSeries([kept, ...others]), request.pace);
     },
   };
 }

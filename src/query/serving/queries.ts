@@ -61,7 +61,7 @@ export class Queries {
 
   /** Rejects with QueryError or IncompleteResultError. */
   async answer(spec: QuerySpec, signal: AbortSignal): Promise<ResponseMessage> {
-    const result = await this.#run(spec, signal);
+    const result = await this.run(spec, signal);
     const { stats, infos, explain, nodes } = result;
     const { value, isCut } = limited(result.value, spec.seriesMax);
     const more = {
@@ -83,7 +83,7 @@ export class Queries {
 
   /** The instant vector that a rule works with; a scalar becomes one sample without labels, as in Prometheus. */
   async vector(spec: QuerySpec, signal: AbortSignal): Promise<VectorResult> {
-    const { value, warnings, isUnsettled, stats } = await this.#run(spec, signal);
+    const { value, warnings, isUnsettled, stats } = await this.run(spec, signal);
     const metrics = selectorsOf(this.#engine.parse(spec.expr)).map(({ matchers }) => metricNameOf(matchers));
     const isNamed = metrics.every((name) => name !== undefined);
     return { samples: vectorOf(value), warnings, isUnsettled, stats, ...(isNamed && { metrics }) };
@@ -106,11 +106,21 @@ export class Queries {
     });
   }
 
-  async #run(spec: QuerySpec, signal: AbortSignal): Promise<CoordinatedResult> {
+  /** Throws ParseError. */
+  parse(expr: string): ReturnType<Engine['parse']> {
+    return this.#engine.parse(expr);
+  }
+
+  /** `overlay` adds series that are not stored, as the preview of a recording rule does. */
+  async run(
+    spec: QuerySpec,
+    signal: AbortSignal,
+    overlay?: (remote: ExternalSeries | undefined) => ExternalSeries,
+  ): Promise<CoordinatedResult> {
     const replicas = this.#replicasFor(spec.limits.timeoutMs, spec);
     const sources = scopedSources(this.externalSources, spec.scope);
     const external = sources && (await sources(() => this.plannedReads(spec)));
-    const result = await this.#evaluate(spec, replicas, external, signal);
+    const result = await this.#evaluate(spec, replicas, overlay?.(external) ?? external, signal);
     const { unevenRetention = [] } = replicas;
     if (unevenRetention.length === 0) return result;
     const reads = await this.plannedReads(spec);
@@ -191,8 +201,9 @@ export class Queries {
     request: SelectRequest,
     limits: Parameters<typeof selectSeries>[2] & { readonly timeoutMs: number },
     signal: AbortSignal,
+    scope?: QuerySpec['scope'],
   ): ReturnType<typeof selectSeries> {
-    return selectSeries(this.#replicasFor(limits.timeoutMs), request, limits, signal);
+    return selectSeries(this.#replicasFor(limits.timeoutMs, scope && { scope }), request, limits, signal);
   }
 }
 

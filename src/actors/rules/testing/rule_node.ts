@@ -78,7 +78,7 @@ export class RuleNode {
         },
       },
       sources: {
-        forGroups: sources,
+        within: () => sources,
         configure: () => undefined,
         plannedReads: async () => [],
         activity: new QueryActivity(clock),

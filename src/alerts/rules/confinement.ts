@@ -1,0 +1,76 @@
+/** Keeps the group of a tenant or a restricted editor within their series. */
+import {
+  compileScope,
+  type Labels,
+  LabelsBuilder,
+  type Matcher,
+  type MatcherSpec,
+  MatchType,
+  matchesAll,
+  metricNameLabel,
+  type SeriesScope,
+  scopeText,
+} from '../../lib/model/index.ts';
+import { OutsideScopeError } from './errors.ts';
+
+export interface Confinement {
+  /** Applies to expressions and to the queries of templates. */
+  readonly reads: SeriesScope;
+  /** Applies to results and alerts. Absent for a group that has only `source_tenants`. */
+  readonly writes?: SeriesScope | undefined;
+  /** Set on every result and alert. */
+  readonly tenant?: { readonly label: string; readonly value: string } | undefined;
+  /** Whose share of the shared limits the group uses. */
+  readonly holder?: string | undefined;
+}
+
+export interface Restrictions {
+  /** Of the policy. Without it, tenants have no effect. */
+  readonly tenantLabel: string | undefined;
+  readonly tenant?: string | undefined;
+  readonly sourceTenants?: readonly string[] | undefined;
+  readonly selectors?: SeriesScope | undefined;
+  readonly holder?: string | undefined;
+}
+
+/** Undefined if nothing restricts the group. */
+export function confinementOf(restrictions: Restrictions): Confinement | undefined {
+  const { tenantLabel: label, tenant, sourceTenants, selectors, holder = tenant } = restrictions;
+  const within = (tenants: readonly string[] | undefined): SeriesScope | undefined => {
+    if (label === undefined || tenants === undefined) return selectors;
+    const matchers = tenants.map((value): MatcherSpec => ({ type: MatchType.Equal, name: label, value }));
+    return matchers.flatMap((matcher) => (selectors ?? [[]]).map((selector) => [...selector, matcher]));
+  };
+  const own = tenant === undefined ? undefined : [tenant];
+  const reads = within(sourceTenants ?? own);
+  const hasTenant = label !== undefined && tenant !== undefined;
+  return (
+    reads && { reads, writes: within(own), holder, ...(hasTenant && { tenant: { label, value: tenant } }) }
+  );
+}
+
+/** Returns the labels under which a result is stored or an alert is sent. Throws OutsideScopeError. */
+export type Confine = (labels: Labels) => Labels;
+
+/** Aggregations drop labels, so a result outside the scope gets those that it lacks from the first selector that fits. */
+export function confiner({ writes, tenant }: Partial<Confinement> = {}): Confine | undefined {
+  if (writes === undefined) return undefined;
+  const selectors = compileScope(writes);
+  return (given) => {
+    const labels = tenant ? new LabelsBuilder(given).set(tenant.label, tenant.value).labels() : given;
+    if (selectors.some((selector) => matchesAll(selector, labels))) return labels;
+    for (const selector of selectors) {
+      const completed = withMissingLabels(labels, selector);
+      if (matchesAll(selector, completed)) return completed;
+    }
+    throw new OutsideScopeError(String(labels), scopeText(writes));
+  };
+}
+
+function withMissingLabels(labels: Labels, selector: readonly Matcher[]): Labels {
+  const builder = new LabelsBuilder(labels);
+  for (const { type, name, value } of selector)
+    if (type === MatchType.Equal && name !== metricNameLabel && labels.get(name) === '')
+      builder.set(name, value);
+  return builder.labels();
+}
