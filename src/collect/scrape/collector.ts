@@ -1,6 +1,6 @@
 /**
- * Receives one exposition and turns it into columns, applying what the job's configuration says about
- * timestamps and limits. Its result is taken only when the whole exposition was good: a scrape is atomic.
+ * Turns one exposition into a write batch, applying the job's timestamp settings and limits. A scrape is atomic, so its
+ * samples are used only if the whole exposition is valid.
  */
 import {
   type BatchExemplar,
@@ -29,9 +29,9 @@ import type { SeriesCache } from './series_cache.ts';
 
 /** Samples with timestamps further ahead of now are refused. */
 const aheadMsMax = 10 * 60_000;
-/** A start time further back than the head of Prometheus reaches makes no sample. */
+/** An older start time gets no zero sample, because Prometheus' head would refuse it too. */
 const startTimeAgeMsMax = 60 * 60_000;
-/** OpenMetrics' times are floats of seconds: what is older than this is no number of milliseconds. */
+/** OpenMetrics timestamps are floats, so they can lie below the range of exact integers. */
 const timestampMsMin = Number.MIN_SAFE_INTEGER;
 
 export interface ScrapeCounts {
@@ -39,7 +39,7 @@ export interface ScrapeCounts {
   scraped: number;
   /** Samples left after metric relabeling, over the limit or not. */
   kept: number;
-  /** Series that the last good scrape did not hold. */
+  /** Series that were not in the last successful scrape. */
   seriesAdded: number;
   /** Samples that repeat a series of the same exposition. */
   duplicates: number;
@@ -60,17 +60,17 @@ export class ScrapeCollector implements ExpositionSink {
   readonly #oldestMs: number;
   readonly #batches: ScrapeBatches;
   #exemplars: BatchExemplar[] = [];
-  /** Where the batch has the series of the last sample, and when that was; -1 when the sample was not taken. */
+  /** The batch index of the last sample's series, for its exemplars; -1 if that sample was dropped. */
   #lastPlace = -1;
   #lastSeries = -1;
   #lastTimestampMs = 0;
-  /** Samples that sample_limit counts: no histograms. */
+  /** Samples that count towards sample_limit. Native histograms do not. */
   #limited = 0;
   #isOverBucketLimit = false;
-  /** Where in the batch the zeros at start times are. */
+  /** Batch positions of the zero samples added at start times. */
   readonly #zeros: number[] = [];
   #hasStale = false;
-  /** Where in the batch what the target exposed ends; -1 while it goes on. */
+  /** The batch position after the last exposed sample; -1 until a staleness marker or report sample is added. */
   #exposedEnd = -1;
 
   constructor(deps: {
@@ -98,7 +98,7 @@ export class ScrapeCollector implements ExpositionSink {
     this.#batches.begin();
   }
 
-  /** Takes an exposition that says the same as the last one; false when it does not, and nothing was taken. */
+  /** Fast path for a body that differs from the last one only in its values. Otherwise returns false and adds nothing. */
   repeat(last: StandingExposition, body: Uint8Array): boolean {
     this.#batches.repeat(last.kept, this.#timestampMs);
     if (!last.read(body, this.#batches.values)) {
@@ -128,7 +128,7 @@ export class ScrapeCollector implements ExpositionSink {
     return this.#zeros;
   }
 
-  /** How many positions of the batch hold what the target exposed: from there on markers and the report follow. */
+  /** The number of samples in the batch before the staleness markers and report samples. */
   get exposedSamples(): number {
     return this.#exposedEnd < 0 ? this.#batches.sampleCount : this.#exposedEnd;
   }
@@ -149,7 +149,7 @@ export class ScrapeCollector implements ExpositionSink {
     try {
       return this.#cache.add(body, start, end, this.#labeler.resolve(pairs));
     } catch (error) {
-      // The sample whose labels end the scrape counts as scraped.
+      // The sample whose labels fail the scrape still counts as scraped.
       this.counts.scraped++;
       throw error;
     }
@@ -198,7 +198,7 @@ export class ScrapeCollector implements ExpositionSink {
     else setNormalNaN(batches.values, at);
   }
 
-  /** Throws HistogramError. Its samples are not those that sample_limit counts. */
+  /** Throws HistogramError. Native histograms do not count towards sample_limit. */
   histogram(entry: number, source: HistogramSource, numbers: Float64Array): void {
     this.counts.scraped++;
     this.#lastPlace = -1;
@@ -242,7 +242,7 @@ export class ScrapeCollector implements ExpositionSink {
 
   /** Notes that the series has a sample in this scrape; returns its place in the batch. */
   #take(series: number, isNew: boolean, isExplicit: boolean, timestampMs: number): number {
-    // As with the sample limit, what comes after does not count.
+    // As with the sample limit, series after the limit was exceeded do not count as added.
     if (isNew && !this.#isOverBucketLimit) this.counts.seriesAdded++;
     if (!isExplicit || this.#config.trackTimestampsStaleness) {
       this.#cache.track(series);
@@ -254,7 +254,7 @@ export class ScrapeCollector implements ExpositionSink {
     return this.#lastPlace;
   }
 
-  /** Whether the series began anew since its last sample: then it was zero at the start time. */
+  /** Whether to add a zero sample: the start time is recent, and later than the series' last sample. */
   #isStart(series: number, numbers: Float64Array, timestampMs: number): boolean {
     const startTimeMs = numbers[SampleNumber.startTimeMs] as number;
     if (!this.#config.features.startTimeZeroSamples || !(startTimeMs > 0)) return false;
@@ -277,7 +277,7 @@ export class ScrapeCollector implements ExpositionSink {
     const exemplar = { ref: this.#lastPlace, labels, value, timestampMs };
     const untimed = this.#cache.untimedExemplars;
     if (Number.isNaN(exposedTimestampMs)) {
-      // Repeated without a time, it is the same exemplar. With its first time the store knows it as a duplicate.
+      // A repeated exemplar without a timestamp keeps its first one, so that the store drops it as a duplicate.
       const last = untimed.get(this.#lastSeries);
       if (last?.value === value && last.labels.equals(labels)) exemplar.timestampMs = last.timestampMs;
       else untimed.set(this.#lastSeries, exemplar);
@@ -297,7 +297,7 @@ export class ScrapeCollector implements ExpositionSink {
     this.#metadata.set(kind, body, line);
   }
 
-  /** Forgets the samples (not the counts) of an exposition that turned out bad. */
+  /** Drops the samples of a failed scrape, but keeps its counts. */
   discard(): void {
     this.#batches.restart();
     this.#cache.replace();
@@ -305,7 +305,7 @@ export class ScrapeCollector implements ExpositionSink {
     this.#zeros.length = 0;
   }
 
-  /** The marker of a series of the cache. */
+  /** Adds a staleness marker. `series` is an ID of the series cache. */
   addStale(series: number): void {
     this.#hasStale = true;
     this.#endExposed();
@@ -317,7 +317,7 @@ export class ScrapeCollector implements ExpositionSink {
     setStaleNaN(this.#batches.values, at);
   }
 
-  /** The value of the report series `index`. */
+  /** Adds a sample of `up` or a `scrape_*` series. */
   addReport(index: number, labels: Labels, value: number): void {
     this.#endExposed();
     const at = this.#batches.add(this.#batches.placeOfReport(index, labels), this.#timestampMs);

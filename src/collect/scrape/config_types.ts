@@ -1,12 +1,12 @@
-// What a `scrape_configs` entry says, with everything inherited from `global` already filled in. Plain data:
+// A parsed `scrape_configs` entry, with everything inherited from `global` already filled in. Plain data:
 // it is read in the control thread and used in the shard workers, so it must survive a structured clone.
 import type { HttpClientConfig, RelabelConfig } from '../../lib/config/index.ts';
 
-/** What a job does beyond what its section of the configuration says. */
+/** Scrape settings that come from feature flags instead of the configuration file. */
 export interface ScrapeFeatures {
-  /** A counter begins with a zero at its start time, where its target tells that. */
+  /** Add a zero sample at a counter's start time, if the target exposes one. */
   readonly startTimeZeroSamples: boolean;
-  /** Type and unit of a metric are labels of its series. */
+  /** Add the labels `__type__` and `__unit__`. */
   readonly typeAndUnitLabels: boolean;
 }
 
@@ -38,7 +38,7 @@ export interface ScrapeConfig<Discovery = unknown> {
   readonly convertClassicHistogramsToNhcb: boolean;
   readonly scrapeNativeHistograms: boolean;
   readonly extraScrapeMetrics: boolean;
-  /** What was turned on with --enable-feature. */
+  /** Set by --enable-feature. */
   readonly features: ScrapeFeatures;
   readonly scrapeFailureLogFile: string;
   readonly metricsPath: string;
@@ -59,7 +59,7 @@ export interface ScrapeConfig<Discovery = unknown> {
   readonly serviceDiscoveryConfigs: readonly Discovery[];
   readonly relabelConfigs: readonly RelabelConfig[];
   readonly metricRelabelConfigs: readonly RelabelConfig[];
-  /** Labels by which the job's series are spread over shards, beside job and instance; in the order of their bytes. */
+  /** Labels by which the job's series are spread over shards, in addition to job and instance. Sorted bytewise. */
   readonly placementLabels: readonly string[];
 }
 

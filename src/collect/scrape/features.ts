@@ -1,4 +1,4 @@
-/** Names of --enable-feature that change how targets are scraped, and what they make of a job. */
+/** Applies the --enable-feature flags that affect scraping. */
 import type { ScrapeConfig, ScrapeFeatures } from './config_types.ts';
 import { defaultProtocols, protoFirstProtocols } from './protocols.ts';
 
@@ -18,8 +18,8 @@ export const scrapeFeatureNames: readonly string[] = [
 ];
 
 /**
- * The jobs with these features on. Native histograms and start times come by protobuf, which is then asked for first where
- * the configuration names no protocols.
+ * Returns the jobs with the named features enabled. With native histograms or start times, a job that does not set
+ * `scrape_protocols` prefers protobuf.
  */
 export function withScrapeFeatures<Discovery>(
   configs: readonly ScrapeConfig<Discovery>[],

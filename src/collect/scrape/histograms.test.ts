@@ -63,7 +63,7 @@ const asClassic = ['h_count 7 @1000', 'h_sum 12.5 @1000', 'h_bucket{le="+Inf"} 7
 const nativeText =
   'h {count:7, sum:12.5, [-0.5,-0.35355339059327373):1, [-0.001,0.001]:1, (0.7071067811865475,1]:2, (1,1.414213562373095]:3}';
 
-test('native histograms are stored where they are wanted, and end with a marker of their kind', async () => {
+test('native histograms are stored only if enabled, and go stale with a histogram marker', async () => {
   const loop = await loopOf([native, exposition(family('g', types.gauge, [[message(2, double(1, 1))]]))]);
   assert.deepEqual(samples(await loop.scrape(1000)), [`${nativeText} @1000`]);
   const second = await loop.scrape(2000);
@@ -110,7 +110,7 @@ test("a target's labels override the histogram settings of its job", async () =>
   assert.equal(targetOf({ __scrape_native_histograms__: 'yes' }).kind, 'invalid');
 });
 
-test('a histogram that contradicts itself fails the scrape with the reason', async () => {
+test('an inconsistent histogram fails the scrape with the reason', async () => {
   const bad = family('h', types.histogram, [[message(7, ...nativeFields, int(1, 9))]]);
   const result = await (await loopOf([bad])).scrape(1000);
   assert.equal(result.health, 'down');
@@ -131,7 +131,7 @@ test('too many buckets lower the resolution; where that does not help, the scrap
   assert.equal(await count('prometheus_target_scrapes_exceeded_native_histogram_bucket_limit_total'), 1);
 });
 
-test('the factor between buckets sets the finest schema', async () => {
+test('native_histogram_min_bucket_factor caps the schema', async () => {
   assert.deepEqual(
     [0, 1, 1.002, 1.00271, 1.1, 1.5, 2, 4, 1e9].map(schemaOfFactor),
     [8, 8, 8, 8, 2, 0, 0, -1, -4],
@@ -140,7 +140,7 @@ test('the factor between buckets sets the finest schema', async () => {
   assert.equal(result.batch.histograms?.[0]?.schema, 0);
 });
 
-test('classic histograms become native ones with custom buckets, counted as they are stored', async () => {
+test('classic histograms convert to native ones with custom buckets, and count as one sample each', async () => {
   const text = '# TYPE h histogram\nh_bucket{le="1"} 1\nh_bucket{le="+Inf"} 3\nh_sum 2\nh_count 3\ng 1\n';
   const loop = await loopOf([text, text, 'g 1\n'], { convertClassicHistogramsToNhcb: true }, 'text/plain');
   const first = await loop.scrape(1000);
@@ -161,7 +161,7 @@ const counterAt = (value: number, startMs: number): Uint8Array =>
   );
 const startTimes = { features: { startTimeZeroSamples: true, typeAndUnitLabels: false } };
 
-test('a counter that began since its last sample was zero at its start', async () => {
+test('a counter that started after its last sample gets a zero at its start time', async () => {
   const loop = await loopOf(
     [counterAt(1, 600), counterAt(2, 600), counterAt(1, 2500), counterAt(1, 9000), counterAt(1, 0)],
     startTimes,
@@ -184,7 +184,7 @@ test('a counter that began since its last sample was zero at its start', async (
   assert.equal(samples(off).length, 2);
 });
 
-test('OpenMetrics tells start times by _created lines, which are then no series', async () => {
+test('with start times enabled, OpenMetrics _created lines give zero samples instead of series', async () => {
   const text =
     '# TYPE a counter\na_total{x="1"} 5\na_total{x="2"} 6\na_created{x="2"} 0.5\n' +
     '# TYPE s summary\ns{quantile="0.5",y="1"} 2\ns_count{y="1"} 2\ns_created{y="1"} 0.75\n' +
@@ -205,7 +205,7 @@ test('OpenMetrics tells start times by _created lines, which are then no series'
   assert.equal(off.counts.scraped, 7);
 });
 
-test('features change what jobs do, and ask for protobuf first unless the job names its protocols', () => {
+test('feature flags apply to jobs, and put protobuf first unless the job sets scrape_protocols', () => {
   const own = ['PrometheusText0.0.4'] as const;
   const jobs = [scrapeConfig({ scrapeProtocols: defaultProtocols }), scrapeConfig({ scrapeProtocols: own })];
   const [first, second] = withScrapeFeatures(jobs, ['native-histograms', 'type-and-unit-labels']);
@@ -216,7 +216,7 @@ test('features change what jobs do, and ask for protobuf first unless the job na
   assert.equal(withScrapeFeatures(jobs, [])[0]?.scrapeProtocols, defaultProtocols);
 });
 
-test('the sample limit counts no histograms, and samples too far ahead as well', async () => {
+test('sample_limit ignores native histograms, but counts samples that are too far in the future', async () => {
   const many = exposition(
     native,
     family('i', types.histogram, [[message(7, ...nativeFields)]]),
@@ -229,7 +229,7 @@ test('the sample limit counts no histograms, and samples too far ahead as well',
   assert.equal(over.lastError, 'sample limit exceeded');
 });
 
-test('a schema finer than any that is kept is read at the finest', async () => {
+test('a schema above 8 is reduced to 8', async () => {
   const fine = family('h', types.histogram, [
     [message(7, int(1, 2), int(5, zigzag(9)), message(12, int(1, zigzag(0)), int(2, 2)), packed(13, [1, 0]))],
   ]);

@@ -55,7 +55,7 @@ export interface ScrapeLoopDeps {
   readonly hashSeed?: number;
   /** Strings shared with other loops of this thread; without it the loop has its own. */
   readonly texts?: TextCache;
-  /** The columns of the batches, shared likewise. */
+  /** Batch buffers shared with other loops of this thread. */
   readonly columns?: ColumnPool;
   /** Called when a series to which staleness applies is exposed for the first time, or again. */
   readonly onNewSeries?: ((labels: Labels) => void) | undefined;
@@ -75,21 +75,21 @@ const readers: Readonly<Record<ExpositionFormat, Reader>> = {
 /** Bytes parsed between two checks of the clock: a few thousand new series, which take 10 to 20 ms. */
 const bytesAtOnce = 1 << 16;
 
-/** One bit for each. */
+/** One bit per format, because the same bytes can parse differently in another format. */
 const dialects: Readonly<Record<ExpositionFormat, number>> = { text: 1, openmetrics: 2, protobuf: 4 };
 const dialectsEnd = 8;
 
-/** What the store refused of a scrape. */
+/** Counts of a scrape's samples that the store refused, by reason. */
 export interface RefusedSamples {
   readonly outOfOrder: number;
-  /** Another value for a time that has one. */
+  /** A different value for a timestamp that is already stored. */
   readonly duplicates: number;
   readonly outOfBounds: number;
   readonly exemplarsOutOfOrder: number;
 }
 
 export interface ScrapeResult {
-  /** Samples, staleness markers and report series, all of one target. Its owner gives it back with `release`. */
+  /** Samples, staleness markers and report series, all of one target. The caller returns it with `release`. */
   readonly batch: WriteBatch;
   readonly health: 'up' | 'down';
   /** Empty when up. */
@@ -101,7 +101,7 @@ export interface ScrapeResult {
   readonly bodyBytes: number;
   /** How many of the batch's first samples the target exposed. */
   readonly exposedSamples: number;
-  /** Which of these are zeros at start times, added by the scrape. */
+  /** Batch positions of the zero samples added at start times. */
   readonly zeros: readonly number[];
 }
 
@@ -114,10 +114,10 @@ export class ScrapeLoop {
   readonly #labeler: SampleLabeler;
   readonly #report: ReportSeries;
   readonly #texts: TextCache;
-  /** Undefined where more than values is read of a known exposition. */
+  /** The fast path that reads only values. Undefined if the job needs start times or converts histograms. */
   readonly #standing: StandingScrapes | undefined;
   readonly #options: ExpositionOptions;
-  /** Makes native histograms of classic ones, where the job wants that. */
+  /** Set if the job converts classic histograms to native ones. */
   readonly #customBuckets: CustomBucketsSink | undefined;
   readonly #headers: Readonly<Record<string, string>>;
   readonly #intervalLengths: Observations;
@@ -158,8 +158,8 @@ export class ScrapeLoop {
   }
 
   /**
-   * Scrapes once and stamps the samples with `timestampMs` (the scheduled time). Never rejects on account of the
-   * target, but with the signal's reason. Not to be called while a scrape runs.
+   * Scrapes once and stamps the samples with `timestampMs` (the scheduled time). A failing target gives a result with
+   * health `down`; an abort rejects with the signal's reason. Calls must not overlap.
    */
   async scrape(timestampMs: number, signal?: AbortSignal): Promise<ScrapeResult> {
     assert(!this.#isScraping, 'one scrape of a target at a time');
@@ -214,7 +214,7 @@ export class ScrapeLoop {
     this.#batches.release(batch);
   }
 
-  /** Counts what the store refused of a scrape's batch. */
+  /** Adds the samples that the store refused to the scrape metrics. */
   noteRefused({ outOfOrder, duplicates, outOfBounds, exemplarsOutOfOrder }: RefusedSamples): void {
     const { metrics } = this.#deps;
     if (outOfOrder > 0) metrics.outOfOrder.inc(outOfOrder);
@@ -223,7 +223,7 @@ export class ScrapeLoop {
     if (exemplarsOutOfOrder > 0) metrics.exemplarsOutOfOrder.inc(exemplarsOutOfOrder);
   }
 
-  /** How many spellings of series are remembered; bounded by what a good scrape holds. */
+  /** Cache entries, one per distinct text of a series. Bounded by the size of a successful scrape. */
   get cachedSpellings(): number {
     return this.#cache.entryCount;
   }
@@ -244,7 +244,7 @@ export class ScrapeLoop {
     if (contentType === this.#format?.contentType && this.#standing?.take(body, collector) === true)
       return this.#finish(collector, timestampMs, startedAtMs, body.length, undefined);
     try {
-      // An empty answer counts as good but says nothing about its format.
+      // An empty body is a successful scrape, whatever its content type.
       if (body.length > 0) await this.#parse(body, contentType, collector, signal);
     } catch (error) {
       // The caller that cancelled the scrape may have ended the loop already.
@@ -263,7 +263,7 @@ export class ScrapeLoop {
     return result;
   }
 
-  /** Everything that the last good scrape held is stale. */
+  /** Marks all series of the last successful scrape stale. */
   #abandon(addStale: (series: number) => void): void {
     this.#cache.abandon(addStale);
     this.#standing?.forget();
@@ -308,7 +308,7 @@ export class ScrapeLoop {
     } while (reader.read(bytesAtOnce));
   }
 
-  /** Limits count also where the scrape then fails for another reason. */
+  /** An exceeded limit is counted even if the scrape then fails for another reason. */
   #countExceeded(collector: ScrapeCollector): void {
     const { metrics } = this.#deps;
     if (collector.isOverSampleLimit) metrics.exceededSampleLimit.inc();

@@ -1,7 +1,6 @@
 /**
- * From a discovered label set to a target: the job's defaults, relabeling, and the checks that decide whether
- * there is something to scrape. The special labels (`__address__`, `__scheme__`, ...) steer the scrape and are
- * what relabeling rules may rewrite.
+ * Turns discovered labels into a target: applies the job's defaults and relabeling, then validates the result.
+ * The special labels (`__address__`, `__scheme__`, ...) control the scrape, and relabeling may rewrite them.
  */
 import { errorText } from '../../lib/base/index.ts';
 import { formatDuration, Labels, LabelsBuilder, parseDuration } from '../../lib/model/index.ts';
@@ -25,7 +24,7 @@ export interface Target {
   readonly discoveredLabels: Labels;
   /** After relabeling, without `__meta_*`, with the other special labels. Identifies the target in its job. */
   readonly labels: Labels;
-  /** What its series carry: `labels` without names that begin with `__`. */
+  /** The labels added to its series: `labels` without names that begin with `__`. */
   readonly publicLabels: Labels;
   readonly url: string;
   readonly intervalMs: number;
@@ -65,8 +64,8 @@ export function populateDiscoveredLabels(discovered: Labels, config: ScrapeConfi
 }
 
 /**
- * The target that `discovered` (its own labels over its group's) becomes in a job. For many targets of a job
- * pass its `Relabeler` of `relabelConfigs`, compiled once.
+ * `discovered` must already include the labels of its target group. For many targets of one job, pass a `Relabeler`,
+ * so that the rules are compiled once.
  */
 export function populateTarget(
   discovered: Labels,
@@ -152,7 +151,7 @@ function targetUrl(labels: Labels, config: ScrapeConfig): string {
   return `${origin}${slash}${escapePath(path)}${query === '' ? '' : `?${query}`}`;
 }
 
-// As Go writes URLs, so that a target is shown as Prometheus shows it. What makes no URL fails when it is scraped.
+// Go's escaping, so that URLs look as in Prometheus. An invalid URL fails only when it is scraped.
 const escapeQuery = (text: string): string => escapeOthers(text, /[^A-Za-z0-9\-_.~ ]/gu).replaceAll(' ', '+');
 const escapePath = (text: string): string => escapeOthers(text, /[^A-Za-z0-9\-_.~$&+,/:;=@]/gu);
 const escapeHost = (text: string): string => escapeOthers(text, /[^A-Za-z0-9\-_.~!$&'()*+,;=:[\]<>"]/gu);

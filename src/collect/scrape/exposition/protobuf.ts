@@ -1,7 +1,7 @@
 /**
- * The protobuf exposition format: MetricFamily messages of client_model's metrics.proto, each after its length. The only
- * format that carries native histograms. A series is recognised by bytes here too: its key is the family's name, its
- * labels as they stand in the message, and which of the family's series it is; so one that is known costs no string.
+ * Parses the protobuf exposition format: length-delimited MetricFamily messages of client_model's metrics.proto.
+ * As in the text formats, a series is looked up by bytes, so a known one allocates no string. Its key has the family's
+ * name, the encoded labels and the kind of series, such as sum or bucket.
  */
 import { decodeUtf8, isValidMetricName } from '../../../lib/model/index.ts';
 import { ExpositionError } from '../errors.ts';
@@ -19,7 +19,7 @@ import {
   SampleNumber,
 } from './sink.ts';
 
-/** By the number in the message. */
+/** Indexed by the value of the MetricType enum. */
 const metricTypes: readonly MetricType[] = [
   'counter',
   'gauge',
@@ -35,7 +35,7 @@ type Place = readonly [start: number, end: number];
 
 const lengthBytesMax = 5;
 const keyBytesMin = 256;
-/** Kind and type, the bound, the length of the name. */
+/** A key ends with the series kind (1 byte), metric type (1), bucket bound or quantile (8) and name length (3). */
 const keyTailBytes = 13;
 
 const kindSuffix: Readonly<Record<SeriesKind, string>> = {
@@ -54,17 +54,17 @@ export class ProtobufReader implements ExpositionReader {
   readonly #options: ExpositionOptions;
   readonly #numbers = new Float64Array(SampleNumber.count);
   readonly #metric = new ProtoMetric();
-  /** Where the running family's metrics are: start, end, start, end... */
+  /** Offsets of the current family's metrics: start, end, start, end... */
   readonly #metrics: number[] = [];
   #type = 0;
   #name = '';
   #unit = '';
-  /** The key of the series at hand: name and unit, labels, tail. */
+  /** The key of the current series: name and unit, labels, tail. */
   #key = new Uint8Array(keyBytesMin);
   #keyView = new DataView(this.#key.buffer);
-  /** Of the name and the unit. */
+  /** Length of the key's name and unit. */
   #headBytes = 0;
-  /** Of them and the labels. */
+  /** Length of the key without its tail. */
   #stemBytes = 0;
 
   constructor(body: Uint8Array, sink: ExpositionSink, options: ExpositionOptions) {
@@ -101,7 +101,7 @@ export class ProtobufReader implements ExpositionReader {
     return true;
   }
 
-  /** Reads the family's own fields, and where its metrics are. */
+  /** Reads the family's own fields, and returns the offsets of its metrics. */
   #family(end: number): readonly number[] {
     const cursor = this.#cursor;
     const places: Record<'name' | 'help' | 'unit', Place> = { name: [0, 0], help: [0, 0], unit: [0, 0] };
@@ -127,7 +127,7 @@ export class ProtobufReader implements ExpositionReader {
         cursor.at = textEnd;
       }
     }
-    // Prometheus takes no notice of a family without metrics.
+    // Prometheus ignores a family without metrics.
     if (metrics.length > 0) this.#announce(places.name, places.help, places.unit);
     return metrics;
   }
@@ -159,11 +159,11 @@ export class ProtobufReader implements ExpositionReader {
     if (this.#options.typeAndUnitLabels) this.#headBytes = this.#append(unit[0], unit[1], this.#headBytes);
   }
 
-  /** The sink wants texts escaped as the text formats have them; the name and the text may stand anywhere. */
+  /** Builds a metadata line for the sink, which expects the escaping of the text formats. */
   #metadata(kind: MetadataKind, [start, end]: Place, text: Uint8Array): void {
     const shownName = escaped(this.#cursor.bytes.subarray(start, end));
     const shownText = escaped(text);
-    // What else it says is told apart by its first byte.
+    // The first byte distinguishes HELP, TYPE and UNIT lines with equal text.
     const nameEnd = 1 + shownName.length;
     const line = new Uint8Array(nameEnd + shownText.length);
     line[0] = kind.charCodeAt(0);
@@ -194,7 +194,7 @@ export class ProtobufReader implements ExpositionReader {
     let stem = this.#headBytes;
     const { labels } = metric;
     for (let i = 0; i < labels.length; i += 2) {
-      // From the length on, so that neighbours stay apart.
+      // Includes the length prefix, so that the boundaries between labels are unambiguous.
       stem = this.#append(labels[i] as number, labels[i + 1] as number, stem);
     }
     this.#stemBytes = stem;
@@ -244,7 +244,7 @@ export class ProtobufReader implements ExpositionReader {
     this.#sample(SeriesKind.bucket, Number.POSITIVE_INFINITY, histogram.total);
   }
 
-  /** Of a native histogram only exemplars with a time count; those of its classic buckets serve where it has none. */
+  /** Skips exemplars without a timestamp. Uses those of the classic buckets if the native histogram has none. */
   #nativeExemplars(): void {
     const { exemplars, bucketExemplars, buckets } = this.#metric.histogram;
     for (let i = 0; i < exemplars.length; i += 2) {
@@ -274,7 +274,7 @@ export class ProtobufReader implements ExpositionReader {
   #seriesId(kind: SeriesKind, bound: number): number {
     const key = this.#key;
     const stem = this.#stemBytes;
-    // No text begins a byte so: keys of the text formats are never equal to one of these.
+    // Bytes from 0xf8 are invalid in UTF-8, so this key cannot equal one of a text format.
     key[stem] = 0xf8 | kind;
     key[stem + 1] = this.#type;
     this.#keyView.setFloat64(stem + 2, bound, true);

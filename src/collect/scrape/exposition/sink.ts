@@ -14,7 +14,7 @@ export interface MetadataLine {
   readonly nameEnd: number;
   /** Still escaped. */
   readonly textStart: number;
-  /** Of the line, and so of the text: where its line feed is. */
+  /** The offset of the line feed, which also ends the text. */
   readonly end: number;
 }
 
@@ -23,7 +23,7 @@ export const SampleNumber = {
   value: 0,
   /** Milliseconds; NaN when the exposition gives no time. */
   timestampMs: 1,
-  /** Since when a cumulative value counts, in milliseconds; 0 when that is not known. */
+  /** The start time of a cumulative value, in milliseconds; 0 if unknown. */
   startTimeMs: 2,
   count: 3,
 } as const;
@@ -32,9 +32,9 @@ export const SampleNumber = {
 export interface ExpositionOptions {
   /** `__type__` and `__unit__` become labels of each series (feature type-and-unit-labels). */
   readonly typeAndUnitLabels: boolean;
-  /** `_created` lines are start times of the series that they belong to, and no series of their own. */
+  /** Read `_created` lines as start times instead of as separate series. */
   readonly startTimes: boolean;
-  /** A native histogram's classic buckets are series beside it. */
+  /** Also emit the classic series of a native histogram. */
   readonly classicHistograms: boolean;
   /** If false, every histogram is read as a classic one. */
   readonly nativeHistograms: boolean;
@@ -49,7 +49,7 @@ export const plainExposition: ExpositionOptions = {
 
 /** A histogram that is built on demand. */
 export interface HistogramSource {
-  /** Throws HistogramError when what was exposed contradicts itself. */
+  /** Throws HistogramError if the exposed histogram is inconsistent. */
   build(): FloatHistogram;
 }
 
@@ -73,13 +73,13 @@ export interface ExpositionSink {
   /** Decodes a label name or value; undefined when it is not UTF-8. Lets the sink share strings. */
   text(body: Uint8Array, start: number, end: number): string | undefined;
   /**
-   * One sample of the series `id`. `numbers` is laid out as SampleNumber says: a column that is used again and again, since
-   * numbers handed over as such would be allocated.
+   * One sample of the series `id`. `numbers` is indexed by SampleNumber. It is a reused array, because V8 would
+   * allocate floats that are passed as arguments.
    */
   sample(id: number, numbers: Float64Array): void;
-  /** One native histogram of the series `id`; the value in `numbers` means nothing. */
+  /** One native histogram of the series `id`; the value in `numbers` is unused. */
   histogram(id: number, source: HistogramSource, numbers: Float64Array): void;
-  /** One exemplar of the sample before: its labels as name, value, name, value...; the time is NaN when none is given. */
+  /** One exemplar of the previous sample: its labels as name, value, name, value...; the time is NaN when none is given. */
   exemplar(pairs: readonly string[], value: number, timestampMs: number): void;
   /**
    * Predicts the metadata line at `at`. If the bytes there equal the most likely next line, records it, sets
@@ -96,8 +96,8 @@ export interface ExpositionReader {
   readonly samples: number;
   readonly exemplars: number;
   /**
-   * Feeds the sink with what begins within the next `bytes` bytes; false when that was all. Throws ExpositionError (or what
-   * `sink.define` throws) at the first fault; what the sink got before is then to be thrown away.
+   * Passes the entries that start in the next `bytes` bytes to the sink, and returns false at the end of the body. Throws
+   * ExpositionError, or the error of `sink.define`; the caller must then discard everything that the sink received.
    */
   read(bytes: number): boolean;
 }

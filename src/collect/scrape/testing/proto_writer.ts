@@ -1,7 +1,6 @@
-/** Writes the protobuf exposition format for tests and benches: a field is its number and its value. */
+/** Writes the protobuf exposition format for tests and benchmarks. Field writers take a field number and a value. */
 import { concatBytes } from '../../../lib/base/index.ts';
 
-/** Bytes: a nested message; strings; numbers by the kind that their writer says. */
 type Bytes = Uint8Array<ArrayBuffer>;
 
 /** An unsigned or negative 64-bit number. */
