@@ -59,14 +59,14 @@ export function ruleFile(groups: number, intervalSeconds = 1): string {
   return JSON.stringify({ groups: Array.from({ length: groups }, (_, index) => group(index)) });
 }
 
-export function alertmanagerFile(url: string): string {
+export function alertmanagerFile(url: string, repeatInterval = '24h'): string {
   return JSON.stringify({
     route: {
       receiver: 'pager',
       group_by: ['id'],
       group_wait: '1s',
       group_interval: '2s',
-      repeat_interval: '24h',
+      repeat_interval: repeatInterval,
     },
     receivers: [{ name: 'pager', webhook_configs: [{ url }] }],
     inhibit_rules: [{ source_matchers: ['id="steady-0"'], target_matchers: ['id=~"inhibited-.*"'] }],

@@ -58,6 +58,7 @@ class World {
     const deps: AlertLeaderDeps = {
       config: () => config,
       restoreLog: () => restoreLog({ entries: () => this.committed.values() }),
+      expireSilences: async () => undefined,
       silences: () => [],
       restoreAlerts: () => [],
       saveAlerts: async () => undefined,

@@ -81,6 +81,8 @@ export interface AlertLeaderDeps
   /** The log as committed by now; the actor applies further records to it. */
   readonly restoreLog: () => NotificationLog;
   readonly silences: () => readonly Silence[];
+  /** Rejects when this node stops leading. */
+  readonly expireSilences: (ids: readonly string[]) => Promise<void>;
   /** Commits a record to the Raft group. Rejects without a quorum. */
   readonly commit: (record: NotificationRecord, log: NotificationLog) => Promise<void>;
   /** Sends until it is done or the request's deadline has passed. */
@@ -105,6 +107,7 @@ class AlertLeaderBehavior implements Behavior<AlertLeaderMessage> {
   #startedAtMs = 0;
   /** Silences are read when they are next needed, so that the cost of a change does not grow with their number. */
   #hasOldSilences = false;
+  #isExpiring = false;
   #dueMs: number | undefined;
   /** The latest save of alerts. */
   #saved: Promise<void> = Promise.resolve();
@@ -173,6 +176,7 @@ class AlertLeaderBehavior implements Behavior<AlertLeaderMessage> {
         break;
       case 'tick':
         this.#step({ kind: 'tick' }, context);
+        this.#expireAcknowledgements(nowMs);
         break;
       case 'committed':
         this.#log.apply(message.record);
@@ -189,6 +193,17 @@ class AlertLeaderBehavior implements Behavior<AlertLeaderMessage> {
         this.#view(message, nowMs);
         break;
     }
+  }
+
+  #expireAcknowledgements(nowMs: number): void {
+    const ids = this.#isExpiring ? [] : this.#dispatcher.endedAcknowledgements(nowMs);
+    if (ids.length === 0) return;
+    this.#isExpiring = true;
+    // After a failure, the next tick or the next leader finds them again.
+    const done = (): void => {
+      this.#isExpiring = false;
+    };
+    this.#deps.expireSilences(ids).then(done, done);
   }
 
   #receiveAlerts(

@@ -58,7 +58,7 @@ class World {
       },
       quorum: { mayActAlone: true, onChange: () => undefined },
       onQuorumLoss,
-      silences: () => [],
+      silences: { all: () => [], expiredEntries: () => [] },
       clock: scheduler.clock,
       random: scheduler.random,
       log: silentLogger,

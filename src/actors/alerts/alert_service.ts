@@ -16,7 +16,6 @@ import {
   type NotifyFailure,
   type NotifyRequest,
   type Retries,
-  type Silence,
 } from '../../alerts/alertmanager/index.ts';
 import {
   AlertRecords,
@@ -28,6 +27,7 @@ import {
   NotifierTerm,
   type QuorumWatch,
   restoreLog,
+  type SilenceStore,
   SilentLeader,
   viewOf,
 } from '../../alerts/state/index.ts';
@@ -97,7 +97,7 @@ export interface AlertServiceDeps {
   readonly retentionMs?: number;
   /** Whether notifications are sent, possibly twice, or held while there is no quorum to record them. */
   readonly onQuorumLoss: 'notify' | 'hold';
-  readonly silences: () => readonly Silence[];
+  readonly silences: Pick<SilenceStore, 'all' | 'expiredEntries'>;
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Logger;
@@ -269,7 +269,8 @@ export class AlertService {
     const props = alertLeaderProps({
       config: () => this.#configured().config,
       restoreLog: () => restoreLog(cluster.keyed('notification'), this.#deps.isShadow),
-      silences: () => this.#deps.silences(),
+      silences: () => this.#deps.silences.all(),
+      expireSilences: (ids) => term.saveSilences(this.#deps.silences.expiredEntries(ids)),
       restoreAlerts: () => term.restoreAlerts(),
       saveAlerts: (alerts, removed) => term.saveAlerts(alerts, removed),
       isFencedOff: ({ shard, epoch }) =>
@@ -414,7 +415,7 @@ export class AlertService {
     const dispatcher = new Dispatcher({
       config,
       log,
-      silences: silences(),
+      silences: silences.all(),
       startDelayMs: 0,
       onQuorumLoss: 'hold',
     });

@@ -38,8 +38,10 @@ export interface AlertDeliveryView extends Pick<GettableAlert, 'fingerprint' | '
 const isoTime = (timeMs: number): string => new Date(timeMs).toISOString();
 
 function suppression({ status }: GettableAlert, mutedBy: readonly string[]): Explanation | undefined {
-  const { silencedBy, inhibitedBy } = status;
+  const { silencedBy, inhibitedBy, acknowledgedBy } = status;
   const causes = { silencedBy, inhibitedBy, mutedBy };
+  if (acknowledgedBy !== undefined && silencedBy.length === 1)
+    return { state: 'silenced', message: `Acknowledged by ${acknowledgedBy} until it resolves`, ...causes };
   if (silencedBy.length > 0)
     return { state: 'silenced', message: `Silenced by ${silencedBy.join(', ')}`, ...causes };
   if (inhibitedBy.length > 0)
@@ -104,12 +106,10 @@ function deliveriesOf(
 
 export function deliveryView(
   dispatcher: Dispatcher,
-  filter: AlertFilter & { readonly fingerprint?: string },
+  filter: AlertFilter,
   nowMs: number,
 ): AlertDeliveryView[] {
-  const alerts = alertsView(dispatcher, filter, nowMs).filter(
-    ({ fingerprint }) => (filter.fingerprint ?? fingerprint) === fingerprint,
-  );
+  const alerts = alertsView(dispatcher, filter, nowMs);
   const views = new Map(alerts.map((alert) => [alert.fingerprint, { alert, deliveries: [] as Delivery[] }]));
   for (const group of dispatcher.groups) {
     const members = [...group.alerts.keys()].flatMap((fingerprint) => views.get(fingerprint) ?? []);

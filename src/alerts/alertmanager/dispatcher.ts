@@ -7,8 +7,9 @@
 
 import type { OnRefusal } from '../../lib/base/index.ts';
 import type { Labels } from '../../lib/model/index.ts';
+import { renewalOf } from './acknowledgements.ts';
 import { AggregationGroup, groupId, groupKey } from './aggregation_group.ts';
-import { compareAlerts, isResolved, type StoredAlert } from './alert.ts';
+import { isResolved, type StoredAlert } from './alert.ts';
 import { AlertStore } from './alert_store.ts';
 import type { AlertmanagerConfig } from './config.ts';
 import { decideNotification } from './dedup.ts';
@@ -27,9 +28,7 @@ import { Muting } from './muting.ts';
 import {
   type IntegrationKey,
   type Intent,
-  idempotencyKey,
   entryKey as integrationId,
-  intentAlertsMax,
   type LogEntry,
   type NotificationLog,
   type NotificationRecord,
@@ -41,8 +40,9 @@ import {
   alertsOfIntent,
   deadlineMs,
   deliveredOutcome,
+  fingerprintsByState,
   isComplete,
-  notifiedAlert,
+  newRequest,
   requestFor,
 } from './requests.ts';
 import { RouteNode } from './route.ts';
@@ -162,6 +162,11 @@ export class Dispatcher {
 
   get groups(): readonly AggregationGroup[] {
     return [...this.#groups.values()];
+  }
+
+  /** The IDs of the acknowledgements that the leader should expire. */
+  endedAcknowledgements(nowMs: number): string[] {
+    return this.#muting.acknowledgements.ended(this.#alerts, nowMs);
   }
 
   /** The time of the next tick that has work; undefined if there is none until alerts arrive. */
@@ -347,69 +352,53 @@ export class Dispatcher {
           blocked = true;
           continue;
         }
-        const begun = this.#decide(group, logged, alerts, nowMs);
-        if (begun === undefined) continue;
-        effects.push(begun.effect);
-        waiting.push(begun.key);
+        const key = this.#decide(group, logged, alerts, nowMs, effects);
+        if (key !== undefined) waiting.push(key);
       }
     }
     group.beginFlush(waiting, blocked, nowMs);
     return effects;
   }
 
-  /** Begins a notification of one integration; undefined if there is nothing to send. */
+  /** Begins a notification of one integration and returns its key; undefined if there is nothing to send. */
   #decide(
     group: AggregationGroup,
-    { integration, target }: LoggedIntegration,
-    alerts: readonly StoredAlert[],
+    logged: LoggedIntegration,
+    unmuted: readonly StoredAlert[],
     nowMs: number,
-  ): { key: string; effect: DispatcherEffect } | undefined {
-    const firing = alerts.filter((alert) => !isResolved(alert, nowMs)).map((alert) => alert.fingerprint);
-    const resolved = alerts.filter((alert) => isResolved(alert, nowMs)).map((alert) => alert.fingerprint);
+    effects: DispatcherEffect[],
+  ): string | undefined {
+    const { integration, target } = logged;
     const entry = this.#entry(target);
+    const { alerts, repeats } = this.#muting.acknowledgements.select(unmuted, entry, nowMs);
+    if (alerts.length === 0) return undefined;
+    const { firing, resolved } = fingerprintsByState(alerts, nowMs);
     const { repeatIntervalMs, groupIntervalMs } = group.route.options;
-    const { sendResolved } = integration;
     const decision = decideNotification({
       entry,
       firing: new Set(firing),
       resolved: new Set(resolved),
-      sendResolved,
-      repeatIntervalMs,
+      sendResolved: integration.sendResolved,
+      repeatIntervalMs: repeats ? repeatIntervalMs : Number.POSITIVE_INFINITY,
       nowMs,
     });
     this.#options.metrics?.decisions.inc({ integration: integration.integration, reason: decision.reason });
     if (!decision.notify) {
       group.errors?.delete(integrationId(target));
+      const record = !repeats && entry && renewalOf(entry, groupIntervalMs, nowMs);
+      if (record) effects.push({ kind: 'persistOutcome', record });
       return undefined;
     }
-    const sent = alerts
-      .filter((alert) => sendResolved || !isResolved(alert, nowMs))
-      .sort(compareAlerts)
-      .map((alert) => notifiedAlert(alert, !isResolved(alert, nowMs), nowMs));
-    const intent: Intent = {
-      ...target,
-      position: integration.index,
-      key: idempotencyKey(target, firing, resolved, entry),
-      groupLabels: group.labels.toRecord(),
-      routeLabelTemplates: group.route.options.labels,
-      reason: decision.reason,
-      ...(decision.isRetry && { isRetry: true }),
-      firing,
-      resolved,
-      alerts: sent.slice(0, intentAlertsMax),
-      alertsOmitted: Math.max(0, sent.length - intentAlertsMax),
-      createdAtMs: nowMs,
-      groupIntervalMs,
-      repeatIntervalMs,
-    };
-    const request = requestFor(intent, sent, entry, nowMs);
+    const request = newRequest(group, logged, { ...decision, alerts, entry }, nowMs);
+    const { intent } = request;
     // Only resolved alerts, with send_resolved off: the log entry drops its firing alerts, and nothing is sent.
-    const quiet = sent.length === 0;
+    const quiet = request.alerts.length === 0;
     this.#begin({ request, groupId: group.id, phase: quiet ? 'outcome' : 'intent' });
     const effect: DispatcherEffect = quiet
       ? { kind: 'persistOutcome', record: deliveredOutcome(request, nowMs, this.#options.retentionMs) }
       : { kind: 'persistIntent', record: { kind: 'intent', intent } };
-    return { key: intent.key, effect };
+    effects.push(effect);
+    return intent.key;
   }
 
   #begin(flight: InFlight): void {

@@ -66,6 +66,7 @@ export {
   type SilenceMatcher,
   type SilenceRequest,
   silenceForgettable,
+  silenceMatches,
   silenceRetentionMs,
   silenceState,
 } from './silence.ts';

@@ -1,5 +1,7 @@
 /** Everything that keeps an alert from being notified: inhibition, time intervals of its route, silences. */
+
 import type { Labels } from '../../lib/model/index.ts';
+import { Acknowledgements } from './acknowledgements.ts';
 import type { StoredAlert } from './alert.ts';
 import type { AlertmanagerConfig, NamedTimeInterval } from './config.ts';
 import { Inhibitor } from './inhibit.ts';
@@ -11,17 +13,19 @@ export type SuppressionReason = 'inhibition' | 'active_time_interval' | 'mute_ti
 
 export class Muting {
   readonly inhibitor: Inhibitor;
-  #silencer: Silencer;
+  acknowledgements: Acknowledgements = new Acknowledgements([]);
+  #silencer = new Silencer([]);
   readonly #intervals: ReadonlyMap<string, NamedTimeInterval>;
 
   constructor(config: AlertmanagerConfig, silences: readonly Silence[]) {
     this.inhibitor = new Inhibitor(config.inhibitRules);
-    this.#silencer = new Silencer(silences);
+    this.setSilences(silences);
     this.#intervals = new Map(config.timeIntervals.map((interval) => [interval.name, interval]));
   }
 
   setSilences(silences: readonly Silence[]): void {
-    this.#silencer = new Silencer(silences);
+    this.#silencer = new Silencer(silences.filter(({ acknowledges }) => acknowledges === undefined));
+    this.acknowledgements = new Acknowledgements(silences);
   }
 
   silencedBy(labels: Labels, nowMs: number): string[] {

@@ -30,6 +30,15 @@ function time(body: Readonly<Record<string, unknown>>, name: string): number {
   return timeMs;
 }
 
+function parseAcknowledged(value: unknown): Pick<SilenceRequest, 'acknowledges'> {
+  if (value === undefined || value === null) return {};
+  const { fingerprint, startsAt } = value as Readonly<Record<string, unknown>>;
+  const startsAtMs = parseTime(startsAt, 'acknowledges.startsAt');
+  if (typeof fingerprint !== 'string' || startsAtMs === undefined)
+    throw new BadSilenceError('acknowledges must have the fingerprint and startsAt of an alert');
+  return { acknowledges: { fingerprint, startsAtMs } };
+}
+
 /** Throws BadSilenceError, BadAlertError for times. Rules beyond the form are putSilence's. */
 export function parsePostedSilence(value: unknown): SilenceRequest {
   if (typeof value !== 'object' || value === null) throw new BadSilenceError('the body must be an object');
@@ -44,5 +53,6 @@ export function parsePostedSilence(value: unknown): SilenceRequest {
     createdBy: textField(body, 'createdBy', true),
     comment: textField(body, 'comment', true),
     annotations: Object.fromEntries(textRecord(body['annotations'], 'annotations')),
+    ...parseAcknowledged(body['acknowledges']),
   };
 }

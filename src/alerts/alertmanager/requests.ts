@@ -1,10 +1,14 @@
 /** Builds notification requests from intents, and outcomes from delivered requests. */
-import { compareAlerts, type StoredAlert } from './alert.ts';
+import type { AggregationGroup } from './aggregation_group.ts';
+import { compareAlerts, isResolved, type StoredAlert } from './alert.ts';
 import type { AlertStore } from './alert_store.ts';
 import type { NotifyRequest } from './effects.ts';
+import type { LoggedIntegration } from './log_slots.ts';
 import {
   entryAfter,
   type Intent,
+  idempotencyKey,
+  intentAlertsMax,
   type LogEntry,
   type NotifiedAlert,
   type Outcome,
@@ -60,6 +64,50 @@ export function requestFor(
     receiverData,
     ...(retryOf && { retryOf }),
   };
+}
+
+export function fingerprintsByState(
+  alerts: readonly StoredAlert[],
+  nowMs: number,
+): Pick<Intent, 'firing' | 'resolved'> {
+  const [firing, resolved]: [string[], string[]] = [[], []];
+  for (const alert of alerts) (isResolved(alert, nowMs) ? resolved : firing).push(alert.fingerprint);
+  return { firing, resolved };
+}
+
+interface DueNotification extends Pick<Intent, 'reason' | 'isRetry'> {
+  readonly alerts: readonly StoredAlert[];
+  readonly entry: LogEntry | undefined;
+}
+
+export function newRequest(
+  { labels, route: { options } }: AggregationGroup,
+  { integration, target }: LoggedIntegration,
+  { reason, isRetry, alerts, entry }: DueNotification,
+  nowMs: number,
+): NotifyRequest {
+  const { firing, resolved } = fingerprintsByState(alerts, nowMs);
+  const sent = alerts
+    .filter((alert) => integration.sendResolved || !isResolved(alert, nowMs))
+    .sort(compareAlerts)
+    .map((alert) => notifiedAlert(alert, !isResolved(alert, nowMs), nowMs));
+  const intent: Intent = {
+    ...target,
+    position: integration.index,
+    key: idempotencyKey(target, firing, resolved, entry),
+    groupLabels: labels.toRecord(),
+    routeLabelTemplates: options.labels,
+    reason,
+    ...(isRetry && { isRetry }),
+    firing,
+    resolved,
+    alerts: sent.slice(0, intentAlertsMax),
+    alertsOmitted: Math.max(0, sent.length - intentAlertsMax),
+    createdAtMs: nowMs,
+    groupIntervalMs: options.groupIntervalMs,
+    repeatIntervalMs: options.repeatIntervalMs,
+  };
+  return requestFor(intent, sent, entry, nowMs);
 }
 
 export function deliveredOutcome(

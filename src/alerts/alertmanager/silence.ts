@@ -25,6 +25,8 @@ export interface Silence {
   readonly annotations?: Readonly<Record<string, string>>;
   /** The user or tenant whose share of the limits it uses. */
   readonly holder?: string | undefined;
+  /** Makes the silence an acknowledgement of the alert that began at this time; see acknowledgements.ts. */
+  readonly acknowledges?: { readonly fingerprint: string; readonly startsAtMs: number };
 }
 
 export type SilenceState = 'pending' | 'active' | 'expired';
@@ -63,11 +65,11 @@ function compileSilenceMatcher(matcher: SilenceMatcher): Matcher {
   return Matcher.createSingleLine(silenceMatchType(matcher), matcher.name, matcher.value);
 }
 
-const compiled = new WeakMap<Silence, readonly Matcher[]>();
+const compiled = new WeakMap<object, readonly Matcher[]>();
 
-function matchersOf(silence: Silence): readonly Matcher[] {
+export function silenceMatches(silence: Pick<Silence, 'matchers'>, labels: Labels): boolean {
   if (!compiled.has(silence)) compiled.set(silence, silence.matchers.map(compileSilenceMatcher));
-  return compiled.get(silence) as Matcher[];
+  return matchesAll(compiled.get(silence) as Matcher[], labels);
 }
 
 /** Finds the silences that mute a label set. */
@@ -94,9 +96,7 @@ export class Silencer {
       .flatMap((pair) => this.#byPair.get(pair) ?? [])
       .sort((a, b) => a - b)
       .map((at) => this.#silences[at] as Silence)
-      .filter(
-        (silence) => silenceState(silence, nowMs) === 'active' && matchesAll(matchersOf(silence), labels),
-      )
+      .filter((silence) => silenceState(silence, nowMs) === 'active' && silenceMatches(silence, labels))
       .map(({ id }) => id);
   }
 }
@@ -165,7 +165,12 @@ export function putSilence(
   if (request.id !== '' && before === undefined) throw new SilenceNotFoundError(request.id);
   if (before !== undefined && sameScope(before, request, nowMs)) {
     const { startsAtMs } = silenceState(before, nowMs) === 'active' ? before : request;
-    return { id: before.id, put: [withinSize({ ...request, startsAtMs, updatedAtMs: nowMs }, sizeBytesMax)] };
+    // Clients such as amtool drop unknown fields. Their edit must not extend an acknowledgement to later incidents.
+    const kept = before.acknowledges && { acknowledges: before.acknowledges };
+    return {
+      id: before.id,
+      put: [withinSize({ ...kept, ...request, startsAtMs, updatedAtMs: nowMs }, sizeBytesMax)],
+    };
   }
   const id = newId();
   const startsAtMs = Math.max(request.startsAtMs, nowMs);

@@ -4,7 +4,7 @@
  */
 
 import type { Steps } from '../../lib/base/index.ts';
-import { compareBytes, type Labels, type Matcher, matchesAll } from '../../lib/model/index.ts';
+import { compareBytes, type Matcher, matchesAll } from '../../lib/model/index.ts';
 import type { AggregationGroup } from './aggregation_group.ts';
 import { compareAlerts, compareLabelSets, isResolved, type StoredAlert } from './alert.ts';
 import type { AlertmanagerConfig } from './config.ts';
@@ -25,6 +25,8 @@ export interface AlertStatusView {
   readonly silencedBy: readonly string[];
   readonly inhibitedBy: readonly string[];
   readonly mutedBy: readonly string[];
+  /** The author of its acknowledgement, whose ID is in `silencedBy`. */
+  readonly acknowledgedBy?: string;
 }
 
 export interface GettableAlert {
@@ -53,6 +55,7 @@ export interface GettableSilence {
   readonly status: { readonly state: SilenceState };
   readonly updatedAt: string;
   readonly annotations?: Readonly<Record<string, string>>;
+  readonly acknowledges?: { readonly fingerprint: string; readonly startsAt: string };
   readonly comment: string;
   readonly createdBy: string;
   readonly endsAt: string;
@@ -67,6 +70,7 @@ export interface AlertFilter {
   readonly inhibited?: boolean;
   readonly muted?: boolean;
   readonly unprocessed?: boolean;
+  readonly fingerprint?: string;
   /** Matchers that all must hold. */
   readonly filter?: readonly Matcher[];
   /** Whether a receiver's name is wanted. */
@@ -80,15 +84,21 @@ const isoTime = (timeMs: number): string => new Date(timeMs).toISOString();
 
 function statusOf(
   dispatcher: Dispatcher,
-  labels: Labels,
+  alert: StoredAlert,
   mutedBy: readonly string[],
   nowMs: number,
 ): AlertStatusView {
-  const silencedBy = dispatcher.muting.silencedBy(labels, nowMs);
+  const { labels } = alert;
+  const acknowledgements = dispatcher.muting.acknowledgements.of(alert, nowMs);
+  const acknowledged = acknowledgements[0] && { acknowledgedBy: acknowledgements[0].createdBy };
+  const silencedBy = [
+    ...dispatcher.muting.silencedBy(labels, nowMs),
+    ...acknowledgements.map(({ id }) => id),
+  ];
   const inhibitor = dispatcher.muting.inhibitor.inhibitedBy(labels, nowMs);
   const inhibitedBy = inhibitor === undefined ? [] : [inhibitor];
   const suppressed = silencedBy.length > 0 || inhibitedBy.length > 0 || mutedBy.length > 0;
-  return { state: suppressed ? 'suppressed' : 'active', silencedBy, inhibitedBy, mutedBy };
+  return { state: suppressed ? 'suppressed' : 'active', silencedBy, inhibitedBy, mutedBy, ...acknowledged };
 }
 
 function wanted(alert: StoredAlert, status: AlertStatusView, filter: AlertFilter, nowMs: number): boolean {
@@ -117,9 +127,10 @@ function alertView(alert: StoredAlert, status: AlertStatusView, receivers: reado
 export function alertsView(dispatcher: Dispatcher, filter: AlertFilter, nowMs: number): GettableAlert[] {
   const views: GettableAlert[] = [];
   for (const alert of dispatcher.alerts) {
+    if ((filter.fingerprint ?? alert.fingerprint) !== alert.fingerprint) continue;
     const receivers = dispatcher.receiversOf(alert.labels);
     if (filter.receiver !== undefined && !receivers.some(filter.receiver)) continue;
-    const status = statusOf(dispatcher, alert.labels, [], nowMs);
+    const status = statusOf(dispatcher, alert, [], nowMs);
     if (wanted(alert, status, filter, nowMs)) views.push(alertView(alert, status, receivers));
   }
   return views.sort((a, b) => compareBytes(a.fingerprint, b.fingerprint));
@@ -130,7 +141,7 @@ export type AlertCounts = Record<AlertStatusView['state'], number>;
 export function* countAlerts(dispatcher: Dispatcher, nowMs: number): Steps<AlertCounts> {
   const counts = { active: 0, suppressed: 0, unprocessed: 0 };
   for (const alert of dispatcher.alerts) {
-    if (!isResolved(alert, nowMs)) counts[statusOf(dispatcher, alert.labels, [], nowMs).state]++;
+    if (!isResolved(alert, nowMs)) counts[statusOf(dispatcher, alert, [], nowMs).state]++;
     yield;
   }
   return counts;
@@ -157,7 +168,7 @@ export async function alertGroupsView(
     if (filter.muted === false && mutedBy.length > 0) continue;
     const alerts: GettableAlert[] = [];
     for (const alert of [...group.alerts.values()].sort(compareAlerts)) {
-      const status = statusOf(dispatcher, alert.labels, mutedBy, nowMs);
+      const status = statusOf(dispatcher, alert, mutedBy, nowMs);
       if (wanted(alert, status, filter, nowMs)) {
         alerts.push(alertView(alert, status, dispatcher.receiversOf(alert.labels)));
       }
@@ -193,11 +204,15 @@ export function receiversView(config: AlertmanagerConfig): ReceiverView[] {
 }
 
 export function silenceView(silence: Silence, nowMs: number): GettableSilence {
+  const { acknowledges } = silence;
   return {
     id: silence.id,
     status: { state: silenceState(silence, nowMs) },
     updatedAt: isoTime(silence.updatedAtMs),
     ...(Object.keys(silence.annotations ?? {}).length > 0 ? { annotations: { ...silence.annotations } } : {}),
+    ...(acknowledges && {
+      acknowledges: { fingerprint: acknowledges.fingerprint, startsAt: isoTime(acknowledges.startsAtMs) },
+    }),
     comment: silence.comment,
     createdBy: silence.createdBy,
     endsAt: isoTime(silence.endsAtMs),

@@ -22,7 +22,7 @@ export interface AlertsViewQuery {
   readonly filter: readonly MatcherConfig[];
   /** A pattern for the whole name of a receiver; empty: any. */
   readonly receiver: string;
-  /** For the delivery view. */
+  /** The view of groups ignores it. */
   readonly fingerprint?: string;
 }
 

@@ -3,7 +3,7 @@
  * dispatcher commits goes through one ordered queue, so an alert's state is committed before an intent that names it.
  */
 
-import type { ClusterNode, EntryUpdate } from '../../cluster/index.ts';
+import type { ClusterNode, EntryUpdate, KeyedEntry } from '../../cluster/index.ts';
 import { type Clock, CodedError, delay, type Logger } from '../../lib/base/index.ts';
 import {
   deliveredOutcome,
@@ -95,6 +95,11 @@ export class NotifierTerm {
     } else {
       await this.#queue.write(this.#records.updatesFor(alerts, removed, clock.nowMs()));
     }
+  }
+
+  /** A stand-in leaves this to the next leader. Rejects when the term ends first. */
+  async saveSilences(entries: readonly KeyedEntry[]): Promise<void> {
+    if (this.role === 'leader') await this.#queue.write(entries.map((put) => ({ space: 'silence', put })));
   }
 
   /** Rejects at once on a stand-in, and on a leader when the term ends. */

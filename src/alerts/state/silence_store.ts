@@ -137,6 +137,16 @@ export class SilenceStore {
     await this.#commit(expireSilence(this, id, this.#clock.nowMs()));
   }
 
+  /** The entries that expire these silences, for a caller that commits them itself. */
+  expiredEntries(ids: readonly string[]): KeyedEntry[] {
+    const nowMs = this.#clock.nowMs();
+    return ids
+      .flatMap((id) => this.get(id) ?? [])
+      .filter((silence) => silenceState(silence, nowMs) !== 'expired')
+      .flatMap(({ id }) => expireSilence(this, id, nowMs).put)
+      .map((silence) => this.#entryOf(silence));
+  }
+
   #entryOf(silence: Silence): KeyedEntry {
     const payload = encoder.encode(JSON.stringify({ version: formatVersion, silence }));
     return { key: silence.id, payload, expiresAtMs: silence.endsAtMs + this.#limits.retentionMs };
@@ -153,6 +163,11 @@ export class SilenceStore {
 
   async #commitWithinLimits(change: SilenceChange): Promise<string> {
     const silence = change.put[0] as Silence;
+    // A leader of release 0.3.0 would take it for a plain silence, and mute the next incident too.
+    if (silence.acknowledges !== undefined && !this.#cluster.hasVersion('0.4'))
+      throw new BadSilenceError(
+        'acknowledgements need cluster version 0.4: finish the upgrade, or create a silence',
+      );
     const [entry, holder = ''] = [this.#entryOf(silence), silence.holder];
     if (entry.payload.length > entryBytesMax)
       throw new BadSilenceError(

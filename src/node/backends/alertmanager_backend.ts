@@ -1,11 +1,17 @@
 /** The backend of the Alertmanager API. The leader handles alerts, and the Raft group stores silences. */
+
 import type { AlertService } from '../../actors/index.ts';
 import {
   type AlertmanagerConfig,
   asCanary,
+  BadSilenceError,
   compileMatchers,
+  type GettableAlert,
   parseMatcher,
+  parsePostedSilence,
   receiversView,
+  type SilenceRequest,
+  silenceMatches,
   silencesView,
   silenceView,
   statusView,
@@ -13,6 +19,7 @@ import {
 import type { AlertsViewQuery, SilenceStore } from '../../alerts/state/index.ts';
 import type { ClusterNode } from '../../cluster/index.ts';
 import { type Clock, CodedError } from '../../lib/base/index.ts';
+import { Labels } from '../../lib/model/index.ts';
 import type { AlertmanagerBackend, AlertsQuery, NotificationsQuery } from '../../server/api/index.ts';
 import { alertmanagerVersion, version } from '../version.ts';
 
@@ -110,7 +117,22 @@ export class NodeAlertmanagerBackend implements AlertmanagerBackend {
   }
 
   async postSilence(silence: unknown, holder?: string): Promise<{ readonly silenceID: string }> {
+    await this.#checkAcknowledged(parsePostedSilence(silence));
     return { silenceID: await this.#parts.silences.put(silence, holder) };
+  }
+
+  async #checkAcknowledged(request: SilenceRequest): Promise<void> {
+    if (request.acknowledges === undefined) return;
+    const { fingerprint, startsAtMs } = request.acknowledges;
+    const states = { active: true, silenced: true, inhibited: true, muted: true, unprocessed: true };
+    const query = { ...states, filter: [], receiver: '', fingerprint };
+    const alerts = (await this.#parts.alerts.view('alerts', query)) as GettableAlert[];
+    const isAcknowledged = ({ labels, startsAt }: GettableAlert): boolean =>
+      Date.parse(startsAt) <= startsAtMs && silenceMatches(request, Labels.fromRecord(labels));
+    if (!alerts.some(isAcknowledged))
+      throw new BadSilenceError(
+        'no firing alert has this fingerprint, start and labels; it may have resolved',
+      );
   }
 
   async expireSilence(id: string): Promise<void> {

@@ -51,7 +51,7 @@ export function wireAlerting(
     perAlertnameLimit: flags.alertsPerNameMax,
     retentionMs: flags.dataRetentionMs,
     onQuorumLoss: flags.clusterOnQuorumLoss,
-    silences: () => silences.all(),
+    silences,
     clock,
     random,
     log,

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Labels, WriteBatchBuilder } from '../../../src/lib/model/index.ts';
 import { alertmanagerFile } from '../../alerting/incidents.ts';
-import { AlertingHistory } from './alerting.ts';
+import { AlertingHistory, acknowledge } from './alerting.ts';
 import { VirtualCluster } from './cluster.ts';
 import type { VirtualNode } from './node.ts';
 
@@ -10,6 +10,7 @@ test('each incident is paged and resolved once, and no step is missed, through o
   const history = new AlertingHistory(1);
   assert.deepEqual(await history.run(['kill', 'deafen', 'drain', 'pause', 'killAll']), []);
   assert.ok(history.incidents.counts.resolves > 12);
+  assert.ok((history.cluster.nodes[0]?.services?.silences.counts()['expired'] ?? 0) > 3);
 });
 
 /** One rule, `signal == 1`, and the notifications sent. */
@@ -17,12 +18,12 @@ class Scenario {
   readonly cluster: VirtualCluster;
   readonly sent: string[] = [];
 
-  constructor(nodes: number, rule: object, flags: Record<string, string>) {
+  constructor(nodes: number, rule: object, flags: Record<string, string>, repeatInterval: string) {
     const rules = [{ alert: 'A', expr: 'last_over_time(signal[1d]) == 1', ...rule }];
     this.cluster = new VirtualCluster({
       ...{ seed: 1, nodes, copies: nodes, shards: 2, flags },
       rules: JSON.stringify({ groups: [{ name: 'g', interval: '5s', partial_data: 'evaluate', rules }] }),
-      alertmanager: alertmanagerFile('http://127.0.0.1:1/'),
+      alertmanager: alertmanagerFile('http://127.0.0.1:1/', repeatInterval),
       onNotification: (_, { intent }) => this.sent.push(intent.firing.length > 0 ? 'page' : 'resolve'),
     });
   }
@@ -56,11 +57,11 @@ class Scenario {
 
 function scenario(
   title: string,
-  { nodes = 1, rule = {}, flags = {} },
+  { nodes = 1, rule = {}, flags = {}, repeatInterval = '24h' },
   run: (it: Scenario) => Promise<void>,
 ): void {
   test(title, () => {
-    const it = new Scenario(nodes, rule, flags);
+    const it = new Scenario(nodes, rule, flags, repeatInterval);
     return it.cluster.world.runUntil(
       it.cluster
         .start()
@@ -165,3 +166,39 @@ for (const [fault, quietSeconds] of [
     },
   );
 }
+
+scenario(
+  'an acknowledgement lasts through leader changes, and ends with its incident',
+  { nodes: 3, repeatInterval: '40s' },
+  async (it) => {
+    await it.signal(1);
+    await it.expect(60, 'page', 'page');
+    await acknowledge(it.leader, () => true);
+    await it.restart(20);
+    await it.expect(100);
+    await it.signal(0);
+    await it.restart(20);
+    await it.expect(30, 'resolve');
+    assert.deepEqual(it.leader.services?.silences.counts(), { active: 0, pending: 0, expired: 1 });
+    await it.signal(1);
+    await it.expect(60, 'page', 'page');
+  },
+);
+
+scenario(
+  'without a quorum to expire an acknowledgement, the next incident still pages',
+  { nodes: 3, repeatInterval: '40s' },
+  async (it) => {
+    await it.signal(1);
+    await it.expect(20, 'page');
+    await acknowledge(it.leader, () => true);
+    await it.expect(2);
+    const [survivor, ...others] = it.cluster.nodes;
+    for (const node of others) node.kill();
+    await it.expect(80);
+    await it.signal(0, survivor);
+    await it.expect(20, 'resolve');
+    await it.signal(1, survivor);
+    await it.expect(20, 'page');
+  },
+);

@@ -1,5 +1,5 @@
 /** One seeded history of five whole nodes that evaluate rules and notify while they are injured one after another. */
-import type { NotifyRequest } from '../../../src/alerts/alertmanager/index.ts';
+import type { GettableAlert, NotifyRequest } from '../../../src/alerts/alertmanager/index.ts';
 import { alertmanagerFile, Incidents, ruleFile, silence } from '../../alerting/incidents.ts';
 import { VirtualCluster } from './cluster.ts';
 import { hurt } from './injuries.ts';
@@ -21,6 +21,22 @@ export type AlertingFault = (typeof alertingFaults)[number];
 const groups = 3;
 const intervalSeconds = 3;
 const ignore = (): undefined => undefined;
+
+/** Acknowledges the firing alerts that `isWanted`, through this node. */
+export async function acknowledge(
+  node: VirtualNode,
+  isWanted: (alert: GettableAlert) => boolean,
+): Promise<void> {
+  const states = { active: true, silenced: false, inhibited: false, muted: true, unprocessed: true };
+  const alerts = await node.services?.alerts.view('alerts', { ...states, filter: [], receiver: '' });
+  for (const { labels, fingerprint, startsAt } of ((alerts ?? []) as GettableAlert[]).filter(isWanted)) {
+    await node.services?.silences.put({
+      ...silence(Date.parse(startsAt)),
+      matchers: Object.entries(labels).map(([name, value]) => ({ name, value, isRegex: false })),
+      acknowledges: { fingerprint, startsAt },
+    });
+  }
+}
 
 export class AlertingHistory {
   readonly cluster: VirtualCluster;
@@ -50,12 +66,23 @@ export class AlertingHistory {
   }
 
   #receive(sender: string, { intent, alerts }: NotifyRequest): void {
-    for (const { labels, endsAtMs } of alerts) {
+    for (const { labels, startsAtMs, endsAtMs } of alerts) {
+      if (endsAtMs === undefined && labels['id']?.endsWith('-1'))
+        void this.#acknowledge(labels['id'], startsAtMs);
       const notification = { id: labels['id'] ?? '', isFiring: endsAtMs === undefined, sender };
       const known = this.incidents.violations.length;
       this.incidents.receive({ ...notification, idempotencyKey: intent.key });
       this.cluster.note(`notified ${JSON.stringify(notification)} ${this.incidents.violations.slice(known)}`);
     }
+  }
+
+  /** The checker still expects the resolution and the next page. The request may fail, or arrive after either. */
+  async #acknowledge(id: string, startsAtMs: number): Promise<void> {
+    const { cluster } = this;
+    await cluster.pause(cluster.world.between(0, 10_000));
+    const isPaged = ({ labels, startsAt }: GettableAlert): boolean =>
+      labels['id'] === id && Date.parse(startsAt) === startsAtMs;
+    await acknowledge(cluster.world.oneOf(cluster.nodes), isPaged).catch(ignore);
   }
 
   async #run(faults: readonly AlertingFault[]): Promise<void> {
@@ -78,6 +105,10 @@ export class AlertingHistory {
     await cluster.until('every incident is paged and resolved', () => incidents.outstanding.length === 0);
     // Long enough for an alert that nobody renews to expire.
     await cluster.pause(250_000);
+    const active = cluster.nodes[0]?.services?.silences.counts()['active'] ?? 0;
+    // The plain silence, and the acknowledgements of the two alerts that never clear.
+    if (active > 3)
+      throw new Error(`${active} silences are active: acknowledgements have outlived their alerts`);
     await this.#checkSteps(fromMs);
   }
 

@@ -1,0 +1,98 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { parsePostedSilence } from './posted_silence.ts';
+import { putSilence, type Silence } from './silence.ts';
+import { alertmanagerConfig, routeConfig } from './testing/config.ts';
+import { Timeline } from './testing/timeline.ts';
+import { alertsView, silenceView } from './views.ts';
+
+const [minuteMs, dayMs] = [60_000, 86_400_000];
+
+/** One group that repeats every ten minutes. Its alerts fire until they are resolved explicitly. */
+function firing(...ids: string[]): Timeline {
+  const timers = { groupWaitMs: 10_000, groupIntervalMs: 30_000, repeatIntervalMs: 10 * minuteMs };
+  const config = alertmanagerConfig({ route: routeConfig({ receiver: 'team', ...timers }) });
+  const time = new Timeline({ ...config, global: { ...config.global, resolveTimeoutMs: 100 * dayMs } });
+  time.push(...ids.map((id) => ({ id })));
+  return time;
+}
+
+function acknowledge(time: Timeline, id: string, matched = id): Silence {
+  const { fingerprint, startsAtMs } =
+    time.leader.alerts.find(({ labels }) => labels.get('id') === id) ?? assert.fail();
+  const silence: Silence = {
+    id: 'ack',
+    matchers: [{ name: 'id', value: matched, isEqual: true, isRegex: false }],
+    startsAtMs: time.nowMs,
+    endsAtMs: time.nowMs + 30 * dayMs,
+    updatedAtMs: time.nowMs,
+    createdBy: 'on-call',
+    comment: '',
+    acknowledges: { fingerprint, startsAtMs },
+  };
+  time.step({ kind: 'silences', silences: [silence] });
+  return silence;
+}
+
+test('repeats stop, the resolution is sent, and the next incident pages before the silence has expired', () => {
+  const time = firing('a');
+  time.pass(minuteMs);
+  acknowledge(time, 'a');
+  assert.deepEqual(time.pass(30 * minuteMs), []);
+  assert.equal(alertsView(time.leader, {}, time.nowMs)[0]?.status.acknowledgedBy, 'on-call');
+  assert.deepEqual(time.leader.endedAcknowledgements(time.nowMs), []);
+  time.push({ id: 'a', resolvedMs: 0 });
+  assert.deepEqual(time.pass(minuteMs), ['team all alerts resolved: -a']);
+  time.push({ id: 'a' });
+  assert.deepEqual(time.pass(minuteMs), ['team first notification: +a']);
+  assert.deepEqual(time.leader.endedAcknowledgements(time.nowMs), ['ack']);
+});
+
+test('the rest of the group still pages, and the group resolves only with its acknowledged alert', () => {
+  const time = firing('a', 'b');
+  time.pass(minuteMs);
+  acknowledge(time, 'a');
+  assert.deepEqual(time.pass(11 * minuteMs), ['team repeat interval elapsed: +a +b']);
+  time.push({ id: 'b', resolvedMs: 0 });
+  assert.deepEqual(time.pass(30 * minuteMs), ['team some alerts resolved: +a -b']);
+  time.push({ id: 'a', resolvedMs: 0 });
+  assert.deepEqual(time.pass(minuteMs), ['team all alerts resolved: -a']);
+});
+
+test('an alert that is acknowledged during group_wait pages only when the acknowledgement is withdrawn', () => {
+  const time = firing('a');
+  acknowledge(time, 'a');
+  assert.deepEqual(time.pass(minuteMs), []);
+  time.step({ kind: 'silences', silences: [] });
+  assert.deepEqual(time.pass(minuteMs), ['team first notification: +a']);
+});
+
+test('the matchers, which limit a restricted user, must match too', () => {
+  const time = firing('a', 'b');
+  acknowledge(time, 'a', 'b');
+  assert.deepEqual(time.pass(minuteMs), ['team first notification: +a +b']);
+});
+
+test('the resolution is sent after more than the retention of the notification log', () => {
+  const time = firing('a');
+  time.pass(minuteMs);
+  acknowledge(time, 'a');
+  for (let day = 0; day < 12; day++) {
+    time.nowMs += dayMs;
+    // Any record makes the log drop its expired entries.
+    time.log.apply({ kind: 'outcome', key: 'other', atMs: time.nowMs, entry: undefined });
+    assert.deepEqual(time.pass(1_000), []);
+  }
+  time.push({ id: 'a', resolvedMs: 0 });
+  assert.deepEqual(time.pass(minuteMs), ['team all alerts resolved: -a']);
+});
+
+test('an edit by a client that drops the field keeps the acknowledgement', () => {
+  const time = firing('a');
+  const view = silenceView(acknowledge(time, 'a'), time.nowMs);
+  const stored = { ...parsePostedSilence(view), updatedAtMs: 0 };
+  const edit = parsePostedSilence({ ...view, acknowledges: undefined });
+  const [edited] = putSilence(new Map([['ack', stored]]), edit, time.nowMs, () => 'new').put;
+  assert.equal(edited?.acknowledges?.startsAtMs, time.nowMs);
+  assert.throws(() => parsePostedSilence({ ...view, acknowledges: true }), /fingerprint and startsAt/);
+});
