@@ -25,7 +25,8 @@ groups:
           summary: "{{ $labels.instance }} has {{ $value | humanizePercentage }} of its memory available."
       - alert: HostFileSystemAlmostFull
         expr: >-
-          node_filesystem_avail_bytes{fstype!~"tmpfs|ramfs|squashfs"} / node_filesystem_size_bytes < 0.1
+          node_filesystem_avail_bytes{fstype!~"tmpfs|ramfs|squashfs"}
+          / (node_filesystem_size_bytes - node_filesystem_free_bytes + node_filesystem_avail_bytes) < 0.1
           and node_filesystem_readonly == 0
         for: 15m
         labels: { severity: warning }

@@ -32,7 +32,7 @@ container_spec_memory_limit_bytes${container} 4e8
 container_network_receive_bytes_total{container="",interface="eth0",${pod}} ${counter}
 container_network_transmit_bytes_total{container="",interface="eth0",${pod}} ${counter}
 kubelet_volume_stats_used_bytes${claim} 1e9
-kubelet_volume_stats_capacity_bytes${claim} 4e9
+kubelet_volume_stats_available_bytes${claim} 3e9
 kube_pod_info{created_by_kind="StatefulSet",created_by_name="web",${pod}} 1
 kube_pod_status_phase{phase="Running",${pod}} 1
 kube_pod_status_ready{condition="true",${pod}} 0

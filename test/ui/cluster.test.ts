@@ -312,7 +312,7 @@ describe('the web UI of a cluster', { skip: withoutBrowser }, () => {
     await open('/cluster');
     const card = page.getByRole('region', { name: 'node-3' });
     await see(/[MG]iB/, card);
-    for (const figure of [/\d cores$/, /\d samples\/s$/, /\d% of /]) await see(figure, card);
+    for (const figure of [/\d cores$/, /\d samples\/s$/, /\d%, .* free/]) await see(figure, card);
     const owned = page.getByTitle('on node-3: owner').first();
     await owned.waitFor();
     await demo.nodes[2]?.kill();

@@ -74,7 +74,7 @@ export function register(program: Command, cli: Cli, run: typeof runCheck = runC
     .command('dashboards')
     .description('List the features of Grafana dashboards that the UI does not show')
     .argument('<files...>', 'dashboard JSON files')
-    .action((files: readonly string[]) => cli.setExitCode(checkDashboards(files, cli)));
+    .action(async (files: readonly string[]) => cli.setExitCode(await checkDashboards(files, cli)));
   check
     .command('service-discovery')
     .description("Run a job's service discovery, and print its targets before and after relabeling")

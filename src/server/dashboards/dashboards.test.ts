@@ -136,7 +136,7 @@ test('old panels become their successors', () => {
 test('unsupported features are named by panel', () => {
   const dashboard = readDashboard({
     __inputs: [{ name: 'DS_P', pluginId: 'prometheus' }],
-    templating: { list: [{ name: 'f', type: 'adhoc' }] },
+    templating: { list: [{ name: 'f', type: 'groupby' }] },
     panels: [
       { id: 1, type: 'stat', datasource: '${DS_P}', targets: [{ expr: 'up' }] },
       { type: 'stat', datasource: { uid: '-- Dashboard --' }, targets: [{ panelId: 1 }] },
@@ -144,14 +144,12 @@ test('unsupported features are named by panel', () => {
       { type: 'table', transformations: [{ id: 'regression' }, { id: 'other', disabled: true }] },
     ],
   });
-  assert.deepEqual(panelsOf(dashboard).map(unsupportedInPanel), [
-    [],
-    [],
-    ['panel type "logs"', 'data source "loki"'],
-    ['transformation "regression"'],
-  ]);
+  assert.deepEqual(
+    panelsOf(dashboard).map((panel) => unsupportedInPanel(panel, dashboard.variables)),
+    [[], [], ['panel type "logs"', 'data source "loki"'], ['transformation "regression"']],
+  );
   assert.equal(panelsOf(dashboard)[1]?.targets[0]?.expr, 'up');
-  assert.deepEqual(unsupportedInDashboard(dashboard), ['variable $f of type "adhoc"']);
+  assert.deepEqual(unsupportedInDashboard(dashboard), ['variable $f of type "groupby"']);
 });
 
 test('the built-in dashboards are fully supported', () => {
@@ -159,7 +157,10 @@ test('the built-in dashboards are fully supported', () => {
   for (const name of readdirSync(directory)) {
     const dashboard = readDashboard(parseDashboardJson(readFileSync(new URL(name, directory), 'utf8')));
     assert.deepEqual(
-      [...panelsOf(dashboard).flatMap(unsupportedInPanel), ...unsupportedInDashboard(dashboard)],
+      [
+        ...panelsOf(dashboard).flatMap((panel) => unsupportedInPanel(panel, dashboard.variables)),
+        ...unsupportedInDashboard(dashboard),
+      ],
       [],
       name,
     );
@@ -182,7 +183,7 @@ test('fields of any type give panels that fit the grid without overlapping', () 
     for (const row of layOut(readDashboard({ panels, rows: [{ panels }] }), new Map())) {
       const cells = row.panels.flatMap(({ panel: one, grid: { x, y, w, h } }) => {
         assert.ok(x >= 0 && w >= 1 && x + w <= 24 && h >= 1);
-        unsupportedInPanel(one);
+        unsupportedInPanel(one, []);
         return Array.from({ length: w * h }, (_, i) => (y + Math.floor(i / w)) * 24 + x + (i % w));
       });
       assert.equal(new Set(cells).size, cells.length);

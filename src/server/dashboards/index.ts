@@ -1,3 +1,4 @@
+export { filterParameter } from './ad_hoc.ts';
 export { interpolate, layered, rawValue, referencesIn, type Value, type Values } from './interpolate.ts';
 export { builtIns, intervalMs, type Period, roundStepMs } from './intervals.ts';
 export { at, type Fields, fieldsOf, listOf, numberOf, regexOf, textOf, textsOf } from './json.ts';
@@ -5,7 +6,7 @@ export { layOut, type PlacedPanel, type PlacedRow, repeatsMax, truncatedRepeats 
 export { currentMappings } from './legacy_panels.ts';
 export { type Dashboard, type Panel, panelsOf, type Variable } from './model.ts';
 export { isDashboard, parseDashboardJson, readDashboard } from './read.ts';
-export { type PanelRequest, requestsOf } from './requests.ts';
+export { expressionOf, type PanelRequest, requestsOf } from './requests.ts';
 export {
   isOneOf,
   matcherIds,
@@ -21,4 +22,5 @@ export {
   type Selection,
   VariableResolver,
   type VariableSource,
+  variablesOf,
 } from './variables.ts';

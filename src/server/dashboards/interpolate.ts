@@ -26,8 +26,19 @@ const reference = /\$(\w+)|\$\{(\w+(?:[.[][^:}]+)?)(?::([^}]+))?\}|\[\[(\w+)(?::
 export const referencesIn = (text: string): string[] =>
   Array.from(text.matchAll(reference), (match) => match[1] ?? match[2] ?? match[4] ?? '');
 
+export const renameReferences = (text: string, names: ReadonlyMap<string, string>): string =>
+  text.replace(reference, (whole) => whole.replace(/\w+/, (name) => names.get(name) ?? name));
+
+const knownFormat =
+  /^(text|html|queryparam|percentencode|raw|csv|pipe|regex|glob|json|doublequote|singlequote|date(:(iso|seconds|ms))?)$/;
+
+export const unknownFormatsIn = (text: string): string[] =>
+  Array.from(text.matchAll(reference), (match) => match[3] ?? match[5] ?? 'raw').filter(
+    (format) => !knownFormat.test(format),
+  );
+
 const inString = (text: string): string => text.replace(/[\\"]/g, '\\$&');
-const inRegex = (text: string): string => text.replace(/[\\^$*+?.()|[\]{}]/g, '\\$&');
+export const inRegex = (text: string): string => text.replace(/[\\^$*+?.()|[\]{}]/g, '\\$&');
 const inUrl = (text: string): string => encodeURIComponent(text.toWellFormed());
 const inHtml = (text: string): string => text.replace(/[&<>"']/g, (char) => `&#${char.charCodeAt(0)};`);
 const anyOf = (texts: readonly string[]): string =>
@@ -35,6 +46,8 @@ const anyOf = (texts: readonly string[]): string =>
 
 function formatted(name: string, value: Value, format: string): string {
   const { values, escaping, texts = values, selected = values } = value;
+  if (format === 'date:seconds') return String(Math.round(Number(values[0]) / 1000));
+  if (format === 'date' || format === 'date:iso') return new Date(Number(values[0])).toJSON() ?? '';
   if (format === 'text') return texts.join(' + ');
   if (format === 'html') return inHtml(texts.join(', '));
   if (format === 'queryparam') return selected.map((one) => `var-${inUrl(name)}=${inUrl(one)}`).join('&');

@@ -1,6 +1,7 @@
 /** Expands repeated rows and panels, and places the panels of each row in the grid. */
+import { isShown } from './conditions.ts';
 import { interpolate, layered, type Values } from './interpolate.ts';
-import { type Dashboard, type GridPosition, gridColumns, type Panel } from './model.ts';
+import { type Dashboard, type GridPosition, gridColumns, type Panel, type Row } from './model.ts';
 import { repeatValues } from './variables.ts';
 
 export interface PlacedPanel {
@@ -15,12 +16,18 @@ export interface PlacedRow {
   readonly key: string;
   readonly title: string | undefined;
   readonly isCollapsed: boolean;
+  readonly variables: readonly string[];
   readonly panels: readonly PlacedPanel[];
 }
 
 export const repeatsMax = 100;
 
-function copiesOf(name: string, values: Values): { suffix: string; values: Values }[] {
+interface Copy {
+  readonly suffix: string;
+  readonly values: Values;
+}
+
+function copiesOf(name: string, values: Values): Copy[] {
   const copies = repeatValues(values.get(name))
     .slice(0, repeatsMax)
     .map((value, index) => ({
@@ -32,36 +39,73 @@ function copiesOf(name: string, values: Values): { suffix: string; values: Value
 
 /** The variables that have more values than are shown by the rows and panels repeated for them. */
 export function truncatedRepeats({ rows }: Dashboard, values: Values): string[] {
-  const names = new Set(rows.flatMap((row) => [row, ...row.panels]).map(({ repeat }) => repeat));
-  return [...names].filter((name) => repeatValues(values.get(name)).length > repeatsMax);
+  const countOf = (name: string): number => repeatValues(values.get(name)).length || 1;
+  const repeats = rows.flatMap((row) => [row.repeats, ...row.panels.map(({ repeat }) => [repeat])]);
+  return [
+    ...new Set(
+      repeats.filter((names) => names.reduce((count, name) => count * countOf(name), 1) > repeatsMax).flat(),
+    ),
+  ];
+}
+
+function rowCopies({ repeats }: Row, values: Values): Copy[] {
+  let copies: Copy[] = [{ suffix: '', values }];
+  for (const [depth, name] of repeats.entries()) {
+    copies = copies
+      .flatMap((outer) =>
+        copiesOf(name, outer.values).map((inner) => ({
+          ...inner,
+          suffix: outer.suffix + inner.suffix.replace('clone', `row${depth || ''}`),
+        })),
+      )
+      .slice(0, repeatsMax);
+  }
+  return copies;
+}
+
+/** The place of item `index` when each line is divided among `perLine` items. */
+function columnOf(index: number, perLine: number): Pick<GridPosition, 'x' | 'w'> {
+  const edge = (column: number): number => Math.round((column * gridColumns) / perLine);
+  const x = edge(index % perLine);
+  return { x, w: edge((index % perLine) + 1) - x };
 }
 
 /** Each panel moves up until it meets another, so overlapping positions and repeats push later panels down. */
-function place(panels: readonly Panel[], rowValues: Values, rowSuffix: string): PlacedPanel[] {
+function place({ panels, columns }: Row, row: Copy): PlacedPanel[] {
   const bottoms = new Array<number>(gridColumns).fill(0);
-  return panels
+  const shown = panels
     .toSorted((a, b) => a.grid.y - b.grid.y || a.grid.x - b.grid.x)
-    .flatMap((panel) => {
-      const copies = copiesOf(panel.repeat, rowValues);
-      const perLine = Math.min(copies.length, panel.repeatsPerLine);
-      return copies.map(({ suffix, values }, index) => {
-        const edge = (column: number): number => Math.round((column * gridColumns) / perLine);
-        const [left, right] = [edge(index % perLine), edge((index % perLine) + 1)];
-        const { x, w } = perLine > 1 ? { x: left, w: right - left } : panel.grid;
-        const y = Math.max(...bottoms.slice(x, x + w));
-        bottoms.fill(y + panel.grid.h, x, x + w);
-        return { key: panel.id + suffix + rowSuffix, panel, values, grid: { x, y, w, h: panel.grid.h } };
-      });
-    });
+    .flatMap((panel) =>
+      copiesOf(panel.repeat, row.values)
+        .filter(({ values }) => panel.conditions.every((group) => isShown(group, values)))
+        .map((copy, index, { length }) => {
+          const perLine = panel.repeat === '' ? undefined : panel.repeatsPerLine;
+          return {
+            ...copy,
+            panel,
+            column: perLine ? columnOf(index, Math.min(length, perLine)) : panel.grid,
+          };
+        }),
+    );
+  return shown.map(({ panel, suffix, values, column }, index) => {
+    const { x, w } = columns ? columnOf(index, Math.min(shown.length, columns)) : column;
+    const y = Math.max(...bottoms.slice(x, x + w));
+    bottoms.fill(y + panel.grid.h, x, x + w);
+    return { key: panel.id + suffix + row.suffix, panel, values, grid: { x, y, w, h: panel.grid.h } };
+  });
 }
 
-export function layOut({ rows }: Dashboard, dashboardValues: Values): PlacedRow[] {
+/** A row whose panels are all hidden is left out, unless it has the variables that could show them again. */
+export function layOut({ rows }: Dashboard, values: Values): PlacedRow[] {
   return rows.flatMap((row, index) =>
-    copiesOf(row.repeat, dashboardValues).map(({ suffix, values }) => ({
-      key: index + suffix,
-      title: row.title && interpolate(row.title, values, 'text'),
-      isCollapsed: row.isCollapsed,
-      panels: place(row.panels, values, suffix.replace('clone', 'row')),
-    })),
+    rowCopies(row, values)
+      .map((copy) => ({
+        key: index + copy.suffix,
+        title: row.title && interpolate(row.title, copy.values, 'text'),
+        isCollapsed: row.isCollapsed,
+        variables: row.variables,
+        panels: place(row, copy),
+      }))
+      .filter(({ panels }) => panels.length > 0 || row.panels.length === 0 || row.variables.length > 0),
   );
 }

@@ -16,6 +16,11 @@ export interface Variable {
   readonly isMulti: boolean;
   readonly hasAll: boolean;
   readonly allValue: string;
+  /** Options that a query variable has besides the query's results. */
+  readonly staticOptions: readonly { readonly value: string; readonly text: string }[];
+  readonly hasStaticOptionsLast: boolean;
+  /** Completes "variable $name …" if its values may differ from those in Grafana; otherwise empty. */
+  readonly unsupported: string;
   /** Set if an interval variable offers "auto". */
   readonly auto: { readonly steps: number; readonly min: string } | undefined;
 }
@@ -31,6 +36,8 @@ export interface Target {
   readonly isRange: boolean;
   readonly minInterval: string;
   readonly intervalFactor: number;
+  /** The ad hoc variables of its data source. */
+  readonly filters: readonly string[];
 }
 
 /** In Grafana's grid of 24 columns. */
@@ -56,10 +63,16 @@ export interface Panel {
   readonly isMissing: boolean;
   /** The variable that the panel is repeated for, or empty. */
   readonly repeat: string;
-  readonly repeatsPerLine: number;
+  /** Undefined if the copies keep the panel's width and stand below each other. */
+  readonly repeatsPerLine: number | undefined;
+  /** The `conditionalRendering` groups of the panel and of the tabs and rows around it. */
+  readonly conditions: readonly Fields[];
+  /** Settings in the file that change its values and have no place in this model. */
+  readonly ignored: readonly string[];
   readonly maxDataPoints: number | undefined;
   readonly timeFrom: string;
   readonly timeShift: string;
+  readonly hidesTimeOverride: boolean;
   readonly defaults: Fields;
   readonly overrides: readonly Fields[];
   readonly options: Fields;
@@ -71,7 +84,12 @@ export interface Row {
   /** Undefined for panels outside any row. */
   readonly title: string | undefined;
   readonly isCollapsed: boolean;
-  readonly repeat: string;
+  /** The variables that it is repeated for, the outermost first. */
+  readonly repeats: readonly string[];
+  /** The variables that belong to it or to the tabs and rows around it. */
+  readonly variables: readonly string[];
+  /** Set if the panels fill this many columns in their order, instead of having positions. */
+  readonly columns: number | undefined;
   readonly panels: readonly Panel[];
 }
 
@@ -83,6 +101,10 @@ export interface Dashboard {
   readonly from: string;
   readonly to: string;
   readonly refresh: string;
+  /** The zone in which `now/d` begins; empty for the viewer's. */
+  readonly zone: string;
+  /** How far the end of a range up to `now` lies in the past. */
+  readonly nowDelay: string;
   readonly variables: readonly Variable[];
   readonly rows: readonly Row[];
   /** Each enabled annotation query, as a panel with one target. */

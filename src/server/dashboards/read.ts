@@ -1,4 +1,5 @@
 /** Reads a Grafana dashboard's JSON into the model. */
+import { referencesIn } from './interpolate.ts';
 import { at, type Fields, fieldsOf, listOf, numberOf, textOf, textsOf } from './json.ts';
 import { currentPanel } from './legacy_panels.ts';
 import {
@@ -8,8 +9,8 @@ import {
   type Panel,
   type Row,
   type Target,
-  type Variable,
 } from './model.ts';
+import { readVariable } from './read_variable.ts';
 import { fromSchemaV2, isSchemaV2 } from './schema_v2.ts';
 
 export const isDashboard = (json: Fields): boolean =>
@@ -28,13 +29,15 @@ const prometheus = 'prometheus';
 /** The data source that reuses the queries of another panel. */
 const otherPanel = '-- Dashboard --';
 const typesWithoutQueries = ['text', 'dashlist', 'alertlist', 'news', 'row'];
+/** Old files name a data source without its type. */
+const otherSourceNames = /\b(loki|tempo|elasticsearch|influxdb|graphite|cloudwatch)\b/i;
 /** The height of a grid row and its gap. */
 const gridRowPixels = 38;
 
 const clamp = (value: number, min: number, max: number): number =>
   Math.min(max, Math.max(min, Math.round(value)));
 
-function readTarget(target: Fields, index: number, panel: Fields): Target {
+function readTarget(target: Fields, index: number, panel: Fields): Omit<Target, 'filters'> {
   const isInstant = target['instant'] === true;
   return {
     refId: textOf(target['refId']) || String.fromCharCode(65 + index),
@@ -90,13 +93,52 @@ class PanelReader {
     this.#lastId = this.#all.reduce((max, { id }) => Math.max(max, numberOf(id) ?? 0), 0);
   }
 
-  /** A data source that is given only by its name is taken for Prometheus. */
+  /** A data source that is given only by its name is taken for Prometheus, unless it is named after another product. */
   sourceType(datasource: unknown): string {
-    const name = (textOf(datasource) || textOf(at(datasource, 'uid'))).replace(/^\$\{?|\}$/g, '');
+    const given = textOf(datasource) || textOf(at(datasource, 'uid'));
+    const [name = given] = referencesIn(given);
     if (name.startsWith('-- ')) return name;
-    const type = this.#sourceTypes.get(name) || textOf(at(datasource, 'type')) || prometheus;
+    const named = /prom|metrics/i.test(name)
+      ? undefined
+      : otherSourceNames.exec(name.replaceAll('_', ' '))?.[0];
+    const type =
+      this.#sourceTypes.get(name) || textOf(at(datasource, 'type')) || named?.toLowerCase() || prometheus;
     if (type === 'datasource' && name === 'grafana') return '-- Grafana --';
     return /prometheus|victoriametrics-(metrics-)?datasource|^datasource$/.test(type) ? prometheus : type;
+  }
+
+  /** The ad hoc or group-by variables that apply to a panel's query. Two UIDs differ only if neither is a variable. */
+  #variablesFor(type: string, panel: Fields, datasource: unknown): Fields[] {
+    if (panel['type'] === 'annotation') return [];
+    return listOf(at(this.#json, 'templating.list')).filter((variable) => {
+      if (variable['type'] !== type || this.sourceType(variable['datasource']) !== prometheus) return false;
+      if (
+        'sectionRepeats' in variable &&
+        !textsOf(panel['sectionVariables']).includes(textOf(variable['name']))
+      )
+        return false;
+      const uids = textsOf([at(variable, 'datasource.uid'), at(datasource, 'uid')]);
+      return new Set(uids.filter((uid) => referencesIn(uid).length === 0 && uid !== 'default')).size < 2;
+    });
+  }
+
+  #ignored(panel: Fields): string[] {
+    if (typesWithoutQueries.includes(textOf(panel['type']))) return [];
+    const { time, weekStart, fiscalYearStartMonth } = this.#json;
+    const times = textsOf([at(time, 'from'), at(time, 'to'), panel['timeFrom'], panel['timeShift']]).join();
+    const groupings = this.#variablesFor('groupby', panel, panel['datasource']).filter(
+      (one) => textsOf(at(one, 'current.value')).length > 0,
+    );
+    const settings = {
+      timeCompare: panel['timeCompare'],
+      timeTo: panel['timeTo'],
+      weekStart: times.includes('/w') && weekStart !== 'sunday' && weekStart,
+      fiscalYearStartMonth: times.includes('/f') && fiscalYearStartMonth,
+    };
+    return [
+      ...Object.entries(settings).flatMap(([name, value]) => (value ? `option "${name}"` : [])),
+      ...groupings.map(({ name }) => `grouping by variable $${textOf(name)}`),
+    ];
   }
 
   #queries(panel: Fields): Pick<Panel, 'targets' | 'otherSources'> {
@@ -104,10 +146,16 @@ class PanelReader {
     const given = typesWithoutQueries.includes(textOf(panel['type'])) ? [] : listOf(panel['targets']);
     for (const [index, target] of given.entries()) {
       if (target['hide'] === true) continue;
-      const type = this.sourceType(target['datasource'] ?? panel['datasource']);
+      const own = target['datasource'];
+      const datasource = textOf(own) || at(own, 'uid') || at(own, 'type') ? own : panel['datasource'];
+      const type = this.sourceType(datasource);
+      const filters = this.#variablesFor('adhoc', panel, datasource).map(({ name }) => textOf(name));
       const isPromql = type === prometheus || (type === '-- Mixed --' && 'expr' in target);
       if (!isPromql) otherSources.push(type);
-      else if (textOf(target['expr']).trim() !== '') targets.push(readTarget(target, index, panel));
+      else if (textOf(target['expr']).trim() !== '')
+        targets.push({ ...readTarget(target, index, panel), filters });
+      else if (['rawSql', 'query', 'target', 'measurement'].some((field) => textOf(target[field]) !== ''))
+        otherSources.push(textOf(datasource) || 'default');
     }
     return { targets, otherSources };
   }
@@ -116,15 +164,15 @@ class PanelReader {
   #complete(placed: Fields): Fields {
     const library = fieldsOf(this.#json['__elements'])[textOf(at(placed, 'libraryPanel.uid'))];
     const panel = currentPanel({ ...placed, ...fieldsOf(at(library, 'model')) });
-    if (this.sourceType(panel['datasource']) !== otherPanel) return panel;
-    const [{ panelId, withTransforms } = {}] = listOf(panel['targets']);
+    const [{ panelId, withTransforms, datasource: own } = {}] = listOf(panel['targets']);
+    if (this.sourceType(panel['datasource'] ?? own) !== otherPanel) return panel;
     const source = this.#all.find(({ id }) => id !== undefined && id === panelId);
     if (source === undefined) return panel;
-    const { datasource, targets, interval } = source;
+    const { datasource, targets, interval, maxDataPoints, timeFrom, timeShift } = source;
     const transformations = [withTransforms ? source : {}, panel].flatMap((one) =>
       listOf(one['transformations']),
     );
-    return { ...panel, datasource, targets, interval, transformations };
+    return { ...panel, datasource, targets, interval, maxDataPoints, timeFrom, timeShift, transformations };
   }
 
   #uniqueId(given: string): string {
@@ -136,7 +184,7 @@ class PanelReader {
   panels(placed: readonly Fields[], rowHeight?: unknown): Panel[] {
     return positionsOf(placed, rowHeight).map((grid, index) => {
       const panel = this.#complete(placed[index] ?? {});
-      const perLine = panel['repeatDirection'] === 'v' ? 1 : numberOf(panel['maxPerRow']) || 4;
+      const perLine = clamp(numberOf(panel['maxPerRow']) || 4, 1, gridColumns);
       return {
         id: this.#uniqueId(textOf(placed[index]?.['id'])),
         type: textOf(panel['type']),
@@ -147,14 +195,19 @@ class PanelReader {
         ...this.#queries(panel),
         isMissing: 'libraryPanel' in panel && !('targets' in panel) && !('options' in panel),
         repeat: textOf(panel['repeat']),
-        repeatsPerLine: clamp(perLine, 1, gridColumns),
+        repeatsPerLine: panel['repeatDirection'] === 'v' ? undefined : perLine,
+        conditions: [...listOf(panel['sectionConditions']), fieldsOf(panel['conditionalRendering'])],
+        ignored: this.#ignored(panel),
+        hidesTimeOverride: panel['hideTimeOverride'] === true,
         maxDataPoints: numberOf(panel['maxDataPoints']),
         timeFrom: textOf(panel['timeFrom']),
         timeShift: textOf(panel['timeShift']),
         defaults: fieldsOf(at(panel, 'fieldConfig.defaults')),
         overrides: listOf(at(panel, 'fieldConfig.overrides')),
         options: fieldsOf(panel['options']),
-        transformations: listOf(panel['transformations']).filter(({ disabled }) => disabled !== true),
+        transformations: listOf(panel['transformations']).filter(
+          ({ disabled, topic }) => disabled !== true && (topic || 'series') === 'series',
+        ),
         links: listOf(panel['links']),
       };
     });
@@ -179,9 +232,14 @@ function gridRows(json: Fields, reader: PanelReader): Row[] {
     else last?.panels.push(panel);
   }
   return groups.map(({ header, panels }) => ({
-    title: header && textOf(header['title']),
+    title: header === undefined || header['hideHeader'] === true ? undefined : textOf(header['title']),
     isCollapsed: header?.['collapsed'] === true,
-    repeat: textOf(header?.['repeat']),
+    repeats: textsOf(header?.['repeat']),
+    variables: textsOf(header?.['sectionVariables']),
+    columns:
+      header?.['autoColumns'] === undefined
+        ? undefined
+        : clamp(numberOf(header['autoColumns']) ?? 1, 1, gridColumns),
     panels: reader.panels(panels),
   }));
 }
@@ -192,29 +250,11 @@ function legacyRows(json: Fields, reader: PanelReader): Row[] {
   return rows.map((row) => ({
     title: hasTitles ? textOf(row['title']) : undefined,
     isCollapsed: row['collapse'] === true,
-    repeat: textOf(row['repeat']),
+    repeats: textsOf(row['repeat']),
+    variables: [],
+    columns: undefined,
     panels: reader.panels(originals(row['panels']), row['height'] ?? ''),
   }));
-}
-
-function readVariable(one: Fields, reader: PanelReader): Variable {
-  const type = textOf(one['type']);
-  const auto = { steps: numberOf(one['auto_count']) || 30, min: textOf(one['auto_min']) || '10s' };
-  return {
-    name: textOf(one['name']),
-    label: textOf(one['label']) || textOf(one['name']),
-    type,
-    query: textOf(one['query']) || textOf(at(one, 'query.query')) || textOf(one['definition']),
-    regex: textOf(one['regex']),
-    sort: numberOf(one['sort']) ?? 0,
-    isPrometheus: reader.sourceType(one['datasource']) === prometheus,
-    isHidden: one['hide'] === 2 || ['constant', 'datasource', 'adhoc', 'groupby'].includes(type),
-    current: textsOf(at(one, 'current.value')),
-    isMulti: one['multi'] === true,
-    hasAll: one['includeAll'] === true,
-    allValue: textOf(one['allValue']),
-    auto: type === 'interval' && one['auto'] === true ? auto : undefined,
-  };
 }
 
 function annotationPanel(one: Fields): Fields {
@@ -232,7 +272,7 @@ export function readDashboard(given: Fields): Dashboard {
   const reader = new PanelReader(json);
   const inputs = listOf(json['__inputs'])
     .filter(({ type }) => type === 'constant')
-    .map((input) => ({ ...input, query: input['value'] }));
+    .map((input): Fields => ({ ...input, query: input['value'] }));
   const rows = [...gridRows(json, reader), ...legacyRows(json, reader)];
   const annotations = listOf(at(json, 'annotations.list')).filter(
     (one) => one['enable'] !== false && (one['expr'] ?? at(one, 'target.expr')) !== undefined,
@@ -245,7 +285,11 @@ export function readDashboard(given: Fields): Dashboard {
     from: textOf(at(json, 'time.from')) || 'now-6h',
     to: textOf(at(json, 'time.to')) || 'now',
     refresh: textOf(json['refresh']),
-    variables: [...inputs, ...listOf(at(json, 'templating.list'))].map((one) => readVariable(one, reader)),
+    zone: textOf(json['timezone']).replace(/^(browser|default)$/, ''),
+    nowDelay: textOf(at(json, 'timepicker.nowDelay')),
+    variables: [...inputs, ...listOf(at(json, 'templating.list'))].map((one) =>
+      readVariable(one, reader.sourceType(one['datasource'])),
+    ),
     rows: rows.filter(({ title, panels }) => title !== undefined || panels.length > 0),
     annotations: reader.panels(annotations.map(annotationPanel)),
     links: listOf(json['links']),

@@ -1,4 +1,5 @@
 /** Turns a panel's targets into requests to the query API. */
+import { withMatchers } from './ad_hoc.ts';
 import { interpolate, layered, type Values } from './interpolate.ts';
 import { builtIns, intervalMs, type Period, roundStepMs } from './intervals.ts';
 import type { Panel, Target } from './model.ts';
@@ -12,6 +13,13 @@ export interface PanelRequest extends Pick<Target, 'refId' | 'expr' | 'legend' |
 
 /** Well below the 11,000 points that the API allows, also after rounding the step. */
 const pointsMax = 2_500;
+
+export function expressionOf({ expr, filters }: Target, values: Values): string {
+  return withMatchers(
+    interpolate(expr, values),
+    filters.flatMap((name) => values.get(name)?.values ?? []).join(', '),
+  );
+}
 
 /** A range starts and ends at multiples of its step, so that a refresh does not reshape the graph. */
 export function requestsOf(
@@ -29,7 +37,7 @@ export function requestsOf(
     const common = {
       refId: target.refId,
       format: target.format,
-      expr: interpolate(target.expr, scope),
+      expr: expressionOf(target, scope),
       legend: interpolate(target.legend, scope, 'text'),
     };
     const aligned = (ms: number): number => Math.floor(ms / stepMs) * stepMs;

@@ -1,8 +1,9 @@
 /** Lists the options of a dashboard's variables and selects among them as Grafana does. */
+import { filterMatcher } from './ad_hoc.ts';
 import { interpolate, layered, referencesIn, type Value, type Values } from './interpolate.ts';
 import { autoInterval, type Period } from './intervals.ts';
 import { regexOf } from './json.ts';
-import type { Variable } from './model.ts';
+import type { Panel, Variable } from './model.ts';
 
 export const allOption = '$__all';
 const autoOption = '$__auto';
@@ -37,7 +38,8 @@ export interface VariableContext {
 }
 
 const plain = (value: string): Option => ({ value, text: value });
-const usedBy = ({ query, regex, allValue }: Variable): string => `${query} ${regex} ${allValue}`;
+const usedBy = ({ type, query, regex, allValue, current }: Variable): string =>
+  type === 'adhoc' ? current.join(' ') : `${query} ${regex} ${allValue}`;
 
 /** The names of the variables whose options depend on `name`, directly or through others. */
 export function dependentsOf(name: string, variables: readonly Variable[]): string[] {
@@ -47,15 +49,45 @@ export function dependentsOf(name: string, variables: readonly Variable[]): stri
   return [...found].slice(1);
 }
 
+/** The variables that a panel's values depend on, directly or through others. */
+export function variablesOf(panel: Panel, variables: readonly Variable[]): Variable[] {
+  const { targets, timeFrom, timeShift, transformations, repeat } = panel;
+  const texts = [
+    timeFrom,
+    timeShift,
+    JSON.stringify(transformations),
+    ...targets.flatMap(({ expr, minInterval }) => [expr, minInterval]),
+  ];
+  const names = new Set([
+    repeat,
+    ...texts.flatMap(referencesIn),
+    ...targets.flatMap(({ filters }) => filters),
+  ]);
+  for (const name of names)
+    for (const used of variables
+      .filter((one) => one.name === name)
+      .map(usedBy)
+      .flatMap(referencesIn))
+      names.add(used);
+  return variables.filter(({ name }) => names.has(name));
+}
+
 /** Keeps the options that match, reduced to the groups named `value` and `text`, or else the first group. */
 function filtered(options: readonly string[], regex: string): Option[] {
   if (regex === '') return options.map(plain);
   const pattern = regexOf(regex);
+  const everywhere = /^\/.*\/[a-z]*g[a-z]*$/s.test(regex) && new RegExp(pattern, `${pattern.flags}g`);
   return options.flatMap((option) => {
-    const match = pattern.exec(option);
-    if (match === null) return [];
-    const value = match.groups?.['value'] ?? match[1] ?? option;
-    return [{ value, text: match.groups?.['text'] ?? value }];
+    const matches = (everywhere ? [...option.matchAll(everywhere)] : [pattern.exec(option)]).filter(
+      (match) => match !== null,
+    );
+    const [value, text] = ['value', 'text'].map((name) =>
+      matches.map(({ groups }) => groups?.[name]).find(Boolean),
+    );
+    const named = value ?? text;
+    return named === undefined
+      ? matches.map((match) => plain(match[1] ?? option))
+      : { value: named, text: text ?? named };
   });
 }
 
@@ -131,6 +163,12 @@ export class VariableResolver {
 
   async #resolve(variable: Variable): Promise<void> {
     await this.resolve(referencesIn(usedBy(variable)));
+    if (variable.type === 'adhoc') {
+      const selected = (this.#context.chosen.get(variable.name) ?? variable.current).filter(Boolean);
+      const values = selected.map((filter) => interpolate(filterMatcher(filter), this.values));
+      this.selections.set(variable.name, { options: [], selected, values, escaping: 'raw' });
+      return;
+    }
     try {
       const options = new Map((await this.#options(variable)).map((option) => [option.value, option]));
       this.selections.set(variable.name, this.#select(variable, [...options.values()]));
@@ -140,18 +178,21 @@ export class VariableResolver {
     }
   }
 
-  async #options({ type, query, regex, sort, current, isPrometheus, auto }: Variable): Promise<Option[]> {
+  async #options(variable: Variable): Promise<readonly Option[]> {
+    const { type, query, regex, sort, current, isPrometheus, auto, staticOptions } = variable;
     const text = interpolate(query, this.values).trim();
     if (type === 'constant') return [plain(text)];
     if (type === 'textbox') return [plain(current[0] ?? text)];
-    if (type === 'switch') return [...current, 'true', 'false'].map(plain);
+    if (type === 'switch')
+      return staticOptions.length > 0 ? staticOptions : [...current, 'true', 'false'].map(plain);
     if (type === 'custom' || type === 'interval')
       return [...(auto ? [{ value: autoOption, text: 'auto' }] : []), ...listed(text)];
     if (type !== 'query' || !isPrometheus) return current.filter((value) => value !== allOption).map(plain);
-    return sorted(
+    const found = sorted(
       filtered(await queried(text, this.#context), interpolate(regex, this.values, 'regex')),
       sort,
     );
+    return variable.hasStaticOptionsLast ? [...found, ...staticOptions] : [...staticOptions, ...found];
   }
 
   #select(variable: Variable, options: readonly Option[]): Selection {

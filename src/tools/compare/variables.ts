@@ -2,6 +2,7 @@
 import {
   builtIns,
   type Dashboard,
+  expressionOf,
   interpolate,
   layered,
   panelsOf,
@@ -93,26 +94,29 @@ export async function fillDashboard(
     chosen: new Map(),
   });
   const queries: Query[] = [];
-  for (const row of [...dashboard.rows, { repeat: '', panels: dashboard.annotations }]) {
+  for (const row of [...dashboard.rows, { repeats: [], panels: dashboard.annotations }]) {
     for (const panel of row.panels) {
-      for (const { expr, minInterval } of panel.targets) {
-        await resolver.resolve(referencesIn(`${expr} ${minInterval}`));
+      for (const target of panel.targets) {
+        const { expr, minInterval, filters } = target;
+        await resolver.resolve([...referencesIn(`${expr} ${minInterval}`), ...filters]);
         // Of a repeated panel, only the first copy is compared.
-        const firsts = [row.repeat, panel.repeat].flatMap((name) =>
+        const firsts = [...row.repeats, panel.repeat].flatMap((name) =>
           repeatValues(resolver.values.get(name))
             .slice(0, 1)
             .map((first) => [name, first] as const),
         );
         const values = layered(new Map(firsts), resolver.values);
         queries.push({
-          expr: interpolate(expr, layered(builtIns(setting, interpolate(minInterval, values)), values)),
+          expr: expressionOf(target, layered(builtIns(setting, interpolate(minInterval, values)), values)),
           source: `${title}: ${panel.title || 'untitled panel'}`,
         });
       }
     }
   }
   const own = [...used, ...resolver.selections];
-  const unset = own.filter(([, { values }]) => values.length === 0).map(([name]) => `$${name}`);
+  const unset = own
+    .filter(([, { values, escaping }]) => values.length === 0 && escaping !== 'raw')
+    .map(([name]) => `$${name}`);
   const notes = [
     ...[...resolver.selections].flatMap(([name, { error }]) =>
       error === undefined ? [] : `failed to list the values of $${name}: ${error}`,

@@ -10,6 +10,7 @@ import { allows, useSession } from '../api/session.ts';
 import { IconButton } from '../components/controls.tsx';
 import { Empty, ErrorBoundary, Loading, Notice, Status } from '../components/feedback.tsx';
 import { formatDuration } from '../lib/time.ts';
+import { updateUrl, useUrlParams } from '../lib/url_state.ts';
 import { toneOf } from '../pages/cluster/health.ts';
 import { OtherNodes } from '../pages/cluster/other_nodes.tsx';
 import { CurrentUser } from './login.tsx';
@@ -21,7 +22,13 @@ export function Shell() {
   const route = routeOf(path);
   useDocumentTitle(`${route?.title ?? 'Not found'} · Torchring`);
   const isAllowed = allows(useSession(), route?.needs);
+  const isKiosk = /^(|1|true|tv)$/.test(useUrlParams().get('kiosk') ?? 'off');
   useHotkeys([
+    [
+      'Escape',
+      () => isKiosk && updateUrl((params) => params.delete('kiosk'), true),
+      { preventDefault: false },
+    ],
     ['/', () => document.querySelector<HTMLElement>('main :is(.cm-content, [type=search])')?.focus()],
   ]);
   return (
@@ -29,8 +36,8 @@ export function Shell() {
       <a className="skip-link" href="#content">
         Skip to content
       </a>
-      <Sidebar path={route?.path ?? path} />
-      <main className="content" id="content" tabIndex={-1}>
+      {!isKiosk && <Sidebar path={route?.path ?? path} />}
+      <main className="content" id="content" data-kiosk={isKiosk} tabIndex={-1}>
         {!isAlertmanagerOnly && <NodeNotices />}
         <ClockNotice />
         <ErrorBoundary key={path}>

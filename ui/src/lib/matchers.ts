@@ -24,10 +24,13 @@ export const equals = (name: string, value: string): Matcher => ({
 export const matchersOf = (labels: Labels) =>
   Object.entries(labels).map(([name, value]) => equals(name, value));
 
-export function formatMatcher({ name, value, isEqual, isRegex }: Matcher): string {
+export function operatorOf({ isEqual, isRegex }: Matcher): string {
   const [positive, negative] = isRegex ? ['=~', '!~'] : ['=', '!='];
-  return quoteName(name) + (isEqual ? positive : negative) + quote(value);
+  return isEqual ? positive : negative;
 }
+
+export const formatMatcher = (matcher: Matcher) =>
+  quoteName(matcher.name) + operatorOf(matcher) + quote(matcher.value);
 
 export const formatMatchers = (matchers: Matcher[]) => matchers.map(formatMatcher).join(', ');
 

@@ -37,7 +37,7 @@ rules:
     annotations:
       summary: Container {{ $labels.container }} of {{ $labels.namespace }}/{{ $labels.pod }} is near its memory limit.
   - alert: PersistentVolumeAlmostFull
-    expr: 100 * kubelet_volume_stats_used_bytes / kubelet_volume_stats_capacity_bytes > USAGE_PERCENT
+    expr: 100 * kubelet_volume_stats_used_bytes / (kubelet_volume_stats_used_bytes + kubelet_volume_stats_available_bytes) > USAGE_PERCENT
     for: USAGE_FOR
     labels: { severity: warning }
     annotations:

@@ -31,8 +31,9 @@ export function UsageRows({
 }) {
   if (history.length === 0) return null;
   const untilFull = diskSecondsUntilFull ?? Infinity;
+  // As df computes it: rounded up, and without the blocks that are reserved for root.
   const disk = (bytes: number) =>
-    `${Math.round((100 * bytes) / (diskBytes ?? bytes))}% of ${formatBytes(diskBytes ?? 0)}${untilFull < yearSeconds ? `, full in ${formatDuration(untilFull * 1000, 1)}` : ''}`;
+    `${Math.ceil((100 * bytes) / (diskBytes ?? bytes))}%, ${formatBytes((diskBytes ?? bytes) - bytes)} free${untilFull < yearSeconds ? `, full in ${formatDuration(untilFull * 1000, 1)}` : ''}`;
   const rows: [
     title: string,
     field: keyof UsagePoint,

@@ -66,7 +66,10 @@ function DashboardView({ json, scrapeIntervalMs }: { json: Fields; scrapeInterva
         </div>
         {view && (
           <div className="toolbar">
-            <VariableBar variables={dashboard.variables} selections={view.selections} />
+            <VariableBar
+              view={view}
+              includes={(name) => !dashboard.rows.some((row) => row.variables.includes(name))}
+            />
             <div className="toolbar dashboard-links">
               <DashboardLinks links={dashboard.links} uid={dashboard.uid} values={view.values} />
             </div>
@@ -105,11 +108,7 @@ function VariableNotices({ dashboard, view }: { dashboard: Dashboard; view: View
           </Notice>
         ))}
       {truncatedRepeats(dashboard, view.values).map((name) => (
-        <Notice
-          key={name}
-          tone="warn"
-          title={`Panels repeat only for the first ${repeatsMax} values of $${name}`}
-        >
+        <Notice key={name} tone="warn" title={`Only the first ${repeatsMax} repeats for $${name} are shown`}>
           Select fewer values to see the others.
         </Notice>
       ))}
@@ -158,6 +157,11 @@ function Row({ row, view }: { row: PlacedRow; view: View }) {
             {!isOpen && row.title && <small className="muted">{plural(row.panels.length, 'panel')}</small>}
           </button>
         </h2>
+      )}
+      {isOpen && row.variables.length > 0 && (
+        <div className="toolbar">
+          <VariableBar view={view} includes={(name) => row.variables.includes(name)} />
+        </div>
       )}
       {isOpen && row.panels.length > 0 && (
         <div className="panel-grid">

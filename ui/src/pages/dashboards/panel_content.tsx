@@ -5,7 +5,6 @@ import {
   type Panel,
   panelTypes,
   textOf,
-  unsupportedInPanel,
   type Values,
 } from '../../../../src/server/dashboards/index.ts';
 import { formatCount } from '../../lib/format.ts';
@@ -45,12 +44,13 @@ const visualizations: Record<(typeof panelTypes)[number], ComponentType<PanelPro
 };
 
 /** These say themselves what an empty result means. */
-const shownWithoutData = ['stat', 'text', 'dashlist', 'alertlist'];
+const shownWithoutData = ['stat', 'gauge', 'bargauge', 'text', 'dashlist', 'alertlist'];
 const seriesMax = 500;
 
 interface Props {
   panel: Panel;
   results: Results;
+  unsupported: string[];
   /** The results are from before the latest refresh or change of variables. */
   isOutdated: boolean;
   values: Values;
@@ -59,7 +59,7 @@ interface Props {
   height: number;
 }
 
-function Content({ panel, results, values, zone, width, height }: Props) {
+function Content({ panel, results, unsupported, values, zone, width, height }: Props) {
   const theme = useTheme();
   const { frames, total } = useMemo(() => {
     const all = transform(framesOf(results.results), panel.transformations, values).filter(
@@ -72,7 +72,7 @@ function Content({ panel, results, values, zone, width, height }: Props) {
   }, [results, panel, values, theme, zone]);
   const isKnown = isOneOf(panelTypes, panel.type);
   if ((!isKnown && frames.length === 0) || (panel.targets.length === 0 && panel.otherSources.length > 0))
-    return <Placeholder>Not supported: {unsupportedInPanel(panel).join(', ')}</Placeholder>;
+    return <Placeholder>Not supported: {unsupported.join(', ')}</Placeholder>;
   if (frames.length === 0 && results.errors[0])
     return <Placeholder tone="bad">{results.errors[0]}</Placeholder>;
   if (frames.length === 0 && !shownWithoutData.includes(panel.type))

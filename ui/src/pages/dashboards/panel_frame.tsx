@@ -11,6 +11,7 @@ import {
   type PlacedPanel,
   requestsOf,
   unsupportedInPanel,
+  variablesOf,
 } from '../../../../src/server/dashboards/index.ts';
 import { IconButton } from '../../components/controls.tsx';
 import type { Tone } from '../../lib/colors.ts';
@@ -47,11 +48,13 @@ export function PanelFrame({
   const { key, panel, grid, values } = placed;
   const { ref, entry } = useIntersection({ rootMargin: '100px' });
   const { ref: bodyRef, width, height } = useElementSize();
-  const { period, note } = panelPeriod(panel, values, view);
+  const { period, note } = panelPeriod(panel, values, { ...view, zone: view.calendarZone });
   const requests = requestsOf(panel, values, period, width);
   const isInView = entry?.isIntersecting === true && width > 0;
   const { data, isFetching, isPlaceholderData } = useResults(requests, period, view.nowMs, isInView);
-  const unsupported = useMemo(() => unsupportedInPanel(panel), [panel]);
+  const unsupported = useMemo(() => unsupportedInPanel(panel, view.variables), [panel, view.variables]);
+  const used = useMemo(() => variablesOf(panel, view.variables), [panel, view.variables]);
+  const failedVariables = used.filter(({ name }) => view.selections.get(name)?.error).map(({ name }) => name);
   const title = interpolate(panel.title, values, 'text');
   const position = { '--x': grid.x + 1, '--y': grid.y + 1, '--w': grid.w, '--h': grid.h } as CSSProperties;
   return (
@@ -69,8 +72,8 @@ export function PanelFrame({
     >
       <header data-untitled={title === ''}>
         {title && <h3 title={title}>{title}</h3>}
-        {note && <small className="muted">{note}</small>}
-        <Marks results={data} unsupported={unsupported} />
+        {note && !panel.hidesTimeOverride && <small className="muted">{note}</small>}
+        <Marks results={data} unsupported={unsupported} failedVariables={failedVariables} />
         <div className="panel-actions">
           {panel.links.map((link, index) => (
             <FileLink key={index} link={link} values={values} className="file-link" />
@@ -108,6 +111,7 @@ export function PanelFrame({
             <PanelContent
               panel={panel}
               results={data}
+              unsupported={unsupported}
               isOutdated={isPlaceholderData}
               values={values}
               zone={view.zone}
@@ -149,11 +153,20 @@ function Hint({
   );
 }
 
-function Marks({ results, unsupported }: { results: Results | undefined; unsupported: string[] }) {
+function Marks({
+  results,
+  unsupported,
+  failedVariables,
+}: {
+  failedVariables: string[];
+  results: Results | undefined;
+  unsupported: string[];
+}) {
   const { errors = [], warnings = [] } = results ?? {};
   const isIncomplete = (text: string) => text.startsWith('incomplete');
   const marks: [Tone, string, string[]][] = [
     ['bad', 'Query failed', errors],
+    ['bad', 'Variable failed', failedVariables.map((name) => `Failed to list the values of $${name}`)],
     ['bad', 'Incomplete', warnings.filter(isIncomplete)],
     ['warn', 'Warning', warnings.filter((text) => !isIncomplete(text))],
     ['warn', 'Not supported', unsupported],

@@ -14,6 +14,9 @@ export interface Results {
 
 const noData: QueryData = { resultType: 'vector', result: [] };
 
+const hasHistograms = ({ result }: QueryData) =>
+  result.some((one) => typeof one === 'object' && (one.histogram ?? one.histograms));
+
 async function run(requests: PanelRequest[], period: Period, signal: AbortSignal): Promise<Results> {
   const [errors, warnings] = [new Set<string>(), new Set<string>()];
   const results = await Promise.all(
@@ -25,6 +28,8 @@ async function run(requests: PanelRequest[], period: Period, signal: AbortSignal
       try {
         const response = await post<QueryData>(stepMs ? 'query_range' : 'query', { query, ...times }, signal);
         for (const warning of response.warnings ?? []) warnings.add(warning);
+        if (request.format === 'table' && hasHistograms(response.data))
+          warnings.add('Native histograms are left out of a query in table format');
         return { request, data: response.data };
       } catch (error) {
         signal.throwIfAborted();

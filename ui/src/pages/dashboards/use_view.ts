@@ -23,6 +23,9 @@ export interface View {
   period: Period;
   isRelative: boolean;
   zone: string;
+  /** The zone in which `now/d` begins. */
+  calendarZone: string;
+  variables: Dashboard['variables'];
   /** Changes with each refresh. */
   nowMs: number;
   values: Values;
@@ -70,9 +73,13 @@ export function useTimeRange(dashboard: Dashboard, scrapeIntervalMs: number) {
   const [from, to] = [params.get('from') ?? dashboard.from, params.get('to') ?? dashboard.to];
   const refresh = params.get('refresh') ?? dashboard.refresh;
   const [tickMs, refreshNow] = useNow(refresh);
+  const calendarZone = dashboard.zone || zone;
+  const delayMs = to === 'now' ? (intervalMs(dashboard.nowDelay) ?? 0) : 0;
   const range = useMemo(() => {
     const nowMs = Math.max(tickMs, Date.now());
-    const [startMs, endMs] = [parseBound(from, false, zone, nowMs), parseBound(to, true, zone, nowMs)];
+    const zoneOf = (bound: string) => (bound.startsWith('now') ? calendarZone : zone);
+    const startMs = parseBound(from, false, zoneOf(from), nowMs);
+    const endMs = parseBound(to, true, zoneOf(to), nowMs - delayMs);
     const isValid = startMs !== undefined && endMs !== undefined && startMs < endMs;
     const bounds = isValid ? { startMs, endMs } : { startMs: nowMs - 3_600_000, endMs: nowMs };
     return {
@@ -82,8 +89,8 @@ export function useTimeRange(dashboard: Dashboard, scrapeIntervalMs: number) {
       zone,
       isRelative: to.startsWith('now'),
     };
-  }, [from, to, zone, tickMs, scrapeIntervalMs]);
-  return { ...range, from, to, refresh, refreshNow };
+  }, [from, to, zone, calendarZone, delayMs, tickMs, scrapeIntervalMs]);
+  return { ...range, calendarZone, from, to, refresh, refreshNow };
 }
 
 export type TimeRange = ReturnType<typeof useTimeRange>;
@@ -131,7 +138,7 @@ function useVariableSource({ from, to, period }: TimeRange): VariableSource {
 
 /** The range and the variables change together, so that panels query once. Undefined until the first variables have loaded. */
 export function useView(dashboard: Dashboard, range: TimeRange): View | undefined {
-  const { period, isRelative, zone, nowMs, from, to } = range;
+  const { period, isRelative, zone, calendarZone, nowMs, from, to } = range;
   const source = useVariableSource(range);
   const params = useUrlParams();
   const given = [...params].filter(([name]) => name.startsWith('var-'));
@@ -148,7 +155,16 @@ export function useView(dashboard: Dashboard, range: TimeRange): View | undefine
       .filter(({ type }) => type !== 'constant')
       .flatMap(({ name }) => (selections.get(name)?.selected ?? []).map((value) => [`var-${name}`, value]));
     const links = new Map([['__all_variables', rawValue(String(new URLSearchParams(all)))]]);
-    return { period, isRelative, zone, nowMs, selections, values: layered(resolver.values, links) };
+    return {
+      period,
+      isRelative,
+      zone,
+      calendarZone,
+      nowMs,
+      variables: dashboard.variables,
+      selections,
+      values: layered(resolver.values, links),
+    };
   };
   const queryKey = ['dashboard', 'view', dashboard.uid, period, nowMs, zone, given];
   return useQuery({ queryKey, queryFn, placeholderData: keepPreviousData, gcTime: 0 }).data;

@@ -10,7 +10,9 @@ import {
 import { CommitInput } from '../../components/controls.tsx';
 import { formatCount } from '../../lib/format.ts';
 import { updateUrl, useUrlParams } from '../../lib/url_state.ts';
+import { AdHocFilters } from './ad_hoc_filters.tsx';
 import { Dropdown } from './dropdown.tsx';
+import type { View } from './use_view.ts';
 
 const listedMax = 200;
 const searchableMin = 8;
@@ -26,17 +28,19 @@ function select(name: string, values: readonly string[], variables: readonly Var
 }
 
 export function VariableBar({
-  variables,
-  selections,
+  view: { variables, selections },
+  includes,
 }: {
-  variables: readonly Variable[];
-  selections: ReadonlyMap<string, Selection>;
+  view: View;
+  includes: (name: string) => boolean;
 }) {
   return variables.map((variable, index) => {
     const { name, label, type, isHidden, isPrometheus } = variable;
     const selection = selections.get(name);
-    if (isHidden || selection === undefined || (type === 'query' && !isPrometheus)) return null;
+    if (isHidden || selection === undefined || !includes(name)) return null;
+    if ((type === 'query' || type === 'adhoc') && !isPrometheus) return null;
     const onSelect = (values: readonly string[]) => select(name, values, variables);
+    if (type === 'adhoc') return <AdHocFilters key={index} {...{ label, selection, onSelect }} />;
     if (type === 'textbox')
       return (
         <div key={index} className="text-variable">

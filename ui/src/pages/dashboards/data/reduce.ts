@@ -4,11 +4,12 @@ import {
   at,
   type Fields,
   numberOf,
+  type Panel,
   regexOf,
   textOf,
   textsOf,
 } from '../../../../../src/server/dashboards/index.ts';
-import { displayOf, formatted, nameOf } from './field_config.ts';
+import { applyFieldConfig, displayOf, formatted, nameOf, type Styling } from './field_config.ts';
 
 export interface Reading {
   name: string;
@@ -54,9 +55,28 @@ export function readingsOf(frames: DataFrame[], options: Fields): Reading[] {
         return field.values
           .slice(0, limit)
           .map((value, row) => reading(rowName(frame, field, row), value, row));
-      const value = field.type === FieldType.string ? field.values.at(-1) : reduced(field, reducer);
+      const isNumeric = !/^(first|last|count|distinct|unique|all|change)/.test(reducer);
+      const value =
+        field.type === FieldType.string && isNumeric ? field.values.at(-1) : reduced(field, reducer);
       return [reading(nameOf(field), value, frame.length - 1)];
     }),
   );
   return isEachRow ? readings.slice(0, limit) : readings;
+}
+
+/** Without data, the one reading that the panel's mapping of null or its "no value" text gives, if it has either. */
+export function panelReadings(props: Styling & { panel: Panel; frames: DataFrame[] }): Reading[] {
+  const { panel, frames } = props;
+  const readings = readingsOf(frames, panel.options);
+  if (readings.length > 0) return readings;
+  const empty = {
+    length: 1,
+    fields: [{ name: 'Value', type: FieldType.number, values: [null], config: {} }],
+  };
+  return readingsOf(applyFieldConfig([empty], { ...panel, overrides: [] }, props), {})
+    .filter(({ display }) => display.text !== '')
+    .map((reading) => ({
+      ...reading,
+      name: panel.options['textMode'] === 'name' ? reading.display.text : '',
+    }));
 }

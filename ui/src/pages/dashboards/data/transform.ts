@@ -24,19 +24,20 @@ const transformers = new Map(
 
 function applyOne(frames: DataFrame[], transformation: Fields, values: Values): DataFrame[] {
   const { id, filter } = transformation;
-  if (id === 'joinByLabels') return joinByLabels(frames, fieldsOf(transformation['options']));
+  const isInput = at(filter, 'options') ? getFrameMatchers(filter as MatcherConfig) : () => true;
+  const [inputs, others] = [frames.filter(isInput), frames.filter((frame) => !isInput(frame))];
+  if (id === 'joinByLabels') return [...joinByLabels(inputs, fieldsOf(transformation['options'])), ...others];
   const transformer = transformers.get(id === 'seriesToColumns' ? 'joinByField' : String(id));
   if (!transformer || !isOneOf(transformationIds, id)) return frames;
   const fill = (text: string) => interpolate(text, values, 'raw');
   const options = JSON.parse(JSON.stringify(fieldsOf(transformation['options'])), (_, value) =>
     typeof value === 'string' ? fill(value) : value,
   );
-  const isInput = at(filter, 'options') ? getFrameMatchers(filter as MatcherConfig) : () => true;
   const operator = transformer.operator({ ...transformer.defaultOptions, ...options }, { interpolate: fill });
   let output: DataFrame[] = [];
   let failure: unknown;
   // These operators are synchronous.
-  transformDataFrame([() => operator], frames.filter(isInput)).subscribe({
+  transformDataFrame([() => operator], inputs).subscribe({
     next: (result) => {
       output = result;
     },
@@ -45,7 +46,7 @@ function applyOne(frames: DataFrame[], transformation: Fields, values: Values): 
     },
   });
   if (failure !== undefined) throw new Error(`Transformation "${id}" failed: ${failure}`, { cause: failure });
-  return [...output, ...frames.filter((frame) => !isInput(frame))];
+  return [...output, ...others];
 }
 
 export const transform = (frames: DataFrame[], transformations: readonly Fields[], values: Values) =>

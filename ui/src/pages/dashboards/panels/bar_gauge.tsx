@@ -1,6 +1,6 @@
 import type { CSSProperties } from 'react';
 import { textOf } from '../../../../../src/server/dashboards/index.ts';
-import { readingsOf } from '../data/reduce.ts';
+import { panelReadings } from '../data/reduce.ts';
 import { colored, DataLink, Figure, type PanelProps, Placeholder } from './common.tsx';
 
 export function Bar({ share, mode }: { share: number; mode: string }) {
@@ -11,9 +11,10 @@ export function Bar({ share, mode }: { share: number; mode: string }) {
   );
 }
 
-export function BarGauge({ panel, frames, values, width, height }: PanelProps) {
+export function BarGauge(props: PanelProps) {
+  const { panel, values, width, height } = props;
   const { orientation = 'auto', displayMode = 'gradient', valueMode = 'color' } = panel.options;
-  const readings = readingsOf(frames, panel.options);
+  const readings = panelReadings(props);
   if (readings.length === 0) return <Placeholder>No data</Placeholder>;
   const isVertical =
     orientation === 'vertical' || (orientation !== 'horizontal' && width > height && readings.length > 1);

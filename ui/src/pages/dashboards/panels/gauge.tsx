@@ -1,5 +1,5 @@
 import { type Field, formattedValueToString, type GrafanaTheme2 } from '@grafana/data';
-import { readingsOf, shareOf } from '../data/reduce.ts';
+import { panelReadings, shareOf } from '../data/reduce.ts';
 import { colored, figureWidth, type PanelProps, Placeholder, tiles } from './common.tsx';
 
 const sweep = (220 * Math.PI) / 180;
@@ -28,8 +28,8 @@ function thresholdBands(field: Field, theme: GrafanaTheme2) {
 }
 
 export function Gauge(props: PanelProps) {
-  const { panel, frames, theme } = props;
-  const readings = readingsOf(frames, panel.options);
+  const { panel, theme } = props;
+  const readings = panelReadings(props);
   if (readings.length === 0) return <Placeholder>No data</Placeholder>;
   const { columns } = tiles(readings.length, { ...props, panel: { ...panel, options: {} } }, 1.2);
   const widest = Math.max(...readings.map(({ display }) => figureWidth(display)));

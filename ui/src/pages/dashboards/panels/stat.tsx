@@ -1,21 +1,13 @@
-import { type DisplayValue, type Field, FieldType } from '@grafana/data';
+import type { DisplayValue, Field } from '@grafana/data';
 import { textOf } from '../../../../../src/server/dashboards/index.ts';
-import { applyFieldConfig, displayOf } from '../data/field_config.ts';
-import { type Reading, readingsOf } from '../data/reduce.ts';
+import { panelReadings, type Reading } from '../data/reduce.ts';
 import { colored, DataLink, Figure, figureWidth, type PanelProps, Placeholder, tiles } from './common.tsx';
 
-/** What the panel's "no value" text or a mapping of null shows for an empty result. */
-function emptyDisplay(props: PanelProps): DisplayValue | undefined {
-  const empty = { length: 1, fields: [{ name: '', type: FieldType.number, values: [null], config: {} }] };
-  const field = applyFieldConfig([empty], props.panel, props)[0]?.fields[0];
-  return field && displayOf(field, null);
-}
-
 export function Stat(props: PanelProps) {
-  const { panel, frames, values } = props;
+  const { panel, values } = props;
   const { textMode = 'auto', colorMode = 'value', graphMode = 'area', prefix, postfix } = panel.options;
-  const readings = readingsOf(frames, panel.options);
-  if (readings.length === 0) return <Placeholder>{emptyDisplay(props)?.text || 'No data'}</Placeholder>;
+  const readings = panelReadings(props);
+  if (readings.length === 0) return <Placeholder>No data</Placeholder>;
   const hasNames =
     textMode === 'value_and_name' ||
     (textMode === 'auto' && (readings.length > 1 || Boolean(panel.defaults['displayName'])));
