@@ -66,7 +66,9 @@ async function main(): Promise<number> {
     for (const name of all) print(name);
     return 0;
   }
-  const names = all.filter((name) => name === wanted || name.split('/').includes(wanted));
+  const ofModule = all.filter((name) => name.startsWith(`${wanted}/`));
+  const names =
+    ofModule.length > 0 ? ofModule : all.filter((name) => name === wanted || name.endsWith(`/${wanted}`));
   if (names.length === 0) {
     process.stderr.write(`no benchmark named ${wanted}; there are: ${all.join(', ')}\n`);
     return 2;

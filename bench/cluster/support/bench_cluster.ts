@@ -19,6 +19,9 @@ export interface BenchClusterOptions {
   /** Replicas per shard. */
   readonly copies: number;
   readonly shards?: number;
+  readonly flags?: readonly string[];
+  /** The first prometheus.yml. By default nothing is scraped. */
+  readonly config?: string;
 }
 
 export class BenchCluster {
@@ -32,11 +35,11 @@ export class BenchCluster {
     this.#options = options;
   }
 
-  /** Resolves when every shard has its replicas. Nothing is scraped yet. */
+  /** Resolves when every shard has its replicas. */
   static async start(options: BenchClusterOptions): Promise<BenchCluster> {
     const { directory, nodes } = options;
     await mkdir(directory, { recursive: true });
-    await writeFile(configFileIn(directory), 'global: {}\n');
+    await writeFile(configFileIn(directory), options.config ?? 'global: {}\n');
     const ports = await freePorts(nodes * portsPerNode);
     const starts = Array.from({ length: nodes }, (_, index) => startNode(index, ports, options));
     const started = await Promise.allSettled(starts);
@@ -120,7 +123,7 @@ async function viewOf({ url }: PeerProcess): Promise<ClusterView | undefined> {
 function startNode(
   index: number,
   ports: readonly number[],
-  { directory, nodes, copies, shards }: BenchClusterOptions,
+  { directory, nodes, copies, shards, flags: more = [] }: BenchClusterOptions,
 ): Promise<PeerProcess> {
   const addresses = ports.filter((_, at) => at % portsPerNode === 2).map((port) => `127.0.0.1:${port}`);
   const flags = [
@@ -128,6 +131,7 @@ function startNode(
     `--cluster.replication-factor=${copies}`,
     ...(shards === undefined ? [] : [`--cluster.shards=${shards}`]),
     '--web.enable-lifecycle',
+    ...more,
   ];
   const spec = { name: nodeIdOf(index), flags, omit: ['workers'] } as const;
   return startMeasured(new TestNode(spec, directory, ports.slice(index * portsPerNode)));

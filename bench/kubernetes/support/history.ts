@@ -1,0 +1,98 @@
+/** The cluster's past scrapes as remote write requests. */
+import { Labels, staleNaNWords } from '../../../src/lib/model/index.ts';
+import { ProtoWriter } from '../../../src/remote/protocol/proto_writer.ts';
+import { storedLabels, type Target } from './cluster.ts';
+import { intervalMs, valueAt } from './series.ts';
+
+/** Half an hour: Prometheus refuses samples that are an hour behind its newest. */
+const ticksAtOnce = 60;
+const requestBytes = 1 << 20;
+const tag = { series: 0x0a, label: 0x0a, name: 0x0a, text: 0x12, sample: 0x12, value: 0x09, time: 0x10 };
+/** Snappy's tag for a literal whose length follows in four bytes. */
+const longLiteral = 63 << 2;
+
+export class Requests {
+  readonly #writer = new ProtoWriter(2 * requestBytes);
+
+  get isFull(): boolean {
+    return this.#writer.length >= requestBytes;
+  }
+
+  /** Adds `count` samples an interval apart. An undefined value is a staleness marker. */
+  add({ flat }: Labels, firstMs: number, count: number, value: (index: number) => number | undefined): void {
+    const writer = this.#writer;
+    const series = writer.open(tag.series);
+    for (let i = 0; i < flat.length; i += 2) {
+      const label = writer.open(tag.label);
+      writer.text(tag.name, flat[i] as string);
+      writer.text(tag.text, flat[i + 1] as string);
+      writer.close(label);
+    }
+    for (let i = 0; i < count; i++) {
+      const sample = writer.open(tag.sample);
+      const number = value(i);
+      writer.varint(tag.value);
+      if (number === undefined) writer.words(...staleNaNWords);
+      else writer.double(number);
+      writer.varint(tag.time);
+      writer.int64(firstMs + i * intervalMs);
+      writer.close(sample);
+    }
+    writer.close(series);
+  }
+
+  /** The body, unless it is empty. It is one Snappy literal, since compressing would take longer than storing. */
+  *take(): Generator<Uint8Array<ArrayBuffer>> {
+    const { length, written } = this.#writer;
+    if (length === 0) return;
+    const size = new ProtoWriter();
+    size.varint(length);
+    const literal = Buffer.of(longLiteral, 0, 0, 0, 0);
+    literal.writeUInt32LE(length - 1, 1);
+    yield Buffer.concat([size.written, literal, written]);
+    this.#writer.reset();
+  }
+}
+
+/** The scrapes from `fromTick` until before `toTick`. */
+export function* historyBodies(
+  targets: readonly Target[],
+  fromTick: number,
+  toTick: number,
+): Generator<Uint8Array<ArrayBuffer>> {
+  const requests = new Requests();
+  for (let first = fromTick; first < toTick; first += ticksAtOnce) {
+    const end = Math.min(toTick, first + ticksAtOnce);
+    for (const target of targets) {
+      const up = Labels.fromRecord({ ...target.labels, __name__: 'up' });
+      requests.add(up, first * intervalMs + target.offsetMs, end - first, () => 1);
+      for (const slot of target.slots) {
+        addSlot(requests, target, slot, first, end);
+        if (requests.isFull) yield* requests.take();
+      }
+    }
+    yield* requests.take();
+  }
+}
+
+function addSlot(
+  requests: Requests,
+  target: Target,
+  slot: Target['slots'][number],
+  first: number,
+  end: number,
+): void {
+  // A unit that ended just before still gets its staleness markers.
+  for (let tick = first - 1; tick < end; tick = slot(tick).endTick) {
+    const { series, firstTick, endTick } = slot(tick);
+    const from = Math.max(first, tick);
+    for (const one of series) {
+      requests.add(
+        storedLabels(target, one),
+        from * intervalMs + target.offsetMs,
+        Math.min(end, endTick + 1) - from,
+        (i) => (from + i === endTick ? undefined : valueAt(one, from + i - firstTick)),
+      );
+    }
+  }
+}

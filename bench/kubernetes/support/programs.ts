@@ -1,0 +1,116 @@
+/** Starts the compared programs. They have their default settings, but no result cache, and send no notifications. */
+import { existsSync } from 'node:fs';
+import { writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { stringify } from 'yaml';
+import { freePorts, peersDirectory } from '../../../src/lib/base/testing/peer.ts';
+import { BenchCluster } from '../../cluster/support/bench_cluster.ts';
+import { type PeerProcess, startProcess } from '../../peers/process.ts';
+import { isChosen } from '../../peers/side_by_side.ts';
+
+export interface Work {
+  readonly scrapeConfigs: readonly object[];
+  readonly ruleFile: string;
+}
+
+export interface Program {
+  readonly name: string;
+  /** MetricsQL differs from PromQL on purpose. */
+  readonly isPromql: boolean;
+  /** Without `work` it only takes remote writes. The first process serves queries, and the last lists the rules. */
+  start(directory: string, work?: Work): Promise<PeerProcess[]>;
+}
+
+const scraping = { scrape_interval: '30s', scrape_timeout: '30s' };
+
+const configOf = (work: Work | undefined): string =>
+  stringify({
+    global: { ...scraping, evaluation_interval: '30s' },
+    ...(work && { scrape_configs: work.scrapeConfigs, rule_files: [work.ruleFile] }),
+  });
+
+async function startPeer(
+  program: string,
+  directory: string,
+  listenFlag: string,
+  flags: readonly string[],
+): Promise<PeerProcess> {
+  const [port = 0] = await freePorts(1);
+  const logFile = join(directory, `${program}.log`);
+  return startProcess({
+    program,
+    flags: [`${listenFlag}=127.0.0.1:${port}`, ...flags],
+    port,
+    readyPath: '/-/ready',
+    logFile,
+  });
+}
+
+export const prometheus: Program = {
+  name: 'Prometheus',
+  isPromql: true,
+  async start(directory, work) {
+    const config = join(directory, 'prometheus.yml');
+    await writeFile(config, configOf(work));
+    const flags = [
+      `--config.file=${config}`,
+      `--storage.tsdb.path=${join(directory, 'data')}`,
+      '--web.enable-remote-write-receiver',
+    ];
+    return [await startPeer('prometheus', directory, '--web.listen-address', flags)];
+  },
+};
+
+const victoriaMetrics: Program = {
+  name: 'VictoriaMetrics',
+  isPromql: false,
+  async start(directory, work) {
+    const config = join(directory, 'scrape.yml');
+    await writeFile(config, stringify({ global: scraping, scrape_configs: work?.scrapeConfigs ?? [] }));
+    // Its cache stays on for rules. Dashboards bypass it with `nocache`.
+    const server = await startPeer('victoria-metrics', directory, '-httpListenAddr', [
+      `-storageDataPath=${join(directory, 'data')}`,
+      `-promscrape.config=${config}`,
+      '-promscrape.maxScrapeSize=1GB',
+      '-search.maxQueueDuration=2m',
+    ]);
+    if (work === undefined) return [server];
+    const flags = [
+      `-rule=${work.ruleFile}`,
+      '-evaluationInterval=30s',
+      `-datasource.url=${server.url}`,
+      `-remoteWrite.url=${server.url}`,
+      '-notifier.blackhole',
+    ];
+    try {
+      return [server, await startPeer('vmalert', directory, '-httpListenAddr', flags)];
+    } catch (error) {
+      await server.kill();
+      throw error;
+    }
+  },
+};
+
+const torchring = (nodes: number): Program => ({
+  name: nodes === 1 ? '1 node' : `${nodes} nodes`,
+  isPromql: true,
+  async start(directory, work) {
+    // kube-state-metrics is always spread at the start of the run, so queries cross that change of placement.
+    const policy = join(directory, 'policy.yml');
+    await writeFile(policy, stringify({ spread_large_targets: work !== undefined }));
+    const flags = ['--query.cache-size=0', `--policy.file=${policy}`];
+    const options = { directory, nodes, copies: Math.min(2, nodes), flags, config: configOf(work) };
+    return (await BenchCluster.start(options)).nodes;
+  },
+});
+
+/** Those that are installed and chosen. Prometheus comes first, since the others are compared with it. */
+export function chosenPrograms(): Program[] {
+  const has = (program: string): boolean => existsSync(join(peersDirectory, program));
+  return [
+    ...(has('prometheus') ? [prometheus] : []),
+    torchring(1),
+    torchring(3),
+    ...(has('victoria-metrics') && has('vmalert') ? [victoriaMetrics] : []),
+  ].filter(({ name }) => isChosen(name));
+}
