@@ -6,6 +6,7 @@ export type { ControlCommand, EntrySpace, EntryUpdate, KeyedEntry, ShardFence } 
 export { deletionKey, deletionNumber, lastDeletionNumber } from './control/deletion_entries.ts';
 export { castsVote, majorityVote } from './control/majority.ts';
 export type { ControlMember, SettableStatus } from './control/members.ts';
+export { adoptedMs } from './control/placement_rules.ts';
 export { type LogReport, mostCompleteLog, type RecoveryPlan } from './control/recovery_plan.ts';
 export { spreadKey, spreadRules } from './control/spread_rules.ts';
 export { ProposalError, proposalErrorCodes } from './errors.ts';

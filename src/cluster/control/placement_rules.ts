@@ -34,6 +34,10 @@ const dropMarginMs = 26 * 3_600_000;
 /** A change that would exceed this waits until older history has expired. */
 const jobsMax = 5_000;
 
+/** When the last member reported that it uses the rule of a job with mixed samples. Undefined until all have. */
+export const adoptedMs = ({ mixedUntilMs }: JobPlacement): number | undefined =>
+  mixedUntilMs === unsettledMs ? undefined : mixedUntilMs - marginMs;
+
 export class PlacementAgreement {
   readonly #reports = new Map<string, PlacementReport>();
 

@@ -15,8 +15,8 @@ import {
 import type { Attempt, FanOut } from './fan_out.ts';
 import { mergeSeries } from './merge.ts';
 import { ExecuteKind, encodeSelect } from './payload.ts';
+import type { LiesWhole } from './placement_periods.ts';
 import type { ShardsAt } from './replicas.ts';
-import type { LiesWhole } from './whole_selections.ts';
 
 /** A query's read limits. Without `memoryMax`, or with 0, bytes are unlimited. */
 export type ReadLimits = Pick<EngineLimits, 'timeoutMs' | 'memoryMax' | 'isEssential'>;

@@ -157,7 +157,7 @@ test('series that lie in two shards since their rules have changed count once, a
     // Below all that any query looks at, or somewhere in it.
     const cutMs = seed % 3 === 0 ? sinceMs - 600_000 : range.startMs + 60_000 * random.below(3);
     const cluster = new MemoryCluster(placedAnew(shards, 'j1', cutMs), 2);
-    cluster.placed = { since: 5, mixed: [{ job: 'j1', mixedUntilMs: cutMs }] };
+    cluster.placed = { since: 5, mixed: [{ job: 'j1', labels: [], mixedUntilMs: cutMs }] };
     if (seed % 2 === 0) cluster.nearNode = 'n0';
     const expected = await Promise.all(whole(series));
     for (const [i, expr] of queries.entries()) {
@@ -181,7 +181,7 @@ test('a thread that has all shards joins series of two, too, and does not read t
   const cutMs = range.startMs - 60_000;
   const cluster = new MemoryCluster(placedAnew(shards, 'j1', cutMs));
   cluster.nearNode = 'n0';
-  cluster.placed = { since: 5, mixed: [{ job: 'j1', mixedUntilMs: cutMs }] };
+  cluster.placed = { since: 5, mixed: [{ job: 'j1', labels: [], mixedUntilMs: cutMs }] };
   for (const expr of ['temperature', 'max_over_time(temperature[4m])']) {
     const { value } = await coordinate(cluster, expr, { range: at });
     assert.equal(value.type === 'vector' ? value.values.length : 0, 24, expr);
@@ -194,7 +194,7 @@ test('a query is run again if the placement rules change during it', async () =>
   cluster.onExecute = () => {
     // From now on the first series lies in two places.
     if (asked++ > 0) return;
-    cluster.placed = { since: 2, mixed: [{ job: '', mixedUntilMs: Number.MAX_SAFE_INTEGER }] };
+    cluster.placed = { since: 2, mixed: [{ job: '', labels: [], mixedUntilMs: Number.MAX_SAFE_INTEGER }] };
     cluster.move([...threeNodes(), shard(['a', [one as SeriesColumns]])]);
   };
   assert.equal(total(await coordinate(cluster, 'sum(m)', { range: at })), 3);
@@ -479,7 +479,9 @@ test('an explained query tells what each node did for it', async () => {
   const text = 'sum(temperature) + on () group_left () count(scalar(temperature) * temperature)';
   const { explain = '' } = await coordinate(cluster, text, { explains: true });
   const lines = explain.slice(explain.indexOf('\n\n') + 2).split('\n');
-  const shown = lines.map((line) => line.replaceAll(/(bytes|ms|work)=[\d.]+/g, '$1'));
+  const shown = lines
+    .filter((line) => line.startsWith('node'))
+    .map((line) => line.replaceAll(/(bytes|ms|work)=[\d.]+/g, '$1'));
   assert.deepEqual(shown, [
     'node n0  sum(temperature)  shards=40 series=8 samples=40 work here',
     'node n0  {__name__="temperature"}  shards=40 here',

@@ -26,6 +26,7 @@ import {
   selectorsOf,
 } from '../promql/index.ts';
 import { BroadcastRefusedError, throwForPlan, withBroadcastSides } from './broadcast_sides.ts';
+import { isCacheable } from './cache/cacheable.ts';
 import { ClusterStorage, HoldersStorage } from './cluster_storage.ts';
 import { IncompleteResultError, StaleTableError } from './errors.ts';
 import { type ExternalSeries, withExternal } from './external_series.ts';
@@ -33,9 +34,12 @@ import { type Attempt, FanOut } from './fan_out.ts';
 import { Gaps } from './missing.ts';
 import { type NodeCall, NodeCalls } from './node_calls.ts';
 import { ExecuteKind, encodePartialRequest } from './payload.ts';
+import { MisplacedSeriesError } from './placement_check.ts';
+import { type Period, PlacementPeriods } from './placement_periods.ts';
+import { plannedReads } from './planned_reads.ts';
 import type { Replicas, SeriesPlacement } from './replicas.ts';
 import { SharedFragments } from './shared_fragments.ts';
-import { wholeSelections } from './whole_selections.ts';
+import { appended } from './split_range.ts';
 
 /** How often a query is run again because the rules of placement have changed meanwhile. */
 const placementChangesMax = 8;
@@ -67,6 +71,12 @@ export interface CoordinatedResult extends QueryResult {
   readonly nodes?: readonly NodeCall[];
 }
 
+/** Kinds of pushdown that the data can turn out not to allow. */
+interface Permissions {
+  readonly setLabels: boolean;
+  readonly broadcast: boolean;
+}
+
 export class Coordinator {
   readonly #engine: Engine;
   readonly #replicas: Replicas;
@@ -91,7 +101,7 @@ export class Coordinator {
         signal.aborted ||
         (this.#replicas.placement?.() ?? oneShardEach).since === placement.since;
       try {
-        const result = await this.#run(query, placement, may, signal);
+        const result = await this.#runPeriods(query, placement, may, signal);
         if (isRight()) return result;
       } catch (error) {
         if (error instanceof SeriesApartError && may.setLabels) may.setLabels = false;
@@ -101,16 +111,49 @@ export class Coordinator {
     }
   }
 
+  async #runPeriods(
+    query: CoordinatedQuery,
+    placement: SeriesPlacement,
+    may: Permissions,
+    signal: AbortSignal,
+  ): Promise<CoordinatedResult> {
+    const { range, limits, subqueryStepMs } = query;
+    const parsed = this.#engine.parse(query.expr);
+    const reads =
+      placement.mixed.length === 0
+        ? []
+        : await plannedReads(this.#engine, parsed, range, { limits, subqueryStepMs });
+    const isDivisible = reads.length > 0 && query.countsSteps !== true && isCacheable(parsed);
+    const periods = new PlacementPeriods(placement, reads, range, isDivisible);
+    let result: CoordinatedResult | undefined;
+    for (let { startMs } = range; ; ) {
+      const period = periods.from(startMs);
+      const { endMs } = period;
+      try {
+        const ofPeriod = { ...query, range: { ...range, startMs, endMs } };
+        const part = await this.#run(ofPeriod, period, placement, may, signal);
+        result =
+          result === undefined ? part : appended(result, withHeading(part, startMs), limits.memoryMax ?? 0);
+        if (endMs === range.endMs) return result;
+        startMs = endMs + range.stepMs;
+      } catch (error) {
+        if (!(error instanceof MisplacedSeriesError)) throw error;
+        periods.correct(period, error.misplaced);
+      }
+    }
+  }
+
   async #run(
     query: CoordinatedQuery,
-    { mixed, labels = [] }: SeriesPlacement,
-    may: { readonly setLabels: boolean; readonly broadcast: boolean },
+    { liesWhole, check }: Period,
+    { labels = [] }: SeriesPlacement,
+    may: Permissions,
     signal: AbortSignal,
   ): Promise<CoordinatedResult> {
     const gaps = new Gaps();
     const calls =
       query.explains === true || query.tellsNodes === true ? new NodeCalls(this.#clock) : undefined;
-    const fanOut = new FanOut(this.#replicas, gaps, calls);
+    const fanOut = new FanOut(this.#replicas, gaps, calls, check);
     const parsed = this.#engine.parse(query.expr);
     const options = {
       limits: query.limits,
@@ -118,7 +161,6 @@ export class Coordinator {
       subqueryStepMs: query.subqueryStepMs,
       countsSteps: query.countsSteps === true,
     };
-    const liesWhole = await wholeSelections(this.#engine, parsed, query.range, mixed, options);
     const plan = distribute(parsed, query.range, {
       text: query.expr,
       subqueryStepMs: query.subqueryStepMs,
@@ -213,6 +255,12 @@ export class Coordinator {
     }
     return merged;
   }
+}
+
+function withHeading(result: CoordinatedResult, startMs: number): CoordinatedResult {
+  if (result.explain === undefined) return result;
+  const heading = `from ${new Date(startMs).toISOString()}, because placement labels changed:`;
+  return { ...result, explain: `${heading}\n${result.explain}` };
 }
 
 /** The engine wraps a table change as an evaluation error, but it must be retried. */

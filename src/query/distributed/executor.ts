@@ -16,12 +16,14 @@ import {
 import { encodeExemplars } from './exemplars.ts';
 import type { LocalShards } from './local_shards.ts';
 import { decodePayload, encodePastChanges, encodeStrings, matchersOf, selectRequestOf } from './payload.ts';
+import { checkedStorage, type ShardOf } from './placement_check.ts';
 import { presenceIn } from './presence.ts';
 import { scopedShards } from './scoped_shards.ts';
 
 export interface ExecutionContext {
   readonly engine: Engine;
   readonly shards: LocalShards;
+  readonly shardOf: ShardOf;
   /** Called with the caller's deadline in milliseconds. */
   readonly startDeadline: (deadlineMs: number) => void;
   /** Throws StaleTableError when the shards have moved since `tableVersion`. */
@@ -47,15 +49,16 @@ async function lookup<T>(
 /** The payload of the answer. Rejects with QueryError, StaleTableError, or on a payload that is malformed. */
 export async function execute(
   payload: Uint8Array,
-  { engine, shards: all, startDeadline, checkTable, watchedShards }: ExecutionContext,
+  { engine, shards: all, shardOf, startDeadline, checkTable, watchedShards }: ExecutionContext,
   signal: AbortSignal,
 ): Promise<Uint8Array> {
-  const { tableVersion, deadlineMs, part, tellsShards, scope } = decodePayload(payload);
+  const { tableVersion, deadlineMs, part, tellsShards, scope, assumedRules: rules } = decodePayload(payload);
   startDeadline(deadlineMs);
   checkTable(Number(tableVersion));
   const selectors = scope.map(({ matchers }) => matchersOf(matchers));
   const shards = selectors.length === 0 ? all : scopedShards(all, selectors);
-  const storage = (tellsShards ? watchedShards?.(shards) : undefined) ?? shards;
+  const checked = rules.length === 0 ? shards : checkedStorage(shards, { rules, shardOf });
+  const storage = (tellsShards ? watchedShards?.(checked) : undefined) ?? checked;
   switch (part.case) {
     case 'select': {
       const memoryMax = Number(part.value.memoryMax);

@@ -8,7 +8,9 @@ import { QueryError, type SampleStats, type SelectRequest, type Storage } from '
 import { ReplicaUnreachableError, StaleTableError } from './errors.ts';
 import { Gaps, lostSamplesReason } from './missing.ts';
 import type { NodeCalls } from './node_calls.ts';
+import { withAssumedRules } from './payload.ts';
 import { narrowed, pinnedShards } from './pinned.ts';
+import { checkedRequest, type PlacementCheck } from './placement_check.ts';
 import type { Assignment, OpenShards, Replicas, ShardsAt } from './replicas.ts';
 import { openResponse, type Unreadable } from './response.ts';
 import type { ShardReads } from './shard_reads.ts';
@@ -29,11 +31,13 @@ export class FanOut {
   readonly #replicas: Replicas;
   readonly gaps: Gaps;
   readonly #calls: NodeCalls | undefined;
+  readonly #check: PlacementCheck | undefined;
   /** Nodes that did not answer this query, with why. They are not asked again. */
   readonly #silent = new Map<string, string>();
 
-  /** `calls` records the requests, for `explain` and `stats`. */
-  constructor(replicas: Replicas, gaps: Gaps, calls?: NodeCalls) {
+  /** `calls` records the requests, for `explain` and `stats`. `check` applies to all samples that are read. */
+  constructor(replicas: Replicas, gaps: Gaps, calls?: NodeCalls, check?: PlacementCheck) {
+    this.#check = check;
     this.#replicas = replicas;
     this.gaps = gaps;
     this.#calls = calls;
@@ -49,7 +53,7 @@ export class FanOut {
     const assignment = narrowed(this.#replicas.assignment(), pinnedShards([matchers], this.#replicas));
     if (assignment.missing.length > 0 || assignment.scattered.length > 0 || assignment.isFrozen) return [];
     try {
-      return new Attempt(this.#replicas, assignment, this.gaps, this.#silent).partsNear(
+      return new Attempt(this.#replicas, assignment, this.gaps, this.#silent, this.#check).partsNear(
         assignment.whole,
         matchers,
         true,
@@ -80,7 +84,9 @@ export class FanOut {
       const assignment = narrowed(chosen, shards);
       const gaps = new Gaps();
       try {
-        const done = await work(new Attempt(this.#replicas, assignment, gaps, this.#silent, this.#calls));
+        const done = await work(
+          new Attempt(this.#replicas, assignment, gaps, this.#silent, this.#check, this.#calls),
+        );
         if (chosen.isNear === true && !gaps.isEmpty) {
           mayBeNear = false;
           continue;
@@ -105,6 +111,7 @@ export class Attempt {
   readonly #replicas: Replicas;
   readonly #gaps: Gaps;
   readonly #silent: Map<string, string>;
+  readonly #check: PlacementCheck | undefined;
   readonly calls: NodeCalls | undefined;
   /** Records this thread's reads, for `explain` and `stats`. */
   readonly #reads: ShardReads | undefined;
@@ -114,8 +121,10 @@ export class Attempt {
     assignment: Assignment,
     gaps: Gaps,
     silent: Map<string, string>,
+    check: PlacementCheck | undefined,
     calls?: NodeCalls,
   ) {
+    this.#check = check;
     this.calls = calls;
     this.#reads = calls?.watchNear();
     this.#replicas = replicas;
@@ -187,7 +196,7 @@ export class Attempt {
     signal: AbortSignal,
     opened?: OpenShards,
   ): Promise<readonly SeriesColumns[]> {
-    const watched = this.#reads?.watched(request) ?? request;
+    const watched = checkedRequest(this.#reads?.watched(request) ?? request, this.#check);
     return this.readNear(at, (shards) => shards.select(watched, signal), signal, opened);
   }
 
@@ -213,7 +222,8 @@ export class Attempt {
   /** Asks all nodes of `sets` at once. A node that can't be asked becomes a gap. */
   async ask(sets: readonly ShardsAt[], request: FanOutRequest, signal: AbortSignal): Promise<Uint8Array[]> {
     if (sets.length === 0) return [];
-    const payload = request.payload(this.assignment.tableVersion);
+    const plain = request.payload(this.assignment.tableVersion);
+    const payload = this.#check === undefined ? plain : withAssumedRules(plain, this.#check.rules);
     const responses = await Promise.all(
       sets.map((at) => this.#requestFromNode(at, request, payload, signal)),
     );

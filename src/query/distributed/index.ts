@@ -14,6 +14,7 @@ export { formatShards, lostSamplesReason } from './missing.ts';
 export type { LookupRequest } from './payload.ts';
 export { ExecuteKind, encodeSelect, withScope } from './payload.ts';
 export { pinnedShards } from './pinned.ts';
+export { plannedReads } from './planned_reads.ts';
 export { type BatchedQuery, runBatch } from './query_batch.ts';
 export type {
   Assignment,
@@ -31,4 +32,3 @@ export { type Selectors, scopedShards, scopedSources, withinScope } from './scop
 export { type ShardRead, ShardReads } from './shard_reads.ts';
 export { inPieces } from './split_range.ts';
 export { retentionWarnings, type UnevenRetention } from './uneven_retention.ts';
-export { plannedReads } from './whole_selections.ts';

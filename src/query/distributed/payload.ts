@@ -12,6 +12,7 @@ import {
 import { ByteWriter, concatBytes } from '../../lib/base/index.ts';
 import { Matcher, type MatchType, type PastChangeList } from '../../lib/model/index.ts';
 import type { HistogramUse, SelectRequest } from '../promql/index.ts';
+import type { AssumedRule } from './placement_check.ts';
 
 export const ExecuteKind = {
   Select: 'select',
@@ -214,4 +215,13 @@ export function withScope(payload: Uint8Array, scope: readonly (readonly Matcher
   });
   const suffix = toBinary(ExecutePayloadSchema, message);
   return concatBytes([payload, suffix]);
+}
+
+/** Adds the rules that the executor checks, in the same way as `withScope`. */
+export function withAssumedRules(payload: Uint8Array, rules: readonly AssumedRule[]): Uint8Array {
+  const assumedRules = rules.map(({ job, labels }) => ({ job, labels: [...labels] }));
+  return concatBytes([
+    payload,
+    toBinary(ExecutePayloadSchema, create(ExecutePayloadSchema, { assumedRules })),
+  ]);
 }

@@ -5,6 +5,7 @@
 
 import type { Matcher, PastChangeList } from '../../lib/model/index.ts';
 import type { Storage } from '../promql/index.ts';
+import type { ShardOf } from './placement_check.ts';
 import type { Unreadable } from './response.ts';
 import type { UnevenRetention } from './uneven_retention.ts';
 
@@ -72,14 +73,25 @@ export interface NearReplicas {
   open(shards: readonly number[], tableVersion: number): OpenShards;
 }
 
+/** A job whose series may be in several shards, as far as their samples are not newer than `mixedUntilMs`. */
+export interface MixedJob {
+  readonly job: string;
+  /** Those of its current rule. */
+  readonly labels: readonly string[];
+  readonly mixedUntilMs: number;
+  /** About when all nodes had adopted the rule. Undefined until they have. */
+  readonly changedMs?: number | undefined;
+}
+
 /** How series are spread over shards. */
 export interface SeriesPlacement {
   /** Grows with every change of the rules. */
   readonly since: number;
   /** The labels that place some job's series, besides job and instance. Default none. */
   readonly labels?: readonly string[];
-  /** Jobs whose series may lie in several shards, as far as their samples are not newer than `mixedUntilMs`. */
-  readonly mixed: readonly { readonly job: string; readonly mixedUntilMs: number }[];
+  readonly mixed: readonly MixedJob[];
+  /** Undefined unless every node can check an assumed rule. */
+  readonly shardOf?: ShardOf | undefined;
 }
 
 export interface NodeSet {

@@ -6,6 +6,7 @@
 import { CodedError, errorText } from '../../lib/base/index.ts';
 import { QueryError, type QueryErrorType, SeriesApartError } from '../promql/index.ts';
 import { StaleTableError } from './errors.ts';
+import { type Misplaced, MisplacedSeriesError } from './placement_check.ts';
 import type { ShardRead } from './shard_reads.ts';
 
 const okByte = 0;
@@ -31,6 +32,7 @@ interface WireError {
   readonly errorType?: QueryErrorType;
   readonly asked?: number;
   readonly known?: number;
+  readonly misplaced?: Misplaced;
 }
 
 export function okResponse(
@@ -62,6 +64,7 @@ function wireOf(error: unknown): WireError {
   if (!(error instanceof CodedError)) return { code: 'internal', message: errorText(error) };
   const { code, message } = error;
   if (error instanceof SeriesApartError) return { code: seriesApart, message };
+  if (error instanceof MisplacedSeriesError) return { code, message, misplaced: error.misplaced };
   if (error instanceof QueryError) return { code, message, errorType: error.errorType };
   if (error instanceof StaleTableError) return { code, message, asked: error.asked, known: error.known };
   return { code, message: errorText(error) };
@@ -97,6 +100,7 @@ export function openResponse(response: Uint8Array): Opened {
   }
   const wire = JSON.parse(new TextDecoder().decode(response.subarray(1))) as WireError;
   if (wire.errorType !== undefined) throw new QueryError(wire.errorType, wire.message);
+  if (wire.misplaced !== undefined) throw new MisplacedSeriesError(wire.misplaced);
   if (wire.code === seriesApart) throw new SeriesApartError();
   if (wire.code === 'stale_table') throw new StaleTableError(wire.asked ?? 0, wire.known ?? 0);
   throw new CodedError(wire.code, wire.message);

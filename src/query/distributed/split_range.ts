@@ -29,7 +29,8 @@ export async function inPieces(
   return result;
 }
 
-function appended(
+/** The result over two consecutive ranges of steps. */
+export function appended(
   earlier: CoordinatedResult,
   later: CoordinatedResult,
   memoryMax: number,
@@ -43,11 +44,21 @@ function appended(
     totalSamples: a.totalSamples + b.totalSamples,
     workMs: a.workMs + b.workMs,
   };
+  const total = (part: keyof typeof later.stats.timings): number =>
+    earlier.stats.timings[part] + later.stats.timings[part];
+  const timings = {
+    preparation: total('preparation'),
+    evaluation: total('evaluation'),
+    sorting: total('sorting'),
+  };
   return {
     ...later,
     value: { type: 'matrix', series },
     warnings: [...new Set([...earlier.warnings, ...later.warnings])],
     infos: [...new Set([...earlier.infos, ...later.infos])],
-    stats: { ...later.stats, samples },
+    stats: { samples, timings },
+    isUnsettled: earlier.isUnsettled || later.isUnsettled,
+    ...(later.nodes && { nodes: [...(earlier.nodes ?? []), ...later.nodes] }),
+    ...(later.explain !== undefined && { explain: `${earlier.explain}\n\n${later.explain}` }),
   };
 }

@@ -34,7 +34,7 @@ test('totals are not used for a series whose samples are on several nodes', asyn
   assert.deepEqual(await sumAt(duringHandoff), [15]);
 
   const placedAnew = new MemoryCluster([new Map([['a', older]]), new Map([['b', newer]])]);
-  placedAnew.placed = { since: 1, mixed: [{ job: 'j', mixedUntilMs: 5 }] };
+  placedAnew.placed = { since: 1, mixed: [{ job: 'j', labels: [], mixedUntilMs: 5 }] };
   assert.deepEqual(await sumAt(placedAnew), [15]);
 
   const external = { select: async () => [newer], warnings: new Set<string>() };

@@ -1,5 +1,8 @@
 /** Runs parts of queries over this worker's shards, for coordinators in other workers and nodes. */
+
+import { placementShard } from '../../cluster/index.ts';
 import { type Clock, CodedError, errorText, type Logger, Pace } from '../../lib/base/index.ts';
+import type { Labels } from '../../lib/model/index.ts';
 import type { ChannelRequest } from '../../lib/rpc/index.ts';
 import type { ClusterView, HostedShards } from '../../storage/shards/index.ts';
 import { noTableError } from '../../storage/shards/index.ts';
@@ -82,6 +85,8 @@ export class Executions {
         timer = clock.after(askedMs, stop);
       },
       shards: own,
+      shardOf: (series: Labels, labels: readonly string[]) =>
+        placementShard(series, view.table.shards.length, labels),
       checkTable: (version: number): void => {
         // Without a table, this worker cannot tell whether its data is complete.
         if (view.table.version === 0) throw noTableError();

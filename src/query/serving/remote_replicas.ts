@@ -1,6 +1,6 @@
 /** A query's access to the shards of the whole cluster: directly for this worker's own, over the peer channel for the rest. */
 
-import { placementShard } from '../../cluster/index.ts';
+import { adoptedMs, placementShard } from '../../cluster/index.ts';
 import { assert, type Clock } from '../../lib/base/index.ts';
 import { compileScope, Labels, type Matcher } from '../../lib/model/index.ts';
 import type { ClusterView, HostedShards, PeerChannel } from '../../storage/shards/index.ts';
@@ -159,11 +159,14 @@ export class RemoteReplicas implements Replicas {
   }
 
   placement(): SeriesPlacement {
-    const { placement } = this.#view.table;
+    const { placement, shards } = this.#view.table;
     const mixed = placement?.jobs.filter(({ mixedUntilMs }) => mixedUntilMs > 0) ?? [];
     return {
       since: placement?.since ?? 0,
-      mixed,
+      mixed: mixed.map((one) => ({ ...one, changedMs: adoptedMs(one) })),
+      shardOf: this.#view.hasVersion('0.4')
+        ? (series, labels) => placementShard(series, shards.length, labels)
+        : undefined,
       labels: placement?.jobs.flatMap(({ labels }) => labels) ?? [],
     };
   }

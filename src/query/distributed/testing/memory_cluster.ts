@@ -46,15 +46,21 @@ class SeriesShards extends GivenStorage implements LocalShards {
   readonly #labels: readonly Labels[];
   readonly pastChanges: PastChangeList;
 
-  constructor(parts: readonly SeriesColumns[], pastChanges: PastChangeList) {
+  readonly #byShard: ReadonlyMap<number, readonly SeriesColumns[]>;
+
+  constructor(byShard: ReadonlyMap<number, readonly SeriesColumns[]>, pastChanges: PastChangeList) {
+    const parts = [...byShard.values()].flat();
     const series = joinRepeated(parts.toSorted((a, b) => a.labels.compare(b.labels)));
     super(series);
+    this.#byShard = byShard;
     this.pastChanges = pastChanges;
     this.#labels = series.map(({ labels }) => labels);
   }
 
   /** Sums up whatever it is allowed to, as a store does with its blocks. */
   override async select(request: SelectRequest): Promise<readonly SeriesColumns[]> {
+    for (const [shard, own] of request.readShard === undefined ? [] : this.#byShard)
+      await request.readShard?.(shard, async () => [...(await new GivenStorage(own).select(request))]);
     const series = await super.select(request);
     return request.takesTotals === true ? series.map(totalOf) : series;
   }
@@ -185,10 +191,11 @@ export class MemoryCluster implements Replicas {
     const byWorker = Map.groupBy(at.shards, (shard) => shard % this.#workers);
     const responses = await Promise.all(
       [...byWorker.values()].map((own) => {
-        const series = own.flatMap((shard) => this.#shards[shard]?.get(at.nodeId) ?? []);
+        const series = this.#seriesAt(at.nodeId, own);
         const context = {
           engine: this.#engine,
           shards: new SeriesShards(series, this.pastChanges),
+          shardOf: this.placed.shardOf ?? (() => -1),
           startDeadline: (): void => undefined,
           checkTable: (): void => {
             if (asked < current) throw new StaleTableError(asked, current);
@@ -204,6 +211,10 @@ export class MemoryCluster implements Replicas {
     );
     const isCombined = this.combines && kind === ExecuteKind.Partial;
     return isCombined ? [await combineResponses(responses, new Pace(systemClock, signal))] : responses;
+  }
+
+  #seriesAt(nodeId: string, shards: readonly number[]): Map<number, readonly SeriesColumns[]> {
+    return new Map(shards.map((shard) => [shard, this.#shards[shard]?.get(nodeId) ?? []]));
   }
 
   placement(): SeriesPlacement {
@@ -225,7 +236,7 @@ export class MemoryCluster implements Replicas {
       this.calls.push(`${nearNode} near ${shards.join(',')}`);
       this.onExecute(nearNode);
       if (asked < this.#tableVersion) throw new StaleTableError(asked, this.#tableVersion);
-      const series = shards.flatMap((shard) => this.#shards[shard]?.get(nearNode) ?? []);
+      const series = this.#seriesAt(nearNode, shards);
       const unreadable = this.unreadable.get(nearNode);
       return Object.assign(new SeriesShards(series, this.pastChanges), { unreadable });
     };
