@@ -8,7 +8,7 @@ const encoder = new TextEncoder();
 const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
 /** Such a text's length is a varint of one byte. */
-const shortTextMax = 64;
+const shortTextMax = 127;
 /** V8 keeps a longer text that was put together as a tree of its parts. */
 const joinedTextMax = 12;
 
@@ -90,6 +90,11 @@ export class ByteWriter {
 
   /** An unsigned integer up to 2^53 - 1. */
   varint(value: number): void {
+    if ((value & 0x7f) === value && this.#length < this.#bytes.length) this.#bytes[this.#length++] = value;
+    else this.#longVarint(value);
+  }
+
+  #longVarint(value: number): void {
     // Anything else would be read back as another number, and Infinity written for ever.
     if (!Number.isSafeInteger(value) || value < 0) throw new AssertionError(`${value} has no varint`);
     let rest = value;
@@ -197,6 +202,13 @@ export class ByteReader {
   }
 
   varint(): number {
+    const first = this.#bytes[this.#at];
+    if (first === undefined || first >= 0x80) return this.#longVarint();
+    this.#at++;
+    return first;
+  }
+
+  #longVarint(): number {
     let value = 0;
     let scale = 1;
     for (let i = 0; i < 8; i++) {

@@ -2,8 +2,8 @@
  * Merges series that several nodes sent for one shard. Samples form a grow-only set, so the merge is a union; for
  * equal timestamps the first node's value wins. Values are copied as bits.
  */
-import { assert, atOnce, endsStep, type Steps, sortInSteps } from '../../lib/base/index.ts';
-import { pointsOf, type SeriesColumns, seriesOfPoints, unitePoints } from '../../lib/model/index.ts';
+import { assert, atOnce, endsStep, type Steps } from '../../lib/base/index.ts';
+import { pointsOf, type SeriesColumns, seriesOfPoints, unitePoints, sortByLabels } from '../../lib/model/index.ts';
 
 /** Merges two columns of one series into one, ascending in time without repeats. */
 function mergeColumns(a: SeriesColumns, b: SeriesColumns): SeriesColumns {
@@ -24,10 +24,8 @@ export function* mergeSeries(lists: readonly (readonly SeriesColumns[])[]): Step
 /** One entry per label set, sorted by labels. May reorder `series`. */
 export function* sortAndJoin(series: SeriesColumns[]): Steps<readonly SeriesColumns[]> {
   let hasRepeats = false;
-  const sorted = yield* sortInSteps(series, (a, b) => {
-    const order = a.labels.compare(b.labels);
-    if (order === 0) hasRepeats = true;
-    return order;
+  const sorted = yield* sortByLabels(series, ({ labels }) => labels, () => {
+    hasRepeats = true;
   });
   return hasRepeats ? yield* joinInSteps(sorted) : sorted;
 }

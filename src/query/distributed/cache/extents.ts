@@ -76,11 +76,12 @@ export function within(series: readonly MatrixSeries[], fromMs: number, toMs: nu
     const from = lowerBound(timestamps, 0, timestamps.length, fromMs);
     const to = lowerBound(timestamps, from, timestamps.length, toMs + 1);
     if (from === to) return [];
-    if (from === 0 && to === timestamps.length) return [one];
+    // A view would keep its whole buffer in the cache.
+    if (to - from === timestamps.length && values.byteLength === values.buffer.byteLength) return [one];
     return [
       {
         labels: one.labels,
-        timestamps: timestamps.slice(from, to),
+        timestamps: to - from === timestamps.length ? timestamps : timestamps.slice(from, to),
         values: values.slice(from, to),
         ...(histograms === undefined ? {} : { histograms: histograms.slice(from, to) }),
       },

@@ -5,6 +5,7 @@
  *     numbers: 0 all zero · 1 one 64-bit float for all · 2 64-bit floats · 3 varints
  */
 import { ByteFormatError, type ByteReader, type ByteWriter } from '../../../lib/base/index.ts';
+import { byteColumn, floatColumn, everyStep } from '../eval/short_columns.ts';
 
 const stepTags = { none: 0, all: 1, bits: 2, list: 3 } as const;
 const numberTags = { zero: 0, constant: 1, floats: 2, integers: 3 } as const;
@@ -37,15 +38,30 @@ export function writeSteps(writer: ByteWriter, present: Uint8Array): void {
   }
 }
 
+/** A `present` column without any step. */
+export const noSteps: Uint8Array = new Uint8Array(0);
+
 /** Throws ByteFormatError. */
 export function readSteps(reader: ByteReader, steps: number): Uint8Array {
+  return stepsOfTag(reader.u8(), reader, steps);
+}
+
+/** As readSteps, but the column is read-only and may be `noSteps`. */
+export function readSharedSteps(reader: ByteReader, steps: number): Uint8Array {
   const tag = reader.u8();
-  const present = new Uint8Array(steps);
+  if (tag === stepTags.none) return noSteps;
+  return tag === stepTags.all ? everyStep(steps) : stepsOfTag(tag, reader, steps);
+}
+
+function stepsOfTag(tag: number, reader: ByteReader, steps: number): Uint8Array {
+  const present = byteColumn(steps);
   switch (tag) {
     case stepTags.none:
       return present;
     case stepTags.all:
-      return present.fill(1);
+      if (steps !== 1) return present.fill(1);
+      present[0] = 1;
+      return present;
     case stepTags.bits: {
       const bits = reader.raw(Math.ceil(steps / 8));
       for (let i = 0; i < steps; i++) present[i] = ((bits[i >> 3] as number) >> (i & 7)) & 1;
@@ -66,27 +82,30 @@ export function readSteps(reader: ByteReader, steps: number): Uint8Array {
   }
 }
 
-/** The values of the steps where `present` is 1. */
-export function writeNumbers(writer: ByteWriter, values: Float64Array, present: Uint8Array): void {
-  const packed = new Float64Array(values.length);
-  let count = 0;
-  for (let i = 0; i < values.length; i++) if (present[i] === 1) packed[count++] = values[i] as number;
-  // A view would move a short column out of V8's heap.
-  writePacked(writer, count === packed.length ? packed : packed.subarray(0, count));
-}
-
-function writePacked(writer: ByteWriter, values: Float64Array): void {
-  const first = values[0] ?? 0;
-  // Object.is keeps -0 apart from 0; NaN payloads mean nothing here.
-  if (values.every((value) => Object.is(value, first))) {
+/** The values of the steps where `present` is 1. The first step is at `values[at]`. */
+export function writeNumbers(writer: ByteWriter, values: Float64Array, present: Uint8Array, at = 0): void {
+  const { length } = present;
+  let from = 0;
+  while (from < length && present[from] !== 1) from++;
+  const first = from < length ? (values[at + from] as number) : 0;
+  let isConstant = true;
+  let areIntegers = true;
+  for (let i = from; i < length && (isConstant || areIntegers); i++) {
+    if (present[i] !== 1) continue;
+    // Object.is keeps -0 apart from 0; NaN payloads mean nothing here.
+    isConstant &&= Object.is(values[at + i], first);
+    areIntegers &&= isSmallInteger(values[at + i] as number);
+  }
+  if (isConstant) {
     writer.u8(Object.is(first, 0) ? numberTags.zero : numberTags.constant);
     if (!Object.is(first, 0)) writer.f64(first);
-  } else if (values.every(isSmallInteger)) {
-    writer.u8(numberTags.integers);
-    for (const value of values) writer.varint(value);
-  } else {
-    writer.u8(numberTags.floats);
-    writer.column(values);
+    return;
+  }
+  writer.u8(areIntegers ? numberTags.integers : numberTags.floats);
+  for (let i = from; i < length; i++) {
+    if (present[i] !== 1) continue;
+    if (areIntegers) writer.varint(values[at + i] as number);
+    else writer.f64(values[at + i] as number);
   }
 }
 
@@ -96,16 +115,21 @@ function isSmallInteger(value: number): boolean {
 
 /** One element per step, 0 where `present` is 0. Throws ByteFormatError. */
 export function readNumbers(reader: ByteReader, present: Uint8Array): Float64Array {
-  const values = new Float64Array(present.length);
+  const values = floatColumn(present.length);
+  readNumbersInto(reader, present, values, 0);
+  return values;
+}
+
+/** The same into zeroed elements from `values[at]` on. */
+export function readNumbersInto(reader: ByteReader, present: Uint8Array, values: Float64Array, at: number): void {
   const tag = reader.u8();
-  if (tag === numberTags.zero) return values;
+  if (tag === numberTags.zero) return;
   const constant = tag === numberTags.constant ? reader.f64() : 0;
   for (let i = 0; i < present.length; i++) {
     if (present[i] !== 1) continue;
-    if (tag === numberTags.constant) values[i] = constant;
-    else if (tag === numberTags.floats) values[i] = reader.f64();
-    else if (tag === numberTags.integers) values[i] = reader.varint();
+    if (tag === numberTags.constant) values[at + i] = constant;
+    else if (tag === numberTags.floats) values[at + i] = reader.f64();
+    else if (tag === numberTags.integers) values[at + i] = reader.varint();
     else throw new ByteFormatError(`numbers have the unknown tag ${tag}`);
   }
-  return values;
 }

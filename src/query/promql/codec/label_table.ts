@@ -11,32 +11,56 @@ import {
   endsStep,
   type Steps,
 } from '../../../lib/base/index.ts';
-import { Labels } from '../../../lib/model/index.ts';
+import { Labels, emptyFingerprint, hashOfBytes, hashOfText, labelCache, mixHash, decodeUtf8 } from '../../../lib/model/index.ts';
 
 const labelSetsVersion = 1;
+/** A larger table would take much of the label cache for one query. */
+const internedSetsMax = 1 << 17;
 
 export function writeLabelTable(writer: ByteWriter, sets: readonly Labels[]): void {
   atOnce(writeLabelTableInSteps(writer, sets));
 }
 
 export function* writeLabelTableInSteps(writer: ByteWriter, sets: readonly Labels[]): Steps<void> {
-  const refs = new Map<string, number>();
+  const table = new TableWriter(sets.length);
   for (let i = 0; i < sets.length; i++) {
-    for (const text of (sets[i] as Labels).flat) if (!refs.has(text)) refs.set(text, refs.size);
+    table.add(sets[i] as Labels);
     if (endsStep(i)) yield;
   }
-  writer.varint(refs.size);
+  writer.varint(table.refs.size);
   let written = 0;
-  for (const text of refs.keys()) {
+  for (const text of table.refs.keys()) {
     writer.text(text);
     if (endsStep(written++)) yield;
   }
   writer.varint(sets.length);
-  for (let i = 0; i < sets.length; i++) {
-    const { flat, size } = sets[i] as Labels;
-    writer.varint(size);
-    for (const text of flat) writer.varint(refs.get(text) as number);
-    if (endsStep(i)) yield;
+  writer.raw(table.sets.bytes.subarray(0, table.sets.length));
+}
+
+class TableWriter {
+  readonly refs = new Map<string, number>();
+  readonly sets: ByteWriter;
+  /** The previous set. Most strings of the next are the same, and need no lookup. */
+  #before: readonly string[] = [];
+  readonly #refsBefore: number[] = [];
+
+  constructor(count: number) {
+    this.sets = new ByteWriter(count * 24);
+  }
+
+  add({ flat }: Labels): void {
+    const before = this.#before;
+    const refs = this.#refsBefore;
+    this.sets.varint(flat.length >> 1);
+    for (let i = 0; i < flat.length; i++) {
+      if (i >= before.length || before[i] !== flat[i]) refs[i] = this.#refOf(flat[i] as string);
+      this.sets.varint(refs[i] as number);
+    }
+    this.#before = flat;
+  }
+
+  #refOf(text: string): number {
+    return this.refs.get(text) ?? this.refs.set(text, this.refs.size).size - 1;
   }
 }
 
@@ -45,27 +69,54 @@ export function readLabelTable(reader: ByteReader): Labels[] {
   return atOnce(readLabelTableInSteps(reader));
 }
 
-export function* readLabelTableInSteps(reader: ByteReader): Steps<Labels[]> {
-  const textCount = boundedCount(reader);
-  const texts: string[] = [];
-  for (let i = 0; i < textCount; i++) {
-    texts.push(reader.text());
+/** Returns the label cache's strings and sets where it has them, and adds the others unless `interns` is false. */
+export function* readLabelTableInSteps(reader: ByteReader, interns = true): Steps<Labels[]> {
+  const table = new TableReader(reader);
+  for (let i = 0, count = boundedCount(reader); i < count; i++) {
+    table.readText();
     if (endsStep(i)) yield;
   }
-  const setCount = boundedCount(reader);
+  const count = boundedCount(reader);
   const sets: Labels[] = [];
-  for (let i = 0; i < setCount; i++) {
-    const size = boundedCount(reader);
-    const flat: string[] = [];
-    for (let j = 0; j < size * 2; j++) {
-      const text = texts[reader.varint()];
-      if (text === undefined) throw new ByteFormatError('a label refers to a text that is not there');
-      flat.push(text);
-    }
-    sets.push(Labels.fromSortedFlat(flat));
+  for (let i = 0; i < count; i++) {
+    const labels = table.readSet();
+    sets.push(interns && count <= internedSetsMax ? labelCache.intern(labels) : labels);
     if (endsStep(i)) yield;
   }
   return sets;
+}
+
+class TableReader {
+  readonly #reader: ByteReader;
+  readonly #texts: string[] = [];
+  readonly #hashes: number[] = [];
+  readonly #flat: string[] = [];
+
+  constructor(reader: ByteReader) {
+    this.#reader = reader;
+  }
+
+  readText(): void {
+    const bytes = this.#reader.block();
+    const hash = hashOfBytes(bytes);
+    const text = labelCache.findText(bytes, hash) ?? decodeUtf8(bytes, 0, bytes.length);
+    if (text === undefined) throw new ByteFormatError('a label is not UTF-8');
+    this.#texts.push(text);
+    this.#hashes.push(text.length === bytes.length ? hash : hashOfText(text));
+  }
+
+  readSet(): Labels {
+    const flat = this.#flat;
+    const length = boundedCount(this.#reader) * 2;
+    let fingerprint = emptyFingerprint;
+    for (let i = 0; i < length; i++) {
+      const ref = this.#reader.varint();
+      if (ref >= this.#texts.length) throw new ByteFormatError('a label refers to a text that is not there');
+      flat[i] = this.#texts[ref] as string;
+      fingerprint = mixHash(fingerprint, this.#hashes[ref] as number);
+    }
+    return labelCache.find(flat, length, fingerprint) ?? Labels.withFingerprint(flat.slice(0, length), fingerprint);
+  }
 }
 
 /** A count of things that take at least a byte each. */
@@ -91,5 +142,5 @@ export function encodeLabelSets(sets: readonly Labels[]): Uint8Array<ArrayBuffer
 export function decodeLabelSets(bytes: Uint8Array): Labels[] {
   const reader = new ByteReader(bytes);
   checkVersion(reader, labelSetsVersion, 'label sets');
-  return readLabelTable(reader);
+  return atOnce(readLabelTableInSteps(reader, false));
 }

@@ -11,7 +11,8 @@
  * A state is written and read by its own class in eval/aggregate, in columns (columns.ts).
  */
 
-import { ByteFormatError, ByteReader, ByteWriter } from '../../../lib/base/index.ts';
+import { ByteFormatError, ByteReader, ByteWriter, atOnce, type Steps } from '../../../lib/base/index.ts';
+import { endsSeriesStep } from '../eval/values.ts';
 import type { Labels } from '../../../lib/model/index.ts';
 import type { PartialAggregate } from '../distribute/partial.ts';
 import { AggregateState } from '../eval/aggregate/aggregate_state.ts';
@@ -22,7 +23,7 @@ import type { PairNote } from '../eval/pair_notes.ts';
 import type { AggregateOp } from '../parse/tree.ts';
 import type { SampleStats } from '../types.ts';
 import { readNumbers, writeNumbers } from './columns.ts';
-import { boundedCount, checkVersion, readLabelTable, writeLabelTable } from './label_table.ts';
+import { boundedCount, checkVersion, readLabelTable, writeLabelTable, readLabelTableInSteps, writeLabelTableInSteps } from './label_table.ts';
 
 const partialVersion = 3;
 /** Written only for results with pair notes, which few queries have, so that older nodes can read all others. */
@@ -51,7 +52,11 @@ const cellsMax = 1 << 26;
 /** As many as a query may have. */
 const stepsMax = 1 << 20;
 
-export function encodePartial({
+export function encodePartial(partial: PartialAggregate): Uint8Array<ArrayBuffer> {
+  return atOnce(encodePartialInSteps(partial));
+}
+
+export function* encodePartialInSteps({
   startMs,
   stepMs,
   state,
@@ -59,9 +64,9 @@ export function encodePartial({
   infos,
   pairNotes,
   samples,
-}: PartialAggregate): Uint8Array<ArrayBuffer> {
+}: PartialAggregate): Steps<Uint8Array<ArrayBuffer>> {
   const { steps, parameter, label } = state.setup;
-  const groups = [...state.groups.values()];
+  const groups = state.groups.values();
   const writer = new ByteWriter(256 + groups.length * (64 + steps * 8));
   writer.u8(pairNotes.length > 0 ? withPairsVersion : partialVersion);
   writer.u8(partialOps.indexOf(state.op));
@@ -76,11 +81,18 @@ export function encodePartial({
   if (parameter.length > 0) writeNumbers(writer, parameter, new Uint8Array(steps).fill(1));
   writer.text(label);
   writer.varint(groups.length);
-  const members = groups.flatMap((group) => group.state.memberLabels());
-  writeLabelTable(writer, [...groups.map((group) => group.labels), ...members]);
+  const sets = state.groups.keys().slice();
+  let count = 0;
+  for (const group of groups) {
+    for (const labels of group.state.memberLabels()) sets.push(labels);
+    if (endsSeriesStep(count++, steps)) yield;
+  }
+  yield* writeLabelTableInSteps(writer, sets);
   for (const group of groups) {
     writer.u8(group.dropName ? 1 : 0);
-    group.state.write(writer);
+    const writing = group.state.write(writer);
+    if (writing !== undefined) yield* writing;
+    if (endsSeriesStep(count++, steps)) yield;
   }
   return writer.finish();
 }
@@ -90,6 +102,10 @@ export function encodePartial({
  * of a known version, or of another fragment than `like`.
  */
 export function decodePartial(bytes: Uint8Array, like?: PartialAggregate): PartialAggregate {
+  return atOnce(decodePartialInSteps(bytes, like));
+}
+
+export function* decodePartialInSteps(bytes: Uint8Array, like?: PartialAggregate): Steps<PartialAggregate> {
   const reader = new ByteReader(bytes);
   const hasPairs = bytes[0] === withPairsVersion;
   checkVersion(reader, hasPairs ? withPairsVersion : partialVersion, 'a partial aggregate');
@@ -107,7 +123,7 @@ export function decodePartial(bytes: Uint8Array, like?: PartialAggregate): Parti
   const state = new AggregateState(op, like?.state.setup ?? setup);
   const partial = { startMs, stepMs, state, warnings, infos, pairNotes, samples };
   if (like !== undefined) checkAlike(partial, setup, like);
-  readGroups(reader, state);
+  yield* readGroups(reader, state);
   if (reader.remaining > 0) throw new ByteFormatError(`${reader.remaining} bytes follow a partial aggregate`);
   return partial;
 }
@@ -134,9 +150,9 @@ function checkAlike(partial: PartialAggregate, setup: Setup, like: PartialAggreg
   if (!isSame) throw new ByteFormatError('a partial aggregate is not of the fragment that was asked for');
 }
 
-function readGroups(reader: ByteReader, state: AggregateState): void {
+function* readGroups(reader: ByteReader, state: AggregateState): Steps<void> {
   const count = boundedCount(reader);
-  const sets = readLabelTable(reader);
+  const sets = yield* readLabelTableInSteps(reader);
   if (count > sets.length) throw new ByteFormatError(`${count} groups have ${sets.length} label sets`);
   let next = count;
   let cells = 0;
@@ -156,10 +172,11 @@ function readGroups(reader: ByteReader, state: AggregateState): void {
   };
   for (const labels of sets.slice(0, count)) {
     const dropName = reader.u8() === 1;
-    const key = labels.key();
-    if (state.groups.has(key)) throw new ByteFormatError('a group is there twice');
-    state.setup.charge?.(state.groupBytes);
-    state.groups.set(key, { labels, dropName, state: stateKinds[state.op].read(context) });
+    if (state.groups.get(labels) !== undefined) throw new ByteFormatError('a group is there twice');
+    state.setup.charge?.(state.groupBytes(labels));
+    const read = stateKinds[state.op].read(context);
+    state.groups.set(labels, { labels, dropName, state: 'next' in read ? yield* read : read });
+    if (endsSeriesStep(state.groups.size, state.setup.steps)) yield;
   }
 }
 

@@ -3,6 +3,7 @@
  * AggregateState; this file adds the time range and the annotations.
  */
 import { inSlices } from '../../../lib/base/index.ts';
+import { sortByLabels } from '../../../lib/model/index.ts';
 import { decodeSide } from '../codec/side.ts';
 import type { Engine, EvaluationOptions } from '../engine.ts';
 import { lineAndColumn } from '../errors.ts';
@@ -101,12 +102,10 @@ export async function finishPartial(
   ofPairs.ofPairs(partial.pairNotes);
   for (const { warnings, infos } of [partial, ofPairs])
     annotations.merge(inQuery(warnings, fragment, query), inQuery(infos, fragment, query));
-  const groups = [...state.groups].sort(([, a], [, b]) => a.labels.compare(b.labels));
-  state.groups.clear();
-  for (const [key, group] of groups) state.groups.set(key, group);
-  const series = await inSlices(state.finish(fragment.expr, annotations), pacing);
+  const groups = await inSlices(sortByLabels([...state.groups.values()], ({ labels }) => labels), pacing);
+  let series = await inSlices(state.finish(fragment.expr, annotations, groups), pacing);
   // The series arrive in shard order.
-  if (seriesOfEvery(fragment.expr) !== undefined) series.sort((a, b) => a.labels.compare(b.labels));
+  if (seriesOfEvery(fragment.expr) !== undefined) series = await inSlices(sortByLabels(series, ({ labels }) => labels), pacing);
   const { warnings, infos } = annotations;
   return {
     matrix: { startMs, stepMs, steps: state.setup.steps, series },

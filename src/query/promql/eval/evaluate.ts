@@ -4,6 +4,7 @@
  */
 
 import type { FloatHistogram } from '../../../lib/model/index.ts';
+import { inSlices } from '../../../lib/base/index.ts';
 import { ExecutionError, QueryError } from '../errors.ts';
 import { functionTable } from '../functions/table.ts';
 import { type Expr, type RemoteExpr, type UnaryExpr, unwrapParens } from '../parse/tree.ts';
@@ -160,10 +161,10 @@ export class TreeEvaluator implements Evaluator {
       negate(values);
       if (histograms !== undefined) negateHistograms(histograms);
     }
-    return { type: 'vector', series: dropNames(value.series, this.context.options.delayedNameRemoval) };
+    return { type: 'vector', series: await inSlices(dropNames(value.series, this.context.options.delayedNameRemoval), this.context) };
   }
 
-  #remote(expr: RemoteExpr): VectorValue {
+  async #remote(expr: RemoteExpr): Promise<VectorValue> {
     const result = this.context.remote.get(expr.fragment.id);
     if (result === undefined) throw new ExecutionError(`fragment ${expr.fragment.id} was not fetched`);
     if (result instanceof QueryError) throw result;
@@ -182,7 +183,7 @@ export class TreeEvaluator implements Evaluator {
     }
     // From here on it counts as this node's result.
     this.context.dataMemory.charge(-vectorBytes(matrix.series));
-    return { type: 'vector', series: mergeSameLabels([...matrix.series]) };
+    return { type: 'vector', series: await inSlices(mergeSameLabels([...matrix.series]), this.context) };
   }
 }
 

@@ -1,5 +1,5 @@
 /** Streamed series, whose columns the next series overwrites. An aggregation never holds streamed input in full. */
-import { compareBytes, type FloatHistogram, Labels, metadataLabels } from '../../../lib/model/index.ts';
+import { type FloatHistogram, metadataLabels, LabelsIndex, labelCache, type Labels } from '../../../lib/model/index.ts';
 import { ExecutionError } from '../errors.ts';
 import type { StepSeries } from '../types.ts';
 import type { StepCells } from './step_columns.ts';
@@ -36,27 +36,7 @@ export interface LabelJoin {
   keeps(name: string): boolean;
   /** Labels that the second brings, in order. */
   readonly include: readonly string[];
-}
-
-/** The labels of two series that are combined. */
-export function joinLabels({ keeps, include }: LabelJoin, first: Labels, second: Labels): Labels {
-  const flat: string[] = [];
-  let next = 0;
-  const includeBefore = (name: string | undefined): void => {
-    for (; next < include.length; next++) {
-      const included = include[next] as string;
-      if (name !== undefined && compareBytes(included, name) > 0) return;
-      const value = second.get(included);
-      if (value !== '') flat.push(included, value);
-    }
-  };
-  for (let i = 0; i < first.flat.length; i += 2) {
-    const name = first.flat[i] as string;
-    includeBefore(name);
-    if (keeps(name) && !include.includes(name)) flat.push(name, first.flat[i + 1] as string);
-  }
-  includeBefore(undefined);
-  return Labels.fromSortedFlat(flat);
+  labelsOf(first: Labels, second: Labels): Labels;
 }
 
 /** A series made of two, whose labels are made when they are asked for. */
@@ -77,8 +57,12 @@ export class JoinedSeries implements StepSeries {
   }
 
   get labels(): Labels {
-    this.#labels ??= joinLabels(this.#join, this.#first, this.#second);
+    this.#labels ??= this.#join.labelsOf(this.#first, this.#second);
     return this.#labels;
+  }
+
+  get isInterned(): boolean {
+    return labelCache.has(this.#first) && labelCache.has(this.#second);
   }
 
   labelOf(name: string): string {
@@ -92,6 +76,11 @@ export function labelOf(series: StepSeries, name: string): string {
   if (series instanceof JoinedSeries) return series.labelOf(name);
   if (!(series instanceof NamelessSeries)) return series.labels.get(name);
   return metadataLabels.has(name) ? '' : series.named.get(name);
+}
+
+/** Whether functions of the series' labels are memoized. */
+export function isInterned(series: StepSeries): boolean {
+  return series instanceof JoinedSeries ? series.isInterned : labelCache.has(sourceLabels(series));
 }
 
 /** The labels with which a series came from storage. */
@@ -111,12 +100,17 @@ export function withColumns(
 
 /** Where a series stands in label order. */
 export class LabelPlace {
-  readonly labels: Labels;
+  #labels: Labels | undefined;
   readonly #named: Labels | undefined;
 
   constructor(series: StepSeries) {
-    this.labels = series.labels;
-    this.#named = series instanceof NamelessSeries && series.isUniform ? series.named : undefined;
+    if (series instanceof NamelessSeries && series.isUniform) this.#named = series.named;
+    else this.#labels = series.labels;
+  }
+
+  get labels(): Labels {
+    this.#labels ??= withoutMetadata(this.#named as Labels);
+    return this.#labels;
   }
 
   /** Whether the other series comes later, or has the same labels. */
@@ -138,7 +132,7 @@ export class PassingNames {
   readonly #delayed: boolean;
   readonly #passed: Labels[] = [];
   /** Once the metadata of all were not the same. */
-  #keys: Set<string> | undefined;
+  #keys: LabelsIndex | undefined;
 
   constructor(delayed: boolean) {
     this.#delayed = delayed;
@@ -152,11 +146,11 @@ export class PassingNames {
       this.#passed.push(series.labels);
       return new NamelessSeries(series, true);
     }
-    this.#keys ??= new Set(this.#passed.map((labels) => withoutMetadata(labels).key()));
+    this.#keys ??= new LabelsIndex();
+    for (const labels of this.#passed.splice(0)) this.#keys.add(withoutMetadata(labels));
     const nameless = new NamelessSeries(series, false);
-    const key = nameless.labels.key();
-    if (this.#keys.has(key)) throw new ExecutionError(sameLabelsetMessage);
-    this.#keys.add(key);
+    const { size } = this.#keys;
+    if (this.#keys.add(nameless.labels) < size) throw new ExecutionError(sameLabelsetMessage);
     return nameless;
   }
 }

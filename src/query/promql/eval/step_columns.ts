@@ -24,6 +24,7 @@ export interface ColumnSource {
 
 /** Maximum values per buffer. Buffers start small, for small results. */
 const blockValuesMax = 1 << 15;
+const noBuffer = new ArrayBuffer(0);
 const firstBlockSeries = 4;
 /** Series times steps that one operator may hold: 600 MB. */
 const cellsMax = 1 << 26;
@@ -35,8 +36,9 @@ export class StepColumns implements ColumnSource {
   readonly #steps: number;
   #series = 0;
   #blockSeries = firstBlockSeries;
-  #values = new Float64Array(0);
-  #present = new Uint8Array(0);
+  #values = noBuffer;
+  #present = noBuffer;
+  #capacity = 0;
   #used = 0;
   #isLastFromBlock = false;
 
@@ -48,26 +50,28 @@ export class StepColumns implements ColumnSource {
   /** Throws TooManySamplesError, as `next` does. */
   nextCovering({ present }: Coverage): StepCells {
     const cells = this.next();
-    cells.present.set(present);
+    if (present.length === 1) cells.present[0] = present[0] as number;
+    else cells.present.set(present);
     return cells;
   }
 
   next(): StepCells {
     const end = this.#used + this.#steps;
-    if (end > this.#values.length) {
+    if (end > this.#capacity) {
       const most = Math.max(1, Math.floor(blockValuesMax / (this.#steps + 1)));
       const inBlock = Math.min(this.#blockSeries, most);
       this.#blockSeries *= 2;
       this.#series += inBlock;
       if (this.#series * this.#steps > cellsMax) throw new TooManySamplesError();
       this.#evaluator.context.columnMemory.charge(inBlock * this.#steps * cellBytes);
-      this.#values = new Float64Array(inBlock * this.#steps);
-      this.#present = new Uint8Array(inBlock * this.#steps);
+      this.#capacity = inBlock * this.#steps;
+      this.#values = new ArrayBuffer(this.#capacity * 8);
+      this.#present = new ArrayBuffer(this.#capacity);
       this.#used = 0;
       return this.next();
     }
-    const values = this.#values.subarray(this.#used, end);
-    const present = this.#present.subarray(this.#used, end);
+    const values = new Float64Array(this.#values, this.#used * 8, this.#steps);
+    const present = new Uint8Array(this.#present, this.#used, this.#steps);
     this.#used = end;
     this.#isLastFromBlock = true;
     return { values, present };
@@ -100,7 +104,9 @@ export class PassingColumns implements ColumnSource {
   }
 
   next(): StepCells {
-    this.#cells.present.fill(0);
+    const { present } = this.#cells;
+    if (present.length === 1) present[0] = 0;
+    else present.fill(0);
     return this.#cells;
   }
 }

@@ -2,13 +2,9 @@
  * Values during evaluation: columns with one element per step. The caller of an evaluation owns its value, so
  * operators may overwrite the columns of their operands.
  */
-import type { Pace } from '../../../lib/base/index.ts';
-import {
-  type FloatHistogram,
-  type Labels,
-  metadataLabels,
-  metricNameLabel,
-} from '../../../lib/model/index.ts';
+import { type Pace, atOnce, endsStep, type Steps } from '../../../lib/base/index.ts';
+import { byteColumn } from './short_columns.ts';
+import { type FloatHistogram, type Labels, metadataLabels, metricNameLabel, type LabelFunction, LabelsIndex, withoutLabels } from '../../../lib/model/index.ts';
 import { ExecutionError } from '../errors.ts';
 import type { StepSeries } from '../types.ts';
 
@@ -33,24 +29,28 @@ export type Taken = Promise<void> | undefined;
 /** Receives one series after the other. The columns of streamed series are overwritten afterwards. */
 export type TakeSeries = (series: StepSeries) => Taken;
 
+/** Whether a loop over series of this many steps may pause after the one at `index`. Reading the clock costs as much as 32 steps. */
+export function endsSeriesStep(index: number, steps: number): boolean {
+  return steps > 32 || index % 16 === 15;
+}
+
 export async function takeAll(
   all: readonly StepSeries[],
   take: TakeSeries,
   pace: Pick<Pace, 'due' | 'pause'>,
 ): Promise<void> {
-  for (const series of all) {
-    const taken = take(series);
+  const steps = all[0]?.present.length ?? 0;
+  for (let i = 0; i < all.length; i++) {
+    const taken = take(all[i] as StepSeries);
     if (taken !== undefined) await taken;
-    if (pace.due) await pace.pause();
+    if (endsSeriesStep(i, steps) && pace.due) await pace.pause();
   }
 }
 
 export type Value = ScalarValue | StringValue | VectorValue;
 
 /** The labels without the metric's name, type and unit. */
-export function withoutMetadata(labels: Labels): Labels {
-  return labels.without(metadataLabels);
-}
+export const withoutMetadata: LabelFunction = withoutLabels(metadataLabels);
 
 /** Whether there is a value at every step. To search one step takes as long as to search a hundred. */
 export function isWhole(present: Uint8Array): boolean {
@@ -99,12 +99,12 @@ const histogramHeaderBytes = 176;
 
 /** `present` holds 1 where a step has a value, else 0. */
 export function isEmptyColumn(present: Uint8Array): boolean {
-  return !present.includes(1);
+  return present[0] !== 1 && (present.length === 1 || !present.includes(1));
 }
 
 /** 1 at every step at which at least one of the series has a value. */
 export function anyPresent(series: readonly StepSeries[], steps: number): Uint8Array {
-  const any = new Uint8Array(steps);
+  const any = byteColumn(steps);
   for (const { present } of series)
     for (let i = 0; i < steps; i++) any[i] = (any[i] as number) | (present[i] as number);
   return any;
@@ -121,16 +121,24 @@ export const sameLabelsetMessage = 'vector cannot contain metrics with the same 
  * Joins series of equal labels into one, in the place of the first. Throws ExecutionError when two of them have
  * a value at the same step.
  */
-export function mergeSameLabels(series: StepSeries[]): StepSeries[] {
+export function* mergeSameLabels(series: StepSeries[]): Steps<StepSeries[]> {
   if (series.length < 2) return series;
-  const byKey = new Map<string, StepSeries>();
-  for (const one of series) {
-    const key = one.labels.key();
-    const first = byKey.get(key);
-    if (first === undefined) byKey.set(key, one);
-    else byKey.set(key, mergeInto(first, one));
+  const index = new LabelsIndex();
+  const merged: StepSeries[] = [];
+  for (let i = 0; i < series.length; i++) {
+    const one = series[i] as StepSeries;
+    const at = index.add(one.labels);
+    if (at === merged.length) merged.push(one);
+    else merged[at] = mergeInto(merged[at] as StepSeries, one);
+    if (endsStep(i)) yield;
   }
-  return byKey.size === series.length ? series : [...byKey.values()];
+  return merged;
+}
+
+/** The same columns under other labels. */
+export function withLabels(series: StepSeries, labels: Labels): StepSeries {
+  const { values, present, histograms, dropName } = series;
+  return histograms === undefined && dropName === undefined ? { labels, values, present } : { ...series, labels };
 }
 
 /** The target with the source's values, which it takes into its own columns. */
@@ -178,35 +186,36 @@ export function floatsOnly(series: readonly StepSeries[]): StepSeries[] {
  * What functions and operators do to the name of a result. With delayed removal series are only marked, and the
  * names go when the query ends; otherwise they go now and equal label sets are judged now.
  */
-export function dropNames(series: StepSeries[], delayed: boolean): StepSeries[] {
-  if (delayed) return series.map((one) => (one.dropName === true ? one : { ...one, dropName: true }));
-  const areOfOneMetric = haveSameMetadata(series);
-  const dropped = series.map((one) => ({ ...one, labels: withoutMetadata(one.labels) }));
-  // Label sets that differed still do.
-  return areOfOneMetric ? dropped : mergeSameLabels(dropped);
+export function* dropNames(series: StepSeries[], delayed: boolean): Steps<StepSeries[]> {
+  const dropped: StepSeries[] = [];
+  let mayCollide = false;
+  for (let i = 0; i < series.length; i++) {
+    const one = series[i] as StepSeries;
+    if (delayed) dropped.push(one.dropName === true ? one : { ...one, dropName: true });
+    else {
+      mayCollide ||= !hasSameMetadata(one.labels, (series[0] as StepSeries).labels);
+      dropped.push(withLabels(one, withoutMetadata(one.labels)));
+    }
+    if (endsStep(i)) yield;
+  }
+  return mayCollide ? yield* mergeSameLabels(dropped) : dropped;
 }
 
 /**
  * As dropNames, for functions of range vectors: two series that become one are refused even if they have no step in
  * common, as in Prometheus.
  */
-export function dropNamesOfWindows(series: StepSeries[], delayed: boolean): StepSeries[] {
-  if (delayed || haveSameMetadata(series)) return dropNames(series, delayed);
-  const dropped = series.map((one) => ({ ...one, labels: withoutMetadata(one.labels) }));
-  if (new Set(dropped.map(({ labels }) => labels.key())).size < dropped.length) {
-    throw new ExecutionError(sameLabelsetMessage);
-  }
+export function* dropNamesOfWindows(series: StepSeries[], delayed: boolean): Steps<StepSeries[]> {
+  const dropped = yield* dropNames(series, delayed);
+  if (dropped.length < series.length) throw new ExecutionError(sameLabelsetMessage);
   return dropped;
-}
-
-function haveSameMetadata(series: readonly StepSeries[]): boolean {
-  const first = series[0]?.labels;
-  return first === undefined || series.every(({ labels }) => hasSameMetadata(labels, first));
 }
 
 /** Whether two label sets that differ still do without the metadata. */
 export function hasSameMetadata(a: Labels, b: Labels): boolean {
-  const [x, y] = [a.flat, b.flat];
+  const x = a.flat;
+  const y = b.flat;
+  if (isPastMetadata(x[0]) && isPastMetadata(y[0])) return true;
   if (hasNameAlone(x) && hasNameAlone(y)) return x[1] === y[1];
   for (const name of metadataLabels) if (a.get(name) !== b.get(name)) return false;
   return true;
@@ -214,21 +223,24 @@ export function hasSameMetadata(a: Labels, b: Labels): boolean {
 
 const underscore = 0x5f;
 
-/** Mostly the metric's name comes first, and what follows is behind all names that begin with an underscore. */
+/** Whether this label name sorts after all names that begin with an underscore. */
+function isPastMetadata(name: string | undefined): boolean {
+  return name === undefined || name.charCodeAt(0) > underscore;
+}
+
 function hasNameAlone(flat: readonly string[]): boolean {
-  const next = flat[2];
-  return flat[0] === metricNameLabel && (next === undefined || next.charCodeAt(0) > underscore);
+  return flat[0] === metricNameLabel && isPastMetadata(flat[2]);
 }
 
 /** The end of a query with delayed removal. */
 export function dropMarkedNames(series: StepSeries[]): StepSeries[] {
   // Every operator leaves label sets that differ: only names that go can make two of them equal.
   if (!series.some(({ dropName }) => dropName === true)) return series;
-  return mergeSameLabels(
+  return atOnce(mergeSameLabels(
     series.map((one) => {
       if (one.dropName !== true) return one;
       const { dropName: _, ...rest } = one;
       return { ...rest, labels: withoutMetadata(one.labels) };
     }),
-  );
+  ));
 }

@@ -2,14 +2,15 @@
  * Classic histograms: cumulative bucket counters told apart by the label `le`. Buckets are collected per label
  * set once; each step then sees the counts that are present.
  */
-import { type Labels, parseFloatText } from '../../../lib/model/index.ts';
+import { type Labels, parseFloatText, LabelsMap, withoutLabels } from '../../../lib/model/index.ts';
+import { endsStep, type Steps } from '../../../lib/base/index.ts';
 import type { Annotations } from '../eval/annotations.ts';
 import { RepairDetail } from '../eval/repair_detail.ts';
 import type { Span } from '../parse/tree.ts';
 import type { StepSeries } from '../types.ts';
 
 const bucketLabel = 'le';
-const bucketNames: ReadonlySet<string> = new Set([bucketLabel]);
+const withoutBound = withoutLabels([bucketLabel]);
 
 /** Relative differences of neighbouring counts up to this are rounding noise. */
 const smallDelta = 1e-12;
@@ -24,14 +25,15 @@ export interface BucketFamily {
 }
 
 /** Groups bucket series; a series whose `le` is no number is warned about and left out. */
-export function collectFamilies(
+export function* collectFamilies(
   series: readonly StepSeries[],
   annotations: Annotations,
   span: Span,
   namesKnown: boolean,
-): BucketFamily[] {
-  const families = new Map<string, { labels: Labels; entries: { bound: number; series: StepSeries }[] }>();
-  for (const one of series) {
+): Steps<BucketFamily[]> {
+  const families = new LabelsMap<{ labels: Labels; entries: { bound: number; series: StepSeries }[] }>();
+  for (const [i, one] of series.entries()) {
+    if (endsStep(i)) yield;
     const text = one.labels.get(bucketLabel);
     const bound = parseFloatText(text);
     if (bound === undefined) {
@@ -40,20 +42,23 @@ export function collectFamilies(
       annotations.warn(`bucket label "le" ${reason} ${JSON.stringify(text)}${name}`, span);
       continue;
     }
-    const labels = one.labels.without(bucketNames);
-    const family = families.get(labels.key());
-    if (family === undefined) families.set(labels.key(), { labels, entries: [{ bound, series: one }] });
+    const labels = withoutBound(one.labels);
+    const family = families.get(labels);
+    if (family === undefined) families.set(labels, { labels, entries: [{ bound, series: one }] });
     else family.entries.push({ bound, series: one });
   }
-  return [...families.values()].map(({ labels, entries }) => {
+  const sorted: BucketFamily[] = [];
+  for (const { labels, entries } of families.values()) {
+    if (endsStep(sorted.length)) yield;
     entries.sort((a, b) => (a.bound === b.bound ? 0 : a.bound < b.bound ? -1 : 1));
-    return {
+    sorted.push({
       labels,
       dropName: entries.some((entry) => entry.series.dropName === true),
       bounds: entries.map((entry) => entry.bound),
       series: entries.map((entry) => entry.series),
-    };
-  });
+    });
+  }
+  return sorted;
 }
 
 function forMetric(name: string): string {

@@ -1,15 +1,8 @@
 /**
  * Functions of histograms: classic ones, which are floats with their bound as label `le`, and native ones.
  */
-import {
-  type FloatHistogram,
-  formatFloatG,
-  isValidLabelName,
-  type Labels,
-  LabelsBuilder,
-  metricNameLabel,
-  quoteGo,
-} from '../../../lib/model/index.ts';
+import { type FloatHistogram, formatFloatG, isValidLabelName, type Labels, metricNameLabel, quoteGo, LabelsMap } from '../../../lib/model/index.ts';
+import { inSlices } from '../../../lib/base/index.ts';
 import { ExecutionError } from '../errors.ts';
 import { vectorBytes } from '../eval/column_bytes.ts';
 import type { Evaluator } from '../eval/context.ts';
@@ -116,7 +109,7 @@ interface HistogramInput {
 }
 
 /** Tells classic buckets from native histograms. Where both are of the same name and labels neither has a result. */
-function inputOf(all: readonly StepSeries[], evaluator: Evaluator, span: Span): HistogramInput {
+async function inputOf(all: readonly StepSeries[], evaluator: Evaluator, span: Span): Promise<HistogramInput> {
   const { annotations, options } = evaluator.context;
   const natives: StepSeries[] = [];
   for (const one of all) {
@@ -125,7 +118,7 @@ function inputOf(all: readonly StepSeries[], evaluator: Evaluator, span: Span): 
     const present = one.present.map((bit, i) => (bit === 1 && histograms[i] !== null ? 1 : 0));
     if (!isEmptyColumn(present)) natives.push({ ...one, present });
   }
-  const families = collectFamilies(floatsOnly(all), annotations, span, options.delayedNameRemoval);
+  const families = await inSlices(collectFamilies(floatsOnly(all), annotations, span, options.delayedNameRemoval), evaluator.context);
   if (natives.length > 0) dropConflicts(families, natives, evaluator, span);
   return { families, natives };
 }
@@ -136,9 +129,10 @@ function dropConflicts(
   { context, grid }: Evaluator,
   span: Span,
 ): void {
-  const byLabels = new Map(families.map((family) => [family.labels.key(), family]));
+  const byLabels = new LabelsMap<BucketFamily>();
+  for (const family of families) byLabels.set(family.labels, family);
   for (const native of natives) {
-    const family = byLabels.get(native.labels.key());
+    const family = byLabels.get(native.labels);
     if (family === undefined) continue;
     const classic = anyPresent(family.series, grid.steps);
     for (let step = 0; step < grid.steps; step++) {
@@ -206,11 +200,11 @@ const histogramQuantile: FunctionSpec = {
     const { series } = await evaluator.vector(argument(call, 1));
     checkQuantile(call, evaluator, 0, quantiles);
     const reports = new Reports(call);
-    const input = inputOf(series, evaluator, span);
+    const input = await inputOf(series, evaluator, span);
     const results = await quantilesOf(input, quantiles, (labels) => labels, reports, evaluator, span);
     reports.annotate(evaluator, span);
     // Of one name a histogram may be classic at some steps and native at others.
-    return named(mergeSameLabels(results), evaluator);
+    return named(await inSlices(mergeSameLabels(results), evaluator.context), evaluator);
   },
 };
 
@@ -222,7 +216,7 @@ const histogramQuantiles: FunctionSpec = {
     const label = await stringArgument(call, evaluator, 1);
     if (!isValidLabelName(label)) throw new ExecutionError(`invalid label name ${JSON.stringify(label)}`);
     const columns = await scalarColumns(call, evaluator, 2);
-    const input = inputOf(series, evaluator, span);
+    const input = await inputOf(series, evaluator, span);
     const reports = new Reports(call);
     const { delayedNameRemoval } = evaluator.context.options;
     const results: StepSeries[] = [];
@@ -232,17 +226,17 @@ const histogramQuantiles: FunctionSpec = {
         const text = openMetricsFloat(q);
         // The label may be that of the name.
         const labelsOf = (labels: Labels): Labels =>
-          new LabelsBuilder(delayedNameRemoval ? labels : withoutMetadata(labels)).set(label, text).labels();
+          (delayedNameRemoval ? labels : withoutMetadata(labels)).with(label, text);
         const found = await quantilesOf(input, quantiles, labelsOf, reports, evaluator, span);
         evaluator.context.columnMemory.charge(vectorBytes(found));
         for (const one of found) results.push(atSteps(one, (step) => Object.is(quantiles[step], q)));
       }
     }
     reports.annotate(evaluator, span);
-    const left = withoutEmpty(delayedNameRemoval ? dropNames(results, true) : results);
+    const left = withoutEmpty(delayedNameRemoval ? await inSlices(dropNames(results, true), evaluator.context) : results);
     // Of an instant query with delayed removal equal labels are judged when it ends.
     const isLate = delayedNameRemoval && evaluator.grid.steps === 1;
-    return { type: 'vector', series: isLate ? left : mergeSameLabels(left) };
+    return { type: 'vector', series: isLate ? left : await inSlices(mergeSameLabels(left), evaluator.context) };
   },
 };
 
@@ -266,7 +260,7 @@ const histogramFraction: FunctionSpec = {
     const { series } = await evaluator.vector(argument(call, 2));
     const { context } = evaluator;
     const { annotations, options } = context;
-    const { families, natives } = inputOf(series, evaluator, span);
+    const { families, natives } = await inputOf(series, evaluator, span);
     const results: (StepSeries | undefined)[] = [];
     for (const native of natives) {
       const name = options.delayedNameRemoval ? native.labels.metricName : '';
@@ -284,7 +278,7 @@ const histogramFraction: FunctionSpec = {
       results.push(runFamily(family, family.labels, evaluator.grid.steps, kernel));
       if (context.due) await context.pause();
     }
-    return named(mergeSameLabels(results.filter((one) => one !== undefined)), evaluator);
+    return named(await inSlices(mergeSameLabels(results.filter((one) => one !== undefined)), evaluator.context), evaluator);
   },
 };
 
@@ -307,7 +301,7 @@ function ofHistogram(apply: (histogram: FloatHistogram) => number): FunctionSpec
       if (evaluator.context.options.delayedNameRemoval) return named(results, evaluator);
       // Unlike all other functions these leave the labels for type and unit, until the end of the query.
       const unnamed = results.map((one) => ({ ...one, labels: one.labels.without(nameOnly) }));
-      return { type: 'vector', series: mergeSameLabels(unnamed) };
+      return { type: 'vector', series: await inSlices(mergeSameLabels(unnamed), evaluator.context) };
     },
   };
 }

@@ -4,6 +4,7 @@
  */
 
 import { type Labels, LabelsBuilder, type Matcher, metricNameLabel } from '../../../lib/model/index.ts';
+import { inSlices } from '../../../lib/base/index.ts';
 import { ExecutionError } from '../errors.ts';
 import { vectorBytes } from '../eval/column_bytes.ts';
 import type { Evaluator } from '../eval/context.ts';
@@ -48,7 +49,7 @@ const info: FunctionSpec = {
       }
       if (context.due) await context.pause();
     }
-    return { type: 'vector', series: mergeSameLabels(results) };
+    return { type: 'vector', series: await inSlices(mergeSameLabels(results), evaluator.context) };
   },
 };
 

@@ -2,39 +2,37 @@
  * Functions that rewrite labels: label_replace and label_join. They see metric names that are only marked for
  * removal.
  */
-import {
-  AnchoredRegex,
-  isValidLabelName,
-  type Labels,
-  LabelsBuilder,
-  metadataLabels,
-  metricNameLabel,
-} from '../../../lib/model/index.ts';
+import { AnchoredRegex, isValidLabelName, type Labels, metadataLabels, metricNameLabel, labelCache } from '../../../lib/model/index.ts';
+import { inSlices } from '../../../lib/base/index.ts';
 import { ExecutionError, SeriesApartError } from '../errors.ts';
 import type { Evaluator } from '../eval/context.ts';
-import { mergeSameLabels, takeAll, type VectorValue } from '../eval/values.ts';
+import { mergeSameLabels, takeAll, type VectorValue, withLabels } from '../eval/values.ts';
 import type { CallExpr } from '../parse/tree.ts';
 import type { StepSeries } from '../types.ts';
 import { argument, type FunctionFamily, type FunctionSpec, stringArgument } from './function.ts';
 
-/** Sets a label of each series for which `valueFor` gives a value; '' deletes it. */
+/** Sets a label of each series for which `valueFor` gives a value; '' deletes it. `recipe` must determine `valueFor`. */
 async function relabelled(
   series: readonly StepSeries[],
   target: string,
+  recipe: readonly string[],
   valueFor: (labels: Labels) => string | undefined,
   { context }: Evaluator,
 ): Promise<VectorValue> {
+  const labelsOf = labelCache.memoize(JSON.stringify([target, recipe]), (labels) => {
+    const value = valueFor(labels);
+    return value === undefined ? labels : labels.with(target, value);
+  });
   const relabel = (one: StepSeries): StepSeries => {
-    const value = valueFor(one.labels);
-    if (value === undefined) return one;
-    const labels = new LabelsBuilder(one.labels).set(target, value).labels();
+    const result = withLabels(one, labelsOf(one.labels));
+    if (one.dropName !== true || target !== metricNameLabel || valueFor(one.labels) === undefined) return result;
     // A name that was set here is meant to stay.
-    const { dropName, ...rest } = one;
-    return { ...rest, labels, ...(dropName === true && target !== metricNameLabel ? { dropName } : {}) };
+    const { dropName: _, ...named } = result;
+    return named;
   };
   const results: StepSeries[] = [];
   await takeAll(series, (one) => void results.push(relabel(one)), context);
-  return { type: 'vector', series: mergeSameLabels(results) };
+  return { type: 'vector', series: await inSlices(mergeSameLabels(results), context) };
 }
 
 /**
@@ -64,12 +62,13 @@ const labelReplace: FunctionSpec = {
     const target = await stringArgument(call, evaluator, 1);
     const replacement = await stringArgument(call, evaluator, 2);
     const source = await stringArgument(call, evaluator, 3);
-    const regex = compileRegex(await stringArgument(call, evaluator, 4));
+    const pattern = await stringArgument(call, evaluator, 4);
+    const regex = compileRegex(pattern);
     if (!isValidLabelName(target)) {
       throw new ExecutionError(`invalid destination label name in label_replace(): ${target}`);
     }
     const series = await operandOf(call, evaluator, target);
-    return relabelled(series, target, (labels) => regex.expand(labels.get(source), replacement), evaluator);
+    return relabelled(series, target, [call.func, replacement, source, pattern], (labels) => regex.expand(labels.get(source), replacement), evaluator);
   },
 };
 
@@ -94,6 +93,7 @@ const labelJoin: FunctionSpec = {
     return relabelled(
       series,
       target,
+      [call.func, separator, ...sources],
       (labels) => sources.map((name) => labels.get(name)).join(separator),
       evaluator,
     );

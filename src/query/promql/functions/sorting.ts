@@ -29,13 +29,13 @@ function byValue(sign: 1 | -1): FunctionSpec {
       const series = floatsOnly((await evaluator.vector(argument(call, 0))).series);
       warnInRange(call, evaluator);
       const first = (one: StepSeries): number => one.values[0] as number;
-      series.sort((a, b) => {
+      const sorting = sortInSteps(series, (a, b) => {
         const x = first(a);
         const y = first(b);
         if (Number.isNaN(x) || Number.isNaN(y)) return (Number.isNaN(x) ? 1 : 0) - (Number.isNaN(y) ? 1 : 0);
         return sign * (x - y) || 0;
       });
-      return { type: 'vector', series };
+      return { type: 'vector', series: await inSlices(sorting, evaluator.context) };
     },
   };
 }

@@ -3,11 +3,12 @@
  * gives the result; a query in one place does the first and the last, a distributed one all three.
  */
 import { assert, type Steps } from '../../../../lib/base/index.ts';
-import type { Labels } from '../../../../lib/model/index.ts';
+import { labelBytes } from '../label_bytes.ts';
+import { type Labels, LabelsMap } from '../../../../lib/model/index.ts';
 import type { AggregateExpr, AggregateOp } from '../../parse/tree.ts';
 import type { StepSeries } from '../../types.ts';
 import type { Annotations } from '../annotations.ts';
-import { type TakeSeries, takeAll } from '../values.ts';
+import { type TakeSeries, takeAll, endsSeriesStep } from '../values.ts';
 import type { GroupState, Setup } from './group_state.ts';
 import { type Grouping, groupFinder } from './grouping.ts';
 import { stateKinds } from './states.ts';
@@ -25,14 +26,14 @@ export interface Pacing {
   pause(): Promise<void>;
 }
 
-/** The labels and objects of a group. */
+/** The objects of a group, without its labels. */
 const groupOverheadBytes = 300;
 
 export class AggregateState {
   readonly op: AggregateOp;
   readonly setup: Setup;
-  /** By the key of their labels, in the order of their first series. */
-  readonly groups: Map<string, Group> = new Map<string, Group>();
+  /** In the order of their first series. */
+  readonly groups: LabelsMap<Group> = new LabelsMap<Group>();
 
   constructor(op: AggregateOp, setup: Setup) {
     this.op = op;
@@ -44,8 +45,8 @@ export class AggregateState {
     return stateKinds[this.op].keepsColumns === true;
   }
 
-  get groupBytes(): number {
-    return groupOverheadBytes + stateKinds[this.op].stepBytes * this.setup.steps;
+  groupBytes(labels: Labels): number {
+    return groupOverheadBytes + labelBytes(labels) + stateKinds[this.op].stepBytes * this.setup.steps;
   }
 
   async partial(series: readonly StepSeries[], grouping: Grouping, pacing: Pacing): Promise<void> {
@@ -64,12 +65,11 @@ export class AggregateState {
 
   /** The group of these labels, made if it is not there. */
   group(labels: Labels): Group {
-    const key = labels.key();
-    let group = this.groups.get(key);
+    let group = this.groups.get(labels);
     if (group === undefined) {
-      this.setup.charge?.(this.groupBytes);
+      this.setup.charge?.(this.groupBytes(labels));
       group = { labels, dropName: false, state: stateKinds[this.op].create(this.setup) };
-      this.groups.set(key, group);
+      this.groups.set(group.labels, group);
     }
     return group;
   }
@@ -82,25 +82,26 @@ export class AggregateState {
   /** The same, group by group. */
   *merging(other: AggregateState): Generator<void> {
     assert(this.op === other.op && this.setup.steps === other.setup.steps, 'states of two aggregations');
-    for (const [key, group] of other.groups) {
-      const own = this.groups.get(key);
-      if (own === undefined) this.groups.set(key, group);
+    let count = 0;
+    for (const group of other.groups.values()) {
+      const own = this.groups.get(group.labels);
+      if (own === undefined) this.groups.set(group.labels, group);
       else {
         own.state.merge(group.state);
-        other.setup.charge?.(-other.groupBytes);
+        other.setup.charge?.(-other.groupBytes(group.labels));
         if (group.dropName) own.dropName = true;
       }
-      yield;
+      if (endsSeriesStep(count++, this.setup.steps)) yield;
     }
   }
 
-  /** The result; `expr` says where in the query annotations belong. Only once. */
-  *finish(expr: AggregateExpr, annotations: Annotations): Steps<StepSeries[]> {
+  /** The result; `expr` says where in the query annotations belong. `groups` gives the order. Only once. */
+  *finish(expr: AggregateExpr, annotations: Annotations, groups: readonly Group[] = this.groups.values()): Steps<StepSeries[]> {
     const results: StepSeries[] = [];
-    for (const { labels, dropName, state } of this.groups.values()) {
+    for (const { labels, dropName, state } of groups) {
       for (const series of state.finish({ labels, dropName, expr, annotations })) {
         if (series !== undefined) results.push(series);
-        yield;
+        if (series === undefined || endsSeriesStep(results.length, this.setup.steps)) yield;
       }
     }
     return results;

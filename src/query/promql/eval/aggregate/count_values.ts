@@ -101,7 +101,7 @@ export class CountValuesState implements GroupState {
   }
 
   /** varint values, per value: text, counts of all steps. */
-  write(writer: ByteWriter): void {
+  write(writer: ByteWriter): undefined {
     writer.varint(this.#counts.size);
     const all = new Uint8Array(this.#steps).fill(1);
     for (const [text, counts] of this.#counts) {

@@ -2,6 +2,7 @@
  * count and group: floats and histograms alike, no more than presence matters. group gives 1 where there is anything.
  */
 import type { ByteWriter } from '../../../../lib/base/index.ts';
+import { byteColumn, floatColumn, everyStep } from '../short_columns.ts';
 import { readNumbers, writeNumbers } from '../../codec/columns.ts';
 import type { StepSeries } from '../../types.ts';
 import {
@@ -14,12 +15,12 @@ import {
 } from './group_state.ts';
 
 export class CountState implements GroupState {
-  #counts: Float64Array;
+  readonly #counts: Float64Array;
   readonly #isGroup: boolean;
   readonly memberLabels: typeof noMembers = noMembers;
 
-  constructor(which: 'count' | 'group', { steps }: Pick<Setup, 'steps'>) {
-    this.#counts = new Float64Array(steps);
+  constructor(which: 'count' | 'group', { steps }: Pick<Setup, 'steps'>, counts: Float64Array = floatColumn(steps)) {
+    this.#counts = counts;
     this.#isGroup = which === 'group';
   }
 
@@ -32,23 +33,27 @@ export class CountState implements GroupState {
   }
 
   finish(context: Finish): StepSeries[] {
-    const present = Uint8Array.from(this.#counts, (count) => (count > 0 ? 1 : 0));
-    const values = this.#isGroup ? Float64Array.from(present) : this.#counts;
+    const values = this.#values();
+    const present = byteColumn(values.length);
+    for (let i = 0; i < values.length; i++) if ((values[i] as number) > 0) present[i] = 1;
     return groupSeries(context, values, present);
   }
 
+  #values(): Float64Array {
+    const counts = this.#counts;
+    if (this.#isGroup) for (let i = 0; i < counts.length; i++) counts[i] = Math.min(1, counts[i] as number);
+    return counts;
+  }
+
   /** Counts of all steps. */
-  write(writer: ByteWriter): void {
-    const counts = this.#isGroup ? this.#counts.map((count) => Math.min(1, count)) : this.#counts;
-    writeNumbers(writer, counts, new Uint8Array(counts.length).fill(1));
+  write(writer: ByteWriter): undefined {
+    writeNumbers(writer, this.#values(), everyStep(this.#counts.length));
   }
 
   /** Throws ByteFormatError. */
   static read(which: 'count' | 'group', { reader, steps, claim }: ReadContext): CountState {
     claim(1);
-    const state = new CountState(which, { steps: 0 });
-    state.#counts = readNumbers(reader, new Uint8Array(steps).fill(1));
-    return state;
+    return new CountState(which, { steps }, readNumbers(reader, everyStep(steps)));
   }
 }
 

@@ -3,6 +3,7 @@
  * that the order of the series does not show.
  */
 import type { ByteWriter } from '../../../../lib/base/index.ts';
+import { byteColumn, floatColumn } from '../short_columns.ts';
 import { readNumbers, readSteps, writeNumbers, writeSteps } from '../../codec/columns.ts';
 import type { StepSeries } from '../../types.ts';
 import {
@@ -16,15 +17,15 @@ import {
 } from './group_state.ts';
 
 export class ExtremumState implements GroupState {
-  #values: Float64Array;
-  #present: Uint8Array;
+  readonly #values: Float64Array;
+  readonly #present: Uint8Array;
   readonly #sign: 1 | -1;
   #ignored = false;
   readonly memberLabels: typeof noMembers = noMembers;
 
-  constructor(which: 'min' | 'max', { steps }: Pick<Setup, 'steps'>) {
-    this.#values = new Float64Array(steps);
-    this.#present = new Uint8Array(steps);
+  constructor(which: 'min' | 'max', { steps }: Pick<Setup, 'steps'>, values: Float64Array = floatColumn(steps), present: Uint8Array = byteColumn(steps)) {
+    this.#values = values;
+    this.#present = present;
     this.#sign = which === 'max' ? 1 : -1;
   }
 
@@ -57,7 +58,7 @@ export class ExtremumState implements GroupState {
   }
 
   /** Whether histograms were ignored; steps with values; values. */
-  write(writer: ByteWriter): void {
+  write(writer: ByteWriter): undefined {
     writer.u8(this.#ignored ? 1 : 0);
     writeSteps(writer, this.#present);
     writeNumbers(writer, this.#values, this.#present);
@@ -67,10 +68,10 @@ export class ExtremumState implements GroupState {
   static read(which: 'min' | 'max', context: ReadContext): ExtremumState {
     const { reader, steps, claim } = context;
     claim(1);
-    const state = new ExtremumState(which, { steps: 0 });
-    state.#ignored = reader.u8() === 1;
-    state.#present = readSteps(reader, steps);
-    state.#values = readNumbers(reader, state.#present);
+    const ignored = reader.u8() === 1;
+    const present = readSteps(reader, steps);
+    const state = new ExtremumState(which, context, readNumbers(reader, present), present);
+    state.#ignored = ignored;
     return state;
   }
 }

@@ -4,6 +4,7 @@
  */
 
 import type { Labels } from '../../../../lib/model/index.ts';
+import { sortInSteps } from '../../../../lib/base/index.ts';
 import type { Charge } from '../../query_memory.ts';
 import type { StepSeries } from '../../types.ts';
 import { cellBytes } from '../column_bytes.ts';
@@ -86,15 +87,13 @@ export class ExtremeHeaps {
     return this.#members.push({ place: new LabelPlace(series), dropName: series.dropName === true }) - 1;
   }
 
-  /** What is kept at the only step, the best first. */
-  ranked(): StepSeries[] {
+  /** What is kept at the only step, the best first. Yields undefined where it may pause. */
+  *ranked(): Generator<StepSeries | undefined> {
     const places = Array.from(this.#slots.subarray(0, this.#sizes[0]), (member, i) => ({ member, i }));
-    places.sort((a, b) =>
+    const sorted = yield* sortInSteps(places, (a, b) =>
       this.#isBetter(this.#values[a.i] as number, a.member, this.#values[b.i] as number, b.member) ? -1 : 1,
     );
-    return places.map(({ member, i }) =>
-      this.#series(member, Float64Array.of(this.#values[i] as number), Uint8Array.of(1)),
-    );
+    for (const { member, i } of sorted) yield this.#series(member, Float64Array.of(this.#values[i] as number), Uint8Array.of(1));
   }
 
   /** The series that are kept at some step, with the steps at which they are, in the order in which they came. */

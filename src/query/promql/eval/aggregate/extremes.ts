@@ -4,7 +4,9 @@
  * outside the top k of the whole.
  */
 
-import type { ByteWriter } from '../../../../lib/base/index.ts';
+import { type ByteWriter, type Steps } from '../../../../lib/base/index.ts';
+import { endsSeriesStep, isEmptyColumn } from '../values.ts';
+import { byteColumn, floatColumn } from '../short_columns.ts';
 import type { Labels } from '../../../../lib/model/index.ts';
 import { MemoryScope } from '../../query_memory.ts';
 import type { StepSeries } from '../../types.ts';
@@ -15,24 +17,51 @@ import { readMembers, writeMembers } from './members.ts';
 export type ExtremesOp = 'topk' | 'bottomk';
 
 export class ExtremesState implements GroupState {
+  readonly #op: ExtremesOp;
   readonly #parameter: Float64Array;
-  readonly #heaps: ExtremeHeaps;
   readonly #memory: MemoryScope;
+  /** Created for the second series. Queries that remove duplicates with `topk by (...) (1, x)` mostly have one per group. */
+  #heaps: ExtremeHeaps | undefined;
   #ignored = false;
-  /** What the heaps keep, until something is added. */
+  /** The result, until something is added. */
   #kept: StepSeries[] | undefined;
 
   constructor(op: ExtremesOp, { parameter, charge = () => undefined }: Pick<Setup, 'parameter' | 'charge'>) {
+    this.#op = op;
     this.#memory = new MemoryScope(charge);
     this.#parameter = parameter;
-    // NaN is refused elsewhere.
-    const limits = parameter.map((k) => (k >= 1 ? Math.trunc(k) : 0));
-    this.#heaps = new ExtremeHeaps(op === 'topk' ? 1 : -1, limits, this.#memory.charge);
   }
 
   add(series: StepSeries): void {
+    const floats = series.histograms === undefined ? series : this.#floatsOf(series, series.histograms);
+    if (this.#heaps === undefined) {
+      const only = this.#kept?.[0];
+      if (only === undefined) {
+        this.#kept = this.#pickedAlone(floats);
+        return;
+      }
+      // NaN is refused elsewhere.
+      const limits = this.#parameter.map((k) => (k >= 1 ? Math.trunc(k) : 0));
+      this.#heaps = new ExtremeHeaps(this.#op === 'topk' ? 1 : -1, limits, this.#memory.charge);
+      this.#heaps.add(only);
+    }
     this.#kept = undefined;
-    this.#heaps.add(series.histograms === undefined ? series : this.#floatsOf(series, series.histograms));
+    this.#heaps.add(floats);
+  }
+
+  /** A copy of the series at the steps where k is at least 1. */
+  #pickedAlone(series: StepSeries): StepSeries[] {
+    const steps = this.#parameter.length;
+    const values = floatColumn(steps);
+    const present = byteColumn(steps);
+    for (let i = 0; i < steps; i++) {
+      if (series.present[i] !== 1 || !((this.#parameter[i] as number) >= 1)) continue;
+      values[i] = series.values[i] as number;
+      present[i] = 1;
+    }
+    if (isEmptyColumn(present)) return [];
+    const { labels, dropName } = series;
+    return [dropName === true ? { labels, values, present, dropName } : { labels, values, present }];
   }
 
   /** Histograms are ignored. That is reported only if any series could have been picked. */
@@ -54,13 +83,13 @@ export class ExtremesState implements GroupState {
   }
 
   /** A single step's result is in order of value. */
-  finish(context: Finish): StepSeries[] {
+  finish(context: Finish): Iterable<StepSeries | undefined> {
     if (this.#ignored) noteIgnored(context);
-    return this.#parameter.length === 1 ? this.#heaps.ranked() : this.#members();
+    return this.#parameter.length === 1 && this.#heaps !== undefined ? this.#heaps.ranked() : this.#members();
   }
 
   #members(): StepSeries[] {
-    this.#kept ??= this.#heaps.kept();
+    this.#kept ??= this.#heaps?.kept() ?? [];
     return this.#kept;
   }
 
@@ -68,16 +97,19 @@ export class ExtremesState implements GroupState {
     return this.#members().map(({ labels }) => labels);
   }
 
-  write(writer: ByteWriter): void {
-    writeMembers(writer, this.#members(), this.#ignored);
+  write(writer: ByteWriter): Steps<void> {
+    return writeMembers(writer, this.#members(), this.#ignored);
   }
 
   /** Throws ByteFormatError. */
-  static read(op: ExtremesOp, context: ReadContext): ExtremesState {
+  static *read(op: ExtremesOp, context: ReadContext): Steps<ExtremesState> {
     const state = new ExtremesState(op, context);
-    const { members, ignored } = readMembers(context);
+    const { members, ignored } = yield* readMembers(context);
     if (ignored) state.#ignored = true;
-    for (const member of members) state.add(member);
+    for (const [i, member] of members.entries()) {
+      state.add(member);
+      if (endsSeriesStep(i, context.steps)) yield;
+    }
     return state;
   }
 }

@@ -3,8 +3,9 @@
  * input that also has histograms, so series are collected and searched on demand.
  */
 import { ByteFormatError, type ByteWriter } from '../../../../lib/base/index.ts';
+import { everyStep } from '../short_columns.ts';
 import type { Labels } from '../../../../lib/model/index.ts';
-import { readSteps, writeSteps } from '../../codec/columns.ts';
+import { writeSteps, readSharedSteps } from '../../codec/columns.ts';
 import type { StepSeries } from '../../types.ts';
 import { LabelPlace } from '../passing.ts';
 import { isWhole } from '../values.ts';
@@ -78,11 +79,8 @@ export class FloatFirsts {
     if (this.#isPruned) return;
     this.#isPruned = true;
     if (this.#whole !== undefined) {
-      this.#members.push({
-        labels: this.#whole.labels,
-        from: 0,
-        present: new Uint8Array(this.#steps).fill(1),
-      });
+      const whole = { labels: this.#whole.labels, from: 0, present: everyStep(this.#steps) };
+      this.#members = this.#members.length === 0 ? [whole] : [...this.#members, whole];
     }
     if (this.#members.length === 1 && this.#whole !== undefined) return;
     const kept: Member[] = [];
@@ -118,17 +116,16 @@ export class FloatFirsts {
     }
   }
 
-  /** Throws ByteFormatError. */
-  static read({ reader, steps, claim, nextLabels }: ReadContext): FloatFirsts {
-    const read = new FloatFirsts(steps);
+  /** Fills an empty state. Throws ByteFormatError. */
+  read({ reader, steps, claim, nextLabels }: ReadContext): void {
     const count = reader.varint();
     if (count > steps) throw new ByteFormatError(`${count} series are the first of ${steps} steps`);
+    this.#members = new Array<Member>(count);
     for (let i = 0; i < count; i++) {
       claim(1);
-      read.#members.push({ labels: nextLabels(), from: 0, present: readSteps(reader, steps) });
+      this.#members[i] = { labels: nextLabels(), from: 0, present: readSharedSteps(reader, steps) };
     }
-    read.#isPruned = false;
-    return read;
+    this.#isPruned = false;
   }
 }
 

@@ -4,37 +4,40 @@
  * does then not depend on the order either. (Prometheus turns to a running mean in avg, and to Inf in sum.)
  */
 import type { ByteWriter } from '../../../../lib/base/index.ts';
-import { readNumbers, readSteps, writeNumbers, writeSteps } from '../../codec/columns.ts';
+import { byteColumn, floatCells, everyStep } from '../short_columns.ts';
+import { writeNumbers, writeSteps, readNumbersInto, readSharedSteps, noSteps } from '../../codec/columns.ts';
 import type { StepSeries } from '../../types.ts';
 import { isInfinite, lostBits } from '../kahan.ts';
-import { isWhole } from '../values.ts';
+import { isWhole, isEmptyColumn } from '../values.ts';
 import type { ReadContext } from './group_state.ts';
 
 const down = 2 ** -128;
 const up = 2 ** 128;
 
 export class FloatSums {
-  readonly #counts: Float64Array;
-  /** Series with a value at every step are counted once. */
+  readonly #steps: number;
+  /** Holds three columns, at the offsets below. */
+  readonly #cells: Float64Array;
+  readonly #counts: number;
+  readonly #sums: number;
+  readonly #lost: number;
+  /** Series with a value at every step are counted here instead. */
   #whole = 0;
-  readonly #sums: Float64Array;
-  readonly #lost: Float64Array;
   /** 1 where sum and loss are held times 2^-128; hardly ever there. */
   #scaled: Uint8Array | undefined;
 
   constructor(steps: number) {
-    this.#counts = new Float64Array(steps);
-    this.#sums = new Float64Array(steps);
-    this.#lost = new Float64Array(steps);
+    const { cells, at } = floatCells(steps * 3);
+    this.#steps = steps;
+    this.#cells = cells;
+    this.#counts = at;
+    this.#sums = at + steps;
+    this.#lost = at + steps * 2;
   }
 
-  /** How many values each step has. */
-  get counts(): Float64Array {
-    const counts = this.#counts;
-    if (this.#whole > 0)
-      for (let i = 0; i < counts.length; i++) counts[i] = (counts[i] as number) + this.#whole;
-    this.#whole = 0;
-    return counts;
+  /** How many values the step has. */
+  count(i: number): number {
+    return this.#whole + (this.#cells[this.#counts + i] as number);
   }
 
   /** The floats of a series; its histograms are passed over. */
@@ -52,47 +55,48 @@ export class FloatSums {
 
   #addSparse(values: Float64Array, present: Uint8Array): void {
     const counts = this.#counts;
+    const cells = this.#cells;
     const sums = this.#sums;
     const lost = this.#lost;
     for (let i = 0, { length } = values; i < length; i++) {
       if (present[i] !== 1) continue;
       const value = values[i] as number;
-      const sum = sums[i] as number;
+      const sum = cells[sums + i] as number;
       const total = sum + value;
       // Not so for NaN and infinities.
       if (total - total === 0) {
-        counts[i] = (counts[i] as number) + 1;
-        sums[i] = total;
-        lost[i] =
-          (lost[i] as number) +
+        cells[counts + i] = (cells[counts + i] as number) + 1;
+        cells[sums + i] = total;
+        cells[lost + i] =
+          (cells[lost + i] as number) +
           (Math.abs(sum) >= Math.abs(value) ? sum - total + value : value - total + sum);
       } else this.#combine(i, value, 0, 1, false);
     }
   }
 
   #addWhole(values: Float64Array): void {
+    const cells = this.#cells;
     const sums = this.#sums;
     const lost = this.#lost;
     this.#whole++;
     for (let i = 0, { length } = values; i < length; i++) {
       const value = values[i] as number;
-      const sum = sums[i] as number;
+      const sum = cells[sums + i] as number;
       const total = sum + value;
       if (total - total === 0) {
         // What is lost, as above, but without asking which of the two is larger (Knuth's TwoSum).
         const added = total - sum;
-        sums[i] = total;
-        lost[i] = (lost[i] as number) + (sum - (total - added) + (value - added));
+        cells[sums + i] = total;
+        cells[lost + i] = (cells[lost + i] as number) + (sum - (total - added) + (value - added));
       } else this.#combine(i, value, 0, 0, false);
     }
   }
 
   merge(other: FloatSums): void {
-    const counts = other.counts;
-    for (let i = 0; i < counts.length; i++) {
-      const count = counts[i] as number;
+    for (let i = 0; i < this.#steps; i++) {
+      const count = other.count(i);
       if (count === 0) continue;
-      this.#combine(i, other.#sums[i] as number, other.#lost[i] as number, count, other.#scaled?.[i] === 1);
+      this.#combine(i, other.#cells[other.#sums + i] as number, other.#cells[other.#lost + i] as number, count, other.#scaled?.[i] === 1);
     }
   }
 
@@ -103,62 +107,69 @@ export class FloatSums {
     const factor = isScaledHere && !isScaled ? down : 1;
     let addend = sum * factor;
     let addendLost = lost * factor;
-    let total = (this.#sums[i] as number) + addend;
-    if (isInfinite(total) && Number.isFinite(addend) && Number.isFinite(this.#sums[i])) {
+    let total = (this.#cells[this.#sums + i] as number) + addend;
+    if (isInfinite(total) && Number.isFinite(addend) && Number.isFinite(this.#cells[this.#sums + i])) {
       this.#scale(i);
       addend *= down;
       addendLost *= down;
-      total = (this.#sums[i] as number) + addend;
+      total = (this.#cells[this.#sums + i] as number) + addend;
     }
-    const lostHere = isInfinite(total) ? 0 : lostBits(this.#sums[i] as number, addend, total);
-    this.#lost[i] = isInfinite(total) ? 0 : (this.#lost[i] as number) + lostHere + addendLost;
-    this.#sums[i] = total;
-    this.#counts[i] = (this.#counts[i] as number) + count;
+    const lostHere = isInfinite(total) ? 0 : lostBits(this.#cells[this.#sums + i] as number, addend, total);
+    this.#cells[this.#lost + i] = isInfinite(total) ? 0 : (this.#cells[this.#lost + i] as number) + lostHere + addendLost;
+    this.#cells[this.#sums + i] = total;
+    this.#cells[this.#counts + i] = (this.#cells[this.#counts + i] as number) + count;
   }
 
   #scale(i: number): void {
-    this.#scaled ??= new Uint8Array(this.#counts.length);
+    this.#scaled ??= new Uint8Array(this.#steps);
     if (this.#scaled[i] === 1) return;
     this.#scaled[i] = 1;
-    this.#sums[i] = (this.#sums[i] as number) * down;
-    this.#lost[i] = (this.#lost[i] as number) * down;
+    this.#cells[this.#sums + i] = (this.#cells[this.#sums + i] as number) * down;
+    this.#cells[this.#lost + i] = (this.#cells[this.#lost + i] as number) * down;
   }
 
   /** Of a step that has values. */
   sum(i: number): number {
-    const sum = (this.#sums[i] as number) + (this.#lost[i] as number);
+    const sum = (this.#cells[this.#sums + i] as number) + (this.#cells[this.#lost + i] as number);
     return this.#scaled?.[i] === 1 ? sum * up : sum;
   }
 
   /** Of a step that has values. */
   mean(i: number): number {
-    const count = this.#whole + (this.#counts[i] as number);
-    const mean = (this.#sums[i] as number) / count + (this.#lost[i] as number) / count;
+    const count = this.count(i);
+    const mean = (this.#cells[this.#sums + i] as number) / count + (this.#cells[this.#lost + i] as number) / count;
     return this.#scaled?.[i] === 1 ? mean * up : mean;
   }
 
   /** Steps with values, then for these: counts, sums, what they lost; then the steps whose sums are scaled. */
   write(writer: ByteWriter, withCounts: boolean): void {
-    const { counts } = this;
-    const present = new Uint8Array(counts.length);
-    for (let i = 0; i < counts.length; i++) if ((counts[i] as number) > 0) present[i] = 1;
+    const steps = this.#steps;
+    const cells = this.#cells;
+    let isFull = true;
+    for (let i = 0; i < steps; i++) {
+      if (this.count(i) === 0) isFull = false;
+      cells[this.#counts + i] = this.count(i);
+    }
+    this.#whole = 0;
+    const present = isFull ? everyStep(steps) : byteColumn(steps);
+    if (!isFull) for (let i = 0; i < steps; i++) if (this.count(i) > 0) present[i] = 1;
     writeSteps(writer, present);
-    if (withCounts) writeNumbers(writer, counts, present);
-    writeNumbers(writer, this.#sums, present);
-    writeNumbers(writer, this.#lost, present);
-    writeSteps(writer, this.#scaled ?? new Uint8Array(present.length));
+    if (withCounts) writeNumbers(writer, cells, present, this.#counts);
+    writeNumbers(writer, cells, present, this.#sums);
+    writeNumbers(writer, cells, present, this.#lost);
+    writeSteps(writer, this.#scaled ?? noSteps);
   }
 
-  /** Throws ByteFormatError. */
-  static read({ reader, steps, claim }: ReadContext, withCounts: boolean): FloatSums {
+  /** Fills an empty state. Throws ByteFormatError. */
+  read({ reader, steps, claim }: ReadContext, withCounts: boolean): void {
     claim(3);
-    const read = new FloatSums(steps);
-    const present = readSteps(reader, steps);
-    read.#counts.set(withCounts ? readNumbers(reader, present) : present);
-    read.#sums.set(readNumbers(reader, present));
-    read.#lost.set(readNumbers(reader, present));
-    const scaled = readSteps(reader, steps);
-    if (scaled.includes(1)) read.#scaled = scaled;
-    return read;
+    const cells = this.#cells;
+    const present = readSharedSteps(reader, steps);
+    if (withCounts) readNumbersInto(reader, present, cells, this.#counts);
+    else for (let i = 0; i < present.length; i++) cells[this.#counts + i] = present[i] as number;
+    readNumbersInto(reader, present, cells, this.#sums);
+    readNumbersInto(reader, present, cells, this.#lost);
+    const scaled = readSharedSteps(reader, steps);
+    if (scaled !== noSteps && !isEmptyColumn(scaled)) this.#scaled = scaled.slice();
   }
 }

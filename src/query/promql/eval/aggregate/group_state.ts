@@ -4,7 +4,7 @@
  * partitioning, merged in any order, gives the same result.
  */
 
-import type { ByteReader, ByteWriter } from '../../../../lib/base/index.ts';
+import { type ByteReader, type ByteWriter, type Steps } from '../../../../lib/base/index.ts';
 import type { FloatHistogram, Labels } from '../../../../lib/model/index.ts';
 import type { AggregateExpr } from '../../parse/tree.ts';
 import type { Charge } from '../../query_memory.ts';
@@ -28,7 +28,8 @@ export interface GroupState {
   finish(context: Finish): Iterable<StepSeries | undefined>;
   /** The labels of series that are kept as such; they travel apart, in this order. */
   memberLabels(): readonly Labels[];
-  write(writer: ByteWriter): void;
+  /** A state that may hold many series returns the steps that write it. */
+  write(writer: ByteWriter): Steps<void> | undefined;
 }
 
 /** What all groups of an aggregation have in common. */
@@ -59,6 +60,7 @@ export function groupSeries(
   histograms?: (FloatHistogram | null)[],
 ): StepSeries[] {
   if (isEmptyColumn(present)) return [];
+  if (histograms === undefined && !dropName) return [{ labels, values, present }];
   return [
     {
       labels,

@@ -1,9 +1,9 @@
 /**
  * Groups of an aggregation: series with equal labels after `by` or `without`.
  */
-import { Labels, metricNameLabel } from '../../../../lib/model/index.ts';
+import { Labels, metricNameLabel, keepingLabels, withoutLabels, metadataLabels } from '../../../../lib/model/index.ts';
 import type { StepSeries } from '../../types.ts';
-import { labelOf } from '../passing.ts';
+import { labelOf, isInterned, sourceLabels } from '../passing.ts';
 
 export interface Grouping {
   readonly grouping: readonly string[];
@@ -13,28 +13,37 @@ export interface Grouping {
 /** Values that tell groups apart, label by label; the last is that of a group. */
 interface Branch<G> extends Map<string, Branch<G> | G> {}
 
-/**
- * Finds the group of a series; `make` is asked for it once for each, or, where labels are grouped without some, for each
- * series. By a few labels that takes no more than to look at their values.
- */
+/** Groups by more labels mostly have few series, so that a map for each value costs more than it saves. */
+const branchedNamesMax = 3;
+
+/** Finds the group of a series. `make` returns the group with the given labels, and may be called for each series. */
 export function groupFinder<G extends object>(
   { grouping, without }: Grouping,
   make: (labels: Labels) => G,
 ): (series: StepSeries) => G {
   if (without) {
-    const dropped = new Set([...grouping, metricNameLabel]);
-    return ({ labels }) => make(labels.without(dropped));
+    const reduce = withoutLabels([...grouping, metricNameLabel]);
+    return ({ labels }) => make(reduce(labels));
   }
-  const kept = new Set(grouping);
-  const names = [...kept];
-  const last = names.pop();
-  if (last === undefined) {
+  if (grouping.length === 0) {
     let only: G | undefined;
     return () => {
       only ??= make(Labels.empty);
       return only;
     };
   }
+  const reduce = keepingLabels(grouping);
+  const keepsMetadata = grouping.some((name) => metadataLabels.has(name));
+  const byLabels = (series: StepSeries): G => make(reduce(keepsMetadata ? series.labels : sourceLabels(series)));
+  if (grouping.length > branchedNamesMax) return byLabels;
+  const byValues = valueFinder(grouping, byLabels);
+  return (series) => (isInterned(series) ? byLabels(series) : byValues(series));
+}
+
+/** For series outside the label cache: builds a label set only for the first series of each group. */
+function valueFinder<G extends object>(grouping: readonly string[], find: (series: StepSeries) => G): (series: StepSeries) => G {
+  const names = grouping.slice(0, -1);
+  const last = grouping.at(-1) as string;
   const root: Branch<G> = new Map();
   return (series) => {
     let branch = root;
@@ -50,7 +59,7 @@ export function groupFinder<G extends object>(
     const value = labelOf(series, last);
     let group = branch.get(value) as G | undefined;
     if (group === undefined) {
-      group = make(series.labels.keeping(kept));
+      group = find(series);
       branch.set(value, group);
     }
     return group;

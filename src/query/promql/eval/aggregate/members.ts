@@ -1,9 +1,9 @@
 /** Series that an aggregation picks, as bytes: labels travel apart. */
-import { ByteFormatError, type ByteReader, type ByteWriter } from '../../../../lib/base/index.ts';
+import { ByteFormatError, type ByteReader, type ByteWriter, type Steps } from '../../../../lib/base/index.ts';
 import { type FloatHistogram, readSoundHistogram, writeHistogram } from '../../../../lib/model/index.ts';
 import { readNumbers, readSteps, writeNumbers, writeSteps } from '../../codec/columns.ts';
 import type { StepSeries } from '../../types.ts';
-import { noHistograms } from '../values.ts';
+import { noHistograms, endsSeriesStep } from '../values.ts';
 import type { ReadContext } from './group_state.ts';
 
 const flags = { dropName: 1, histograms: 2 } as const;
@@ -12,10 +12,12 @@ const flags = { dropName: 1, histograms: 2 } as const;
  *     whether histograms were ignored, varint members, per member:
  *     flags, steps with values, values; with flag 2 the steps that have histograms, and these
  */
-export function writeMembers(writer: ByteWriter, members: readonly StepSeries[], ignored: boolean): void {
+export function* writeMembers(writer: ByteWriter, members: readonly StepSeries[], ignored: boolean): Steps<void> {
   writer.u8(ignored ? 1 : 0);
   writer.varint(members.length);
+  let count = 0;
   for (const { values, present, histograms, dropName } of members) {
+    if (endsSeriesStep(count++, present.length)) yield;
     writer.u8((dropName === true ? flags.dropName : 0) | (histograms === undefined ? 0 : flags.histograms));
     writeSteps(writer, present);
     writeNumbers(writer, values, present);
@@ -24,7 +26,7 @@ export function writeMembers(writer: ByteWriter, members: readonly StepSeries[],
 }
 
 /** Throws ByteFormatError. */
-export function readMembers(context: ReadContext): { members: StepSeries[]; ignored: boolean } {
+export function* readMembers(context: ReadContext): Steps<{ members: StepSeries[]; ignored: boolean }> {
   const { reader, steps, claim, nextLabels } = context;
   const ignored = reader.u8() === 1;
   const members: StepSeries[] = [];
@@ -34,13 +36,10 @@ export function readMembers(context: ReadContext): { members: StepSeries[]; igno
     const set = reader.u8();
     claim((set & flags.histograms) === 0 ? 1 : 2);
     const present = readSteps(reader, steps);
-    members.push({
-      labels: nextLabels(),
-      values: readNumbers(reader, present),
-      present,
-      ...((set & flags.histograms) === 0 ? {} : { histograms: readHistograms(reader, present) }),
-      ...((set & flags.dropName) === 0 ? {} : { dropName: true }),
-    });
+    let member: StepSeries = { labels: nextLabels(), values: readNumbers(reader, present), present };
+    if ((set & flags.histograms) !== 0) member = { ...member, histograms: readHistograms(reader, present) };
+    members.push((set & flags.dropName) === 0 ? member : { ...member, dropName: true });
+    if (endsSeriesStep(i, steps)) yield;
   }
   return { members, ignored };
 }

@@ -85,7 +85,7 @@ export class QuantileState implements GroupState {
   }
 
   /** Whether histograms were ignored; varint columns; each its steps with values, then these. */
-  write(writer: ByteWriter): void {
+  write(writer: ByteWriter): undefined {
     writer.u8(this.#ignored ? 1 : 0);
     writer.varint(this.#columns.length);
     for (const { values, present } of this.#columns) {

@@ -3,7 +3,7 @@
  * the result does not depend on placement. The state is the series picked so far: a series outside the first k of a
  * part is outside the first k of the whole.
  */
-import type { ByteWriter } from '../../../../lib/base/index.ts';
+import { type ByteWriter, type Steps } from '../../../../lib/base/index.ts';
 import type { Labels } from '../../../../lib/model/index.ts';
 import type { StepSeries } from '../../types.ts';
 import { isEmptyColumn } from '../values.ts';
@@ -59,15 +59,15 @@ export class SelectState implements GroupState {
     return this.#members.map(({ labels }) => labels);
   }
 
-  write(writer: ByteWriter): void {
+  write(writer: ByteWriter): Steps<void> {
     this.#tighten();
-    writeMembers(writer, this.#members, false);
+    return writeMembers(writer, this.#members, false);
   }
 
   /** Throws ByteFormatError. */
-  static read(op: SelectOp, context: ReadContext): SelectState {
+  static *read(op: SelectOp, context: ReadContext): Steps<SelectState> {
     const state = new SelectState(op, context);
-    state.#members = readMembers(context).members;
+    state.#members = (yield* readMembers(context)).members;
     state.#isLoose = true;
     return state;
   }

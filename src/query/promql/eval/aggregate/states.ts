@@ -1,5 +1,6 @@
 /** Each aggregation's state: how it begins, and how it is read from bytes. */
 import type { AggregateOp } from '../../parse/tree.ts';
+import { type Steps } from '../../../../lib/base/index.ts';
 import { CountValuesState } from './count_values.ts';
 import { CountState } from './counts.ts';
 import { ExtremumState } from './extrema.ts';
@@ -16,8 +17,8 @@ interface StateKind {
   /** The state keeps the columns of series that are added to it. */
   readonly keepsColumns?: boolean;
   create(setup: Setup): GroupState;
-  /** Throws ByteFormatError. */
-  read(context: ReadContext): GroupState;
+  /** A state that may hold many series is read in steps. Throws ByteFormatError. */
+  read(context: ReadContext): GroupState | Steps<GroupState>;
 }
 
 const sumKind = (op: 'sum' | 'avg'): StateKind => ({

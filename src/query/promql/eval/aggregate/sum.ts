@@ -3,6 +3,7 @@
  * histograms have exponential and custom buckets.
  */
 import type { ByteWriter } from '../../../../lib/base/index.ts';
+import { byteColumn, floatColumn } from '../short_columns.ts';
 import type { Labels } from '../../../../lib/model/index.ts';
 import type { StepSeries } from '../../types.ts';
 import { noHistograms } from '../values.ts';
@@ -15,8 +16,8 @@ export class SumState implements GroupState {
   readonly #isMean: boolean;
   readonly #steps: number;
   readonly #charge: Setup['charge'];
-  #floats: FloatSums;
-  #firsts: FloatFirsts;
+  readonly #floats: FloatSums;
+  readonly #firsts: FloatFirsts;
   #histograms: HistogramTotals | undefined;
 
   constructor(which: 'sum' | 'avg', { steps, charge }: Pick<Setup, 'steps' | 'charge'>) {
@@ -45,12 +46,11 @@ export class SumState implements GroupState {
 
   finish(context: Finish): StepSeries[] {
     const floats = this.#floats;
-    const { counts } = floats;
     const totals = this.#histograms;
-    const values = new Float64Array(this.#steps);
-    const present = new Uint8Array(this.#steps);
+    const values = floatColumn(this.#steps);
+    const present = byteColumn(this.#steps);
     for (let i = 0; i < this.#steps; i++) {
-      if (counts[i] === 0 || totals?.at[i] !== undefined) continue;
+      if (floats.count(i) === 0 || totals?.at[i] !== undefined) continue;
       values[i] = this.#isMean ? floats.mean(i) : floats.sum(i);
       present[i] = 1;
     }
@@ -76,11 +76,12 @@ export class SumState implements GroupState {
   }
 
   memberLabels(): readonly Labels[] {
-    return [...this.#firsts.labels(), ...(this.#histograms?.labels() ?? [])];
+    const ofFloats = this.#firsts.labels();
+    return this.#histograms === undefined ? ofFloats : [...ofFloats, ...this.#histograms.labels()];
   }
 
   /** Sums; the first series with floats; 1 and the histograms, or 0. */
-  write(writer: ByteWriter): void {
+  write(writer: ByteWriter): undefined {
     this.#floats.write(writer, this.#isMean);
     this.#firsts.write(writer);
     writer.u8(this.#histograms === undefined ? 0 : 1);
@@ -90,8 +91,8 @@ export class SumState implements GroupState {
   /** Throws ByteFormatError. */
   static read(which: 'sum' | 'avg', context: ReadContext): SumState {
     const state = new SumState(which, context);
-    state.#floats = FloatSums.read(context, state.#isMean);
-    state.#firsts = FloatFirsts.read(context);
+    state.#floats.read(context, state.#isMean);
+    state.#firsts.read(context);
     if (context.reader.u8() === 1) state.#histograms = HistogramTotals.read(context);
     return state;
   }

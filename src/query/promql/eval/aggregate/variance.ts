@@ -122,7 +122,7 @@ export class VarianceState implements GroupState {
   }
 
   /** Whether histograms were ignored; steps with values; counts, means, what they lost, squares. */
-  write(writer: ByteWriter): void {
+  write(writer: ByteWriter): undefined {
     writer.u8(this.#ignored ? 1 : 0);
     const present = Uint8Array.from(this.#counts, (count) => (count > 0 ? 1 : 0));
     writeSteps(writer, present);

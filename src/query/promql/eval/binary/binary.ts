@@ -3,11 +3,12 @@
  * scalars and vectors with scalars.
  */
 import { ExecutionError } from '../../errors.ts';
+import { inSlices } from '../../../../lib/base/index.ts';
 import { type BinaryExpr, isSetOperator } from '../../parse/tree.ts';
 import type { StepSeries } from '../../types.ts';
 import type { Evaluator, QueryContext } from '../context.ts';
 import { StepNotes } from '../pair_notes.ts';
-import { dropNames, type ScalarValue, type Value, type VectorValue, withoutEmpty } from '../values.ts';
+import { dropNames, type ScalarValue, type Value, type VectorValue, withoutEmpty, takeAll } from '../values.ts';
 import { combineMixed, elementAt } from './mixed_operators.ts';
 import { type ElementOperator, elementOperator } from './operators.ts';
 import { evaluateSet } from './sets.ts';
@@ -32,8 +33,8 @@ export async function combineValues(
 ): Promise<Value> {
   if (lhs.type === 'vector' && rhs.type === 'vector') {
     return isSetOperator(expr.op)
-      ? evaluateSet(expr, expr.op, lhs.series, rhs.series)
-      : evaluateVectors(expr, lhs.series, rhs.series, context);
+      ? inSlices(evaluateSet(expr, lhs.series, rhs.series, context.columnMemory.charge), context)
+      : inSlices(evaluateVectors(expr, lhs.series, rhs.series, context), context);
   }
   const operator = elementOperator(expr.op);
   if (lhs.type === 'scalar' && rhs.type === 'scalar') return scalars(operator, lhs.values, rhs.values);
@@ -67,17 +68,17 @@ async function vectorWithScalar(
 ): Promise<VectorValue> {
   const { series } = vector;
   const notes = new StepNotes();
-  for (const one of series) {
+  const combine = (one: StepSeries): undefined => {
     if (operator.kind === 'trim' || one.histograms !== undefined) {
       mixed(expr, operator, one, scalar, swapped, notes);
     } else if (operator.kind === 'arithmetic') arithmetic(operator.apply, one, scalar, swapped);
     else compare(operator.holds, one, scalar, swapped, expr.returnBool);
-    if (context.due) await context.pause();
-  }
+  };
+  await takeAll(series, combine, context);
   context.annotations.ofPairs(notes.finish(expr.span));
   const left = withoutEmpty(series);
   if (operator.kind === 'arithmetic' || expr.returnBool) {
-    return { type: 'vector', series: dropNames(left, context.options.delayedNameRemoval) };
+    return { type: 'vector', series: await inSlices(dropNames(left, context.options.delayedNameRemoval), context) };
   }
   return { type: 'vector', series: left };
 }

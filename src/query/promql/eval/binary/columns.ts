@@ -2,7 +2,7 @@
 import type { BinaryOperator } from '../../parse/tree.ts';
 import type { StepSeries } from '../../types.ts';
 import type { ColumnSource, StepCells } from '../step_columns.ts';
-import { isWhole } from '../values.ts';
+import { isWhole, isEmptyColumn } from '../values.ts';
 import type { ElementOperator } from './operators.ts';
 
 /** What an expression does with two columns. */
@@ -22,9 +22,29 @@ export function combineColumns(
   kept: Float64Array,
   source: ColumnSource,
 ): StepCells | undefined {
-  const { op, operator, returnBool } = operation;
+  const cells = bothPresent(left.present, right.present, source, operation.operator.kind === 'comparison');
+  return combineInto(operation, left, right, kept, cells);
+}
+
+/** The same into the columns of `target`, which is one of the two operands. A comparison keeps the left values. */
+export function combineInPlace(
+  operation: ColumnOperation,
+  left: FloatColumns,
+  right: FloatColumns,
+  target: StepCells,
+): StepCells | undefined {
+  intersect(left.present, right.present, target.present);
+  return combineInto(operation, left, right, left.values, target);
+}
+
+function combineInto(
+  { op, operator, returnBool }: ColumnOperation,
+  left: FloatColumns,
+  right: FloatColumns,
+  kept: Float64Array,
+  cells: StepCells,
+): StepCells | undefined {
   if (operator.kind === 'trim') return undefined;
-  const cells = bothPresent(left.present, right.present, source, operator.kind === 'comparison');
   const { values, present } = cells;
   if (operator.kind === 'arithmetic') fill(op, operator.apply, left.values, right.values, values);
   else {
@@ -35,7 +55,7 @@ export function combineColumns(
       if (!returnBool && !holds) present[step] = 0;
     }
   }
-  return present.includes(1) ? cells : undefined;
+  return isEmptyColumn(present) ? undefined : cells;
 }
 
 function bothPresent(left: Uint8Array, right: Uint8Array, source: ColumnSource, changes: boolean): StepCells {
@@ -44,11 +64,12 @@ function bothPresent(left: Uint8Array, right: Uint8Array, source: ColumnSource, 
     return source.nextCovering({ present: isLeftWhole ? right : left, count: 0 });
   }
   const cells = source.next();
-  const { present } = cells;
-  for (let step = 0; step < present.length; step++) {
-    present[step] = (left[step] as number) & (right[step] as number);
-  }
+  intersect(left, right, cells.present);
   return cells;
+}
+
+function intersect(left: Uint8Array, right: Uint8Array, into: Uint8Array): void {
+  for (let step = 0, { length } = into; step < length; step++) into[step] = (left[step] as number) & (right[step] as number);
 }
 
 /** Loops of their own for what is frequent: a call for each element takes longer than the operation. */

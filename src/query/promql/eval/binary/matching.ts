@@ -1,11 +1,18 @@
 /**
  * Match groups: series of both sides of an operator that agree on the labels they are matched by.
  */
-
-import type { Labels } from '../../../../lib/model/index.ts';
-import { metricNameLabel } from '../../../../lib/model/index.ts';
+import { endsStep, type Steps } from '../../../../lib/base/index.ts';
+import {
+  keepingLabels,
+  type LabelFunction,
+  LabelsMap,
+  metricNameLabel,
+  withoutLabels,
+} from '../../../../lib/model/index.ts';
 import type { VectorMatching } from '../../parse/tree.ts';
+import type { Charge } from '../../query_memory.ts';
 import type { StepSeries } from '../../types.ts';
+import { labelBytes } from '../label_bytes.ts';
 
 export const defaultMatching: VectorMatching = {
   cardinality: 'one-to-one',
@@ -14,27 +21,30 @@ export const defaultMatching: VectorMatching = {
   include: [],
 };
 
+/** A map entry and its list. */
+const matchGroupBytes = 100;
+
 /** Reduces labels to what series are matched by. */
-export function matchLabels(matching: VectorMatching): (labels: Labels) => Labels {
-  if (matching.on) {
-    const names = new Set(matching.labels);
-    return (labels) => labels.keeping(names);
-  }
-  const names = new Set([...matching.labels, metricNameLabel]);
-  return (labels) => labels.without(names);
+export function matchLabels({ on, labels }: VectorMatching): LabelFunction {
+  return on ? keepingLabels(labels) : withoutLabels([...labels, metricNameLabel]);
 }
 
-/** Series by the key of their match labels, groups in the order of their first series. */
-export function groupByMatch(
+/** Series by their match labels, groups in the order of their first series. */
+export function* groupByMatch(
   series: readonly StepSeries[],
-  reduce: (labels: Labels) => Labels,
-): Map<string, StepSeries[]> {
-  const groups = new Map<string, StepSeries[]>();
-  for (const one of series) {
-    const key = reduce(one.labels).key();
-    const group = groups.get(key);
-    if (group === undefined) groups.set(key, [one]);
-    else group.push(one);
+  reduce: LabelFunction,
+  charge: Charge,
+): Steps<LabelsMap<StepSeries[]>> {
+  const groups = new LabelsMap<StepSeries[]>();
+  for (let i = 0; i < series.length; i++) {
+    const one = series[i] as StepSeries;
+    const labels = reduce(one.labels);
+    const group = groups.get(labels);
+    if (group === undefined) {
+      charge(matchGroupBytes + labelBytes(labels));
+      groups.set(labels, [one]);
+    } else group.push(one);
+    if (endsStep(i)) yield;
   }
   return groups;
 }

@@ -3,7 +3,10 @@
  * if each of its series matches at most one of the other side. The labels that the side's selector found must show
  * this, and that no two results have equal labels. Otherwise both sides are evaluated in full.
  */
-import { type Labels, metadataLabels, type SeriesColumns } from '../../../../lib/model/index.ts';
+import { type Labels, metadataLabels, type SeriesColumns, LabelsIndex, withoutLabels } from '../../../../lib/model/index.ts';
+import { labelBytes } from '../label_bytes.ts';
+import { type Charge } from '../../query_memory.ts';
+import { assert, endsStep, inSlices, type Steps } from '../../../../lib/base/index.ts';
 import { ExecutionError } from '../../errors.ts';
 import { functionTable } from '../../functions/table.ts';
 import { typeOf } from '../../parse/check.ts';
@@ -20,10 +23,10 @@ import type { Evaluator, QueryContext } from '../context.ts';
 import { JoinedSeries, sourceLabels, withColumns } from '../passing.ts';
 import { seriesOf } from '../raw.ts';
 import { PassingColumns } from '../step_columns.ts';
-import { hasSameMetadata, type TakeSeries, takeAll, type Value, withoutMetadata } from '../values.ts';
+import { hasSameMetadata, type TakeSeries, takeAll, type Value } from '../values.ts';
 import { combineValues } from './binary.ts';
 import { type ColumnOperation, combineColumns } from './columns.ts';
-import { defaultMatching, groupByMatch, matchLabels } from './matching.ts';
+import { defaultMatching, matchLabels } from './matching.ts';
 import { elementOperator } from './operators.ts';
 import { resultJoin } from './vectors.ts';
 
@@ -72,7 +75,7 @@ export async function passBinary(expr: BinaryExpr, evaluator: Evaluator, take: T
   const found = source === undefined ? [] : seriesOf(source.selector, evaluator);
   if (source !== undefined && arePlain(found)) {
     const pair =
-      known.type === 'scalar' ? withScalar(expr, known.values) : withVector(expr, found, known, source);
+      known.type === 'scalar' ? withScalar(expr, known.values) : await inSlices(withVector(expr, found, known, source, evaluator.context.columnMemory.charge), evaluator.context);
     if (pair !== undefined) {
       await evaluator.each(many, (series) => {
         const result = pair(series);
@@ -123,24 +126,28 @@ function withScalar(expr: BinaryExpr, scalars: Float64Array): Pairing {
 }
 
 /** Undefined where a series meets several, or results may have the same labels. */
-function withVector(
+function* withVector(
   expr: BinaryExpr,
   found: readonly SeriesColumns[],
   known: Value,
   { isNameless }: Source,
-): Pairing | undefined {
+  charge: Charge,
+): Steps<Pairing | undefined> {
   if (known.type !== 'vector' || known.series.some(({ histograms }) => histograms !== undefined))
     return undefined;
   const matching = expr.matching ?? defaultMatching;
-  const partners = partnersOf(matching, found, known.series, isNameless);
+  const partners = yield* partnersOf(matching, found, known.series, isNameless, charge);
   if (partners === undefined) return undefined;
   const operation = columnOperation(expr);
   const isSwapped = matching.cardinality === 'one-to-many';
   const join = resultJoin(matching, isNameless || dropsMetadata(operation));
   const cells = new PassingColumns(known.series[0]?.values.length ?? 0);
+  let at = 0;
   return (series) => {
     const labels = sourceLabels(series);
-    const partner = partners.get(labels);
+    while (at < found.length && found[at]?.labels !== labels) at++;
+    assert(at < found.length, 'series are streamed in the order in which they were read');
+    const partner = partners[at];
     if (partner === undefined) return undefined;
     const [left, right] = isSwapped ? [partner, series] : [series, partner];
     const combined = combineColumns(operation, left, right, left.values, cells);
@@ -148,47 +155,40 @@ function withVector(
   };
 }
 
-/** The one series that each of the selector's may meet. */
-function partnersOf(
+/** The one series that each of the selector's may meet, by index. */
+function* partnersOf(
   matching: VectorMatching,
   found: readonly SeriesColumns[],
   ones: readonly StepSeries[],
   isNameless: boolean,
-): ReadonlyMap<Labels, StepSeries> | undefined {
+  charge: Charge,
+): Steps<(StepSeries | undefined)[] | undefined> {
+  if (found.length === 0) return [];
   const reduce = matchLabels(matching);
-  const groups = groupByMatch(ones, reduce);
-  for (const group of groups.values()) if (group.length > 1) return undefined;
-  const find = matchFinder(matching, groups, isNameless);
-  const partners = new Map<Labels, StepSeries>();
+  const matches = new LabelsIndex();
+  for (let i = 0; i < ones.length; i++) {
+    const match = reduce((ones[i] as StepSeries).labels);
+    if (matches.add(match) < i) return undefined;
+    charge(labelBytes(match));
+    if (endsStep(i)) yield;
+  }
+  // The selector's series still have metadata labels, which the expression's have lost.
+  const reduceFound = isNameless && !matching.on ? withoutLabels([...matching.labels, ...metadataLabels]) : reduce;
+  const partners: (StepSeries | undefined)[] = [];
   const isOneToOne = matching.cardinality === 'one-to-one';
-  const isTaken = new Set<StepSeries>();
-  for (const { labels } of found) {
-    if (matching.include.some((name) => labels.has(name))) return undefined;
-    const partner = find(labels);
-    if (partner === undefined) continue;
-    if (isOneToOne && isTaken.has(partner)) return undefined;
-    isTaken.add(partner);
-    partners.set(labels, partner);
+  /** By partner: the labels of the first series that met it. */
+  const firsts = new Array<Labels | undefined>(ones.length);
+  for (let i = 0; i < found.length; i++) {
+    if (endsStep(i)) yield;
+    const { labels } = found[i] as SeriesColumns;
+    const at = matches.indexOf(reduceFound(labels));
+    partners.push(at < 0 ? undefined : ones[at]);
+    if (at < 0) continue;
+    const first = firsts[at];
+    if (first === undefined) firsts[at] = labels;
+    else if (isOneToOne || matching.include.some((name) => labels.get(name) !== first.get(name))) return undefined;
   }
   return partners;
-}
-
-/** Finds the series that matches labels of the other side, of which each group has one. */
-function matchFinder(
-  matching: VectorMatching,
-  groups: ReadonlyMap<string, readonly StepSeries[]>,
-  isNameless: boolean,
-): (labels: Labels) => StepSeries | undefined {
-  const [name, ...others] = matching.labels;
-  if (matching.on && name !== undefined && others.length === 0) {
-    const byValue = new Map<string, StepSeries>();
-    for (const group of groups.values()) for (const one of group) byValue.set(one.labels.get(name), one);
-    return (labels) => byValue.get(labels.get(name));
-  }
-  const reduce = matchLabels(matching);
-  // The selector's series still have metadata labels, which the expression's have lost.
-  const isUnnamed = isNameless && !matching.on;
-  return (labels) => groups.get(reduce(isUnnamed ? withoutMetadata(labels) : labels).key())?.[0];
 }
 
 function columnOperation({ op, returnBool }: BinaryExpr): ColumnOperation {

@@ -2,50 +2,52 @@
  * Set operators: `and`, `or`, `unless` keep or leave series of one side by whether the other side has any series
  * in their match group at that step. Values pass unchanged.
  */
-import type { BinaryExpr, SetOperator } from '../../parse/tree.ts';
+import type { Steps } from '../../../../lib/base/index.ts';
+import { LabelsMap } from '../../../../lib/model/index.ts';
+import type { BinaryExpr } from '../../parse/tree.ts';
+import type { Charge } from '../../query_memory.ts';
 import type { StepSeries } from '../../types.ts';
-import { anyPresent, mergeSameLabels, type VectorValue, withoutEmpty } from '../values.ts';
-import { defaultMatching, groupByMatch, matchLabels } from './matching.ts';
+import { labelBytes } from '../label_bytes.ts';
+import { byteColumn } from '../short_columns.ts';
+import { endsSeriesStep, isEmptyColumn, isWhole, mergeSameLabels, type VectorValue } from '../values.ts';
+import { defaultMatching, matchLabels } from './matching.ts';
 
 /** Both sides are on one grid; their columns are overwritten and handed on in the result. */
-export function evaluateSet(
-  expr: BinaryExpr,
-  op: SetOperator,
+export function* evaluateSet(
+  { op, matching }: BinaryExpr,
   lhs: StepSeries[],
   rhs: StepSeries[],
-): VectorValue {
-  const reduce = matchLabels(expr.matching ?? defaultMatching);
-  if (op === 'or') return union(lhs, rhs, reduce);
-  const groups = groupByMatch(rhs, reduce);
-  const presence = new Map<string, Uint8Array>();
-  for (const one of lhs) {
-    const key = reduce(one.labels).key();
-    const group = groups.get(key);
-    let other = presence.get(key);
-    if (other === undefined) {
-      other = anyPresent(group ?? [], one.present.length);
-      presence.set(key, other);
-    }
-    const wanted = op === 'and' ? 1 : 0;
-    mask(one.present, other, wanted);
+  charge: Charge,
+): Steps<VectorValue> {
+  // `or` keeps all of the left, and of the right what has no partner.
+  const [filtered, others] = op === 'or' ? [rhs, lhs] : [lhs, rhs];
+  if (filtered.length === 0) return { type: 'vector', series: lhs };
+  const reduce = matchLabels(matching ?? defaultMatching);
+  const presence = new LabelsMap<Uint8Array>();
+  for (let i = 0; i < others.length; i++) {
+    const { labels, present } = others[i] as StepSeries;
+    const match = reduce(labels);
+    const known = presence.get(match);
+    if (known === undefined) charge(labelBytes(match) + present.length);
+    if (known === undefined || !isWhole(known)) presence.set(match, known === undefined ? present : united(known, present));
+    if (endsSeriesStep(i, present.length)) yield;
   }
-  return { type: 'vector', series: withoutEmpty(lhs) };
+  const kept: StepSeries[] = [];
+  for (let i = 0; i < filtered.length; i++) {
+    const one = filtered[i] as StepSeries;
+    if (endsSeriesStep(i, one.present.length)) yield;
+    const other = presence.get(reduce(one.labels));
+    if (other !== undefined) mask(one.present, other, op === 'and' ? 1 : 0);
+    else if (op === 'and') continue;
+    if (!isEmptyColumn(one.present)) kept.push(one);
+  }
+  return { type: 'vector', series: op === 'or' ? yield* mergeSameLabels(lhs.concat(kept)) : kept };
 }
 
-/** All of the left, and of the right what has no partner on the left. */
-function union(
-  lhs: StepSeries[],
-  rhs: StepSeries[],
-  reduce: Parameters<typeof groupByMatch>[1],
-): VectorValue {
-  const groups = groupByMatch(lhs, reduce);
-  const presence = new Map<string, Uint8Array>();
-  for (const [key, group] of groups) presence.set(key, anyPresent(group, group[0]?.present.length ?? 0));
-  for (const one of rhs) {
-    const left = presence.get(reduce(one.labels).key());
-    if (left !== undefined) mask(one.present, left, 0);
-  }
-  return { type: 'vector', series: mergeSameLabels([...lhs, ...withoutEmpty(rhs)]) };
+function united(a: Uint8Array, b: Uint8Array): Uint8Array {
+  const either = byteColumn(a.length);
+  for (let i = 0; i < either.length; i++) either[i] = (a[i] as number) | (b[i] as number);
+  return either;
 }
 
 /** Clears the steps at which the other side's presence is not as wanted. */

@@ -2,17 +2,18 @@
  * Arithmetic and comparison between two vectors: one-to-one, or many-to-one with group_left and group_right.
  * Pairs of series are found first, by match group, then each pair is computed over all steps at once.
  */
-import { inSlices, type Steps } from '../../../../lib/base/index.ts';
-import { compareBytes, type Labels, metadataLabels } from '../../../../lib/model/index.ts';
+import { type Steps } from '../../../../lib/base/index.ts';
+import { byteColumn } from '../short_columns.ts';
+import { compareBytes, metadataLabels, Labels, LabelsMap, keepingLabels, withoutLabels, labelCache } from '../../../../lib/model/index.ts';
 import { ExecutionError } from '../../errors.ts';
 import type { BinaryExpr, VectorMatching } from '../../parse/tree.ts';
 import type { StepSeries } from '../../types.ts';
 import type { QueryContext } from '../context.ts';
 import { StepNotes } from '../pair_notes.ts';
-import { joinLabels, type LabelJoin } from '../passing.ts';
-import { StepColumns } from '../step_columns.ts';
-import { anyPresent, isEmptyColumn, mergeSameLabels, noHistograms, type VectorValue } from '../values.ts';
-import { combineColumns } from './columns.ts';
+import { type LabelJoin } from '../passing.ts';
+import { StepColumns, type StepCells } from '../step_columns.ts';
+import { anyPresent, isEmptyColumn, mergeSameLabels, noHistograms, type VectorValue, endsSeriesStep, hasSameMetadata } from '../values.ts';
+import { combineColumns, type ColumnOperation, combineInPlace } from './columns.ts';
 import { defaultMatching, groupByMatch, matchLabels } from './matching.ts';
 import { combineMixed, type Element, elementAt, type Outcome } from './mixed_operators.ts';
 import { type ElementOperator, elementOperator } from './operators.ts';
@@ -22,15 +23,15 @@ const manyMatches =
 const ambiguousGroup = 'multiple matches for labels: grouping labels must ensure unique matches';
 
 /**
- * Both sides are on one grid, and are left as they are. Rejects with ExecutionError when a match group has several
+ * Both sides are on one grid, and the columns of the "many" side may be overwritten. Throws ExecutionError when a match group has several
  * series where the cardinality allows one, at a step at which both sides have values.
  */
-export async function evaluateVectors(
+export function* evaluateVectors(
   expr: BinaryExpr,
   lhs: readonly StepSeries[],
   rhs: readonly StepSeries[],
   context: QueryContext,
-): Promise<VectorValue> {
+): Steps<VectorValue> {
   const matching = expr.matching ?? defaultMatching;
   const fills = matching.fillLeft !== undefined || matching.fillRight !== undefined;
   if (!fills && (lhs.length === 0 || rhs.length === 0)) return { type: 'vector', series: [] };
@@ -38,38 +39,50 @@ export async function evaluateVectors(
   const many = swapped ? rhs : lhs;
   const one = swapped ? lhs : rhs;
   const reduce = matchLabels(matching);
-  const ones = groupByMatch(one, reduce);
+  const { charge } = context.columnMemory;
+  const ones = yield* groupByMatch(one, reduce, charge);
   const failure = new MatchFailure();
-  checkUnique(ones, lhs, rhs, reduce, swapped ? 'left' : 'right', fills, failure);
-  failure.throwIfAtFirstStep();
+  if (ones.size < one.length) yield* checkUnique(ones, lhs, rhs, reduce, swapped ? 'left' : 'right', fills, failure);
+  // No other error can come first then. This spares a mistaken join every pair of its two sides.
+  if (failure.isAtFirstStep) yield* failure.throwUnlessLater([]);
   const notes = new StepNotes();
   const steps = (many[0] ?? one[0])?.present.length ?? 0;
-  const order = new Map([...many, ...one].map((series, index) => [series, index]));
-  const pairer = new Pairer(expr, matching, swapped, context, { notes, order, steps }, failure);
-  function* pairGroups(): Steps<void> {
-    const manys = groupByMatch(many, reduce);
-    for (const key of fills ? new Set([...manys.keys(), ...ones.keys()]) : manys.keys()) {
-      const members = manys.get(key) ?? [];
-      const partners = ones.get(key) ?? [];
+  let places: Map<StepSeries, number> | undefined;
+  const placeOf = (series: StepSeries): number | undefined => {
+    places ??= new Map([...many, ...one].map((each, index) => [each, index]));
+    return places.get(series);
+  };
+  const pairer = new Pairer(expr, matching, swapped, context, { notes, placeOf, steps }, failure);
+  const manys = yield* groupByMatch(many, reduce, charge);
+  if (fills) for (const match of ones.keys()) if (manys.get(match) === undefined) manys.set(match, []);
+  for (let i = 0; i < manys.size; i++) {
+    const members = manys.values()[i] as StepSeries[];
+    const partners = ones.get(manys.keys()[i] as Labels) ?? [];
+    if (!fills && pairer.isPlain(members, partners)) {
+      for (let k = 0; k < members.length; k++) {
+        pairer.pairInPlace(members[k] as StepSeries, partners[0] as StepSeries);
+        if (endsSeriesStep(k, steps)) yield;
+      }
+    } else {
       const matched = yield* pairer.group(members, partners);
       if (fills) yield* pairer.fill(members, partners, reduce, matched);
     }
+    if (endsSeriesStep(i, 1)) yield;
   }
-  await inSlices(pairGroups(), context);
   context.annotations.ofPairs(notes.finish(expr.span));
-  return { type: 'vector', series: failure.throwUnlessLater(pairer.results) };
+  return { type: 'vector', series: yield* failure.throwUnlessLater(pairer.results) };
 }
 
 /** Tells when two series of the one side share a match group at a step at which both sides have values. */
-function checkUnique(
-  groups: ReadonlyMap<string, readonly StepSeries[]>,
+function* checkUnique(
+  groups: LabelsMap<StepSeries[]>,
   lhs: readonly StepSeries[],
   rhs: readonly StepSeries[],
   reduce: (labels: Labels) => Labels,
   side: 'left' | 'right',
   fills: boolean,
   failure: MatchFailure,
-): void {
+): Steps<void> {
   let evaluated: Uint8Array | undefined;
   for (const group of groups.values()) {
     if (group.length < 2) continue;
@@ -94,6 +107,7 @@ function checkUnique(
         }
         owner[i] = index;
       }
+      yield;
     }
   }
 }
@@ -124,17 +138,16 @@ class MatchFailure {
     this.#error = error;
   }
 
-  /** No other error can come first then. This spares a mistaken join every pair of its two sides. */
-  throwIfAtFirstStep(): void {
-    if (this.#step === 0) this.throwUnlessLater([]);
+  get isAtFirstStep(): boolean {
+    return this.#step === 0;
   }
 
   /** The results, those of equal labels as one. Throws ExecutionError for what comes first: a failure, or results that collide. */
-  throwUnlessLater(results: StepSeries[]): StepSeries[] {
+  *throwUnlessLater(results: StepSeries[]): Steps<StepSeries[]> {
     const error = this.#error?.();
-    if (error === undefined) return mergeSameLabels(results);
+    if (error === undefined) return yield* mergeSameLabels(results);
     for (const { present } of results) present.fill(0, this.#step);
-    mergeSameLabels(results);
+    yield* mergeSameLabels(results);
     throw error;
   }
 }
@@ -142,7 +155,7 @@ class MatchFailure {
 /** Notes of histograms, the place of each series among those of its step, and how many steps there are. */
 interface PairNotes {
   readonly notes: StepNotes;
-  readonly order: ReadonlyMap<StepSeries, number>;
+  readonly placeOf: (series: StepSeries) => number | undefined;
   readonly steps: number;
 }
 
@@ -152,6 +165,7 @@ class Pairer {
   readonly #expr: BinaryExpr;
   readonly #matching: VectorMatching;
   readonly #operator: ElementOperator;
+  readonly #operation: ColumnOperation;
   readonly #swapped: boolean;
   readonly #join: LabelJoin;
   readonly #cells: StepColumns;
@@ -172,11 +186,37 @@ class Pairer {
     const { steps } = pairNotes;
     this.#matching = matching;
     this.#operator = elementOperator(expr.op);
+    this.#operation = { op: expr.op, operator: this.#operator, returnBool: expr.returnBool };
     this.#swapped = swapped;
     const dropsMetadata =
       this.#operator.kind === 'arithmetic' || (expr.returnBool && !context.options.delayedNameRemoval);
     this.#join = resultJoin(matching, dropsMetadata);
     this.#cells = new StepColumns({ context, grid: { startMs: 0, stepMs: 1, steps } });
+  }
+
+  /** Whether the group has only floats, one partner, and results that cannot have equal labels. */
+  isPlain(many: readonly StepSeries[], ones: readonly StepSeries[]): boolean {
+    if (ones.length !== 1 || this.#isMixed(many, ones)) return false;
+    if (many.length === 1) return true;
+    const { cardinality, include } = this.#matching;
+    if (cardinality === 'one-to-one') return false;
+    const first = (many[0] as StepSeries).labels;
+    for (let i = 1; i < many.length; i++) {
+      const { labels } = many[i] as StepSeries;
+      if (!hasSameMetadata(labels, first)) return false;
+      for (const name of include) if (labels.get(name) !== first.get(name)) return false;
+    }
+    return true;
+  }
+
+  /** For the series of a plain group. */
+  pairInPlace(many: StepSeries, one: StepSeries): void {
+    const result = this.#swapped ? combineInPlace(this.#operation, one, many, many) : combineInPlace(this.#operation, many, one, many);
+    if (result !== undefined) this.#add(this.#join.labelsOf(many.labels, one.labels), result);
+  }
+
+  #add(labels: Labels, { values, present }: StepCells): void {
+    this.results.push(this.#expr.returnBool ? { labels, values, present, dropName: true } : { labels, values, present });
   }
 
   /** Gives the steps at which elements were combined where that is not all at which both sides have some. */
@@ -186,14 +226,14 @@ class Pairer {
     const matched = this.#isMixed(many, ones) ? new Uint8Array(many[0]?.present.length ?? 0) : undefined;
     const oneToOne = this.#matching.cardinality === 'one-to-one';
     // Steps taken by a result: of the whole group, or per result labels when many are allowed.
-    const taken = new Map<string, Uint8Array>();
+    const taken = new LabelsMap<Uint8Array>();
     for (const left of many) {
       for (const right of ones) {
-        const labels = joinLabels(this.#join, left.labels, right.labels);
+        const labels = this.#join.labelsOf(left.labels, right.labels);
         let used: Uint8Array | undefined;
         if (pairs > 1) {
-          const key = oneToOne ? '' : labels.key();
-          used = taken.get(key) ?? new Uint8Array(left.present.length);
+          const key = oneToOne ? Labels.empty : labels;
+          used = taken.get(key) ?? byteColumn(left.present.length);
           taken.set(key, used);
         }
         if (matched === undefined) this.#pair(left, right, labels, used);
@@ -234,16 +274,14 @@ class Pairer {
 
   #pair(many: StepSeries, one: StepSeries, labels: Labels, used: Uint8Array | undefined): void {
     const [left, right] = this.#swapped ? [one, many] : [many, one];
-    const { op, returnBool } = this.#expr;
-    const operation = { op, operator: this.#operator, returnBool };
     if (used !== undefined) {
       for (let i = 0; i < used.length; i++) {
         if (left.present[i] === 1 && right.present[i] === 1) this.#take(used, i);
       }
     }
-    const result = combineColumns(operation, left, right, left.values, this.#cells);
+    const result = combineColumns(this.#operation, left, right, left.values, this.#cells);
     if (result !== undefined)
-      this.results.push({ labels, ...result, ...(returnBool ? { dropName: true } : {}) });
+      this.#add(labels, result);
   }
 
   /** A pair with histograms on either side. Elements that don't go together are as if they had not met. */
@@ -259,12 +297,11 @@ class Pairer {
     const present = new Uint8Array(steps);
     const histograms = noHistograms(steps);
     const [left, right] = this.#swapped ? [one, many] : [many, one];
-    const { notes, order } = this.#pairNotes;
-    const place = order.get(many) ?? order.get(one) ?? 0;
+    const { notes, placeOf } = this.#pairNotes;
     for (let i = 0; i < steps; i++) {
       if (left.present[i] !== 1 || right.present[i] !== 1) continue;
       const { value, held, note } = this.#combine(elementAt(left, i), elementAt(right, i));
-      if (note !== undefined) notes.add(i, place, many.labels, note);
+      if (note !== undefined) notes.add(i, placeOf(many) ?? placeOf(one) ?? 0, many.labels, note);
       if (value === undefined) continue;
       matched[i] = 1;
       if (used !== undefined) this.#take(used, i);
@@ -299,11 +336,22 @@ class Pairer {
 
 /** The labels of results: what stays of the many side's, and what the one side brings. */
 export function resultJoin(matching: VectorMatching, dropsMetadata: boolean): LabelJoin {
-  const names = new Set(matching.labels);
   const include = [...new Set(matching.include)].sort(compareBytes);
-  const isDropped = (name: string): boolean => dropsMetadata && metadataLabels.has(name);
-  if (matching.cardinality !== 'one-to-one') return { keeps: (name) => !isDropped(name), include };
-  return { keeps: (name) => names.has(name) === matching.on && !isDropped(name), include };
+  const dropped = dropsMetadata ? [...metadataLabels] : [];
+  if (matching.cardinality === 'one-to-one' && matching.on) {
+    const kept = matching.labels.filter((name) => !dropped.includes(name));
+    return { keeps: (name) => kept.includes(name), include, labelsOf: keepingLabels(kept) };
+  }
+  if (matching.cardinality === 'one-to-one') dropped.push(...matching.labels);
+  const names = new Set(dropped);
+  const keeps = (name: string): boolean => !names.has(name);
+  if (include.length === 0) return { keeps, include, labelsOf: withoutLabels(names) };
+  const join = labelCache.memoizePair(`join ${JSON.stringify([dropped, include])}`, (first, second) =>
+    include.reduce((labels, name) => labels.with(name, second.get(name)), first.without(names)),
+  );
+  // Partners that bring the same values share the memoized result.
+  const brought = keepingLabels(include);
+  return { keeps, include, labelsOf: (first, second) => join(first, labelCache.has(first) ? brought(second) : second) };
 }
 
 /** A series of the fill value at the steps at which its partner is not matched already. */
