@@ -5,7 +5,6 @@
  */
 
 import { type Clock, errorText, type Logger, predecessors } from '../../lib/base/index.ts';
-import { type Labels, setStaleNaN, WriteBatchBuilder } from '../../lib/model/index.ts';
 import { type Alert, isUnconfirmed, shiftAlert } from './alert.ts';
 import { AlertingRule, type EvaluationContext } from './alerting_rule.ts';
 import type { RuleGroupConfig } from './config.ts';
@@ -14,12 +13,13 @@ import { PartialDataError, ResultsRefusedError, RuleSuspendedError } from './err
 import { forgetGroup, type RuleMetrics } from './metrics.ts';
 import { MissedSteps } from './missed_steps.ts';
 import { type OutgoingOptions, postedAlert } from './outgoing.ts';
-import { forEachPaced } from './paced.ts';
+import { runPaced } from './paced.ts';
 import { QueryBatches } from './query_batches.ts';
 import { RecordingRule } from './recording_rule.ts';
 import { type RestoreOptions, restoreForState } from './restore.ts';
 import { resumeRule } from './resume.ts';
 import type { Rule } from './rule.ts';
+import { RuleOutput } from './rule_output.ts';
 import { type GroupSchedule, nextSlot, scheduleOf } from './schedule.ts';
 import type { SharedGroupState } from './shared_state.ts';
 import type { StepInputs } from './step_inputs.ts';
@@ -74,9 +74,6 @@ const evaluationsBeforeRestore = 2;
 const restoreAttemptsMax = 10;
 const alertsPerPostMax = 1000;
 
-const staleValue = new Float64Array(1);
-setStaleNaN(staleValue, 0);
-
 /** Names a group in metrics and the API; group names need not be unique across files. */
 export function ruleGroupKey(file: string, name: string): string {
   return `${file};${name}`;
@@ -90,8 +87,7 @@ export class RuleGroup {
   readonly rules: readonly Rule[];
   readonly #options: RuleGroupOptions;
   readonly #deps: RuleGroupDeps;
-  /** Series that each rule wrote the last time, by key. */
-  readonly #seriesBefore: Map<string, Labels>[];
+  readonly #outputs: RuleOutput[];
   #lastSlotMs: number | undefined;
   #evaluations = 0;
   #restoreAttempts = 0;
@@ -121,7 +117,7 @@ export class RuleGroup {
         : new AlertingRule({ config: rule, ...ofGroup, externalLabels, externalUrl }),
     );
     for (const rule of this.alertingRules) rule.restored = !this.#restorePending;
-    this.#seriesBefore = this.rules.map(() => new Map());
+    this.#outputs = this.rules.map(() => RuleOutput.none);
     this.#publishMetrics();
     this.#missedSteps = this.#trackMissedSteps();
     this.#batches = deps.queryBatch && new QueryBatches(config, this.rules, deps.queryBatch, deps.clock);
@@ -370,7 +366,7 @@ export class RuleGroup {
     signal: AbortSignal,
   ): Promise<void> {
     const timestampMs = slotMs - this.queryOffsetMs;
-    if (samples.length > 0 || this.#seriesBefore[index]?.size !== 0)
+    if (samples.length > 0 || this.#outputs[index]?.liveCount !== 0)
       await this.#append(index, samples, timestampMs, signal);
     const marking = this.#deps.onStored?.(index, timestampMs);
     // Later rules of the group must not read series that have ended.
@@ -383,25 +379,16 @@ export class RuleGroup {
     timestampMs: number,
     signal: AbortSignal,
   ): Promise<void> {
-    const builder = new WriteBatchBuilder();
-    const series = new Map<string, Labels>();
-    const pacing = { clock: this.#deps.clock, signal };
-    await forEachPaced(samples, pacing, ({ labels, value, histogram }) => {
-      series.set(labels.key(), labels);
-      if (histogram === undefined) builder.add(labels, timestampMs, value);
-      else builder.addHistogram(labels, timestampMs, histogram);
-    });
-    await forEachPaced(this.#seriesBefore[index] ?? [], pacing, ([key, labels]) => {
-      if (!series.has(key)) builder.addFrom(labels, timestampMs, staleValue, 0);
-    });
+    const steps = (this.#outputs[index] as RuleOutput).next(samples, timestampMs);
+    const { batch, output } = await runPaced(steps, { clock: this.#deps.clock, signal });
     try {
-      if (builder.sampleCount > 0) await this.#deps.append(builder.finish());
+      await this.#deps.append(batch);
     } catch (error) {
       // The other results are stored, and need staleness markers when they end.
-      if (error instanceof ResultsRefusedError) this.#seriesBefore[index] = series;
+      if (error instanceof ResultsRefusedError) this.#outputs[index] = output;
       throw error;
     }
-    this.#seriesBefore[index] = series;
+    this.#outputs[index] = output;
   }
 
   #send(rule: AlertingRule, slotMs: number, sends: Promise<void>[]): void {

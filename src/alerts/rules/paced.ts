@@ -1,5 +1,5 @@
 /** Loops over a rule's results, which may be millions, while the worker goes on with scrapes, writes and queries. */
-import { type Clock, Pace } from '../../lib/base/index.ts';
+import { type Clock, inSlices, Pace, type Steps } from '../../lib/base/index.ts';
 
 /** Most rules have fewer results than this, and never read the clock. */
 const itemsPerCheck = 1024;
@@ -19,4 +19,13 @@ export async function forEachPaced<T>(
     pace ??= new Pace(clock, signal, true);
     if (pace.due) await pace.pause();
   }
+}
+
+/** Rejects with the signal's reason. */
+export async function runPaced<T>(
+  steps: Steps<T>,
+  { clock, signal }: { readonly clock: Clock; readonly signal: AbortSignal },
+): Promise<T> {
+  const first = steps.next();
+  return first.done === true ? first.value : inSlices(steps, new Pace(clock, signal, true));
 }

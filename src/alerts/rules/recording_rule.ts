@@ -1,5 +1,11 @@
 /** A recording rule: its expression's vector under a new name, with the rule's labels over the result's. */
-import { Labels, LabelsBuilder, metricNameLabel } from '../../lib/model/index.ts';
+import {
+  type LabelFunction,
+  Labels,
+  LabelsIndex,
+  labelCache,
+  metricNameLabel,
+} from '../../lib/model/index.ts';
 import { type EvaluationContext, queryVector } from './alerting_rule.ts';
 import type { RuleConfig } from './config.ts';
 import type { Confine } from './confinement.ts';
@@ -15,6 +21,7 @@ export class RecordingRule {
   readonly labels: Labels;
   readonly status: RuleStatus = new RuleStatus();
   readonly #confine: Confine | undefined;
+  readonly #rename: LabelFunction;
 
   constructor(options: {
     config: RuleConfig;
@@ -25,19 +32,24 @@ export class RecordingRule {
     this.config = options.config;
     this.name = options.config.record;
     this.labels = Labels.fromRecord({ ...options.groupLabels, ...options.config.labels });
+    const added: [string, string][] = [[metricNameLabel, this.name], ...this.labels];
+    this.#rename = labelCache.memoize(`record ${JSON.stringify(added)}`, (labels) =>
+      added.reduce((result, [name, value]) => result.with(name, value), labels),
+    );
   }
 
   /** Throws when two results have the same labels or the limit is exceeded: then nothing is recorded. */
   async evaluate(context: EvaluationContext): Promise<VectorSample[]> {
     const vector = await queryVector(this.config.expr, context);
-    const seen = new Set<string>();
+    const seen = new LabelsIndex();
     const samples: VectorSample[] = [];
-    await forEachPaced(vector, context, ({ labels, ...sample }) => {
-      const builder = new LabelsBuilder(labels).set(metricNameLabel, this.name);
-      for (const [name, text] of this.labels) builder.set(name, text);
-      const recorded = this.#confine?.(builder.labels()) ?? builder.labels();
-      seen.add(recorded.key());
-      samples.push({ ...sample, labels: recorded });
+    await forEachPaced(vector, context, ({ labels, value, histogram }) => {
+      const renamed = this.#rename(labels);
+      const recorded = this.#confine?.(renamed) ?? renamed;
+      seen.add(recorded);
+      samples.push(
+        histogram === undefined ? { labels: recorded, value } : { labels: recorded, value, histogram },
+      );
     });
     if (seen.size < samples.length) throw new DuplicateRecordingLabelsError();
     if (context.limit > 0 && samples.length > context.limit) {

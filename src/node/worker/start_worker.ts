@@ -68,6 +68,7 @@ import {
   type StoreFiles,
   type StoreSettings,
 } from '../../storage/tsdb/index.ts';
+import { maintainLabelCache } from './label_cache_upkeep.ts';
 import { guardMemory } from './memory_guard.ts';
 
 /** A worker's startup settings; survives a structured clone. */
@@ -181,9 +182,10 @@ export async function startWorker(
   const rules = startRules(parts, settings, system, thread);
   const limiter = new SeriesLimiter(index, settings, { ...parts, quotas });
   system.spawn(workerProps({ ...parts, remoteStorage, rules, limiter }), workerName);
+  const stoppable = [remoteStorage, parts.repair, connections, handOver, router, replication, antiEntropy];
+  const upkeep = maintainLabelCache(settings, shared);
   return async () => {
-    for (const part of [remoteStorage, parts.repair, connections, handOver, router, replication, antiEntropy])
-      part.stop();
+    for (const part of [...stoppable, upkeep]) part.stop();
     await system.shutdown(shutdownDeadlineMs);
     await Promise.all([hosted.close(), sendLastSpans(tracer, clock)]);
   };

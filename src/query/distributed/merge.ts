@@ -3,7 +3,13 @@
  * equal timestamps the first node's value wins. Values are copied as bits.
  */
 import { assert, atOnce, endsStep, type Steps } from '../../lib/base/index.ts';
-import { pointsOf, type SeriesColumns, seriesOfPoints, unitePoints, sortByLabels } from '../../lib/model/index.ts';
+import {
+  pointsOf,
+  type SeriesColumns,
+  seriesOfPoints,
+  sortByLabels,
+  unitePoints,
+} from '../../lib/model/index.ts';
 
 /** Merges two columns of one series into one, ascending in time without repeats. */
 function mergeColumns(a: SeriesColumns, b: SeriesColumns): SeriesColumns {
@@ -24,9 +30,13 @@ export function* mergeSeries(lists: readonly (readonly SeriesColumns[])[]): Step
 /** One entry per label set, sorted by labels. May reorder `series`. */
 export function* sortAndJoin(series: SeriesColumns[]): Steps<readonly SeriesColumns[]> {
   let hasRepeats = false;
-  const sorted = yield* sortByLabels(series, ({ labels }) => labels, () => {
-    hasRepeats = true;
-  });
+  const sorted = yield* sortByLabels(
+    series,
+    ({ labels }) => labels,
+    () => {
+      hasRepeats = true;
+    },
+  );
   return hasRepeats ? yield* joinInSteps(sorted) : sorted;
 }
 

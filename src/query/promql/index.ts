@@ -1,5 +1,5 @@
 export { decodeLabelSets, encodeLabelSets } from './codec/label_table.ts';
-export { decodePartial, decodePartialInSteps, encodePartialInSteps, encodePartial } from './codec/partial.ts';
+export { decodePartial, decodePartialInSteps, encodePartial, encodePartialInSteps } from './codec/partial.ts';
 export { decodeSeries, decodeSeriesInSteps, encodeSeries, encodeSeriesInSteps } from './codec/series.ts';
 export { encodeSide } from './codec/side.ts';
 export { type DistributedPlan, distribute, type NotPushed } from './distribute/distribute.ts';

@@ -226,7 +226,8 @@ function vectorOf(value: QueryValue): VectorResult['samples'] {
     const { labels, values, histograms } = value;
     return labels.map((each, i) => {
       const histogram = histograms?.[i] ?? null;
-      return { labels: each, value: values[i] as number, ...(histogram === null ? {} : { histogram }) };
+      const sample = { labels: each, value: values[i] as number };
+      return histogram === null ? sample : { ...sample, histogram };
     });
   }
   if (value.type === 'scalar') return [{ labels: Labels.empty, value: value.value }];

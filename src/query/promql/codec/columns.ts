@@ -5,7 +5,7 @@
  *     numbers: 0 all zero · 1 one 64-bit float for all · 2 64-bit floats · 3 varints
  */
 import { ByteFormatError, type ByteReader, type ByteWriter } from '../../../lib/base/index.ts';
-import { byteColumn, floatColumn, everyStep } from '../eval/short_columns.ts';
+import { byteColumn, everyStep, floatColumn } from '../eval/short_columns.ts';
 
 const stepTags = { none: 0, all: 1, bits: 2, list: 3 } as const;
 const numberTags = { zero: 0, constant: 1, floats: 2, integers: 3 } as const;
@@ -121,7 +121,12 @@ export function readNumbers(reader: ByteReader, present: Uint8Array): Float64Arr
 }
 
 /** The same into zeroed elements from `values[at]` on. */
-export function readNumbersInto(reader: ByteReader, present: Uint8Array, values: Float64Array, at: number): void {
+export function readNumbersInto(
+  reader: ByteReader,
+  present: Uint8Array,
+  values: Float64Array,
+  at: number,
+): void {
   const tag = reader.u8();
   if (tag === numberTags.zero) return;
   const constant = tag === numberTags.constant ? reader.f64() : 0;

@@ -11,7 +11,15 @@ import {
   endsStep,
   type Steps,
 } from '../../../lib/base/index.ts';
-import { Labels, emptyFingerprint, hashOfBytes, hashOfText, labelCache, mixHash, decodeUtf8 } from '../../../lib/model/index.ts';
+import {
+  decodeUtf8,
+  emptyFingerprint,
+  hashOfBytes,
+  hashOfText,
+  Labels,
+  labelCache,
+  mixHash,
+} from '../../../lib/model/index.ts';
 
 const labelSetsVersion = 1;
 /** A larger table would take much of the label cache for one query. */
@@ -115,7 +123,9 @@ class TableReader {
       flat[i] = this.#texts[ref] as string;
       fingerprint = mixHash(fingerprint, this.#hashes[ref] as number);
     }
-    return labelCache.find(flat, length, fingerprint) ?? Labels.withFingerprint(flat.slice(0, length), fingerprint);
+    return (
+      labelCache.find(flat, length, fingerprint) ?? Labels.withFingerprint(flat.slice(0, length), fingerprint)
+    );
   }
 }
 

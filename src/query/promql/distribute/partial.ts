@@ -102,10 +102,17 @@ export async function finishPartial(
   ofPairs.ofPairs(partial.pairNotes);
   for (const { warnings, infos } of [partial, ofPairs])
     annotations.merge(inQuery(warnings, fragment, query), inQuery(infos, fragment, query));
-  const groups = await inSlices(sortByLabels([...state.groups.values()], ({ labels }) => labels), pacing);
+  const groups = await inSlices(
+    sortByLabels([...state.groups.values()], ({ labels }) => labels),
+    pacing,
+  );
   let series = await inSlices(state.finish(fragment.expr, annotations, groups), pacing);
   // The series arrive in shard order.
-  if (seriesOfEvery(fragment.expr) !== undefined) series = await inSlices(sortByLabels(series, ({ labels }) => labels), pacing);
+  if (seriesOfEvery(fragment.expr) !== undefined)
+    series = await inSlices(
+      sortByLabels(series, ({ labels }) => labels),
+      pacing,
+    );
   const { warnings, infos } = annotations;
   return {
     matrix: { startMs, stepMs, steps: state.setup.steps, series },

@@ -3,8 +3,8 @@
  * column; the walk keeps count of samples and lets other events in between them.
  */
 
-import type { FloatHistogram } from '../../../lib/model/index.ts';
 import { inSlices } from '../../../lib/base/index.ts';
+import type { FloatHistogram } from '../../../lib/model/index.ts';
 import { ExecutionError, QueryError } from '../errors.ts';
 import { functionTable } from '../functions/table.ts';
 import { type Expr, type RemoteExpr, type UnaryExpr, unwrapParens } from '../parse/tree.ts';
@@ -161,7 +161,10 @@ export class TreeEvaluator implements Evaluator {
       negate(values);
       if (histograms !== undefined) negateHistograms(histograms);
     }
-    return { type: 'vector', series: await inSlices(dropNames(value.series, this.context.options.delayedNameRemoval), this.context) };
+    return {
+      type: 'vector',
+      series: await inSlices(dropNames(value.series, this.context.options.delayedNameRemoval), this.context),
+    };
   }
 
   async #remote(expr: RemoteExpr): Promise<VectorValue> {

@@ -1,5 +1,11 @@
 /** Streamed series, whose columns the next series overwrites. An aggregation never holds streamed input in full. */
-import { type FloatHistogram, metadataLabels, LabelsIndex, labelCache, type Labels } from '../../../lib/model/index.ts';
+import {
+  type FloatHistogram,
+  type Labels,
+  LabelsIndex,
+  labelCache,
+  metadataLabels,
+} from '../../../lib/model/index.ts';
 import { ExecutionError } from '../errors.ts';
 import type { StepSeries } from '../types.ts';
 import type { StepCells } from './step_columns.ts';

@@ -2,11 +2,19 @@
  * Values during evaluation: columns with one element per step. The caller of an evaluation owns its value, so
  * operators may overwrite the columns of their operands.
  */
-import { type Pace, atOnce, endsStep, type Steps } from '../../../lib/base/index.ts';
-import { byteColumn } from './short_columns.ts';
-import { type FloatHistogram, type Labels, metadataLabels, metricNameLabel, type LabelFunction, LabelsIndex, withoutLabels } from '../../../lib/model/index.ts';
+import { atOnce, endsStep, type Pace, type Steps } from '../../../lib/base/index.ts';
+import {
+  type FloatHistogram,
+  type LabelFunction,
+  type Labels,
+  LabelsIndex,
+  metadataLabels,
+  metricNameLabel,
+  withoutLabels,
+} from '../../../lib/model/index.ts';
 import { ExecutionError } from '../errors.ts';
 import type { StepSeries } from '../types.ts';
+import { byteColumn } from './short_columns.ts';
 
 export interface ScalarValue {
   readonly type: 'scalar';
@@ -138,7 +146,9 @@ export function* mergeSameLabels(series: StepSeries[]): Steps<StepSeries[]> {
 /** The same columns under other labels. */
 export function withLabels(series: StepSeries, labels: Labels): StepSeries {
   const { values, present, histograms, dropName } = series;
-  return histograms === undefined && dropName === undefined ? { labels, values, present } : { ...series, labels };
+  return histograms === undefined && dropName === undefined
+    ? { labels, values, present }
+    : { ...series, labels };
 }
 
 /** The target with the source's values, which it takes into its own columns. */
@@ -236,11 +246,13 @@ function hasNameAlone(flat: readonly string[]): boolean {
 export function dropMarkedNames(series: StepSeries[]): StepSeries[] {
   // Every operator leaves label sets that differ: only names that go can make two of them equal.
   if (!series.some(({ dropName }) => dropName === true)) return series;
-  return atOnce(mergeSameLabels(
-    series.map((one) => {
-      if (one.dropName !== true) return one;
-      const { dropName: _, ...rest } = one;
-      return { ...rest, labels: withoutMetadata(one.labels) };
-    }),
-  ));
+  return atOnce(
+    mergeSameLabels(
+      series.map((one) => {
+        if (one.dropName !== true) return one;
+        const { dropName: _, ...rest } = one;
+        return { ...rest, labels: withoutMetadata(one.labels) };
+      }),
+    ),
+  );
 }

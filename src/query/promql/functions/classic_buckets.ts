@@ -2,8 +2,9 @@
  * Classic histograms: cumulative bucket counters told apart by the label `le`. Buckets are collected per label
  * set once; each step then sees the counts that are present.
  */
-import { type Labels, parseFloatText, LabelsMap, withoutLabels } from '../../../lib/model/index.ts';
+
 import { endsStep, type Steps } from '../../../lib/base/index.ts';
+import { type Labels, LabelsMap, parseFloatText, withoutLabels } from '../../../lib/model/index.ts';
 import type { Annotations } from '../eval/annotations.ts';
 import { RepairDetail } from '../eval/repair_detail.ts';
 import type { Span } from '../parse/tree.ts';

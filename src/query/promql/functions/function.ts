@@ -2,8 +2,9 @@
  * What the table says of a function beside its signature, and the shapes that most functions have: a float
  * function of each value, or a kernel over each window.
  */
-import { formatFloatG } from '../../../lib/model/index.ts';
+
 import { inSlices } from '../../../lib/base/index.ts';
+import { formatFloatG } from '../../../lib/model/index.ts';
 import { ExecutionError } from '../errors.ts';
 import type { Evaluator } from '../eval/context.ts';
 import type { MixedKernel } from '../eval/mixed_windows.ts';
@@ -101,7 +102,10 @@ export function elementwise(apply: (value: number, args: Float64Array) => number
 
 /** Drops the names of a function's result. */
 export async function named(series: StepSeries[], { context }: Evaluator): Promise<VectorValue> {
-  return { type: 'vector', series: await inSlices(dropNames(series, context.options.delayedNameRemoval), context) };
+  return {
+    type: 'vector',
+    series: await inSlices(dropNames(series, context.options.delayedNameRemoval), context),
+  };
 }
 
 export interface WindowFunctionOptions {
@@ -185,7 +189,10 @@ export function windowed(kernel: WindowKernel, options: WindowFunctionOptions = 
       check?.(call, evaluator, usedArguments(args, series));
       if (inspect !== undefined) for (const one of series) inspect(call, evaluator, one);
       if (options.keepsName === true) return { type: 'vector', series };
-      return { type: 'vector', series: await inSlices(dropNamesOfWindows(series, delayedNameRemoval), evaluator.context) };
+      return {
+        type: 'vector',
+        series: await inSlices(dropNamesOfWindows(series, delayedNameRemoval), evaluator.context),
+      };
     },
     ...(check === undefined
       ? { pass: (call, evaluator, take) => pass(run, options, call, evaluator, take) }

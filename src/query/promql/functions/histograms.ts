@@ -1,8 +1,17 @@
 /**
  * Functions of histograms: classic ones, which are floats with their bound as label `le`, and native ones.
  */
-import { type FloatHistogram, formatFloatG, isValidLabelName, type Labels, metricNameLabel, quoteGo, LabelsMap } from '../../../lib/model/index.ts';
+
 import { inSlices } from '../../../lib/base/index.ts';
+import {
+  type FloatHistogram,
+  formatFloatG,
+  isValidLabelName,
+  type Labels,
+  LabelsMap,
+  metricNameLabel,
+  quoteGo,
+} from '../../../lib/model/index.ts';
 import { ExecutionError } from '../errors.ts';
 import { vectorBytes } from '../eval/column_bytes.ts';
 import type { Evaluator } from '../eval/context.ts';
@@ -109,7 +118,11 @@ interface HistogramInput {
 }
 
 /** Tells classic buckets from native histograms. Where both are of the same name and labels neither has a result. */
-async function inputOf(all: readonly StepSeries[], evaluator: Evaluator, span: Span): Promise<HistogramInput> {
+async function inputOf(
+  all: readonly StepSeries[],
+  evaluator: Evaluator,
+  span: Span,
+): Promise<HistogramInput> {
   const { annotations, options } = evaluator.context;
   const natives: StepSeries[] = [];
   for (const one of all) {
@@ -118,7 +131,10 @@ async function inputOf(all: readonly StepSeries[], evaluator: Evaluator, span: S
     const present = one.present.map((bit, i) => (bit === 1 && histograms[i] !== null ? 1 : 0));
     if (!isEmptyColumn(present)) natives.push({ ...one, present });
   }
-  const families = await inSlices(collectFamilies(floatsOnly(all), annotations, span, options.delayedNameRemoval), evaluator.context);
+  const families = await inSlices(
+    collectFamilies(floatsOnly(all), annotations, span, options.delayedNameRemoval),
+    evaluator.context,
+  );
   if (natives.length > 0) dropConflicts(families, natives, evaluator, span);
   return { families, natives };
 }
@@ -233,10 +249,15 @@ const histogramQuantiles: FunctionSpec = {
       }
     }
     reports.annotate(evaluator, span);
-    const left = withoutEmpty(delayedNameRemoval ? await inSlices(dropNames(results, true), evaluator.context) : results);
+    const left = withoutEmpty(
+      delayedNameRemoval ? await inSlices(dropNames(results, true), evaluator.context) : results,
+    );
     // Of an instant query with delayed removal equal labels are judged when it ends.
     const isLate = delayedNameRemoval && evaluator.grid.steps === 1;
-    return { type: 'vector', series: isLate ? left : await inSlices(mergeSameLabels(left), evaluator.context) };
+    return {
+      type: 'vector',
+      series: isLate ? left : await inSlices(mergeSameLabels(left), evaluator.context),
+    };
   },
 };
 
@@ -278,7 +299,10 @@ const histogramFraction: FunctionSpec = {
       results.push(runFamily(family, family.labels, evaluator.grid.steps, kernel));
       if (context.due) await context.pause();
     }
-    return named(await inSlices(mergeSameLabels(results.filter((one) => one !== undefined)), evaluator.context), evaluator);
+    return named(
+      await inSlices(mergeSameLabels(results.filter((one) => one !== undefined)), evaluator.context),
+      evaluator,
+    );
   },
 };
 

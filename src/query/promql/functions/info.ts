@@ -3,8 +3,8 @@
  * `instance` and `job`. Of several info series of one metric and target the one with the newest sample counts.
  */
 
-import { type Labels, LabelsBuilder, type Matcher, metricNameLabel } from '../../../lib/model/index.ts';
 import { inSlices } from '../../../lib/base/index.ts';
+import { type Labels, LabelsBuilder, type Matcher, metricNameLabel } from '../../../lib/model/index.ts';
 import { ExecutionError } from '../errors.ts';
 import { vectorBytes } from '../eval/column_bytes.ts';
 import type { Evaluator } from '../eval/context.ts';

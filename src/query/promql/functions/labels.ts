@@ -2,8 +2,16 @@
  * Functions that rewrite labels: label_replace and label_join. They see metric names that are only marked for
  * removal.
  */
-import { AnchoredRegex, isValidLabelName, type Labels, metadataLabels, metricNameLabel, labelCache } from '../../../lib/model/index.ts';
+
 import { inSlices } from '../../../lib/base/index.ts';
+import {
+  AnchoredRegex,
+  isValidLabelName,
+  type Labels,
+  labelCache,
+  metadataLabels,
+  metricNameLabel,
+} from '../../../lib/model/index.ts';
 import { ExecutionError, SeriesApartError } from '../errors.ts';
 import type { Evaluator } from '../eval/context.ts';
 import { mergeSameLabels, takeAll, type VectorValue, withLabels } from '../eval/values.ts';
@@ -25,7 +33,8 @@ async function relabelled(
   });
   const relabel = (one: StepSeries): StepSeries => {
     const result = withLabels(one, labelsOf(one.labels));
-    if (one.dropName !== true || target !== metricNameLabel || valueFor(one.labels) === undefined) return result;
+    if (one.dropName !== true || target !== metricNameLabel || valueFor(one.labels) === undefined)
+      return result;
     // A name that was set here is meant to stay.
     const { dropName: _, ...named } = result;
     return named;
@@ -68,7 +77,13 @@ const labelReplace: FunctionSpec = {
       throw new ExecutionError(`invalid destination label name in label_replace(): ${target}`);
     }
     const series = await operandOf(call, evaluator, target);
-    return relabelled(series, target, [call.func, replacement, source, pattern], (labels) => regex.expand(labels.get(source), replacement), evaluator);
+    return relabelled(
+      series,
+      target,
+      [call.func, replacement, source, pattern],
+      (labels) => regex.expand(labels.get(source), replacement),
+      evaluator,
+    );
   },
 };
 

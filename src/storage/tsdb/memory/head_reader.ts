@@ -3,13 +3,19 @@
  * what the head holds, so that appends don't disturb them; series of one target share their times. In the head label sets
  * are numbers; those that were asked for lately are kept as sets, since the same queries come again and again.
  */
-import type { Labels, Lookups, Matcher, PartMemory, SeriesColumns } from '../../../lib/model/index.ts';
+import {
+  type Labels,
+  type Lookups,
+  labelCache,
+  type Matcher,
+  type PartMemory,
+  type SeriesColumns,
+} from '../../../lib/model/index.ts';
 import { ColumnArena } from '../block/column_arena.ts';
 import type { ChunkReader } from './chunk_reader.ts';
 import type { HeadIndex } from './head_index.ts';
 import { type HeadSamples, OutOfOrder } from './head_samples.ts';
 import { MatchCache } from './match_cache.ts';
-import { RecentLabels } from './recent_labels.ts';
 import { SampleColumn } from './sample_column.ts';
 import { compareLabels } from './series_order.ts';
 import { pageMask, SeriesExtra } from './series_page.ts';
@@ -26,13 +32,14 @@ export class HeadReader {
   readonly #index: HeadIndex;
   readonly #samples: HeadSamples;
   readonly #column = new SampleColumn();
-  readonly #labels: RecentLabels;
+  readonly #labels: (slot: number) => Labels;
   readonly #chunks: ChunkReader;
 
   constructor(index: HeadIndex, samples: HeadSamples) {
     this.#index = index;
     this.#samples = samples;
-    this.#labels = new RecentLabels(index);
+    const cached = labelCache.memoizeSeries((slot) => index.labels(slot));
+    this.#labels = (slot) => cached(slot, index.series.refOf(slot));
     this.matches = new MatchCache(index);
     this.#chunks = samples.chunks.reader();
   }
@@ -63,8 +70,7 @@ export class HeadReader {
       const i = slot & pageMask;
       if (((page.extras[i] as number) & ~SeriesExtra.epochs) === 0) {
         if (!reader.read(page, i)) continue;
-        if (keepsLabels) labels[k] ??= this.#labels.of(slot);
-        const own = keepsLabels ? (labels[k] as Labels) : this.#index.labels(slot);
+        const own = keepsLabels ? this.#labels(slot) : this.#index.labels(slot);
         response.push({ labels: own, timestamps: reader.times, values: reader.values });
         continue;
       }
@@ -125,11 +131,11 @@ export class HeadReader {
   }
 
   labelSets(shard: number, matchers: readonly Matcher[], fromMs: number, toMs: number): Labels[] {
-    return this.#sorted(shard, matchers, fromMs, toMs).map((slot) => this.#labels.of(slot));
+    return this.#sorted(shard, matchers, fromMs, toMs).map((slot) => this.#labels(slot));
   }
 
   #columns(slot: number, column: SampleColumn, arena: ColumnArena): SeriesColumns {
-    const labels = this.#labels.of(slot);
+    const labels = this.#labels(slot);
     const timestamps = arena.shared(column.times, 0, column.count);
     const values = arena.take(column.count);
     // Moves bits, those of NaNs too.

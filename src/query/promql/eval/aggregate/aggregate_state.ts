@@ -3,12 +3,12 @@
  * gives the result; a query in one place does the first and the last, a distributed one all three.
  */
 import { assert, type Steps } from '../../../../lib/base/index.ts';
-import { labelBytes } from '../label_bytes.ts';
 import { type Labels, LabelsMap } from '../../../../lib/model/index.ts';
 import type { AggregateExpr, AggregateOp } from '../../parse/tree.ts';
 import type { StepSeries } from '../../types.ts';
 import type { Annotations } from '../annotations.ts';
-import { type TakeSeries, takeAll, endsSeriesStep } from '../values.ts';
+import { labelBytes } from '../label_bytes.ts';
+import { endsSeriesStep, type TakeSeries, takeAll } from '../values.ts';
 import type { GroupState, Setup } from './group_state.ts';
 import { type Grouping, groupFinder } from './grouping.ts';
 import { stateKinds } from './states.ts';
@@ -96,7 +96,11 @@ export class AggregateState {
   }
 
   /** The result; `expr` says where in the query annotations belong. `groups` gives the order. Only once. */
-  *finish(expr: AggregateExpr, annotations: Annotations, groups: readonly Group[] = this.groups.values()): Steps<StepSeries[]> {
+  *finish(
+    expr: AggregateExpr,
+    annotations: Annotations,
+    groups: readonly Group[] = this.groups.values(),
+  ): Steps<StepSeries[]> {
     const results: StepSeries[] = [];
     for (const { labels, dropName, state } of groups) {
       for (const series of state.finish({ labels, dropName, expr, annotations })) {

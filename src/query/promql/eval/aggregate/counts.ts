@@ -2,9 +2,9 @@
  * count and group: floats and histograms alike, no more than presence matters. group gives 1 where there is anything.
  */
 import type { ByteWriter } from '../../../../lib/base/index.ts';
-import { byteColumn, floatColumn, everyStep } from '../short_columns.ts';
 import { readNumbers, writeNumbers } from '../../codec/columns.ts';
 import type { StepSeries } from '../../types.ts';
+import { byteColumn, everyStep, floatColumn } from '../short_columns.ts';
 import {
   type Finish,
   type GroupState,
@@ -19,7 +19,11 @@ export class CountState implements GroupState {
   readonly #isGroup: boolean;
   readonly memberLabels: typeof noMembers = noMembers;
 
-  constructor(which: 'count' | 'group', { steps }: Pick<Setup, 'steps'>, counts: Float64Array = floatColumn(steps)) {
+  constructor(
+    which: 'count' | 'group',
+    { steps }: Pick<Setup, 'steps'>,
+    counts: Float64Array = floatColumn(steps),
+  ) {
     this.#counts = counts;
     this.#isGroup = which === 'group';
   }

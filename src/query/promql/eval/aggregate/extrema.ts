@@ -3,9 +3,9 @@
  * that the order of the series does not show.
  */
 import type { ByteWriter } from '../../../../lib/base/index.ts';
-import { byteColumn, floatColumn } from '../short_columns.ts';
 import { readNumbers, readSteps, writeNumbers, writeSteps } from '../../codec/columns.ts';
 import type { StepSeries } from '../../types.ts';
+import { byteColumn, floatColumn } from '../short_columns.ts';
 import {
   type Finish,
   type GroupState,
@@ -23,7 +23,12 @@ export class ExtremumState implements GroupState {
   #ignored = false;
   readonly memberLabels: typeof noMembers = noMembers;
 
-  constructor(which: 'min' | 'max', { steps }: Pick<Setup, 'steps'>, values: Float64Array = floatColumn(steps), present: Uint8Array = byteColumn(steps)) {
+  constructor(
+    which: 'min' | 'max',
+    { steps }: Pick<Setup, 'steps'>,
+    values: Float64Array = floatColumn(steps),
+    present: Uint8Array = byteColumn(steps),
+  ) {
     this.#values = values;
     this.#present = present;
     this.#sign = which === 'max' ? 1 : -1;

@@ -3,8 +3,8 @@
  * most values are turned away by one comparison. Values lie in the heaps, so that columns need not be kept.
  */
 
-import type { Labels } from '../../../../lib/model/index.ts';
 import { sortInSteps } from '../../../../lib/base/index.ts';
+import type { Labels } from '../../../../lib/model/index.ts';
 import type { Charge } from '../../query_memory.ts';
 import type { StepSeries } from '../../types.ts';
 import { cellBytes } from '../column_bytes.ts';
@@ -93,7 +93,8 @@ export class ExtremeHeaps {
     const sorted = yield* sortInSteps(places, (a, b) =>
       this.#isBetter(this.#values[a.i] as number, a.member, this.#values[b.i] as number, b.member) ? -1 : 1,
     );
-    for (const { member, i } of sorted) yield this.#series(member, Float64Array.of(this.#values[i] as number), Uint8Array.of(1));
+    for (const { member, i } of sorted)
+      yield this.#series(member, Float64Array.of(this.#values[i] as number), Uint8Array.of(1));
   }
 
   /** The series that are kept at some step, with the steps at which they are, in the order in which they came. */

@@ -4,12 +4,12 @@
  * outside the top k of the whole.
  */
 
-import { type ByteWriter, type Steps } from '../../../../lib/base/index.ts';
-import { endsSeriesStep, isEmptyColumn } from '../values.ts';
-import { byteColumn, floatColumn } from '../short_columns.ts';
+import type { ByteWriter, Steps } from '../../../../lib/base/index.ts';
 import type { Labels } from '../../../../lib/model/index.ts';
 import { MemoryScope } from '../../query_memory.ts';
 import type { StepSeries } from '../../types.ts';
+import { byteColumn, floatColumn } from '../short_columns.ts';
+import { endsSeriesStep, isEmptyColumn } from '../values.ts';
 import { ExtremeHeaps } from './extreme_heaps.ts';
 import { type Finish, type GroupState, noteIgnored, type ReadContext, type Setup } from './group_state.ts';
 import { readMembers, writeMembers } from './members.ts';

@@ -3,11 +3,11 @@
  * input that also has histograms, so series are collected and searched on demand.
  */
 import { ByteFormatError, type ByteWriter } from '../../../../lib/base/index.ts';
-import { everyStep } from '../short_columns.ts';
 import type { Labels } from '../../../../lib/model/index.ts';
-import { writeSteps, readSharedSteps } from '../../codec/columns.ts';
+import { readSharedSteps, writeSteps } from '../../codec/columns.ts';
 import type { StepSeries } from '../../types.ts';
 import { LabelPlace } from '../passing.ts';
+import { everyStep } from '../short_columns.ts';
 import { isWhole } from '../values.ts';
 import type { ReadContext } from './group_state.ts';
 

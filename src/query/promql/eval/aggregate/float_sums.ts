@@ -4,11 +4,11 @@
  * does then not depend on the order either. (Prometheus turns to a running mean in avg, and to Inf in sum.)
  */
 import type { ByteWriter } from '../../../../lib/base/index.ts';
-import { byteColumn, floatCells, everyStep } from '../short_columns.ts';
-import { writeNumbers, writeSteps, readNumbersInto, readSharedSteps, noSteps } from '../../codec/columns.ts';
+import { noSteps, readNumbersInto, readSharedSteps, writeNumbers, writeSteps } from '../../codec/columns.ts';
 import type { StepSeries } from '../../types.ts';
 import { isInfinite, lostBits } from '../kahan.ts';
-import { isWhole, isEmptyColumn } from '../values.ts';
+import { byteColumn, everyStep, floatCells } from '../short_columns.ts';
+import { isEmptyColumn, isWhole } from '../values.ts';
 import type { ReadContext } from './group_state.ts';
 
 const down = 2 ** -128;
@@ -96,7 +96,13 @@ export class FloatSums {
     for (let i = 0; i < this.#steps; i++) {
       const count = other.count(i);
       if (count === 0) continue;
-      this.#combine(i, other.#cells[other.#sums + i] as number, other.#cells[other.#lost + i] as number, count, other.#scaled?.[i] === 1);
+      this.#combine(
+        i,
+        other.#cells[other.#sums + i] as number,
+        other.#cells[other.#lost + i] as number,
+        count,
+        other.#scaled?.[i] === 1,
+      );
     }
   }
 
@@ -115,7 +121,9 @@ export class FloatSums {
       total = (this.#cells[this.#sums + i] as number) + addend;
     }
     const lostHere = isInfinite(total) ? 0 : lostBits(this.#cells[this.#sums + i] as number, addend, total);
-    this.#cells[this.#lost + i] = isInfinite(total) ? 0 : (this.#cells[this.#lost + i] as number) + lostHere + addendLost;
+    this.#cells[this.#lost + i] = isInfinite(total)
+      ? 0
+      : (this.#cells[this.#lost + i] as number) + lostHere + addendLost;
     this.#cells[this.#sums + i] = total;
     this.#cells[this.#counts + i] = (this.#cells[this.#counts + i] as number) + count;
   }
@@ -137,7 +145,8 @@ export class FloatSums {
   /** Of a step that has values. */
   mean(i: number): number {
     const count = this.count(i);
-    const mean = (this.#cells[this.#sums + i] as number) / count + (this.#cells[this.#lost + i] as number) / count;
+    const mean =
+      (this.#cells[this.#sums + i] as number) / count + (this.#cells[this.#lost + i] as number) / count;
     return this.#scaled?.[i] === 1 ? mean * up : mean;
   }
 

@@ -4,7 +4,7 @@
  * partitioning, merged in any order, gives the same result.
  */
 
-import { type ByteReader, type ByteWriter, type Steps } from '../../../../lib/base/index.ts';
+import type { ByteReader, ByteWriter, Steps } from '../../../../lib/base/index.ts';
 import type { FloatHistogram, Labels } from '../../../../lib/model/index.ts';
 import type { AggregateExpr } from '../../parse/tree.ts';
 import type { Charge } from '../../query_memory.ts';

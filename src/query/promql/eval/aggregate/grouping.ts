@@ -1,9 +1,15 @@
 /**
  * Groups of an aggregation: series with equal labels after `by` or `without`.
  */
-import { Labels, metricNameLabel, keepingLabels, withoutLabels, metadataLabels } from '../../../../lib/model/index.ts';
+import {
+  keepingLabels,
+  Labels,
+  metadataLabels,
+  metricNameLabel,
+  withoutLabels,
+} from '../../../../lib/model/index.ts';
 import type { StepSeries } from '../../types.ts';
-import { labelOf, isInterned, sourceLabels } from '../passing.ts';
+import { isInterned, labelOf, sourceLabels } from '../passing.ts';
 
 export interface Grouping {
   readonly grouping: readonly string[];
@@ -34,14 +40,18 @@ export function groupFinder<G extends object>(
   }
   const reduce = keepingLabels(grouping);
   const keepsMetadata = grouping.some((name) => metadataLabels.has(name));
-  const byLabels = (series: StepSeries): G => make(reduce(keepsMetadata ? series.labels : sourceLabels(series)));
+  const byLabels = (series: StepSeries): G =>
+    make(reduce(keepsMetadata ? series.labels : sourceLabels(series)));
   if (grouping.length > branchedNamesMax) return byLabels;
   const byValues = valueFinder(grouping, byLabels);
   return (series) => (isInterned(series) ? byLabels(series) : byValues(series));
 }
 
 /** For series outside the label cache: builds a label set only for the first series of each group. */
-function valueFinder<G extends object>(grouping: readonly string[], find: (series: StepSeries) => G): (series: StepSeries) => G {
+function valueFinder<G extends object>(
+  grouping: readonly string[],
+  find: (series: StepSeries) => G,
+): (series: StepSeries) => G {
   const names = grouping.slice(0, -1);
   const last = grouping.at(-1) as string;
   const root: Branch<G> = new Map();

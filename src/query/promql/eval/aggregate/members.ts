@@ -3,7 +3,7 @@ import { ByteFormatError, type ByteReader, type ByteWriter, type Steps } from '.
 import { type FloatHistogram, readSoundHistogram, writeHistogram } from '../../../../lib/model/index.ts';
 import { readNumbers, readSteps, writeNumbers, writeSteps } from '../../codec/columns.ts';
 import type { StepSeries } from '../../types.ts';
-import { noHistograms, endsSeriesStep } from '../values.ts';
+import { endsSeriesStep, noHistograms } from '../values.ts';
 import type { ReadContext } from './group_state.ts';
 
 const flags = { dropName: 1, histograms: 2 } as const;
@@ -12,7 +12,11 @@ const flags = { dropName: 1, histograms: 2 } as const;
  *     whether histograms were ignored, varint members, per member:
  *     flags, steps with values, values; with flag 2 the steps that have histograms, and these
  */
-export function* writeMembers(writer: ByteWriter, members: readonly StepSeries[], ignored: boolean): Steps<void> {
+export function* writeMembers(
+  writer: ByteWriter,
+  members: readonly StepSeries[],
+  ignored: boolean,
+): Steps<void> {
   writer.u8(ignored ? 1 : 0);
   writer.varint(members.length);
   let count = 0;

@@ -3,7 +3,7 @@
  * the result does not depend on placement. The state is the series picked so far: a series outside the first k of a
  * part is outside the first k of the whole.
  */
-import { type ByteWriter, type Steps } from '../../../../lib/base/index.ts';
+import type { ByteWriter, Steps } from '../../../../lib/base/index.ts';
 import type { Labels } from '../../../../lib/model/index.ts';
 import type { StepSeries } from '../../types.ts';
 import { isEmptyColumn } from '../values.ts';

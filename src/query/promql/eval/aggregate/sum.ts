@@ -3,9 +3,9 @@
  * histograms have exponential and custom buckets.
  */
 import type { ByteWriter } from '../../../../lib/base/index.ts';
-import { byteColumn, floatColumn } from '../short_columns.ts';
 import type { Labels } from '../../../../lib/model/index.ts';
 import type { StepSeries } from '../../types.ts';
+import { byteColumn, floatColumn } from '../short_columns.ts';
 import { noHistograms } from '../values.ts';
 import { FloatFirsts } from './float_firsts.ts';
 import { FloatSums } from './float_sums.ts';

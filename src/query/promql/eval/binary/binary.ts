@@ -2,13 +2,21 @@
  * Binary operators: chooses the family by the operands' types, and holds the two simple ones, scalars with
  * scalars and vectors with scalars.
  */
-import { ExecutionError } from '../../errors.ts';
+
 import { inSlices } from '../../../../lib/base/index.ts';
+import { ExecutionError } from '../../errors.ts';
 import { type BinaryExpr, isSetOperator } from '../../parse/tree.ts';
 import type { StepSeries } from '../../types.ts';
 import type { Evaluator, QueryContext } from '../context.ts';
 import { StepNotes } from '../pair_notes.ts';
-import { dropNames, type ScalarValue, type Value, type VectorValue, withoutEmpty, takeAll } from '../values.ts';
+import {
+  dropNames,
+  type ScalarValue,
+  takeAll,
+  type Value,
+  type VectorValue,
+  withoutEmpty,
+} from '../values.ts';
 import { combineMixed, elementAt } from './mixed_operators.ts';
 import { type ElementOperator, elementOperator } from './operators.ts';
 import { evaluateSet } from './sets.ts';
@@ -78,7 +86,10 @@ async function vectorWithScalar(
   context.annotations.ofPairs(notes.finish(expr.span));
   const left = withoutEmpty(series);
   if (operator.kind === 'arithmetic' || expr.returnBool) {
-    return { type: 'vector', series: await inSlices(dropNames(left, context.options.delayedNameRemoval), context) };
+    return {
+      type: 'vector',
+      series: await inSlices(dropNames(left, context.options.delayedNameRemoval), context),
+    };
   }
   return { type: 'vector', series: left };
 }

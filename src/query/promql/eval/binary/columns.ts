@@ -2,7 +2,7 @@
 import type { BinaryOperator } from '../../parse/tree.ts';
 import type { StepSeries } from '../../types.ts';
 import type { ColumnSource, StepCells } from '../step_columns.ts';
-import { isWhole, isEmptyColumn } from '../values.ts';
+import { isEmptyColumn, isWhole } from '../values.ts';
 import type { ElementOperator } from './operators.ts';
 
 /** What an expression does with two columns. */
@@ -69,7 +69,8 @@ function bothPresent(left: Uint8Array, right: Uint8Array, source: ColumnSource, 
 }
 
 function intersect(left: Uint8Array, right: Uint8Array, into: Uint8Array): void {
-  for (let step = 0, { length } = into; step < length; step++) into[step] = (left[step] as number) & (right[step] as number);
+  for (let step = 0, { length } = into; step < length; step++)
+    into[step] = (left[step] as number) & (right[step] as number);
 }
 
 /** Loops of their own for what is frequent: a call for each element takes longer than the operation. */

@@ -3,10 +3,15 @@
  * if each of its series matches at most one of the other side. The labels that the side's selector found must show
  * this, and that no two results have equal labels. Otherwise both sides are evaluated in full.
  */
-import { type Labels, metadataLabels, type SeriesColumns, LabelsIndex, withoutLabels } from '../../../../lib/model/index.ts';
-import { labelBytes } from '../label_bytes.ts';
-import { type Charge } from '../../query_memory.ts';
+
 import { assert, endsStep, inSlices, type Steps } from '../../../../lib/base/index.ts';
+import {
+  type Labels,
+  LabelsIndex,
+  metadataLabels,
+  type SeriesColumns,
+  withoutLabels,
+} from '../../../../lib/model/index.ts';
 import { ExecutionError } from '../../errors.ts';
 import { functionTable } from '../../functions/table.ts';
 import { typeOf } from '../../parse/check.ts';
@@ -18,8 +23,10 @@ import {
   type VectorMatching,
   type VectorSelector,
 } from '../../parse/tree.ts';
+import type { Charge } from '../../query_memory.ts';
 import type { StepSeries } from '../../types.ts';
 import type { Evaluator, QueryContext } from '../context.ts';
+import { labelBytes } from '../label_bytes.ts';
 import { JoinedSeries, sourceLabels, withColumns } from '../passing.ts';
 import { seriesOf } from '../raw.ts';
 import { PassingColumns } from '../step_columns.ts';
@@ -75,7 +82,12 @@ export async function passBinary(expr: BinaryExpr, evaluator: Evaluator, take: T
   const found = source === undefined ? [] : seriesOf(source.selector, evaluator);
   if (source !== undefined && arePlain(found)) {
     const pair =
-      known.type === 'scalar' ? withScalar(expr, known.values) : await inSlices(withVector(expr, found, known, source, evaluator.context.columnMemory.charge), evaluator.context);
+      known.type === 'scalar'
+        ? withScalar(expr, known.values)
+        : await inSlices(
+            withVector(expr, found, known, source, evaluator.context.columnMemory.charge),
+            evaluator.context,
+          );
     if (pair !== undefined) {
       await evaluator.each(many, (series) => {
         const result = pair(series);
@@ -173,7 +185,8 @@ function* partnersOf(
     if (endsStep(i)) yield;
   }
   // The selector's series still have metadata labels, which the expression's have lost.
-  const reduceFound = isNameless && !matching.on ? withoutLabels([...matching.labels, ...metadataLabels]) : reduce;
+  const reduceFound =
+    isNameless && !matching.on ? withoutLabels([...matching.labels, ...metadataLabels]) : reduce;
   const partners: (StepSeries | undefined)[] = [];
   const isOneToOne = matching.cardinality === 'one-to-one';
   /** By partner: the labels of the first series that met it. */
@@ -186,7 +199,8 @@ function* partnersOf(
     if (at < 0) continue;
     const first = firsts[at];
     if (first === undefined) firsts[at] = labels;
-    else if (isOneToOne || matching.include.some((name) => labels.get(name) !== first.get(name))) return undefined;
+    else if (isOneToOne || matching.include.some((name) => labels.get(name) !== first.get(name)))
+      return undefined;
   }
   return partners;
 }

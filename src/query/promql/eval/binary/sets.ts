@@ -29,7 +29,8 @@ export function* evaluateSet(
     const match = reduce(labels);
     const known = presence.get(match);
     if (known === undefined) charge(labelBytes(match) + present.length);
-    if (known === undefined || !isWhole(known)) presence.set(match, known === undefined ? present : united(known, present));
+    if (known === undefined || !isWhole(known))
+      presence.set(match, known === undefined ? present : united(known, present));
     if (endsSeriesStep(i, present.length)) yield;
   }
   const kept: StepSeries[] = [];

@@ -2,18 +2,34 @@
  * Arithmetic and comparison between two vectors: one-to-one, or many-to-one with group_left and group_right.
  * Pairs of series are found first, by match group, then each pair is computed over all steps at once.
  */
-import { type Steps } from '../../../../lib/base/index.ts';
-import { byteColumn } from '../short_columns.ts';
-import { compareBytes, metadataLabels, Labels, LabelsMap, keepingLabels, withoutLabels, labelCache } from '../../../../lib/model/index.ts';
+import type { Steps } from '../../../../lib/base/index.ts';
+import {
+  compareBytes,
+  keepingLabels,
+  Labels,
+  LabelsMap,
+  labelCache,
+  metadataLabels,
+  withoutLabels,
+} from '../../../../lib/model/index.ts';
 import { ExecutionError } from '../../errors.ts';
 import type { BinaryExpr, VectorMatching } from '../../parse/tree.ts';
 import type { StepSeries } from '../../types.ts';
 import type { QueryContext } from '../context.ts';
 import { StepNotes } from '../pair_notes.ts';
-import { type LabelJoin } from '../passing.ts';
-import { StepColumns, type StepCells } from '../step_columns.ts';
-import { anyPresent, isEmptyColumn, mergeSameLabels, noHistograms, type VectorValue, endsSeriesStep, hasSameMetadata } from '../values.ts';
-import { combineColumns, type ColumnOperation, combineInPlace } from './columns.ts';
+import type { LabelJoin } from '../passing.ts';
+import { byteColumn } from '../short_columns.ts';
+import { type StepCells, StepColumns } from '../step_columns.ts';
+import {
+  anyPresent,
+  endsSeriesStep,
+  hasSameMetadata,
+  isEmptyColumn,
+  mergeSameLabels,
+  noHistograms,
+  type VectorValue,
+} from '../values.ts';
+import { type ColumnOperation, combineColumns, combineInPlace } from './columns.ts';
 import { defaultMatching, groupByMatch, matchLabels } from './matching.ts';
 import { combineMixed, type Element, elementAt, type Outcome } from './mixed_operators.ts';
 import { type ElementOperator, elementOperator } from './operators.ts';
@@ -42,7 +58,8 @@ export function* evaluateVectors(
   const { charge } = context.columnMemory;
   const ones = yield* groupByMatch(one, reduce, charge);
   const failure = new MatchFailure();
-  if (ones.size < one.length) yield* checkUnique(ones, lhs, rhs, reduce, swapped ? 'left' : 'right', fills, failure);
+  if (ones.size < one.length)
+    yield* checkUnique(ones, lhs, rhs, reduce, swapped ? 'left' : 'right', fills, failure);
   // No other error can come first then. This spares a mistaken join every pair of its two sides.
   if (failure.isAtFirstStep) yield* failure.throwUnlessLater([]);
   const notes = new StepNotes();
@@ -211,12 +228,16 @@ class Pairer {
 
   /** For the series of a plain group. */
   pairInPlace(many: StepSeries, one: StepSeries): void {
-    const result = this.#swapped ? combineInPlace(this.#operation, one, many, many) : combineInPlace(this.#operation, many, one, many);
+    const result = this.#swapped
+      ? combineInPlace(this.#operation, one, many, many)
+      : combineInPlace(this.#operation, many, one, many);
     if (result !== undefined) this.#add(this.#join.labelsOf(many.labels, one.labels), result);
   }
 
   #add(labels: Labels, { values, present }: StepCells): void {
-    this.results.push(this.#expr.returnBool ? { labels, values, present, dropName: true } : { labels, values, present });
+    this.results.push(
+      this.#expr.returnBool ? { labels, values, present, dropName: true } : { labels, values, present },
+    );
   }
 
   /** Gives the steps at which elements were combined where that is not all at which both sides have some. */
@@ -280,8 +301,7 @@ class Pairer {
       }
     }
     const result = combineColumns(this.#operation, left, right, left.values, this.#cells);
-    if (result !== undefined)
-      this.#add(labels, result);
+    if (result !== undefined) this.#add(labels, result);
   }
 
   /** A pair with histograms on either side. Elements that don't go together are as if they had not met. */
@@ -351,7 +371,11 @@ export function resultJoin(matching: VectorMatching, dropsMetadata: boolean): La
   );
   // Partners that bring the same values share the memoized result.
   const brought = keepingLabels(include);
-  return { keeps, include, labelsOf: (first, second) => join(first, labelCache.has(first) ? brought(second) : second) };
+  return {
+    keeps,
+    include,
+    labelsOf: (first, second) => join(first, labelCache.has(first) ? brought(second) : second),
+  };
 }
 
 /** A series of the fill value at the steps at which its partner is not matched already. */
