@@ -167,12 +167,13 @@ test('operators and functions pause between series, and inside a large group', a
     ['histogram_quantile(0.9, native)', 'native'],
     ['histogram_fraction(0, 1, x)', 'x'],
     ['histogram_fraction(0, 1, native)', 'native'],
-    ['info(x)', 'x or target_info'],
+    ['info(x)', 'x', 'target_info'],
     ['x * on() group_left vector(1)', 'x'],
     ['count_values("v", x)', 'count(x)'],
   ] as const;
-  for (const [query, operands] of cases) {
-    const added = (await pausesOverRows(query, 1)) - (await pausesOverRows(operands, 1));
+  for (const [query, ...operands] of cases) {
+    let added = await pausesOverRows(query, 40);
+    for (const operand of operands) added -= await pausesOverRows(operand, 40);
     assert.ok(added >= rows - 10, `${query} added ${added} pauses`);
   }
 });
