@@ -30,10 +30,10 @@ const readDeadlineMs = 30_000;
 
 const emptyResponse: QueryResponse = { vector: [], warnings: [], incomplete: false, samplesRead: 0 };
 
-function responseOf({ samples, warnings, isUnsettled, stats, metrics }: VectorResult): QueryResponse {
+function responseOf({ samples, warnings, isUnsettled, stats }: VectorResult): QueryResponse {
   const lacksPast = warnings.some((warning) => warning.startsWith('incomplete '));
   const samplesRead = stats?.samples.totalSamples;
-  return { vector: samples, warnings, incomplete: isUnsettled, lacksPast, samplesRead, metricsRead: metrics };
+  return { vector: samples, warnings, incomplete: isUnsettled, lacksPast, samplesRead };
 }
 
 /** Rules never wait behind users' queries. A group runs one request at a time, which bounds the queue. */
@@ -41,7 +41,7 @@ const gateOf = (max: number): Gate =>
   new Gate({ max, waitingMax: Number.POSITIVE_INFINITY, whenFull: () => new RangeError('unbounded') });
 
 export interface RuleSourcesDeps {
-  readonly queries: Pick<Queries, 'vector' | 'vectors' | 'select' | 'plannedReads'>;
+  readonly queries: Pick<Queries, 'vector' | 'vectors' | 'metricsRead' | 'select' | 'plannedReads'>;
   readonly router: Pick<Router, 'ingest'>;
   readonly view: ClusterView;
   /** Delays a query until the worker has reported any data that it lost. */
@@ -91,21 +91,24 @@ export class RuleSources {
   /** A confined group runs each query alone, because batches are not scoped. */
   within(
     confinement: Confinement | undefined,
-  ): Pick<RuleGroupDeps, 'query' | 'queryBatch' | 'append' | 'readSeries'> {
+  ): Pick<RuleGroupDeps, 'query' | 'queryBatch' | 'metricsRead' | 'append' | 'readSeries'> {
     const { reads, writes, holder } = confinement ?? {};
     // Raw reads cover the group's inputs and its own results.
     const rawScope = reads && writes && (isSubscope(writes, reads) ? reads : [...reads, ...writes]);
     return {
-      query: async (expr, timeMs, signal, { file, name }) =>
+      query: async (expr, timeMs, signal, { file, name }, round) =>
         responseOf(
           await this.#accounting.one(
             { ...this.#specAt(timeMs), expr, ...(reads && { scope: reads, holder }) },
             { ruleGroup: { file, name } },
             (turn, spec) =>
-              this.#run(spec, turn, signal, (admitted) => this.#deps.queries.vector(admitted, signal)),
+              this.#run(spec, turn, signal, (admitted) =>
+                this.#deps.queries.vector({ ...admitted, round }, signal),
+              ),
           ),
         ),
       ...(confinement === undefined && { queryBatch: this.#queryBatch }),
+      metricsRead: (expr) => this.#deps.queries.metricsRead(expr),
       // The results of a tenant or a restricted editor count against series limits, like their other writes.
       append: (batch) => this.#append(batch, { isRuleResult: writes === undefined }),
       readSeries: async (matchers, fromMs, toMs, signal, memoryMax = 0) => {
@@ -124,12 +127,14 @@ export class RuleSources {
     return this.#deps.queries.plannedReads({ ...this.#specAt(timeMs), expr });
   }
 
-  readonly #queryBatch: BatchQueryFunc = async (queries, timeMs, signal, { file, name }) => {
+  readonly #queryBatch: BatchQueryFunc = async (queries, timeMs, signal, { file, name }, round) => {
     const results = await this.#accounting.batch(
       { ...this.#specAt(timeMs), queries },
       { ruleGroup: { file, name } },
       (turn, spec) =>
-        this.#run(spec, turn, signal, (admitted) => this.#deps.queries.vectors(admitted, signal)),
+        this.#run(spec, turn, signal, (admitted) =>
+          this.#deps.queries.vectors({ ...admitted, round }, signal),
+        ),
     );
     return results.map((result) => {
       if (result === 'failed') return undefined;

@@ -14,7 +14,7 @@ import { forgetGroup, type RuleMetrics } from './metrics.ts';
 import { MissedSteps } from './missed_steps.ts';
 import { type OutgoingOptions, postedAlert } from './outgoing.ts';
 import { runPaced } from './paced.ts';
-import { QueryBatches } from './query_batches.ts';
+import { type BatchDeps, metricsWritten, QueryBatches } from './query_batches.ts';
 import { RecordingRule } from './recording_rule.ts';
 import { type RestoreOptions, restoreForState } from './restore.ts';
 import { resumeRule } from './resume.ts';
@@ -30,6 +30,7 @@ import type {
   GroupQueryFunc,
   PartialDataPolicy,
   QueryResponse,
+  Round,
   SeriesReader,
   VectorSample,
 } from './types.ts';
@@ -46,7 +47,7 @@ export interface RuleGroupOptions {
 
 export const defaultResendDelayMs = 60_000;
 
-export interface RuleGroupDeps {
+export interface RuleGroupDeps extends Pick<BatchDeps, 'metricsRead'> {
   readonly query: GroupQueryFunc;
   /** Without it every query runs alone. */
   readonly queryBatch?: BatchQueryFunc;
@@ -120,7 +121,8 @@ export class RuleGroup {
     this.#outputs = this.rules.map(() => RuleOutput.none);
     this.#publishMetrics();
     this.#missedSteps = this.#trackMissedSteps();
-    this.#batches = deps.queryBatch && new QueryBatches(config, this.rules, deps.queryBatch, deps.clock);
+    this.#batches =
+      deps.queryBatch && new QueryBatches(config, this.rules, { ...deps, queryBatch: deps.queryBatch });
     deps.shared?.attach(this.alertingRules);
   }
 
@@ -243,10 +245,12 @@ export class RuleGroup {
     this.#deferred = await this.#missedSteps?.catchUp(slotMs, signal);
     const stepStartMs = this.#deps.clock.monotonicMs();
     const sends: Promise<void>[] = [];
+    const round: Round = { group: this, written: [] };
     let samples = 0;
     for (const [i, rule] of this.rules.entries()) {
       signal.throwIfAborted();
-      samples += await this.#evaluateRule(i, rule, slotMs, signal, sends);
+      samples += await this.#evaluateRule(i, rule, slotMs, signal, sends, round);
+      round.written.push(...metricsWritten(rule));
     }
     this.#missedSteps?.evaluated(this.#deps.clock.monotonicMs() - stepStartMs);
     await Promise.all(sends);
@@ -276,9 +280,10 @@ export class RuleGroup {
     slotMs: number,
     signal: AbortSignal,
     sends: Promise<void>[],
+    round: Round,
   ): Promise<number> {
     const { clock, metrics, log } = this.#deps;
-    const batched = await this.#batches?.take(index, slotMs - this.queryOffsetMs, signal);
+    const batched = await this.#batches?.take(index, slotMs - this.queryOffsetMs, signal, round);
     const startMs = clock.monotonicMs() - (batched?.durationMs ?? 0);
     rule.status.lastEvaluationMs = clock.nowMs();
     // Logged when a rule starts and stops failing. In between, its health and the metrics show it.
@@ -287,7 +292,7 @@ export class RuleGroup {
     let written = 0;
     try {
       await this.#prepare(rule, slotMs, signal);
-      const samples = await rule.evaluate(this.#ruleContext(index, batched?.answer, slotMs, signal));
+      const samples = await rule.evaluate(this.#ruleContext(index, batched?.answer, slotMs, signal, round));
       rule.status.succeed();
       if (rule instanceof AlertingRule) this.#send(rule, slotMs, sends);
       // Staleness markers would hide the state that is still to be restored.
@@ -327,6 +332,7 @@ export class RuleGroup {
     batched: QueryResponse | undefined,
     slotMs: number,
     signal: AbortSignal,
+    round: Round,
   ): EvaluationContext {
     const context = this.#context(slotMs, signal);
     let isFirst = true;
@@ -335,7 +341,7 @@ export class RuleGroup {
       query: async (expr, timeMs, querySignal) => {
         if (!isFirst) return context.query(expr, timeMs, querySignal);
         isFirst = false;
-        const answer = batched ?? (await context.query(expr, timeMs, querySignal));
+        const answer = batched ?? (await this.#deps.query(expr, timeMs, querySignal, this.config, round));
         this.#batches?.answered(index, answer);
         return answer;
       },

@@ -7,12 +7,11 @@ import type { BatchQueryFunc, QueryResponse } from './types.ts';
 /** An expression is the name of the metric that it reads; `any` has no name, and `large` reads many samples. */
 function responseTo(expr: string): QueryResponse {
   const samplesRead = expr === 'large' ? 1e6 : Number(expr !== 'none');
-  const read = { samplesRead, metricsRead: expr === 'any' ? undefined : [expr] };
   return {
     vector: expr === 'none' ? [] : vector([{ of: expr }, 1]),
     incomplete: false,
     warnings: [],
-    ...read,
+    samplesRead,
   };
 }
 
@@ -25,14 +24,18 @@ function setUp(
   let events: string[] = [];
   const queryBatch: BatchQueryFunc = async (queries) => {
     events.push(`[${queries.map(({ expr, wasEmpty }) => `${expr}${wasEmpty ? '?' : ''}`).join(' ')}]`);
-    return queries.map(({ expr }) => inBatch(expr));
+    return queries.map(({ expr, isNew }) => (isNew ? responseTo(expr) : inBatch(expr)));
   };
   const query = async (expr: string): Promise<QueryResponse> => {
     events.push(expr);
     return responseTo(expr);
   };
   const append = async (): Promise<void> => void events.push('write');
-  const group = world.group(groupConfig(rules.map(ruleConfig)), {}, { query, queryBatch, append });
+  const group = world.group(
+    groupConfig(rules.map(ruleConfig)),
+    {},
+    { query, queryBatch, append, metricsRead: (expr) => (expr === 'any' ? undefined : [expr]) },
+  );
   const next = async (): Promise<string> => {
     events = [];
     await world.at(group, world.nowMs + 60_000);
@@ -41,7 +44,7 @@ function setUp(
   return { group, next };
 }
 
-test('rules share a request from their second evaluation on, and still see what earlier rules wrote', async () => {
+test('rules share a request from their first evaluation on, and still see what earlier rules wrote', async () => {
   const { next } = setUp([
     { record: 'r', expr: 'a' },
     { alert: 'A', expr: 'none' },
@@ -51,7 +54,7 @@ test('rules share a request from their second evaluation on, and still see what 
     { alert: 'E', expr: 'b' },
     { alert: 'F', expr: 'large' },
   ]);
-  assert.equal(await next(), 'a write none r write ALERTS write any write b write large write');
+  assert.equal(await next(), '[a none] write [r] write [ALERTS] write [any b large] write write write');
   assert.equal(await next(), '[a none?] write [r] write [ALERTS] write [any b] write write large write');
 });
 

@@ -1,23 +1,25 @@
 /**
  * Sends the queries of consecutive rules as one request, since messages cost a small query more than its evaluation does. A rule
- * joins a batch if its last query was small and it reads no metric that an earlier rule of the batch writes. Batches are only an
+ * joins a batch if its query is new or was small last time, and it reads no metric that an earlier rule of the batch writes. Batches are only an
  * optimization: a query that a batch leaves unanswered runs alone.
  */
 import type { Clock } from '../../lib/base/index.ts';
 import { alertsForStateMetric, alertsMetric } from './alerting_rule.ts';
 import type { RuleGroupConfig } from './config.ts';
 import type { Rule } from './rule.ts';
-import type { BatchQueryFunc, QueryResponse } from './types.ts';
+import type { BatchQueryFunc, QueryResponse, Round } from './types.ts';
 
 const rulesMax = 64;
 /** Of all queries of a batch at their last evaluation: tens of milliseconds of work at most. */
 const samplesMax = 50_000;
+/** A query that has never run counts as this, so that a batch has at most 16 of them. */
+const newSamples = samplesMax / 16;
 
 interface Known {
   /** Undefined: any. */
   readonly metrics: readonly string[] | undefined;
-  /** Undefined until the rule's latest evaluation has had an answer. */
-  samples: number | undefined;
+  /** Undefined until the rule's latest evaluation has had a result. */
+  samples: number | 'new' | undefined;
 }
 
 export interface BatchedResponse {
@@ -26,50 +28,69 @@ export interface BatchedResponse {
   readonly durationMs: number;
 }
 
-const alertMetrics = [alertsMetric, alertsForStateMetric];
+export interface BatchDeps {
+  readonly queryBatch: BatchQueryFunc;
+  /** The metric names that an expression selects. Undefined: any. */
+  readonly metricsRead?: (expr: string) => readonly string[] | undefined;
+  readonly clock: Clock;
+}
+
+export function metricsWritten(rule: Rule): readonly string[] {
+  return rule.type === 'recording'
+    ? [rule.labels.metricName || rule.name]
+    : [alertsMetric, alertsForStateMetric];
+}
 
 export class QueryBatches {
   readonly #group: RuleGroupConfig;
   readonly #rules: readonly Rule[];
-  readonly #query: BatchQueryFunc;
-  readonly #clock: Clock;
+  readonly #deps: BatchDeps;
   /** By the index of the rule, as are the answers. */
   readonly #known: (Known | undefined)[] = [];
   readonly #responses = new Map<number, BatchedResponse>();
 
-  constructor(group: RuleGroupConfig, rules: readonly Rule[], query: BatchQueryFunc, clock: Clock) {
+  constructor(group: RuleGroupConfig, rules: readonly Rule[], deps: BatchDeps) {
     this.#group = group;
     this.#rules = rules;
-    this.#query = query;
-    this.#clock = clock;
+    this.#deps = deps;
   }
 
   /** Call for every rule in order, once the rules before it have written their results. Rejects only when aborted. */
-  async take(index: number, timeMs: number, signal: AbortSignal): Promise<BatchedResponse | undefined> {
+  async take(
+    index: number,
+    timeMs: number,
+    signal: AbortSignal,
+    round: Round,
+  ): Promise<BatchedResponse | undefined> {
     // An evaluation that was aborted may have left answers for another time.
     if (index === 0) this.#responses.clear();
-    if (!this.#responses.has(index)) await this.#fetch(index, timeMs, signal);
+    if (!this.#responses.has(index)) await this.#fetch(index, timeMs, signal, round);
     const batched = this.#responses.get(index);
     this.#responses.delete(index);
-    const known = this.#known[index];
-    if (known !== undefined) known.samples = undefined;
+    this.#knownOf(index).samples = undefined;
     return batched;
   }
 
   /** Notes the answer that a rule got, from a batch or alone. */
-  answered(index: number, { samplesRead, metricsRead }: QueryResponse): void {
-    const known = this.#known[index];
-    if (known === undefined) this.#known[index] = { metrics: metricsRead, samples: samplesRead };
-    else known.samples = samplesRead;
+  answered(index: number, { samplesRead }: QueryResponse): void {
+    this.#knownOf(index).samples = samplesRead;
   }
 
-  async #fetch(first: number, timeMs: number, signal: AbortSignal): Promise<void> {
+  #knownOf(index: number): Known {
+    const { expr } = (this.#rules[index] as Rule).config;
+    this.#known[index] ??= { metrics: this.#deps.metricsRead?.(expr), samples: 'new' };
+    return this.#known[index];
+  }
+
+  async #fetch(first: number, timeMs: number, signal: AbortSignal, round: Round): Promise<void> {
     const queries = this.#batchFrom(first);
     if (queries.length === 0) return;
-    const startMs = this.#clock.monotonicMs();
-    const responses = await this.#query(queries, timeMs, signal, this.#group).catch(() => []);
+    const startMs = this.#deps.clock.monotonicMs();
+    const responses = await this.#deps
+      .queryBatch(queries, timeMs, signal, this.#group, round)
+      .catch(() => []);
     signal.throwIfAborted();
-    const durationMs = (this.#clock.monotonicMs() - startMs) / queries.length;
+    const durationMs = (this.#deps.clock.monotonicMs() - startMs) / queries.length;
     for (const i of queries.keys()) this.#responses.set(first + i, { answer: responses[i], durationMs });
   }
 
@@ -78,14 +99,13 @@ export class QueryBatches {
     const written = new Set<string>();
     let samples = 0;
     for (const rule of this.#rules.slice(first, first + rulesMax)) {
-      const known: Known | undefined = this.#known[first + queries.length];
-      if (known?.samples === undefined) break;
-      samples += known.samples;
+      const known: Known = this.#knownOf(first + queries.length);
+      if (known.samples === undefined) break;
+      samples += known.samples === 'new' ? newSamples : known.samples;
       const isDependent = written.size > 0 && (known.metrics?.some((name) => written.has(name)) ?? true);
       if (samples > samplesMax || isDependent) break;
-      queries.push({ expr: rule.config.expr, wasEmpty: known.samples === 0 });
-      if (rule.type === 'recording') written.add(rule.labels.metricName || rule.name).add(rule.name);
-      else for (const name of alertMetrics) written.add(name);
+      queries.push({ expr: rule.config.expr, wasEmpty: known.samples === 0, isNew: known.samples === 'new' });
+      for (const name of metricsWritten(rule)) written.add(name);
     }
     return queries;
   }

@@ -17,12 +17,17 @@ export interface QueryResponse {
   readonly warnings: readonly string[];
   /** Absent: unknown, so the query never joins a batch. */
   readonly samplesRead?: number | undefined;
-  /** The metric names that a query which ran alone selects. Absent: any. */
-  readonly metricsRead?: readonly string[] | undefined;
 }
 
 /** An instant query at `timeMs`; a scalar result is a vector of one element without labels. */
 export type QueryFunc = (expr: string, timeMs: number, signal: AbortSignal) => Promise<QueryResponse>;
+
+/** One evaluation of a group. */
+export interface Round {
+  readonly group: object;
+  /** The metric names that its rules have written so far. */
+  readonly written: string[];
+}
 
 /** The same, with the group that runs the query. */
 export type GroupQueryFunc = (
@@ -30,15 +35,18 @@ export type GroupQueryFunc = (
   timeMs: number,
   signal: AbortSignal,
   group: { readonly file: string; readonly name: string },
+  /** For a rule's own query. Queries with the same round may share the results of subexpressions. */
+  round?: Round,
 ) => Promise<QueryResponse>;
 
 /** Several small queries at once. An answer is undefined where its query has to run alone. */
 export type BatchQueryFunc = (
-  /** `wasEmpty`: the query read no sample the last time. */
-  queries: readonly { readonly expr: string; readonly wasEmpty: boolean }[],
+  /** `wasEmpty`: the query read no sample the last time. `isNew`: it has never run. */
+  queries: readonly { readonly expr: string; readonly wasEmpty: boolean; readonly isNew: boolean }[],
   timeMs: number,
   signal: AbortSignal,
   group: Parameters<GroupQueryFunc>[3],
+  round: Round,
 ) => Promise<readonly (QueryResponse | undefined)[]>;
 
 /** Writes rule results; rejects when they were not accepted. */

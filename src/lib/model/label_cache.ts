@@ -15,20 +15,28 @@ export const labelCacheBytesDefault: number = 128 << 20;
 const setBytes = 160;
 const textBytes = 56;
 const memoBytes = 400;
-const pageBits = 7;
-const pageMask = (1 << pageBits) - 1;
-const pageBytes = 256 + (8 << pageBits);
+const pageBytes = 256;
+/** A function sees few ranges of IDs, but a selection's slots are scattered over its store. */
+const idPageBits = 7;
+const slotPageBits = 12;
 
 /** Maps an integer key, and a second integer that must match too, to an integer. */
 class Memo {
+  readonly #pageBits: number;
+  readonly #pageMask: number;
   readonly #pages = new Map<number, Int32Array>();
   /** The series of one selection were interned together, so consecutive keys mostly share a page. */
   #pageNumber = -1;
   #page: Int32Array | undefined;
 
+  constructor(pageBits: number) {
+    this.#pageBits = pageBits;
+    this.#pageMask = (1 << pageBits) - 1;
+  }
+
   #pageOf(key: number): Int32Array | undefined {
-    if (key >> pageBits !== this.#pageNumber) {
-      this.#pageNumber = key >> pageBits;
+    if (key >> this.#pageBits !== this.#pageNumber) {
+      this.#pageNumber = key >> this.#pageBits;
       this.#page = this.#pages.get(this.#pageNumber);
     }
     return this.#page;
@@ -37,20 +45,20 @@ class Memo {
   /** 0 if absent. */
   get(key: number, check: number): number {
     const page = this.#pageOf(key);
-    const at = (key & pageMask) * 2;
+    const at = (key & this.#pageMask) * 2;
     return page !== undefined && page[at] === check ? (page[at + 1] as number) : 0;
   }
 
   /** Returns the bytes that it allocated. */
   set(key: number, check: number, value: number): number {
     const known = this.#pageOf(key);
-    const page = known ?? new Int32Array(2 << pageBits);
-    page[(key & pageMask) * 2] = check;
-    page[(key & pageMask) * 2 + 1] = value;
+    const page = known ?? new Int32Array(2 << this.#pageBits);
+    page[(key & this.#pageMask) * 2] = check;
+    page[(key & this.#pageMask) * 2 + 1] = value;
     if (known !== undefined) return 0;
     this.#page = page;
     this.#pages.set(this.#pageNumber, page);
-    return pageBytes;
+    return pageBytes + page.byteLength;
   }
 
   clear(): void {
@@ -181,7 +189,7 @@ class LabelCache {
    * second read, so that a one-off query does not fill the cache.
    */
   memoizeSeries(read: (slot: number) => Labels): (slot: number, ref: number) => Labels {
-    const memoOf = this.#memoNamed(`series ${this.#sources++}`);
+    const memoOf = this.#memoNamed(`series ${this.#sources++}`, slotPageBits);
     return (slot, ref) => {
       const memo = memoOf();
       if (memo === undefined) return read(slot);
@@ -201,7 +209,7 @@ class LabelCache {
   }
 
   /** A memoized function may outlive a `clear`, so it finds its memo through this. */
-  #memoNamed(name: string): () => Memo | undefined {
+  #memoNamed(name: string, pageBits = idPageBits): () => Memo | undefined {
     let generation = -1;
     let memo: Memo | undefined;
     return () => {
@@ -209,7 +217,7 @@ class LabelCache {
       generation = this.#generation;
       memo = this.#memos.get(name);
       if (memo !== undefined || this.isFull) return memo;
-      memo = new Memo();
+      memo = new Memo(pageBits);
       this.#memos.set(name, memo);
       this.#bytes += memoBytes + name.length;
       return memo;

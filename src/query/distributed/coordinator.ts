@@ -2,10 +2,10 @@
  * Runs one query over the cluster: parses it, sends every aggregation that may be computed where the data lies as text,
  * merges the partial aggregates, fetches raw series for what is left, and finishes.
  */
-import { type Clock, Pace } from '../../lib/base/index.ts';
+import { type Clock, inSlices, Pace } from '../../lib/base/index.ts';
 import {
   type Charge,
-  decodePartial,
+  decodePartialInSteps,
   distribute,
   type Engine,
   type EngineLimits,
@@ -21,6 +21,7 @@ import {
   QueryProfile,
   type QueryRange,
   type QueryResult,
+  type RemoteResult,
   SeriesApartError,
   type Sources,
   selectorsOf,
@@ -38,7 +39,7 @@ import { MisplacedSeriesError } from './placement_check.ts';
 import { type Period, PlacementPeriods } from './placement_periods.ts';
 import { plannedReads } from './planned_reads.ts';
 import type { Replicas, SeriesPlacement } from './replicas.ts';
-import { SharedFragments } from './shared_fragments.ts';
+import { type RuleRound, SharedFragments } from './shared_fragments.ts';
 import { appended } from './split_range.ts';
 
 /** How often a query is run again because the rules of placement have changed meanwhile. */
@@ -62,6 +63,7 @@ export interface CoordinatedQuery {
   readonly tellsNodes?: boolean;
   /** Joined with the cluster's series, so nothing is pushed down. */
   readonly external?: ExternalSeries | undefined;
+  readonly round?: RuleRound | undefined;
 }
 
 export interface CoordinatedResult extends QueryResult {
@@ -146,7 +148,7 @@ export class Coordinator {
   async #run(
     query: CoordinatedQuery,
     { liesWhole, check }: Period,
-    { labels = [] }: SeriesPlacement,
+    { labels = [], since }: SeriesPlacement,
     may: Permissions,
     signal: AbortSignal,
   ): Promise<CoordinatedResult> {
@@ -169,34 +171,27 @@ export class Coordinator {
       maySet: (label) => may.setLabels && !['job', 'instance', ...labels].includes(label),
       broadcasts: may.broadcast,
     });
-    const fragments = new SharedFragments(plan.fragments);
+    const fragments = new SharedFragments(plan.fragments, gaps, since, query.round);
     const profile = query.explains === true ? new QueryProfile(this.#clock) : undefined;
     const charge = this.#engine.memoryFor(query.limits);
     const evaluate = (expr: Expr, abort: AbortSignal): Promise<QueryResult> =>
       this.#engine
         .evaluate(expr, query.range, sources, abort, { ...options, charge, ...(profile && { profile }) })
         .catch(throwUnwrapped);
+    const paceOf = (abort: AbortSignal): Pace => new Pace(this.#clock, abort, query.limits.isEssential);
+    const compute = async (fragment: Fragment, abort: AbortSignal): Promise<RemoteResult> => {
+      const memory = new MemoryScope(charge);
+      const selections = selectorsOf(fragment.expr).map(({ matchers }) => matchers);
+      const fetch = (sides: Uint8Array[]): Promise<PartialAggregate> =>
+        fanOut.underOneTable(abort, selections, (attempt) =>
+          this.#fetch(fragment, sides, attempt, query, memory.charge, abort),
+        );
+      const partial = await withBroadcastSides(fragment, (side) => evaluate(side, abort), fetch);
+      return finishPartial(partial, fragment, paceOf(abort), query.expr).finally(() => memory.resize(0));
+    };
     const sources: Sources = {
       storage: withExternal(new ClusterStorage(fanOut, query.limits, liesWhole), query.external),
-      remote: {
-        fetch: async (fragment, abort) => {
-          const memory = new MemoryScope(charge);
-          const partial = await fragments.get(fragment, () =>
-            withBroadcastSides(
-              fragment,
-              (side) => evaluate(side, abort),
-              (sides) =>
-                fanOut.underOneTable(
-                  abort,
-                  selectorsOf(fragment.expr).map(({ matchers }) => matchers),
-                  (attempt) => this.#fetch(fragment, sides, attempt, query, memory.charge, abort),
-                ),
-            ),
-          );
-          const pace = new Pace(this.#clock, abort, query.limits.isEssential);
-          return finishPartial(partial, fragment, pace, query.expr).finally(() => memory.resize(0));
-        },
-      },
+      remote: fragments.source(compute, paceOf),
     };
     const result = await evaluate(plan.expr, signal).catch((error: unknown) => throwForPlan(error, plan));
     const gapWarnings = gaps.warnings();
@@ -250,7 +245,7 @@ export class Coordinator {
     const pace = new Pace(this.#clock, signal, limits.isEssential);
     let merged = here;
     for (const payload of payloads) {
-      merged = await mergePartials(merged, decodePartial(payload, here), pace);
+      merged = await mergePartials(merged, await inSlices(decodePartialInSteps(payload, here), pace), pace);
       if (pace.due) await pace.pause();
     }
     return merged;

@@ -30,5 +30,6 @@ export { decodeBatch, encodeBatch, isBatch } from './request_batches.ts';
 export { errorResponse, okResponse, openResponse, type Unreadable } from './response.ts';
 export { type Selectors, scopedShards, scopedSources, withinScope } from './scoped_shards.ts';
 export { type ShardRead, ShardReads } from './shard_reads.ts';
+export type { RuleRound } from './shared_fragments.ts';
 export { inPieces } from './split_range.ts';
 export { retentionWarnings, type UnevenRetention } from './uneven_retention.ts';

@@ -128,3 +128,20 @@ test('a batch follows a shard table that moves', async () => {
   const [outcome] = await batch(cluster, ['none > 1']);
   assert.ok(typeof outcome === 'object' && outcome.value.type === 'vector' && outcome.value.values[0] === 7);
 });
+
+test('a query that has never run leaves the batch if it is large', async () => {
+  const large = 'count_over_time(up[1m:5ms])';
+  const queries = [{ expr: large, isNew: true }, { expr: large }, { expr: 'sum(up)', isNew: true }].map(
+    (query) => ({ ...query, wasEmpty: false }),
+  );
+  const outcomes = await runBatch(
+    queries,
+    shared,
+    { engine: testEngine(), replicas: newCluster(), clock },
+    signal,
+  );
+  assert.deepEqual(
+    outcomes.map((outcome) => outcome === 'failed'),
+    [true, false, false],
+  );
+});

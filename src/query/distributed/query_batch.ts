@@ -13,7 +13,12 @@ export interface BatchedQuery {
   readonly expr: string;
   /** It succeeded last time without reading a sample, so its selectors probably still match nothing. */
   readonly wasEmpty: boolean;
+  /** Its size is unknown. It runs under low limits, so that it fails early if it is too large for a batch. */
+  readonly isNew?: boolean;
 }
+
+const newSamplesMax = 50_000;
+const newBytesMax = 4 << 20;
 
 /** `empty`: an empty vector, known without evaluation. `failed`: run the query alone to learn why. */
 export type BatchOutcome = CoordinatedResult | 'empty' | 'failed';
@@ -39,9 +44,19 @@ export async function runBatch(
   const nextTurn = (): Promise<void> => new Pace(clock, signal, true).pause();
   const execute = batching(replicas.execute.bind(replicas), nextTurn, signal);
   const coordinator = new Coordinator(engine, withExecute(replicas, execute), clock);
+  const { limits } = shared;
+  const lowLimits = {
+    ...limits,
+    samplesMax: Math.min(limits.samplesMax, newSamplesMax),
+    memoryMax: Math.min(limits.memoryMax || newBytesMax, newBytesMax),
+  };
   return Promise.all(
-    queries.map(({ expr }, i) =>
-      isEmpty[i] ? 'empty' : coordinator.run({ ...shared, expr }, signal).catch(() => 'failed' as const),
+    queries.map(({ expr, isNew }, i) =>
+      isEmpty[i]
+        ? 'empty'
+        : coordinator
+            .run({ ...shared, expr, limits: isNew === true ? lowLimits : limits }, signal)
+            .catch(() => 'failed' as const),
     ),
   );
 }

@@ -19,9 +19,11 @@ export {
   type EvaluationRange,
 } from './engine.ts';
 export { isMemoryError, SeriesApartError } from './errors.ts';
+export { vectorBytes } from './eval/column_bytes.ts';
 export { isDownsamplingInfo } from './eval/downsampling_notes.ts';
 export { bytesOfSeries, type Sources } from './eval/prefetch.ts';
 export { type OperatorRun, QueryProfile } from './eval/profile.ts';
+export { copySeries } from './eval/values.ts';
 export { explain } from './explain.ts';
 export * from './language.ts';
 export type { HistogramUse } from './parse/tree.ts';

@@ -1,6 +1,6 @@
 /** Queries and their results as they travel between threads. */
 import type { FloatHistogram, Labels, SeriesScope } from '../../lib/model/index.ts';
-import type { BatchedQuery } from '../distributed/index.ts';
+import type { BatchedQuery, RuleRound } from '../distributed/index.ts';
 import type { QueryStats } from '../promql/index.ts';
 
 export interface QueryLimits {
@@ -39,6 +39,8 @@ export interface QuerySpec {
   readonly queueSeconds?: number;
   /** The shard table may be stale, so the result warns that data may be missing. */
   readonly isTableOld?: boolean;
+  /** Set for the query of a rule, which never leaves its thread. */
+  readonly round?: RuleRound | undefined;
 }
 
 /** A result ready for the HTTP API. */
@@ -63,8 +65,6 @@ export interface VectorResult {
   /** Data of the present may be missing. */
   readonly isUnsettled: boolean;
   readonly stats?: QueryStats;
-  /** The metric names that the query selects. Absent: it may select any, or it ran in a batch. */
-  readonly metrics?: readonly string[];
 }
 
 /** Small instant queries at one time. */

@@ -84,9 +84,7 @@ export class Queries {
   /** The instant vector that a rule works with; a scalar becomes one sample without labels, as in Prometheus. */
   async vector(spec: QuerySpec, signal: AbortSignal): Promise<VectorResult> {
     const { value, warnings, isUnsettled, stats } = await this.run(spec, signal);
-    const metrics = selectorsOf(this.#engine.parse(spec.expr)).map(({ matchers }) => metricNameOf(matchers));
-    const isNamed = metrics.every((name) => name !== undefined);
-    return { samples: vectorOf(value), warnings, isUnsettled, stats, ...(isNamed && { metrics }) };
+    return { samples: vectorOf(value), warnings, isUnsettled, stats };
   }
 
   /** The same for several queries that were small the last time. */
@@ -97,7 +95,13 @@ export class Queries {
     const isPlain = (replicas.unevenRetention?.length ?? 0) === 0 && this.externalSources === undefined;
     if (replicas.takesBatches !== true || !isPlain) return [];
     const range = { startMs, endMs, stepMs, instant };
-    const shared = { range, limits, partialResponse, subqueryStepMs: this.#subqueryStepMs };
+    const shared = {
+      range,
+      limits,
+      partialResponse,
+      subqueryStepMs: this.#subqueryStepMs,
+      round: spec.round,
+    };
     const deps = { engine: this.#engine, replicas, clock: this.#clock };
     return (await runBatch(queries, shared, deps, signal)).map((outcome) => {
       if (typeof outcome === 'string') return outcome;
@@ -125,6 +129,16 @@ export class Queries {
     if (unevenRetention.length === 0) return result;
     const reads = await this.plannedReads(spec);
     return { ...result, warnings: [...result.warnings, ...retentionWarnings(unevenRetention, reads)] };
+  }
+
+  /** The metric names that an expression selects. Undefined if it may select any, or is invalid. */
+  metricsRead(expr: string): string[] | undefined {
+    try {
+      const names = selectorsOf(this.#engine.parse(expr)).map(({ matchers }) => metricNameOf(matchers));
+      return names.every((name) => name !== undefined) ? names : undefined;
+    } catch {
+      return undefined;
+    }
   }
 
   /** What the query selects, without reading anything. */
@@ -157,6 +171,7 @@ export class Queries {
         explains,
         tellsNodes,
         external,
+        round: spec.round,
       };
       return coordinator.run(query, signal);
     };

@@ -14,7 +14,7 @@ import {
 } from '../../../lib/model/index.ts';
 import { ExecutionError } from '../errors.ts';
 import type { StepSeries } from '../types.ts';
-import { byteColumn } from './short_columns.ts';
+import { byteColumn, floatColumn } from './short_columns.ts';
 
 export interface ScalarValue {
   readonly type: 'scalar';
@@ -149,6 +149,22 @@ export function withLabels(series: StepSeries, labels: Labels): StepSeries {
   return histograms === undefined && dropName === undefined
     ? { labels, values, present }
     : { ...series, labels };
+}
+
+/** The same series with columns of their own. */
+export function* copySeries(series: readonly StepSeries[]): Steps<StepSeries[]> {
+  const copies: StepSeries[] = [];
+  for (const one of series) {
+    const steps = one.present.length;
+    const copy = { labels: one.labels, values: floatColumn(steps), present: byteColumn(steps) };
+    copy.values.set(one.values);
+    copy.present.set(one.present);
+    const { histograms, dropName } = one;
+    const isPlain = histograms === undefined && dropName === undefined;
+    copies.push(isPlain ? copy : { ...one, ...copy, ...(histograms && { histograms: histograms.slice() }) });
+    if (endsSeriesStep(copies.length, steps)) yield;
+  }
+  return copies;
 }
 
 /** The target with the source's values, which it takes into its own columns. */
