@@ -7,8 +7,8 @@ import { AssertionError, assert } from './assert.ts';
 const encoder = new TextEncoder();
 const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
-/** Such a text's length is a varint of one byte. */
-const shortTextMax = 127;
+/** Up to this length, a loop is faster than the encoder, which allocates a buffer. */
+const shortTextMax = 512;
 /** V8 keeps a longer text that was put together as a tree of its parts. */
 const joinedTextMax = 12;
 
@@ -131,16 +131,17 @@ export class ByteWriter {
    */
   #shortText(value: string): boolean {
     const { length } = value;
-    const start = this.reserve(1 + length);
+    const start = this.#length;
+    this.varint(length);
+    const at = this.reserve(length);
     const bytes = this.#bytes;
-    bytes[start] = length;
     for (let i = 0; i < length; i++) {
       const code = value.charCodeAt(i);
       if (code >= 0x80) {
         this.#length = start;
         return false;
       }
-      bytes[start + 1 + i] = code;
+      bytes[at + i] = code;
     }
     return true;
   }
@@ -176,7 +177,13 @@ export class ByteReader {
     return this.#bytes.length - this.#at;
   }
 
-  #take(count: number): number {
+  /** All of the input, for reading in place what `skip` has passed. */
+  get bytes(): Uint8Array {
+    return this.#bytes;
+  }
+
+  /** Returns the offset of the first of the bytes. */
+  skip(count: number): number {
     const at = this.#at;
     if (count < 0 || at + count > this.#bytes.length) {
       throw new ByteFormatError(`needed ${count} bytes at offset ${at} of ${this.#bytes.length}`);
@@ -186,19 +193,19 @@ export class ByteReader {
   }
 
   u8(): number {
-    return this.#view.getUint8(this.#take(1));
+    return this.#view.getUint8(this.skip(1));
   }
 
   u32(): number {
-    return this.#view.getUint32(this.#take(4), true);
+    return this.#view.getUint32(this.skip(4), true);
   }
 
   u64(): bigint {
-    return this.#view.getBigUint64(this.#take(8), true);
+    return this.#view.getBigUint64(this.skip(8), true);
   }
 
   f64(): number {
-    return this.#view.getFloat64(this.#take(8), true);
+    return this.#view.getFloat64(this.skip(8), true);
   }
 
   varint(): number {
@@ -230,7 +237,7 @@ export class ByteReader {
 
   /** A view of the next `count` bytes, not a copy. */
   raw(count: number): Uint8Array {
-    const at = this.#take(count);
+    const at = this.skip(count);
     return this.#bytes.subarray(at, at + count);
   }
 
@@ -240,7 +247,7 @@ export class ByteReader {
 
   text(): string {
     const length = this.varint();
-    const at = this.#take(length);
+    const at = this.skip(length);
     const short = length <= joinedTextMax ? asciiAt(this.#bytes, at, length) : undefined;
     try {
       return short ?? decoder.decode(this.#bytes.subarray(at, at + length));

@@ -22,9 +22,9 @@ export function hashOfText(text: string): number {
 }
 
 /** Equals `hashOfText` for ASCII. */
-export function hashOfBytes(bytes: Uint8Array): number {
+export function hashOfBytes(bytes: Uint8Array, from: number, to: number): number {
   let hash = seed;
-  for (let i = 0, { length } = bytes; i < length; i++) hash = mixHash(hash, bytes[i] as number);
+  for (let i = from; i < to; i++) hash = mixHash(hash, bytes[i] as number);
   return mixHash(hash, 1);
 }
 

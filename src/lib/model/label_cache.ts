@@ -140,10 +140,10 @@ class LabelCache {
   }
 
   /** The interned name or value with these bytes, if it is ASCII. */
-  findText(bytes: Uint8Array, hash: number): string | undefined {
+  findText(bytes: Uint8Array, from: number, to: number, hash: number): string | undefined {
     const index = this.#textIndex;
     for (let at = index.first(hash); at >= 0; at = index.next(hash))
-      if (isAsciiOf(bytes, this.#texts[at] as string)) return this.#texts[at];
+      if (isAsciiOf(bytes, from, to, this.#texts[at] as string)) return this.#texts[at];
     return undefined;
   }
 
@@ -225,11 +225,11 @@ class LabelCache {
   }
 }
 
-function isAsciiOf(bytes: Uint8Array, text: string): boolean {
+function isAsciiOf(bytes: Uint8Array, from: number, to: number, text: string): boolean {
   const { length } = text;
-  if (bytes.length !== length) return false;
+  if (to - from !== length) return false;
   for (let i = 0; i < length; i++) {
-    const byte = bytes[i] as number;
+    const byte = bytes[from + i] as number;
     if (byte >= 0x80 || byte !== text.charCodeAt(i)) return false;
   }
   return true;

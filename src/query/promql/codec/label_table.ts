@@ -105,12 +105,15 @@ class TableReader {
   }
 
   readText(): void {
-    const bytes = this.#reader.block();
-    const hash = hashOfBytes(bytes);
-    const text = labelCache.findText(bytes, hash) ?? decodeUtf8(bytes, 0, bytes.length);
+    const { bytes } = this.#reader;
+    const length = this.#reader.varint();
+    const from = this.#reader.skip(length);
+    const to = from + length;
+    const hash = hashOfBytes(bytes, from, to);
+    const text = labelCache.findText(bytes, from, to, hash) ?? decodeUtf8(bytes, from, to);
     if (text === undefined) throw new ByteFormatError('a label is not UTF-8');
     this.#texts.push(text);
-    this.#hashes.push(text.length === bytes.length ? hash : hashOfText(text));
+    this.#hashes.push(text.length === length ? hash : hashOfText(text));
   }
 
   readSet(): Labels {

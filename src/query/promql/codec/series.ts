@@ -23,6 +23,7 @@ import {
   writeHistogram,
 } from '../../../lib/model/index.ts';
 import { withoutBuckets } from '../eval/bucketless.ts';
+import { floatColumn } from '../eval/short_columns.ts';
 import { Column } from '../types.ts';
 import { boundedCount, checkVersion, readLabelTableInSteps, writeLabelTableInSteps } from './label_table.ts';
 
@@ -61,7 +62,7 @@ export function* encodeSeriesInSteps(
         (hasValues ? 0 : flags.noValues),
     );
     writeTimestamps(writer, timestamps);
-    if (hasValues) writer.column(values);
+    if (hasValues) writeValues(writer, values);
     if (histograms !== undefined) writeHistograms(writer, histograms);
     if (startTimes !== undefined) writeStartTimes(writer, startTimes, timestamps);
     if (one.summaries !== undefined) writer.column(one.summaries);
@@ -83,8 +84,12 @@ export function* decodeSeriesInSteps(bytes: Uint8Array): Steps<SeriesColumns[]> 
     const count = boundedCount(reader);
     const set = reader.u8();
     if (set > flagsMax) throw new ByteFormatError(`series flags ${set} exceed ${flagsMax}`);
-    const timestamps = readTimestamps(reader, count);
-    const values = (set & flags.noValues) === 0 ? reader.floats(count) : new Float64Array(count);
+    const timestamps = readTimestamps(reader, count, series.at(-1)?.timestamps);
+    const values = (set & flags.noValues) === 0 ? readValues(reader, count) : floatColumn(count);
+    if ((set & ~flags.noValues) === 0) {
+      series.push({ labels, timestamps, values });
+      continue;
+    }
     const histograms = (set & flags.histograms) === 0 ? undefined : readHistograms(reader, count);
     const startTimes = (set & flags.startTimes) === 0 ? undefined : readStartTimes(reader, timestamps);
     series.push({
@@ -111,13 +116,33 @@ function writeTimestamps(writer: ByteWriter, timestamps: Float64Array): void {
   }
 }
 
-function readTimestamps(reader: ByteReader, count: number): Float64Array {
-  const timestamps = new Float64Array(count);
+/** Only a NaN can lose bits as a number, and a view of one value's bytes costs more than writing it. */
+function writeValues(writer: ByteWriter, values: Float64Array): void {
+  if (values.length === 1 && !Number.isNaN(values[0])) writer.f64(values[0] as number);
+  else writer.column(values);
+}
+
+function readValues(reader: ByteReader, count: number): Float64Array {
+  const values = floatColumn(count);
+  const from = reader.skip(count === 1 ? 0 : count * 8);
+  if (count === 1) values[0] = reader.f64();
+  if (count !== 1 || Number.isNaN(values[0]))
+    new Uint8Array(values.buffer, values.byteOffset).set(reader.bytes.subarray(from, from + count * 8));
+  return values;
+}
+
+/** Returns `before` if it has the same times, as for the series of one target. The engine then computes their windows once. */
+function readTimestamps(reader: ByteReader, count: number, before: Float64Array | undefined): Float64Array {
+  let timestamps = before?.length === count ? before : floatColumn(count);
   let previous = 0;
   let previousDelta = 0;
   for (let i = 0; i < count; i++) {
     previousDelta += reader.varsint();
     previous += previousDelta;
+    if (timestamps === before && before[i] !== previous) {
+      timestamps = floatColumn(count);
+      timestamps.set(before);
+    }
     timestamps[i] = previous;
   }
   return timestamps;

@@ -102,12 +102,22 @@ export class AggregateState {
     groups: readonly Group[] = this.groups.values(),
   ): Steps<StepSeries[]> {
     const results: StepSeries[] = [];
-    for (const { labels, dropName, state } of groups) {
-      for (const series of state.finish({ labels, dropName, expr, annotations })) {
-        if (series !== undefined) results.push(series);
-        if (series === undefined || endsSeriesStep(results.length, this.setup.steps)) yield;
-      }
+    for (let i = 0; i < groups.length; i++) {
+      const { labels, dropName, state } = groups[i] as Group;
+      const finished = state.finish({ labels, dropName, expr, annotations });
+      // Iterating costs a small group more than finishing it.
+      if (Array.isArray(finished))
+        for (let k = 0; k < finished.length; k++) results.push(finished[k] as StepSeries);
+      else yield* collect(finished, results);
+      if (endsSeriesStep(i, this.setup.steps)) yield;
     }
     return results;
+  }
+}
+
+function* collect(finished: Iterable<StepSeries | undefined>, results: StepSeries[]): Steps<void> {
+  for (const series of finished) {
+    if (series !== undefined) results.push(series);
+    yield;
   }
 }

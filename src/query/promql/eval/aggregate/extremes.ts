@@ -19,16 +19,17 @@ export type ExtremesOp = 'topk' | 'bottomk';
 export class ExtremesState implements GroupState {
   readonly #op: ExtremesOp;
   readonly #parameter: Float64Array;
-  readonly #memory: MemoryScope;
+  readonly #charge: Setup['charge'];
+  #memory: MemoryScope | undefined;
   /** Created for the second series. Queries that remove duplicates with `topk by (...) (1, x)` mostly have one per group. */
   #heaps: ExtremeHeaps | undefined;
   #ignored = false;
   /** The result, until something is added. */
   #kept: StepSeries[] | undefined;
 
-  constructor(op: ExtremesOp, { parameter, charge = () => undefined }: Pick<Setup, 'parameter' | 'charge'>) {
+  constructor(op: ExtremesOp, { parameter, charge }: Pick<Setup, 'parameter' | 'charge'>) {
     this.#op = op;
-    this.#memory = new MemoryScope(charge);
+    this.#charge = charge;
     this.#parameter = parameter;
   }
 
@@ -42,7 +43,8 @@ export class ExtremesState implements GroupState {
       }
       // NaN is refused elsewhere.
       const limits = this.#parameter.map((k) => (k >= 1 ? Math.trunc(k) : 0));
-      this.#heaps = new ExtremeHeaps(this.#op === 'topk' ? 1 : -1, limits, this.#memory.charge);
+      this.#memory = this.#charge && new MemoryScope(this.#charge);
+      this.#heaps = new ExtremeHeaps(this.#op === 'topk' ? 1 : -1, limits, this.#memory?.charge);
       this.#heaps.add(only);
     }
     this.#kept = undefined;
@@ -79,7 +81,7 @@ export class ExtremesState implements GroupState {
   merge(other: ExtremesState): void {
     if (other.#ignored) this.#ignored = true;
     for (const member of other.#members()) this.add(member);
-    other.#memory.resize(0);
+    other.#memory?.resize(0);
   }
 
   /** A single step's result is in order of value. */
