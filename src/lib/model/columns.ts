@@ -1,3 +1,4 @@
+import { Fold, type Folds } from './folds.ts';
 import type { FloatHistogram } from './histogram/float_histogram.ts';
 import type { Labels } from './labels.ts';
 import { type Points, sliceSummaries } from './summaries.ts';
@@ -18,8 +19,20 @@ export interface SeriesColumns {
   readonly startTimes?: Float64Array;
   /** Present when at least one point is downsampled: `summaryFields` elements for each. */
   readonly summaries?: Float64Array;
-  /** Only for a reader that takes totals: the number of samples whose exact sum is the only value listed. */
-  readonly summedSamples?: number;
+  /** Only for a reader that asked for a fold: row `foldRow` stands for the samples, and the columns are empty. */
+  readonly folds?: Folds;
+  readonly foldRow?: number;
+}
+
+const noSamples = new Float64Array(0);
+
+export function foldedSeries(labels: Labels, folds: Folds, foldRow: number): SeriesColumns {
+  return { labels, timestamps: noSamples, values: noSamples, folds, foldRow };
+}
+
+/** Including the samples that a fold stands for. */
+export function sampleCountOf({ timestamps, folds, foldRow = 0 }: SeriesColumns): number {
+  return folds?.get(foldRow, Fold.Count) ?? timestamps.length;
 }
 
 /** The steps at which a reader looks up the newest sample at or before the step. It needs no other samples. */

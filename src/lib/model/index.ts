@@ -4,11 +4,13 @@ export { type BatchRoster, noteStoreRefs, RosterBuilder, type RosterOwner } from
 export { ByteTable } from './byte_table.ts';
 export { ColumnPool } from './column_pool.ts';
 export {
+  foldedSeries,
   type Lookups,
   lowerBound,
   pointsOf,
   type SampledRanges,
   type SeriesColumns,
+  sampleCountOf,
   seriesOfPoints,
   seriesWithin,
 } from './columns.ts';
@@ -17,6 +19,7 @@ export { BadRegexError, DurationError, HistogramError } from './errors.ts';
 export { exemplarLabels } from './exemplar_labels.ts';
 export { emptyFingerprint, hashOfBytes, hashOfText, mixHash } from './fingerprint.ts';
 export { fromFlat, type LabelsFlat } from './flat_labels.ts';
+export { Fold, type FoldKind, type FoldRequest, Folds } from './folds.ts';
 export { parseGoBool } from './go_bool.ts';
 export { type AdditionRemarks, HistogramAccumulator } from './histogram/accumulator.ts';
 export {

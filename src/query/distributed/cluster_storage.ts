@@ -23,11 +23,11 @@ export type ReadLimits = Pick<EngineLimits, 'timeoutMs' | 'memoryMax' | 'isEssen
 
 const textOf = ({ matchers }: SelectRequest): string => `{${matchers.join()}}`;
 
-/** A node with only some samples of a series can neither detect histogram resets nor compute totals. */
+/** A node with only some samples of a series can neither detect histogram resets nor fold its window. */
 const forJoining = (request: SelectRequest): SelectRequest => ({
   ...request,
   unneeded: (request.unneeded ?? 0) & ~Column.buckets,
-  takesTotals: false,
+  fold: undefined,
 });
 
 /** Reads raw series of some nodes' shards under one table. */

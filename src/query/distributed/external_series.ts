@@ -25,8 +25,8 @@ export function withExternal(storage: Storage, external: ExternalSeries | undefi
   if (external === undefined) return storage;
   return {
     async select(request, signal) {
-      // Histogram resets and totals can only be found once the series are joined, which takes all columns.
-      const whole = { ...request, unneeded: 0, takesTotals: false };
+      // Histogram resets and folds can only be found once the series are joined, which takes all columns.
+      const whole = { ...request, unneeded: 0, fold: undefined };
       const [own, others] = await Promise.all([
         storage.select(whole, signal),
         external.select(whole, signal),

@@ -13,10 +13,7 @@ import {
 
 /** Merges two columns of one series into one, ascending in time without repeats. */
 function mergeColumns(a: SeriesColumns, b: SeriesColumns): SeriesColumns {
-  assert(
-    (a.summedSamples ?? b.summedSamples) === undefined,
-    'a series that is merged has not been summed up',
-  );
+  assert((a.folds ?? b.folds) === undefined, 'a series that is merged has not been folded');
   return seriesOfPoints(a.labels, unitePoints(pointsOf(a), pointsOf(b)));
 }
 

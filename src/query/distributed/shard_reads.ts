@@ -1,6 +1,6 @@
 /** What a query reads of each shard, for `explain` and `stats`: other queries are not measured so. */
 import type { Clock } from '../../lib/base/index.ts';
-import type { SeriesColumns } from '../../lib/model/index.ts';
+import { type SeriesColumns, sampleCountOf } from '../../lib/model/index.ts';
 import type { SelectRequest, Storage } from '../promql/index.ts';
 
 export interface ShardRead {
@@ -41,7 +41,7 @@ export class ShardReads {
   ): SeriesColumns[] | Promise<SeriesColumns[]> {
     const startMs = this.#clock.monotonicMs();
     const note = (found: SeriesColumns[]): SeriesColumns[] => {
-      const samples = found.reduce((sum, one) => sum + (one.summedSamples ?? one.timestamps.length), 0);
+      const samples = found.reduce((sum, one) => sum + sampleCountOf(one), 0);
       const ms = this.#clock.monotonicMs() - startMs;
       this.#byShard.set(shard, sumOf(this.#byShard.get(shard), { shard, series: found.length, samples, ms }));
       return found;

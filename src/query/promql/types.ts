@@ -5,6 +5,7 @@
 import type { Pace } from '../../lib/base/index.ts';
 import type {
   FloatHistogram,
+  FoldRequest,
   Labels,
   Lookups,
   Matcher,
@@ -33,10 +34,10 @@ export interface SelectRequest {
   /** Samples outside of these ranges, of which the first begins at `fromMs`, are not looked at and may be left out. */
   readonly sampled?: SampledRanges;
   /**
-   * Only the sum and the number of each series' samples are used; see `summedSamples`. A storage that may join samples of one
+   * A series may come as a fold of its samples; see `SeriesColumns.folds`. A storage that may join samples of one
    * series from several sources must not pass this on.
    */
-  readonly takesTotals?: boolean;
+  readonly fold?: FoldRequest | undefined;
   /** The sum of each Column that is not looked at and may be left out. Default 0. */
   readonly unneeded?: number;
   /**

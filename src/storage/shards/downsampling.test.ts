@@ -124,8 +124,7 @@ const [raw, coarse] = [await openWorld({}), await openWorld(rules)];
 async function run({ store, clock }: HistoryStore, expr: string, startMs: number, stepMs = 1, steps = 1) {
   const view = new ShardsView([store], new Map(), new PastChanges(), new ShardGroups(clock));
   const storage: Storage = {
-    select: async (request) =>
-      decodeSeries(encodeSeries(await view.select({ ...request, takesTotals: false }))),
+    select: async (request) => decodeSeries(encodeSeries(await view.select({ ...request, fold: undefined }))),
   };
   const range = { startMs, endMs: startMs + (steps - 1) * stepMs, stepMs, instant: false };
   const { value, infos } = await engine.evaluate(expr, range, { storage }, new AbortController().signal);

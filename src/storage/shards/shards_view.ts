@@ -58,15 +58,14 @@ export class ShardsView implements LocalShards {
   }
 
   async select(request: SelectRequest): Promise<readonly SeriesColumns[]> {
-    const { matchers, fromMs, toMs, newestAt, sampled, takesTotals, memory, readShard, charge, pace } =
-      request;
+    const { matchers, fromMs, toMs, newestAt, sampled, fold, memory, readShard, charge, pace } = request;
     this.#onRead?.({ fromMs, toMs });
     // The read of a shard cannot pause, so a large one's series are sorted before it.
     for (const {
       labelSource: { head, shard },
     } of pace === undefined ? [] : this.#stores)
       if (head.matches.isLarge(shard)) await inSlices(head.matches.sort(shard, matchers), pace);
-    const options = { newestAt, sampled, takesTotals, memory, charge, takesNeighbours: true };
+    const options = { newestAt, sampled, fold, memory, charge, takesNeighbours: true };
     const read = (store: ShardReader): SeriesColumns[] | Promise<SeriesColumns[]> =>
       store.select(matchers, fromMs, toMs, options);
     const series = await this.#all(

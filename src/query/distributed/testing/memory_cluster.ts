@@ -5,6 +5,9 @@
 import { Pace, type Random, systemClock } from '../../../lib/base/index.ts';
 import {
   compareBytes,
+  type FoldKind,
+  Folds,
+  foldedSeries,
   type Labels,
   type Matcher,
   type PastChangeList,
@@ -57,12 +60,13 @@ class SeriesShards extends GivenStorage implements LocalShards {
     this.#labels = series.map(({ labels }) => labels);
   }
 
-  /** Sums up whatever it is allowed to, as a store does with its blocks. */
+  /** Folds whatever it is allowed to, as a store does. */
   override async select(request: SelectRequest): Promise<readonly SeriesColumns[]> {
     for (const [shard, own] of request.readShard === undefined ? [] : this.#byShard)
       await request.readShard?.(shard, async () => [...(await new GivenStorage(own).select(request))]);
     const series = await super.select(request);
-    return request.takesTotals === true ? series.map(totalOf) : series;
+    const { fold } = request;
+    return fold === undefined ? series : series.map((one) => folded(one, fold.kind));
   }
 
   #matching(matchers: readonly Matcher[]): Labels[] {
@@ -104,11 +108,11 @@ class SeriesShards extends GivenStorage implements LocalShards {
   }
 }
 
-function totalOf(series: SeriesColumns): SeriesColumns {
-  const { labels, timestamps, values, histograms } = series;
-  if (histograms !== undefined || values.length === 0 || !values.every(Number.isSafeInteger)) return series;
-  const sum = Float64Array.of(values.reduce((a, b) => a + b));
-  return { labels, timestamps: timestamps.slice(-1), values: sum, summedSamples: values.length };
+function folded(series: SeriesColumns, kind: FoldKind): SeriesColumns {
+  if ((series.histograms ?? series.startTimes ?? series.summaries) !== undefined) return series;
+  const folds = new Folds(kind, 1);
+  folds.addSamples(0, series.timestamps, series.values);
+  return folds.isExact(0) ? foldedSeries(series.labels, folds, 0) : series;
 }
 
 const first = <T>(limit: number, values: T[]): T[] => (limit > 0 ? values.slice(0, limit) : values);

@@ -5,6 +5,7 @@
 
 import type { PartMemory, SeriesColumns } from '../../../lib/model/index.ts';
 import { ExecutionError, QueryError } from '../errors.ts';
+import { foldKernels } from '../functions/fold_kernels.ts';
 import { resolveDuration } from '../parse/durations.ts';
 import {
   type AggregateExpr,
@@ -46,8 +47,8 @@ const readsNoValues: ReadonlySet<string> = new Set([
   'group',
 ]);
 
-/** Their column kernels have `ofTotal`. */
-const readsTotals: ReadonlySet<string> = new Set(['sum_over_time', 'avg_over_time', 'count_over_time']);
+/** A shorter window is in the head, where reading its samples costs about as much as folding them. */
+const foldedRangeMsMin = 3_600_000;
 
 /** Where the data of a query comes from. */
 export interface Sources {
@@ -122,8 +123,9 @@ class ReadPlan {
       const rangeMs = resolveDuration(expr.range, times, 'positive');
       const reach = rangeReach(expr, grid, times, options.lookbackMs);
       const { matchers, extension } = expr.selector;
-      const isOneWindow = grid.steps === 1 && extension === undefined;
-      const needed = isOneWindow && readsTotals.has(hints.func ?? '') && { takesTotals: true };
+      const isOneLongWindow = grid.steps === 1 && extension === undefined && rangeMs >= foldedRangeMsMin;
+      const kernel = isOneLongWindow ? foldKernels.get(hints.func ?? '') : undefined;
+      const needed = kernel && { fold: { kind: kernel.kind, usesStartTimes: options.useStartTimes } };
       const sampled = extension === undefined && sampledOf(reach, grid, rangeMs);
       this.#add(expr.selector, {
         matchers,
@@ -184,9 +186,9 @@ class ReadPlan {
 
   #add(node: VectorSelector, request: SelectRequest): void {
     const matchers = request.matchers.map((matcher) => matcher.toString()).join(',');
-    const { fromMs, toMs, newestAt, sampled } = request;
-    const kind = newestAt === undefined ? 'all' : `${newestAt.stepMs}x${newestAt.steps}`;
-    // Whatever is done with the samples, they are the same: the hints are those of the first that needs every sample.
+    const { fromMs, toMs, newestAt, sampled, fold } = request;
+    const kind = newestAt === undefined ? (fold?.kind ?? 'all') : `${newestAt.stepMs}x${newestAt.steps}`;
+    // Whatever is done with the samples, they are the same: the hints are those of the first selector.
     const key = `${fromMs} ${toMs} ${kind} ${sampled?.lengthMs}/${sampled?.stepMs} ${matchers}`;
     const read = this.reads.get(key);
     const unneeded =
@@ -197,7 +199,6 @@ class ReadPlan {
     else {
       read.nodes.push(node);
       read.unneeded &= unneeded;
-      if (read.request.takesTotals === true && request.takesTotals !== true) read.request = request;
     }
   }
 }

@@ -26,8 +26,6 @@ export interface ColumnKernel<Scanned = unknown> {
     fromStep: number,
     scanned?: Scanned,
   ): number | undefined;
-  /** The result of a window of which only the exact sum and the number of samples are known. */
-  readonly ofTotal?: (sum: number, count: number) => number;
 }
 
 /** How many samples a kernel reads again before it stops. Continuing costs a pass over the series, so it is several passes. */
@@ -228,7 +226,6 @@ export function sumColumn(
   return {
     samplesMin: 1,
     scan: RunningSums.withoutNaN,
-    ofTotal: (sum, count) => (isMean ? sum / count : sum),
     fill: (samples, { from: froms, to: tos, endStep }, values, fromStep, sums = RunningSums.of(samples)) => {
       let rereadLeft = rereadMax(samples);
       for (let step = fromStep; step < endStep; step++) {
@@ -293,7 +290,6 @@ export function extremumColumn(isMax: boolean): ColumnKernel {
 /** count_over_time. */
 export const countColumn: ColumnKernel = {
   samplesMin: 1,
-  ofTotal: (_sum, count) => count,
   fill: (_samples, { from, to }, values) => {
     for (let step = 0, steps = values.length; step < steps; step++) {
       values[step] = (to[step] as number) - (from[step] as number);

@@ -41,10 +41,22 @@ export function extrapolation(
 ): number {
   const firstMs = timestamps[from] as number;
   const lastMs = timestamps[to - 1] as number;
+  return extrapolationBetween(window, firstMs, lastMs, to - from, share, isRate);
+}
+
+/** The same from the times of the first and the last of `count` samples. */
+export function extrapolationBetween(
+  window: Window,
+  firstMs: number,
+  lastMs: number,
+  count: number,
+  share: number | undefined,
+  isRate: boolean,
+): number {
   let toStart = (firstMs - window.startMs) / 1000;
   let toEnd = (window.endMs - lastMs) / 1000;
   const sampled = (lastMs - firstMs) / 1000;
-  const average = sampled / (to - from - 1);
+  const average = sampled / (count - 1);
   if (toStart >= average * extrapolationReach) toStart = average / 2;
   if (share !== undefined && sampled * share < toStart) toStart = sampled * share;
   if (toEnd >= average * extrapolationReach) toEnd = average / 2;

@@ -5,7 +5,7 @@
  * has some 106 bits.
  */
 
-/** Sums of this size in relation to all that was added have their last bit right, up to the longest columns. */
+/** Sums of this size in relation to all that was added have their last bit right, up to the longest columns. `Folds.isExact` relies on both. */
 const exactShare = 2 ** -30;
 const exactLengthMax = 1 << 20;
 

@@ -2,7 +2,9 @@
  * Runs a range function over the series one by one, so each is read once while it is in the CPU cache. Streamed
  * results keep no columns.
  */
+
 import { assert, inSlices, type Steps } from '../../../lib/base/index.ts';
+import { Fold, type Folds } from '../../../lib/model/index.ts';
 import type { Evaluator } from '../eval/context.ts';
 import { DownsamplingNotes } from '../eval/downsampling_notes.ts';
 import { type MixedKernel, runMixedWindows } from '../eval/mixed_windows.ts';
@@ -12,16 +14,19 @@ import { type ColumnSource, StepColumns } from '../eval/step_columns.ts';
 import { type StepWindows, StepWindowsCache } from '../eval/step_windows.ts';
 import { samplesOf, type Taken, type TakeSeries } from '../eval/values.ts';
 import {
+  moveWindow,
   type RangeSeries,
   type RangeShape,
   type RangeSource,
   rangeSource,
   runWindows,
+  Window,
   type WindowKernel,
 } from '../eval/windows.ts';
 import type { Expr, Span } from '../parse/tree.ts';
 import type { StepSeries } from '../types.ts';
 import type { ColumnKernel } from './column_kernels.ts';
+import { type FoldKernel, foldKernels } from './fold_kernels.ts';
 import { type Results, SummarizedWindows, type SummaryUse } from './summarized_windows.ts';
 
 /** What is done with each series. */
@@ -81,6 +86,8 @@ class SeriesRunner {
   readonly #windows: StepWindowsCache;
   readonly #column: ColumnKernel | undefined;
   readonly #usesStartTimes: boolean;
+  readonly #foldKernel: FoldKernel | undefined;
+  #onlyWindow: Window | undefined;
   #downsampling: DownsamplingNotes | undefined;
 
   constructor({ range, isRaw }: RangeSource, evaluator: Evaluator, run: WindowedRun, take: TakeSeries) {
@@ -90,6 +97,7 @@ class SeriesRunner {
     this.#evaluator = evaluator;
     this.#run = run;
     this.#take = take;
+    this.#foldKernel = foldKernels.get(run.func);
     this.#windows = new StepWindowsCache(grid, range.shift, range.rangeMs, run.cells.takesShared);
     this.#column = range.extension === undefined ? run.kernels.column : undefined;
     this.#usesStartTimes = run.kernels.usesStartTimes && context.options.useStartTimes;
@@ -98,7 +106,7 @@ class SeriesRunner {
   run(columns: RangeSeries): Taken {
     const isMixed =
       columns.histograms !== undefined || (this.#usesStartTimes && columns.startTimes !== undefined);
-    if (columns.summedSamples !== undefined) return this.#total(columns, columns.summedSamples);
+    if (columns.folds !== undefined) return this.#folded(columns, columns.folds);
     if (columns.summaries !== undefined) return this.#paced(this.#summarized(this.#clean(columns), isMixed));
     if (isMixed) return this.#paced(this.#mixed(this.#clean(columns)), columns.dropName);
     if (this.#column === undefined) return this.#paced(this.#floats(this.#clean(columns)), columns.dropName);
@@ -135,15 +143,21 @@ class SeriesRunner {
     return this.#paced(fillRest(kernel, values, windows, series, stoppedAt), dropName);
   }
 
-  /** The only window of a series, as storage has summed it up. Its samples count as if they had been read. */
-  #total({ labels, values: [sum = 0] }: RangeSeries, samples: number): Taken {
-    const { context, counts } = this.#evaluator;
-    const ofTotal = this.#column?.ofTotal;
-    assert(ofTotal !== undefined, 'only functions that can use a total are given one');
+  /** The only window of a series, which the storage has folded. Its samples count as if they had been read. */
+  #folded({ labels, foldRow = 0 }: RangeSeries, folds: Folds): Taken {
+    const { context, counts, grid } = this.#evaluator;
+    const kernel = this.#foldKernel;
+    assert(kernel?.kind === folds.kind, 'a function gets the kind of fold that it asked for');
+    if (this.#onlyWindow === undefined) {
+      this.#onlyWindow = new Window();
+      moveWindow(this.#onlyWindow, this.#range, grid, 0);
+    }
+    const samples = folds.get(foldRow, Fold.Count);
     context.holdBriefly(samples);
     counts.addAt(0, samples);
+    if (samples < kernel.samplesMin) return undefined;
     const { values, present } = this.#run.cells.next();
-    values[0] = ofTotal(sum, samples);
+    values[0] = kernel.result(folds, foldRow, this.#onlyWindow);
     present[0] = 1;
     context.hold(1);
     context.holdBriefly(samples);

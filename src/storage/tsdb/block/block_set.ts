@@ -30,8 +30,7 @@ import { blockRangeMs, longestBlockMs } from './limits.ts';
 import { type BlockMetrics, SetGauges, timed } from './metrics.ts';
 import { neighbourReachMs, withNeighbours } from './neighbours.ts';
 import { storagePace } from './pace.ts';
-import { mayMatch, type Overlay, selectBlocks } from './select_blocks.ts';
-import { type ReadOptions, selectTotals } from './select_totals.ts';
+import { mayMatch, type Overlay, type ReadOptions, selectBlocks } from './select_blocks.ts';
 import { SharedFindings } from './shared_findings.ts';
 import { BlockStorage, type Fill } from './stored/block_storage.ts';
 import { headerRemoval } from './stored/catalog_entry.ts';
@@ -126,13 +125,12 @@ export class BlockSet {
     fromMs: number,
     toMs: number,
     overlays: readonly Overlay[] = [],
-    { memory, charge, sampled, takesTotals = false, takesNeighbours = false }: ReadOptions = {},
+    { memory, charge, sampled, takesNeighbours = false }: ReadOptions = {},
   ): Promise<SeriesColumns[]> {
     const reachMs = takesNeighbours ? neighbourReachMs(this.#blocks, fromMs, toMs) : 0;
-    const select = takesTotals && reachMs === 0 ? selectTotals : selectBlocks;
     const wanted = { fromMs: fromMs - reachMs, toMs: toMs + reachMs, sampled };
     const found = this.reading(wanted.fromMs, wanted.toMs, (all, _, pace) =>
-      select(all, this.hiding(wanted.fromMs), { ...wanted, matchers, overlays, memory, charge }, pace),
+      selectBlocks(all, this.hiding(wanted.fromMs), { ...wanted, matchers, overlays, memory, charge }, pace),
     );
     return reachMs === 0 ? found : found.then((series) => withNeighbours(series, fromMs, toMs));
   }

@@ -115,14 +115,17 @@ export class ByteCache {
   async #read<T>(key: string, read: () => Promise<Sized<T>>): Promise<Sized<T>> {
     try {
       const sized = await read();
-      this.#put(key, sized);
+      this.set(key, sized);
       return sized;
     } finally {
       this.#reading.delete(key);
     }
   }
 
-  #put(key: string, { value, bytes }: Sized<unknown>): void {
+  /** Adds or replaces an entry. One that is larger than the cache is dropped. */
+  set(key: string, { value, bytes }: Sized<unknown>): void {
+    this.#bytes -= this.#entries.get(key)?.bytes ?? 0;
+    const isUsed = this.#entries.delete(key);
     if (bytes > this.#bytesMax) return;
     this.#bytes += bytes;
     for (const [oldest, entry] of this.#entries) {
@@ -132,6 +135,6 @@ export class ByteCache {
       else this.#bytes -= entry.bytes;
       entry.isUsed = false;
     }
-    this.#entries.set(key, { value, bytes, isUsed: false });
+    this.#entries.set(key, { value, bytes, isUsed });
   }
 }

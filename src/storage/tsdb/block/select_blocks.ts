@@ -23,6 +23,11 @@ export interface Overlay {
   readonly columns: readonly SeriesColumns[];
 }
 
+export interface ReadOptions extends Pick<Selection, 'memory' | 'charge' | 'sampled'> {
+  /** A downsampled series may come with a point on either side of the range, where an interval crosses its edge. */
+  readonly takesNeighbours?: boolean | undefined;
+}
+
 /** One list of parts to be merged with others. */
 interface Layer {
   readonly epoch: number;
@@ -75,7 +80,7 @@ export function mayMatch(all: SharedFindings, matchers: readonly Matcher[]): boo
 }
 
 /** The blocks in which a series may pass the matchers of that key. */
-export function candidatesOf(all: SharedFindings, key: string): readonly Block[] {
+function candidatesOf(all: SharedFindings, key: string): readonly Block[] {
   if (all.known<true>(key) === true) return [];
   const candidates = all.blocks.filter((block) => !block.lacks(key));
   if (candidates.length === 0 && all.blocks.length > 1) all.keep(key, { value: true, bytes: 0 });

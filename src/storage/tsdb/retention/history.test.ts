@@ -1,6 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type HistoryRules, Labels, PastChanges, WriteBatchBuilder } from '../../../lib/model/index.ts';
+import {
+  type HistoryRules,
+  Labels,
+  PastChanges,
+  sampleCountOf,
+  WriteBatchBuilder,
+} from '../../../lib/model/index.ts';
 import { findLabels } from '../shard/shard_labels.ts';
 import {
   dayMs,
@@ -67,9 +73,9 @@ test('expired samples leave all results at once, and the disk after the grace pe
   await world.maintain();
   await expectHidden();
   assert.equal(world.store.stats().samples, stored);
-  const totals = await world.store.select([], 0, nowMs, { takesTotals: true });
-  const dev = totals.find(({ labels }) => labels.metricName === 'dev');
-  assert.equal(dev?.summedSamples ?? dev?.values.length, 7 * 24 - 1);
+  const folded = await world.store.select([], 0, nowMs, { fold: { kind: 'ends', usesStartTimes: false } });
+  const dev = folded.find(({ labels }) => labels.metricName === 'dev');
+  assert.equal(dev && sampleCountOf(dev), 7 * 24 - 1);
 
   world.clock.advance(dayMs);
   await world.maintain();

@@ -33,7 +33,7 @@ interface Parts {
   readonly bySeries: SeriesReads;
   readonly commit: GroupCommit;
   readonly payload: ByteWriter;
-  readonly pastChanges: PastChanges;
+  readonly pastChanges: Pick<PastChanges, 'note'>;
   readonly clock: Clock;
   /** Appends the record that `encode` leaves in `payload` to the WAL. */
   readonly write: (

@@ -2,6 +2,7 @@
 
 import type { Pace } from '../../../lib/base/index.ts';
 import {
+  type FoldRequest,
   type Labels,
   type Lookups,
   type Matcher,
@@ -23,8 +24,8 @@ export interface SelectOptions {
   readonly newestAt?: Lookups | undefined;
   /** Samples outside of these ranges may be left out. */
   readonly sampled?: SampledRanges | undefined;
-  /** Each series may come as one sum, in any order. */
-  readonly takesTotals?: boolean | undefined;
+  /** Each series may come as one fold, in any order. */
+  readonly fold?: FoldRequest | undefined;
   /** A downsampled series may come with a point on either side of the range. */
   readonly takesNeighbours?: boolean | undefined;
   /** The columns are cut from it, and are good until it is used again. */

@@ -44,6 +44,7 @@ import { StoreTime } from '../retention/store_time.ts';
 import { shardOfKey, shardsFrom } from '../wal/keys.ts';
 import { type WalMetrics, walMetrics } from '../wal/metrics.ts';
 import { ShardWal } from '../wal/shard_wal.ts';
+import { ShardWindows } from '../window/shard_windows.ts';
 import { type ActiveSeriesRequest, visitActiveSeries } from './active_series.ts';
 import { Admission } from './admission.ts';
 import { BlockMigration } from './block_migration.ts';
@@ -479,6 +480,16 @@ class EngineStoreDirectory implements StoreDirectory {
     const startedMs = this.#clock.monotonicMs();
     const { integrity } = this.#options;
     const blocks = await openBlocks(shard, this.#blockDeps, integrity);
+    const windows = new ShardWindows(shard, {
+      ...this.#blockDeps,
+      head: this.#head,
+      blocks,
+      rules: this.#rules,
+    });
+    const note = (oldestMs: number, nowMs: number): void => {
+      this.#pastChanges.note(oldestMs, nowMs);
+      windows.versions.noteChange(oldestMs, nowMs);
+    };
     const store = new TsdbShard(shard, {
       engine: this.#engine,
       commit: this.#commit,
@@ -495,7 +506,8 @@ class EngineStoreDirectory implements StoreDirectory {
       payload: this.#payload,
       blocks,
       metrics: this.#metrics,
-      pastChanges: this.#pastChanges,
+      pastChanges: { note },
+      windows,
       rules: this.#rules,
       time: this.#time,
       reserve: this.#options.reserve,

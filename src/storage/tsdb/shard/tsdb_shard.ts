@@ -35,6 +35,7 @@ import { encodeSamples } from '../wal/record.ts';
 import type { RecordPage } from '../wal/record_pages.ts';
 import type { RecordOptions, ShardWal } from '../wal/shard_wal.ts';
 import type { Flushed } from '../wal/state.ts';
+import type { ShardWindows } from '../window/shard_windows.ts';
 import { type Admission, assertEpoch, lagMaxMs, oldestOf } from './admission.ts';
 import { dropped, flushCut } from './block_flush.ts';
 import { Changes } from './changes.ts';
@@ -49,13 +50,7 @@ import { copyOf, definitionRecords, repeatedRecord } from './replica_records.ts'
 import { SeriesReads } from './series_reads.ts';
 import { ShardCounts } from './shard_counts.ts';
 import type { LabelSource } from './shard_labels.ts';
-import {
-  keptFromMs,
-  labelSourceOf,
-  type SelectOptions,
-  selectFromShard,
-  seriesOfShard,
-} from './shard_queries.ts';
+import { keptFromMs, labelSourceOf, type SelectOptions, seriesOfShard } from './shard_queries.ts';
 import { ShardScan } from './shard_scan.ts';
 import { statsOfShard } from './shard_stats.ts';
 import type {
@@ -80,7 +75,8 @@ export interface ShardDeps extends ShardTimeDeps {
   readonly payload: ByteWriter;
   readonly blocks: BlockSet;
   readonly metrics: TsdbMetrics;
-  readonly pastChanges: PastChanges;
+  readonly pastChanges: Pick<PastChanges, 'note'>;
+  readonly windows: ShardWindows;
   readonly clock: Clock;
   readonly breathe: () => Promise<void>;
   /** The shard's own. */
@@ -180,10 +176,9 @@ export class TsdbShard implements ShardStore {
         : withNotes(this.observer, { ...place, head: this.#deps.head, batch, parts: admitted });
     this.#counts.appended(outcome, batch);
     this.#deps.snapshotter.note(outcome.appended);
-    if (outcome.appended > 0) {
-      this.#time.noteAppend(options.nowMs);
-      this.#deps.pastChanges.note(oldestOf(batch.timestamps), options.nowMs);
-    }
+    if (outcome.appended > 0) this.#time.noteAppend(options.nowMs);
+    // A duplicate that raises a sample's epoch is logged too, and may now win over a block's value.
+    if (admitted !== undefined) this.#deps.pastChanges.note(oldestOf(batch.timestamps), options.nowMs);
     if (parts === undefined) {
       if (outcome.duplicates > 0 || isReplica) await this.#settled(batch, outcome);
       return outcome;
@@ -240,7 +235,7 @@ export class TsdbShard implements ShardStore {
     toMs: number,
     options: SelectOptions = {},
   ): SeriesColumns[] | Promise<SeriesColumns[]> {
-    return selectFromShard(this.shard, this.#deps, matchers, fromMs, toMs, options);
+    return this.#deps.windows.select(this, matchers, fromMs, toMs, options);
   }
 
   matchCount(matchers: readonly Matcher[]): number {
@@ -576,6 +571,7 @@ export class TsdbShard implements ShardStore {
       for (const id of await dropped(steps, this.#pace())) this.#gone.push(id);
       this.#countSeries();
     }
+    if (hasOldHead) this.#deps.windows.versions.noteChange(-Infinity, this.#deps.clock.nowMs());
     await blocks.dropBefore(floorMs);
     if (isAnythingOld && incarnation === this.incarnation) await this.#truncate(log.lastSequence, floorMs);
   }

@@ -20,14 +20,14 @@ async function sumAt(cluster: MemoryCluster, external?: ExternalSeries): Promise
   const range = { startMs: 10, endMs: 10, stepMs: 1, instant: true };
   const query = { range, limits: testLimits, subqueryStepMs: 1, partialResponse: false, external };
   const { value } = await new Coordinator(testEngine(), cluster, systemClock).run(
-    { ...query, expr: 'sum_over_time(m[1m]) > 0' },
+    { ...query, expr: 'sum_over_time(m[1d]) > 0' },
     new AbortController().signal,
   );
   assert.ok(value.type === 'vector');
   return [...value.values];
 }
 
-test('totals are not used for a series whose samples are on several nodes', async () => {
+test('folds are not used for a series whose samples are on several nodes', async () => {
   assert.deepEqual(await sumAt(new MemoryCluster([new Map([['a', older]])])), [7]);
 
   const duringHandoff = new MemoryCluster([new Map(Object.entries({ a: older, b: newer }))]);
