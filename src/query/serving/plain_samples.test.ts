@@ -1,7 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { seededRandom } from '../../lib/base/index.ts';
-import type { SeriesColumns } from '../../lib/model/index.ts';
+import {
+  isStaleNaN,
+  type SeriesColumns,
+  Summary,
+  seriesWithin,
+  summaryFields,
+} from '../../lib/model/index.ts';
 import { dayMs, downsampled, originMs, sampledSeries } from '../../storage/tsdb/testing/history_store.ts';
 import { plainSamplesFor } from './plain_samples.ts';
 
@@ -28,6 +34,38 @@ test('a remote reader gets the increase and the extremes of the raw samples', ()
         Math[extreme](...plainSamplesFor(`${extreme}_over_time`, points).values),
         Math[extreme](...raw.values),
       );
-    assert.equal(plainSamplesFor('avg_over_time', points), points);
+    assert.equal(plainSamplesFor('last_over_time', points), points);
   }
+});
+
+test('a remote reader gets the number and the sum of the raw samples of each interval', () => {
+  const hourMs = 3_600_000;
+  const sumOf = (values: Float64Array): number => values.reduce((sum, value) => sum + value, 0);
+  for (let seed = 1; seed <= 20; seed++) {
+    const random = seededRandom(seed);
+    const stepMs = () => 1 + random.below(random.below(50) === 0 ? hourMs : 120_000);
+    const raw = sampledSeries({ a: 'b' }, originMs, originMs + dayMs, stepMs, () =>
+      random.below(99) === 0 ? 'stale' : random.next(),
+    );
+    const read = plainSamplesFor(`${['count', 'sum', 'avg'][seed % 3]}_over_time`, downsampled(raw, hourMs));
+    assert.ok(
+      read.timestamps.every((timeMs, i, all) => Number.isInteger(timeMs) && timeMs > (all[i - 1] ?? 0)),
+    );
+    for (let endMs = originMs; endMs <= originMs + dayMs; endMs += hourMs) {
+      const ofHour = (series: SeriesColumns) =>
+        seriesWithin(series, endMs - hourMs + 1, endMs).values.filter((_, i, all) => !isStaleNaN(all, i));
+      assert.equal(ofHour(read).length, ofHour(raw).length, `seed ${seed}`);
+      assert.equal(ofHour(read).at(-1), ofHour(raw).at(-1), `seed ${seed}`);
+      assert.ok(Math.abs(sumOf(ofHour(read)) - sumOf(ofHour(raw))) < 1e-9, `seed ${seed}`);
+    }
+  }
+});
+
+test('a series that stands for millions of samples is refused rather than miscounted', () => {
+  const points = downsampled(
+    sampledSeries({ a: 'b' }, originMs, originMs + dayMs, 60_000, () => 1),
+    dayMs,
+  );
+  points.summaries?.set([3e6], summaryFields + Summary.Count);
+  assert.throws(() => plainSamplesFor('count_over_time', points), /read a shorter time range/);
 });

@@ -5,14 +5,21 @@ import {
   type SeriesColumns,
   Summary,
   seriesOfPoints,
+  summarizedAfterMs,
   summaryAt,
 } from '../../lib/model/index.ts';
+import { RemoteRequestError, remoteErrorCodes } from '../../remote/protocol/index.ts';
+
+/** Of one series, which is expanded without a pause: two years at a 30 s interval. */
+const expandedSamplesMax = 2_200_000;
 
 /** `func` is the PromQL function that the client applies to the series, from the hints of its request. */
 export function plainSamplesFor(func: string | undefined, series: SeriesColumns): SeriesColumns {
   const { summaries, histograms } = series;
   if (summaries === undefined) return series;
   if (func === 'rate' || func === 'increase') return withResets(series);
+  if (func === 'count_over_time' || func === 'sum_over_time' || func === 'avg_over_time')
+    return expanded(series, summaries);
   if (func !== 'min_over_time' && func !== 'max_over_time') return series;
   const values = series.values.slice();
   for (let i = 0; i < values.length; i++) {
@@ -20,6 +27,37 @@ export function plainSamplesFor(func: string | undefined, series: SeriesColumns)
       values[i] = summaryAt(summaries, i, func === 'min_over_time' ? Summary.Min : Summary.Max);
   }
   return { ...series, values };
+}
+
+/**
+ * Gives each interval as many samples as it had, evenly spaced and with the same sum. The points keep their values, since
+ * a subquery of the function sends the same hint. Throws RemoteRequestError if that makes too many samples.
+ */
+function expanded(series: SeriesColumns, summaries: Float64Array): SeriesColumns {
+  const { labels, timestamps, values, histograms } = series;
+  const countAt = (point: number): number => summaryAt(summaries, point, Summary.Count) || 1;
+  const total = timestamps.reduce((sum, _, point) => sum + countAt(point), 0);
+  if (total - timestamps.length > expandedSamplesMax) {
+    const message = `the downsampled series ${labels} stands for more than ${expandedSamplesMax} samples; read a shorter time range`;
+    throw new RemoteRequestError(remoteErrorCodes.sampleLimit, message);
+  }
+  const picks: number[] = [];
+  for (let point = 0; point < timestamps.length; point++)
+    for (let left = countAt(point); left > 0; left--) picks.push(point);
+  const all = pickPoints({ times: timestamps, values, histograms }, picks);
+  for (let point = 0, at = 0; point < timestamps.length; point++, at++) {
+    const added = countAt(point) - 1;
+    const timeMs = timestamps[point] as number;
+    const roomMs = timeMs - summarizedAfterMs(timestamps, summaries, point) - 1;
+    const stepMs = Math.min(summaryAt(summaries, point, Summary.SpanMs) / (added + 1), roomMs / added);
+    const sum = summaryAt(summaries, point, Summary.Sum);
+    const value = Number.isFinite(sum) ? (sum - (values[point] as number)) / added : sum;
+    for (let left = added; left > 0; left--, at++) {
+      all.times[at] = timeMs - Math.round(left * stepMs);
+      all.values[at] = value;
+    }
+  }
+  return seriesOfPoints(labels, all);
 }
 
 /**

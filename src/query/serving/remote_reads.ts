@@ -131,7 +131,7 @@ export class RemoteReads {
     const { series, isIncomplete } = await selectSeries(replicas, request, limits, late);
     if (isIncomplete) throw new CodedError('incomplete', 'a node that holds some of the data is down');
     return series
-      .map((one) => plainSamplesFor(func, seriesWithin(one, fromMs, toMs)))
+      .map((one) => seriesWithin(plainSamplesFor(func, one), fromMs, toMs))
       .filter(({ timestamps }) => timestamps.length > 0);
   }
 }
