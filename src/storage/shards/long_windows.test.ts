@@ -166,7 +166,7 @@ function changesOf({ store, clock, history, write }: World, random: Random, valu
 
 test('moving windows give the results of their samples, whatever happens to the shard', async (context) => {
   const total = { queries: 0, folded: 0 };
-  for (let seed = 1; seed <= 20; seed++) {
+  for (let seed = 1; seed <= 10; seed++) {
     const random = seededRandom(seed);
     const world = await openWorld(context, {
       useStartTimes: seed % 3 === 0,

@@ -1,37 +1,34 @@
 /** Numbers the series of a selector, so that the folds of its blocks are joined without comparing labels. */
 import { endsStep, type Steps } from '../../../lib/base/index.ts';
-import type { Labels, SeriesColumns } from '../../../lib/model/index.ts';
+import { type Labels, LabelsIndex, labelCache, type SeriesColumns } from '../../../lib/model/index.ts';
 
-/** About what a label set and its entry in the map take. */
-const rowBytes = 500;
+/** About what a label set takes whose strings are shared, with its entry in the index. */
+const rowBytes = 400;
 
 export class SeriesRows {
-  readonly labels: Labels[] = [];
-  readonly #rows = new Map<string, number>();
+  readonly #index = new LabelsIndex();
+
+  /** By row. The list grows. */
+  get labels(): readonly Labels[] {
+    return this.#index.keys;
+  }
 
   get bytes(): number {
-    return this.labels.length * rowBytes;
+    return this.#index.size * rowBytes;
   }
 
   /** The row of each series. Unknown series get new rows. */
   *of(series: readonly SeriesColumns[]): Steps<Uint32Array> {
+    const index = this.#index;
     const rows = new Uint32Array(series.length);
     for (let i = 0, row = -1; i < series.length; i++) {
       const { labels } = series[i] as SeriesColumns;
       // Most reads list the same series in the same order.
-      row = this.labels[row + 1]?.equals(labels) === true ? row + 1 : this.#rowOf(labels);
+      row = index.keys[row + 1]?.equals(labels) === true ? row + 1 : index.indexOf(labels);
+      if (row < 0) row = index.add(labelCache.intern(labels));
       rows[i] = row;
       if (endsStep(i)) yield;
     }
     return rows;
-  }
-
-  #rowOf(labels: Labels): number {
-    let row = this.#rows.get(labels.key());
-    if (row === undefined) {
-      row = this.labels.push(labels) - 1;
-      this.#rows.set(labels.key(), row);
-    }
-    return row;
   }
 }

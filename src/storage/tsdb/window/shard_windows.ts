@@ -8,6 +8,7 @@ import {
   Folds,
   foldedSeries,
   type Labels,
+  labelCache,
   type Matcher,
   type SeriesColumns,
 } from '../../../lib/model/index.ts';
@@ -139,7 +140,8 @@ export class ShardWindows {
     const series: SeriesColumns[] = [];
     for (let row = 0; row < folds.rows; row++) {
       if (!folds.isExact(row)) return undefined;
-      if (folds.get(row, Fold.Count) > 0) series.push(foldedSeries(labels[row] as Labels, folds, row));
+      if (folds.get(row, Fold.Count) > 0)
+        series.push(foldedSeries(labelCache.intern(labels[row] as Labels), folds, row));
       if (endsStep(row)) yield;
     }
     return series;
