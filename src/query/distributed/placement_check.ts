@@ -2,7 +2,7 @@
  * Checks, while a query reads, that the series of some jobs are in the shards that one placement rule gives them. If no
  * shard objects, no series was split between shards, so evaluating shard by shard was exact.
  */
-import type { Labels, SeriesColumns } from '../../lib/model/index.ts';
+import { Fold, type Labels, type SeriesColumns } from '../../lib/model/index.ts';
 import { QueryError, type SelectRequest, type Storage } from '../promql/index.ts';
 
 export interface AssumedRule {
@@ -45,14 +45,14 @@ function verify(
   let rule: AssumedRule | undefined;
   let lastJob: string | undefined;
   let misplaced: { job: string; fromMs: number; toMs: number } | undefined;
-  for (const { labels, timestamps } of found) {
+  for (const { labels, timestamps, folds, foldRow = 0 } of found) {
     const job = labels.get('job');
     if (job !== lastJob) rule = rules.find((one) => one.job === job);
     lastJob = job;
     if (rule === undefined || (misplaced !== undefined && misplaced.job !== job)) continue;
     const [fromMs, toMs] = [
-      timestamps[0] ?? request.fromMs,
-      timestamps[timestamps.length - 1] ?? request.toMs,
+      timestamps[0] ?? folds?.get(foldRow, Fold.FirstMs) ?? request.fromMs,
+      timestamps[timestamps.length - 1] ?? folds?.get(foldRow, Fold.LastMs) ?? request.toMs,
     ];
     const addsNothing = misplaced !== undefined && fromMs >= misplaced.fromMs && toMs <= misplaced.toMs;
     if (addsNothing || shardOf(labels, rule.labels) === shard) continue;
