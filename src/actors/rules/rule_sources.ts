@@ -114,7 +114,7 @@ export class RuleSources {
       readSeries: async (matchers, fromMs, toMs, signal, memoryMax = 0) => {
         const { series, isIncomplete } = await this.#deps.queries.select(
           { matchers, fromMs, toMs, stepMs: 0 },
-          { timeoutMs: readDeadlineMs, memoryMax },
+          { timeoutMs: readDeadlineMs, memoryMax, isEssential: true },
           signal,
           rawScope,
         );

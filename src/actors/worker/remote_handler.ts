@@ -4,8 +4,7 @@ import { type Clock, errorText, type Logger, type Registry } from '../../lib/bas
 import { withOwnedMetadata } from '../../lib/model/index.ts';
 import type { ReplyTo } from '../../lib/runtime/index.ts';
 import { settle } from '../../lib/runtime/index.ts';
-import type { Replicas } from '../../query/distributed/index.ts';
-import { type AskingQuery, federate, RemoteReads } from '../../query/serving/index.ts';
+import { type ReadDeps, RemoteReads } from '../../query/serving/index.ts';
 import {
   admission,
   admitBatch,
@@ -18,11 +17,8 @@ import type { Router } from '../../storage/ingest/index.ts';
 import { nothingWritten, otlpOutcome, RemoteWrites } from '../../storage/ingest/index.ts';
 import type { OtlpRequest, RemoteMessage, RemoteWriteOutcome } from '../../storage/shards/index.ts';
 
-interface Deps {
+interface Deps extends ReadDeps {
   readonly router: Pick<Router, 'ingest'>;
-  readonly replicasFor: (deadlineMs: number, query: AskingQuery) => Replicas;
-  /** The maximum size of a response's samples in bytes; 0 means no limit. */
-  readonly memoryMax: number;
   readonly registry: Registry;
   readonly clock: Clock;
   readonly log: Logger;
@@ -59,11 +55,7 @@ export class RemoteHandler {
         this.#reads.end(message.id);
         break;
       case 'federate':
-        settleBytes(
-          federate(message.spec, this.#deps.replicasFor, this.#deps.memoryMax),
-          message.replyTo,
-          bodyOf,
-        );
+        settleBytes(this.#reads.federate(message.id, message.spec), message.replyTo, bodyOf);
         break;
     }
   }

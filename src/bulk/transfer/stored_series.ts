@@ -1,63 +1,77 @@
 /** Reads many series of a shard with bounded memory, and compares series with the stored ones. */
-import { sortInSteps } from '../../lib/base/index.ts';
+import { inSlices, Pace } from '../../lib/base/index.ts';
 import {
   isStaleAt,
   type Labels,
   lowerBound,
-  Matcher,
+  type Matcher,
+  matchersCovering,
   pickPoints,
   pointsOf,
   type SeriesColumns,
   Summary,
   seriesOfPoints,
+  seriesPage,
   seriesWithin,
   summaryAt,
 } from '../../lib/model/index.ts';
 import {
   compactedBlockRangeMs,
   compareMetricFirst,
+  findSeries,
   type Pausing,
   type ShardStore,
 } from '../../storage/tsdb/index.ts';
 import { decodedBytes } from './blocks.ts';
 import type { BlockCounts, TimeRange } from './protocol.ts';
 
-type Store = Pick<ShardStore, 'series' | 'select' | 'keptFromMs'>;
+type Store = Pick<ShardStore, 'series' | 'select' | 'keptFromMs' | 'labelSource'>;
 
 /** Series are read in groups of about this decoded size. */
 const groupBytes = 4 << 20;
 const groupSeriesMin = 16;
 /** Sizes differ widely between metrics, so a group must stay affordable when its series are much larger than the last. */
 const groupSeriesMax = 512;
+/** Label sets that are listed at a time. Each page takes a pass over the shard's index. */
+const listedMax = 1 << 15;
+const sliceMs = 2;
 
 /** The series that pass any of the matcher sets, in the order of `compareMetricFirst`, starting behind `after`. */
 export async function* storedSeries(
   store: Store,
   anyOf: readonly (readonly Matcher[])[],
   range: TimeRange,
-  { breathe }: Pausing,
+  { clock, breathe }: Pausing,
   after?: Labels,
 ): AsyncGenerator<SeriesColumns> {
-  const listed = new Map<string, Labels>();
-  for (const matchers of anyOf) {
-    for (const labels of await store.series(matchers, range.fromMs, range.toMs))
-      if (after === undefined || compareMetricFirst(labels, after) > 0) listed.set(labels.key(), labels);
-  }
-  const sorting = sortInSteps([...listed.values()], compareMetricFirst);
-  let step = sorting.next();
-  for (; step.done !== true; step = sorting.next()) await breathe();
-  const sorted = step.value;
+  const pace = new Pace(clock, { sliceMs, breathe });
+  let last = after;
+  do {
+    const page = seriesPage({ after: last, limit: listedMax }, compareMetricFirst);
+    for (const matchers of anyOf) await findSeries(store.labelSource, { ...range, matchers }, page, pace);
+    const sorted = await inSlices(page.sorted(), pace);
+    yield* samplesOf(store, sorted, range, pace);
+    last = sorted[listedMax - 1];
+  } while (last !== undefined);
+}
+
+async function* samplesOf(
+  store: Store,
+  sorted: readonly Labels[],
+  range: TimeRange,
+  pace: Pace,
+): AsyncGenerator<SeriesColumns> {
   for (let from = 0, size = groupSeriesMin; from < sorted.length; ) {
     const group = sorted.slice(from, from + size);
     let bytes = 1;
-    for (const series of await selectExactly(store, group, range)) {
+    for (const series of await selectExactly(store, group, range, pace)) {
       if (series === undefined) continue;
       bytes += decodedBytes(series);
       yield series;
     }
     from += size;
     size = Math.min(Math.ceil((size * groupBytes) / bytes), groupSeriesMax);
-    await breathe();
+    await pace.pause();
   }
 }
 
@@ -66,12 +80,14 @@ async function selectExactly(
   store: Store,
   wanted: readonly Labels[],
   { fromMs, toMs }: TimeRange,
+  pace?: Pace,
 ): Promise<(SeriesColumns | undefined)[]> {
-  const names = new Set(wanted.flatMap(({ flat }) => flat.filter((_, i) => i % 2 === 0)));
-  const matchers = Array.from(names, (name) =>
-    Matcher.oneOf(name, new Set(wanted.map((labels) => labels.get(name)))),
+  const found = new Map(
+    (await store.select(matchersCovering(wanted), fromMs, toMs, { pace })).map((one) => [
+      one.labels.key(),
+      one,
+    ]),
   );
-  const found = new Map((await store.select(matchers, fromMs, toMs)).map((one) => [one.labels.key(), one]));
   return wanted.map((labels) => found.get(labels.key()));
 }
 

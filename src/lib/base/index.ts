@@ -25,6 +25,7 @@ export { type ProblemCode, problemKinds } from './problem_kinds.ts';
 export { type Problem, Problems } from './problems.ts';
 export { ProtobufCursor, Wire } from './protobuf_cursor.ts';
 export { type Random, seededRandom, shuffle, systemRandom } from './random.ts';
+export { ChargedBytes, type PageOptions, type ReadBudget, SortedPage } from './read_budget.ts';
 export { type Observations, poolQuantiles, RecentSummary } from './recent_summary.ts';
 export { hostOfServerName, serverNameOf } from './server_name.ts';
 export { snappyCompress } from './snappy/compress.ts';

@@ -51,6 +51,7 @@ export {
   withoutLabels,
 } from './label_cache.ts';
 export { sortByLabels } from './label_order.ts';
+export { labelSetBytes, labelTextBytes, seriesPage, textPage } from './label_pages.ts';
 export { type LabelSets, LabelSetTable, NumberedLabelSets } from './label_sets.ts';
 export {
   compareBytes,
@@ -63,7 +64,7 @@ export {
 } from './labels.ts';
 export { readLabels, writeLabels } from './labels_codec.ts';
 export { LabelsIndex, LabelsMap } from './labels_map.ts';
-export { Matcher, MatchType, matchesAll } from './matcher.ts';
+export { Matcher, MatchType, matchersCovering, matchesAll } from './matcher.ts';
 export {
   type EscapingScheme,
   escapeName,

@@ -45,6 +45,11 @@ export class Matcher {
     return new Matcher(MatchType.Regexp, name, pattern, { setMatches, test: (value) => values.has(value) });
   }
 
+  /** The values of a matcher from `oneOf`, whose pattern may be too long to compile. */
+  get listed(): readonly string[] | undefined {
+    return this.#regex instanceof AnchoredRegex ? undefined : this.#regex?.setMatches;
+  }
+
   /** Like `create`, but `.` does not match a newline, as in Alertmanager. */
   static createSingleLine(type: MatchType, name: string, value: string): Matcher {
     const matcher = Matcher.create(type, name, value);
@@ -92,4 +97,11 @@ export class Matcher {
 export function matchesAll(matchers: readonly Matcher[], labels: Labels): boolean {
   for (const matcher of matchers) if (!matcher.matchesLabels(labels)) return false;
   return true;
+}
+
+/** Matchers that all these series pass. Few others do, if the series are neighbours in label order. */
+export function matchersCovering(series: readonly Labels[]): Matcher[] {
+  const names = new Set<string>();
+  for (const { flat } of series) for (let i = 0; i < flat.length; i += 2) names.add(flat[i] as string);
+  return Array.from(names, (name) => Matcher.oneOf(name, new Set(series.map((labels) => labels.get(name)))));
 }

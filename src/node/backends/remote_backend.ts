@@ -194,6 +194,7 @@ export class NodeRemoteBackend implements RemoteBackend {
     selectors: readonly string[],
     accept: string,
     { scope }: Permit = {},
+    signal?: AbortSignal,
   ): Promise<FederateResponse> {
     const format = negotiateFederateFormat(accept);
     try {
@@ -208,9 +209,13 @@ export class NodeRemoteBackend implements RemoteBackend {
         lookbackMs: this.#deps.limits.lookbackMs,
         scope,
       };
-      const outcome = await this.#deps.workers
-        .next()
-        .ask<FederateOutcome>((replyTo) => ({ type: 'federate', spec, replyTo }), federateDeadlineMs);
+      signal?.throwIfAborted();
+      const [worker, id] = [this.#deps.workers.next(), ++this.#lastId];
+      const cancel = (): void => void worker.tell({ type: 'remoteReadEnd', id });
+      signal?.addEventListener('abort', cancel, { once: true });
+      const outcome = await worker
+        .ask<FederateOutcome>((replyTo) => ({ type: 'federate', id, spec, replyTo }), federateDeadlineMs)
+        .finally(cancel);
       if (outcome.status === 500) this.#federationErrors.inc();
       if (outcome.status !== 200) return outcome;
       const warnings = Math.max(outcome.warnings, isTablePresent ? 0 : 1);

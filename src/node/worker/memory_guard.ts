@@ -14,7 +14,7 @@ import { MemoryPressure } from './memory_pressure.ts';
 
 interface MemoryGuard {
   readonly quotas: SeriesQuotas;
-  readonly hasRoom: (moreBytes: number) => boolean;
+  readonly hasRoom: (moreBytes: number, isEssential: boolean) => boolean;
   readonly reserve?: SeriesReserve;
 }
 
@@ -75,8 +75,8 @@ export function guardMemory(
   });
   reportRefusals(reserve, registry);
   return {
-    hasRoom: (moreBytes) => {
-      const hasRoom = pressure.hasRoomForQuery(moreBytes);
+    hasRoom: (moreBytes, isEssential) => {
+      const hasRoom = isEssential ? pressure.hasRoomForRule(moreBytes) : pressure.hasRoomForQuery(moreBytes);
       if (!hasRoom) refusedQueries.inc();
       return hasRoom;
     },

@@ -6,6 +6,7 @@ import type { Clock } from '../../lib/base/index.ts';
 
 const queryShare = 0.7;
 const seriesShare = 0.85;
+const ruleShare = 0.95;
 /** A reading is reused for this long on the write path. */
 const readingMs = 20;
 /** Forced collections take at most one part in so many of a thread's time. */
@@ -54,6 +55,11 @@ export class MemoryPressure {
       const allowedBytes = this.limitBytes * queryShare + this.#reusableBytes(usedBytes);
       return usedBytes + moreBytes < Math.min(allowedBytes, this.limitBytes * seriesShare);
     });
+  }
+
+  /** One heavy rule must fail rather than have the process killed, and all other rules with it. */
+  hasRoomForRule(moreBytes: number): boolean {
+    return this.#holds((usedBytes) => usedBytes + moreBytes < this.limitBytes * ruleShare);
   }
 
   /** Freed buffers often stay resident in the allocator. Counted as used, they would block queries after every burst. */

@@ -150,8 +150,17 @@ export async function startWorker(
   const peers = new PeerChannel(view, connections, tracer);
   const replicasFor = (deadlineMs: number, query?: AskingQuery): RemoteReplicas =>
     new RemoteReplicas({ view, hosted, clock, peers }, deadlineMs, query);
-  const router = new Router(view, hosted, peers, clock, random, selector(replicasFor), minInSync, log);
   const engine = new Engine({ limits, features, clock, hasRoom });
+  const router = new Router(
+    view,
+    hosted,
+    peers,
+    clock,
+    random,
+    selector(replicasFor, engine),
+    minInSync,
+    log,
+  );
   const { timeoutMs: queryTimeoutMs, memoryMax = 0 } = limits;
   const moves = new Moves(view, hosted, control, clock);
   const notesOf = (store: ShardReader) => remoteStorage.handoffNotes(store).concat(writerNotes(store));
@@ -173,8 +182,8 @@ export async function startWorker(
       clock,
       cache: createQueryCache((settings.queryCacheBytes ?? 0) / layout.workers, { clock, registry }),
     }),
-    lookups: new Lookups(replicasFor, clock, engine),
-    remote: new RemoteHandler({ router, replicasFor, memoryMax, registry, clock, log }),
+    lookups: new Lookups({ replicasFor, engine, memoryMax }),
+    remote: new RemoteHandler({ router, replicasFor, engine, memoryMax, registry, clock, log }),
     ...shared,
   };
   const requests: PeerRequests = servePeers({ ...parts, peers, engine });
@@ -192,12 +201,12 @@ export async function startWorker(
 }
 
 /** A write waits for these reads, so they end before its attempt does. */
-function selector(replicasFor: (deadlineMs: number) => RemoteReplicas): SelectFromCluster {
-  const limits = { timeoutMs: 4_000, memoryMax: 256 * 2 ** 20 };
+function selector(replicasFor: (deadlineMs: number) => RemoteReplicas, engine: Engine): SelectFromCluster {
+  const limits = { timeoutMs: 4_000, memoryMax: 256 * 2 ** 20, isEssential: true };
   return (matchers, fromMs, toMs) => {
     const request = { matchers, fromMs, toMs, stepMs: 0 };
     const { signal } = new AbortController();
-    return selectSeries(replicasFor(limits.timeoutMs), request, limits, signal);
+    return selectSeries(replicasFor(limits.timeoutMs), request, limits, engine.budgetFor(signal, limits));
   };
 }
 

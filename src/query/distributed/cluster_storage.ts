@@ -3,12 +3,14 @@
  * through it.
  */
 import { inSlices } from '../../lib/base/index.ts';
-import type { Matcher, SeriesColumns } from '../../lib/model/index.ts';
+import type { SeriesColumns } from '../../lib/model/index.ts';
 import {
+  bytesOfSeries,
   Column,
   decodeSeriesInSteps,
   type EngineLimits,
   MemoryLimitError,
+  type PartsPlan,
   type SelectRequest,
   type Storage,
 } from '../promql/index.ts';
@@ -57,21 +59,45 @@ export class HoldersStorage implements Storage {
       }),
     );
     const payloads = responses.flatMap(([, far]) => far);
-    // Each node enforced the limit only on its own part. A payload is about as large as its decoded columns.
+    // Each node enforced the limit only on its own part.
     const bytes = payloads.reduce((sum, { length }) => sum + length, 0);
-    if (memoryMax > 0 && bytes > memoryMax) throw new MemoryLimitError(memoryMax);
     request.charge?.(bytes);
+    if (memoryMax > 0 && bytes > memoryMax) throw new MemoryLimitError(memoryMax);
     const lists: (readonly SeriesColumns[])[] = [];
     for (const [own, far] of responses) {
       lists.push(...own);
-      for (const payload of far) lists.push(await inSlices(decodeSeriesInSteps(payload), request.pace));
+      for (const payload of far) {
+        const series = await inSlices(decodeSeriesInSteps(payload), request.pace);
+        request.charge?.(bytesOfSeries(series) - payload.length);
+        lists.push(series);
+      }
     }
     return inSlices(mergeSeries(lists), request.pace);
   }
 
-  /** Groups of a few shards, if all are whole in this thread. Each group checks that the table has not changed. */
-  parts(matchers: readonly Matcher[], spanMs?: number): readonly Storage[] {
-    return this.#attempt.partsNear(this.#sets, matchers, false, spanMs);
+  /** This thread's whole shards in groups of a few, then those that are moving. Each part checks that the table has not changed. */
+  parts(plan: PartsPlan): readonly Storage[] {
+    const { scattered } = this.#attempt.assignment;
+    const { whole = [], moving = [] } = Object.groupBy(this.#sets, (at) =>
+      scattered.includes(at) ? 'moving' : 'whole',
+    );
+    const parts = this.#attempt.partsNear(whole, plan, false);
+    if (moving.length === 0 || (parts.length === 0 && whole.length > 0)) return parts;
+    return [...parts, this.#movingPart(moving)];
+  }
+
+  #movingPart(sets: readonly ShardsAt[]): Storage {
+    const storage = new HoldersStorage(this.#attempt, sets, this.#limits);
+    const shards = [...new Set(sets.flatMap((at) => at.shards))];
+    const ofShard = (shard: number): Storage =>
+      this.#movingPart(
+        sets.filter((at) => at.shards.includes(shard)).map((at) => ({ ...at, shards: [shard] })),
+      );
+    return {
+      // Merging needs sorted series, which a request with `memory` does not get.
+      select: ({ memory: _, ...request }, signal) => storage.select(request, signal),
+      split: async () => (shards.length > 1 ? shards.map(ofShard) : []),
+    };
   }
 }
 
@@ -99,7 +125,7 @@ export class ClusterStorage implements Storage {
     });
   }
 
-  parts(matchers: readonly Matcher[], spanMs?: number): readonly Storage[] {
-    return this.#liesWhole(matchers) ? this.#fanOut.parts(matchers, spanMs) : [];
+  parts(plan: PartsPlan): readonly Storage[] {
+    return plan.selections.every((matchers) => this.#liesWhole(matchers)) ? this.#fanOut.parts(plan) : [];
   }
 }

@@ -1,7 +1,6 @@
 /** The executor's side of a query: runs a payload over the requested shards of a worker. */
 
-import { inSlices } from '../../lib/base/index.ts';
-import type { Matcher } from '../../lib/model/index.ts';
+import { inSlices, type ReadBudget, type Steps } from '../../lib/base/index.ts';
 import {
   bytesOfSeries,
   type Engine,
@@ -10,12 +9,19 @@ import {
   encodeSeriesInSteps,
   evaluatePartial,
   type HistogramUse,
-  MemoryLimitError,
+  MemoryScope,
   type Storage,
 } from '../promql/index.ts';
 import { encodeExemplars } from './exemplars.ts';
 import type { LocalShards } from './local_shards.ts';
-import { decodePayload, encodePastChanges, encodeStrings, matchersOf, selectRequestOf } from './payload.ts';
+import {
+  decodePayload,
+  encodePastChanges,
+  encodeStrings,
+  lookupRequestOf,
+  matchersOf,
+  selectRequestOf,
+} from './payload.ts';
 import { checkedStorage, type ShardOf } from './placement_check.ts';
 import { presenceIn } from './presence.ts';
 import { scopedShards } from './scoped_shards.ts';
@@ -35,17 +41,6 @@ export interface ExecutionContext {
 type Payload = ReturnType<typeof decodePayload>;
 type LookupPart = Extract<Payload['part'], { case: 'series' }>['value'];
 
-/** Applies a lookup to each matcher set (or to all series) and joins the results. */
-async function lookup<T>(
-  part: LookupPart,
-  find: (matchers: readonly Matcher[]) => Promise<readonly T[]>,
-): Promise<T[]> {
-  const sets = part.anyOf.length === 0 ? [[]] : part.anyOf.map(({ matchers }) => matchersOf(matchers));
-  const found: T[] = [];
-  for (const matchers of sets) for (const one of await find(matchers)) found.push(one);
-  return found;
-}
-
 /** The payload of the answer. Rejects with QueryError, StaleTableError, or on a payload that is malformed. */
 export async function execute(
   payload: Uint8Array,
@@ -62,10 +57,13 @@ export async function execute(
   switch (part.case) {
     case 'select': {
       const memoryMax = Number(part.value.memoryMax);
-      const charge = engine.memoryFor({ memoryMax, isEssential: part.value.isEssential });
-      const pace = engine.paceFor(signal, part.value.isEssential);
-      const series = await storage.select({ ...selectRequestOf(part.value), charge, pace }, signal);
-      if (memoryMax > 0 && bytesOfSeries(series) > memoryMax) throw new MemoryLimitError(memoryMax);
+      const { pace, charge } = engine.budgetFor(signal, { memoryMax, isEssential: part.value.isEssential });
+      const memory = new MemoryScope(charge);
+      const series = await storage.select(
+        { ...selectRequestOf(part.value), charge: memory.charge, pace },
+        signal,
+      );
+      memory.resize(bytesOfSeries(series));
       return inSlices(encodeSeriesInSteps(series, part.value.unneeded), pace);
     }
     case 'partial': {
@@ -96,11 +94,9 @@ export async function execute(
     case 'series':
     case 'labelNames':
     case 'labelValues':
-      return executeLookup(part.case, part.value, shards);
     case 'exemplars': {
-      const { anyOf, fromMs, toMs } = part.value;
-      const sets = anyOf.map(({ matchers }) => matchersOf(matchers));
-      return encodeExemplars(await shards.exemplars(sets, Number(fromMs), Number(toMs)));
+      const budget = engine.budgetFor(signal);
+      return inSlices(await lookUp(part.case, part.value, shards, budget), budget.pace);
     }
     case 'presence':
       return presenceIn(shards, engine, part.value, signal);
@@ -111,25 +107,14 @@ export async function execute(
   }
 }
 
-async function executeLookup(
-  what: 'series' | 'labelNames' | 'labelValues',
+async function lookUp(
+  what: 'series' | 'labelNames' | 'labelValues' | 'exemplars',
   part: LookupPart,
   shards: LocalShards,
-): Promise<Uint8Array> {
-  const { label, limit } = part;
-  const [fromMs, toMs] = [Number(part.fromMs), Number(part.toMs)];
-  switch (what) {
-    case 'series':
-      return encodeLabelSets(await lookup(part, (matchers) => shards.series(matchers, fromMs, toMs, limit)));
-    case 'labelNames': {
-      const found = await lookup(part, (matchers) => shards.labelNames(matchers, fromMs, toMs, limit));
-      return encodeStrings([...new Set(found)]);
-    }
-    case 'labelValues': {
-      const found = await lookup(part, (matchers) =>
-        shards.labelValues(label, matchers, fromMs, toMs, limit),
-      );
-      return encodeStrings([...new Set(found)]);
-    }
-  }
+  budget: ReadBudget,
+): Promise<Steps<Uint8Array>> {
+  const request = lookupRequestOf(part);
+  if (what === 'series') return encodeLabelSets(await shards.series(request, budget));
+  if (what === 'exemplars') return encodeExemplars(await shards.exemplars(request, budget), budget.charge);
+  return encodeStrings(await shards.labels(what === 'labelValues' ? part.label : undefined, request, budget));
 }

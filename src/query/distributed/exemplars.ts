@@ -2,7 +2,11 @@
  * Exemplars over the whole cluster. Between workers they travel as the JSON of the API, since that is what becomes of
  * them and they are few: a store holds a bounded number.
  */
+
+import { inSlices, type ReadBudget, type Steps, sortInSteps } from '../../lib/base/index.ts';
 import { formatFloat, type Labels } from '../../lib/model/index.ts';
+import type { Charge } from '../promql/index.ts';
+import { jsonList, parseJsonList } from './json_list.ts';
 import { lookupDeadlineMs, queryAll } from './lookup.ts';
 import { ExecuteKind, encodeLookup, type LookupRequest } from './payload.ts';
 import type { Replicas } from './replicas.ts';
@@ -29,36 +33,45 @@ export interface ExemplarSeriesJson {
   readonly exemplars: readonly ExemplarJson[];
 }
 
-export function encodeExemplars(series: readonly ExemplarSeries[]): Uint8Array {
-  const json = series.map(({ labels, exemplars }) => ({
-    seriesLabels: labels.toRecord(),
-    exemplars: exemplars.map(({ labels: own, value, timestampMs }) => ({
-      labels: own.toRecord(),
-      value: formatFloat(value),
-      timestamp: timestampMs / 1000,
-    })),
-  }));
-  return new TextEncoder().encode(JSON.stringify(json));
+export function encodeExemplars(series: readonly ExemplarSeries[], charge: Charge): Steps<Uint8Array> {
+  const print = ({ labels, exemplars }: ExemplarSeries): string =>
+    JSON.stringify({
+      seriesLabels: labels.toRecord(),
+      exemplars: exemplars.map(({ labels: own, value, timestampMs }) => ({
+        labels: own.toRecord(),
+        value: formatFloat(value),
+        timestamp: timestampMs / 1000,
+      })),
+    });
+  return jsonList(series, print, charge, ',\n');
 }
+
+/** The JSON, its objects and their keys. */
+const parsedBytesPerByte = 4;
 
 /** Sorted by labels. An exemplar that two nodes return counts once. */
 export async function findExemplars(
   replicas: Replicas,
   request: LookupRequest,
-  signal: AbortSignal,
+  { signal, pace, charge }: ReadBudget,
 ): Promise<{ readonly series: readonly ExemplarSeriesJson[]; readonly warnings: readonly string[] }> {
   const payload = (tableVersion: number): Uint8Array =>
     encodeLookup({ tableVersion, deadlineMs: lookupDeadlineMs }, 'exemplars', request);
   const { payloads, warnings } = await queryAll(replicas, ExecuteKind.Exemplars, payload, signal);
   const byLabels = new Map<string, ExemplarSeriesJson>();
   for (const bytes of payloads) {
-    for (const series of JSON.parse(new TextDecoder().decode(bytes)) as ExemplarSeriesJson[]) {
+    charge(bytes.length * parsedBytesPerByte);
+    for (const series of parseJsonList<ExemplarSeriesJson>(bytes)) {
+      if (pace.due) await pace.pause();
       const key = keyOf(series.seriesLabels);
       const known = byLabels.get(key);
       byLabels.set(key, known === undefined ? series : joined(known, series));
     }
   }
-  const sorted = [...byLabels].sort(([a], [b]) => (a < b ? -1 : 1));
+  const sorted = await inSlices(
+    sortInSteps([...byLabels], ([a], [b]) => (a < b ? -1 : 1)),
+    pace,
+  );
   return { series: sorted.map(([, series]) => series), warnings };
 }
 

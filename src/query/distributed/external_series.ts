@@ -1,6 +1,6 @@
 /** Series from outside the cluster, which a query joins with the cluster's own. */
-import { inSlices } from '../../lib/base/index.ts';
-import type { Labels, SeriesColumns } from '../../lib/model/index.ts';
+import { inSlices, type ReadBudget } from '../../lib/base/index.ts';
+import { type Labels, type SeriesColumns, seriesPage } from '../../lib/model/index.ts';
 import type { SelectRequest, Storage } from '../promql/index.ts';
 import type { LookupResult } from './lookup.ts';
 import { mergeSeries } from './merge.ts';
@@ -42,15 +42,17 @@ export async function withExternalLabels(
   found: LookupResult<Labels>,
   sources: ExternalSources | undefined,
   { anyOf, fromMs, toMs, limit = 0 }: LookupRequest,
-  signal: AbortSignal,
+  { signal, pace, charge }: ReadBudget,
 ): Promise<LookupResult<Labels> & { readonly externalWarnings?: readonly string[] }> {
   const reads = anyOf.map((matchers) => ({ matchers, fromMs, toMs, stepMs: 0, func: 'series' }));
   const external = await sources?.(async () => reads);
   if (external === undefined) return found;
-  const byKey = new Map(found.values.map((labels) => [labels.key(), labels]));
+  const page = seriesPage({ limit: limit && limit + 1, charge });
+  await inSlices(page.add(found.values), pace);
   for (const read of reads)
-    for (const { labels } of (await external.select(read, signal)).flat()) byKey.set(labels.key(), labels);
-  const values = [...byKey.values()].sort((a, b) => a.compare(b));
+    for (const list of await external.select(read, signal))
+      await inSlices(page.add(list.map(({ labels }) => labels)), pace);
+  const values = await inSlices(page.sorted(), pace);
   const isCut = limit > 0 && values.length > limit;
   return {
     values: isCut ? values.slice(0, limit) : values,

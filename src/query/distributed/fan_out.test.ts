@@ -83,7 +83,7 @@ test('a node without a quorum warns that others may have stored more', async () 
     open: () => assert.fail('it would not tell'),
   };
   const here = Object.assign(new Frozen([['a']], []), { near });
-  assert.deepEqual(new FanOut(here, new Gaps()).parts([]), []);
+  assert.deepEqual(new FanOut(here, new Gaps()).parts({ selections: [[]], spanMs: 0 }), []);
 });
 
 test('shards that a nearby replica cannot read are read from the others', async () => {

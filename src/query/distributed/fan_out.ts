@@ -4,7 +4,15 @@
  */
 import { CodedError, errorText } from '../../lib/base/index.ts';
 import type { Matcher, SeriesColumns } from '../../lib/model/index.ts';
-import { QueryError, type SampleStats, type SelectRequest, type Storage } from '../promql/index.ts';
+import {
+  type PartsPlan,
+  QueryError,
+  type SampleStats,
+  type SelectRequest,
+  type SplitPlan,
+  type Storage,
+  wrappedStorage,
+} from '../promql/index.ts';
 import { ReplicaUnreachableError, StaleTableError } from './errors.ts';
 import { Gaps, lostSamplesReason } from './missing.ts';
 import type { NodeCalls } from './node_calls.ts';
@@ -47,17 +55,16 @@ export class FanOut {
    * The shards needed for the matchers in groups of a few, if all are in this thread; otherwise none. They are opened
    * at once, so that the table cannot change first.
    */
-  parts(matchers: readonly Matcher[], spanMs?: number): readonly Storage[] {
+  parts(plan: PartsPlan): readonly Storage[] {
     // The recorder could not tell when the last part was read.
     if (this.#calls !== undefined) return [];
-    const assignment = narrowed(this.#replicas.assignment(), pinnedShards([matchers], this.#replicas));
+    const assignment = narrowed(this.#replicas.assignment(), pinnedShards(plan.selections, this.#replicas));
     if (assignment.missing.length > 0 || assignment.scattered.length > 0 || assignment.isFrozen) return [];
     try {
       return new Attempt(this.#replicas, assignment, this.gaps, this.#silent, this.#check).partsNear(
         assignment.whole,
-        matchers,
+        plan,
         true,
-        spanMs,
       );
     } catch (error) {
       if (error instanceof StaleTableError) return [];
@@ -157,22 +164,27 @@ export class Attempt {
    * The shards of `sets` in groups of a few, if all are whole in this thread; otherwise none. Each group checks the
    * table when it is read, or now if `isOpenedNow`.
    */
-  partsNear(
-    sets: readonly ShardsAt[],
-    matchers: readonly Matcher[],
-    isOpenedNow: boolean,
-    spanMs: number | undefined,
-  ): readonly Storage[] {
+  partsNear(sets: readonly ShardsAt[], plan: PartsPlan, isOpenedNow: boolean): readonly Storage[] {
     const { near, far } = this.split(sets);
     const [all] = near;
     // Of several nodes two may have samples of the same series.
     if (all === undefined || far.length > 0 || near.length > 1) return [];
-    const groups = this.#replicas.near?.groups(all.shards, matchers, spanMs) ?? [];
+    const groups = this.#replicas.near?.groups(all.shards, plan) ?? [];
     return groups.map((shards) => {
       const at = { nodeId: all.nodeId, shards };
       const opened = isOpenedNow ? this.open(at) : undefined;
-      return { select: (request, signal) => this.selectNear(at, request, signal, opened) };
+      return {
+        select: (request, signal) => this.selectNear(at, request, signal, opened),
+        split: (how) => this.#splitNear(at, how, opened),
+      };
     });
+  }
+
+  async #splitNear(at: ShardsAt, plan: SplitPlan, opened = this.open(at)): Promise<readonly Storage[]> {
+    if (opened === undefined) return [];
+    return wrappedStorage(opened, (piece, request, signal) =>
+      this.selectNear(at, request, signal, opened, piece),
+    ).split(plan);
   }
 
   /** Records what this thread read of `sets` for `text`, and what it computed if there are `stats`. */
@@ -195,9 +207,10 @@ export class Attempt {
     request: SelectRequest,
     signal: AbortSignal,
     opened?: OpenShards,
+    piece?: Storage,
   ): Promise<readonly SeriesColumns[]> {
     const watched = checkedRequest(this.#reads?.watched(request) ?? request, this.#check);
-    return this.readNear(at, (shards) => shards.select(watched, signal), signal, opened);
+    return this.readNear(at, (shards) => (piece ?? shards).select(watched, signal), signal, opened);
   }
 
   /** The same for any list that is read of them. */

@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
+import { fromBinary } from '@bufbuild/protobuf';
+import { StringListSchema } from '../../../proto/gen/torchring/v1/query_pb.ts';
 import { atOnce, CodedError } from '../../lib/base/index.ts';
 import { Labels, Matcher, MatchType, type SeriesColumns, setStaleNaN } from '../../lib/model/index.ts';
 import { findExemplars } from './exemplars.ts';
@@ -7,7 +9,7 @@ import { findSeries, findStrings, selectSeries } from './lookup.ts';
 import { mergeSeries } from './merge.ts';
 import { formatShards } from './missing.ts';
 import { decodeStrings, encodeStrings } from './payload.ts';
-import { MemoryCluster } from './testing/memory_cluster.ts';
+import { MemoryCluster, testEngine } from './testing/memory_cluster.ts';
 
 const signal = new AbortController().signal;
 const up = (instance: string): SeriesColumns => ({
@@ -23,31 +25,32 @@ const cluster = (): MemoryCluster =>
     ]),
     new Map([['b', [up('A')]]]),
   ]);
+const budget = () => testEngine().budgetFor(signal);
 const everything = { anyOf: [], fromMs: 0, toMs: 2000 };
 
 test('series, names and values of all nodes come sorted by bytes and without repeats', async () => {
-  const { values, warnings } = await findSeries(cluster(), everything, signal);
+  const { values, warnings } = await findSeries(cluster(), everything, budget());
   assert.deepEqual(
     values.map((labels) => labels.get('instance')),
     ['A', 'z', 'é'],
   );
   assert.deepEqual(warnings, []);
-  const names = await findStrings(cluster(), everything, undefined, signal);
+  const names = await findStrings(cluster(), everything, undefined, budget());
   assert.deepEqual(names.values, ['__name__', 'instance']);
-  const instances = await findStrings(cluster(), everything, 'instance', signal);
+  const instances = await findStrings(cluster(), everything, 'instance', budget());
   assert.deepEqual(instances.values, ['A', 'z', 'é']);
 });
 
 test('the labels of the asking thread are read without a request, and its unreadable shards are named', async () => {
   const near = cluster();
   near.nearNode = 'a';
-  assert.deepEqual((await findStrings(near, everything, 'instance', signal)).values, ['A', 'z', 'é']);
+  assert.deepEqual((await findStrings(near, everything, 'instance', budget())).values, ['A', 'z', 'é']);
   assert.deepEqual(
     near.calls.filter((call) => call.startsWith('a ')),
     ['a near 0'],
   );
   near.unreadable.set('a', { shards: [0], reason: 'bad block' });
-  assert.match((await findStrings(near, everything, undefined, signal)).warnings.join(), /bad block/);
+  assert.match((await findStrings(near, everything, undefined, budget())).warnings.join(), /bad block/);
 });
 
 test('a limit takes the first in order of all nodes, and tells that there are more', async () => {
@@ -57,26 +60,26 @@ test('a limit takes the first in order of all nodes, and tells that there are mo
     [3, ['A', 'z', 'é'], false],
   ] as const) {
     const request = { ...everything, limit };
-    const series = await findSeries(cluster(), request, signal);
+    const series = await findSeries(cluster(), request, budget());
     assert.deepEqual(
       series.values.map((labels) => labels.get('instance')),
       expected,
     );
     assert.equal(series.isCut, isCut);
-    const instances = await findStrings(cluster(), request, 'instance', signal);
+    const instances = await findStrings(cluster(), request, 'instance', budget());
     assert.deepEqual([instances.values, instances.isCut], [expected, isCut]);
   }
 });
 
 test('a limit that one node alone exceeds tells so, too', async () => {
   const alone = new MemoryCluster([new Map([['a', [up('x'), up('y')]]])]);
-  const { values, isCut } = await findStrings(alone, { ...everything, limit: 1 }, 'instance', signal);
+  const { values, isCut } = await findStrings(alone, { ...everything, limit: 1 }, 'instance', budget());
   assert.deepEqual([values, isCut], [['x'], true]);
 });
 
 test('exemplars of all nodes are grouped by series, without duplicates', async () => {
   const anyOf = [[Matcher.create(MatchType.Equal, '__name__', 'up')]];
-  const { series, warnings } = await findExemplars(cluster(), { ...everything, anyOf }, signal);
+  const { series, warnings } = await findExemplars(cluster(), { ...everything, anyOf }, budget());
   assert.deepEqual(
     series.map(({ seriesLabels }) => seriesLabels['instance']),
     ['A', 'z', 'é'],
@@ -90,13 +93,13 @@ test('exemplars of all nodes are grouped by series, without duplicates', async (
 test('several matcher sets are joined', async () => {
   const is = (value: string): Matcher[] => [Matcher.create(MatchType.Equal, 'instance', value)];
   const request = { ...everything, anyOf: [is('A'), is('z'), is('nobody')] };
-  assert.equal((await findSeries(cluster(), request, signal)).values.length, 2);
+  assert.equal((await findSeries(cluster(), request, budget())).values.length, 2);
 });
 
 test('a lookup names the node that did not answer', async () => {
   const broken = cluster();
   broken.failing.set('b', new CodedError('ask_deadline', 'late'));
-  const { values, warnings } = await findStrings(broken, everything, 'instance', signal);
+  const { values, warnings } = await findStrings(broken, everything, 'instance', budget());
   assert.deepEqual(values, ['z', 'é']);
   assert.match(warnings[0] ?? '', /node b did not answer \(ask_deadline\).*shards 0-1 is missing/);
   const request = {
@@ -106,10 +109,10 @@ test('a lookup names the node that did not answer', async () => {
     stepMs: 0,
   };
   const limits = { timeoutMs: 1000 };
-  assert.equal((await selectSeries(broken, request, limits, signal)).isIncomplete, true);
-  assert.equal((await selectSeries(cluster(), request, limits, signal)).series.length, 3);
+  assert.equal((await selectSeries(broken, request, limits, budget())).isIncomplete, true);
+  assert.equal((await selectSeries(cluster(), request, limits, budget())).series.length, 3);
   const little = { ...limits, memoryMax: 100 };
-  await assert.rejects(selectSeries(cluster(), request, little, signal), /more than 100 bytes of memory/);
+  await assert.rejects(selectSeries(cluster(), request, little, budget()), /more than 100 bytes of memory/);
 });
 
 test('merging is a bit-exact union by time, in any order of nodes', () => {
@@ -134,6 +137,9 @@ test('shards are named in ranges', () => {
 
 test('label values are encoded as the protobuf message that every version decodes', () => {
   const values = ['', 'up', 'Zürich 🙂', 'x'.repeat(64), 'y'.repeat(300)];
-  assert.deepEqual(decodeStrings(encodeStrings(values)), values);
-  assert.deepEqual(decodeStrings(encodeStrings([])), []);
+  for (const list of [values, []]) {
+    const bytes = atOnce(encodeStrings(list));
+    assert.deepEqual(fromBinary(StringListSchema, bytes).values, list);
+    assert.deepEqual(atOnce(decodeStrings(bytes)), list);
+  }
 });

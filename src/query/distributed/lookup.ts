@@ -1,10 +1,12 @@
 /** Series, label names and label values over the whole cluster: sorted, without repeats, cut at a limit. */
-import { compareBytes, type Labels, type Matcher, type SeriesColumns } from '../../lib/model/index.ts';
+
+import { inSlices, type ReadBudget, type SortedPage, type Steps } from '../../lib/base/index.ts';
+import { type Labels, type SeriesColumns, seriesPage, textPage } from '../../lib/model/index.ts';
 import {
+  BatchMemory,
   bytesOfSeries,
   decodeLabelSets,
-  MemoryLimitError,
-  queryMemory,
+  MemoryScope,
   type SelectRequest,
 } from '../promql/index.ts';
 import { ClusterStorage, type ReadLimits } from './cluster_storage.ts';
@@ -51,34 +53,58 @@ export async function queryAll(
   return { payloads, warnings: gaps.warnings() };
 }
 
+interface Lookup<T> {
+  readonly kind: string;
+  readonly payload: (tableVersion: number) => Uint8Array;
+  readonly decode: (payload: Uint8Array) => Steps<T[]>;
+  readonly findHere: (shards: OpenShards, budget: ReadBudget) => Promise<T[]>;
+}
+
+/** Merges the lists of all workers into `page`, one at a time. */
+async function gather<T>(
+  replicas: Replicas,
+  lookup: Lookup<T>,
+  page: SortedPage<T>,
+  budget: ReadBudget,
+): Promise<Omit<LookupResult<T>, 'isCut'>> {
+  const { signal, pace, charge } = budget;
+  const gaps = new Gaps();
+  const [payloads, ...lists] = await new FanOut(replicas, gaps).underOneTable(signal, [], (attempt) => {
+    const { near, far } = attempt.split([...attempt.assignment.whole, ...attempt.assignment.scattered]);
+    const memory = new BatchMemory(charge);
+    const findHere = (shards: OpenShards): Promise<T[]> =>
+      lookup.findHere(shards, { ...budget, charge: memory.charge });
+    const here = near.map((at) => attempt.readNear(at, findHere, signal));
+    return Promise.all([attempt.ask(far, lookup, signal), ...here]).finally(() => memory.release());
+  });
+  const received = payloads.reduce((sum, { length }) => sum + length, 0);
+  charge(received);
+  for (const list of lists) await inSlices(page.add(list), pace);
+  for (const payload of payloads)
+    await inSlices(page.add(await inSlices(lookup.decode(payload), pace)), pace);
+  charge(-received);
+  return { values: await inSlices(page.sorted(), pace), warnings: gaps.warnings() };
+}
+
 export async function findSeries(
   replicas: Replicas,
   request: LookupRequest,
-  signal: AbortSignal,
+  budget: ReadBudget,
 ): Promise<LookupResult<Labels>> {
-  const payload = (tableVersion: number): Uint8Array =>
-    encodeLookup({ tableVersion, deadlineMs: lookupDeadlineMs }, 'series', withOneMore(request));
-  const { payloads, warnings } = await queryAll(replicas, ExecuteKind.Series, payload, signal);
-  const byKey = new Map<string, Labels>();
-  for (const labels of payloads.flatMap(decodeLabelSets)) byKey.set(labels.key(), labels);
-  const sorted = [...byKey.values()].sort((a, b) => a.compare(b));
-  return { ...cut(sorted, request), warnings };
-}
-
-/** Raw series of all nodes, merged. May also reject with MemoryLimitError. */
-export async function selectSeries(
-  replicas: Replicas,
-  request: SelectRequest,
-  limits: ReadLimits,
-  signal: AbortSignal,
-): Promise<{ readonly series: readonly SeriesColumns[]; readonly isIncomplete: boolean }> {
-  const gaps = new Gaps();
-  const storage = new ClusterStorage(new FanOut(replicas, gaps), limits);
-  const { memoryMax = 0 } = limits;
-  const charge = queryMemory(memoryMax || Number.POSITIVE_INFINITY);
-  const series = await storage.select({ ...request, charge }, signal);
-  if (memoryMax > 0 && bytesOfSeries(series) > memoryMax) throw new MemoryLimitError(memoryMax);
-  return { series, isIncomplete: gaps.warnings().length > 0 };
+  const asked = withOneMore(request);
+  const lookup: Lookup<Labels> = {
+    kind: ExecuteKind.Series,
+    payload: (tableVersion) => encodeLookup({ tableVersion, deadlineMs: lookupDeadlineMs }, 'series', asked),
+    decode: decodeLabelSets,
+    findHere: (shards, own) => shards.series(asked, own),
+  };
+  const { values, warnings } = await gather(
+    replicas,
+    lookup,
+    seriesPage({ limit: asked.limit, charge: budget.charge }),
+    budget,
+  );
+  return { ...cut(values, request), warnings };
 }
 
 /** Label names, or the values of `label` when it is given. */
@@ -86,45 +112,42 @@ export async function findStrings(
   replicas: Replicas,
   request: LookupRequest,
   label: string | undefined,
-  signal: AbortSignal,
+  budget: ReadBudget,
 ): Promise<LookupResult<string>> {
-  const { values, warnings } = await findDistinct(replicas, request, label, signal);
-  return { ...cut([...values].sort(compareBytes), request), warnings };
+  const asked = withOneMore(request);
+  const part = label === undefined ? 'labelNames' : 'labelValues';
+  const lookup: Lookup<string> = {
+    kind: label === undefined ? ExecuteKind.LabelNames : ExecuteKind.LabelValues,
+    payload: (tableVersion) =>
+      encodeLookup({ tableVersion, deadlineMs: lookupDeadlineMs }, part, asked, label),
+    decode: decodeStrings,
+    findHere: (shards, own) => shards.labels(label, asked, own),
+  };
+  const { values, warnings } = await gather(
+    replicas,
+    lookup,
+    textPage({ limit: asked.limit, charge: budget.charge }),
+    budget,
+  );
+  return { ...cut(values, request), warnings };
 }
 
-/** The same in no order, and not cut at the limit. */
-export async function findDistinct(
+export interface SelectedSeries {
+  readonly series: readonly SeriesColumns[];
+  readonly isIncomplete: boolean;
+}
+
+/** Raw series of all nodes, merged. `limits` apply in the other workers. The result stays charged to the budget. */
+export async function selectSeries(
   replicas: Replicas,
-  request: LookupRequest,
-  label: string | undefined,
-  signal: AbortSignal,
-): Promise<{ readonly values: ReadonlySet<string>; readonly warnings: readonly string[] }> {
-  const kind = label === undefined ? 'labelNames' : 'labelValues';
-  const payload = (tableVersion: number): Uint8Array =>
-    encodeLookup({ tableVersion, deadlineMs: lookupDeadlineMs }, kind, withOneMore(request), label);
-  const executeKind = label === undefined ? ExecuteKind.LabelNames : ExecuteKind.LabelValues;
-  const { anyOf, fromMs, toMs, limit = 0 } = withOneMore(request);
-  const findHere = (shards: OpenShards, matchers: readonly Matcher[]): Promise<string[]> =>
-    label === undefined
-      ? shards.labelNames(matchers, fromMs, toMs, limit)
-      : shards.labelValues(label, matchers, fromMs, toMs, limit);
+  request: SelectRequest,
+  limits: ReadLimits,
+  { signal, pace, charge }: ReadBudget,
+): Promise<SelectedSeries> {
   const gaps = new Gaps();
-  const lists = await new FanOut(replicas, gaps).underOneTable(signal, [], async (attempt) => {
-    const { near, far } = attempt.split([...attempt.assignment.whole, ...attempt.assignment.scattered]);
-    const readHere = async (): Promise<(readonly string[])[]> => {
-      const found: (readonly string[])[] = [];
-      for (const at of near)
-        for (const matchers of anyOf.length === 0 ? [[]] : anyOf)
-          found.push(await attempt.readNear(at, (shards) => findHere(shards, matchers), signal));
-      return found;
-    };
-    const [payloads, here] = await Promise.all([
-      attempt.ask(far, { kind: executeKind, payload }, signal),
-      readHere(),
-    ]);
-    return [...payloads.map(decodeStrings), ...here];
-  });
-  const values = new Set<string>();
-  for (const list of lists) for (const value of list) values.add(value);
-  return { values, warnings: gaps.warnings() };
+  const storage = new ClusterStorage(new FanOut(replicas, gaps), limits);
+  const memory = new MemoryScope(charge);
+  const series = await storage.select({ ...request, charge: memory.charge, pace }, signal);
+  memory.resize(bytesOfSeries(series));
+  return { series, isIncomplete: gaps.warnings().length > 0 };
 }

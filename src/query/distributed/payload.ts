@@ -5,12 +5,19 @@ import {
   type ExecutePayload,
   ExecutePayloadSchema,
   type LabelMatcher,
+  type LookupPart,
   PastChangeListSchema,
   type SelectPart,
-  StringListSchema,
 } from '../../../proto/gen/torchring/v1/query_pb.ts';
-import { ByteWriter, concatBytes } from '../../lib/base/index.ts';
-import { Matcher, type MatchType, type PastChangeList } from '../../lib/model/index.ts';
+import {
+  ByteFormatError,
+  ByteReader,
+  ByteWriter,
+  concatBytes,
+  endsStep,
+  type Steps,
+} from '../../lib/base/index.ts';
+import { Labels, Matcher, type MatchType, type PastChangeList } from '../../lib/model/index.ts';
 import type { HistogramUse, SelectRequest } from '../promql/index.ts';
 import type { AssumedRule } from './placement_check.ts';
 
@@ -34,18 +41,25 @@ export interface LookupRequest {
   readonly toMs: number;
   /** The first so many in order are enough; absent or 0: all. */
   readonly limit?: number;
+  /** Of series: only those that sort after this one. */
+  readonly after?: Labels | undefined;
 }
+
+export const matcherSets = ({ anyOf }: LookupRequest): LookupRequest['anyOf'] =>
+  anyOf.length === 0 ? [[]] : anyOf;
 
 const uint32Max = 2 ** 32 - 1;
 
-type MatcherInit = Pick<LabelMatcher, 'type' | 'name' | 'value'>;
+type MatcherInit = Pick<LabelMatcher, 'type' | 'name' | 'value' | 'oneOf'>;
 
 const matcherInits = (matchers: readonly Matcher[]): MatcherInit[] =>
-  matchers.map(({ type, name, value }) => ({ type, name, value }));
+  matchers.map(({ type, name, value, listed = [] }) => ({ type, name, value, oneOf: [...listed] }));
 
 /** Throws CodedError on a matcher that does not compile. */
 export function matchersOf(matchers: readonly MatcherInit[]): Matcher[] {
-  return matchers.map(({ type, name, value }) => Matcher.create(type as MatchType, name, value));
+  return matchers.map(({ type, name, value, oneOf }) =>
+    oneOf.length > 0 ? Matcher.oneOf(name, new Set(oneOf)) : Matcher.create(type as MatchType, name, value),
+  );
 }
 
 interface Envelope {
@@ -154,8 +168,19 @@ export function encodeLookup(
     toMs: BigInt(request.toMs),
     label,
     limit: Math.min(request.limit ?? 0, uint32Max),
+    after: [...(request.after?.flat ?? [])],
   };
   return encode(envelope, { case: kind, value });
+}
+
+export function lookupRequestOf({ anyOf, fromMs, toMs, limit, after }: LookupPart): LookupRequest {
+  return {
+    anyOf: anyOf.map(({ matchers }) => matchersOf(matchers)),
+    fromMs: Number(fromMs),
+    toMs: Number(toMs),
+    limit,
+    after: after.length === 0 ? undefined : Labels.fromSortedFlat(after),
+  };
 }
 
 type PayloadInit = Parameters<typeof create<typeof ExecutePayloadSchema>>[1];
@@ -195,17 +220,23 @@ export function decodePastChanges(bytes: Uint8Array): PastChangeList {
 const stringListTag = 0x0a;
 
 /** A `StringList`, written directly: the protobuf library allocates for each of what may be 100,000 label values. */
-export function encodeStrings(values: readonly string[]): Uint8Array {
+export function* encodeStrings(values: readonly string[]): Steps<Uint8Array> {
   const writer = new ByteWriter();
-  for (const value of values) {
+  for (let i = 0; i < values.length; i++) {
     writer.u8(stringListTag);
-    writer.text(value);
+    writer.text(values[i] as string);
+    if (endsStep(i)) yield;
   }
   return writer.finish();
 }
 
-export function decodeStrings(bytes: Uint8Array): string[] {
-  return fromBinary(StringListSchema, bytes).values;
+export function* decodeStrings(bytes: Uint8Array): Steps<string[]> {
+  const values: string[] = [];
+  for (const reader = new ByteReader(bytes); reader.remaining > 0; ) {
+    if (reader.u8() !== stringListTag) throw new ByteFormatError('a list of strings has an unknown field');
+    if (endsStep(values.push(reader.text()))) yield;
+  }
+  return values;
 }
 
 /** Restricts an encoded ExecutePayload. Protobuf merges concatenated messages. */

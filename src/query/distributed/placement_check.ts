@@ -3,7 +3,7 @@
  * shard objects, no series was split between shards, so evaluating shard by shard was exact.
  */
 import { Fold, type Labels, type SeriesColumns } from '../../lib/model/index.ts';
-import { QueryError, type SelectRequest, type Storage } from '../promql/index.ts';
+import { QueryError, type SelectRequest, type Storage, wrappedStorage } from '../promql/index.ts';
 
 export interface AssumedRule {
   readonly job: string;
@@ -81,8 +81,7 @@ export function checkedRequest(request: SelectRequest, check: PlacementCheck | u
 }
 
 export function checkedStorage(storage: Storage, check: PlacementCheck): Storage {
-  return {
-    select: (request, signal) => storage.select(checkedRequest(request, check), signal),
-    parts: (...wanted) => (storage.parts?.(...wanted) ?? []).map((part) => checkedStorage(part, check)),
-  };
+  return wrappedStorage(storage, (inner, request, signal) =>
+    inner.select(checkedRequest(request, check), signal),
+  );
 }

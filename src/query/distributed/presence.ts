@@ -25,6 +25,7 @@ export async function presenceIn(
 ): Promise<Uint8Array> {
   const present = new Uint8Array(selectors.length);
   const newestAt = { firstMs: toMs, stepMs: 1, steps: 1 };
+  const { pace } = engine.budgetFor(signal, { isEssential: true });
   for (const [i, text] of selectors.entries()) {
     const [selector] = selectorsOf(engine.parse(text));
     if (selector === undefined) throw new RangeError(`${text} is not a selector`);
@@ -36,6 +37,7 @@ export async function presenceIn(
       stepMs: 1,
       newestAt,
       charge,
+      pace,
     };
     if ((await storage.select(request, signal)).length > 0) present[i] = 1;
   }

@@ -3,22 +3,20 @@
  * node's workers. src/query/serving implements it over the peer channel; planner tests open no socket.
  */
 
-import type { Matcher, PastChangeList } from '../../lib/model/index.ts';
-import type { Storage } from '../promql/index.ts';
+import type { ReadBudget } from '../../lib/base/index.ts';
+import type { Labels, Matcher, PastChangeList } from '../../lib/model/index.ts';
+import type { PartsPlan, Storage } from '../promql/index.ts';
+import type { LookupRequest } from './payload.ts';
 import type { ShardOf } from './placement_check.ts';
 import type { Unreadable } from './response.ts';
 import type { UnevenRetention } from './uneven_retention.ts';
 
-/** Each gives the first `limit` in order at most; 0: all, in no order. */
+/** The results are distinct, and stay charged to the budget. */
 export interface LabelLists {
-  labelNames(matchers: readonly Matcher[], fromMs: number, toMs: number, limit: number): Promise<string[]>;
-  labelValues(
-    name: string,
-    matchers: readonly Matcher[],
-    fromMs: number,
-    toMs: number,
-    limit: number,
-  ): Promise<string[]>;
+  /** Sorted. */
+  series(request: LookupRequest, budget: ReadBudget): Promise<Labels[]>;
+  /** The values of a label, or without a name all label names. They include the first `limit`, in no order. */
+  labels(name: string | undefined, request: LookupRequest, budget: ReadBudget): Promise<string[]>;
 }
 
 export interface ShardsAt {
@@ -64,11 +62,7 @@ export interface NearReplicas {
   /** Those of the given shards that lie here. */
   shardsOf(at: ShardsAt): readonly number[];
   /** The shards in groups that are worth reading one after the other. */
-  groups(
-    shards: readonly number[],
-    matchers: readonly Matcher[],
-    spanMs?: number,
-  ): readonly (readonly number[])[];
+  groups(shards: readonly number[], plan: PartsPlan): readonly (readonly number[])[];
   /** Throws StaleTableError when any of them has moved since `tableVersion`. */
   open(shards: readonly number[], tableVersion: number): OpenShards;
 }
@@ -104,6 +98,8 @@ export interface Replicas {
   readonly takesBatches?: boolean;
   /** Whether every node can evaluate a join with a broadcast side. Default false. */
   readonly takesJoins?: boolean;
+  /** Whether every node understands `LookupRequest.after` and matchers that list their values. Default false. */
+  readonly takesPages?: boolean;
   /** Where the asking thread has shards. */
   readonly near?: NearReplicas | undefined;
   /**

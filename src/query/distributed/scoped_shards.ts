@@ -2,18 +2,21 @@
  * The one place where a caller's scope is enforced on series. Every read of a shard goes through here, so queries,
  * statistics, limits and error messages never see another series.
  */
+
+import { endsStep, inSlices, type Steps } from '../../lib/base/index.ts';
 import {
-  compareBytes,
   compileScope,
-  type Labels,
+  LabelsIndex,
   type Matcher,
   matchesAll,
   type SeriesColumns,
   type SeriesScope,
+  sortByLabels,
 } from '../../lib/model/index.ts';
 import type { SelectRequest, Storage } from '../promql/index.ts';
 import type { ExternalSeries, ExternalSources } from './external_series.ts';
 import type { LocalShards } from './local_shards.ts';
+import { type LookupRequest, matcherSets } from './payload.ts';
 import type { OpenShards } from './replicas.ts';
 
 /** A compiled `SeriesScope`, with at least one selector. */
@@ -23,12 +26,17 @@ export const withinScope = (matchers: readonly Matcher[], scope: Selectors): Mat
   scope.map((selector) => [...matchers, ...selector]);
 
 /** A series may pass several selectors. */
-function distinct<T>(lists: readonly (readonly T[])[], labelsOf: (item: T) => Labels): T[] {
-  const byKey = new Map(lists.flat().map((item) => [labelsOf(item).key(), item]));
-  return [...byKey.values()].sort((a, b) => labelsOf(a).compare(labelsOf(b)));
+function* distinct(lists: readonly (readonly SeriesColumns[])[]): Steps<SeriesColumns[]> {
+  const seen = new LabelsIndex();
+  const series: SeriesColumns[] = [];
+  for (const list of lists) {
+    for (const [i, one] of list.entries()) {
+      if (seen.add(one.labels) === series.length) series.push(one);
+      if (endsStep(i)) yield;
+    }
+  }
+  return yield* sortByLabels(series, ({ labels }) => labels);
 }
-
-const first = <T>(sorted: T[], limit: number): T[] => (limit > 0 ? sorted.slice(0, limit) : sorted);
 
 function scopedStorage(storage: Storage, scope: Selectors): Storage {
   // Stores cache their matches by the identity of the list, which all parts of a selection share.
@@ -41,11 +49,15 @@ function scopedStorage(storage: Storage, scope: Selectors): Storage {
     async select(request: SelectRequest, signal: AbortSignal): Promise<readonly SeriesColumns[]> {
       const sets = setsOf(request.matchers);
       const found = await Promise.all(sets.map((matchers) => inner.select({ ...request, matchers }, signal)));
-      return found.length === 1 ? (found[0] ?? []) : distinct(found, ({ labels }) => labels);
+      return found.length === 1 ? (found[0] ?? []) : inSlices(distinct(found), request.pace);
     },
-    parts(matchers, spanMs) {
-      const [only, second] = setsOf(matchers);
-      return (inner.parts?.(second === undefined ? (only ?? matchers) : matchers, spanMs) ?? []).map(wrap);
+    parts: (plan) =>
+      (inner.parts?.({ ...plan, selections: plan.selections.flatMap(setsOf) }) ?? []).map(wrap),
+    async split(plan) {
+      const reads = plan.reads.flatMap((read) =>
+        setsOf(read.matchers).map((matchers) => ({ ...read, matchers })),
+      );
+      return ((await inner.split?.({ ...plan, reads })) ?? []).map(wrap);
     },
   });
   return wrap(storage);
@@ -55,35 +67,19 @@ export function scopedShards(
   shards: LocalShards & Partial<Pick<OpenShards, 'unreadable'>>,
   scope: Selectors,
 ): LocalShards & OpenShards {
-  const each = <T>(matchers: readonly Matcher[], read: (set: Matcher[]) => Promise<T[]>): Promise<T[][]> =>
-    Promise.all(withinScope(matchers, scope).map(read));
-  const strings = (lists: string[][], limit: number): string[] => {
-    const values = [...new Set(lists.flat())];
-    return limit > 0 ? first(values.sort(compareBytes), limit) : values;
-  };
+  const scoped = (request: LookupRequest): LookupRequest => ({
+    ...request,
+    anyOf: matcherSets(request).flatMap((matchers) => withinScope(matchers, scope)),
+  });
   return {
     ...scopedStorage(shards, scope),
     pastChanges: shards.pastChanges,
     get unreadable() {
       return shards.unreadable;
     },
-    async series(matchers, fromMs, toMs, limit) {
-      const found = await each(matchers, (set) => shards.series(set, fromMs, toMs, limit));
-      return first(
-        distinct(found, (labels) => labels),
-        limit,
-      );
-    },
-    labelNames: async (matchers, fromMs, toMs, limit) =>
-      strings(await each(matchers, (set) => shards.labelNames(set, fromMs, toMs, limit)), limit),
-    labelValues: async (name, matchers, fromMs, toMs, limit) =>
-      strings(await each(matchers, (set) => shards.labelValues(name, set, fromMs, toMs, limit)), limit),
-    exemplars: (anyOf, fromMs, toMs) =>
-      shards.exemplars(
-        anyOf.flatMap((matchers) => withinScope(matchers, scope)),
-        fromMs,
-        toMs,
-      ),
+    series: (request, budget) => shards.series(scoped(request), budget),
+    labels: (name, request, budget) => shards.labels(name, scoped(request), budget),
+    exemplars: (request, budget) => shards.exemplars(scoped(request), budget),
   };
 }
 

@@ -1,7 +1,7 @@
 /** What a query reads of each shard, for `explain` and `stats`: other queries are not measured so. */
 import type { Clock } from '../../lib/base/index.ts';
-import { type SeriesColumns, sampleCountOf } from '../../lib/model/index.ts';
-import type { SelectRequest, Storage } from '../promql/index.ts';
+import { sampleCountOf, type SeriesColumns } from '../../lib/model/index.ts';
+import { type SelectRequest, type Storage, wrappedStorage } from '../promql/index.ts';
 
 export interface ShardRead {
   readonly shard: number;
@@ -25,10 +25,7 @@ export class ShardReads {
 
   /** The same storage, watched. */
   watch(storage: Storage): Storage {
-    return {
-      select: (request, signal) => storage.select(this.watched(request), signal),
-      parts: (matchers, spanMs) => (storage.parts?.(matchers, spanMs) ?? []).map((part) => this.watch(part)),
-    };
+    return wrappedStorage(storage, (inner, request, signal) => inner.select(this.watched(request), signal));
   }
 
   watched(request: SelectRequest): SelectRequest {

@@ -4,35 +4,30 @@
  * cancellation are noticed.
  */
 
-import { type Clock, CodedError, Pace } from '../../lib/base/index.ts';
-import { type FloatHistogram, followsPrevious, Labels } from '../../lib/model/index.ts';
+import { type Clock, CodedError, inSlices, Pace, type ReadBudget } from '../../lib/base/index.ts';
+import { type FloatHistogram, followsPrevious, sortByLabels } from '../../lib/model/index.ts';
 import { ExecutionError, QueryCanceledError, QueryError, QueryTimeoutError } from './errors.ts';
 import { evaluatePartially } from './eval/aggregate/aggregate.ts';
 import type { AggregateState } from './eval/aggregate/aggregate_state.ts';
 import { Annotations, PartialAnnotations } from './eval/annotations.ts';
+import { seriesObjectBytes } from './eval/column_bytes.ts';
 import { QueryContext, type QueryOptions } from './eval/context.ts';
 import { TreeEvaluator } from './eval/evaluate.ts';
 import { extendedSamples } from './eval/extended.ts';
 import { type Grid, gridOf, queryTimes } from './eval/grid.ts';
 import type { PairNote } from './eval/pair_notes.ts';
-import { type NextPart, partReader, partsOf, partsOfAggregate } from './eval/parts.ts';
-import { prefetch, type Sources } from './eval/prefetch.ts';
+import { batchingOfPartial, batchingOfVector, type NextPart, partReader } from './eval/parts.ts';
+import { type BatchOptions, planReads, prefetch, type ReadPlan, type Sources } from './eval/prefetch.ts';
 import type { QueryProfile } from './eval/profile.ts';
 import { SampleCounts } from './eval/sample_counts.ts';
-import {
-  dropMarkedNames,
-  histogramSize,
-  sameLabelsetMessage,
-  type Value,
-  withoutMetadata,
-} from './eval/values.ts';
+import { dropMarkedNames, histogramSize, type Value, withoutMetadata } from './eval/values.ts';
 import { evaluateRange, moveWindow, Window } from './eval/windows.ts';
 import { typeOf } from './parse/check.ts';
 import type { ParserOptions } from './parse/expression_parser.ts';
 import { parseExpr } from './parse/parser.ts';
 import { type AggregateExpr, type Expr, unwrapParens } from './parse/tree.ts';
 import { type Charge, queryMemory } from './query_memory.ts';
-import { InstantVector, instantValue, rangeValue, sortedByLabels } from './result.ts';
+import { InstantVector, instantValue, rangeValue, refuseSameLabels } from './result.ts';
 import type {
   EngineLimits,
   MatrixSeries,
@@ -59,7 +54,7 @@ export interface EngineOptions {
   readonly subqueryStepMs?: number;
   readonly clock: Clock;
   /** Whether the node has memory for a query to grow. Default: always. */
-  readonly hasRoom?: (moreBytes: number) => boolean;
+  readonly hasRoom?: (moreBytes: number, isEssential: boolean) => boolean;
 }
 
 const defaultSubqueryStepMs = 60_000;
@@ -90,8 +85,9 @@ interface Run {
   readonly context: QueryContext;
   readonly evaluator: TreeEvaluator;
   readonly timings: RunTimings;
+  readonly plan: ReadPlan;
   /** Fetches the data that the expression reads, replacing the data fetched before. */
-  readonly fetch: (sources: Sources) => Promise<void>;
+  readonly fetch: (sources: Sources, batch: BatchOptions) => Promise<void>;
 }
 
 class RunTimings {
@@ -126,9 +122,9 @@ class RunTimings {
   }
 
   /** Runs work that sorts the result. */
-  sort<T>(work: () => T): T {
+  async sort<T>(work: () => Promise<T>): Promise<T> {
     const startMs = this.#clock.monotonicMs();
-    const result = work();
+    const result = await work();
     this.sorting = (this.#clock.monotonicMs() - startMs) / 1000;
     return result;
   }
@@ -171,13 +167,18 @@ export class Engine {
   memoryFor({ memoryMax, isEssential }: Partial<EngineLimits>): Charge {
     return queryMemory(
       memoryMax || Number.POSITIVE_INFINITY,
-      isEssential === true ? undefined : this.#hasRoom,
+      (moreBytes) => this.#hasRoom?.(moreBytes, isEssential === true) ?? true,
     );
   }
 
-  /** For the work of a query outside the evaluator. */
-  paceFor(signal: AbortSignal, isEssential: boolean): Pace {
-    return new Pace(this.#clock, signal, isEssential);
+  /** For a read outside the evaluator. By default it has the memory limit of a query. */
+  budgetFor(signal: AbortSignal, limits: Partial<EngineLimits> = {}): ReadBudget {
+    const { memoryMax = this.#limits.memoryMax ?? 0, isEssential = false } = limits;
+    return {
+      signal,
+      pace: new Pace(this.#clock, signal, isEssential),
+      charge: this.memoryFor({ memoryMax, isEssential }),
+    };
   }
 
   /** Throws ParseError; with the features that this engine has. */
@@ -210,10 +211,8 @@ export class Engine {
   ): Promise<QueryResult> {
     const annotations = new Annotations(typeof query === 'string' ? query : options.text);
     return this.#run(query, range, annotations, signal, options, async (run) => {
-      const { storage } = sources;
       const isVector = range.instant && typeOf(run.expr) === 'vector';
-      const parts = isVector ? partsOf(run.expr, storage, run.context.times) : [storage];
-      const nextPart = partReader(parts, sources, run.context, run.fetch);
+      const nextPart = partReader(run, sources, isVector ? batchingOfVector(run.expr) : undefined);
       await nextPart();
       const value = await (range.instant
         ? evaluateInstant(run, range.startMs, nextPart)
@@ -236,8 +235,7 @@ export class Engine {
     const annotations = new PartialAnnotations(options.text);
     const steps = { ...range, instant: false };
     return this.#run(expr, steps, annotations, signal, options, async (run) => {
-      const parts = partsOfAggregate(expr, sources.storage, run.context.times);
-      const nextPart = partReader(parts, sources, run.context, run.fetch);
+      const nextPart = partReader(run, sources, batchingOfPartial(expr));
       await nextPart();
       const state = await evaluatePartially(expr, run.evaluator, nextPart);
       const samples = run.context.stats(run.evaluator.counts);
@@ -270,12 +268,13 @@ export class Engine {
       const perStep = options.countsSteps === true ? new Float64Array(grid.steps) : undefined;
       const evaluator = new TreeEvaluator(context, grid, new SampleCounts(perStep));
       const timings = new RunTimings(this.#clock);
-      const fetch = async (sources: Sources): Promise<void> => {
+      const plan = planReads(expr, grid, context);
+      const fetch = async (sources: Sources, batch: BatchOptions): Promise<void> => {
         context.releaseData();
         if (context.due) await context.pause();
-        await timings.prepare(() => guard.race(prefetch(expr, grid, context, sources, guard.signal)));
+        await timings.prepare(() => guard.race(prefetch(plan, context, sources, batch, guard.signal)));
       };
-      const result = await evaluate({ expr, grid, context, evaluator, timings, fetch });
+      const result = await evaluate({ expr, grid, context, evaluator, timings, plan, fetch });
       guard.checkDeadline();
       return result;
     } catch (error) {
@@ -296,6 +295,7 @@ export class Engine {
       lookbackMs: limits.lookbackMs,
       samplesMax: limits.samplesMax,
       charge,
+      memoryMax: limits.memoryMax,
       subqueryStepMs,
       fragment,
       delayedNameRemoval: this.#features.delayedNameRemoval === true,
@@ -317,19 +317,21 @@ async function evaluateSteps(run: Run): Promise<QueryValue> {
   }
   const value = await run.evaluator.evaluate(run.expr);
   if (value.type === 'string') throw new ExecutionError('a range query has no string result');
-  return run.timings.sort(() => rangeValue(settleNames(value), run.grid, Labels.empty));
+  return run.timings.sort(() =>
+    inSlices(rangeValue(settleNames(value), run.grid, run.context.options.charge), run.context),
+  );
 }
 
 async function evaluateInstant(run: Run, atMs: number, nextPart: NextPart): Promise<QueryValue> {
   const node = unwrapParens(run.expr);
   if (node.kind === 'matrix' || node.kind === 'subquery') return evaluateWindow(node, run);
   if (typeOf(node) === 'vector') {
-    const vector = new InstantVector(atMs);
+    const vector = new InstantVector(atMs, run.context.options.charge);
     do {
       vector.beginPart();
       await run.evaluator.each(run.expr, (series) => void vector.add(series));
     } while (await nextPart());
-    return vector.value();
+    return inSlices(vector.value(), run.context);
   }
   const value = await run.evaluator.evaluate(run.expr);
   if (value.type === 'vector') throw new ExecutionError('an expression that is no vector gave one');
@@ -337,13 +339,14 @@ async function evaluateInstant(run: Run, atMs: number, nextPart: NextPart): Prom
 }
 
 /** The samples in the window of a range selector, or the inner steps of a subquery. */
-async function evaluateWindow(node: Expr, { evaluator, timings }: Run): Promise<QueryValue> {
+async function evaluateWindow(node: Expr, { evaluator, timings, context }: Run): Promise<QueryValue> {
   const inner = new SampleCounts();
   const range = await evaluateRange(node, evaluator, inner);
   evaluator.counts.addAt(0, inner.total);
   const { extension } = range;
   const series: MatrixSeries[] = [];
   for (const { labels, dropName, timestamps, values, histograms, summaries } of range.series) {
+    if (context.due) await context.pause();
     const window = new Window();
     window.timestamps = timestamps;
     window.values = values;
@@ -354,6 +357,7 @@ async function evaluateWindow(node: Expr, { evaluator, timings }: Run): Promise<
     if (isBetween) window.from--;
     const { from, to } = window;
     if (to === from) continue;
+    context.options.charge(seriesObjectBytes);
     if (node.kind === 'matrix') holdWindow(evaluator, to - from, histograms?.slice(from, to) ?? []);
     const plain = {
       timestamps: timestamps.subarray(from, to),
@@ -365,9 +369,8 @@ async function evaluateWindow(node: Expr, { evaluator, timings }: Run): Promise<
     if (samples !== undefined)
       series.push({ labels: dropName === true ? withoutMetadata(labels) : labels, ...samples });
   }
-  const keys = new Set(series.map(({ labels }) => labels.key()));
-  if (keys.size < series.length) throw new ExecutionError(sameLabelsetMessage);
-  return { type: 'matrix', series: timings.sort(() => sortedByLabels(series)) };
+  const sorting = sortByLabels(series, ({ labels }) => labels, refuseSameLabels);
+  return { type: 'matrix', series: await timings.sort(() => inSlices(sorting, context)) };
 }
 
 function holdWindow(

@@ -71,6 +71,14 @@ export class SeriesApartError extends QueryError {
   }
 }
 
+/** Ends the read of one batch of series, which is then read in smaller ones. It never reaches a user. */
+export class BatchTooLargeError extends QueryError {
+  override readonly name = 'BatchTooLargeError';
+  constructor() {
+    super('internal', 'a batch of series is too large');
+  }
+}
+
 export class QueryTimeoutError extends QueryError {
   override readonly name = 'QueryTimeoutError';
   constructor(stage: string) {

@@ -18,8 +18,7 @@ export {
   type EvaluationOptions,
   type EvaluationRange,
 } from './engine.ts';
-export { isMemoryError, SeriesApartError } from './errors.ts';
-export { vectorBytes } from './eval/column_bytes.ts';
+export { BatchTooLargeError, isMemoryError, SeriesApartError } from './errors.ts';
 export { isDownsamplingInfo } from './eval/downsampling_notes.ts';
 export { bytesOfSeries, type Sources } from './eval/prefetch.ts';
 export { type OperatorRun, QueryProfile } from './eval/profile.ts';
@@ -27,12 +26,13 @@ export { copySeries } from './eval/values.ts';
 export { explain } from './explain.ts';
 export * from './language.ts';
 export type { HistogramUse } from './parse/tree.ts';
-export { type Charge, MemoryScope, queryMemory } from './query_memory.ts';
+export { BatchMemory, batchBytesOf, type Charge, MemoryScope } from './query_memory.ts';
 export { resultBlocks } from './result_json.ts';
 export type {
   EngineLimits,
   EvaluationTimings,
   MatrixSeries,
+  PartsPlan,
   QueryRange,
   QueryResult,
   QueryStats,
@@ -41,8 +41,11 @@ export type {
   RemoteSource,
   SampleStats,
   SelectRequest,
+  SplitPlan,
   StepMatrix,
   StepSeries,
   Storage,
 } from './types.ts';
 export { Column } from './types.ts';
+export { wrappedStorage } from './wrapped_storage.ts';
+export { vectorBytes } from './eval/column_bytes.ts';

@@ -1,5 +1,5 @@
 /** Counts the bytes that one query holds in one worker, against its own limit and the memory that the node has left. */
-import { MemoryLimitError, NodeMemoryError } from './errors.ts';
+import { BatchTooLargeError, MemoryLimitError, NodeMemoryError } from './errors.ts';
 
 /** Counts bytes before they are allocated; a negative number releases them. Throws a QueryError above a limit. */
 export type Charge = (bytes: number) => void;
@@ -40,5 +40,38 @@ export class MemoryScope {
 
   resize(bytes: number): void {
     if (bytes !== this.#bytes) this.charge(bytes - this.#bytes);
+  }
+}
+
+/** What one batch of series may take of a read's memory limit; 0 means that there is none. */
+export function batchBytesOf(memoryMax = 0): number {
+  return Math.ceil(Math.min(48 * 2 ** 20, memoryMax / 4 || Number.POSITIVE_INFINITY));
+}
+
+/** The memory of one attempt to read a batch. `charge` throws BatchTooLargeError above `bytesMax`. */
+export class BatchMemory {
+  readonly #scope: MemoryScope;
+  readonly #bytesMax: number;
+  #isReleased = false;
+  peakBytes = 0;
+
+  constructor(parent: Charge, bytesMax: number = Number.POSITIVE_INFINITY) {
+    this.#scope = new MemoryScope(parent);
+    this.#bytesMax = bytesMax;
+  }
+
+  readonly charge: Charge = (bytes) => {
+    this.peakBytes = Math.max(this.peakBytes, this.#scope.bytes + bytes);
+    if (this.#isReleased || this.peakBytes > this.#bytesMax) {
+      if (bytes < 0) return;
+      throw new BatchTooLargeError();
+    }
+    this.#scope.charge(bytes);
+  };
+
+  /** Reads that are still under way end at their next charge. */
+  release(): void {
+    this.#isReleased = true;
+    this.#scope.resize(0);
   }
 }

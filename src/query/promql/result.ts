@@ -1,9 +1,19 @@
 /** From columns to results. */
-import type { FloatHistogram, Labels } from '../../lib/model/index.ts';
+
+import { endsStep, type Steps } from '../../lib/base/index.ts';
+import {
+  type FloatHistogram,
+  Labels,
+  LabelsIndex,
+  labelSetBytes,
+  sortByLabels,
+} from '../../lib/model/index.ts';
 import { ExecutionError } from './errors.ts';
+import { columnBytes, seriesObjectBytes } from './eval/column_bytes.ts';
 import type { Grid } from './eval/grid.ts';
 import { sameLabelsetMessage, type Value, withoutMetadata } from './eval/values.ts';
 import { stepTimes, toColumns } from './eval/windows.ts';
+import type { Charge } from './query_memory.ts';
 import type { MatrixSeries, QueryValue, SampleVector, StepSeries } from './types.ts';
 
 /** The vector of an instant query, built from streamed series in evaluation order. */
@@ -16,7 +26,10 @@ export class InstantVector {
   #hasDropped = false;
   #parts = 0;
 
-  constructor(timestampMs: number) {
+  readonly #charge: Charge;
+
+  constructor(timestampMs: number, charge: Charge) {
+    this.#charge = charge;
     this.#timestampMs = timestampMs;
   }
 
@@ -29,6 +42,7 @@ export class InstantVector {
     const { values, present, dropName, histograms } = series;
     if (present[0] !== 1) return;
     const at = this.#labels.length;
+    this.#charge(labelSetBytes(series.labels) + (histograms === undefined ? 0 : columnBytes(series)));
     if (dropName === true) this.#hasDropped = true;
     this.#labels.push(dropName === true ? withoutMetadata(series.labels) : series.labels);
     if (at === this.#values.length) {
@@ -44,28 +58,43 @@ export class InstantVector {
   }
 
   /** Throws ExecutionError if dropping names left two series with the same labels. */
-  value(): SampleVector {
+  *value(): Steps<SampleVector> {
     const labels = this.#labels;
     if (this.#hasDropped) {
-      const keys = new Set(labels.map((one) => one.key()));
-      if (keys.size < labels.length) throw new ExecutionError(sameLabelsetMessage);
+      const distinct = new LabelsIndex();
+      for (let i = 0; i < labels.length; i++) {
+        if (distinct.add(labels[i] as Labels) < i) refuseSameLabels();
+        if (endsStep(i)) yield;
+      }
     }
     const columns = { labels, values: this.#values.slice(0, labels.length) };
     const histograms = this.#histograms.length === 0 ? {} : { histograms: this.#histograms };
     const vector = { type: 'vector', timestampMs: this.#timestampMs, ...columns, ...histograms } as const;
-    return this.#parts > 1 ? inLabelOrder(vector) : vector;
+    return this.#parts > 1 ? yield* inLabelOrder(vector) : vector;
   }
 }
 
-function inLabelOrder(vector: SampleVector): SampleVector {
-  const { labels, values, histograms } = vector;
-  const order = Array.from(labels, (_, i) => i);
-  order.sort((a, b) => (labels[a] as Labels).compare(labels[b] as Labels));
+export function refuseSameLabels(): never {
+  throw new ExecutionError(sameLabelsetMessage);
+}
+
+function* inLabelOrder(vector: SampleVector): Steps<SampleVector> {
+  const order = yield* sortByLabels(
+    vector.labels.map((_, i) => i),
+    (i) => vector.labels[i] as Labels,
+  );
+  const labels: Labels[] = [];
+  const values = new Float64Array(order.length);
+  for (const from of order) {
+    values[labels.length] = vector.values[from] as number;
+    if (endsStep(labels.push(vector.labels[from] as Labels))) yield;
+  }
+  const { histograms } = vector;
   return {
     ...vector,
-    labels: order.map((i) => labels[i] as Labels),
-    values: Float64Array.from(order, (i) => values[i] as number),
-    ...(histograms === undefined ? {} : { histograms: order.map((i) => histograms[i] ?? null) }),
+    labels,
+    values,
+    ...(histograms && { histograms: order.map((i) => histograms[i] ?? null) }),
   };
 }
 
@@ -76,22 +105,24 @@ export function instantValue(value: Exclude<Value, { type: 'vector' }>, atMs: nu
 }
 
 /** The value of a range query, ordered by labels. */
-export function rangeValue(
+export function* rangeValue(
   value: Exclude<Value, { type: 'string' }>,
   grid: Grid,
-  noLabels: MatrixSeries['labels'],
-): QueryValue {
+  charge: Charge,
+): Steps<QueryValue> {
   if (value.type === 'scalar') {
     return {
       type: 'matrix',
-      series: [{ labels: noLabels, timestamps: stepTimes(grid), values: value.values }],
+      series: [{ labels: Labels.empty, timestamps: stepTimes(grid), values: value.values }],
     };
   }
   const times = stepTimes(grid);
-  const series = value.series.map((one) => toColumns(one, times)).filter(({ values }) => values.length > 0);
-  return { type: 'matrix', series: sortedByLabels(series) };
-}
-
-export function sortedByLabels(series: readonly MatrixSeries[]): MatrixSeries[] {
-  return [...series].sort((a, b) => a.labels.compare(b.labels));
+  const series: MatrixSeries[] = [];
+  for (const one of value.series) {
+    const columns = toColumns(one, times);
+    if (columns.values !== one.values) charge(seriesObjectBytes + columns.values.byteLength * 2);
+    if (columns.values.length > 0) series.push(columns);
+    yield;
+  }
+  return { type: 'matrix', series: yield* sortByLabels(series, ({ labels }) => labels) };
 }

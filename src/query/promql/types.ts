@@ -49,6 +49,8 @@ export interface SelectRequest {
   readonly charge?: (bytes: number) => void;
   /** A storage pauses by it while it sorts, merges or decodes many series. */
   readonly pace?: Pace;
+  /** A part of a storage calls it, and it throws, rather than pause between series that should be read at one instant. */
+  readonly onTooLarge?: (() => never) | undefined;
   /** Wraps the read of each shard, for measurement. Used by sharded storages only. */
   readonly readShard?: (
     shard: number,
@@ -65,9 +67,28 @@ export interface Storage {
   /**
    * Splits the storage into parts that can be read one at a time, for the series that match. Series that differ only
    * in name are in one part. Each part is consistent as of its own read. Absent or empty if the storage cannot be
-   * split. `spanMs` is the length of the time range to read.
+   * split.
    */
-  parts?(matchers: readonly Matcher[], spanMs?: number): readonly Storage[];
+  parts?(plan: PartsPlan): readonly Storage[];
+  /** Divides a part that turned out too large. Empty if that is impossible. */
+  split?(plan: SplitPlan): Promise<readonly Storage[]>;
+}
+
+export interface PartsPlan {
+  /** The matchers of each selector. */
+  readonly selections: readonly (readonly Matcher[])[];
+  /** The longest time range of samples that a series comes with. */
+  readonly spanMs: number;
+  /** A part with fewer series is not worth the work that each part takes. */
+  readonly seriesMin?: number;
+}
+
+export interface SplitPlan {
+  /** All that will be selected from the parts. */
+  readonly reads: readonly Pick<SelectRequest, 'matchers' | 'fromMs' | 'toMs'>[];
+  /** Each result depends only on series that differ in name alone, so a shard need not stay together. */
+  readonly slicesShards: boolean;
+  readonly pace: Pace;
 }
 
 /** Evaluation times startMs, startMs + stepMs, ... up to endMs; an instant has start = end. */

@@ -1,5 +1,5 @@
+export type { ReadDeps } from './cluster_reads.ts';
 export { Executions } from './executions.ts';
-export { federate } from './federation.ts';
 export { Lookups } from './lookups.ts';
 export type {
   BatchResults,

@@ -2,29 +2,27 @@
  * What the API asks beside queries: series, label names and values, exemplars over the cluster, and expressions laid out
  * or as trees. The answers' texts are made here, in slices, so that neither a scrape nor the control thread waits for them.
  */
-import { type Clock, concatBytes } from '../../lib/base/index.ts';
+import { endsStep, inSlices, type ReadBudget } from '../../lib/base/index.ts';
 import type { Labels } from '../../lib/model/index.ts';
 import {
+  type ClusterRead,
   type ExternalSources,
-  findDistinct,
   findExemplars,
   findSeries,
   findStrings,
   IncompleteResultError,
-  type Replicas,
+  jsonList,
   retentionWarnings,
   scopedSources,
+  seriesPages,
   withExternalLabels,
 } from '../distributed/index.ts';
-import { type Engine, exprToJson, parseSelector, prettyExpr, selectorsOf } from '../promql/index.ts';
+import { exprToJson, MemoryScope, parseSelector, prettyExpr, selectorsOf } from '../promql/index.ts';
+import { beginRead, type ReadDeps } from './cluster_reads.ts';
 import type { LookupSpec, ResponseMessage } from './messages.ts';
-import type { AskingQuery } from './remote_replicas.ts';
-import { countSeries } from './series_counts.ts';
+import { SeriesCounter } from './series_counts.ts';
 
 const deadlineMs = 30_000;
-/** Texts are joined to pieces of about so many characters. */
-const pieceChars = 64 * 1024;
-const sliceMs = 10;
 /** Labels whose values are counted at the same time: most have few, and cost less than their round trip. */
 const labelsAtOnce = 8;
 const truncated = 'results truncated due to limit';
@@ -33,89 +31,93 @@ const encoder = new TextEncoder();
 export class Lookups {
   /** Set while `remote_read` is configured. */
   externalSources: ExternalSources | undefined;
-  readonly #replicasFor: (deadlineMs: number, query: AskingQuery) => Replicas;
-  readonly #clock: Clock;
-  /** Parses with the features that are enabled. */
-  readonly #engine: Pick<Engine, 'parse'>;
+  readonly #deps: ReadDeps;
 
-  constructor(
-    replicasFor: (deadlineMs: number, query: AskingQuery) => Replicas,
-    clock: Clock,
-    engine: Pick<Engine, 'parse'>,
-  ) {
-    this.#engine = engine;
-    this.#replicasFor = replicasFor;
-    this.#clock = clock;
+  constructor(deps: ReadDeps) {
+    this.#deps = deps;
   }
 
   /** Rejects with QueryError on a selector or expression that can't be read. No `data`: nothing to tell. */
   async answer(spec: LookupSpec, signal: AbortSignal): Promise<ResponseMessage> {
     const [text = ''] = spec.selectors;
+    const read = beginRead(this.#deps, spec, deadlineMs, signal);
     switch (spec.what) {
       case 'format':
-        return responseOf(JSON.stringify(prettyExpr(this.#engine.parse(text))));
+        return responseOf(JSON.stringify(prettyExpr(this.#deps.engine.parse(text))));
       case 'tree':
-        return responseOf(JSON.stringify(exprToJson(this.#engine.parse(text))));
+        return responseOf(JSON.stringify(exprToJson(this.#deps.engine.parse(text))));
       case 'valueCounts':
-        return this.#valueCounts(spec, signal);
-      case 'cardinality': {
-        const request = { anyOf: [], fromMs: spec.fromMs, toMs: spec.toMs };
-        const { values, warnings } = await findSeries(this.#replicasFor(deadlineMs, spec), request, signal);
-        return { ...responseOf(JSON.stringify(countSeries(values))), warnings };
-      }
+        return this.#valueCounts(spec, read);
+      case 'cardinality':
+        return this.#cardinality(spec, read);
       case 'exemplars':
-        return this.#exemplars(spec, signal);
+        return this.#exemplars(spec, read);
       default:
-        return this.#lookup(spec, signal);
+        return this.#lookup(spec, read);
     }
   }
 
+  async #cardinality({ fromMs, toMs }: LookupSpec, read: ClusterRead): Promise<ResponseMessage> {
+    const { pace, charge } = read.budget;
+    const counter = new SeriesCounter(charge);
+    const warnings = new Set<string>();
+    for await (const page of seriesPages(read, { anyOf: [], fromMs, toMs })) {
+      await inSlices(counter.add(page.values), pace);
+      for (const warning of page.warnings) warnings.add(warning);
+    }
+    return { ...responseOf(JSON.stringify(await inSlices(counter.counts(), pace))), warnings: [...warnings] };
+  }
+
   /** How many values labels have, and their bytes. */
-  async #valueCounts(spec: LookupSpec, signal: AbortSignal): Promise<ResponseMessage> {
+  async #valueCounts(spec: LookupSpec, { replicas, budget }: ClusterRead): Promise<ResponseMessage> {
     const { selectors, fromMs, toMs } = spec;
     const counts: object[] = [];
     const warnings = new Set<string>();
     const count = async (name: string): Promise<object> => {
       const request = { anyOf: [], fromMs, toMs };
-      const found = await findDistinct(this.#replicasFor(deadlineMs, spec), request, name, signal);
+      const memory = new MemoryScope(budget.charge);
+      const found = await findStrings(replicas, request, name, { ...budget, charge: memory.charge });
       let bytes = 0;
-      for (const value of found.values) bytes += Buffer.byteLength(value);
+      for (const [i, value] of found.values.entries()) {
+        bytes += Buffer.byteLength(value);
+        if (endsStep(i) && budget.pace.due) await budget.pace.pause();
+      }
+      memory.resize(0);
       for (const warning of found.warnings) warnings.add(warning);
-      return { name, count: found.values.size, bytes };
+      return { name, count: found.values.length, bytes };
     };
     for (let from = 0; from < selectors.length; from += labelsAtOnce)
       counts.push(...(await Promise.all(selectors.slice(from, from + labelsAtOnce).map(count))));
     return { ...responseOf(JSON.stringify(counts)), warnings: [...warnings] };
   }
 
-  async #exemplars(spec: LookupSpec, signal: AbortSignal): Promise<ResponseMessage> {
+  async #exemplars(spec: LookupSpec, { replicas, budget }: ClusterRead): Promise<ResponseMessage> {
     const { selectors, fromMs, toMs } = spec;
-    const anyOf = selectorsOf(this.#engine.parse(selectors[0] ?? '')).map(({ matchers }) => matchers);
+    const anyOf = selectorsOf(this.#deps.engine.parse(selectors[0] ?? '')).map(({ matchers }) => matchers);
     if (anyOf.length === 0) return responseOf('');
     const request = { anyOf, fromMs, toMs };
-    const { series, warnings } = await findExemplars(this.#replicasFor(deadlineMs, spec), request, signal);
+    const { series, warnings } = await findExemplars(replicas, request, budget);
     return {
-      data: await this.#listOf(series, JSON.stringify, signal),
+      data: await listOf(series, JSON.stringify, budget),
       warnings: warningsOf({ warnings }, spec),
       infos: [],
     };
   }
 
-  async #lookup(spec: LookupSpec, signal: AbortSignal): Promise<ResponseMessage> {
+  async #lookup(spec: LookupSpec, { replicas, budget }: ClusterRead): Promise<ResponseMessage> {
     const { fromMs, toMs, limit, label } = spec;
     const anyOf = spec.selectors.map((text) => parseSelector(text));
     const request = { anyOf, fromMs, toMs, limit };
-    const replicas = this.#replicasFor(deadlineMs, spec);
     const uneven = retentionWarnings(replicas.unevenRetention ?? [], [request]);
     if (spec.what === 'series') {
-      const own = await findSeries(replicas, request, signal);
+      const own = await findSeries(replicas, request, budget);
       const found = await withExternalLabels(
         own,
         scopedSources(this.externalSources, spec.scope),
         request,
-        signal,
+        budget,
       );
-      const data = await this.#listOf(found.values, labelsJson, signal);
+      const data = await listOf(found.values, labelsJson, budget);
       const warnings = [...warningsOf(found, spec), ...uneven, ...(found.externalWarnings ?? [])];
       return { data, warnings, infos: [] };
     }
@@ -123,34 +125,19 @@ export class Lookups {
       replicas,
       request,
       spec.what === 'labelValues' ? label : undefined,
-      signal,
+      budget,
     );
-    const data = await this.#listOf(found.values, JSON.stringify, signal);
+    const data = await listOf(found.values, JSON.stringify, budget);
     return { data, warnings: [...warningsOf(found, spec), ...uneven], infos: [] };
   }
+}
 
-  /** A JSON list. Rejects with the signal's reason. */
-  async #listOf<T>(
-    values: readonly T[],
-    print: (value: T) => string,
-    signal: AbortSignal,
-  ): Promise<Uint8Array<ArrayBuffer>> {
-    const pieces: Uint8Array[] = [];
-    let piece = '[';
-    let sliceEndMs = this.#clock.monotonicMs() + sliceMs;
-    for (const [at, value] of values.entries()) {
-      piece += at === 0 ? print(value) : `,${print(value)}`;
-      if (piece.length < pieceChars) continue;
-      pieces.push(encoder.encode(piece));
-      piece = '';
-      if (this.#clock.monotonicMs() < sliceEndMs) continue;
-      await new Promise<void>((resolve) => this.#clock.after(0, resolve));
-      signal.throwIfAborted();
-      sliceEndMs = this.#clock.monotonicMs() + sliceMs;
-    }
-    pieces.push(encoder.encode(`${piece}]`));
-    return concatBytes(pieces);
-  }
+function listOf<T>(
+  values: readonly T[],
+  print: (value: T) => string,
+  { pace, charge }: ReadBudget,
+): Promise<Uint8Array<ArrayBuffer>> {
+  return inSlices(jsonList(values, print, charge), pace);
 }
 
 function labelsJson(labels: Labels): string {

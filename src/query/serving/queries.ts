@@ -70,13 +70,12 @@ export class Queries {
         : { stats: { ...statsJson(stats, spec, spec.queueSeconds ?? 0), nodes } }),
       ...(explain === undefined ? {} : { explain }),
     };
-    const bytesMax = spec.limits.memoryMax ?? Number.POSITIVE_INFINITY;
-    const data = await responseJson({ value }, spec.instant, more, {
-      clock: this.#clock,
-      signal,
-      bytesMax,
-      charge: this.#engine.memoryFor({}),
-    });
+    const data = await responseJson(
+      { value },
+      spec.instant,
+      more,
+      this.#engine.budgetFor(signal, spec.limits),
+    );
     const warnings = isCut ? [...result.warnings, 'results truncated due to limit'] : result.warnings;
     return { data, warnings, infos, stats };
   }
@@ -218,7 +217,8 @@ export class Queries {
     signal: AbortSignal,
     scope?: QuerySpec['scope'],
   ): ReturnType<typeof selectSeries> {
-    return selectSeries(this.#replicasFor(limits.timeoutMs, scope && { scope }), request, limits, signal);
+    const replicas = this.#replicasFor(limits.timeoutMs, scope && { scope });
+    return selectSeries(replicas, request, limits, this.#engine.budgetFor(signal, limits));
   }
 }
 

@@ -1,9 +1,8 @@
 /**
- * Remote read: the series of a request are selected over the cluster, and the answer is made piece by piece as the client
- * takes it, each piece in a few milliseconds, so that a large answer holds up nothing and is never in memory whole. What
- * was selected is, until its last piece is out.
+ * The remote reads and federation requests that a worker serves. A streamed response reads its next batch of series only
+ * when the client has taken the one before.
  */
-import { type Clock, CodedError, concatBytes, errorText } from '../../lib/base/index.ts';
+import { type Clock, CodedError, concatBytes, errorText, inSlices } from '../../lib/base/index.ts';
 import { type SeriesColumns, seriesWithin } from '../../lib/model/index.ts';
 import {
   decodeReadRequest,
@@ -13,12 +12,19 @@ import {
   RemoteRequestError,
   SampledResponse,
 } from '../../remote/protocol/index.ts';
-import type { RemoteReadPart, RemoteReadSpec, RemoteReadStart } from '../../storage/shards/index.ts';
-import { type Replicas, selectSeries } from '../distributed/index.ts';
+import type {
+  FederateOutcome,
+  FederateSpec,
+  RemoteReadPart,
+  RemoteReadSpec,
+  RemoteReadStart,
+} from '../../storage/shards/index.ts';
+import { type ClusterRead, selectInBatches } from '../distributed/index.ts';
+import { beginRead, type ReadDeps } from './cluster_reads.ts';
+import { federate } from './federation.ts';
 import { plainSamplesFor } from './plain_samples.ts';
-import type { AskingQuery } from './remote_replicas.ts';
 
-/** Of the selection of one query. */
+/** Of the selection of one batch. */
 const selectDeadlineMs = 60_000;
 /** Bytes of a part, and how long making one may take. */
 const partBytes = 1 << 20;
@@ -31,11 +37,8 @@ interface Session {
   frames: AsyncGenerator<Uint8Array> | undefined;
 }
 
-interface Deps {
-  readonly replicasFor: (deadlineMs: number, query: AskingQuery) => Replicas;
+interface Deps extends ReadDeps {
   readonly clock: Clock;
-  /** Bytes that the samples of a query may take; 0: any number. */
-  readonly memoryMax: number;
 }
 
 export class RemoteReads {
@@ -56,8 +59,9 @@ export class RemoteReads {
     let isStreamed = false;
     try {
       const request = decodeReadRequest(spec.body, spec.externalLabels);
-      if (request.responseType === 'samples') return await this.#samples(request, spec, session.abort.signal);
-      session.frames = this.#frames(request, spec, session.abort.signal);
+      const read = beginRead(this.#deps, spec, selectDeadlineMs, session.abort.signal);
+      if (request.responseType === 'samples') return await this.#samples(request, spec, read);
+      session.frames = this.#frames(request, spec, read);
       isStreamed = true;
       return { type: 'chunks' };
     } catch (error) {
@@ -65,6 +69,13 @@ export class RemoteReads {
     } finally {
       if (!isStreamed) this.#sessions.delete(id);
     }
+  }
+
+  /** `end` cancels it. */
+  federate(id: number, spec: FederateSpec): Promise<FederateOutcome> {
+    const abort = new AbortController();
+    this.#sessions.set(id, { abort, frames: undefined });
+    return federate(spec, this.#deps, abort.signal).finally(() => this.#sessions.delete(id));
   }
 
   /** The next part of a streamed answer. */
@@ -100,39 +111,35 @@ export class RemoteReads {
     this.#sessions.delete(id);
   }
 
-  async #samples(request: ReadRequest, spec: RemoteReadSpec, signal: AbortSignal): Promise<RemoteReadStart> {
-    const response = new SampledResponse(spec);
-    for (const query of request.queries) response.add(await this.#select(query, spec, signal));
-    return { type: 'samples', body: response.finish() };
+  async #samples(request: ReadRequest, spec: RemoteReadSpec, read: ClusterRead): Promise<RemoteReadStart> {
+    const { pace, charge } = read.budget;
+    const response = new SampledResponse(spec, charge);
+    for (const query of request.queries) {
+      for await (const series of this.#select(query, read)) await inSlices(response.add(series), pace);
+      response.endQuery();
+    }
+    return { type: 'samples', body: await inSlices(response.finish(), pace) };
   }
 
-  async *#frames(
-    request: ReadRequest,
-    spec: RemoteReadSpec,
-    signal: AbortSignal,
-  ): AsyncGenerator<Uint8Array> {
-    for (const [index, query] of request.queries.entries()) {
-      yield* frames(await this.#select(query, spec, signal), index, spec);
-    }
+  async *#frames(request: ReadRequest, spec: RemoteReadSpec, read: ClusterRead): AsyncGenerator<Uint8Array> {
+    for (const [index, query] of request.queries.entries())
+      for await (const series of this.#select(query, read)) yield* frames(series, index, spec);
   }
 
   /** Rejects with `incomplete`: the protocol has no way to say that something is missing. */
-  async #select(
+  async *#select(
     { matchers, fromMs, toMs, func }: ReadQuery,
-    { scope }: RemoteReadSpec,
-    signal: AbortSignal,
-  ): Promise<readonly SeriesColumns[]> {
-    if (fromMs > toMs) return [];
-    const late = AbortSignal.any([signal, AbortSignal.timeout(selectDeadlineMs)]);
-    const request = { matchers, fromMs, toMs, stepMs: 0 };
-    const { replicasFor, memoryMax } = this.#deps;
-    const limits = { timeoutMs: selectDeadlineMs, memoryMax };
-    const replicas = replicasFor(selectDeadlineMs, { scope });
-    const { series, isIncomplete } = await selectSeries(replicas, request, limits, late);
-    if (isIncomplete) throw new CodedError('incomplete', 'a node that holds some of the data is down');
-    return series
-      .map((one) => seriesWithin(plainSamplesFor(func, one), fromMs, toMs))
-      .filter(({ timestamps }) => timestamps.length > 0);
+    read: ClusterRead,
+  ): AsyncGenerator<Iterable<SeriesColumns>> {
+    await read.budget.pace.pauseIfDue();
+    if (fromMs > toMs) return;
+    for await (const { series, isIncomplete } of selectInBatches(read, { anyOf: [matchers], fromMs, toMs })) {
+      if (isIncomplete) throw new CodedError('incomplete', 'a node that holds some of the data is down');
+      yield series
+        .values()
+        .map((one) => plainSamplesFor(func, seriesWithin(one, fromMs, toMs)))
+        .filter(({ timestamps }) => timestamps.length > 0);
+    }
   }
 }
 

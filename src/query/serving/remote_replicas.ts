@@ -21,6 +21,7 @@ import {
   withinScope,
   withScope,
 } from '../distributed/index.ts';
+import type { PartsPlan } from '../promql/index.ts';
 import type { QuerySpec } from './messages.ts';
 
 /** How long a query waits for a newer table before it tries again with what there is. */
@@ -45,12 +46,8 @@ class OwnShards implements NearReplicas {
     return nodeId === this.#view.self ? this.#hosted.ownOf(shards) : [];
   }
 
-  groups(
-    shards: readonly number[],
-    matchers: readonly Matcher[],
-    spanMs?: number,
-  ): readonly (readonly number[])[] {
-    return this.#hosted.groups(shards, matchers, spanMs);
+  groups(shards: readonly number[], plan: PartsPlan): readonly (readonly number[])[] {
+    return this.#hosted.groups(shards, plan);
   }
 
   open(shards: readonly number[], tableVersion: number): OpenShards {
@@ -107,6 +104,10 @@ export class RemoteReplicas implements Replicas {
     this.#view = deps.view;
     this.#deps = deps;
     this.#deadlineMs = deadlineMs;
+  }
+
+  get takesPages(): boolean {
+    return this.#view.hasVersion('0.4');
   }
 
   /** Throws CodedError `shard_unavailable` while this node knows no table: an empty answer would pass for a whole one. */

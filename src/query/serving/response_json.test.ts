@@ -1,12 +1,16 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
+import type { Clock } from '../../lib/base/index.ts';
 import { Labels } from '../../lib/model/index.ts';
 import { VirtualClock } from '../../lib/runtime/testing/index.ts';
-import { type MatrixSeries, MemoryLimitError } from '../promql/index.ts';
+import { testLimits } from '../distributed/testing/memory_cluster.ts';
+import { Engine, type MatrixSeries, MemoryLimitError } from '../promql/index.ts';
 import { resultToJson } from '../promql/testing/result_to_json.ts';
 import { responseJson } from './response_json.ts';
 
 const never = new AbortController().signal;
+const budgetOf = (memoryMax: number, clock: Clock = new VirtualClock(), signal = never) =>
+  new Engine({ limits: testLimits, clock }).budgetFor(signal, { memoryMax });
 
 function matrixOf(count: number): { type: 'matrix'; series: MatrixSeries[] } {
   const series = Array.from({ length: count }, (_, i) => ({
@@ -18,7 +22,7 @@ function matrixOf(count: number): { type: 'matrix'; series: MatrixSeries[] } {
 }
 
 test('an answer is the JSON of its result, whatever its size, with further fields at the end', async () => {
-  const options = { clock: new VirtualClock(), signal: never, bytesMax: 1e9 };
+  const options = budgetOf(1e9);
   for (const count of [0, 1, 300]) {
     const value = matrixOf(count);
     const plain = new TextDecoder().decode(await responseJson({ value }, false, {}, options));
@@ -31,7 +35,7 @@ test('an answer is the JSON of its result, whatever its size, with further field
 });
 
 test('an answer of too many bytes is refused', async () => {
-  const options = { clock: new VirtualClock(), signal: never, bytesMax: 200_000 };
+  const options = budgetOf(200_000);
   await assert.rejects(responseJson({ value: matrixOf(300) }, false, {}, options), MemoryLimitError);
 });
 
@@ -49,12 +53,7 @@ test('a client that goes away while its answer is made ends that', async () => {
       return { cancel: () => undefined };
     },
   };
-  const made = responseJson(
-    { value: matrixOf(600) },
-    false,
-    {},
-    { clock, signal: abort.signal, bytesMax: 1e9 },
-  );
+  const made = responseJson({ value: matrixOf(600) }, false, {}, budgetOf(1e9, clock, abort.signal));
   await assert.rejects(made, /gone/);
   assert.equal(pauses, 3);
 });

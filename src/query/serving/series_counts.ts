@@ -1,5 +1,8 @@
 /** The cardinality of a list of series. A restricted caller gets this, since the head counts all series. */
-import type { Labels } from '../../lib/model/index.ts';
+
+import { endsStep, type Steps } from '../../lib/base/index.ts';
+import { type Labels, labelTextBytes } from '../../lib/model/index.ts';
+import type { Charge } from '../promql/index.ts';
 
 interface Count {
   readonly name: string;
@@ -20,29 +23,48 @@ const entriesMax = 10_000;
 const largest = <T extends Count>(counts: T[]): T[] =>
   counts.sort((a, b) => b.count - a.count).slice(0, entriesMax);
 
-export function countSeries(series: readonly Labels[]): SeriesCounts {
-  const byLabel = new Map<string, Map<string, number>>();
-  for (const labels of series) {
-    for (const [name, value] of labels) {
-      const counts = byLabel.get(name) ?? new Map<string, number>();
-      byLabel.set(name, counts.set(value, (counts.get(value) ?? 0) + 1));
+export class SeriesCounter {
+  readonly #charge: Charge;
+  /** Series by label name and value. */
+  readonly #byLabel = new Map<string, Map<string, number>>();
+  #series = 0;
+
+  constructor(charge: Charge) {
+    this.#charge = charge;
+  }
+
+  *add(series: readonly Labels[]): Steps<void> {
+    for (const labels of series) {
+      for (const [name, value] of labels) {
+        const counts = this.#byLabel.get(name) ?? new Map<string, number>();
+        const known = counts.get(value) ?? 0;
+        if (known === 0) this.#charge(labelTextBytes(value));
+        this.#byLabel.set(name, counts.set(value, known + 1));
+      }
+      if (endsStep(this.#series++)) yield;
     }
   }
-  const labels = [...byLabel].map(([name, counts]) => ({ name, counts: [...counts] }));
-  return {
-    series: series.length,
-    seriesByMetric: largest([...(byLabel.get('__name__') ?? [])].map(([name, count]) => ({ name, count }))),
-    seriesByPair: largest(
-      labels.flatMap(({ name, counts }) =>
-        counts.map(([value, count]) => ({ name: `${name}=${value}`, count })),
-      ),
-    ),
-    values: largest(
-      labels.map(({ name, counts }) => ({
-        name,
-        count: counts.length,
-        bytes: counts.reduce((sum, [value]) => sum + Buffer.byteLength(value), 0),
-      })),
-    ),
-  };
+
+  *counts(): Steps<SeriesCounts> {
+    let metrics: Count[] = [];
+    let pairs: Count[] = [];
+    const values: SeriesCounts['values'][number][] = [];
+    for (const [name, counts] of this.#byLabel) {
+      let bytes = 0;
+      for (const [value, count] of counts) {
+        bytes += Buffer.byteLength(value);
+        if (name === '__name__') metrics.push({ name: value, count });
+        if (pairs.push({ name: `${name}=${value}`, count }) < 2 * entriesMax) continue;
+        [metrics, pairs] = [largest(metrics), largest(pairs)];
+        yield;
+      }
+      values.push({ name, count: counts.size, bytes });
+    }
+    return {
+      series: this.#series,
+      seriesByMetric: largest(metrics),
+      seriesByPair: largest(pairs),
+      values: largest(values),
+    };
+  }
 }

@@ -1,9 +1,7 @@
 export { RemoteWriteDecoder, type RemoteWriteOptions } from './decode_write.ts';
 export { RemoteWrite2Decoder, type RemoteWrite2Options } from './decode_write2.ts';
 export { RemoteRequestError, remoteErrorCodes } from './errors.ts';
-export { federateFamilies } from './federate/families.ts';
-export { federateProtobuf } from './federate/protobuf.ts';
-export { federateText } from './federate/text.ts';
+export { FederateBody } from './federate/body.ts';
 export { loadOtlp } from './load_otlp.ts';
 export { createRemoteWriteMetrics, type RemoteWriteMetrics } from './metrics.ts';
 export type { OtlpBody } from './otlp/decode.ts';

@@ -44,5 +44,10 @@ export interface RemoteBackend {
   /** The snappy-compressed body as received. */
   read(body: Uint8Array, signal: AbortSignal, permit: Permit): Promise<ReadResponse>;
   /** `accept`: the header. */
-  federate(selectors: readonly string[], accept: string, permit: Permit): Promise<FederateResponse>;
+  federate(
+    selectors: readonly string[],
+    accept: string,
+    permit: Permit,
+    signal: AbortSignal,
+  ): Promise<FederateResponse>;
 }

@@ -16,6 +16,7 @@ import {
 import { type Matcher, PastChanges } from '../../lib/model/index.ts';
 import type { ActorRef } from '../../lib/runtime/index.ts';
 import type { UnevenRetention } from '../../query/distributed/index.ts';
+import type { PartsPlan } from '../../query/promql/index.ts';
 import {
   type ActiveSeriesRequest,
   type Cardinality,
@@ -37,7 +38,7 @@ import {
 import { StoreDeletions03 } from './compat/store_deletions_0_3.ts';
 import { registerHeadMetrics } from './head_metrics.ts';
 import { migrationProblems } from './migration_problem.ts';
-import { ShardGroups } from './shard_groups.ts';
+import { ShardGroups, seriesCounter } from './shard_groups.ts';
 import type { ShardChange, ShardMessage } from './shard_messages.ts';
 import { ShardsView } from './shards_view.ts';
 import { StoreDamage } from './store_damage.ts';
@@ -292,25 +293,21 @@ export class HostedShards {
   }
 
   /** The shards in groups that are worth reading one after the other. */
-  groups(
-    shards: readonly number[],
-    matchers: readonly Matcher[],
-    spanMs?: number,
-  ): readonly (readonly number[])[] {
-    return this.#grouped(shards, matchers, spanMs).groups;
+  groups(shards: readonly number[], plan: PartsPlan): readonly (readonly number[])[] {
+    return this.#grouped(shards, plan).groups;
   }
 
   /** How many series in memory pass the matchers; may be a minute old. */
   seriesCount(shards: readonly number[], matchers: readonly Matcher[]): number {
-    return this.#grouped(shards, matchers).series;
+    return this.#grouped(shards, { selections: [matchers], spanMs: 0 }).series;
   }
 
-  #grouped(
-    shards: readonly number[],
-    matchers: readonly Matcher[],
-    spanMs?: number,
-  ): ReturnType<ShardGroups['of']> {
-    return this.#groups.of(shards, matchers, (shard) => this.store(shard)?.matchCount(matchers) ?? 0, spanMs);
+  #grouped(shards: readonly number[], plan: PartsPlan): ReturnType<ShardGroups['of']> {
+    return this.#groups.of(
+      shards,
+      plan,
+      seriesCounter(plan, (shard) => this.store(shard)),
+    );
   }
 
   /** Of the given shards those whose stores this worker has. */

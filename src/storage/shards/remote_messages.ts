@@ -82,6 +82,11 @@ export type RemoteMessage =
       readonly replyTo: ReplyTo<RemoteReadStart>;
     }
   | { readonly type: 'remoteReadNext'; readonly id: number; readonly replyTo: ReplyTo<RemoteReadPart> }
-  /** The client does not want the rest. */
+  /** Cancels a remote read or a federation request. */
   | { readonly type: 'remoteReadEnd'; readonly id: number }
-  | { readonly type: 'federate'; readonly spec: FederateSpec; readonly replyTo: ReplyTo<FederateOutcome> };
+  | {
+      readonly type: 'federate';
+      readonly id: number;
+      readonly spec: FederateSpec;
+      readonly replyTo: ReplyTo<FederateOutcome>;
+    };

@@ -9,7 +9,7 @@ test('shards are counted again after a minute, and for other shards or series', 
   const groups = new ShardGroups(clock);
   let counted = 0;
   const ask = (shards: readonly number[], name = 'x', each = 120): readonly (readonly number[])[] =>
-    groups.of(shards, [Matcher.create('=', '__name__', name)], () => {
+    groups.of(shards, { selections: [[Matcher.create('=', '__name__', name)]], spanMs: 0 }, () => {
       counted++;
       return each;
     }).groups;
@@ -25,7 +25,8 @@ test('shards are counted again after a minute, and for other shards or series', 
 
 test('of a longer time range fewer shards are read at a time', () => {
   const groups = new ShardGroups(new VirtualClock());
-  const over = (hours: number) => groups.of([1, 2, 3, 4], [], () => 10, hours * 3_600_000).groups;
+  const over = (hours: number) =>
+    groups.of([1, 2, 3, 4], { selections: [[]], spanMs: hours * 3_600_000 }, () => 10).groups;
   assert.deepEqual(over(2), [[1, 2, 3, 4]]);
   assert.deepEqual(over(24), [[1, 2, 3], [4]]);
   assert.deepEqual(over(168), [[1], [2], [3], [4]]);

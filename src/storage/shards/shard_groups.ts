@@ -4,6 +4,8 @@
  */
 import type { Clock } from '../../lib/base/index.ts';
 import type { Matcher } from '../../lib/model/index.ts';
+import type { PartsPlan } from '../../query/promql/index.ts';
+import type { ShardReader } from '../tsdb/index.ts';
 
 type Groups = readonly (readonly number[])[];
 
@@ -39,16 +41,15 @@ export class ShardGroups {
     this.#clock = clock;
   }
 
-  /** `countOf` tells how many series of a shard pass the matchers; `spanMs` is the length of the time range to be read. */
+  /** `countOf` tells how many series of a shard are selected. */
   of(
     shards: readonly number[],
-    matchers: readonly Matcher[],
+    { selections, spanMs, seriesMin = 0 }: PartsPlan,
     countOf: (shard: number) => number,
-    spanMs = 0,
   ): Grouped {
     const nowMs = this.#clock.monotonicMs();
-    const size = groupSize(spanMs);
-    const key = `${size} ${matchers.join()}`;
+    const size = Math.max(groupSize(spanMs), 2 ** Math.ceil(Math.log2(seriesMin)));
+    const key = `${size} ${selections.join(';')}`;
     const known = this.#remembered.get(key);
     if (known !== undefined && known.untilMs > nowMs && isSame(known.shards, shards)) return known;
     // Over days, a shard may have many samples of series that are no longer in its head.
@@ -64,6 +65,27 @@ export class ShardGroups {
     if (this.#remembered.size > rememberedMax && oldest !== undefined) this.#remembered.delete(oldest);
     return found;
   }
+}
+
+/** Series that are matched to plan one read. Planning cannot pause. */
+const matchedMax = 1 << 14;
+
+/** Counts a shard's series of the largest selection: exactly while that is cheap, and then by an upper bound. */
+export function seriesCounter(
+  { selections }: PartsPlan,
+  storeOf: (shard: number) => ShardReader | undefined,
+): (shard: number) => number {
+  let left = matchedMax;
+  const count = (store: ShardReader, matchers: readonly Matcher[]): number => {
+    const candidates = store.slicer.candidateCount(matchers);
+    if (candidates === 0 || candidates > left) return candidates;
+    left -= candidates;
+    return store.matchCount(matchers);
+  };
+  return (shard) => {
+    const store = storeOf(shard);
+    return store === undefined ? 0 : selections.reduce((most, one) => Math.max(most, count(store, one)), 0);
+  };
 }
 
 /** A power of two, so that similar ranges share their groups. */

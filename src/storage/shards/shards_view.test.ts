@@ -16,10 +16,10 @@ test('a large selection pauses between shards, and reports a replica that is rem
     storeOptions({ openEngine: new MemoryDisk().openEngine, clock }),
   );
   context.after(() => directory.close());
-  const stores = await Promise.all([0, 1, 2].map((shard) => directory.openShard(shard)));
+  const stores = await Promise.all([0, 1, 2, 3].map((shard) => directory.openShard(shard)));
   for (const store of stores) {
     const builder = new WriteBatchBuilder();
-    for (let i = 0; i < 17_000; i++)
+    for (let i = 0; i < 11_000; i++)
       builder.add(Labels.fromRecord({ __name__: `m${store.shard}`, i: `${i}` }), 1000, 1);
     await store.append(builder.finish(), { epoch: 1, nowMs: 1000 });
   }
@@ -36,6 +36,6 @@ test('a large selection pauses between shards, and reports a replica that is rem
     });
     return [length, view.unreadable?.shards];
   };
-  assert.deepEqual(await select(() => undefined), [51_000, undefined]);
-  assert.deepEqual(await select(() => stores[2]?.deleteAll()), [34_000, [2]]);
+  assert.deepEqual(await select(() => undefined), [44_000, undefined]);
+  assert.deepEqual(await select(() => stores[3]?.deleteAll()), [33_000, [3]]);
 });

@@ -1,16 +1,26 @@
 /** Some shards of a worker as one storage to read from. */
-import { CodedError, errorText, inSlices, type Pace } from '../../lib/base/index.ts';
-import type { Labels, Matcher, PastChangeList, SeriesColumns } from '../../lib/model/index.ts';
+import { CodedError, errorText, inSlices, type ReadBudget } from '../../lib/base/index.ts';
+import { type Labels, type PastChangeList, type SeriesColumns, seriesPage } from '../../lib/model/index.ts';
 import {
   type ExemplarSeries,
   type LocalShards,
+  type LookupRequest,
   lostSamplesReason,
+  matcherSets,
   sortAndJoin,
   type Unreadable,
 } from '../../query/distributed/index.ts';
-import type { SelectRequest } from '../../query/promql/index.ts';
-import { findLabels, type LabelQuery, type ShardReader, type TimeRange } from '../tsdb/index.ts';
-import type { ShardGroups } from './shard_groups.ts';
+import type { PartsPlan, SelectRequest, SplitPlan } from '../../query/promql/index.ts';
+import {
+  FoundLabels,
+  findLabels,
+  findSeries,
+  headReadMax,
+  type ShardReader,
+  type ShardSlice,
+  type TimeRange,
+} from '../tsdb/index.ts';
+import { type ShardGroups, seriesCounter } from './shard_groups.ts';
 
 /** Disk errors: the affected shard is left out of the result, and the others are still read. */
 const unreadableCodes: readonly string[] = [
@@ -27,10 +37,12 @@ const seriesAtOnceMax = 1 << 15;
 export class ShardsView implements LocalShards {
   readonly #stores: readonly ShardReader[];
   /** Of each store when the view was made. A replica that the node gives up is emptied, also between the pauses of a query. */
-  readonly #incarnations: readonly number[];
+  #incarnations: readonly number[];
   readonly #unread: Map<number, string>;
   readonly #onRead: ((range: TimeRange) => void) | undefined;
   readonly #groups: ShardGroups;
+  /** Of a view of one shard, the only series that it selects from. */
+  #slice: ShardSlice | undefined;
 
   readonly pastChanges: PastChangeList;
 
@@ -58,134 +70,154 @@ export class ShardsView implements LocalShards {
   }
 
   async select(request: SelectRequest): Promise<readonly SeriesColumns[]> {
-    const { matchers, fromMs, toMs, newestAt, sampled, fold, memory, readShard, charge, pace } = request;
+    const { matchers, fromMs, toMs, newestAt, sampled, fold, memory, readShard, pace, onTooLarge } = request;
     this.#onRead?.({ fromMs, toMs });
-    // The read of a shard cannot pause, so a large one's series are sorted before it.
-    for (const {
-      labelSource: { head, shard },
-    } of pace === undefined ? [] : this.#stores)
-      if (head.matches.isLarge(shard)) await inSlices(head.matches.sort(shard, matchers), pace);
-    const options = { newestAt, sampled, fold, memory, charge, takesNeighbours: true };
-    const read = (store: ShardReader): SeriesColumns[] | Promise<SeriesColumns[]> =>
-      store.select(matchers, fromMs, toMs, options);
-    const series = await this.#all(
-      readShard === undefined ? read : (store) => readShard(store.shard, () => read(store)),
+    let [bytes, tested] = [0, 0];
+    const charge = (more: number): void => {
+      bytes += more;
+      request.charge?.(more);
+    };
+    const options = {
+      newestAt,
+      sampled,
+      fold,
+      memory,
+      charge,
       pace,
-    );
-    // One part of several needs no order, and is asked for only where every series lies in one shard.
-    return memory === undefined ? inSlices(sortAndJoin(series), pace) : series;
-  }
-
-  /** Each with series enough to be worth it. */
-  parts(matchers: readonly Matcher[], spanMs?: number): ShardsView[] {
-    const stores = this.#stores;
-    const shards = stores.map(({ shard }) => shard);
-    const countOf = (shard: number): number => stores[shards.indexOf(shard)]?.matchCount(matchers) ?? 0;
-    const { groups } = this.#groups.of(shards, matchers, countOf, spanMs);
-    // Groups are made of neighbours.
-    let end = 0;
-    return groups.map(({ length }) => {
-      end += length;
-      return new ShardsView(
-        stores.slice(end - length, end),
-        this.#unread,
-        this.pastChanges,
-        this.#groups,
-        this.#onRead,
-      );
-    });
-  }
-
-  series(matchers: readonly Matcher[], fromMs: number, toMs: number, limit: number): Promise<Labels[]> {
-    this.#onRead?.({ fromMs, toMs });
-    return this.#first(
-      limit,
-      (store) => store.series(matchers, fromMs, toMs),
-      (found) =>
-        found
-          .sort((a, b) => a.compare(b))
-          .filter((labels, i) => i === 0 || !labels.equals(found[i - 1] as Labels)),
-    );
-  }
-
-  labelNames(matchers: readonly Matcher[], fromMs: number, toMs: number, limit: number): Promise<string[]> {
-    return this.#labels({ name: undefined, matchers, fromMs, toMs }, limit);
-  }
-
-  labelValues(
-    name: string,
-    matchers: readonly Matcher[],
-    fromMs: number,
-    toMs: number,
-    limit: number,
-  ): Promise<string[]> {
-    return this.#labels({ name, matchers, fromMs, toMs }, limit);
-  }
-
-  /** Without a limit in no order: the coordinator sorts. */
-  async #labels(query: LabelQuery, limit: number): Promise<string[]> {
-    this.#onRead?.({ fromMs: query.fromMs, toMs: query.toMs });
-    const sources = this.#stores.map(({ labelSource }) => labelSource);
-    const onError = (shard: number, error: unknown): void => void this.#leaveOut({ shard }, error);
-    const found = await findLabels(sources, query, { limit, onError });
-    return limit > 0 ? found.sorted(limit) : found.unsorted();
-  }
-
-  exemplars(
-    anyOf: readonly (readonly Matcher[])[],
-    fromMs: number,
-    toMs: number,
-  ): Promise<readonly ExemplarSeries[]> {
-    return this.#all((store) => store.exemplars(anyOf, fromMs, toMs));
-  }
-
-  /** The first `limit` of all stores in order, 0: all. One store after the other, so that few are held at a time. */
-  async #first<T>(
-    limit: number,
-    read: (store: ShardReader) => Promise<T[]>,
-    inOrder: (found: T[]) => T[],
-  ): Promise<T[]> {
-    let found: T[] = [];
+      onTooLarge,
+      slice: this.#slice,
+      takesNeighbours: true,
+    };
+    const select = (store: ShardReader): SeriesColumns[] | Promise<SeriesColumns[]> =>
+      store.select(matchers, fromMs, toMs, options);
+    const read: typeof select =
+      readShard === undefined ? select : (store) => readShard(store.shard, () => select(store));
+    const found: SeriesColumns[] = [];
+    const waiting: Promise<SeriesColumns[]>[] = [];
     for (let at = 0; at < this.#stores.length; at++) {
-      const part = await this.#read(at, read);
-      if (part.length === 0) continue;
-      for (const one of part) found.push(one);
-      if (limit > 0 && found.length > limit) found = inOrder(found).slice(0, limit);
-    }
-    return inOrder(found);
-  }
-
-  /** Unordered. */
-  async #all<T>(read: (store: ShardReader) => T[] | Promise<T[]>, pace?: Pace): Promise<T[]> {
-    const found: T[] = [];
-    const waiting: Promise<T[]>[] = [];
-    for (let at = 0; at < this.#stores.length; at++) {
-      if (found.length > seriesAtOnceMax && pace?.due === true) await pace.pause();
+      if (pace?.due === true) {
+        if (Math.max(found.length, tested) > seriesAtOnceMax || bytes > headReadMax.bytes) {
+          onTooLarge?.();
+          await waiting.at(-1);
+          await pace.pause();
+        } else if (at < this.#stores.length - 1)
+          tested += this.#stores[at]?.slicer.candidateCount(matchers) ?? 0;
+      }
       const part = this.#read(at, read);
       // Most reads are synchronous, and most shards return nothing.
-      if (!Array.isArray(part)) {
+      if (Array.isArray(part)) for (let i = 0; i < part.length; i++) found.push(part[i] as SeriesColumns);
+      else {
         // A later store may throw before this one is awaited.
         part.catch(() => undefined);
         waiting.push(part);
-      } else for (let i = 0; i < part.length; i++) found.push(part[i] as T);
+      }
     }
-    if (waiting.length === 0) return found;
-    for (const part of await Promise.all(waiting)) for (const one of part) found.push(one);
+    if (waiting.length > 0)
+      for (const part of await Promise.all(waiting)) for (const one of part) found.push(one);
+    // One part of several needs no order, and is asked for only where every series lies in one shard.
+    return memory === undefined ? inSlices(sortAndJoin(found), pace) : found;
+  }
+
+  parts(plan: PartsPlan): ShardsView[] {
+    const shards = this.#stores.map(({ shard }) => shard);
+    const countOf = seriesCounter(plan, (shard) => this.#stores[shards.indexOf(shard)]);
+    // Groups are made of neighbours.
+    let end = 0;
+    return this.#groups.of(shards, plan, countOf).groups.map(({ length }) => {
+      end += length;
+      return this.#narrowed(end - length, end);
+    });
+  }
+
+  /** Several shards into single ones, and one shard into slices. */
+  async split({ reads, slicesShards, pace }: SplitPlan): Promise<ShardsView[]> {
+    if (this.#stores.length !== 1) return this.#stores.map((_, at) => this.#narrowed(at, at + 1));
+    if (!slicesShards) return [];
+    const within = this.#slice;
+    const slices = await this.#read(0, ({ slicer }) =>
+      slicer.cut(reads, { pace, within, ignoresNames: true }),
+    );
+    return slices.filter((slice) => slice !== within).map((slice) => this.#narrowed(0, 1, slice));
+  }
+
+  #narrowed(from: number, to: number, slice?: ShardSlice): ShardsView {
+    const view = new ShardsView(
+      this.#stores.slice(from, to),
+      this.#unread,
+      this.pastChanges,
+      this.#groups,
+      this.#onRead,
+    );
+    view.#incarnations = this.#incarnations.slice(from, to);
+    view.#slice = slice;
+    return view;
+  }
+
+  async series(request: LookupRequest, { pace, charge }: ReadBudget): Promise<Labels[]> {
+    const { fromMs, toMs, limit, after } = request;
+    this.#onRead?.({ fromMs, toMs });
+    const page = seriesPage({ limit, after, charge });
+    for (const matchers of matcherSets(request)) {
+      for (const at of this.#stores.keys()) {
+        await this.#read(at, ({ labelSource }) =>
+          findSeries(labelSource, { matchers, fromMs, toMs }, page, pace).then(() => []),
+        );
+        if (pace.due) await pace.pause();
+      }
+    }
+    return inSlices(page.sorted(), pace);
+  }
+
+  async labels(
+    name: string | undefined,
+    request: LookupRequest,
+    { pace, charge }: ReadBudget,
+  ): Promise<string[]> {
+    const { fromMs, toMs, limit } = request;
+    this.#onRead?.({ fromMs, toMs });
+    const sources = this.#stores.map(({ labelSource }) => labelSource);
+    const onError = (shard: number, error: unknown): void => void this.#leaveOut({ shard }, error);
+    const found = new FoundLabels(limit, charge);
+    for (const matchers of matcherSets(request))
+      await findLabels(sources, { name, matchers, fromMs, toMs }, { found, pace, onError });
+    for (const at of this.#stores.keys()) this.#isKept(at);
+    return found.unsorted();
+  }
+
+  async exemplars(
+    { anyOf, fromMs, toMs }: LookupRequest,
+    { pace }: ReadBudget,
+  ): Promise<readonly ExemplarSeries[]> {
+    const found: ExemplarSeries[] = [];
+    for (const at of this.#stores.keys()) {
+      for (const one of await this.#read(at, (store) => store.exemplars(anyOf, fromMs, toMs)))
+        found.push(one);
+      if (pace.due) await pace.pause();
+    }
     return found;
   }
 
   #read<T>(at: number, read: (store: ShardReader) => T[] | Promise<T[]>): T[] | Promise<T[]> {
     const store = this.#stores[at] as ShardReader;
-    if (store.incarnation !== this.#incarnations[at]) {
-      this.#unread.set(store.shard, 'the replica was removed during the query');
-      return [];
-    }
+    if (!this.#isKept(at)) return [];
     try {
       const found = read(store);
-      return Array.isArray(found) ? found : found.catch((error: unknown) => this.#leaveOut(store, error));
+      if (Array.isArray(found)) return found;
+      return found.then(
+        (all) => (this.#isKept(at) ? all : []),
+        (error: unknown) => this.#leaveOut(store, error),
+      );
     } catch (error) {
       return this.#leaveOut(store, error);
     }
+  }
+
+  /** Reports the shard as unreadable if its replica was removed. */
+  #isKept(at: number): boolean {
+    const { shard, incarnation } = this.#stores[at] as ShardReader;
+    if (incarnation === this.#incarnations[at]) return true;
+    this.#unread.set(shard, 'the replica was removed during the query');
+    return false;
   }
 
   /** Rethrows anything but a disk error. */

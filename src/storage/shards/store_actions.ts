@@ -31,7 +31,8 @@ async function prepareDeletion(
     lastDeletion = Math.max(lastDeletion, store.lastDeletion);
     const toMs = Math.min(deletion.toMs, store.stats().maxTimeMs);
     for (const { matchers } of ranges)
-      if (toMs > newestMs && (await store.series(matchers, newestMs + 1, toMs)).length > 0) newestMs = toMs;
+      if (toMs > newestMs && (await store.series(matchers, newestMs + 1, toMs, 1)).length > 0)
+        newestMs = toMs;
   }
   return { newestMs, lastDeletion };
 }
@@ -70,7 +71,7 @@ export async function repeatDeletions(
     const deletions = [...unnumbered.flatMap(rangesOf), ...(mayBeUndone ? view.deletions.after(0) : [])];
     for (const store of own.flatMap((shard) => (shards.has(shard) && hosted.store(shard)) || [])) {
       for (const { matchers, fromMs, toMs } of deletions) {
-        if ((await store.series(matchers, fromMs, toMs)).length === 0) continue;
+        if ((await store.series(matchers, fromMs, toMs, 1)).length === 0) continue;
         await hosted.change(store.shard, { type: 'delete', matchers, fromMs, toMs });
         // Until it is rewritten, a block counts as equal to the replica's and is not copied.
         await hosted.change(store.shard, { type: 'compact' });

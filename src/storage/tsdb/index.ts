@@ -40,6 +40,7 @@ export type { CheckScope } from './integrity/store_check.ts';
 export type { StoreFiles } from './integrity/store_files.ts';
 export { StoreIntegrity } from './integrity/store_integrity.ts';
 export type { LabelQuery } from './label_query.ts';
+export { FoundLabels } from './label_query.ts';
 export { type ClusterHistory, type Lifetime, lifetimesOf } from './retention/history.ts';
 export type { ActiveSeriesRequest } from './shard/active_series.ts';
 export { futureToleranceMs, lagMaxMs } from './shard/admission.ts';
@@ -60,8 +61,10 @@ export {
 } from './shard/series_quotas.ts';
 export type { DeletionCursor } from './shard/series_reads.ts';
 export { SeriesReserve } from './shard/series_reserve.ts';
-export { findLabels } from './shard/shard_labels.ts';
+export { findLabels, findSeries } from './shard/shard_labels.ts';
+export { headReadMax } from './shard/shard_queries.ts';
 export type { StoredSeries } from './shard/shard_scan.ts';
+export type { ShardSlice } from './shard/shard_slices.ts';
 export type {
   AppendOptions,
   ExemplarSeries,

@@ -10,10 +10,12 @@ interface Samples {
 }
 
 const histogramBytes = 400;
+/** The objects around the columns. */
+const seriesBytes = 300;
 
 /** Without timestamps, which series often share. The query counts those once the selection is complete. */
 export function sampleBytes(series: readonly Samples[]): number {
-  let bytes = 0;
+  let bytes = series.length * seriesBytes;
   for (const { values, histograms, summaries } of series)
     bytes += values.byteLength + (summaries?.byteLength ?? 0) + (histograms?.length ?? 0) * histogramBytes;
   return bytes;

@@ -9,7 +9,7 @@ import {
   Folds,
   foldedSeries,
   type Labels,
-  type Matcher,
+  matchesAll,
   type PastChangeList,
   PastChanges,
   type SeriesColumns,
@@ -22,7 +22,7 @@ import { execute } from '../executor.ts';
 import type { ExemplarSeries } from '../exemplars.ts';
 import type { LocalShards } from '../local_shards.ts';
 import { joinRepeated } from '../merge.ts';
-import { ExecuteKind } from '../payload.ts';
+import { ExecuteKind, type LookupRequest, matcherSets } from '../payload.ts';
 import type {
   Assignment,
   NearReplicas,
@@ -69,41 +69,28 @@ class SeriesShards extends GivenStorage implements LocalShards {
     return fold === undefined ? series : series.map((one) => folded(one, fold.kind));
   }
 
-  #matching(matchers: readonly Matcher[]): Labels[] {
-    return this.#labels.filter((labels) => matchers.every((m) => m.matches(labels.get(m.name) ?? '')));
+  #matching(request: LookupRequest): Labels[] {
+    return this.#labels.filter((labels) => matcherSets(request).some((set) => matchesAll(set, labels)));
   }
 
-  async series(matchers: readonly Matcher[], _from: number, _to: number, limit: number): Promise<Labels[]> {
+  async series(request: LookupRequest): Promise<Labels[]> {
+    const { limit = 0, after } = request;
     return first(
       limit,
-      this.#matching(matchers).sort((a, b) => a.compare(b)),
+      this.#matching(request).filter((labels) => after === undefined || labels.compare(after) > 0),
     );
   }
 
-  async labelNames(
-    matchers: readonly Matcher[],
-    _from: number,
-    _to: number,
-    limit: number,
-  ): Promise<string[]> {
-    const names = this.#matching(matchers).flatMap((labels) => Object.keys(labels.toRecord()));
-    return first(limit, [...new Set(names)].sort(compareBytes));
-  }
-
-  async labelValues(
-    name: string,
-    matchers: readonly Matcher[],
-    _from: number,
-    _to: number,
-    limit: number,
-  ): Promise<string[]> {
-    const values = this.#matching(matchers).flatMap((labels) => labels.get(name) ?? []);
-    return first(limit, [...new Set(values)].sort(compareBytes));
+  async labels(name: string | undefined, request: LookupRequest): Promise<string[]> {
+    const texts = this.#matching(request).flatMap((labels) =>
+      name === undefined ? Object.keys(labels.toRecord()) : labels.get(name) || [],
+    );
+    return first(request.limit ?? 0, [...new Set(texts)].sort(compareBytes));
   }
 
   /** Of every series the last sample stands for an exemplar. */
-  async exemplars(anyOf: readonly (readonly Matcher[])[]): Promise<ExemplarSeries[]> {
-    const found = anyOf.flatMap((matchers) => this.#matching(matchers));
+  async exemplars(request: LookupRequest): Promise<ExemplarSeries[]> {
+    const found = this.#matching(request);
     return found.map((labels) => ({ labels, exemplars: [{ labels, value: 1, timestampMs: 1500 }] }));
   }
 }
@@ -138,6 +125,7 @@ export class MemoryCluster implements Replicas {
   onExecute: (nodeId: string) => void = () => undefined;
 
   takesJoins = true;
+  takesPages = true;
 
   /** Whether a node makes one partial aggregate of those of its workers. */
   combines = false;

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import fc from 'fast-check';
-import { ByteFormatError } from '../../../lib/base/index.ts';
+import { atOnce, ByteFormatError } from '../../../lib/base/index.ts';
 import { FloatHistogram, Labels, type SeriesColumns, setStaleNaN } from '../../../lib/model/index.ts';
 import { decodeLabelSets, encodeLabelSets } from './label_table.ts';
 import { decodePartial } from './partial.ts';
@@ -82,7 +82,7 @@ test('series come back bit for bit: staleness markers, histograms and start time
 test('label sets come back equal', () => {
   fc.assert(
     fc.property(fc.array(labels), (sets) => {
-      const decoded = decodeLabelSets(encodeLabelSets(sets));
+      const decoded = atOnce(decodeLabelSets(atOnce(encodeLabelSets(sets))));
       assert.deepEqual(
         decoded.map((set) => set.key()),
         sets.map((set) => set.key()),
@@ -92,7 +92,7 @@ test('label sets come back equal', () => {
 });
 
 test('bytes that are malformed are refused and nothing else happens', () => {
-  for (const decode of [decodeSeries, decodeLabelSets, decodePartial]) {
+  for (const decode of [decodeSeries, (bytes: Uint8Array) => atOnce(decodeLabelSets(bytes)), decodePartial]) {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 60 }), fc.integer({ min: 1, max: 3 }), (bytes, version) => {
         if (bytes.length > 0) bytes[0] = version;

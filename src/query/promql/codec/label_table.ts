@@ -144,16 +144,16 @@ export function checkVersion(reader: ByteReader, known: number, what: string): v
   if (version !== known) throw new ByteFormatError(`${what} of version ${version} is not known here`);
 }
 
-export function encodeLabelSets(sets: readonly Labels[]): Uint8Array<ArrayBuffer> {
+export function* encodeLabelSets(sets: readonly Labels[]): Steps<Uint8Array<ArrayBuffer>> {
   const writer = new ByteWriter(64 + sets.length * 32);
   writer.u8(labelSetsVersion);
-  writeLabelTable(writer, sets);
+  yield* writeLabelTableInSteps(writer, sets);
   return writer.finish();
 }
 
 /** Throws ByteFormatError on bytes that are no label sets of a known version. */
-export function decodeLabelSets(bytes: Uint8Array): Labels[] {
+export function decodeLabelSets(bytes: Uint8Array): Steps<Labels[]> {
   const reader = new ByteReader(bytes);
   checkVersion(reader, labelSetsVersion, 'label sets');
-  return atOnce(readLabelTableInSteps(reader, false));
+  return readLabelTableInSteps(reader, false);
 }

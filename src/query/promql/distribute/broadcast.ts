@@ -14,6 +14,7 @@ import {
   type RemoteExpr,
 } from '../parse/tree.ts';
 import type { QueryRange, RemoteSource, StepMatrix, Storage } from '../types.ts';
+import { wrappedStorage } from '../wrapped_storage.ts';
 import { everySeries } from './every_series.ts';
 
 export interface Join {
@@ -59,9 +60,6 @@ export function mapJoins(
   return { ...expr, expr: map(expr.expr) };
 }
 
-/** A join looks through its whole side for each part of the data, which pays only for a small one. */
-const partedSeriesMax = 512;
-
 /**
  * The storage for a fragment with joins. Series without an instance are placed by all their labels, so two of them in different
  * shards could become equal when a join overwrites a label: reading one that has such a label throws SeriesApartError.
@@ -72,17 +70,15 @@ export function joinedStorage(
   sides: readonly StepMatrix[],
 ): Storage {
   const included = joins.flatMap(({ include }) => include);
-  const isParted = sides.every(({ series }) => series.length <= partedSeriesMax);
-  const guarded = (inner: Storage): Storage => ({
-    async select(request, signal) {
-      const series = await inner.select(request, signal);
-      if (series.some(({ labels }) => included.some((name) => labels.has(name)) && !labels.has('instance')))
-        throw new SeriesApartError();
-      return series;
-    },
-    parts: (...wanted) => (isParted ? (inner.parts?.(...wanted) ?? []).map(guarded) : []),
+  const guarded = wrappedStorage(storage, async (inner, request, signal) => {
+    const series = await inner.select(request, signal);
+    if (series.some(({ labels }) => included.some((name) => labels.has(name)) && !labels.has('instance')))
+      throw new SeriesApartError();
+    return series;
   });
-  return guarded(storage);
+  // A join looks through its whole side for each part.
+  const seriesMin = 4 * Math.max(...sides.map(({ series }) => series.length));
+  return { ...guarded, parts: (plan) => guarded.parts({ ...plan, seriesMin }) };
 }
 
 /** The leaf that stands for the side of the join with this index. */

@@ -4,12 +4,14 @@ import { histogramSize } from './values.ts';
 
 /** A value at a step, and the byte that marks it present. */
 export const cellBytes = 9;
+/** A series with two typed arrays, without their elements and its labels. */
+export const seriesObjectBytes = 250;
 /** The objects of a histogram, without its buckets. */
 const histogramObjectBytes = 600;
 
 /** A histogram that several steps share counts at each of them, since the next operator makes a copy per step. */
 export function columnBytes({ present, histograms }: StepSeries): number {
-  let bytes = present.length * cellBytes;
+  let bytes = seriesObjectBytes + present.length * cellBytes;
   if (histograms === undefined) return bytes;
   for (const histogram of histograms)
     bytes += histogram ? histogramObjectBytes + histogramSize(histogram) * 16 : 8;

@@ -19,6 +19,8 @@ export interface QueryOptions {
   readonly lookbackMs: number;
   readonly samplesMax: number;
   readonly charge: Charge;
+  /** The limit behind `charge`. Absent or 0: none. */
+  readonly memoryMax?: number | undefined;
   /** The step of subqueries that name none. */
   readonly subqueryStepMs: number;
   readonly delayedNameRemoval: boolean;
@@ -42,6 +44,9 @@ interface NodeMark {
   readonly operandSamples: number;
 }
 
+/** Up to here, an aggregation's input counts as held, so that small queries have the statistics of Prometheus. */
+const consumedSamplesMax = 250_000;
+
 /** State of one query. */
 export class QueryContext extends Pace {
   readonly options: QueryOptions;
@@ -62,7 +67,7 @@ export class QueryContext extends Pace {
   /** What subqueries gave for the part of the data at hand. */
   #subquerySamples = 0;
   #series = 0;
-  /** The samples that were fetched. */
+  /** The results of fragments, until evaluation reaches them. */
   readonly dataMemory: MemoryScope;
   /** The results of operators; an operator's operands are released when it is done. */
   readonly columnMemory: MemoryScope;
@@ -103,9 +108,12 @@ export class QueryContext extends Pace {
     this.#subquerySamples += this.#held.total - before;
   }
 
-  /** Starts the next part of the data. Samples are counted as if all parts were held at once. */
-  beginPart(): void {
-    this.hold(this.#subquerySamples);
+  /** Starts the next part of the data. `isConsumed`: an aggregation has taken in the earlier series and keeps none. */
+  beginPart(isConsumed: boolean): void {
+    const { total, shared } = this.#held.mark();
+    if (isConsumed && total + this.#subquerySamples > consumedSamplesMax)
+      this.#held.backTo({ total: shared, shared });
+    else this.hold(this.#subquerySamples);
     this.#subquerySamples = 0;
   }
 
@@ -155,10 +163,8 @@ export class QueryContext extends Pace {
     return perStep === undefined ? stats : { ...stats, samplesPerStep: perStep };
   }
 
-  /** Data that was fetched for the query. Throws MemoryLimitError above the limit. */
-  holdData(series: number, bytes: number): void {
+  countSeries(series: number): void {
     this.#series += series;
-    this.dataMemory.charge(bytes);
   }
 
   /** The data fetched so far is let go. */

@@ -86,9 +86,13 @@ test('the samples of an instant are read at once, since they are the answer', as
   assert.ok(isRead(storage.whole));
 });
 
-test('selectors that need one consistent read are read at once', async () => {
-  const texts = ['sum(m / m)', 'topk(scalar(sum(m)), m)'];
-  for (const text of texts) assert.ok(isRead((await run(text)).storage.whole), text);
+test('both sides of a join are read from each part, but a parameter needs all series', async () => {
+  const { storage } = await run('sum(m / rate(m[1m]))');
+  assert.deepEqual(
+    [storage.whole, ...storage.pieces].map(({ requests }) => requests.length),
+    [0, 2, 2, 2],
+  );
+  assert.ok(isRead((await run('topk(scalar(sum(m)), m)')).storage.whole));
 });
 
 test('the memory of one part at a time counts', async () => {

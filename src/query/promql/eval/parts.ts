@@ -1,37 +1,44 @@
 /**
- * Aggregations and instants that can be evaluated part by part: one selector whose series pass through functions that look at one series
- * at a time. Then of the data only one part is held at a time, and its memory, still in the processor's cache, serves the
- * next.
+ * Reads a query's series in batches, one part of the storage at a time. A part that turns out too large is split and read
+ * again, which is safe because no operator has seen it yet. Each batch reuses the memory of the one before.
  */
 import { PartMemory } from '../../../lib/model/index.ts';
+import { BatchTooLargeError } from '../errors.ts';
 import { functionTable } from '../functions/table.ts';
-import { type AggregateExpr, type Expr, selectorsOf, unwrapParens } from '../parse/tree.ts';
-import type { Storage } from '../types.ts';
+import {
+  type AggregateExpr,
+  type BinaryExpr,
+  type Expr,
+  selectorsOf,
+  unwrapParens,
+  walk,
+} from '../parse/tree.ts';
+import { BatchMemory, batchBytesOf } from '../query_memory.ts';
+import type { SelectRequest, Storage } from '../types.ts';
+import { stateKinds } from './aggregate/states.ts';
 import type { QueryContext } from './context.ts';
-import type { QueryTimes } from './grid.ts';
-import type { Sources } from './prefetch.ts';
-import { readSpanMs } from './read_span.ts';
+import type { BatchOptions, ReadPlan, Sources } from './prefetch.ts';
 
 /** Puts the next part of the data in the place of the one before; false when there is none. */
 export type NextPart = () => Promise<boolean>;
 
-/** What an aggregation is to be read from, one after the other. */
-export function partsOfAggregate(
-  { expr, param }: AggregateExpr,
-  storage: Storage,
-  times: QueryTimes,
-): readonly Storage[] {
-  const isPlain = param === undefined || selectorsOf(param).length === 0;
-  return isPlain ? partsOf(expr, storage, times) : [storage];
+/** How an expression may be evaluated in batches. */
+export interface Batching {
+  /** The per-shard expression. */
+  readonly expr: Expr;
+  /** See `QueryContext.beginPart`. */
+  readonly isConsumed: boolean;
 }
 
-/** The same for an expression whose series are taken in any order. */
-export function partsOf(expr: Expr, storage: Storage, times: QueryTimes): readonly Storage[] {
-  const [selector, another] = selectorsOf(expr);
-  // One selector only: two would have to read at the same moment.
-  if (selector === undefined || another !== undefined || !isOfSingleSeries(expr)) return [storage];
-  const parts = storage.parts?.(selector.matchers, readSpanMs(expr, times)) ?? [];
-  return parts.length === 0 ? [storage] : parts;
+/** A partial aggregate is valid over any set of shards, or the planner would not have sent it to them. */
+export function batchingOfPartial({ op, expr, param }: AggregateExpr): Batching | undefined {
+  if (param !== undefined && selectorsOf(param).length > 0) return undefined;
+  return { expr, isConsumed: stateKinds[op].keepsColumns !== true };
+}
+
+/** For an expression whose series are taken in any order. */
+export function batchingOfVector(expr: Expr): Batching | undefined {
+  return selectorsOf(expr).length === 1 && isOfSingleSeries(expr) ? { expr, isConsumed: false } : undefined;
 }
 
 /** Buffers kept for the thread's next query. Small queries would otherwise allocate more than they return. */
@@ -45,44 +52,134 @@ function keepIdle(memory: PartMemory): void {
   if (idle.length < idleMax && bytes <= idleBytesMax) idle.push(memory);
 }
 
-/** Reads one part after the other with `fetch`, into the same memory. */
-export function partReader(
-  parts: readonly Storage[],
-  sources: Sources,
-  context: QueryContext,
-  fetch: (sources: Sources) => Promise<void>,
-): NextPart {
-  // Data that is not read in parts is needed until the end.
-  if (parts[0] === sources.storage) return onceReader(sources, context, fetch);
-  const memory = idle.pop() ?? new PartMemory();
-  let next = 0;
-  return async () => {
-    const storage = parts[next++];
-    if (storage === undefined) {
-      // A failed query may still write to the buffer, so it is reused only after success.
-      if (next === parts.length + 1) keepIdle(memory);
-      return false;
-    }
-    memory.reuse();
-    context.beginPart();
-    await fetch({ ...sources, storage, memory });
-    return true;
-  };
+interface Reading {
+  readonly plan: ReadPlan;
+  readonly context: QueryContext;
+  /** Fetches the data of the plan, replacing the data fetched before. */
+  readonly fetch: (sources: Sources, batch: BatchOptions) => Promise<void>;
 }
 
-function onceReader(
-  sources: Sources,
-  context: QueryContext,
-  fetch: (sources: Sources) => Promise<void>,
-): NextPart {
+/** Without `batching`, or with a storage that has no parts, all series are one batch. */
+export function partReader(reading: Reading, sources: Sources, batching: Batching | undefined): NextPart {
+  const reader = batching && new BatchReader(reading, sources, batching);
+  const parts = reader?.parts() ?? [];
+  if (reader !== undefined && parts.length > 0) {
+    const batches = reader.read(parts, 0);
+    return async () => (await batches.next()).done !== true;
+  }
   let isRead = false;
   return async () => {
     if (isRead) return false;
     isRead = true;
-    context.beginPart();
-    await fetch(sources);
+    await reading.fetch(sources, { charge: reading.context.options.charge });
     return true;
   };
+}
+
+function refuseBatch(): never {
+  throw new BatchTooLargeError();
+}
+
+class BatchReader {
+  readonly #reading: Reading;
+  readonly #sources: Sources;
+  readonly #batching: Batching;
+  readonly #requests: readonly SelectRequest[];
+  readonly #bytesMax: number;
+  readonly #onTooLarge: (() => never) | undefined;
+  /** By depth of splitting. Parts are alike, so the next one is split without a futile read. */
+  readonly #wasTooLarge: boolean[] = [];
+  #memory: PartMemory | undefined;
+
+  constructor(reading: Reading, sources: Sources, batching: Batching) {
+    this.#reading = reading;
+    this.#sources = sources;
+    this.#batching = batching;
+    this.#requests = Array.from(reading.plan.reads.values(), ({ request }) => request);
+    const { memoryMax = 0 } = reading.context.options;
+    // Folds are cached for whole shards only, so slicing is the last resort.
+    const isFolded = this.#requests.some(({ fold }) => fold !== undefined);
+    this.#bytesMax = isFolded ? memoryMax / 2 || Number.POSITIVE_INFINITY : batchBytesOf(memoryMax);
+    this.#onTooLarge = isFolded ? undefined : refuseBatch;
+  }
+
+  parts(): readonly Storage[] {
+    const selections = this.#requests.map(({ matchers }) => matchers);
+    const spanMs = Math.max(
+      ...this.#requests.map(({ fromMs, toMs, fold }) => (fold === undefined ? toMs - fromMs : 0)),
+    );
+    return selections.length === 0 ? [] : (this.#sources.storage.parts?.({ selections, spanMs }) ?? []);
+  }
+
+  /** Yields while a batch is in the context. Returns the bytes of all batches. */
+  async *read(parts: readonly Storage[], depth: number): AsyncGenerator<undefined, number> {
+    let total = 0;
+    for (const part of parts) {
+      let held = this.#wasTooLarge[depth] === true ? undefined : await this.#fetch(part, true);
+      const pieces = held === undefined ? await this.#split(part) : [];
+      if (pieces.length === 0) {
+        held ??= await this.#fetch(part, false);
+        yield;
+        held?.release();
+      }
+      const bytes = held?.peakBytes ?? (yield* this.read(pieces, depth + 1));
+      this.#wasTooLarge[depth] = bytes > this.#bytesMax;
+      total += bytes;
+    }
+    // A failed query may still write to the buffer, so it is reused only after success.
+    if (depth === 0 && this.#memory !== undefined) keepIdle(this.#memory);
+    return total;
+  }
+
+  async #split(part: Storage): Promise<readonly Storage[]> {
+    const slicesShards = combinesNamesOnly(this.#batching.expr);
+    return (await part.split?.({ reads: this.#requests, slicesShards, pace: this.#reading.context })) ?? [];
+  }
+
+  /** Undefined if the part is too large for a bounded batch. */
+  async #fetch(storage: Storage, isBounded: boolean): Promise<BatchMemory | undefined> {
+    const { context, fetch } = this.#reading;
+    const held = new BatchMemory(context.options.charge, isBounded ? this.#bytesMax : undefined);
+    this.#memory ??= idle.pop() ?? new PartMemory();
+    this.#memory.reuse();
+    context.beginPart(this.#batching.isConsumed);
+    try {
+      const onTooLarge = isBounded ? this.#onTooLarge : undefined;
+      await fetch({ ...this.#sources, storage }, { memory: this.#memory, charge: held.charge, onTooLarge });
+      return held;
+    } catch (error) {
+      held.release();
+      // The abandoned reads may still write to it.
+      this.#memory = undefined;
+      if (isBounded && error instanceof BatchTooLargeError) return undefined;
+      throw error;
+    }
+  }
+}
+
+/** Whether only series that differ in name alone can match each other, or end up with the same labels. */
+function combinesNamesOnly(expr: Expr): boolean {
+  let holds = true;
+  walk(expr, (node) => {
+    if (node.kind === 'aggregate') holds = false;
+    else if (node.kind === 'binary') holds &&= keepsSeriesApart(node);
+    else if (node.kind === 'call' && node.args.length > 0) {
+      const { perSeries, setsLabel } = functionTable[node.func];
+      holds &&= perSeries === true && setsLabel !== true;
+    }
+  });
+  return holds;
+}
+
+/** A join with a broadcast side does too, unless it overwrites labels. */
+function keepsSeriesApart({ lhs, rhs, matching }: BinaryExpr): boolean {
+  if (matching === undefined || (!matching.on && matching.labels.length + matching.include.length === 0))
+    return true;
+  return (
+    (lhs.kind === 'remote' || rhs.kind === 'remote') &&
+    matching.include.length === 0 &&
+    matching.cardinality !== 'one-to-one'
+  );
 }
 
 function isOfSingleSeries(expr: Expr): boolean {
@@ -97,9 +194,6 @@ function isOfSingleSeries(expr: Expr): boolean {
       return isOfSingleSeries(node.expr);
     case 'call':
       return functionTable[node.func].pass !== undefined && node.args.every(isOfSingleSeries);
-    case 'binary':
-      if (node.rhs.kind === 'remote') return node.rhs.isBroadcast === true && isOfSingleSeries(node.lhs);
-      return node.lhs.kind === 'remote' && node.lhs.isBroadcast === true && isOfSingleSeries(node.rhs);
     default:
       return false;
   }

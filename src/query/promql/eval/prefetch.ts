@@ -3,7 +3,8 @@
  * offset, `@`, range and enclosing subqueries reach. Selectors that ask for the same thing share one request.
  */
 
-import type { PartMemory, SeriesColumns } from '../../../lib/model/index.ts';
+import { inSlices, type Steps } from '../../../lib/base/index.ts';
+import { labelSetBytes, type SeriesColumns } from '../../../lib/model/index.ts';
 import { ExecutionError, QueryError } from '../errors.ts';
 import { foldKernels } from '../functions/fold_kernels.ts';
 import { resolveDuration } from '../parse/durations.ts';
@@ -15,7 +16,7 @@ import {
   type VectorSelector,
   walk,
 } from '../parse/tree.ts';
-import { MemoryScope } from '../query_memory.ts';
+import { type Charge, MemoryScope } from '../query_memory.ts';
 import { Column, type RemoteSource, type SelectRequest, type Storage } from '../types.ts';
 import { bucketlessSelectors, withoutBuckets } from './bucketless.ts';
 import { vectorBytes } from './column_bytes.ts';
@@ -55,41 +56,74 @@ export interface Sources {
   readonly storage: Storage;
   /** For expressions with remote leaves. */
   readonly remote?: RemoteSource;
-  /** Of data that is let go before the next is fetched. */
-  readonly memory?: PartMemory;
 }
 
-/** Fills the context's data. Requests run side by side. */
+/** Throws ExecutionError for an invalid range or offset. */
+export function planReads(expr: Expr, grid: Grid, context: QueryContext): ReadPlan {
+  const plan = new ReadPlan(context, bucketlessSelectors(expr, context.options.fragment?.histogramUse));
+  plan.visit(expr, grid, {});
+  return plan;
+}
+
+/** How one batch of a query's series is read. */
+export type BatchOptions = Pick<SelectRequest, 'memory' | 'onTooLarge'> & { readonly charge: Charge };
+
+/** Up to here all selectors begin to read in one turn, so that they see the same scrapes. */
+const atOnceMax = { selectors: 32, bytes: 64 << 20 } as const;
+
+/** Fills the context's data. */
 export async function prefetch(
-  expr: Expr,
-  grid: Grid,
+  plan: ReadPlan,
   context: QueryContext,
   sources: Sources,
+  batch: BatchOptions,
   signal: AbortSignal,
 ): Promise<void> {
-  const bucketless = bucketlessSelectors(expr, context.options.fragment?.histogramUse);
-  const plan = new ReadPlan(context, bucketless);
-  plan.visit(expr, grid, {});
-  const memory = sources.memory === undefined ? {} : { memory: sources.memory };
-  const reads = [...plan.reads.values()].map(async ({ request, nodes, unneeded }) => {
-    const reading = new MemoryScope(context.dataMemory.charge);
+  const memory = new MemoryScope(batch.charge);
+  const select = async ({ request, nodes, unneeded }: Read) => {
+    const reading = new MemoryScope(memory.charge);
     const series = await sources.storage.select(
-      { ...request, unneeded, ...memory, charge: reading.charge, pace: context },
+      { ...request, unneeded, ...batch, charge: reading.charge, pace: context },
       signal,
     );
-    reading.resize(0);
-    context.holdData(series.length, bytesOfSeries(series));
-    for (const node of nodes) {
-      context.data.set(node, bucketless.has(node) ? series.map(withoutBuckets) : series);
-    }
-  });
+    reading.resize(bytesOfSeries(series));
+    return { nodes, series };
+  };
+  const reads: ReturnType<typeof select>[] = [];
+  for (const read of plan.reads.values()) {
+    if ((reads.length >= atOnceMax.selectors || memory.bytes > atOnceMax.bytes) && context.due)
+      await context.pause();
+    // Throws if an earlier selector has exceeded the limit.
+    memory.charge(0);
+    const selected = select(read);
+    selected.catch(() => undefined);
+    reads.push(selected);
+  }
   const remotes = [...plan.fragments.values()].map(async (fragment) => {
     if (sources.remote === undefined) throw new ExecutionError(`there is no source for ${fragment.text}`);
     const result = await sources.remote.fetch(fragment, signal).catch(failureOfExpression);
     if (!(result instanceof QueryError)) context.dataMemory.charge(vectorBytes(result.matrix.series));
     context.remote.set(fragment.id, result);
   });
-  await Promise.all([...reads, ...remotes]);
+  const [found] = await Promise.all([Promise.all(reads), ...remotes]);
+  for (const node of plan.unread) context.data.set(node, []);
+  for (const { nodes, series } of found) {
+    context.countSeries(series.length);
+    for (const node of nodes)
+      context.data.set(
+        node,
+        plan.bucketless.has(node) ? await inSlices(allWithoutBuckets(series), context) : series,
+      );
+  }
+}
+
+function* allWithoutBuckets(series: readonly SeriesColumns[]): Steps<SeriesColumns[]> {
+  const stripped: SeriesColumns[] = [];
+  for (const one of series) {
+    stripped.push(withoutBuckets(one));
+    if (one.histograms !== undefined) yield;
+  }
+  return stripped;
 }
 
 /** The query's error must not depend on which worker fails first. Throws errors of other kinds. */
@@ -98,14 +132,15 @@ function failureOfExpression(error: unknown): QueryError {
   throw error;
 }
 
-class ReadPlan {
+export class ReadPlan {
+  readonly unread: VectorSelector[] = [];
   readonly reads: Map<string, Read> = new Map<string, Read>();
   readonly fragments: Map<number, Fragment> = new Map<number, Fragment>();
   readonly #context: QueryContext;
-  readonly #bucketless: ReadonlySet<VectorSelector>;
+  readonly bucketless: ReadonlySet<VectorSelector>;
 
   constructor(context: QueryContext, bucketless: ReadonlySet<VectorSelector>) {
-    this.#bucketless = bucketless;
+    this.bucketless = bucketless;
     this.#context = context;
   }
 
@@ -180,7 +215,7 @@ class ReadPlan {
   /** A subquery whose window holds no step: its selectors read nothing. */
   #nothing(expr: Expr): void {
     walk(expr, (node) => {
-      if (node.kind === 'vector') this.#context.data.set(node, []);
+      if (node.kind === 'vector') this.unread.push(node);
     });
   }
 
@@ -193,7 +228,7 @@ class ReadPlan {
     const read = this.reads.get(key);
     const unneeded =
       (readsNoValues.has(request.func ?? '') ? Column.values : 0) |
-      (this.#bucketless.has(node) ? Column.buckets : 0) |
+      (this.bucketless.has(node) ? Column.buckets : 0) |
       (this.#context.options.useStartTimes ? 0 : Column.startTimes);
     if (read === undefined) this.reads.set(key, { request, nodes: [node], unneeded });
     else {
@@ -225,8 +260,8 @@ const seriesBytes = 200;
 export function bytesOfSeries(series: readonly SeriesColumns[]): number {
   let bytes = 0;
   let times: Float64Array | undefined;
-  for (const { timestamps, values, histograms, summaries } of series) {
-    bytes += values.byteLength + (summaries?.byteLength ?? 0) + seriesBytes;
+  for (const { labels, timestamps, values, histograms, summaries } of series) {
+    bytes += values.byteLength + (summaries?.byteLength ?? 0) + seriesBytes + labelSetBytes(labels);
     if (timestamps !== times) bytes += timestamps.byteLength;
     times = timestamps;
     if (histograms !== undefined) bytes += histograms.length * histogramBytes;

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { type TestContext, test } from 'node:test';
-import { Registry, seededRandom, systemClock } from '../../../lib/base/index.ts';
+import { atOnce, Registry, seededRandom, systemClock } from '../../../lib/base/index.ts';
 import { decodeYaml } from '../../../lib/config/index.ts';
 import { Labels, staleNaNBits } from '../../../lib/model/index.ts';
 import { printColumns } from '../../../storage/tsdb/testing/fixtures.ts';
@@ -19,10 +19,11 @@ const series = ['a', 'b'].map((name) => ({
   values,
 }));
 const externalLabels = { site: 'x' };
-const result = new SampledResponse({ externalLabels, samplesMax: 0 });
-result.add(series);
+const result = new SampledResponse({ externalLabels, samplesMax: 0 }, () => undefined);
+atOnce(result.add(series));
+result.endQuery();
 const responses = {
-  'application/x-protobuf': result.finish(),
+  'application/x-protobuf': atOnce(result.finish()),
   'application/x-streamed-protobuf; proto=prometheus.ChunkedReadResponse': Buffer.concat([
     ...frames(series, 0, { externalLabels, frameBytesMax: 1 << 20 }),
   ]),

@@ -1,16 +1,17 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { atOnce } from '../../../lib/base/index.ts';
 import {
   CounterResetHint,
+  type EscapingScheme,
   FloatHistogram,
   Labels,
   type SeriesColumns,
   setStaleNaN,
 } from '../../../lib/model/index.ts';
+import { FederateBody } from './body.ts';
 import { federateFamilies } from './families.ts';
 import { federateContentType, negotiateFederateFormat } from './format.ts';
-import { federateProtobuf } from './protobuf.ts';
-import { federateText } from './text.ts';
 
 const delimited =
   'application/vnd.google.protobuf;proto=io.prometheus.client.MetricFamily;encoding=delimited';
@@ -23,6 +24,18 @@ function series(labels: Record<string, string>, ...values: readonly number[]): S
   };
 }
 
+/** Each series is a batch of its own. */
+function bodyOf(
+  all: SeriesColumns[],
+  type: 'text' | 'protobuf',
+  escaping: EscapingScheme,
+  external = {},
+): string {
+  const body = new FederateBody({ type, escaping }, external, () => undefined);
+  for (const one of all) atOnce(body.add([one]));
+  return new TextDecoder().decode(atOnce(body.finish()));
+}
+
 test('the newest sample of each series is returned with its time and the external labels that it lacks', () => {
   const all = [
     series({ __name__: 'a', b: '"\\\n' }, 1, 2.5),
@@ -30,7 +43,7 @@ test('the newest sample of each series is returned with its time and the externa
     series({ __name__: 'z' }, Number.NEGATIVE_INFINITY),
     series({ nameless: 'x' }, 1),
   ];
-  const text = federateText(federateFamilies(all, { cluster: 'c1' }, false), 'underscores');
+  const text = bodyOf(all, 'text', 'underscores', { cluster: 'c1' });
   assert.equal(
     text,
     [
@@ -60,17 +73,17 @@ test('series that have ended are left out, native histograms too where the form 
 });
 
 test('names are escaped as asked, or quoted', () => {
-  const families = federateFamilies([series({ __name__: 'a.b', 'l.x': 'v' }, 1)], {}, false);
+  const all = [series({ __name__: 'a.b', 'l.x': 'v' }, 1)];
   assert.match(
-    federateText(families, 'underscores'),
+    bodyOf(all, 'text', 'underscores'),
     /^# TYPE a_b untyped\na_b\{l_x="v",instance=""\} 1 1000\n$/,
   );
   assert.match(
-    federateText(families, 'allow-utf-8'),
+    bodyOf(all, 'text', 'allow-utf-8'),
     /^# TYPE "a.b" untyped\n\{"a.b","l.x"="v",instance=""\} 1 1000\n$/,
   );
-  assert.ok(Buffer.from(federateProtobuf(families, 'underscores')).includes('a_b'));
-  assert.ok(Buffer.from(federateProtobuf(families, 'allow-utf-8')).includes('a.b'));
+  assert.ok(bodyOf(all, 'protobuf', 'underscores').includes('a_b'));
+  assert.ok(bodyOf(all, 'protobuf', 'allow-utf-8').includes('a.b'));
 });
 
 test("the client's preferred format is used, but never OpenMetrics", () => {

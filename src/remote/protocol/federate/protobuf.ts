@@ -28,22 +28,27 @@ const histogramTags = {
 
 const types: Readonly<Record<FamilyKind, number>> = { untyped: 3, histogram: 4, gaugeHistogram: 5 };
 
-export function federateProtobuf(
-  families: Iterable<Family>,
+/** What precedes a family's samples, which take `samplesBytes`. */
+export function protobufHeader(
+  name: string,
+  kind: FamilyKind,
+  samplesBytes: number,
   escaping: EscapingScheme,
-): Uint8Array<ArrayBuffer> {
-  const all = new ProtoWriter();
-  const one = new ProtoWriter();
-  for (const { name, kind, samples } of families) {
-    one.reset();
-    one.text(familyName, escapeName(name, escaping));
-    one.varint(familyType);
-    one.varint(types[kind]);
-    for (const sample of samples) writeMetric(one, sample, escaping);
-    all.varint(one.length);
-    all.raw(one.written);
-  }
-  return all.finish();
+): Uint8Array {
+  const fields = new ProtoWriter();
+  fields.text(familyName, escapeName(name, escaping));
+  fields.varint(familyType);
+  fields.varint(types[kind]);
+  const header = new ProtoWriter();
+  header.varint(fields.length + samplesBytes);
+  header.raw(fields.written);
+  return header.finish();
+}
+
+export function protobufSamples({ samples }: Family, escaping: EscapingScheme): Uint8Array {
+  const writer = new ProtoWriter();
+  for (const sample of samples) writeMetric(writer, sample, escaping);
+  return writer.finish();
 }
 
 function writeMetric(

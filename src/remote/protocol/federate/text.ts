@@ -23,25 +23,24 @@ function valueText(value: number): string {
   return Number.isNaN(value) ? 'NaN' : formatFloatG(value);
 }
 
-/** Native histograms have no form here and are left out, as with Prometheus. */
-export function federateText(families: Iterable<Family>, escaping: EscapingScheme): string {
+export function textHeader(name: string, escaping: EscapingScheme): string {
+  const metric = escapeName(name, escaping);
+  return `# TYPE ${isValidMetricName(metric, 'legacy') ? metric : quoted(metric)} untyped\n`;
+}
+
+export function textSamples({ name, samples }: Family, escaping: EscapingScheme): string {
   const lines: string[] = [];
-  for (const { name, kind, samples } of families) {
-    if (kind !== 'untyped') continue;
-    const metric = escapeName(name, escaping);
-    const isClassic = isValidMetricName(metric, 'legacy');
-    const shown = isClassic ? metric : quoted(metric);
-    lines.push(`# TYPE ${shown} untyped\n`);
-    for (const { labels, timestampMs, value } of samples) {
-      const pairs = isClassic ? [] : [shown];
-      for (let i = 0; i < labels.length; i += 2) {
-        const label = escapeName(labels[i] as string, escaping);
-        const labelText = isValidLabelName(label, 'legacy') ? label : quoted(label);
-        pairs.push(`${labelText}=${quoted(labels[i + 1] as string)}`);
-      }
-      const braces = pairs.length === 0 ? '' : `{${pairs.join(',')}}`;
-      lines.push(`${isClassic ? metric : ''}${braces} ${valueText(value)} ${timestampMs}\n`);
+  const metric = escapeName(name, escaping);
+  const isClassic = isValidMetricName(metric, 'legacy');
+  for (const { labels, timestampMs, value } of samples) {
+    const pairs = isClassic ? [] : [quoted(metric)];
+    for (let i = 0; i < labels.length; i += 2) {
+      const label = escapeName(labels[i] as string, escaping);
+      const labelText = isValidLabelName(label, 'legacy') ? label : quoted(label);
+      pairs.push(`${labelText}=${quoted(labels[i + 1] as string)}`);
     }
+    const braces = pairs.length === 0 ? '' : `{${pairs.join(',')}}`;
+    lines.push(`${isClassic ? metric : ''}${braces} ${valueText(value)} ${timestampMs}\n`);
   }
   return lines.join('');
 }

@@ -7,7 +7,7 @@ import {
   ReadRequestSchema,
   ReadResponseSchema,
 } from '../../../../proto/gen/prometheus/remote_pb.ts';
-import { CodedError, snappyCompress, snappyUncompress } from '../../../lib/base/index.ts';
+import { atOnce, CodedError, snappyCompress, snappyUncompress } from '../../../lib/base/index.ts';
 import { CounterResetHint, FloatHistogram, Labels, type SeriesColumns } from '../../../lib/model/index.ts';
 import { crc32c } from '../../../storage/disk/index.ts';
 import { frames } from './chunks.ts';
@@ -184,14 +184,15 @@ test('a matcher on an external label is not applied to the data, and the label i
     queries[0]?.matchers.map(({ type, name, value }) => `${name}${type}${value}`),
     ['cluster=', 'zone=other', 'cluster=~c1'],
   );
-  const response = new SampledResponse({ externalLabels: external, samplesMax: 3 });
-  response.add([series({ __name__: 'm', zone: 'own' }, 3)]);
-  const { results } = fromBinary(ReadResponseSchema, snappyUncompress(response.finish(), 1000));
+  const response = new SampledResponse({ externalLabels: external, samplesMax: 3 }, () => undefined);
+  atOnce(response.add([series({ __name__: 'm', zone: 'own' }, 3)]));
+  response.endQuery();
+  const { results } = fromBinary(ReadResponseSchema, snappyUncompress(atOnce(response.finish()), 1000));
   assert.deepEqual(
     results[0]?.timeseries[0]?.labels.map(({ name, value }) => `${name}=${value}`),
     ['__name__=m', 'cluster=c1', 'zone=own'],
   );
-  assert.throws(() => response.add([series({ __name__: 'm' }, 4)]), {
+  assert.throws(() => atOnce(response.add([series({ __name__: 'm' }, 4)])), {
     code: 'sample_limit',
     message: 'exceeded sample limit (3)',
   });

@@ -1,13 +1,13 @@
 /** The non-streamed remote read response: a snappy block of `prometheus.ReadResponse`. */
 
-import { snappyCompress } from '../../../lib/base/index.ts';
+import { ChargedBytes, type ReadBudget, type Steps, snappyCompress } from '../../../lib/base/index.ts';
 import type { SeriesColumns } from '../../../lib/model/index.ts';
 import { RemoteRequestError, remoteErrorCodes } from '../errors.ts';
 import { ProtoWriter } from '../proto_writer.ts';
 import { writeHistogram } from '../write_histogram.ts';
 import { withExternalLabels } from './request.ts';
 
-/** Limit of an uncompressed response, which is held in memory. Streamed responses have no limit. */
+/** Limit of an uncompressed response, which its client holds in memory. Streamed responses have no limit. */
 const responseBytesMax = 1024 * 1024 * 1024;
 
 const responseResult = 0x0a;
@@ -36,39 +36,83 @@ export function writeLabels(writer: ProtoWriter, tag: number, labels: readonly s
   }
 }
 
+/** Bytes that are compressed at a time. */
+const pieceBytes = 1 << 18;
+
+/** A snappy block without its leading length. Such pieces can be joined, since they refer only to their own bytes. */
+function compressedPiece(bytes: Uint8Array): Uint8Array {
+  const block = snappyCompress(bytes);
+  return block.subarray(block.findIndex((byte) => byte < 0x80) + 1);
+}
+
+function varints(...values: number[]): Uint8Array {
+  const writer = new ProtoWriter();
+  for (const value of values) writer.varint(value);
+  return writer.written;
+}
+
+/** Keeps only compressed bytes. */
 export class SampledResponse {
   readonly #writer = new ProtoWriter();
   readonly #options: SamplesOptions;
+  readonly #charge: ReadBudget['charge'];
+  readonly #ended: ChargedBytes;
+  readonly #current: ChargedBytes;
+  /** Their lengths before compression. */
+  #endedBytes = 0;
+  #currentBytes = 0;
+  #currentSamples = 0;
 
-  constructor(options: SamplesOptions) {
+  constructor(options: SamplesOptions, charge: ReadBudget['charge']) {
     this.#options = options;
+    this.#charge = charge;
+    this.#ended = new ChargedBytes(charge);
+    this.#current = new ChargedBytes(charge);
   }
 
-  /** Adds the result of the next query; series are sorted. Throws RemoteRequestError: `sample_limit`. */
-  add(series: readonly SeriesColumns[]): void {
+  /** Adds to the result of the current query, in label order. Throws RemoteRequestError: `sample_limit`. */
+  *add(series: Iterable<SeriesColumns>): Steps<void> {
     const { samplesMax, externalLabels } = this.#options;
-    let samples = 0;
-    for (const { timestamps } of series) samples += timestamps.length;
-    if (samplesMax > 0 && samples > samplesMax) {
-      throw new RemoteRequestError(remoteErrorCodes.sampleLimit, `exceeded sample limit (${samplesMax})`);
-    }
     const writer = this.#writer;
-    const result = writer.open(responseResult);
     for (const one of series) {
+      this.#currentSamples += one.timestamps.length;
+      if (samplesMax > 0 && this.#currentSamples > samplesMax)
+        throw new RemoteRequestError(remoteErrorCodes.sampleLimit, `exceeded sample limit (${samplesMax})`);
       const start = writer.open(resultSeries);
       writeLabels(writer, seriesLabel, withExternalLabels(one.labels.flat, externalLabels));
       writeSamples(writer, one);
       writer.close(start);
-      if (writer.length > responseBytesMax) {
-        const message = `the response exceeds ${responseBytesMax} bytes; use streamed remote read`;
-        throw new RemoteRequestError(remoteErrorCodes.sampleLimit, message);
-      }
+      if (writer.length < pieceBytes) continue;
+      this.#compress();
+      yield;
     }
-    writer.close(result);
   }
 
-  finish(): Uint8Array<ArrayBuffer> {
-    return snappyCompress(this.#writer.written);
+  #compress(): void {
+    this.#currentBytes += this.#writer.length;
+    if (this.#endedBytes + this.#currentBytes > responseBytesMax) {
+      const message = `the response exceeds ${responseBytesMax} bytes; use streamed remote read`;
+      throw new RemoteRequestError(remoteErrorCodes.sampleLimit, message);
+    }
+    this.#current.add(compressedPiece(this.#writer.written));
+    this.#writer.reset();
+  }
+
+  endQuery(): void {
+    if (this.#writer.length > 0) this.#compress();
+    const header = varints(responseResult, this.#currentBytes);
+    this.#ended.add(compressedPiece(header));
+    this.#ended.append(this.#current);
+    this.#endedBytes += header.length + this.#currentBytes;
+    this.#currentBytes = 0;
+    this.#currentSamples = 0;
+  }
+
+  finish(): Steps<Uint8Array<ArrayBuffer>> {
+    const block = new ChargedBytes(this.#charge);
+    block.add(varints(this.#endedBytes));
+    block.append(this.#ended);
+    return block.join();
   }
 }
 

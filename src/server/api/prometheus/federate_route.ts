@@ -6,6 +6,7 @@ import { ApiError } from '../errors.ts';
 import { Params } from '../params.ts';
 import { plainError } from '../refusals.ts';
 import type { RemoteBackend } from '../remote_backend.ts';
+import { clientSignal } from '../respond.ts';
 
 /** GET /federate?match[]=SELECTOR: 400 for a selector that can't be read, else the samples as the client accepts them. */
 export function registerFederateRoute(app: FastifyInstance, backend: RemoteBackend): void {
@@ -21,6 +22,7 @@ export function registerFederateRoute(app: FastifyInstance, backend: RemoteBacke
       params.all('match[]'),
       request.headers.accept ?? '',
       permitOf(request),
+      clientSignal(request, reply),
     );
     if (response.status !== 200) return plainError(reply, response.status, response.message);
     return reply.header('content-type', response.contentType).send(response.body);

@@ -54,6 +54,8 @@ export interface Selection extends WantedTimes {
   /** Columns are cut from it, if there is any. */
   readonly memory?: PartMemory | undefined;
   readonly charge?: ChargeRead | undefined;
+  /** Narrows the matching series. */
+  readonly slice?: { ordinals(block: Block, matchers: readonly Matcher[]): Promise<Uint32Array> } | undefined;
 }
 
 /** A query asks every shard with the same list. */
@@ -101,8 +103,9 @@ export class Block {
 
   /** Series in the block's order; series without a sample in the range are left out. */
   async select(selection: Selection, key: string, pace: Pace): Promise<SeriesPart[]> {
-    const { matchers, fromMs, toMs } = selection;
-    const matched = this.source.known<Matched>(key) ?? (await this.#match(matchers, key, pace));
+    const { fromMs, toMs, slice } = selection;
+    const known = slice === undefined ? this.source.known<Matched>(key) : undefined;
+    const matched = known ?? (await this.#match(selection, key, pace));
     if (matched.series.length === 0) return [];
     const pages = matched.pages.filter(({ entry }) => isWanted(entry, selection));
     if (fromMs <= this.header.minTimeMs && toMs >= this.header.maxTimeMs)
@@ -112,15 +115,19 @@ export class Block {
   }
 
   /** Queries come again with the same matchers, and then want the same label sets, whose keys they have made. */
-  #match(matchers: readonly Matcher[], key: string, pace: Pace): Promise<Matched> {
-    return this.source.derived(key, async () => {
-      const ordinals = await this.index.find(matchers, pace);
+  async #match({ matchers, slice, charge }: Selection, key: string, pace: Pace): Promise<Matched> {
+    const describe = async (ordinals: Uint32Array): Promise<Sized<Matched>> => {
       if (ordinals.length === 0) return { value: noneMatched, bytes: 0 };
       await pace.pauseIfDue();
+      const bytes = ordinals.length * describedBytes;
+      charge?.(bytes);
       const series = await this.index.describe(ordinals, ...allTimes, pace);
       const pages = wantedPages(numbered(await this.index.pages()), series);
-      return { value: { series, pages }, bytes: series.length * describedBytes };
-    });
+      charge?.(-bytes);
+      return { value: { series, pages }, bytes };
+    };
+    if (slice !== undefined) return (await describe(await slice.ordinals(this, matchers))).value;
+    return this.source.derived(key, async () => describe(await this.index.find(matchers, pace)));
   }
 
   /** All series in the block's order, a few pages in memory at a time, past the cache. */

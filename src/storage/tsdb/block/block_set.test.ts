@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { CounterResetHint, FloatHistogram, Labels, Matcher, MatchType } from '../../../lib/model/index.ts';
 import type { KeyOperation } from '../engine.ts';
-import { labelsOf } from '../testing/labels_of.ts';
+import { labelsOf, listedSeries } from '../testing/labels_of.ts';
 import { MemoryDisk } from '../testing/memory_engine.ts';
 import { indexItems } from './block_items.ts';
 import type { FlushSeries } from './block_writer.ts';
@@ -141,7 +141,7 @@ test('a deletion holds at once, after reopening and after compaction, and not fo
   await set.delete([equal('job', 'b')], ...everything);
   const expected = ['up{job="a"} 1=1 3=3'];
   assert.deepEqual(shown(await set.select([], ...everything)), expected);
-  assert.deepEqual((await set.series([], ...everything)).map(String), ['up{job="a"}']);
+  assert.deepEqual((await listedSeries(set, [], ...everything)).map(String), ['up{job="a"}']);
   assert.deepEqual(await labelsOf(set, 'job', [], ...everything), ['a']);
   const again = await openSet(disk);
   assert.deepEqual(shown(await again.select([], ...everything)), expected);
@@ -205,7 +205,7 @@ test('names, values and label sets come from the blocks in range', async () => {
   assert.deepEqual(await labelsOf(set, '__name__', [], ...everything), ['up', 'x']);
   assert.deepEqual(await labelsOf(set, '__name__', [equal('job', '')], ...everything), ['x']);
   assert.deepEqual(await labelsOf(set, 'none', [], ...everything), []);
-  assert.deepEqual((await set.series([], 2, 9)).map(String), ['x{z="q"}']);
+  assert.deepEqual((await listedSeries(set, [], 2, 9)).map(String), ['x{z="q"}']);
 });
 
 test('what is known of some blocks is not taken for that of as many others', async () => {
@@ -337,7 +337,7 @@ test('labels of every length and script survive, in chunks of bounded size', asy
   assert.equal(sizes.filter((size) => size > 66_000).length, 2);
   assert.deepEqual(new Set(await labelsOf(set, 'text', [], ...everything)), new Set([...texts, ...many]));
   for (const text of [...texts, 'value-77']) {
-    const [found, ...others] = await set.series([equal('text', text)], ...everything);
+    const [found, ...others] = await listedSeries(set, [equal('text', text)], ...everything);
     assert.ok(found?.equals(Labels.fromRecord({ __name__: 'm', text })));
     assert.deepEqual(others, []);
   }

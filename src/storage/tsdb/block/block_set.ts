@@ -4,11 +4,18 @@
  * synced write of its header, so a crash leaves the state before or after a change.
  */
 
-import { assert, type Counter, errorText, type Pace } from '../../../lib/base/index.ts';
+import {
+  assert,
+  type Counter,
+  errorText,
+  inSlices,
+  type Pace,
+  type SortedPage,
+} from '../../../lib/base/index.ts';
 import type { Labels, Matcher, SeriesColumns } from '../../../lib/model/index.ts';
 import type { Cardinality } from '../cardinality.ts';
 import type { KeyOperation } from '../engine.ts';
-import type { FoundLabels, LabelQuery } from '../label_query.ts';
+import type { FoundLabels, LabelQuery, SeriesQuery } from '../label_query.ts';
 import { Stage } from '../retention/stage.ts';
 import { Block } from './block.ts';
 import { type Catalog, type Generations, openCatalog } from './block_catalog.ts';
@@ -125,12 +132,12 @@ export class BlockSet {
     fromMs: number,
     toMs: number,
     overlays: readonly Overlay[] = [],
-    { memory, charge, sampled, takesNeighbours = false }: ReadOptions = {},
+    { memory, charge, sampled, slice, pace, takesNeighbours = false }: ReadOptions = {},
   ): Promise<SeriesColumns[]> {
     const reachMs = takesNeighbours ? neighbourReachMs(this.#blocks, fromMs, toMs) : 0;
-    const wanted = { fromMs: fromMs - reachMs, toMs: toMs + reachMs, sampled };
-    const found = this.reading(wanted.fromMs, wanted.toMs, (all, _, pace) =>
-      selectBlocks(all, this.hiding(wanted.fromMs), { ...wanted, matchers, overlays, memory, charge }, pace),
+    const wanted = { fromMs: fromMs - reachMs, toMs: toMs + reachMs, sampled, slice };
+    const found = this.reading(wanted.fromMs, wanted.toMs, (all, _, own) =>
+      selectBlocks(all, this.hiding(wanted.fromMs), { ...wanted, matchers, overlays, memory, charge }, pace ?? own),
     );
     return reachMs === 0 ? found : found.then((series) => withNeighbours(series, fromMs, toMs));
   }
@@ -220,16 +227,18 @@ export class BlockSet {
   }
 
   /**
-   * Sorted label sets of series that have samples before and behind, or in, the range within one block. No page is
+   * Adds the label sets of series that have samples before and behind, or in, the range within one block. No page is
    * read, so a series with a gap around the whole range is listed too.
    */
-  series(matchers: readonly Matcher[], fromMs: number, toMs: number): Promise<Labels[]> {
-    return this.#listing(matchers, fromMs, toMs, listSeries);
+  addSeries(query: SeriesQuery, found: SortedPage<Labels>, pace: Pace = this.#pace()): Promise<void> {
+    return this.#listing(query, pace, async (listing) => {
+      for await (const some of listSeries(listing)) await inSlices(found.add(some), pace);
+    });
   }
 
-  /** Adds the label names or values of `series(...)` to `found`. */
-  labels({ name, matchers, fromMs, toMs }: LabelQuery, found: FoundLabels): Promise<void> {
-    return this.#listing(matchers, fromMs, toMs, (listing, all) => listLabels(name, listing, found, all));
+  /** Adds the label names or values of those series. */
+  labels(query: LabelQuery, found: FoundLabels, pace: Pace = this.#pace()): Promise<void> {
+    return this.#listing(query, pace, (listing, all) => listLabels(query.name, listing, found, all));
   }
 
   /** As `labels`, if that needs no read. Returns whether it did. */
@@ -571,12 +580,11 @@ export class BlockSet {
   }
 
   #listing<T>(
-    matchers: readonly Matcher[],
-    fromMs: number,
-    toMs: number,
+    { matchers, fromMs, toMs }: SeriesQuery,
+    pace: Pace,
     list: (listing: Listing, all: SharedFindings) => Promise<T>,
   ): Promise<T> {
-    return this.reading(fromMs, toMs, (all, _, pace) =>
+    return this.reading(fromMs, toMs, (all) =>
       list({ blocks: all.blocks, tombstones: this.hiding(fromMs), matchers, fromMs, toMs, pace }, all),
     );
   }

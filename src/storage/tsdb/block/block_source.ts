@@ -199,10 +199,14 @@ export class BlockSource {
 
   /** What was found out about the block under a name, kept in the cache beside what it was found in. */
   derived<T>(name: string, find: () => Promise<Sized<T>>): Promise<T> {
-    return this.#deps.cache.get(`${this.#cachePrefix}d${name}`, async () => {
+    let isOwn = false;
+    const found = this.#deps.cache.get(`${this.#cachePrefix}d${name}`, async () => {
+      isOwn = true;
       const { value, bytes } = await find();
       return { value, bytes: bytes + name.length * 2 + entryBytes };
     });
+    // Concurrent reads share one search, which fails if the read that began it is cancelled or exceeds its budget.
+    return isOwn ? found : found.catch(() => this.derived(name, find));
   }
 
   /** What `derived` has in the cache under that name. */

@@ -7,6 +7,7 @@ import { test } from 'node:test';
 import { Registry } from 'prom-client';
 import { Matcher, MatchType } from '../../../lib/model/index.ts';
 import { FaultyDisk } from '../testing/faulty_disk.ts';
+import { listedSeries } from '../testing/labels_of.ts';
 import { MemoryDisk } from '../testing/memory_engine.ts';
 import type { FlushSeries } from './block_writer.ts';
 import { ByteCache } from './byte_cache.ts';
@@ -65,7 +66,7 @@ test('a damaged page is named and counted, costs its own series only, and is rea
   await assert.rejects(set.select([], ...everything), damaged);
   await assert.rejects(set.select([equal('__name__', 'm10')], ...everything), damaged);
   assert.equal((await set.select([equal('__name__', 'm45')], ...everything)).length, 25);
-  assert.equal((await set.series([], ...everything)).length, 1000);
+  assert.equal((await listedSeries(set, [], ...everything)).length, 1000);
   assert.equal((await figures(registry))['torchring_tsdb_damaged_reads_total'], 2);
   disk.files.set(firstFile, undefined);
   await assert.rejects(set.select([equal('__name__', 'm10')], ...everything), {

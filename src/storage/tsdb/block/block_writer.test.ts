@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import type { Clock } from '../../../lib/base/index.ts';
 import { systemClock } from '../../../lib/base/index.ts';
 import { Matcher, MatchType } from '../../../lib/model/index.ts';
-import { labelsOf } from '../testing/labels_of.ts';
+import { labelsOf, listedSeries } from '../testing/labels_of.ts';
 import { MemoryDisk } from '../testing/memory_engine.ts';
 import { sliceBudgetMs } from './limits.ts';
 import { everything, inOrder, oneSeries, openSet } from './testing/fixtures.ts';
@@ -65,7 +65,7 @@ test('selections and lists of labels pause when their slice is over', async () =
   };
   // Time goes on by a millisecond with each look at the clock, so that pauses count the looks.
   assert.ok((await pausesOf(() => set.select([], ...everything))) > 800);
-  assert.ok((await pausesOf(() => set.series(job, ...everything))) > 100);
+  assert.ok((await pausesOf(() => listedSeries(set, job, ...everything))) > 100);
   // Another matcher, since the series of the first are cached now.
   const odd = [Matcher.create(MatchType.Regexp, 'i', '.*[13579]')];
   assert.ok((await pausesOf(() => labelsOf(set, undefined, odd, ...everything))) > 100);

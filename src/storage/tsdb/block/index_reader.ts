@@ -47,6 +47,7 @@ interface PairSpan {
 
 /** Steps between two looks at the clock. */
 const stepsAtOnce = 256;
+const describedAtOnce = 4096;
 
 const noOrdinals: Ordinals = new Uint32Array(0);
 
@@ -136,6 +137,17 @@ export class IndexReader {
       if (described.length % stepsAtOnce === 0) await pace.pauseIfDue();
     }
     return described;
+  }
+
+  /** The same, holding the labels of a few thousand series at a time. */
+  async *describeInBatches(
+    ordinals: Ordinals,
+    fromMs: number,
+    toMs: number,
+    pace: Pace,
+  ): AsyncGenerator<SeriesInfo[]> {
+    for (let at = 0; at < ordinals.length; at += describedAtOnce)
+      yield await this.describe(ordinals.subarray(at, at + describedAtOnce), fromMs, toMs, pace);
   }
 
   /**

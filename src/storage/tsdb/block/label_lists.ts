@@ -8,7 +8,7 @@ import type { FoundLabels, LabelQuery } from '../label_query.ts';
 import { type Block, selectionKey } from './block.ts';
 import type { LabelSpan } from './index_reader.ts';
 import { blocksAtOnceMax } from './limits.ts';
-import { mapAtOnce, mapPaced } from './pace.ts';
+import { inTurn, mapAtOnce, mapPaced } from './pace.ts';
 import type { SharedFindings } from './shared_findings.ts';
 import { covers, deletesAll, type Tombstone } from './tombstone.ts';
 
@@ -27,24 +27,21 @@ const stepsAtOnce = 256;
 /** What a LabelSpan takes beside its characters. */
 const spanBytes = 120;
 
-/** Sorted. */
-export async function listSeries(listing: Listing): Promise<Labels[]> {
+/** The label sets in batches, in no order. A series comes once for each of its blocks. */
+export async function* listSeries(listing: Listing): AsyncGenerator<Labels[]> {
   const { matchers, fromMs, toMs, pace } = listing;
-  const found = new Map<string, Labels>();
   for (const { index, header } of listing.blocks) {
     const active = listing.tombstones.filter((tombstone) => covers(tombstone, header));
-    const ordinals = await index.find(matchers, pace);
-    let steps = 0;
-    for (const series of await index.describe(ordinals, fromMs, toMs, pace)) {
-      const asked = {
-        minTimeMs: Math.max(fromMs, series.minTimeMs),
-        maxTimeMs: Math.min(toMs, series.maxTimeMs),
-      };
-      if (!deletesAll(series.labels, asked, active)) found.set(series.labels.key(), series.labels);
-      if (active.length > 0 || ++steps % stepsAtOnce === 0) await pace.pauseIfDue();
+    for await (const some of index.describeInBatches(await index.find(matchers, pace), fromMs, toMs, pace)) {
+      const found: Labels[] = [];
+      for (const { labels, minTimeMs, maxTimeMs } of some) {
+        const asked = { minTimeMs: Math.max(fromMs, minTimeMs), maxTimeMs: Math.min(toMs, maxTimeMs) };
+        if (!deletesAll(labels, asked, active)) found.push(labels);
+        if (active.length > 0) await pace.pauseIfDue();
+      }
+      yield found;
     }
   }
-  return sortedBy([...found.values()], (a, b) => a.compare(b), pace);
 }
 
 /** Selection keys start with a label name or a quote, so the two kinds never meet in the cache. */
@@ -83,16 +80,13 @@ export async function listLabels(
     }
   }
   addSpans(spans, listing, found);
-  if (reading.length > 0) await mapAtOnce(reading, blocksAtOnceMax, (read) => read());
+  if (reading.length > 0) await mapAtOnce(reading, blocksAtOnceMax, (read) => inTurn(listing.pace, read));
   else all.keep(key, { value: spans, bytes: bytesOfSpans(spans) });
 }
 
 async function addUndeleted(name: string | undefined, listing: Listing, found: FoundLabels): Promise<void> {
-  let steps = 0;
-  for (const labels of await listSeries(listing)) {
-    found.addOf(labels, name);
-    if (++steps % stepsAtOnce === 0) await listing.pace.pauseIfDue();
-  }
+  for await (const some of listSeries(listing))
+    await mapPaced(some, (labels) => found.addOf(labels, name), listing.pace);
 }
 
 async function addDictionary(

@@ -34,3 +34,23 @@ export async function mapAtOnce<T, U>(
   }
   return mapped;
 }
+
+/** Blocks that one request reads at a time, over all its shards and selectors. Each holds a few pages. */
+const blocksOfReadMax = 32;
+const blockReads = new WeakMap<Pace, { running: number; readonly waiting: (() => void)[] }>();
+
+/** Reads a block once the request that `pace` belongs to has few enough others under way. */
+export async function inTurn<T>(pace: Pace, read: () => Promise<T>): Promise<T> {
+  const reads = blockReads.get(pace) ?? { running: 0, waiting: [] };
+  if (reads.running === 0) blockReads.set(pace, reads);
+  try {
+    if (reads.running++ >= blocksOfReadMax) {
+      await new Promise<void>((resolve) => reads.waiting.push(resolve));
+      await pace.pauseIfDue();
+    }
+    return await read();
+  } finally {
+    reads.running--;
+    reads.waiting.shift()?.();
+  }
+}

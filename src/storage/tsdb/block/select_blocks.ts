@@ -12,7 +12,7 @@ import { type Block, type Selection, selectionKey } from './block.ts';
 import { ColumnArena } from './column_arena.ts';
 import { sortedBy } from './label_lists.ts';
 import { blocksAtOnceMax } from './limits.ts';
-import { mapAtOnce, mapPaced } from './pace.ts';
+import { inTurn, mapAtOnce, mapPaced } from './pace.ts';
 import { comparePrecedence, mergeParts, type Precedence, type SeriesPart } from './series_part.ts';
 import type { SharedFindings } from './shared_findings.ts';
 import { covers, type Tombstone, withoutDeleted } from './tombstone.ts';
@@ -23,7 +23,8 @@ export interface Overlay {
   readonly columns: readonly SeriesColumns[];
 }
 
-export interface ReadOptions extends Pick<Selection, 'memory' | 'charge' | 'sampled'> {
+export interface ReadOptions extends Pick<Selection, 'memory' | 'charge' | 'sampled' | 'slice'> {
+  readonly pace?: Pace | undefined;
   /** A downsampled series may come with a point on either side of the range, where an interval crosses its edge. */
   readonly takesNeighbours?: boolean | undefined;
 }
@@ -49,7 +50,7 @@ export async function selectBlocks(
   const candidates = candidatesOf(all, key);
   if (candidates.length === 0 && overlays.length <= 1) return [...(overlay?.columns ?? [])];
   const selected = await mapAtOnce(candidates, blocksAtOnceMax, (block) =>
-    block.select(selection, key, pace),
+    inTurn(pace, () => block.select(selection, key, pace)),
   );
   const layers: Layer[] = [];
   for (const [i, block] of candidates.entries()) {

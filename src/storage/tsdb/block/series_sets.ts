@@ -9,8 +9,6 @@ import type { SeriesSet } from './tombstone.ts';
 
 type TimedSet = SeriesSet & { readonly fromMs: number; readonly toMs: number };
 
-const describedAtOnce = 4096;
-
 async function ordinalsIn({ index }: Block, set: SeriesSet, pace: Pace): Promise<Ordinals> {
   let found = await index.find(set.matchers, pace);
   for (const others of set.except ?? [])
@@ -26,9 +24,8 @@ async function* seriesIn(
 ): AsyncGenerator<SeriesInfo & { readonly share: number }> {
   const { fromMs, toMs } = set;
   const ordinals = await ordinalsIn(block, set, pace);
-  for (let at = 0; at < ordinals.length; at += describedAtOnce) {
-    const some = ordinals.subarray(at, at + describedAtOnce);
-    for (const series of await block.index.describe(some, fromMs, toMs, pace)) {
+  for await (const some of block.index.describeInBatches(ordinals, fromMs, toMs, pace)) {
+    for (const series of some) {
       const { minTimeMs, maxTimeMs } = series;
       const overlapMs = Math.min(toMs, maxTimeMs) - Math.max(fromMs, minTimeMs) + 1;
       yield { ...series, share: overlapMs / (maxTimeMs - minTimeMs + 1) };
@@ -60,14 +57,18 @@ export interface Usage {
 /** The series of the set in the range, and their estimated bytes. The series of a page count as equally large. */
 export async function usageOf(
   blocks: readonly Block[],
-  inHead: readonly Labels[],
+  inHead: Iterable<readonly Labels[]>,
   set: TimedSet,
   pace: Pace,
 ): Promise<Usage> {
   // Hashes take less memory than the labels of years of series.
   const idOf = (labels: Labels): number =>
     labels.hashWords().high * 2 ** 20 + (labels.hashWords().low >>> 12);
-  const seen = new Set(inHead.map(idOf));
+  const seen = new Set<number>();
+  for (const some of inHead) {
+    for (const labels of some) seen.add(idOf(labels));
+    await pace.pauseIfDue();
+  }
   let bytes = 0;
   for (const block of blocks) {
     const { series, pageBytes } = block.header;

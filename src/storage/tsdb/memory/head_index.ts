@@ -8,7 +8,7 @@ import { Labels, type Matcher, type SymbolTable } from '../../../lib/model/index
 import { labelsPerSeriesMax, offsetOf } from './label_runs.ts';
 import { PairTable } from './pair_table.ts';
 import { Postings, type SlotRange } from './postings.ts';
-import { matchSeries } from './series_match.ts';
+import { candidateSeries, matchInSteps, matchSeries } from './series_match.ts';
 import { pageMask } from './series_page.ts';
 import { SeriesTable } from './series_table.ts';
 import { type ShardState, ShardTable } from './shard_table.ts';
@@ -104,6 +104,16 @@ export class HeadIndex {
   /** Slots of a shard's series that pass all matchers, in no order. */
   match(shard: number, matchers: readonly Matcher[]): number[] {
     return matchSeries(this, shard, this.all(shard), matchers);
+  }
+
+  /** The same in steps, of the series that exist now. */
+  matchInSteps(shard: number, matchers: readonly Matcher[]): Generator<number[], void> {
+    return matchInSteps(this, candidateSeries(this, shard, this.all(shard), matchers));
+  }
+
+  /** How many series `match` would test. */
+  candidateCount(shard: number, matchers: readonly Matcher[]): number {
+    return candidateSeries(this, shard, this.all(shard), matchers).count;
   }
 
   labels(slot: number): Labels {

@@ -25,7 +25,10 @@ export function* headLabels(
     return;
   }
   for (const shard of inRange) {
-    fromSeries(index, samples, shard, query, found);
+    for (const slots of index.matchInSteps(shard, query.matchers)) {
+      fromSeries(index, samples, slots, query, found);
+      yield;
+    }
     yield;
   }
 }
@@ -74,8 +77,8 @@ function* fromPairs(
 function fromSeries(
   index: HeadIndex,
   samples: HeadSamples,
-  shard: number,
-  { name, matchers, fromMs, toMs }: LabelQuery,
+  slots: readonly number[],
+  { name, fromMs, toMs }: LabelQuery,
   found: FoundLabels,
 ): void {
   const { pairs } = index;
@@ -83,7 +86,7 @@ function fromSeries(
   if (name !== undefined && wantedSymbol === undefined) return;
   /** The symbols of names, or the pairs of values. */
   const seen = new Set<number>();
-  for (const slot of index.match(shard, matchers)) {
+  for (const slot of slots) {
     const { run, at, count } = index.labelRun(slot);
     for (let k = at; k < at + count; k++) {
       const pair = run[k] as number;

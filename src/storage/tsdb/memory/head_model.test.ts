@@ -14,6 +14,7 @@ import {
   SymbolTable,
 } from '../../../lib/model/index.ts';
 import { FoundLabels } from '../label_query.ts';
+import { labelSetsOf } from '../testing/labels_of.ts';
 import type { HeadCut } from './head_cut.ts';
 import { HeadStore } from './head_store.ts';
 import { SampleColumn } from './sample_column.ts';
@@ -304,7 +305,7 @@ class Pair {
       epochs.map((epoch) => [epoch, toRows(below.filter(({ sample }) => sample.epoch === epoch))]),
     );
     const sets = [...new Set(inRange.map(({ series }) => series.labels))];
-    assert.deepEqual(this.head.labelSets(shard, matchers, from, to).map(String), sets.map(String));
+    assert.deepEqual(labelSetsOf(this.head, shard, matchers, from, to).map(String), sets.map(String));
     const names = [...new Set(sets.flatMap((labels) => Object.keys(labels.toRecord())))].sort(compareBytes);
     const labelsOf = (name: string | undefined) => {
       const found = new FoundLabels();

@@ -3,15 +3,12 @@
  * what the head holds, so that appends don't disturb them; series of one target share their times. In the head label sets
  * are numbers; those that were asked for lately are kept as sets, since the same queries come again and again.
  */
-import {
-  type Labels,
-  type Lookups,
-  labelCache,
-  type Matcher,
-  type PartMemory,
-  type SeriesColumns,
-} from '../../../lib/model/index.ts';
+
+import type { Steps } from '../../../lib/base/index.ts';
+import { labelCache, type Labels, type Lookups, type Matcher, type PartMemory, type SeriesColumns } from '../../../lib/model/index.ts';
 import { ColumnArena } from '../block/column_arena.ts';
+import type { SeriesQuery } from '../label_query.ts';
+import { sampleBytes } from '../sample_bytes.ts';
 import type { ChunkReader } from './chunk_reader.ts';
 import type { HeadIndex } from './head_index.ts';
 import { type HeadSamples, OutOfOrder } from './head_samples.ts';
@@ -25,6 +22,16 @@ import { Cell } from './shard_table.ts';
 export interface EpochColumns {
   readonly epoch: number;
   readonly columns: SeriesColumns[];
+}
+
+export interface HeadSelectOptions {
+  /** Samples of floats that are not the newest at any of these instants may be left out. */
+  readonly newestAt?: Lookups | undefined;
+  readonly memory?: PartMemory | undefined;
+  /** Only these series are read. They have passed the matchers. */
+  readonly refs?: Uint32Array | undefined;
+  /** The read gives up if several series take more than this. */
+  readonly bytesMax?: number | undefined;
 }
 
 export class HeadReader {
@@ -44,19 +51,21 @@ export class HeadReader {
     this.#chunks = samples.chunks.reader();
   }
 
-  /** With `newestAt` samples of floats that are not the newest at any of these instants may be left out. */
+  /** Sorted by labels. Undefined above `bytesMax`. */
   select(
     shard: number,
     matchers: readonly Matcher[],
     fromMs: number,
     toMs: number,
-    newestAt?: Lookups,
-    memory?: PartMemory,
-  ): SeriesColumns[] {
+    { newestAt, memory, refs, bytesMax = Number.POSITIVE_INFINITY }: HeadSelectOptions,
+  ): SeriesColumns[] | undefined {
     const from = Math.max(fromMs, this.#index.table.get(shard, Cell.floorMs));
     const response: SeriesColumns[] = [];
     if (from > toMs) return response;
-    const { slots, labels } = this.matches.find(shard, matchers);
+    const { slots, labels } =
+      refs === undefined
+        ? this.matches.find(shard, matchers)
+        : { slots: this.#inOrder(this.#slotsOf(refs)), labels: [] };
     // True for most shards when a query selects few series.
     if (slots.length === 0) return response;
     const keepsLabels = labels.length > 0;
@@ -64,7 +73,9 @@ export class HeadReader {
     const arena = new ColumnArena(memory);
     const reader = this.#chunks;
     reader.begin({ fromMs: from, toMs, newestAt }, arena);
+    let bytes = 0;
     for (let k = 0; k < slots.length; k++) {
+      if (bytes > bytesMax) return undefined;
       const slot = slots[k] as number;
       const page = this.#index.series.page(slot);
       const i = slot & pageMask;
@@ -72,10 +83,14 @@ export class HeadReader {
         if (!reader.read(page, i)) continue;
         const own = keepsLabels ? this.#labels(slot) : this.#index.labels(slot);
         response.push({ labels: own, timestamps: reader.times, values: reader.values });
+        bytes += reader.values.byteLength;
         continue;
       }
       this.#samples.read(slot, from, toMs, column);
-      if (column.count > 0) response.push(this.#columns(slot, column, arena));
+      if (column.count === 0) continue;
+      const columns = this.#columns(slot, column, arena);
+      response.push(columns);
+      bytes += sampleBytes([columns]);
     }
     return response;
   }
@@ -103,6 +118,7 @@ export class HeadReader {
     matchers: readonly Matcher[],
     fromMs: number,
     toMs: number,
+    refs?: Uint32Array,
   ): EpochColumns[] {
     const { table } = this.#index;
     const to = Math.min(toMs, table.get(shard, Cell.floorMs) - 1);
@@ -113,7 +129,10 @@ export class HeadReader {
     const byEpoch = new Map<number, SeriesColumns[]>();
     const column = this.#column;
     const arena = new ColumnArena();
-    for (const slot of this.#sorted(shard, matchers, fromMs, to)) {
+    const slots =
+      refs === undefined ? this.matches.find(shard, matchers).slots : this.#inOrder(this.#slotsOf(refs));
+    for (const slot of slots) {
+      if (!this.#samples.hasSampleIn(slot, fromMs, to)) continue;
       this.#samples.readAll(slot, fromMs, to, OutOfOrder.both, column);
       const epochs = new Set(column.epochs.subarray(0, column.count));
       for (const epoch of epochs) {
@@ -130,8 +149,48 @@ export class HeadReader {
     return Array.from(byEpoch, ([epoch, columns]) => ({ epoch, columns })).sort((a, b) => a.epoch - b.epoch);
   }
 
-  labelSets(shard: number, matchers: readonly Matcher[], fromMs: number, toMs: number): Labels[] {
-    return this.#sorted(shard, matchers, fromMs, toMs).map((slot) => this.#labels(slot));
+  /** The label sets with a sample in the range, below the floor too, a few thousand at a time and in no order. */
+  *series(
+    shard: number,
+    { matchers, fromMs, toMs }: SeriesQuery,
+    keptFromMs?: (labels: Labels) => number,
+  ): Generator<Labels[], void> {
+    const hasSample = (slot: number, firstMs: number): boolean =>
+      firstMs <= toMs && this.#samples.hasSampleIn(slot, firstMs, toMs);
+    for (const slots of this.#index.matchInSteps(shard, matchers)) {
+      const found: Labels[] = [];
+      for (const slot of slots) {
+        if (!hasSample(slot, fromMs)) continue;
+        const labels = this.#index.labels(slot);
+        const keptMs = keptFromMs?.(labels) ?? fromMs;
+        if (keptMs <= fromMs || hasSample(slot, keptMs)) found.push(labels);
+      }
+      yield found;
+    }
+  }
+
+  /** How many series a `select` would test or read. Tests none itself. */
+  candidateCount(shard: number, matchers: readonly Matcher[]): number {
+    return this.matches.knownCount(shard, matchers) ?? this.#index.candidateCount(shard, matchers);
+  }
+
+  /** Cheap for a shard that has few series in all. */
+  hasMoreCandidates(shard: number, matchers: readonly Matcher[], count: number): boolean {
+    return this.#index.seriesCount(shard) > count && this.candidateCount(shard, matchers) > count;
+  }
+
+  /** For each selector, the references of its series as of the first step. */
+  *refs(shard: number, selectors: readonly (readonly Matcher[])[]): Steps<Uint32Array[]> {
+    const found: Uint32Array[] = [];
+    for (const steps of selectors.map((matchers) => this.#index.matchInSteps(shard, matchers))) {
+      const refs: number[] = [];
+      for (const slots of steps) {
+        for (const slot of slots) refs.push(this.#index.series.refOf(slot));
+        yield;
+      }
+      found.push(new Uint32Array(refs));
+    }
+    return found;
   }
 
   #columns(slot: number, column: SampleColumn, arena: ColumnArena): SeriesColumns {
@@ -151,18 +210,16 @@ export class HeadReader {
     };
   }
 
-  #sorted(shard: number, matchers: readonly Matcher[], fromMs: number, toMs: number): number[] {
-    return this.#inOrder(this.#matching(shard, matchers, fromMs, toMs));
+  #slotsOf(refs: Uint32Array): number[] {
+    const slots: number[] = [];
+    for (const ref of refs) {
+      const slot = this.#index.series.slotOf(ref);
+      if (slot >= 0) slots.push(slot);
+    }
+    return slots;
   }
 
   #inOrder(slots: number[]): number[] {
     return slots.sort((a, b) => compareLabels(this.#index, a, b));
-  }
-
-  /** Series that pass all matchers and have a sample in the range, both ends included; in no order. */
-  #matching(shard: number, matchers: readonly Matcher[], fromMs: number, toMs: number): number[] {
-    if (fromMs > toMs) return [];
-    const matched = this.#index.match(shard, matchers);
-    return matched.filter((slot) => this.#samples.hasSampleIn(slot, fromMs, toMs));
   }
 }

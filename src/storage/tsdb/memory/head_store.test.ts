@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { Labels, Matcher, MatchType, SymbolTable } from '../../../lib/model/index.ts';
+import { labelSetsOf } from '../testing/labels_of.ts';
 import { type HeadOptions, HeadStore } from './head_store.ts';
 import { Verdict } from './verdict.ts';
 
@@ -121,11 +122,11 @@ test('thousands of series over many shards are found by label, and memory follow
   }
   const byName = [Matcher.create(MatchType.Equal, '__name__', 'm3')];
   let found = 0;
-  for (let shard = 0; shard < shards; shard++) found += head.labelSets(shard, byName, 0, 1e9).length;
+  for (let shard = 0; shard < shards; shard++) found += labelSetsOf(head, shard, byName, 0, 1e9).length;
   assert.equal(found, count / 10);
   const byNumber = [Matcher.create(MatchType.Regexp, 'n', '1234.')];
   assert.deepEqual(
-    head.labelSets(12_345 % shards, byNumber, 0, 1e9).map((labels) => labels.get('n')),
+    labelSetsOf(head, 12_345 % shards, byNumber, 0, 1e9).map((labels) => labels.get('n')),
     ['12345'],
   );
   const { chunksHeld } = head.memory();

@@ -366,7 +366,7 @@ export class HeadStore {
     newestAt?: Lookups,
     memory?: PartMemory,
   ): SeriesColumns[] {
-    return this.reader.select(shard, matchers, fromMs, toMs, newestAt, memory);
+    return this.reader.select(shard, matchers, fromMs, toMs, { newestAt, memory }) ?? [];
   }
 
   /** How many series pass, with samples at any time. */
@@ -384,11 +384,6 @@ export class HeadStore {
     toMs: number,
   ): EpochColumns[] {
     return this.reader.selectOutOfOrder(shard, matchers, fromMs, toMs);
-  }
-
-  /** Labels of the series with samples in `[fromMs, toMs]`, below the floor too, sorted. */
-  labelSets(shard: number, matchers: readonly Matcher[], fromMs: number, toMs: number): Labels[] {
-    return this.reader.labelSets(shard, matchers, fromMs, toMs);
   }
 
   /** Adds the label names or values of these shards to `found`, in steps between which the caller may pause. */

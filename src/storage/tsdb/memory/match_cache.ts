@@ -81,6 +81,11 @@ export class MatchCache {
     return entry;
   }
 
+  /** Undefined unless the cache has the shard's current matches. */
+  knownCount(shard: number, matchers: readonly Matcher[]): number | undefined {
+    return this.#entry(shard, matchers)?.slots.length;
+  }
+
   /** Does not sort the series of a large shard. */
   count(shard: number, matchers: readonly Matcher[]): number {
     const known = this.isLarge(shard) ? this.#entry(shard, matchers) : this.find(shard, matchers);

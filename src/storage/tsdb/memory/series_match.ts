@@ -19,13 +19,24 @@ export interface SeriesIndex {
 /** A test of a label run. */
 type Check = (page: Uint32Array, at: number, count: number) => boolean;
 
-/** The slots of a shard's series that pass all matchers, in no order. `all`: the shard's series. */
-export function matchSeries(
+interface Candidates {
+  /** Valid until series come or go. */
+  readonly ranges: readonly SlotRange[];
+  readonly count: number;
+  /** The matchers that they have yet to pass. */
+  readonly unchecked: readonly Matcher[];
+}
+
+/** Label values or series that are tested without a pause. */
+const testsPerStep = 4096;
+
+/** The series of the most selective matcher that is cheap to look up. `all`: the shard's series. */
+export function candidateSeries(
   index: SeriesIndex,
   shard: number,
   all: SlotRange,
   matchers: readonly Matcher[],
-): number[] {
+): Candidates {
   let candidates: SlotRange[] = [all];
   let source: Matcher | undefined;
   let fewest = all.to - all.from;
@@ -35,18 +46,59 @@ export function matchSeries(
   for (const matcher of needing.sort((a, b) => lookupsOf(a) - lookupsOf(b))) {
     // The values are those of all shards: testing the candidates may be less work than looking up each value.
     if (lookupsOf(matcher) > fewest) break;
+    if (matcher.setMatches === undefined && lookupsOf(matcher) > testsPerStep) continue;
     const ranges = rangesOf(index, shard, matcher);
     let count = 0;
     for (const { from, to } of ranges) count += to - from;
-    if (count === 0) return [];
+    if (count === 0) return { ranges: [], count, unchecked: [] };
     if (count > fewest) continue;
     candidates = ranges;
     source = matcher;
     fewest = count;
   }
-  const checks = matchers.filter((matcher) => matcher !== source).map((matcher) => checkOf(index, matcher));
+  return { ranges: candidates, count: fewest, unchecked: matchers.filter((matcher) => matcher !== source) };
+}
+
+/** Takes the candidates at once and tests them in steps. The slots of a step are valid until the caller pauses. */
+export function matchInSteps(
+  index: SeriesIndex,
+  { ranges, count, unchecked }: Candidates,
+): Generator<number[], void> {
+  const refs = new Uint32Array(count);
+  let at = 0;
+  for (const { slots, from, to } of ranges)
+    for (let k = from; k < to; k++) refs[at++] = index.series.refOf(slots[k] as number);
+  return passingSlots(index, refs, unchecked);
+}
+
+function* passingSlots(
+  index: SeriesIndex,
+  refs: Uint32Array,
+  matchers: readonly Matcher[],
+): Generator<number[], void> {
+  for (let from = 0; from < refs.length; from += testsPerStep) {
+    // Checks remember pair numbers, which may be reused during a pause.
+    const checks = matchers.map((matcher) => checkOf(index, matcher));
+    const matched: number[] = [];
+    for (const ref of refs.subarray(from, from + testsPerStep)) {
+      const slot = index.series.slotOf(ref);
+      if (slot >= 0 && passes(index, slot, checks)) matched.push(slot);
+    }
+    yield matched;
+  }
+}
+
+/** The slots of a shard's series that pass all matchers, in no order. `all`: the shard's series. */
+export function matchSeries(
+  index: SeriesIndex,
+  shard: number,
+  all: SlotRange,
+  matchers: readonly Matcher[],
+): number[] {
+  const { ranges, unchecked } = candidateSeries(index, shard, all, matchers);
+  const checks = unchecked.map((matcher) => checkOf(index, matcher));
   const matched: number[] = [];
-  for (const { slots, from, to } of candidates) {
+  for (const { slots, from, to } of ranges) {
     for (let k = from; k < to; k++) {
       const slot = slots[k] as number;
       if (passes(index, slot, checks)) matched.push(slot);

@@ -66,6 +66,8 @@ function headExtents(shard: number, head: HeadStore, minTimeMs: number, maxTimeM
     return [{ minTimeMs, maxTimeMs, lastMs: maxTimeMs, content: undefined }];
   const middleMs = Math.floor((minTimeMs + maxTimeMs) / 2);
   const within = (fromMs: number, toMs: number): Extent[] =>
-    head.labelSets(shard, [], fromMs, toMs).length === 0 ? [] : headExtents(shard, head, fromMs, toMs);
+    head.reader.series(shard, { matchers: [], fromMs, toMs }).some(({ length }) => length > 0)
+      ? headExtents(shard, head, fromMs, toMs)
+      : [];
   return [...within(minTimeMs, middleMs), ...within(middleMs + 1, maxTimeMs)];
 }

@@ -1,22 +1,38 @@
-/** Label names and values of many shards at once. The shards of a store share a head, which is read once for all. */
+/** Series, label names and label values from the indexes. The shards of a store share a head, whose labels are read once for all. */
 
-import type { Pace } from '../../../lib/base/index.ts';
+import { inSlices, type Pace, type SortedPage } from '../../../lib/base/index.ts';
 import type { Labels } from '../../../lib/model/index.ts';
 import type { BlockSet } from '../block/block_set.ts';
-import { FoundLabels, type LabelQuery } from '../label_query.ts';
+import { FoundLabels, type LabelQuery, type SeriesQuery } from '../label_query.ts';
 import type { HeadStore } from '../memory/head_store.ts';
 
 /** Where the labels of one shard are. */
 export interface LabelSource {
   readonly shard: number;
-  readonly head: Pick<HeadStore, 'labels' | 'matches'>;
-  readonly blocks: Pick<BlockSet, 'labels' | 'addKnownLabels'>;
+  readonly head: Pick<HeadStore, 'labels'>;
+  readonly blocks: Pick<BlockSet, 'labels' | 'addKnownLabels' | 'addSeries'>;
   readonly pace: () => Pace;
-  /** The head's series for the query, if some of its samples have expired by selector; otherwise undefined. */
-  readonly unexpiredOfHead?: (query: LabelQuery) => readonly Labels[] | undefined;
+  /** Whether some of the head's samples from this time on have expired by selector. */
+  readonly hasExpiredInHead: (fromMs: number) => boolean;
+  /** The head's series with an unexpired sample in the range, in batches. */
+  readonly seriesOfHead: (query: SeriesQuery) => Iterable<readonly Labels[]>;
+}
+
+/** Reads the head before the blocks, so that a flush in between hides no series. */
+export async function findSeries(
+  source: LabelSource,
+  query: SeriesQuery,
+  found: SortedPage<Labels>,
+  pace: Pace = source.pace(),
+): Promise<void> {
+  for (const some of source.seriesOfHead(query)) await inSlices(found.add(some), pace);
+  await source.blocks.addSeries(query, found, pace);
 }
 
 export interface LabelLookupOptions {
+  readonly pace?: Pace;
+  /** The result to add to. Default: a new one for `limit`. */
+  readonly found?: FoundLabels;
   /** Only the first so many are wanted; 0 means all. */
   readonly limit?: number;
   /** Told of a shard whose blocks cannot be read. Without it, or if it throws, the lookup fails. */
@@ -30,32 +46,32 @@ const shardsAtOnce = 8;
 export async function findLabels(
   sources: readonly LabelSource[],
   query: LabelQuery,
-  { limit = 0, onError }: LabelLookupOptions = {},
+  { limit, onError, pace = sources[0]?.pace(), found = new FoundLabels(limit) }: LabelLookupOptions = {},
 ): Promise<FoundLabels> {
-  const found = new FoundLabels();
-  const pace = sources[0]?.pace();
   if (pace === undefined) return found;
   const whole: LabelSource[] = [];
   for (const source of sources) {
-    const unexpired = source.unexpiredOfHead?.(query);
-    if (unexpired === undefined) whole.push(source);
-    for (const labels of unexpired ?? []) found.addOf(labels, query.name);
+    if (!source.hasExpiredInHead(query.fromMs)) {
+      whole.push(source);
+      continue;
+    }
+    for (const some of source.seriesOfHead(query)) {
+      for (const labels of some) found.addOf(labels, query.name);
+      await pace.pauseIfDue();
+    }
   }
   for (const [head, ofHead] of Map.groupBy(whole, (source) => source.head)) {
     const shards = ofHead.map(({ shard }) => shard);
     for (const _ of head.labels(shards, query, found)) {
-      found.trim(limit);
       const rest = pace.pauseIfDue();
       if (rest !== undefined) await rest;
     }
   }
   const withBlocks = sources.filter(({ blocks }) => !blocks.addKnownLabels(query, found));
-  found.trim(limit);
   const read = ({ shard, blocks }: LabelSource): Promise<void> =>
-    blocks.labels(query, found).catch(onError && ((error: unknown) => onError(shard, error)));
+    blocks.labels(query, found, pace).catch(onError && ((error: unknown) => onError(shard, error)));
   for (let from = 0; from < withBlocks.length; from += shardsAtOnce) {
     await Promise.all(withBlocks.slice(from, from + shardsAtOnce).map(read));
-    found.trim(limit);
     await pace.pauseIfDue();
   }
   return found;

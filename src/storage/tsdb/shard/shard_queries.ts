@@ -1,23 +1,28 @@
 /** Selects from a shard's head and blocks as one, without what has expired by selector. */
 
-import type { Pace } from '../../../lib/base/index.ts';
+import { assert, inSlices, type Pace } from '../../../lib/base/index.ts';
 import {
   type FoldRequest,
   type Labels,
   type Lookups,
   type Matcher,
+  MatchType,
+  metricNameLabel,
   type PartMemory,
   type SampledRanges,
   type SeriesColumns,
+  seriesPage,
   seriesWithin,
 } from '../../../lib/model/index.ts';
 import type { BlockSet } from '../block/block_set.ts';
 import type { Overlay } from '../block/select_blocks.ts';
 import { isInSet, type Tombstone } from '../block/tombstone.ts';
+import type { SeriesQuery } from '../label_query.ts';
 import type { HeadStore } from '../memory/head_store.ts';
 import type { History } from '../retention/history.ts';
 import { type ChargeRead, sampleBytes } from '../sample_bytes.ts';
-import type { LabelSource } from './shard_labels.ts';
+import { findSeries, type LabelSource } from './shard_labels.ts';
+import { type ShardSlice, ShardSlicer } from './shard_slices.ts';
 
 export interface SelectOptions {
   /** Samples that are not the newest at any of these instants may be left out. */
@@ -31,6 +36,21 @@ export interface SelectOptions {
   /** The columns are cut from it, and are good until it is used again. */
   readonly memory?: PartMemory | undefined;
   readonly charge?: ChargeRead | undefined;
+  /** Paces and cancels the read. Without it the head is read in one step, however large the selection. */
+  readonly pace?: Pace | undefined;
+  readonly slice?: ShardSlice | undefined;
+  /** Called, and expected to throw, instead of pausing during the read of the head. */
+  readonly onTooLarge?: (() => never) | undefined;
+}
+
+/** What is read of a head without a pause. */
+export const headReadMax = { series: 16_384, seriesOfMetric: 65_536, bytes: 33_554_432 } as const;
+
+/** Rules and dashboards repeat selections of one metric, and the head's caches make those several times cheaper. */
+function seriesAtOnce(matchers: readonly Matcher[]): number {
+  for (const { name, type } of matchers)
+    if (name === metricNameLabel && type === MatchType.Equal) return headReadMax.seriesOfMetric;
+  return headReadMax.series;
 }
 
 export interface ShardParts {
@@ -53,19 +73,35 @@ function unexpired(
     .filter(({ timestamps }) => timestamps.length > 0);
 }
 
-/** Takes the head and the list of blocks in one synchronous step. */
+/** Takes the head and the list of blocks in one synchronous step, or for a large selection in one for each slice. */
 export function selectFromShard(
   shard: number,
-  { head, blocks, rules }: ShardParts,
+  parts: ShardParts,
   matchers: readonly Matcher[],
   fromMs: number,
   toMs: number,
   options: SelectOptions,
 ): SeriesColumns[] | Promise<SeriesColumns[]> {
+  const { head, blocks, rules } = parts;
+  const { newestAt, memory, pace } = options;
   const expiries = rules.expiries(fromMs);
-  let newest = head.select(shard, matchers, fromMs, toMs, options.newestAt, options.memory);
+  const refs = options.slice?.refs(matchers);
+  const hasTooMany =
+    pace !== undefined &&
+    (refs === undefined
+      ? head.reader.hasMoreCandidates(shard, matchers, seriesAtOnce(matchers))
+      : refs.length > headReadMax.series);
+  const bytesMax = pace && headReadMax.bytes;
+  let newest = hasTooMany
+    ? undefined
+    : head.reader.select(shard, matchers, fromMs, toMs, { newestAt, memory, refs, bytesMax });
+  if (newest === undefined) {
+    options.onTooLarge?.();
+    return selectSlices(shard, parts, { matchers, fromMs, toMs }, options);
+  }
   options.charge?.(sampleBytes(newest));
-  let outOfOrder: readonly Overlay[] = head.selectOutOfOrder(shard, matchers, fromMs, toMs);
+  let outOfOrder: readonly Overlay[] = head.reader.selectOutOfOrder(shard, matchers, fromMs, toMs, refs);
+  for (const { columns } of outOfOrder) options.charge?.(sampleBytes(columns));
   if (expiries.length > 0) {
     newest = unexpired(newest, expiries);
     outOfOrder = outOfOrder.map(({ epoch, columns }) => ({ epoch, columns: unexpired(columns, expiries) }));
@@ -75,25 +111,27 @@ export function selectFromShard(
   return blocks.select(matchers, fromMs, toMs, overlays, options);
 }
 
-/** The head's series with a visible sample in the range, sorted. */
-function seriesOfHead(
+async function selectSlices(
   shard: number,
-  { head, rules }: ShardParts,
-  matchers: readonly Matcher[],
-  fromMs: number,
-  toMs: number,
-): Labels[] {
-  const all = head.labelSets(shard, matchers, fromMs, toMs);
-  const expiries = headExpiries(shard, { head, rules }, fromMs);
-  if (expiries.length === 0) return all;
-  const visible = new Set(
-    expiries.flatMap((one) =>
-      head
-        .labelSets(shard, matchers, one.toMs + 1, toMs)
-        .flatMap((labels) => (isInSet(one, labels) ? [labels.key()] : [])),
-    ),
-  );
-  return all.filter((labels) => visible.has(labels.key()) || !expiries.some((one) => isInSet(one, labels)));
+  parts: ShardParts,
+  query: SeriesQuery,
+  options: SelectOptions,
+): Promise<SeriesColumns[]> {
+  const { matchers, fromMs, toMs } = query;
+  const { pace, slice: within } = options;
+  assert(pace !== undefined, 'only a paced read is sliced');
+  const found: SeriesColumns[] = [];
+  for (const slice of await new ShardSlicer(shard, parts).cut([query], {
+    pace,
+    within,
+    ignoresNames: false,
+  })) {
+    if (pace.due) await pace.pause();
+    // A slice that could not be cut further is read as it is.
+    const narrowed = { ...options, slice, pace: slice === within ? undefined : pace };
+    for (const one of await selectFromShard(shard, parts, matchers, fromMs, toMs, narrowed)) found.push(one);
+  }
+  return found;
 }
 
 /** Those that hide samples of the head from this time on. Mostly there is none. */
@@ -108,18 +146,13 @@ function headExpiries(
 }
 
 export async function seriesOfShard(
-  shard: number,
-  parts: ShardParts,
-  matchers: readonly Matcher[],
-  fromMs: number,
-  toMs: number,
+  source: LabelSource,
+  query: SeriesQuery,
+  limit?: number,
 ): Promise<Labels[]> {
-  const newest = seriesOfHead(shard, parts, matchers, fromMs, toMs);
-  const flushed = await parts.blocks.series(matchers, fromMs, toMs);
-  if (flushed.length === 0) return newest;
-  const all = new Map(flushed.map((labels) => [labels.key(), labels]));
-  for (const labels of newest) all.set(labels.key(), labels);
-  return [...all.values()].sort((a, b) => a.compare(b));
+  const [found, pace] = [seriesPage({ limit }), source.pace()];
+  await findSeries(source, query, found, pace);
+  return inSlices(found.sorted(), pace);
 }
 
 export function labelSourceOf(shard: number, parts: ShardParts, pace: () => Pace): LabelSource {
@@ -128,9 +161,14 @@ export function labelSourceOf(shard: number, parts: ShardParts, pace: () => Pace
     head: parts.head,
     blocks: parts.blocks,
     pace,
-    unexpiredOfHead: ({ matchers, fromMs, toMs }) =>
-      headExpiries(shard, parts, fromMs).length === 0
-        ? undefined
-        : seriesOfHead(shard, parts, matchers, fromMs, toMs),
+    hasExpiredInHead: (fromMs) => headExpiries(shard, parts, fromMs).length > 0,
+    seriesOfHead: (query) => {
+      const expiries = headExpiries(shard, parts, query.fromMs);
+      return parts.head.reader.series(
+        shard,
+        query,
+        expiries.length === 0 ? undefined : (labels) => keptFromMs(expiries, labels),
+      );
+    },
   };
 }

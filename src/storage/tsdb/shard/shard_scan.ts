@@ -136,20 +136,24 @@ export class ShardScan {
 
   /** Whether the shard stores any series of the set. Throws BlockError. */
   async hasSeries(set: SeriesSet): Promise<boolean> {
-    const always = [Number.NEGATIVE_INFINITY, Number.POSITIVE_INFINITY] as const;
-    if (this.#head.labelSets(this.#shard, set.matchers, ...always).some((labels) => isInSet(set, labels)))
-      return true;
-    return this.#blocks.reading(...always, ({ blocks }, _, pace) => hasSeriesIn(blocks, set, pace));
+    const always = { ...set, fromMs: Number.NEGATIVE_INFINITY, toMs: Number.POSITIVE_INFINITY };
+    return this.#blocks.reading(always.fromMs, always.toMs, async ({ blocks }, _, pace) => {
+      for (const some of this.#head.reader.series(this.#shard, always)) {
+        if (some.some((labels) => isInSet(set, labels))) return true;
+        await pace.pauseIfDue();
+      }
+      return hasSeriesIn(blocks, set, pace);
+    });
   }
 
   /** Estimates what the shard stores of a set of series before a time, from the indexes. Throws BlockError. */
   usage(set: SeriesSet, beforeMs: number): Promise<Usage> {
     const range = { ...set, fromMs: Number.NEGATIVE_INFINITY, toMs: beforeMs - 1 };
-    const inHead = this.#head.labelSets(this.#shard, set.matchers, range.fromMs, range.toMs);
+    const inHead = this.#head.reader.series(this.#shard, range);
     return this.#blocks.reading(range.fromMs, range.toMs, ({ blocks }, _, pace) =>
       usageOf(
         blocks,
-        inHead.filter((labels) => isInSet(set, labels)),
+        inHead.map((some) => some.filter((labels) => isInSet(set, labels))),
         range,
         pace,
       ),

@@ -20,6 +20,7 @@ import type { SeriesReads } from './series_reads.ts';
 import type { LabelSource } from './shard_labels.ts';
 import type { SelectOptions } from './shard_queries.ts';
 import type { ShardScan } from './shard_scan.ts';
+import type { ShardSlicer } from './shard_slices.ts';
 import type { AppendOutcome } from './verdicts.ts';
 
 export interface AppendOptions {
@@ -152,8 +153,9 @@ export interface ShardStore {
   ): SeriesColumns[] | Promise<SeriesColumns[]>;
   /** How many series in memory pass the matchers. */
   matchCount(matchers: readonly Matcher[]): number;
-  /** The label sets of the series with a sample in the range, sorted. */
-  series(matchers: readonly Matcher[], fromMs: number, toMs: number): Promise<Labels[]>;
+  /** The label sets of the series with a sample in the range, sorted. With `limit`, only the first. */
+  series(matchers: readonly Matcher[], fromMs: number, toMs: number, limit?: number): Promise<Labels[]>;
+  readonly slicer: ShardSlicer;
   /** Older samples of the series have expired by the policy, and are in no result. */
   keptFromMs(labels: Labels): number;
   /** For `findLabels`. */

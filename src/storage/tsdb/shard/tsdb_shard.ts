@@ -52,6 +52,7 @@ import { ShardCounts } from './shard_counts.ts';
 import type { LabelSource } from './shard_labels.ts';
 import { keptFromMs, labelSourceOf, type SelectOptions, seriesOfShard } from './shard_queries.ts';
 import { ShardScan } from './shard_scan.ts';
+import { ShardSlicer } from './shard_slices.ts';
 import { statsOfShard } from './shard_stats.ts';
 import type {
   AppendOptions,
@@ -93,6 +94,7 @@ const compactionsMax = 4;
 export class TsdbShard implements ShardStore {
   readonly shard: number;
   readonly scan: ShardScan;
+  readonly slicer: ShardSlicer;
   readonly bySeries: SeriesReads;
   observer: ShardObserver | undefined;
   /** The last round of maintenance ended before compaction was done. */
@@ -121,6 +123,7 @@ export class TsdbShard implements ShardStore {
     this.shard = shard;
     this.#deps = deps;
     this.scan = new ShardScan(shard, deps);
+    this.slicer = new ShardSlicer(shard, deps);
     this.bySeries = new SeriesReads(shard, deps);
     this.#counts = new ShardCounts(deps.metrics);
     this.#time = new ShardTime(shard, deps, deps.clock.nowMs());
@@ -242,8 +245,8 @@ export class TsdbShard implements ShardStore {
     return this.#deps.head.matchCount(this.shard, matchers);
   }
 
-  series(matchers: readonly Matcher[], fromMs: number, toMs: number): Promise<Labels[]> {
-    return seriesOfShard(this.shard, this.#deps, matchers, fromMs, toMs);
+  series(matchers: readonly Matcher[], fromMs: number, toMs: number, limit?: number): Promise<Labels[]> {
+    return seriesOfShard(this.labelSource, { matchers, fromMs, toMs }, limit);
   }
 
   keptFromMs(labels: Labels): number {

@@ -1,7 +1,10 @@
 /** Sorted label names, or the values of one label, of a single shard or set of blocks. */
-import type { Matcher } from '../../../lib/model/index.ts';
+
+import { atOnce } from '../../../lib/base/index.ts';
+import { type Labels, type Matcher, seriesPage } from '../../../lib/model/index.ts';
 import type { BlockSet } from '../block/block_set.ts';
 import { FoundLabels } from '../label_query.ts';
+import type { HeadStore } from '../memory/head_store.ts';
 import { findLabels } from '../shard/shard_labels.ts';
 import type { ShardStore } from '../shard/shard_store.ts';
 
@@ -17,4 +20,27 @@ export async function labelsOf(
   const found = new FoundLabels();
   await source.labels(query, found);
   return found.sorted();
+}
+
+/** The head's label sets with a sample in the range, sorted. */
+export function labelSetsOf(
+  head: HeadStore,
+  shard: number,
+  matchers: readonly Matcher[],
+  fromMs: number,
+  toMs: number,
+): Labels[] {
+  return [...head.reader.series(shard, { matchers, fromMs, toMs })].flat().sort((a, b) => a.compare(b));
+}
+
+/** The same of blocks. */
+export async function listedSeries(
+  set: BlockSet,
+  matchers: readonly Matcher[],
+  fromMs: number,
+  toMs: number,
+): Promise<Labels[]> {
+  const found = seriesPage({});
+  await set.addSeries({ matchers, fromMs, toMs }, found);
+  return atOnce(found.sorted());
 }

@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { waitMs } from '../../../../lib/base/testing/until.ts';
 import { Matcher, MatchType } from '../../../../lib/model/index.ts';
+import { listedSeries } from '../../testing/labels_of.ts';
 import { MemoryDisk } from '../../testing/memory_engine.ts';
 import { everything, inOrder, oneSeries, openSet, shown } from '../testing/fixtures.ts';
 
@@ -90,7 +91,7 @@ test('the label filter spares the file for absent pairs, and hides no series of 
   );
   await set.flush({ startMs: 0, epoch: 1, series: inOrder(many) });
   const count = async (label: string, value: string): Promise<number> =>
-    (await set.series([Matcher.create(MatchType.Regexp, label, value)], ...everything)).length;
+    (await listedSeries(set, [Matcher.create(MatchType.Regexp, label, value)], ...everything)).length;
   const read = t.mock.method(disk.files, 'read');
   assert.deepEqual(
     [await count('__name__', 'm50'), await count('zone', 'a|b'), await count('other', 'm1')],
