@@ -1,6 +1,7 @@
 /** Connects staleness to a worker's shards. A writer is listed as a note, which is replicated and moves with its shard. */
 
 import { type MarkerDeps, Staleness, type WriterLists } from '../../collect/staleness/index.ts';
+import { type Engine } from '../../query/promql/index.ts';
 import { type Clock, CodedError, type Logger } from '../../lib/base/index.ts';
 import { type BatchMetadata, notePrefix, WriteBatchBuilder } from '../../lib/model/index.ts';
 import { type Replicas, selectSeries } from '../../query/distributed/index.ts';
@@ -13,6 +14,7 @@ export interface StalenessParts {
   readonly hosted: HostedShards;
   readonly router: Router;
   readonly replicasFor: (deadlineMs: number) => Replicas;
+  readonly engine: Pick<Engine, 'budgetFor'>;
   readonly lookbackMs: number;
   readonly clock: Clock;
   readonly log: Logger;
@@ -62,7 +64,7 @@ function writerLists({ view, hosted, router }: StalenessParts): WriterLists {
   };
 }
 
-function markerAccess({ router, replicasFor }: StalenessParts): Pick<MarkerDeps, 'read' | 'append'> {
+function markerAccess({ router, replicasFor, engine }: StalenessParts): Pick<MarkerDeps, 'read' | 'append'> {
   return {
     read: ({ isNewestOnly, ...request }, signal) =>
       selectSeries(
@@ -73,7 +75,7 @@ function markerAccess({ router, replicasFor }: StalenessParts): Pick<MarkerDeps,
           ...(isNewestOnly && { newestAt: { firstMs: request.toMs, stepMs: 1, steps: 1 } }),
         },
         { timeoutMs: readDeadlineMs },
-        signal,
+        engine.budgetFor(signal, { memoryMax: 0, isEssential: true }),
       ),
     append: async (markers) => {
       const { unavailable, unavailableReason = '' } = await router.ingest(markers);

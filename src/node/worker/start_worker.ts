@@ -177,7 +177,7 @@ export async function startWorker(
     repair: startRepair(index, settings, { ...deps, ...shared, ...repairParts }),
     moves,
     ...{ view, hosted, router, handOver, deletionFence: new DeletionFence(view, hosted, clock) },
-    ...startScraping({ ...deps, ...shared, system, view, hosted, router, replicasFor }, settings),
+    ...startScraping({ ...deps, ...shared, system, view, hosted, router, replicasFor, engine }, settings),
     queries: new Queries(engine, replicasFor, {
       clock,
       cache: createQueryCache((settings.queryCacheBytes ?? 0) / layout.workers, { clock, registry }),

@@ -21,7 +21,12 @@ const storage = new GivenStorage(
 function run(expr: string, own: Partial<EngineLimits>, hasRoom = true): Promise<unknown> {
   const limits = { samplesMax: 1e9, timeoutMs: 60_000, lookbackMs: 60_000, ...own };
   const features = { experimentalFunctions: true, extendedRangeSelectors: true };
-  const engine = new Engine({ limits, features, clock: systemClock, hasRoom: () => hasRoom });
+  const engine = new Engine({
+    limits,
+    features,
+    clock: systemClock,
+    hasRoom: (_, isRule) => hasRoom || isRule,
+  });
   return engine.evaluate(expr, range, { storage }, new AbortController().signal);
 }
 

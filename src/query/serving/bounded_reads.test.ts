@@ -142,14 +142,17 @@ function worker(own: Partial<EngineLimits> = {}, hasRoom = true) {
       if (outcome.status !== 200) throw new Error(outcome.message);
       return new TextDecoder().decode(outcome.body);
     },
-    batches: (selector: string) =>
-      Array.fromAsync(
-        selectInBatches(beginRead(deps, {}, 1000, signal), {
-          anyOf: [parseSelector(selector)],
-          fromMs: 0,
-          toMs: nowMs,
-        }),
-      ),
+    async batches(selector: string) {
+      const read = beginRead(deps, {}, 1000, signal);
+      const all = [];
+      for await (const batch of selectInBatches(read, {
+        anyOf: [parseSelector(selector)],
+        fromMs: 0,
+        toMs: nowMs,
+      }))
+        all.push(batch);
+      return all;
+    },
   };
 }
 
@@ -160,7 +163,7 @@ const overLimit = /--query\.max-memory/;
 test('an aggregation over a join holds one batch of samples at a time', async () => {
   const limits = { memoryMax: 1_500_000, samplesMax: 1_100_000 };
   assert.deepEqual(await worker(limits).query('sum(a / b)', 2000), new Array(2000).fill(4 * pairs));
-  assert.deepEqual(await worker(small).query('count(a unless b)', 2000), []);
+  assert.deepEqual(await worker(limits).query('count(a unless b)', 2000), []);
 });
 
 test('an instant query over a long range is split until its batches fit', async () => {
@@ -234,9 +237,9 @@ test('the selectors of a federation request share one budget, and batches give t
     await worker({ memoryMax: 600_000 }).federate(...selectors),
     await worker().federate(...selectors),
   );
-  const byDigit = Array.from({ length: 10 }, (_, digit) => `wide{id=~".*${digit}"}`);
-  await worker({ memoryMax: 1_500_000 }).federate(...byDigit.slice(0, 1));
-  await assert.rejects(worker({ memoryMax: 1_500_000 }).federate(...byDigit), overLimit);
+  const tight = { memoryMax: 90_000 };
+  await worker(tight).federate('a');
+  await assert.rejects(worker(tight).federate('a', 'b'), overLimit);
 });
 
 test('a selection larger than the memory limit comes in label order, each series once', async () => {

@@ -136,7 +136,6 @@ export class RemoteReads {
     for await (const { series, isIncomplete } of selectInBatches(read, { anyOf: [matchers], fromMs, toMs })) {
       if (isIncomplete) throw new CodedError('incomplete', 'a node that holds some of the data is down');
       yield series
-        .values()
         .map((one) => plainSamplesFor(func, seriesWithin(one, fromMs, toMs)))
         .filter(({ timestamps }) => timestamps.length > 0);
     }

@@ -19,7 +19,7 @@ import {
 import { type Charge, MemoryScope } from '../query_memory.ts';
 import { Column, type RemoteSource, type SelectRequest, type Storage } from '../types.ts';
 import { bucketlessSelectors, withoutBuckets } from './bucketless.ts';
-import { vectorBytes } from './column_bytes.ts';
+import { cellBytes, vectorBytes } from './column_bytes.ts';
 import type { QueryContext } from './context.ts';
 import { type Grid, instantReach, lookupsOf, rangeReach, subqueryGrid, type TimeRange } from './grid.ts';
 
@@ -106,6 +106,12 @@ export async function prefetch(
     context.remote.set(fragment.id, result);
   });
   const [found] = await Promise.all([Promise.all(reads), ...remotes]);
+  if (batch.onTooLarge !== undefined && found.length > 1) {
+    // A join holds its operands at every step, so a batch needs room for those too.
+    const bytes = found.reduce((sum, { series }) => sum + series.length, 0) * plan.stepsMax * cellBytes;
+    memory.charge(bytes);
+    memory.charge(-bytes);
+  }
   for (const node of plan.unread) context.data.set(node, []);
   for (const { nodes, series } of found) {
     context.countSeries(series.length);
@@ -133,6 +139,7 @@ function failureOfExpression(error: unknown): QueryError {
 }
 
 export class ReadPlan {
+  stepsMax = 0;
   readonly unread: VectorSelector[] = [];
   readonly reads: Map<string, Read> = new Map<string, Read>();
   readonly fragments: Map<number, Fragment> = new Map<number, Fragment>();
@@ -146,6 +153,7 @@ export class ReadPlan {
 
   visit(expr: Expr, grid: Grid, hints: Hints): void {
     const { times, options } = this.#context;
+    this.stepsMax = Math.max(this.stepsMax, grid.steps);
     if (grid.steps === 0) this.#nothing(expr);
     else if (expr.kind === 'vector') {
       const reach = instantReach(expr, grid, times, options.lookbackMs);

@@ -5,7 +5,7 @@ import type { Labels } from '../../../lib/model/index.ts';
 import type { Block } from './block.ts';
 import type { SeriesInfo } from './index_reader.ts';
 import { type Ordinals, subtract } from './ordinals.ts';
-import type { SeriesSet } from './tombstone.ts';
+import { isInSet, type SeriesSet } from './tombstone.ts';
 
 type TimedSet = SeriesSet & { readonly fromMs: number; readonly toMs: number };
 
@@ -66,7 +66,7 @@ export async function usageOf(
     labels.hashWords().high * 2 ** 20 + (labels.hashWords().low >>> 12);
   const seen = new Set<number>();
   for (const some of inHead) {
-    for (const labels of some) seen.add(idOf(labels));
+    for (const labels of some) if (isInSet(set, labels)) seen.add(idOf(labels));
     await pace.pauseIfDue();
   }
   let bytes = 0;

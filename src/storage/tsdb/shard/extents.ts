@@ -65,9 +65,10 @@ function headExtents(shard: number, head: HeadStore, minTimeMs: number, maxTimeM
   if (maxTimeMs - minTimeMs <= compactedBlockRangeMs)
     return [{ minTimeMs, maxTimeMs, lastMs: maxTimeMs, content: undefined }];
   const middleMs = Math.floor((minTimeMs + maxTimeMs) / 2);
-  const within = (fromMs: number, toMs: number): Extent[] =>
-    head.reader.series(shard, { matchers: [], fromMs, toMs }).some(({ length }) => length > 0)
-      ? headExtents(shard, head, fromMs, toMs)
-      : [];
+  const within = (fromMs: number, toMs: number): Extent[] => {
+    for (const { length } of head.reader.series(shard, { matchers: [], fromMs, toMs }))
+      if (length > 0) return headExtents(shard, head, fromMs, toMs);
+    return [];
+  };
   return [...within(minTimeMs, middleMs), ...within(middleMs + 1, maxTimeMs)];
 }

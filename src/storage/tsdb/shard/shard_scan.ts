@@ -151,12 +151,7 @@ export class ShardScan {
     const range = { ...set, fromMs: Number.NEGATIVE_INFINITY, toMs: beforeMs - 1 };
     const inHead = this.#head.reader.series(this.#shard, range);
     return this.#blocks.reading(range.fromMs, range.toMs, ({ blocks }, _, pace) =>
-      usageOf(
-        blocks,
-        inHead.map((some) => some.filter((labels) => isInSet(set, labels))),
-        range,
-        pace,
-      ),
+      usageOf(blocks, inHead, range, pace),
     );
   }
 
