@@ -1,10 +1,10 @@
 /** Connects staleness to a worker's shards. A writer is listed as a note, which is replicated and moves with its shard. */
 
 import { type MarkerDeps, Staleness, type WriterLists } from '../../collect/staleness/index.ts';
-import { type Engine } from '../../query/promql/index.ts';
 import { type Clock, CodedError, type Logger } from '../../lib/base/index.ts';
 import { type BatchMetadata, notePrefix, WriteBatchBuilder } from '../../lib/model/index.ts';
 import { type Replicas, selectSeries } from '../../query/distributed/index.ts';
+import type { Engine } from '../../query/promql/index.ts';
 import type { Router } from '../../storage/ingest/index.ts';
 import type { ClusterView, HostedShards } from '../../storage/shards/index.ts';
 import type { ShardReader } from '../../storage/tsdb/index.ts';

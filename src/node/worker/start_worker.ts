@@ -151,16 +151,8 @@ export async function startWorker(
   const replicasFor = (deadlineMs: number, query?: AskingQuery): RemoteReplicas =>
     new RemoteReplicas({ view, hosted, clock, peers }, deadlineMs, query);
   const engine = new Engine({ limits, features, clock, hasRoom });
-  const router = new Router(
-    view,
-    hosted,
-    peers,
-    clock,
-    random,
-    selector(replicasFor, engine),
-    minInSync,
-    log,
-  );
+  const select = selector(replicasFor, engine);
+  const router = new Router(view, hosted, peers, clock, random, select, minInSync, log);
   const { timeoutMs: queryTimeoutMs, memoryMax = 0 } = limits;
   const moves = new Moves(view, hosted, control, clock);
   const notesOf = (store: ShardReader) => remoteStorage.handoffNotes(store).concat(writerNotes(store));
@@ -171,9 +163,7 @@ export async function startWorker(
   const antiEntropy = new AntiEntropy({ ...shared, view, hosted, router, peers, shareBlock, resendNotes });
   const repairParts = { view, hosted, antiEntropy, disk };
   const parts = {
-    connections,
-    replication,
-    antiEntropy,
+    ...{ connections, replication, antiEntropy },
     repair: startRepair(index, settings, { ...deps, ...shared, ...repairParts }),
     moves,
     ...{ view, hosted, router, handOver, deletionFence: new DeletionFence(view, hosted, clock) },

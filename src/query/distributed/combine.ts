@@ -2,7 +2,14 @@
  * Combines the partial aggregates of a node's workers, so that the coordinator merges one result per node and gets
  * each group once from each.
  */
-import { decodePartial, encodePartial, mergePartials, type PartialAggregate } from '../promql/index.ts';
+
+import { inSlices } from '../../lib/base/index.ts';
+import {
+  decodePartialInSteps,
+  encodePartialInSteps,
+  mergePartials,
+  type PartialAggregate,
+} from '../promql/index.ts';
 import { errorResponse, okResponse, openResponse, type Unreadable } from './response.ts';
 import type { ShardRead } from './shard_reads.ts';
 
@@ -20,7 +27,7 @@ export async function combineResponses(
     let partial: PartialAggregate;
     try {
       const opened = openResponse(response);
-      partial = decodePartial(opened.payload, merged);
+      partial = await inSlices(decodePartialInSteps(opened.payload, merged), pacing);
       unreadable = joined(unreadable, opened.unreadable);
       if (opened.reads !== undefined) reads = [...(reads ?? []), ...opened.reads];
     } catch (error) {
@@ -30,7 +37,7 @@ export async function combineResponses(
     if (pacing.due) await pacing.pause();
   }
   if (merged === undefined) throw new RangeError('there is no answer to combine');
-  return okResponse(encodePartial(merged), unreadable, reads);
+  return okResponse(await inSlices(encodePartialInSteps(merged), pacing), unreadable, reads);
 }
 
 function joined(a: Unreadable | undefined, b: Unreadable | undefined): Unreadable | undefined {

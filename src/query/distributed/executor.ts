@@ -5,7 +5,7 @@ import {
   bytesOfSeries,
   type Engine,
   encodeLabelSets,
-  encodePartial,
+  encodePartialInSteps,
   encodeSeriesInSteps,
   evaluatePartial,
   type HistogramUse,
@@ -82,14 +82,13 @@ export async function execute(
         stepMs: Number(stepMs),
         histogramUse: part.value.histogramUse as HistogramUse,
       };
-      return encodePartial(
-        await evaluatePartial(engine, expr, range, storage, signal, {
-          limits,
-          subqueryStepMs,
-          countsSteps,
-          sides,
-        }),
-      );
+      const partial = await evaluatePartial(engine, expr, range, storage, signal, {
+        limits,
+        subqueryStepMs,
+        countsSteps,
+        sides,
+      });
+      return inSlices(encodePartialInSteps(partial), engine.budgetFor(signal, limits).pace);
     }
     case 'series':
     case 'labelNames':

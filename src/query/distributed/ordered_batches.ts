@@ -31,6 +31,8 @@ const pageSeriesMax = 1 << 18;
 const memoryPerListedSeries = 2048;
 const firstBatchSeries = 64;
 const batchSeriesMax = 8192;
+/** A downsampled point this long after a range may still summarize samples in it. */
+const summarizedMsMax = 86_400_000;
 
 /** The matching label sets in order. Each page is charged to the budget until the next is taken. */
 export async function* seriesPages(
@@ -66,7 +68,10 @@ export async function* selectInBatches(
     return;
   }
   let size = firstBatchSeries;
-  for await (const { values, warnings } of seriesPages(read, selection)) {
+  for await (const { values, warnings } of seriesPages(read, {
+    ...selection,
+    toMs: selection.toMs + summarizedMsMax,
+  })) {
     if (warnings.length > 0) yield { series: [], isIncomplete: true };
     for (let from = 0; from < values.length; ) {
       const wanted = values.slice(from, from + size);

@@ -1,6 +1,6 @@
 /** What a query reads of each shard, for `explain` and `stats`: other queries are not measured so. */
 import type { Clock } from '../../lib/base/index.ts';
-import { sampleCountOf, type SeriesColumns } from '../../lib/model/index.ts';
+import { type SeriesColumns, sampleCountOf } from '../../lib/model/index.ts';
 import { type SelectRequest, type Storage, wrappedStorage } from '../promql/index.ts';
 
 export interface ShardRead {

@@ -16,7 +16,7 @@ function queryOf(daysMax: number, calls: number[] = []) {
     if (length > daysMax) throw new QueryError('execution', new MemoryLimitError(1).message);
     const timestamps = Float64Array.from({ length }, (_, i) => startMs + i * dayMs);
     const series = [{ labels: Labels.empty, timestamps, values: timestamps }];
-    const stats = { samples: { totalSamples: length, peakSamples: length, workMs: 1 } };
+    const stats = { samples: { totalSamples: length, peakSamples: length, workMs: 1 }, timings: {} };
     return {
       value: { type: 'matrix', series },
       warnings: [],

@@ -19,6 +19,7 @@ export {
   type EvaluationRange,
 } from './engine.ts';
 export { BatchTooLargeError, isMemoryError, SeriesApartError } from './errors.ts';
+export { vectorBytes } from './eval/column_bytes.ts';
 export { isDownsamplingInfo } from './eval/downsampling_notes.ts';
 export { bytesOfSeries, type Sources } from './eval/prefetch.ts';
 export { type OperatorRun, QueryProfile } from './eval/profile.ts';
@@ -48,4 +49,3 @@ export type {
 } from './types.ts';
 export { Column } from './types.ts';
 export { wrappedStorage } from './wrapped_storage.ts';
-export { vectorBytes } from './eval/column_bytes.ts';

@@ -107,7 +107,13 @@ function worker(own: Partial<EngineLimits> = {}, hasRoom = true) {
     }),
     async execute({ shards }, _kind, payload, signal) {
       const scoped = scopedShards(open(shards), [parseSelector('{id=~"1.*"}'), parseSelector('{id!=""}')]);
-      const context = { engine, shards: scoped, startDeadline: () => undefined, checkTable: () => undefined };
+      const context = {
+        engine,
+        shards: scoped,
+        shardOf: () => 1,
+        startDeadline: () => undefined,
+        checkTable: () => undefined,
+      };
       return [await execute(payload, context, signal).then(okResponse, errorResponse)];
     },
     newerTable: async () => undefined,

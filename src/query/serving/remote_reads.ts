@@ -127,18 +127,25 @@ export class RemoteReads {
   }
 
   /** Rejects with `incomplete`: the protocol has no way to say that something is missing. */
-  async *#select(
-    { matchers, fromMs, toMs, func }: ReadQuery,
-    read: ClusterRead,
-  ): AsyncGenerator<Iterable<SeriesColumns>> {
+  async *#select(query: ReadQuery, read: ClusterRead): AsyncGenerator<Iterable<SeriesColumns>> {
     await read.budget.pace.pauseIfDue();
+    const { matchers, fromMs, toMs } = query;
     if (fromMs > toMs) return;
     for await (const { series, isIncomplete } of selectInBatches(read, { anyOf: [matchers], fromMs, toMs })) {
       if (isIncomplete) throw new CodedError('incomplete', 'a node that holds some of the data is down');
-      yield series
-        .map((one) => plainSamplesFor(func, seriesWithin(one, fromMs, toMs)))
-        .filter(({ timestamps }) => timestamps.length > 0);
+      yield plainSeries(series, query);
     }
+  }
+}
+
+/** One at a time, because a downsampled series can grow. */
+function* plainSeries(
+  series: readonly SeriesColumns[],
+  { fromMs, toMs, func }: ReadQuery,
+): Generator<SeriesColumns> {
+  for (const one of series) {
+    const plain = seriesWithin(plainSamplesFor(func, one), fromMs, toMs);
+    if (plain.timestamps.length > 0) yield plain;
   }
 }
 

@@ -4,14 +4,7 @@
  * synced write of its header, so a crash leaves the state before or after a change.
  */
 
-import {
-  assert,
-  type Counter,
-  errorText,
-  inSlices,
-  type Pace,
-  type SortedPage,
-} from '../../../lib/base/index.ts';
+import { assert, type Counter, errorText, type Pace, type SortedPage } from '../../../lib/base/index.ts';
 import type { Labels, Matcher, SeriesColumns } from '../../../lib/model/index.ts';
 import type { Cardinality } from '../cardinality.ts';
 import type { KeyOperation } from '../engine.ts';
@@ -32,7 +25,7 @@ import { epochOf, mergedStream } from './compaction.ts';
 import { Compactor } from './compactor.ts';
 import { isDamage } from './errors.ts';
 import { isSameBlock, tombstoneKey } from './keys.ts';
-import { addKnownLabels, type Listing, listLabels, listSeries } from './label_lists.ts';
+import { addKnownLabels, addListedSeries, type Listing, listLabels } from './label_lists.ts';
 import { blockRangeMs, longestBlockMs } from './limits.ts';
 import { type BlockMetrics, SetGauges, timed } from './metrics.ts';
 import { neighbourReachMs, withNeighbours } from './neighbours.ts';
@@ -135,9 +128,9 @@ export class BlockSet {
     { memory, charge, sampled, slice, pace, takesNeighbours = false }: ReadOptions = {},
   ): Promise<SeriesColumns[]> {
     const reachMs = takesNeighbours ? neighbourReachMs(this.#blocks, fromMs, toMs) : 0;
-    const wanted = { fromMs: fromMs - reachMs, toMs: toMs + reachMs, sampled, slice };
+    const wanted = { fromMs: fromMs - reachMs, toMs: toMs + reachMs, sampled, slice, memory, charge };
     const found = this.reading(wanted.fromMs, wanted.toMs, (all, _, own) =>
-      selectBlocks(all, this.hiding(wanted.fromMs), { ...wanted, matchers, overlays, memory, charge }, pace ?? own),
+      selectBlocks(all, this.hiding(wanted.fromMs), { ...wanted, matchers, overlays }, pace ?? own),
     );
     return reachMs === 0 ? found : found.then((series) => withNeighbours(series, fromMs, toMs));
   }
@@ -231,9 +224,7 @@ export class BlockSet {
    * read, so a series with a gap around the whole range is listed too.
    */
   addSeries(query: SeriesQuery, found: SortedPage<Labels>, pace: Pace = this.#pace()): Promise<void> {
-    return this.#listing(query, pace, async (listing) => {
-      for await (const some of listSeries(listing)) await inSlices(found.add(some), pace);
-    });
+    return this.#listing(query, pace, (listing) => addListedSeries(listing, found));
   }
 
   /** Adds the label names or values of those series. */

@@ -2,7 +2,7 @@
  * Label sets, names and values of what several blocks hold, without reading a page. Where every series of a block
  * counts, names and values come from its dictionary and no series is looked at.
  */
-import { type Pace, sortInSteps } from '../../../lib/base/index.ts';
+import { inSlices, type Pace, type SortedPage, sortInSteps } from '../../../lib/base/index.ts';
 import type { Labels, Matcher } from '../../../lib/model/index.ts';
 import type { FoundLabels, LabelQuery } from '../label_query.ts';
 import { type Block, selectionKey } from './block.ts';
@@ -28,7 +28,7 @@ const stepsAtOnce = 256;
 const spanBytes = 120;
 
 /** The label sets in batches, in no order. A series comes once for each of its blocks. */
-export async function* listSeries(listing: Listing): AsyncGenerator<Labels[]> {
+async function* listSeries(listing: Listing): AsyncGenerator<Labels[]> {
   const { matchers, fromMs, toMs, pace } = listing;
   for (const { index, header } of listing.blocks) {
     const active = listing.tombstones.filter((tombstone) => covers(tombstone, header));
@@ -42,6 +42,10 @@ export async function* listSeries(listing: Listing): AsyncGenerator<Labels[]> {
       yield found;
     }
   }
+}
+
+export async function addListedSeries(listing: Listing, found: SortedPage<Labels>): Promise<void> {
+  for await (const some of listSeries(listing)) await inSlices(found.add(some), listing.pace);
 }
 
 /** Selection keys start with a label name or a quote, so the two kinds never meet in the cache. */

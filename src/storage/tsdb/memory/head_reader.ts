@@ -5,7 +5,14 @@
  */
 
 import type { Steps } from '../../../lib/base/index.ts';
-import { labelCache, type Labels, type Lookups, type Matcher, type PartMemory, type SeriesColumns } from '../../../lib/model/index.ts';
+import {
+  type Labels,
+  type Lookups,
+  labelCache,
+  type Matcher,
+  type PartMemory,
+  type SeriesColumns,
+} from '../../../lib/model/index.ts';
 import { ColumnArena } from '../block/column_arena.ts';
 import type { SeriesQuery } from '../label_query.ts';
 import { sampleBytes } from '../sample_bytes.ts';

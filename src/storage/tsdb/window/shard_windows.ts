@@ -58,7 +58,8 @@ export class ShardWindows {
     options: SelectOptions,
   ): SeriesColumns[] | Promise<SeriesColumns[]> {
     const { fold } = options;
-    if (fold === undefined || options.slice !== undefined) return selectFromShard(this.#shard, this.#deps, matchers, fromMs, toMs, options);
+    if (fold === undefined || options.slice !== undefined)
+      return selectFromShard(this.#shard, this.#deps, matchers, fromMs, toMs, options);
     const { head, blocks, clock, breathe } = this.#deps;
     if (head.matchCount(this.#shard, matchers) === 0 && !blocks.mayMatch(matchers, fromMs, toMs)) return [];
     const select: WindowQuery['select'] = (...range) =>
