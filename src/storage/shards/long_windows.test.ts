@@ -45,11 +45,13 @@ async function openWorld(context: TestContext, { useStartTimes = false, cacheByt
     features: { experimentalFunctions: true, useStartTimestamps: useStartTimes },
   });
   const view = () => new ShardsView([store], new Map(), new PastChanges(), new ShardGroups(clock));
-  const seen = { queries: 0, folded: 0, readBytes: 0 };
+  const seen = { queries: 0, folded: 0, readBytes: 0, heldBytes: 0, peakBytes: 0 };
   const folding: Storage = {
     async select(request) {
       const charge = (bytes: number) => {
         seen.readBytes += Math.max(0, bytes);
+        seen.heldBytes += bytes;
+        seen.peakBytes = Math.max(seen.peakBytes, seen.heldBytes);
       };
       const found = await view().select({ ...request, charge });
       if (found.some(({ folds }) => folds !== undefined)) seen.folded++;
@@ -184,7 +186,7 @@ test('moving windows give the results of their samples, whatever happens to the 
     const changes = changesOf(world, random, values);
     const family = families[seed % families.length] as string[];
     const windows = [
-      `m[${pickFrom(random, ['1h', '2h1ms', '6h'])}]`,
+      `m[${pickFrom(random, ['61m', '2h1ms', '6h'])}]`,
       `m[${pickFrom(random, ['1d', '2d1ms', '10y'])}]`,
       pickFrom(random, [
         'm{i!~"1|3"}[1d]',
@@ -223,6 +225,36 @@ for (const lagMs of [0, 10 * minuteMs]) {
     assert.ok(samplesPerRound < 150, `${samplesPerRound} of 8640 samples were read in each round`);
   });
 }
+
+test('a large block is folded without holding all of its samples', async (context) => {
+  const { store, compare, seen } = await openWorld(context);
+  const day = sampledSeries({}, originMs, originMs + dayMs, 10_000, (timeMs) => timeMs - originMs);
+  await importSeries(
+    store,
+    Array.from({ length: 300 }, (_, i) => ({ ...day, labels: Labels.fromRecord(labelsOf(i)) })),
+  );
+  for (const range of ['3d', '4d']) await compare(`rate(m[${range}])`);
+  assert.deepEqual([seen.folded, seen.heldBytes], [2, 0]);
+  assert.ok(seen.peakBytes < 17 * 2 ** 20, `${seen.peakBytes} bytes were held`);
+});
+
+test('a cached window follows changes that add no sample to the shard', async (context) => {
+  const { write, compare, store } = await openWorld(context);
+  await write(originMs, [1], 3);
+  await write(originMs + dayMs, [10]);
+  await store.flushHead();
+  await write(originMs, [2], 2);
+  assert.deepEqual(await compare('sum_over_time(m[4d])'), { '{i="0"}': 11 });
+  await write(originMs, [2], 4);
+  assert.deepEqual(await compare('sum_over_time(m[4d])'), { '{i="0"}': 12 });
+  await store.flushHead();
+  await write(originMs + 5 * hourMs, [100]);
+  await compare('sum_over_time(m[4d])');
+  await store.expireBefore(originMs + 4 * hourMs);
+  assert.deepEqual(await compare('sum_over_time(m[4d])'), { '{i="0"}': 110 });
+  await store.expireBefore(originMs + 6 * hourMs);
+  assert.deepEqual(await compare('sum_over_time(m[4d])'), { '{i="0"}': 10 });
+});
 
 test('sums that depend on the order of addition are computed from the samples', async (context) => {
   for (const values of [

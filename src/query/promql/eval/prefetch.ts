@@ -48,8 +48,8 @@ const readsNoValues: ReadonlySet<string> = new Set([
   'group',
 ]);
 
-/** A shorter window is in the head, where reading its samples costs about as much as folding them. */
-const foldedRangeMsMin = 3_600_000;
+/** A window of this length is in the head, where reading its samples costs about as much as folding them. */
+const unfoldedRangeMsMax = 3_600_000;
 
 /** Where the data of a query comes from. */
 export interface Sources {
@@ -166,7 +166,7 @@ export class ReadPlan {
       const rangeMs = resolveDuration(expr.range, times, 'positive');
       const reach = rangeReach(expr, grid, times, options.lookbackMs);
       const { matchers, extension } = expr.selector;
-      const isOneLongWindow = grid.steps === 1 && extension === undefined && rangeMs >= foldedRangeMsMin;
+      const isOneLongWindow = grid.steps === 1 && extension === undefined && rangeMs > unfoldedRangeMsMax;
       const kernel = isOneLongWindow ? foldKernels.get(hints.func ?? '') : undefined;
       const needed = kernel && { fold: { kind: kernel.kind, usesStartTimes: options.useStartTimes } };
       const sampled = extension === undefined && sampledOf(reach, grid, rangeMs);

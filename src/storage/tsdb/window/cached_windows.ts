@@ -17,8 +17,8 @@ export interface Piece extends NumberedFolds {
 }
 
 export interface WindowContents {
-  /** The first `edgeMs` of the window. */
-  readonly edge: Edge;
+  /** The first `edgeMs` of the window, for each slice of its series. */
+  readonly edges: readonly Edge[];
   /** The rest of it. */
   readonly body: NumberedFolds;
   /** What the body was joined from, for the next window. */
@@ -46,7 +46,7 @@ export class CachedWindows {
   get bytes(): number {
     const all = this.#windows.flatMap(({ contents }) => contents ?? []);
     let bytes = this.rows.bytes + this.#windows.length * overheadBytes;
-    for (const { edge } of all) bytes += edge.bytes;
+    for (const edge of all.flatMap(({ edges }) => edges)) bytes += edge.bytes;
     for (const { folds, rows } of new Set(all.flatMap(({ body, pieces }) => [body, ...pieces])))
       bytes += folds.bytes + rows.byteLength + overheadBytes;
     return bytes;
@@ -54,8 +54,9 @@ export class CachedWindows {
 
   /** Rows are never removed, so the entry is replaced once most of its series have left all windows. */
   isMostlyDead(newestSeries: number): boolean {
-    const sizes = this.#windows.map(({ contents: one }) =>
-      one ? one.body.rows.length + one.edge.rows.length : 0,
+    const sizes = this.#windows.map(
+      ({ contents: one }) =>
+        one?.edges.reduce((sum, { rows }) => sum + rows.length, one.body.rows.length) ?? 0,
     );
     const live = newestSeries + Math.max(...sizes);
     return live > 0 && this.rows.labels.length > 2 * live;

@@ -16,7 +16,14 @@ import { selectionKey } from '../block/block.ts';
 import type { ByteCache } from '../block/byte_cache.ts';
 import { storagePace } from '../block/pace.ts';
 import { StoreError, storeErrorCodes } from '../errors.ts';
-import { keptFromMs, type SelectOptions, type ShardParts, selectFromShard } from '../shard/shard_queries.ts';
+import {
+  headReadMax,
+  keptFromMs,
+  type SelectOptions,
+  type ShardParts,
+  selectFromShard,
+} from '../shard/shard_queries.ts';
+import { ShardSlicer } from '../shard/shard_slices.ts';
 import { type CachedWindow, CachedWindows, edgeMs } from './cached_windows.ts';
 import { RangeVersions } from './range_versions.ts';
 import { addEdge, addFolds, addSeries, type NumberedSeries } from './window_parts.ts';
@@ -61,10 +68,19 @@ export class ShardWindows {
     if (fold === undefined || options.slice !== undefined)
       return selectFromShard(this.#shard, this.#deps, matchers, fromMs, toMs, options);
     const { head, blocks, clock, breathe } = this.#deps;
-    if (head.matchCount(this.#shard, matchers) === 0 && !blocks.mayMatch(matchers, fromMs, toMs)) return [];
+    const isLarge = head.reader.hasMoreCandidates(this.#shard, matchers, headReadMax.series);
+    if (!isLarge && head.matchCount(this.#shard, matchers) === 0 && !blocks.mayMatch(matchers, fromMs, toMs))
+      return [];
     const select: WindowQuery['select'] = (...range) =>
       selectFromShard(this.#shard, this.#deps, matchers, ...range);
-    const query = { fromMs, toMs, fold, options, select, pace: storagePace(clock, breathe) };
+    const pace = options.pace ?? storagePace(clock, breathe);
+    const cut: WindowQuery['cut'] = (from, to, within) =>
+      new ShardSlicer(this.#shard, this.#deps).cut([{ matchers, fromMs: from, toMs: to }], {
+        pace,
+        within,
+        ignoresNames: false,
+      });
+    const query = { fromMs, toMs, fold, options, select, cut, pace };
     return this.#foldsOrSamples(replica, this.#keyOf(matchers, query), query);
   }
 
@@ -129,13 +145,13 @@ export class ShardWindows {
     fromMs: number,
   ): Steps<SeriesColumns[] | undefined> {
     if (contents === undefined) return undefined;
-    const { edge, body } = contents;
+    const { edges, body } = contents;
     const expiries = this.#deps.rules.expiries(fromMs);
     const keptMs = expiries.length === 0 ? undefined : labels.map((one) => keptFromMs(expiries, one));
     if (keptMs && body.rows.some((row, i) => (keptMs[row] as number) > body.folds.get(i, Fold.FirstMs)))
       return undefined;
     const folds = new Folds(body.folds.kind, labels.length);
-    yield* addEdge(folds, edge, fromMs, keptMs);
+    for (const edge of edges) yield* addEdge(folds, edge, fromMs, keptMs);
     yield* addFolds(folds, body);
     yield* addSeries(folds, tail);
     const series: SeriesColumns[] = [];

@@ -2,6 +2,7 @@
 import { inSlices, type Pace, type Steps } from '../../../lib/base/index.ts';
 import { type FoldRequest, PartMemory, type SeriesColumns } from '../../../lib/model/index.ts';
 import type { SelectOptions } from '../shard/shard_queries.ts';
+import type { ShardSlice } from '../shard/shard_slices.ts';
 import { type CachedWindows, edgeMs, type Piece, type WindowContents } from './cached_windows.ts';
 import type { RangeVersion, RangeVersions } from './range_versions.ts';
 import { edgeOf, foldsOf, joinFolds, type NumberedSeries } from './window_parts.ts';
@@ -18,14 +19,21 @@ export interface WindowQuery {
     toMs: number,
     options: SelectOptions,
   ) => SeriesColumns[] | Promise<SeriesColumns[]>;
+  /** Divides the selector's series in a time range, or those of a slice. */
+  readonly cut: (fromMs: number, toMs: number, within: ShardSlice | undefined) => Promise<ShardSlice[]>;
 }
+
+/** A block in which the selector has more bytes of samples is folded slice by slice. */
+const readBytesMax = 16 << 20;
+
+class ReadTooLargeError extends Error {}
 
 /** Its methods resolve with undefined when they meet samples that cannot be folded. */
 export class WindowReader {
   readonly #query: WindowQuery;
   readonly #cached: CachedWindows;
   readonly #versions: RangeVersions;
-  /** Holds the samples of one piece at a time. */
+  /** Holds the samples of one read at a time. */
   #memory: PartMemory | undefined;
   #chargedBytes = 0;
 
@@ -37,7 +45,7 @@ export class WindowReader {
 
   /** The samples from `fromMs` to the end of the query's range. */
   tail(fromMs: number): Promise<NumberedSeries | undefined> {
-    return this.#read(fromMs, this.#query.toMs + 1, this.#query.options.memory);
+    return this.#read(fromMs, this.#query.toMs + 1, { charge: this.#charge });
   }
 
   async contents({ fromMs, endMs }: RangeVersion): Promise<WindowContents | undefined> {
@@ -57,8 +65,12 @@ export class WindowReader {
       pieces.push(piece);
       atMs = piece.version.endMs;
     }
-    const joining = joinFolds(fold.kind, [oldest.rest, ...pieces], this.#cached.rows.labels.length);
-    return { edge: oldest.edge, body: await inSlices(joining, pace), pieces };
+    const joining = joinFolds(
+      fold.kind,
+      [...oldest.map(({ rest }) => rest), ...pieces],
+      this.#cached.rows.labels.length,
+    );
+    return { edges: oldest.map(({ edge }) => edge), body: await inSlices(joining, pace), pieces };
   }
 
   /** Returns to the query's budget what was charged beyond `keptBytes`. */
@@ -72,42 +84,52 @@ export class WindowReader {
     const { kind } = this.#query.fold;
     const { labels } = this.#cached.rows;
     const version = this.#versions.of(fromMs, endMs);
-    const folded = await this.#reduce(known?.version.endMs ?? fromMs, endMs, function* (read) {
-      const added = yield* foldsOf(kind, read, fromMs);
-      return known === undefined ? added : yield* joinFolds(kind, [known, added], labels.length);
-    });
-    if (folded === undefined) return undefined;
+    const added = await this.#reduce(known?.version.endMs ?? fromMs, endMs, (read) =>
+      foldsOf(kind, read, fromMs),
+    );
+    if (added === undefined) return undefined;
+    const parts = known === undefined ? added : [known, ...added];
+    const folded =
+      (parts.length === 1 && parts[0]) ||
+      (await inSlices(joinFolds(kind, parts, labels.length), this.#query.pace));
     this.#charge(folded.folds.bytes);
     return { ...folded, version };
   }
 
-  /** The samples are only valid, and charged to the query, until `reduce` returns. */
+  /** One result for each slice of the series. Their samples are valid, and charged to the query, until `reduce` returns. */
   async #reduce<T>(
     fromMs: number,
     endMs: number,
     reduce: (read: NumberedSeries) => Steps<T>,
-  ): Promise<T | undefined> {
+  ): Promise<T[] | undefined> {
     const keptBytes = this.#chargedBytes;
+    const results: T[] = [];
+    const waiting: { slice?: ShardSlice; bytesMax: number }[] = [{ bytesMax: readBytesMax }];
     this.#memory ??= new PartMemory();
-    this.#memory.reuse();
-    const read = await this.#read(fromMs, endMs, this.#memory);
-    const result = read && (await inSlices(reduce(read), this.#query.pace));
-    this.release(keptBytes);
-    return result;
+    for (const { slice, bytesMax } of waiting) {
+      const charge = (bytes: number): void => {
+        this.#charge(bytes);
+        if (this.#chargedBytes - keptBytes > bytesMax) throw new ReadTooLargeError();
+      };
+      try {
+        this.#memory.reuse();
+        const read = await this.#read(fromMs, endMs, { memory: this.#memory, slice, charge });
+        if (read === undefined) return undefined;
+        results.push(await inSlices(reduce(read), this.#query.pace));
+      } catch (error) {
+        if (!(error instanceof ReadTooLargeError)) throw error;
+        const slices = await this.#query.cut(fromMs, endMs - 1, slice);
+        for (const one of slices)
+          waiting.push({ slice: one, bytesMax: slices.length > 1 ? readBytesMax : Infinity });
+      }
+      this.release(keptBytes);
+    }
+    return results;
   }
 
-  async #read(
-    fromMs: number,
-    endMs: number,
-    memory: PartMemory | undefined,
-  ): Promise<NumberedSeries | undefined> {
+  async #read(fromMs: number, endMs: number, own: SelectOptions): Promise<NumberedSeries | undefined> {
     const { select, options, fold, pace } = this.#query;
-    const series = await select(fromMs, endMs - 1, {
-      ...options,
-      memory,
-      charge: this.#charge,
-      takesNeighbours: true,
-    });
+    const series = await select(fromMs, endMs - 1, { ...options, ...own, takesNeighbours: true });
     const isFoldable = ({ histograms, summaries, startTimes }: SeriesColumns): boolean =>
       histograms === undefined &&
       summaries === undefined &&
