@@ -222,7 +222,8 @@ for (const lagMs of [0, 10 * minuteMs]) {
       if (round === 0) seen.readBytes = 0;
     }
     const samplesPerRound = seen.readBytes / 8 / rounds;
-    assert.ok(samplesPerRound < 150, `${samplesPerRound} of 8640 samples were read in each round`);
+    // Each read also charges about 40 samples for the series itself.
+    assert.ok(samplesPerRound < 200, `${samplesPerRound} of 8640 samples were read in each round`);
   });
 }
 
