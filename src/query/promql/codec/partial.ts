@@ -91,6 +91,8 @@ export function* encodePartialInSteps({
   const sets = state.groups.keys().slice();
   let count = 0;
   for (const group of groups) {
+    const settling = group.state.settle?.();
+    if (settling !== undefined) yield* settling;
     for (const labels of group.state.memberLabels()) sets.push(labels);
     if (endsSeriesStep(count++, steps)) yield;
   }

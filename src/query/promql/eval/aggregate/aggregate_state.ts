@@ -80,7 +80,7 @@ export class AggregateState {
   }
 
   /** The same, group by group. */
-  *merging(other: AggregateState): Generator<void> {
+  *merging(other: AggregateState): Steps<void> {
     assert(this.op === other.op && this.setup.steps === other.setup.steps, 'states of two aggregations');
     let count = 0;
     for (const group of other.groups.values()) {
@@ -88,6 +88,8 @@ export class AggregateState {
       if (own === undefined) this.groups.set(group.labels, group);
       else {
         own.state.merge(group.state);
+        const settling = own.state.settle?.();
+        if (settling !== undefined) yield* settling;
         other.setup.charge?.(-other.groupBytes(group.labels));
         if (group.dropName) own.dropName = true;
       }
@@ -104,6 +106,8 @@ export class AggregateState {
     const results: StepSeries[] = [];
     for (let i = 0; i < groups.length; i++) {
       const { labels, dropName, state } = groups[i] as Group;
+      const settling = state.settle?.();
+      if (settling !== undefined) yield* settling;
       const finished = state.finish({ labels, dropName, expr, annotations });
       // Iterating costs a small group more than finishing it.
       if (Array.isArray(finished))

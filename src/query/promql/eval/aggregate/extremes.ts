@@ -24,6 +24,8 @@ export class ExtremesState implements GroupState {
   /** Created for the second series. Queries that remove duplicates with `topk by (...) (1, x)` mostly have one per group. */
   #heaps: ExtremeHeaps | undefined;
   #ignored = false;
+  /** Series of other states, which `settle` adds. */
+  #pending: StepSeries[] | undefined;
   /** The result, until something is added. */
   #kept: StepSeries[] | undefined;
 
@@ -80,8 +82,21 @@ export class ExtremesState implements GroupState {
 
   merge(other: ExtremesState): void {
     if (other.#ignored) this.#ignored = true;
-    for (const member of other.#members()) this.add(member);
+    this.#pending = (this.#pending ?? []).concat(other.#pending ?? [], other.#members());
     other.#memory?.resize(0);
+  }
+
+  settle(): Steps<void> | undefined {
+    const pending = this.#pending;
+    this.#pending = undefined;
+    return pending && this.#addAll(pending);
+  }
+
+  *#addAll(members: readonly StepSeries[]): Steps<void> {
+    for (let i = 0; i < members.length; i++) {
+      this.add(members[i] as StepSeries);
+      if (endsSeriesStep(i, this.#parameter.length)) yield;
+    }
   }
 
   /** A single step's result is in order of value. */
@@ -108,10 +123,7 @@ export class ExtremesState implements GroupState {
     const state = new ExtremesState(op, context);
     const { members, ignored } = yield* readMembers(context);
     if (ignored) state.#ignored = true;
-    for (const [i, member] of members.entries()) {
-      state.add(member);
-      if (endsSeriesStep(i, context.steps)) yield;
-    }
+    yield* state.#addAll(members);
     return state;
   }
 }

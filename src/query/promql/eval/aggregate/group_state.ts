@@ -24,6 +24,8 @@ export interface GroupState {
   add(series: StepSeries): void;
   /** Adds the state of the same aggregation over other series; that one is used up. */
   merge(other: GroupState): void;
+  /** Does the work that `add` and `merge` have deferred. Must run before any of the methods below. */
+  settle?(): Steps<void> | undefined;
   /** The series of the result, none that is empty. A generator also yields undefined wherever long work may pause. Only once. */
   finish(context: Finish): Iterable<StepSeries | undefined>;
   /** The labels of series that are kept as such; they travel apart, in this order. */

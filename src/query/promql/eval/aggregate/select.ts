@@ -4,9 +4,9 @@
  * part is outside the first k of the whole.
  */
 import type { ByteWriter, Steps } from '../../../../lib/base/index.ts';
-import type { Labels } from '../../../../lib/model/index.ts';
+import { type Labels, sortByLabels } from '../../../../lib/model/index.ts';
 import type { StepSeries } from '../../types.ts';
-import { isEmptyColumn } from '../values.ts';
+import { endsSeriesStep, isEmptyColumn } from '../values.ts';
 import type { GroupState, ReadContext, Setup } from './group_state.ts';
 import { labelHash } from './label_hash.ts';
 import { readMembers, writeMembers } from './members.ts';
@@ -33,34 +33,26 @@ export class SelectState implements GroupState {
   merge(other: SelectState): void {
     for (const member of other.#members) this.#members.push(member);
     this.#isLoose = true;
-    this.#tighten();
   }
 
   finish(): StepSeries[] {
-    this.#tighten();
     return this.#members;
   }
 
-  #tighten(): void {
+  *settle(): Steps<void> {
     if (!this.#isLoose) return;
     this.#isLoose = false;
-    if (this.#op === 'limitk') keepFirst(this.#members, this.#limits());
-    else keepRatio(this.#members, this.#parameter);
-    this.#members = this.#members.filter(({ present }) => !isEmptyColumn(present)).map(onlyPresent);
-  }
-
-  #limits(): Int32Array {
-    const most = this.#members.length;
-    return Int32Array.from(this.#parameter, (k) => Math.min(most, Math.max(0, Math.trunc(k))));
+    const members = this.#members;
+    const parameter = this.#parameter;
+    yield* this.#op === 'limitk' ? keepFirst(members, parameter) : keepRatio(members, parameter);
+    this.#members = members.filter(({ present }) => !isEmptyColumn(present)).map(onlyPresent);
   }
 
   memberLabels(): readonly Labels[] {
-    this.#tighten();
     return this.#members.map(({ labels }) => labels);
   }
 
   write(writer: ByteWriter): Steps<void> {
-    this.#tighten();
     return writeMembers(writer, this.#members, false);
   }
 
@@ -81,13 +73,12 @@ function onlyPresent(series: StepSeries): StepSeries {
 }
 
 /** limitk: the first in label order at each step. */
-function keepFirst(members: readonly StepSeries[], limits: Int32Array): void {
-  const ranks = labelRanks(members);
-  const order = Array.from(ranks);
-  for (const [member, rank] of ranks.entries()) order[rank] = member;
+function* keepFirst(members: readonly StepSeries[], counts: Float64Array): Steps<void> {
+  const limits = counts.map(Math.trunc);
   const taken = new Int32Array(limits.length);
-  for (const member of order) {
-    const { present } = members[member] as StepSeries;
+  const sorted = yield* sortByLabels([...members], ({ labels }) => labels);
+  for (const [i, { present }] of sorted.entries()) {
+    if (endsSeriesStep(i, present.length)) yield;
     for (let step = 0; step < limits.length; step++) {
       if (present[step] !== 1) continue;
       if ((taken[step] as number) < (limits[step] as number)) taken[step] = (taken[step] as number) + 1;
@@ -97,9 +88,10 @@ function keepFirst(members: readonly StepSeries[], limits: Int32Array): void {
 }
 
 /** limit_ratio: series whose label hash, as a fraction of 2^64, is below r; for r < 0 the others. */
-function keepRatio(members: readonly StepSeries[], ratios: Float64Array): void {
+function* keepRatio(members: readonly StepSeries[], ratios: Float64Array): Steps<void> {
   if (ratios.every((ratio) => ratio >= 1)) return;
-  for (const { labels, present } of members) {
+  for (const [i, { labels, present }] of members.entries()) {
+    if (endsSeriesStep(i, present.length)) yield;
     const offset = Number(labelHash(labels)) / 2 ** 64;
     for (let step = 0; step < ratios.length; step++) {
       const ratio = Math.min(1, Math.max(-1, ratios[step] as number));
@@ -107,17 +99,4 @@ function keepRatio(members: readonly StepSeries[], ratios: Float64Array): void {
       if (!kept) present[step] = 0;
     }
   }
-}
-
-/** Each series' place in label order. Mostly they come in it. */
-function labelRanks(group: readonly StepSeries[]): Int32Array {
-  const isAscending = group.every(
-    ({ labels }, i) => i === 0 || (group[i - 1] as StepSeries).labels.compare(labels) <= 0,
-  );
-  const ranks = Int32Array.from(group, (_, i) => i);
-  if (isAscending) return ranks;
-  const order = group.map((_, i) => i);
-  order.sort((a, b) => (group[a] as StepSeries).labels.compare((group[b] as StepSeries).labels));
-  for (const [rank, i] of order.entries()) ranks[i] = rank;
-  return ranks;
 }
