@@ -10,6 +10,7 @@ const blockLength = 8192;
 const unitedMax: number = 1 << 19;
 /** To make a view takes as long as to read so few samples. */
 const shortMax = 64;
+const viewBytes = 150;
 
 /** A column as a part of a block. */
 export interface PartColumn {
@@ -79,6 +80,7 @@ interface Pool {
 export class PartMemory {
   readonly #long = new Blocks();
   readonly #short = new Blocks();
+  #views = 0;
   /** By length. */
   readonly #pools: Pool[] = Array.from({ length: shortMax + 1 }, () => ({ columns: [], taken: 0 }));
 
@@ -90,12 +92,13 @@ export class PartMemory {
     if (known !== undefined) return known;
     const column = this.#short.cut(length);
     pool.columns.push(column);
+    this.#views++;
     return column;
   }
 
-  /** The capacity of all columns. */
+  /** The capacity of all columns, and the views that are kept. */
   get bytes(): number {
-    return this.#long.bytes + this.#short.bytes;
+    return this.#long.bytes + this.#short.bytes + this.#views * viewBytes;
   }
 
   /** Invalidates all columns that were handed out. */

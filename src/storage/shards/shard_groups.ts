@@ -27,6 +27,8 @@ interface Remembered extends Grouped {
 const seriesOfGroup = 256;
 /** Of a longer time range fewer series are read at a time. */
 const spanOfGroupMs = 3 * 3_600_000;
+/** Series have so few samples in this time that starting a batch would cost more than reading it. */
+const shortSpanMs = 20 * 60_000;
 const historyMs = 16 * spanOfGroupMs;
 const rememberedMax = 256;
 /** Most rules and dashboards ask again sooner. */
@@ -90,6 +92,7 @@ export function seriesCounter(
 
 /** A power of two, so that similar ranges share their groups. */
 function groupSize(spanMs: number): number {
+  if (spanMs > 0 && spanMs <= shortSpanMs) return 4 * seriesOfGroup;
   const halvings = Math.ceil(Math.log2(Math.max(1, spanMs / spanOfGroupMs)));
   return Math.max(1, seriesOfGroup / 2 ** halvings);
 }

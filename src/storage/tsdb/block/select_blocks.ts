@@ -3,6 +3,7 @@
 import type { Pace } from '../../../lib/base/index.ts';
 import {
   type Labels,
+  LabelsMap,
   type Matcher,
   type PartMemory,
   type SeriesColumns,
@@ -126,11 +127,11 @@ async function mergeAll(
 
 /**
  * Layers have mostly the same series, and those in one order: a part belongs to the series after that of the previous part,
- * or else is found by its key. Keys are computed only once a layer differs.
+ * or else is found by its labels. They are hashed only once a layer differs.
  */
 class PartsBySeries {
   readonly all: SeriesPart[][] = [];
-  readonly #places = new Map<string, number>();
+  readonly #places = new LabelsMap<number>();
   #isFirstLayer = true;
   #next = 0;
 
@@ -151,9 +152,9 @@ class PartsBySeries {
   #placeOf(labels: Labels): number {
     if (this.#isFirstLayer || this.#labelsAt(this.#next)?.equals(labels) === true) return this.#next;
     for (let place = this.#places.size; place < this.all.length; place++) {
-      this.#places.set((this.#labelsAt(place) as Labels).key(), place);
+      this.#places.set(this.#labelsAt(place) as Labels, place);
     }
-    return this.#places.get(labels.key()) ?? this.all.length;
+    return this.#places.get(labels) ?? this.all.length;
   }
 
   #labelsAt(place: number): Labels | undefined {

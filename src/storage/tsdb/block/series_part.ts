@@ -137,7 +137,8 @@ export function concatParts(parts: readonly SeriesPart[], arena: ColumnArena): S
     values.set(part.values, at);
     at += part.times.length;
   }
-  const joined = plainPart(first.labels, arena.joined(parts), values, first.from);
+  // The last part may be the head's, whose labels are interned.
+  const joined = plainPart((parts.at(-1) ?? first).labels, arena.joined(parts), values, first.from);
   return isPlain ? joined : { ...joined, ...joinedExtras(parts, count) };
 }
 

@@ -74,7 +74,7 @@ export class HeadIndex {
     }
     const state = this.table.open(shard);
     state.slots.add(slot, this.series.keyOf);
-    state.changes++;
+    state.noteChange(slot);
     return slot;
   }
 
@@ -152,7 +152,7 @@ export class HeadIndex {
     this.series.remove(slot);
     state.gone.push(slot);
     state.goneCount++;
-    state.changes++;
+    state.noteChange(~slot);
   }
 
   /** Clears the index of a shard's series that were taken out. What one leaves undone is taken over by the next. */

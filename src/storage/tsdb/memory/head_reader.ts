@@ -69,13 +69,11 @@ export class HeadReader {
     const from = Math.max(fromMs, this.#index.table.get(shard, Cell.floorMs));
     const response: SeriesColumns[] = [];
     if (from > toMs) return response;
-    const { slots, labels } =
-      refs === undefined
-        ? this.matches.find(shard, matchers)
-        : { slots: this.#inOrder(this.#slotsOf(refs)), labels: [] };
+    const slots =
+      refs === undefined ? this.matches.find(shard, matchers) : this.#inOrder(this.#slotsOf(refs));
     // True for most shards when a query selects few series.
     if (slots.length === 0) return response;
-    const keepsLabels = labels.length > 0;
+    const keepsLabels = refs === undefined && this.matches.mayIntern;
     const column = this.#column;
     const arena = new ColumnArena(memory);
     const reader = this.#chunks;
@@ -137,7 +135,7 @@ export class HeadReader {
     const column = this.#column;
     const arena = new ColumnArena();
     const slots =
-      refs === undefined ? this.matches.find(shard, matchers).slots : this.#inOrder(this.#slotsOf(refs));
+      refs === undefined ? this.matches.find(shard, matchers) : this.#inOrder(this.#slotsOf(refs));
     for (const slot of slots) {
       if (!this.#samples.hasSampleIn(slot, fromMs, to)) continue;
       this.#samples.readAll(slot, fromMs, to, OutOfOrder.both, column);

@@ -1,7 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { seededRandom } from '../../../lib/base/index.ts';
 import { Labels, Matcher, MatchType, SymbolTable } from '../../../lib/model/index.ts';
+import { HeadIndex } from './head_index.ts';
 import { HeadStore } from './head_store.ts';
+import { MatchCache } from './match_cache.ts';
 
 const column = Float64Array.of(1);
 
@@ -57,4 +60,27 @@ test('a selection too large for its label sets to be kept has the right ones eac
   for (const i of names) append(head, 1, i, 1000);
   const matchers = [Matcher.create(MatchType.Equal, '__name__', 'm')];
   for (let round = 0; round < 2; round++) assert.equal(found(head, 1, matchers).join(), names.join());
+});
+
+test('an entry follows series that come, go and pass their slots on, and is matched anew only after many changes', (t) => {
+  const random = seededRandom(1);
+  const index = new HeadIndex(new SymbolTable({ symbolsMax: 1e4, bytesMax: 1e7 }), 1, 7_200_000);
+  const cache = new MatchCache(index);
+  const matchers = [Matcher.create(MatchType.Regexp, 'i', '.*[0-5]')];
+  const match = t.mock.method(index, 'match');
+  const live = new Set<string>();
+  for (let round = 0; round < 300; round++) {
+    for (let changes = round % 100 === 0 ? 500 : random.below(30); changes > 0; changes--) {
+      const [shard, i] = [random.below(2), `${random.below(40)}`];
+      const labels = Labels.fromRecord({ i });
+      const slot = index.find(shard, labels);
+      if (slot < 0) index.create(shard, labels);
+      else index.remove(slot);
+      if (shard === 0 && !live.delete(i)) live.add(i);
+      if (random.below(3) === 0) Array.from(index.sweep(shard));
+    }
+    const found = Array.from(cache.find(0, matchers), (slot) => index.labels(slot).get('i'));
+    assert.deepEqual(found, [...live].filter((i) => /[0-5]$/.test(i)).sort());
+  }
+  assert.equal(match.mock.callCount(), 3);
 });

@@ -1,56 +1,42 @@
 /**
- * Which series of a shard passed some matchers, in the order of their labels: what dashboards and rules ask again and again
- * is matched and put in order once, until series come to the shard or leave it. Bounded by the series it names; what was
- * asked for longest ago goes first.
+ * The series of each shard that match a selector, in label order. Rules and dashboards repeat their selectors, so an entry is
+ * updated by the series that came and went. The least recently used selector is evicted first.
  */
-import { type Steps, sortInSteps } from '../../../lib/base/index.ts';
-import { type Labels, type Matcher, MatchType, metricNameLabel } from '../../../lib/model/index.ts';
+import { type Matcher, MatchType, metricNameLabel } from '../../../lib/model/index.ts';
 import type { HeadIndex } from './head_index.ts';
+import { matchAmong } from './series_match.ts';
 import { compareLabels } from './series_order.ts';
 import type { ShardState } from './shard_table.ts';
 
 /** All entries together: 16 MB. */
 const slotsMax = 1 << 22;
-/** More series than this take too long to sort without a pause. */
-const sortedAtOnceMax = 1 << 15;
-/** What an entry without slots counts as. */
+/** The overhead of an entry, in slots. */
 const entrySlots = 64;
+const sortedForCountMax = 1 << 15;
+/** A larger selection would take too much of the label cache. */
+const internedSlotsMax = 1 << 16;
 
-/** Label sets that are held beside their slots, unless one shard has more: 10 MB. */
-const labelsMax = 1 << 15;
-/** A larger selection would push its own label sets out of every cache, after the collector has moved them twice. */
-const labelledSlotsMax = 2 * labelsMax;
+const noSlots = new Uint32Array(0);
 
-/** Series that passed, in label order. */
-export interface Matched {
-  /** Not to be changed. */
-  readonly slots: Uint32Array;
-  /** Label sets by index, cached by the first reader that builds one. Empty if the selection is too large. */
-  labels: (Labels | undefined)[];
-}
-
-const noneMatched: Matched = { slots: new Uint32Array(0), labels: [] };
-
-interface Entry extends Matched {
+interface Entry {
   readonly state: ShardState;
-  /** The state's version at the time of matching. */
-  readonly changes: number;
+  /** The state's count of changes when `slots` was current. */
+  changes: number;
+  slots: Uint32Array;
 }
 
-/** What was found with the same matchers. */
 interface Selection {
   readonly byShard: Map<number, Entry>;
-  /** Slots of all entries, with what each counts as by itself. */
+  /** In slots, with the overhead. */
   size: number;
 }
 
 export class MatchCache {
   readonly #index: HeadIndex;
-  /** By the matchers' text, those asked for last at the end. */
+  /** By the matchers' text, the most recently used last. */
   readonly #selections = new Map<string, Selection>();
   #held = 0;
-  #heldLabels = 0;
-  /** One query asks all shards with the same matchers. */
+  /** A query reads all shards with the same matchers. */
   #matchers: readonly Matcher[] | undefined;
   #selection: Selection = { byShard: new Map(), size: 0 };
 
@@ -58,75 +44,90 @@ export class MatchCache {
     this.#index = index;
   }
 
-  /** The series that pass all matchers. */
-  find(shard: number, matchers: readonly Matcher[]): Matched {
+  /** The slots of the matching series. Read-only. */
+  find(shard: number, matchers: readonly Matcher[]): Uint32Array {
     const state = this.#index.table.find(shard);
-    if (state === undefined) return noneMatched;
-    if (matchers !== this.#matchers) {
-      // Rules about metrics that nobody exposes would otherwise fill the cache with empty entries.
-      if (this.#namesUnknownMetric(matchers)) return noneMatched;
-      this.#select(matchers);
-    }
-    const known = this.#selection.byShard.get(shard);
-    if (known?.state === state && known.changes === state.changes) {
-      if (known.labels.length < known.slots.length) this.#holdLabels(known, 0);
-      return known;
-    }
-    if (known !== undefined) this.#remove(shard, known);
-    const matched = inFormerOrder(this.#index.match(shard, matchers), known?.slots);
-    const slots = Uint32Array.from(matched.sort((a, b) => compareLabels(this.#index, a, b)));
-    const entry: Entry = { state, changes: state.changes, slots, labels: [] };
-    this.#holdLabels(entry, slots.length);
-    this.#add(shard, entry);
-    return entry;
-  }
-
-  /** Undefined unless the cache has the shard's current matches. */
-  knownCount(shard: number, matchers: readonly Matcher[]): number | undefined {
-    return this.#entry(shard, matchers)?.slots.length;
+    if (state === undefined) return noSlots;
+    const known = this.#known(shard, state, matchers);
+    if (known !== undefined) return known;
+    const slots = this.#sorted(this.#index.match(shard, matchers));
+    const former = this.#selection.byShard.get(shard);
+    this.#selection.byShard.set(shard, { state, changes: state.changes, slots });
+    this.#grow(slots.length - (former?.slots.length ?? -entrySlots));
+    return slots;
   }
 
   /** Does not sort the series of a large shard. */
   count(shard: number, matchers: readonly Matcher[]): number {
-    const known = this.isLarge(shard) ? this.#entry(shard, matchers) : this.find(shard, matchers);
-    return known?.slots.length ?? this.#index.match(shard, matchers).length;
+    if (this.#index.seriesCount(shard) <= sortedForCountMax) return this.find(shard, matchers).length;
+    return this.knownCount(shard, matchers) ?? this.#index.match(shard, matchers).length;
   }
 
-  /** Whether `sort` may have something to do. */
-  isLarge(shard: number): boolean {
-    return this.#index.seriesCount(shard) > sortedAtOnceMax;
-  }
-
-  /** Puts a large selection in order, so that `find` takes linear time even if some series come or go first. */
-  *sort(shard: number, matchers: readonly Matcher[]): Steps<void> {
+  /** Undefined if the shard's series would have to be matched anew. */
+  knownCount(shard: number, matchers: readonly Matcher[]): number | undefined {
     const state = this.#index.table.find(shard);
-    if (state === undefined || this.#entry(shard, matchers) !== undefined) return;
-    const { changes, generation } = state;
-    const matched = this.#index.match(shard, matchers);
-    const former = this.#former(shard, matchers)?.slots;
-    if (matched.length - (former?.length ?? 0) <= sortedAtOnceMax) return;
-    const steps = sortInSteps(matched, (a, b) => compareLabels(this.#index, a, b));
-    let step = steps.next();
-    for (; step.done !== true; step = steps.next()) {
-      yield;
-      // A slot that was given back has no labels.
-      if (this.#index.table.find(shard) !== state || state.generation !== generation) return;
+    return state === undefined ? 0 : this.#known(shard, state, matchers)?.length;
+  }
+
+  /** Whether the selection of the last `find` is small enough for the label cache. */
+  get mayIntern(): boolean {
+    return this.#selection.size <= internedSlotsMax;
+  }
+
+  #known(shard: number, state: ShardState, matchers: readonly Matcher[]): Uint32Array | undefined {
+    if (matchers !== this.#matchers) {
+      // Rules about metrics that no target exposes would otherwise fill the cache with empty entries.
+      if (this.#namesUnknownMetric(matchers)) return noSlots;
+      this.#select(matchers);
     }
-    this.#select(matchers);
-    const known = this.#selection.byShard.get(shard);
-    if (known !== undefined) this.#remove(shard, known);
-    this.#add(shard, { state, changes, slots: Uint32Array.from(step.value), labels: [] });
+    const entry = this.#selection.byShard.get(shard);
+    if (entry?.state !== state) return undefined;
+    if (entry.changes === state.changes) return entry.slots;
+    const changes = state.changesSince(entry.changes);
+    if (changes === undefined) return undefined;
+    const { length } = entry.slots;
+    entry.slots = this.#updated(entry.slots, changes, matchers);
+    entry.changes = state.changes;
+    if (entry.slots.length !== length) this.#grow(entry.slots.length - length);
+    return entry.slots;
   }
 
-  #former(shard: number, matchers: readonly Matcher[]): Entry | undefined {
-    const selection = matchers === this.#matchers ? this.#selection : this.#selections.get(textOf(matchers));
-    return selection?.byShard.get(shard);
+  #updated(slots: Uint32Array, changes: readonly number[], matchers: readonly Matcher[]): Uint32Array {
+    const removed = new Set<number>();
+    const created: number[] = [];
+    // Newest first, because a slot may have been used by several series, and may now belong to another shard.
+    for (let i = changes.length - 1; i >= 0; i--) {
+      const change = changes[i] as number;
+      if (change < 0) removed.add(~change);
+      else if (removed.size === 0 || !removed.has(change)) created.push(change);
+    }
+    const kept = removed.size === 0 ? slots : slots.filter((slot) => !removed.has(slot));
+    const added = this.#sorted(matchAmong(this.#index, created, matchers));
+    return added.length === 0 ? kept : this.#merged(kept, added);
   }
 
-  /** The shard's entry, if it is up to date. */
-  #entry(shard: number, matchers: readonly Matcher[]): Entry | undefined {
-    const [known, state] = [this.#former(shard, matchers), this.#index.table.find(shard)];
-    return known?.state === state && known?.changes === state?.changes ? known : undefined;
+  #merged(many: Uint32Array, few: Uint32Array): Uint32Array {
+    const merged = new Uint32Array(many.length + few.length);
+    let from = 0;
+    for (const [i, slot] of few.entries()) {
+      let low = from;
+      for (let high = many.length; low < high; ) {
+        const middle = (low + high) >>> 1;
+        if (compareLabels(this.#index, many[middle] as number, slot) < 0) low = middle + 1;
+        else high = middle;
+      }
+      merged.set(many.subarray(from, low), from + i);
+      merged[low + i] = slot;
+      from = low;
+    }
+    merged.set(many.subarray(from), from + few.length);
+    return merged;
+  }
+
+  #sorted(slots: number[]): Uint32Array {
+    return slots.length === 0
+      ? noSlots
+      : new Uint32Array(slots.sort((a, b) => compareLabels(this.#index, a, b)));
   }
 
   #namesUnknownMetric(matchers: readonly Matcher[]): boolean {
@@ -136,67 +137,37 @@ export class MatchCache {
     return false;
   }
 
-  /** Room for the labels of an entry; when there are too many, those of all others go. */
-  #holdLabels(entry: Entry, newSlots: number): void {
-    if (this.#selection.size + newSlots > labelledSlotsMax) return;
-    this.#heldLabels += entry.slots.length;
-    if (this.#heldLabels > labelsMax) {
-      for (const { byShard } of this.#selections.values())
-        for (const other of byShard.values()) other.labels = [];
-      this.#heldLabels = entry.slots.length;
-    }
-    entry.labels = new Array<Labels | undefined>(entry.slots.length).fill(undefined);
-  }
-
   #select(matchers: readonly Matcher[]): void {
     const text = textOf(matchers);
-    const selection = this.#selections.get(text) ?? { byShard: new Map(), size: 0 };
-    this.#selections.delete(text);
-    this.#selections.set(text, selection);
+    const known = this.#selections.get(text);
     this.#matchers = matchers;
-    this.#selection = selection;
+    this.#selection = known ?? { byShard: new Map(), size: 0 };
+    this.#selections.delete(text);
+    this.#selections.set(text, this.#selection);
+    if (known === undefined) this.#grow(entrySlots);
   }
 
-  #add(shard: number, entry: Entry): void {
-    const size = sizeOf(entry);
-    if (size > slotsMax / 2) {
-      this.#heldLabels -= entry.labels.length;
-      return;
-    }
-    this.#selection.byShard.set(shard, entry);
-    this.#selection.size += size;
-    this.#held += size;
+  /** Counts a change in the size of the current selection. */
+  #grow(slots: number): void {
+    this.#selection.size += slots;
+    this.#held += slots;
     for (const [text, oldest] of this.#selections) {
       if (this.#held <= slotsMax) return;
       this.#selections.delete(text);
       this.#held -= oldest.size;
-      for (const { labels } of oldest.byShard.values()) this.#heldLabels -= labels.length;
       if (oldest === this.#selection) this.#matchers = undefined;
     }
   }
-
-  #remove(shard: number, entry: Entry): void {
-    this.#selection.byShard.delete(shard);
-    this.#selection.size -= sizeOf(entry);
-    this.#held -= sizeOf(entry);
-    this.#heldLabels -= entry.labels.length;
-  }
 }
 
-const textOf = (matchers: readonly Matcher[]): string => matchers.join();
-const sizeOf = ({ slots }: Entry): number => slots.length + entrySlots;
+/** The selectors of a query take turns in each batch of series. */
+const texts = new WeakMap<readonly Matcher[], string>();
 
-/** Many slots in the order that they had, followed by the new ones. Sorting that takes about one comparison for each. */
-function inFormerOrder(matched: number[], former: Uint32Array | undefined): number[] {
-  if (former === undefined || matched.length <= sortedAtOnceMax) return matched;
-  const isLeft = new Uint8Array(matched.reduce((a, b) => Math.max(a, b)) + 1);
-  for (const slot of matched) isLeft[slot] = 1;
-  const ordered: number[] = [];
-  for (const slots of [former, matched]) {
-    for (const slot of slots) {
-      if (isLeft[slot] === 1) ordered.push(slot);
-      isLeft[slot] = 0;
-    }
+function textOf(matchers: readonly Matcher[]): string {
+  let text = texts.get(matchers);
+  if (text === undefined) {
+    text = matchers.join();
+    texts.set(matchers, text);
   }
-  return ordered;
+  return text;
 }

@@ -167,3 +167,17 @@ function checkOf(index: SeriesIndex, matcher: Matcher): Check {
     return whenAbsent;
   };
 }
+
+/** Those of the slots whose series pass all matchers. */
+export function matchAmong(
+  index: SeriesIndex,
+  slots: readonly number[],
+  matchers: readonly Matcher[],
+): number[] {
+  // Equality is the cheapest test, and rejects the most.
+  const byCost = matchers.toSorted(
+    (a, b) => Number(b.type === MatchType.Equal) - Number(a.type === MatchType.Equal),
+  );
+  const checks = byCost.map((matcher) => checkOf(index, matcher));
+  return slots.filter((slot) => passes(index, slot, checks));
+}

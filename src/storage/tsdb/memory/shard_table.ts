@@ -28,6 +28,9 @@ export const Cell = {
 export const cellBits = 3;
 const cellsPerShard = 1 << cellBits;
 const shardsMin = 16;
+/** After more changes than a sixteenth of a shard's series, matching anew costs no more than applying them. */
+const recentChangesMin = 64;
+const recentChangesMax = 8192;
 
 export class ShardState {
   readonly slots: SlotList = new SlotList();
@@ -45,6 +48,8 @@ export class ShardState {
   goneCount = 0;
   /** Counts the series that came and those that left. */
   changes = 0;
+  /** The latest of those changes: the slot of a series that came, or its complement (`~slot`) for one that left. */
+  #recent: number[] = [];
   /** Counts the times that slots were given back. */
   generation = 0;
   /** The oldest or newest time may be outdated, and must be recomputed before use. */
@@ -52,6 +57,18 @@ export class ShardState {
   newestIsStale = false;
   /** The last one, while it is not dropped. */
   cut: HeadCut | undefined;
+
+  noteChange(change: number): void {
+    this.changes++;
+    const keptCount = Math.min(recentChangesMax, recentChangesMin + (this.slots.count >> 4));
+    if (this.#recent.push(change) > 2 * keptCount) this.#recent = this.#recent.slice(-keptCount);
+  }
+
+  /** The changes since `changes` had this value. Undefined if they are no longer known. */
+  changesSince(changes: number): number[] | undefined {
+    const from = this.#recent.length - (this.changes - changes);
+    return from < 0 ? undefined : this.#recent.slice(from);
+  }
 
   /** Whether samples that came in order may lie below the floor. The cut of a WAL replay is mostly empty. */
   get hasCutSamples(): boolean {
