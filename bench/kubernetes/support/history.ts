@@ -1,5 +1,5 @@
 /** The cluster's past scrapes as remote write requests. */
-import { Labels, staleNaNWords } from '../../../src/lib/model/index.ts';
+import { Labels, staleNaNBits } from '../../../src/lib/model/index.ts';
 import { ProtoWriter } from '../../../src/remote/protocol/proto_writer.ts';
 import { storedLabels, type Target } from './cluster.ts';
 import { intervalMs, valueAt } from './series.ts';
@@ -11,7 +11,24 @@ const tag = { series: 0x0a, label: 0x0a, name: 0x0a, text: 0x12, sample: 0x12, v
 /** Snappy's tag for a literal whose length follows in four bytes. */
 const longLiteral = 63 << 2;
 
+/** Encoded samples whose values are yet to be filled in. The series of a target share their times. */
+function samplesAt(firstMs: number, count: number) {
+  const writer = new ProtoWriter();
+  const valuesAt = Array.from({ length: count }, (_, i) => {
+    const sample = writer.open(tag.sample);
+    writer.varint(tag.value);
+    writer.double(0);
+    writer.varint(tag.time);
+    writer.int64(firstMs + i * intervalMs);
+    writer.close(sample);
+    return sample + 1;
+  });
+  const bytes = writer.finish();
+  return { firstMs, count, bytes, valuesAt, view: new DataView(bytes.buffer, bytes.byteOffset) };
+}
+
 export class Requests {
+  #samples = samplesAt(0, 0);
   readonly #writer = new ProtoWriter(2 * requestBytes);
 
   get isFull(): boolean {
@@ -28,16 +45,15 @@ export class Requests {
       writer.text(tag.text, flat[i + 1] as string);
       writer.close(label);
     }
+    if (this.#samples.firstMs !== firstMs || this.#samples.count !== count)
+      this.#samples = samplesAt(firstMs, count);
+    const { bytes, view, valuesAt } = this.#samples;
     for (let i = 0; i < count; i++) {
-      const sample = writer.open(tag.sample);
       const number = value(i);
-      writer.varint(tag.value);
-      if (number === undefined) writer.words(...staleNaNWords);
-      else writer.double(number);
-      writer.varint(tag.time);
-      writer.int64(firstMs + i * intervalMs);
-      writer.close(sample);
+      if (number === undefined) view.setBigUint64(valuesAt[i] as number, staleNaNBits, true);
+      else view.setFloat64(valuesAt[i] as number, number, true);
     }
+    writer.raw(bytes);
     writer.close(series);
   }
 
