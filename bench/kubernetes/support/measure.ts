@@ -5,8 +5,8 @@ import { cpuSecondsOf, type Scenario } from './data.ts';
 import { instant, sendAll } from './queries.ts';
 import { intervalMs } from './series.ts';
 
-/** Every target has been scraped twice by then. */
-const warmUpMs = 2 * intervalMs;
+/** The first scrapes and evaluations fill caches. */
+const warmUpMs = 3 * intervalMs;
 const dashboardLoads = 2;
 
 export interface Measurement {
@@ -64,7 +64,7 @@ export async function measure(
   measuredMs: number,
 ): Promise<Measurement> {
   const { url } = processes[0] as PeerProcess;
-  await sleep(warmUpMs);
+  await sleep(Math.min(warmUpMs, 1.5 * measuredMs));
   const megabytes: number[] = [];
   const sampler = setInterval(
     () => megabytes.push(sum(processes.map((one) => one.usage().residentBytes)) / 1e6),

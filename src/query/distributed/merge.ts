@@ -10,10 +10,35 @@ import {
   sortByLabels,
   unitePoints,
 } from '../../lib/model/index.ts';
+import { floatColumn } from '../promql/index.ts';
+
+const isPlain = (series: SeriesColumns): boolean =>
+  (series.histograms ?? series.startTimes ?? series.summaries) === undefined;
+
+const precedes = (a: SeriesColumns, b: SeriesColumns): boolean =>
+  (a.timestamps[a.timestamps.length - 1] as number) < (b.timestamps[0] as number);
+
+function joinedColumn(earlier: Float64Array, later: Float64Array): Float64Array {
+  const column = floatColumn(earlier.length + later.length);
+  column.set(earlier);
+  column.set(later, earlier.length);
+  return column;
+}
+
+/** The usual case for a series that has moved to another shard. */
+const concatenated = (earlier: SeriesColumns, later: SeriesColumns): SeriesColumns => ({
+  labels: earlier.labels,
+  timestamps: joinedColumn(earlier.timestamps, later.timestamps),
+  values: joinedColumn(earlier.values, later.values),
+});
 
 /** Merges two columns of one series into one, ascending in time without repeats. */
 function mergeColumns(a: SeriesColumns, b: SeriesColumns): SeriesColumns {
   assert((a.folds ?? b.folds) === undefined, 'a series that is merged has not been folded');
+  if (isPlain(a) && isPlain(b)) {
+    if (precedes(a, b)) return concatenated(a, b);
+    if (precedes(b, a)) return concatenated(b, a);
+  }
   return seriesOfPoints(a.labels, unitePoints(pointsOf(a), pointsOf(b)));
 }
 

@@ -23,6 +23,7 @@ export { vectorBytes } from './eval/column_bytes.ts';
 export { isDownsamplingInfo } from './eval/downsampling_notes.ts';
 export { bytesOfSeries, type Sources } from './eval/prefetch.ts';
 export { type OperatorRun, QueryProfile } from './eval/profile.ts';
+export { floatColumn } from './eval/short_columns.ts';
 export { copySeries } from './eval/values.ts';
 export { explain } from './explain.ts';
 export * from './language.ts';
