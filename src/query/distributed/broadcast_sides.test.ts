@@ -4,7 +4,8 @@ import { type Random, seededRandom, systemClock } from '../../lib/base/index.ts'
 import { Labels, type SeriesColumns } from '../../lib/model/index.ts';
 import type { QueryResult } from '../promql/index.ts';
 import { GivenStorage } from '../promql/testing/storage.ts';
-import { type CoordinatedResult, Coordinator } from './coordinator.ts';
+import type { CoordinatedResult } from './coordinated_result.ts';
+import { Coordinator } from './coordinator.ts';
 import { MemoryCluster, scatter, testEngine, testLimits } from './testing/memory_cluster.ts';
 
 const { signal } = new AbortController();

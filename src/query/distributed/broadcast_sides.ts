@@ -3,22 +3,14 @@
  * query runs again without broadcasting, so its errors are those of evaluation in one place.
  */
 import {
-  type DistributedPlan,
   type Expr,
   encodeSide,
   type Fragment,
   type PartialAggregate,
-  QueryError,
   type QueryResult,
   withSideStats,
 } from '../promql/index.ts';
-
-export class BroadcastRefusedError extends QueryError {
-  override readonly name = 'BroadcastRefusedError';
-  constructor() {
-    super('internal', 'a join has to be evaluated at the coordinator');
-  }
-}
+import { PushdownRefusedError } from './refused_pushdown.ts';
 
 /** Runs `fetch` with the encoded sides of the fragment, if it has any. */
 export async function withBroadcastSides(
@@ -31,14 +23,8 @@ export async function withBroadcastSides(
   const sides = results.map(({ value, warnings, infos }) => {
     // Annotations would lose their place among those of the whole query.
     const side = warnings.length + infos.length === 0 ? encodeSide(value, fragment) : undefined;
-    if (side === undefined) throw new BroadcastRefusedError();
+    if (side === undefined) throw new PushdownRefusedError('broadcast');
     return side;
   });
   return results.reduce((partial, { stats }) => withSideStats(partial, stats.samples), await fetch(sides));
-}
-
-/** Which series a matching error names depends on all of them, so a node's error is not the query's. */
-export function throwForPlan(error: unknown, { fragments }: DistributedPlan): never {
-  const isOfData = error instanceof QueryError && error.errorType === 'execution';
-  throw isOfData && fragments.some(({ sides }) => sides !== undefined) ? new BroadcastRefusedError() : error;
 }

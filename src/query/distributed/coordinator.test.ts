@@ -4,7 +4,8 @@ import { CodedError, type Random, seededRandom, systemClock } from '../../lib/ba
 import { Labels, type SeriesColumns } from '../../lib/model/index.ts';
 import { QueryError, type QueryResult } from '../promql/index.ts';
 import { GivenStorage } from '../promql/testing/storage.ts';
-import { type CoordinatedQuery, type CoordinatedResult, Coordinator } from './coordinator.ts';
+import type { CoordinatedResult } from './coordinated_result.ts';
+import { type CoordinatedQuery, Coordinator } from './coordinator.ts';
 import { IncompleteResultError, StaleTableError } from './errors.ts';
 import {
   type Holders,
@@ -240,7 +241,7 @@ test('a label is set where series lie, unless that may make one of two that lie 
     assert.deepEqual(cluster.calls, ['n0 partial 0', 'n1 partial 1']);
   }
   const spread = twoApart((i) => ({ instance: 'big', a: `${i}` }));
-  spread.placed = { since: 1, mixed: [], labels: ['a'] };
+  spread.placed = { since: 1, mixed: [], rules: [{ job: 'big', labels: ['a'] }] };
   for (const cluster of [
     twoApart((i) => ({ a: `${i}` })),
     twoApart((i) => (i === 0 ? {} : { a: 'same' })),

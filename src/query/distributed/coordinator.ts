@@ -26,18 +26,20 @@ import {
   type Sources,
   selectorsOf,
 } from '../promql/index.ts';
-import { BroadcastRefusedError, throwForPlan, withBroadcastSides } from './broadcast_sides.ts';
+import { withBroadcastSides } from './broadcast_sides.ts';
 import { isCacheable } from './cache/cacheable.ts';
 import { ClusterStorage, HoldersStorage } from './cluster_storage.ts';
+import type { CoordinatedResult } from './coordinated_result.ts';
 import { IncompleteResultError, StaleTableError } from './errors.ts';
 import { type ExternalSeries, withExternal } from './external_series.ts';
 import { type Attempt, FanOut } from './fan_out.ts';
 import { Gaps } from './missing.ts';
-import { type NodeCall, NodeCalls } from './node_calls.ts';
+import { NodeCalls } from './node_calls.ts';
 import { ExecuteKind, encodePartialRequest } from './payload.ts';
 import { MisplacedSeriesError } from './placement_check.ts';
 import { type Period, PlacementPeriods } from './placement_periods.ts';
 import { plannedReads } from './planned_reads.ts';
+import { PushdownRefusedError, throwForPlan } from './refused_pushdown.ts';
 import type { Replicas, SeriesPlacement } from './replicas.ts';
 import { type RuleRound, SharedFragments } from './shared_fragments.ts';
 import { appended } from './split_range.ts';
@@ -66,17 +68,11 @@ export interface CoordinatedQuery {
   readonly round?: RuleRound | undefined;
 }
 
-export interface CoordinatedResult extends QueryResult {
-  /** True when recent data may be missing, so that a rule must not use the result. */
-  readonly isUnsettled: boolean;
-  readonly explain?: string;
-  readonly nodes?: readonly NodeCall[];
-}
-
 /** Kinds of pushdown that the data can turn out not to allow. */
 interface Permissions {
   readonly setLabels: boolean;
   readonly broadcast: boolean;
+  readonly nest: boolean;
 }
 
 export class Coordinator {
@@ -94,7 +90,7 @@ export class Coordinator {
   async run(query: CoordinatedQuery, signal: AbortSignal): Promise<CoordinatedResult> {
     // Checked first, so that the engine does not wrap it as an error of the expression.
     this.#replicas.assignment();
-    const may = { setLabels: true, broadcast: this.#replicas.takesJoins === true };
+    const may = { setLabels: true, nest: true, broadcast: this.#replicas.takesJoins === true };
     for (let changes = 0; ; changes++) {
       const placement = this.#replicas.placement?.() ?? oneShardEach;
       // A query that ran while the placement rules changed may have seen some series twice.
@@ -107,7 +103,7 @@ export class Coordinator {
         if (isRight()) return result;
       } catch (error) {
         if (error instanceof SeriesApartError && may.setLabels) may.setLabels = false;
-        else if (error instanceof BroadcastRefusedError) may.broadcast = false;
+        else if (error instanceof PushdownRefusedError) may[error.pushdown] = false;
         else if (isRight()) throw error;
       }
     }
@@ -148,7 +144,7 @@ export class Coordinator {
   async #run(
     query: CoordinatedQuery,
     { liesWhole, check }: Period,
-    { labels = [], since }: SeriesPlacement,
+    { rules = [], shardOf, since }: SeriesPlacement,
     may: Permissions,
     signal: AbortSignal,
   ): Promise<CoordinatedResult> {
@@ -168,8 +164,10 @@ export class Coordinator {
       subqueryStepMs: query.subqueryStepMs,
       canPush: (selectors) =>
         query.external === undefined && selectors.every(({ matchers }) => liesWhole(matchers)),
-      maySet: (label) => may.setLabels && !['job', 'instance', ...labels].includes(label),
+      maySet: (label) =>
+        may.setLabels && !['job', 'instance', ...rules.flatMap(({ labels }) => labels)].includes(label),
       broadcasts: may.broadcast,
+      nestsUnder: may.nest && shardOf !== undefined ? rules : undefined,
     });
     const fragments = new SharedFragments(plan.fragments, gaps, since, query.round);
     const profile = query.explains === true ? new QueryProfile(this.#clock) : undefined;

@@ -18,8 +18,7 @@ import {
   type Steps,
 } from '../../lib/base/index.ts';
 import { Labels, Matcher, type MatchType, type PastChangeList } from '../../lib/model/index.ts';
-import type { HistogramUse, SelectRequest } from '../promql/index.ts';
-import type { AssumedRule } from './placement_check.ts';
+import type { HistogramUse, JobRule, SelectRequest } from '../promql/index.ts';
 
 export const ExecuteKind = {
   Select: 'select',
@@ -249,7 +248,7 @@ export function withScope(payload: Uint8Array, scope: readonly (readonly Matcher
 }
 
 /** Adds the rules that the executor checks, in the same way as `withScope`. */
-export function withAssumedRules(payload: Uint8Array, rules: readonly AssumedRule[]): Uint8Array {
+export function withAssumedRules(payload: Uint8Array, rules: readonly JobRule[]): Uint8Array {
   const assumedRules = rules.map(({ job, labels }) => ({ job, labels: [...labels] }));
   return concatBytes([
     payload,

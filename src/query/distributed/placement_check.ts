@@ -3,18 +3,19 @@
  * shard objects, no series was split between shards, so evaluating shard by shard was exact.
  */
 import { Fold, type Labels, type SeriesColumns } from '../../lib/model/index.ts';
-import { QueryError, type SelectRequest, type Storage, wrappedStorage } from '../promql/index.ts';
-
-export interface AssumedRule {
-  readonly job: string;
-  readonly labels: readonly string[];
-}
+import {
+  type JobRule,
+  QueryError,
+  type SelectRequest,
+  type Storage,
+  wrappedStorage,
+} from '../promql/index.ts';
 
 /** The shard of a series whose job is placed by these labels. */
 export type ShardOf = (series: Labels, labels: readonly string[]) => number;
 
 export interface PlacementCheck {
-  readonly rules: readonly AssumedRule[];
+  readonly rules: readonly JobRule[];
   readonly shardOf: ShardOf;
 }
 
@@ -42,7 +43,7 @@ function verify(
   { rules, shardOf }: PlacementCheck,
   request: SelectRequest,
 ): SeriesColumns[] {
-  let rule: AssumedRule | undefined;
+  let rule: JobRule | undefined;
   let lastJob: string | undefined;
   let misplaced: { job: string; fromMs: number; toMs: number } | undefined;
   for (const { labels, timestamps, folds, foldRow = 0 } of found) {

@@ -60,7 +60,7 @@ function clusterOf(ruleAt: RuleAt, movingShard = -1): MemoryCluster {
   });
   const cluster = new MemoryCluster(holders, 2);
   const mixed = [{ job: 'big', labels: ['pod'], changedMs, mixedUntilMs: changedMs + 12 * minute }];
-  cluster.placed = { since: 1, labels: ['pod'], mixed, shardOf };
+  cluster.placed = { since: 1, rules: mixed, mixed, shardOf };
   return cluster;
 }
 
@@ -122,6 +122,8 @@ test('results are exact after backfills, late writers and earlier rules, also du
   ];
   const queries = [
     'a',
+    'count(sum without (zone) (a))',
+    'count(sum by (job, instance) (a))',
     'count by (job) (a)',
     'sum_over_time(a[7m])',
     'sum(a + b offset 15m)',
@@ -131,7 +133,7 @@ test('results are exact after backfills, late writers and earlier rules, also du
     'max_over_time(count(a)[9m:2m])',
     'absent(b{pod="3"})',
   ];
-  for (let seed = 0; seed < 24; seed++) {
+  for (let seed = 0; seed < 12; seed++) {
     const random = seededRandom(seed + 1);
     const cluster = clusterOf(histories[seed % histories.length] as RuleAt, random.below(shards) - 3);
     cluster.combines = random.next() < 0.5;

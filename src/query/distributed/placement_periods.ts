@@ -4,8 +4,8 @@
  * failed check corrects the periods. Only steps that read samples of two rules need raw series.
  */
 import type { Matcher } from '../../lib/model/index.ts';
-import type { QueryRange, SelectRequest } from '../promql/index.ts';
-import type { AssumedRule, Misplaced, PlacementCheck } from './placement_check.ts';
+import type { JobRule, QueryRange, SelectRequest } from '../promql/index.ts';
+import type { Misplaced, PlacementCheck } from './placement_check.ts';
 import type { MixedJob, SeriesPlacement } from './replicas.ts';
 
 /** Writers adopt a rule at slightly different sample times. Allowing for that saves failed checks. */
@@ -67,7 +67,7 @@ export class PlacementPeriods {
   from(startMs: number): Period {
     const lastStepMs = this.#stepUntil(this.#range.endMs);
     const shardOf = this.#failures < failuresMax ? this.#shardOf : undefined;
-    const rules: AssumedRule[] = [];
+    const rules: JobRule[] = [];
     const unknown: string[] = [];
     let { endMs } = this.#range;
     for (const state of this.#jobs) {

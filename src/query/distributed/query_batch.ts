@@ -4,7 +4,8 @@
  */
 import { type Clock, Pace } from '../../lib/base/index.ts';
 import { type Engine, type Expr, emptyWithout, type SelectorReach } from '../promql/index.ts';
-import { type CoordinatedQuery, type CoordinatedResult, Coordinator } from './coordinator.ts';
+import type { CoordinatedResult } from './coordinated_result.ts';
+import { type CoordinatedQuery, Coordinator } from './coordinator.ts';
 import { findAbsent } from './presence.ts';
 import type { Replicas } from './replicas.ts';
 import { batching } from './request_batches.ts';

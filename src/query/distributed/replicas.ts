@@ -5,7 +5,7 @@
 
 import type { ReadBudget } from '../../lib/base/index.ts';
 import type { Labels, Matcher, PastChangeList } from '../../lib/model/index.ts';
-import type { PartsPlan, Storage } from '../promql/index.ts';
+import type { JobRule, PartsPlan, Storage } from '../promql/index.ts';
 import type { LookupRequest } from './payload.ts';
 import type { ShardOf } from './placement_check.ts';
 import type { Unreadable } from './response.ts';
@@ -68,10 +68,7 @@ export interface NearReplicas {
 }
 
 /** A job whose series may be in several shards, as far as their samples are not newer than `mixedUntilMs`. */
-export interface MixedJob {
-  readonly job: string;
-  /** Those of its current rule. */
-  readonly labels: readonly string[];
+export interface MixedJob extends JobRule {
   readonly mixedUntilMs: number;
   /** About when all nodes had adopted the rule. Undefined until they have. */
   readonly changedMs?: number | undefined;
@@ -81,10 +78,10 @@ export interface MixedJob {
 export interface SeriesPlacement {
   /** Grows with every change of the rules. */
   readonly since: number;
-  /** The labels that place some job's series, besides job and instance. Default none. */
-  readonly labels?: readonly string[];
+  /** Default none. */
+  readonly rules?: readonly JobRule[];
   readonly mixed: readonly MixedJob[];
-  /** Undefined unless every node can check an assumed rule. */
+  /** Undefined unless every node can check what a plan assumes about the shards of its series. */
   readonly shardOf?: ShardOf | undefined;
 }
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Labels } from '../../lib/model/index.ts';
 import { ExecutionError, MemoryLimitError, QueryError } from '../promql/index.ts';
-import type { CoordinatedResult } from './coordinator.ts';
+import type { CoordinatedResult } from './coordinated_result.ts';
 import { inPieces } from './split_range.ts';
 
 const dayMs = 86_400_000;

@@ -1,7 +1,7 @@
 /** Evaluates a long range query piece by piece once it turns out not to fit into memory as a whole. */
 import { bytesOfSeries, isMemoryError, MemoryLimitError, type QueryRange } from '../promql/index.ts';
 import { joined } from './cache/extents.ts';
-import type { CoordinatedResult } from './coordinator.ts';
+import type { CoordinatedResult } from './coordinated_result.ts';
 
 /** A query that does not fit at this length selects too many series, and fails. */
 const pieceMsMin = 86_400_000;

@@ -4,6 +4,7 @@ export { decodeSeries, decodeSeriesInSteps, encodeSeries, encodeSeriesInSteps } 
 export { encodeSide } from './codec/side.ts';
 export { type DistributedPlan, distribute, type NotPushed } from './distribute/distribute.ts';
 export { emptyWithout, type SelectorReach } from './distribute/empty_without.ts';
+export { hasInnerAggregation, type JobRule } from './distribute/nested.ts';
 export {
   evaluatePartial,
   finishPartial,

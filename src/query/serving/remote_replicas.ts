@@ -168,7 +168,7 @@ export class RemoteReplicas implements Replicas {
       shardOf: this.#view.hasVersion('0.4')
         ? (series, labels) => placementShard(series, shards.length, labels)
         : undefined,
-      labels: placement?.jobs.flatMap(({ labels }) => labels) ?? [],
+      rules: placement?.jobs ?? [],
     };
   }
 

@@ -22,6 +22,7 @@ import {
 import type { QueryRange } from '../types.ts';
 import { type Join, mapJoins, sideLeaf } from './broadcast.ts';
 import { everySeries, seriesOfEvery } from './every_series.ts';
+import { type JobRule, withoutLocalAggregations } from './nested.ts';
 import { aggregateRefusal, type MaySet, namesQueryRange, perSeriesRefusal, setsNone } from './pushable.ts';
 
 /**
@@ -57,6 +58,8 @@ export interface PlanOptions {
   readonly maySet?: MaySet;
   /** Pushes aggregations over joins, too; see broadcast.ts. Default false. */
   readonly broadcasts?: boolean;
+  /** With the placement rules, aggregations over those that stay within a shard are pushed too; see nested.ts. */
+  readonly nestsUnder?: readonly JobRule[] | undefined;
 }
 
 type PlannedRange = QueryRange & { readonly instant?: boolean };
@@ -122,7 +125,9 @@ class Planner {
   }
 
   #aggregate(expr: AggregateExpr, scope: Scope): Expr {
-    const reason = aggregateRefusal(expr, this.#options.maySet ?? setsNone) ?? this.#refusal(expr, scope);
+    const { maySet = setsNone, nestsUnder } = this.#options;
+    const flat = nestsUnder === undefined ? expr : withoutLocalAggregations(expr, nestsUnder, maySet);
+    const reason = aggregateRefusal(flat, maySet) ?? this.#refusal(expr, scope);
     if (reason === undefined) return this.#push(expr, scope);
     const joined = this.#options.broadcasts === true ? this.#pushJoins(expr, scope) : undefined;
     if (joined !== undefined) return joined;

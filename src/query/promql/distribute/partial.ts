@@ -16,6 +16,7 @@ import { type AggregateExpr, type Fragment, unwrapParens } from '../parse/tree.t
 import type { QueryRange, RemoteResult, SampleStats, Storage } from '../types.ts';
 import { type Join, joinedStorage, mapJoins, sideLeaf, sideSource } from './broadcast.ts';
 import { everySeries, seriesOfEvery } from './every_series.ts';
+import { hasInnerAggregation, storageWithInstances } from './nested.ts';
 
 export interface PartialAggregate {
   readonly startMs: number;
@@ -42,7 +43,12 @@ export async function evaluatePartial(
   const parsed = unwrapParens(engine.parse(text));
   const whole = parsed.kind === 'aggregate' ? parsed : everySeries(parsed);
   const { expr, sources } =
-    sides.length === 0 ? { expr: whole, sources: { storage } } : withSides(whole, sides, range, storage);
+    sides.length === 0
+      ? {
+          expr: whole,
+          sources: { storage: hasInnerAggregation(whole) ? storageWithInstances(storage) : storage },
+        }
+      : withSides(whole, sides, range, storage);
   const positioned = { ...options, text, fragment: range };
   const { grid, ...partial } = await engine.evaluatePartial(expr, range, sources, signal, positioned);
   return { startMs: grid.startMs, stepMs: grid.stepMs, ...partial };
