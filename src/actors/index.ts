@@ -14,6 +14,8 @@ export { mergeQueryActivity, type QueryActivityReport } from './query/query_acti
 export { QueryService } from './query/query_service.ts';
 export type { RunningQuery } from './query/running_queries.ts';
 export { type RuleOptions, type RuleSupportMessage, ruleSupportName } from './rules/messages.ts';
+export { RuleCatalog } from './rules/rule_catalog.ts';
+export { RuleEditor } from './rules/rule_editor.ts';
 export { RuleGroups } from './rules/rule_groups.ts';
 export { RuleManager } from './rules/rule_manager.ts';
 export { RuleSources } from './rules/rule_sources.ts';

@@ -70,5 +70,6 @@ export function contentsOf(manifest: Manifest): string {
     `${counted(samples, 'sample')} in ${shownBytes(bytes)}`,
     counted(manifest.silences.length, 'silence'),
     counted(manifest.pushedGroups.length, 'pushed group'),
+    ...(manifest.ruleGroups?.length ? [counted(manifest.ruleGroups.length, 'rule group')] : []),
   ].join(', ');
 }

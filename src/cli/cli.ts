@@ -14,6 +14,7 @@ const allCommands: Commands = {
   local: () => import('./commands/local.ts'),
   check: () => import('./commands/check.ts'),
   test: () => import('./commands/test_rules.ts'),
+  rules: () => import('./commands/rules.ts'),
   alertmanager: () => import('./commands/alertmanager.ts'),
   query: () => import('./commands/query.ts'),
   cluster: () => import('./commands/cluster.ts'),

@@ -55,7 +55,9 @@ export const moduleImports: Readonly<Record<string, readonly string[]>> = {
   'src/bulk/transfer': ['src/storage/ingest'],
   'src/bulk/backup': ['src/lib/http', 'src/bulk/transfer'],
   'src/alerts/state': ['src/alerts/alertmanager', 'src/cluster', 'src/alerts/rules'],
+  'src/alerts/replay': ['src/alerts/alertmanager', 'src/alerts/rules', 'src/query/serving'],
   'src/actors': [
+    'src/alerts/replay',
     'src/alerts/state',
     'src/collect/discovery',
     'src/query/serving',
@@ -144,6 +146,7 @@ export const injectedTimeFolders: readonly string[] = [
   'src/collect/discovery',
   'src/lib/template',
   'src/alerts/rules',
+  'src/alerts/replay',
   'src/alerts/alertmanager',
   'src/remote/protocol',
   'src/cluster',

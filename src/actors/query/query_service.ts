@@ -2,6 +2,7 @@
  * Runs the queries of the HTTP APIs: a limited number at a time, the rest in a bounded queue, on the
  * workers in turn. A query is cancelled when its client disconnects.
  */
+import type { ReplaySpec } from '../../alerts/replay/index.ts';
 import { type Clock, CodedError, Gate, type OnRefusal } from '../../lib/base/index.ts';
 import { type ActorRef, type MakeAsk, runtimeErrorCodes } from '../../lib/runtime/index.ts';
 import { QueryCanceledError, QueryTimeoutError } from '../../query/promql/language.ts';
@@ -99,6 +100,17 @@ export class QueryService {
     const text = `${spec.what}(${[spec.label, spec.selectors].flat().filter(Boolean).join(', ')})`;
     return this.cancelable.track(text, turn, signal, (either) =>
       this.#run(lookupTimeoutMs, either, turn, ask),
+    );
+  }
+
+  /** A preview of rules, or a part of a backfill. It runs its queries one at a time, so it counts as one. */
+  replay(spec: ReplaySpec, signal: AbortSignal, caller: Caller): Promise<ResponseMessage> {
+    const turn = { ...caller, queueSeconds: 0 };
+    const ask: Ask<ResponseMessage> =
+      (id, { isTableOld }) =>
+      (replyTo) => ({ type: 'replay', id, spec: { ...spec, isTableOld }, replyTo });
+    return this.cancelable.track(`${spec.task} of ${spec.file}`, turn, signal, (either) =>
+      this.#run(spec.limits.timeoutMs, either, turn, ask),
     );
   }
 

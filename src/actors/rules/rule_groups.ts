@@ -4,7 +4,7 @@ import {
   alertsForStateMetric,
   alertsMetric,
   createRuleMetrics,
-  groupSchedule,
+  familyOf,
   type PostedAlert,
   RuleGroup,
   type RuleGroupConfig,
@@ -15,6 +15,7 @@ import {
   ruleGroupKey,
   ruleProblems,
   type StepInputs,
+  scheduleOf,
 } from '../../alerts/rules/index.ts';
 import {
   ReplicatedRuleState,
@@ -30,7 +31,7 @@ import {
   type Staleness,
   type WriterLease,
 } from '../../collect/staleness/index.ts';
-import { type Clock, type Logger, Problems, type Registry } from '../../lib/base/index.ts';
+import { type Clock, CodedError, type Logger, Problems, type Registry } from '../../lib/base/index.ts';
 import { Labels, LabelsBuilder } from '../../lib/model/index.ts';
 import { type ActorRef, type ActorSystem, settle } from '../../lib/runtime/index.ts';
 import type {
@@ -82,7 +83,7 @@ export class RuleGroups {
   /** By file and name, as is `#configured`. */
   readonly #running = new Map<string, Running>();
   #configured = new Map<string, PlacedGroup>();
-  #byName = new Map<string, PlacedGroup[]>();
+  #byFamily = new Map<string, PlacedGroup[]>();
   #shared: (Omit<Slot, 'group'> & { readonly text: string }) | undefined;
   #authority: RuleAuthority = { epochs: [], hasQuorum: false, mayActAlone: false, hasOtherMembers: false };
   #hasOpenGaps: StepInputs['hasOpenGaps'] = () => true;
@@ -97,6 +98,15 @@ export class RuleGroups {
     Problems.of(deps.registry).watch(() =>
       ruleProblems([...this.#running.values()].flatMap(({ slot }) => slot.current ?? [])),
     );
+  }
+
+  /** What a preview or a backfill needs of the configuration. Throws CodedError `unavailable` until there is one. */
+  get configured(): { readonly groups: readonly RuleGroupConfig[]; readonly options: RuleGroupOptions } {
+    if (this.#shared === undefined) throw new CodedError('unavailable', 'this node is starting');
+    return {
+      groups: Array.from(this.#configured.values(), ({ config }) => config),
+      options: this.#shared.options,
+    };
   }
 
   receive(message: RuleMessage): void {
@@ -142,7 +152,7 @@ export class RuleGroups {
   configure({ groups, options }: RuleSettings): void {
     this.#deps.sources.configure(options);
     this.#configured = new Map(groups.map((group) => [nameOf(group), group]));
-    this.#byName = Map.groupBy(groups, ({ config }) => config.name);
+    this.#byFamily = Map.groupBy(groups, ({ config }) => familyOf(config));
     const recorded = groups.flatMap(({ config }) => config.rules.map(({ record }) => record));
     const ruleMetrics = new Set([alertsMetric, alertsForStateMetric, ...recorded]);
     this.#hasOpenGaps = (name) => options.hasOutOfOrderWindow || ruleMetrics.has(name);
@@ -172,7 +182,7 @@ export class RuleGroups {
 
   #actorDeps(slot: Slot, shard: number): RuleGroupActorDeps {
     const { sources, clock, log } = this.#deps;
-    const namesakes = (): PlacedGroup[] => this.#byName.get(slot.group.config.name) ?? [];
+    const namesakes = (): PlacedGroup[] => this.#byFamily.get(familyOf(slot.group.config)) ?? [];
     const keys = (): RuleStateKeys => new RuleStateKeys(slot.group, namesakes);
     const shared = new ReplicatedRuleState(shard, keys, this.#stateDeps());
     const deps: Omit<RuleGroupDeps, 'query' | 'append'> = {
@@ -182,7 +192,7 @@ export class RuleGroups {
         hasOpenGaps: (name) => this.#hasOpenGaps(name),
         servingSinceMs: () => clock.nowMs() - clock.monotonicMs() + this.#configuredSinceMs,
       },
-      sendAlerts: (alerts) => this.#post(alerts, shared.fence),
+      sendAlerts: (alerts) => this.#post(alerts, shared.fence, slot.group.config.confinement?.holder),
     };
     const makeGroup = (): RuleGroup => {
       const { group, options } = slot;
@@ -214,8 +224,11 @@ export class RuleGroups {
     };
   }
 
-  #post(alerts: readonly PostedAlert[], fence: ShardFence): Promise<void> {
-    return this.#deps.support.ask((replyTo) => ({ type: 'post', alerts, fence, replyTo }), supportDeadlineMs);
+  #post(alerts: readonly PostedAlert[], fence: ShardFence, holder: string | undefined): Promise<void> {
+    return this.#deps.support.ask(
+      (replyTo) => ({ type: 'post', alerts, fence, holder, replyTo }),
+      supportDeadlineMs,
+    );
   }
 
   async #views(): Promise<Uint8Array> {
@@ -238,16 +251,24 @@ function replaceLeases(slot: Slot, leases: readonly WriterLease[]): void {
 }
 
 function outputOf(
-  { file, name, labels, rules, ...config }: RuleGroupConfig,
+  config: RuleGroupConfig,
   defaults: Pick<RuleOptions, 'defaultIntervalMs' | 'defaultQueryOffsetMs'>,
 ): GroupOutput {
+  const { file, name, labels, rules, confinement } = config;
+  // The tenant's label replaces one that the rule sets.
+  const tenant = confinement?.tenant && { [confinement.tenant.label]: confinement.tenant.value };
   return {
     key: ruleGroupKey(file, name),
-    ...groupSchedule(file, name, config.intervalMs || defaults.defaultIntervalMs),
+    ...scheduleOf(config, defaults.defaultIntervalMs),
+    scope: confinement?.writes,
     queryOffsetMs: config.queryOffsetMs ?? defaults.defaultQueryOffsetMs,
     rules: rules.map((rule) =>
       rule.alert === ''
-        ? { type: 'recording', name: rule.record, labels: Labels.fromRecord({ ...labels, ...rule.labels }) }
+        ? {
+            type: 'recording',
+            name: rule.record,
+            labels: Labels.fromRecord({ ...labels, ...rule.labels, ...tenant }),
+          }
         : { type: 'alerting', name: rule.alert, labels: Labels.empty },
     ),
   };

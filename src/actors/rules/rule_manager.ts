@@ -9,6 +9,7 @@ import {
   placementKey,
   type RuleGroupConfig,
   type RuleGroupView,
+  withOrigin,
 } from '../../alerts/rules/index.ts';
 import type { QuorumWatch, RuleAuthority } from '../../alerts/state/index.ts';
 import type { ClusterNode, ShardTable } from '../../cluster/index.ts';
@@ -186,9 +187,12 @@ export class RuleManager {
     return reports.flatMap((report) => (report.status === 'fulfilled' ? [report.value] : []));
   }
 
-  /** Shows other nodes' groups under the paths that their files have on this node. */
+  /** Shows other nodes' groups under the paths that their files have on this node, and adds each group's origin. */
   withLocalPaths(views: readonly (RuleGroupView & { readonly id?: string })[]): RuleGroupView[] {
-    const files = new Map(this.#settings?.groups.map(({ id, config }) => [id, config.file]));
-    return views.map(({ id = '', ...view }) => ({ ...view, file: files.get(id) ?? view.file }));
+    const configs = new Map(this.#settings?.groups.map(({ id, config }) => [id, config]));
+    return views.map(({ id = '', ...view }) => {
+      const config = configs.get(id);
+      return config === undefined ? view : withOrigin(view, config);
+    });
   }
 }

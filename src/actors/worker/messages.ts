@@ -4,6 +4,7 @@
  */
 
 import type { MessagePort } from 'node:worker_threads';
+import type { ReplaySpec } from '../../alerts/replay/index.ts';
 import type { ScrapeConfig } from '../../collect/scrape/index.ts';
 import type { PushTakeover } from '../../collect/staleness/index.ts';
 import type { LabelsFlat, SeriesLimit, SeriesScope } from '../../lib/model/index.ts';
@@ -130,6 +131,12 @@ export type WorkerMessage =
       readonly type: 'lookup';
       readonly id: number;
       readonly spec: LookupSpec;
+      readonly replyTo: ReplyTo<ResponseMessage>;
+    }
+  | {
+      readonly type: 'replay';
+      readonly id: number;
+      readonly spec: ReplaySpec;
       readonly replyTo: ReplyTo<ResponseMessage>;
     }
   | RuleMessage

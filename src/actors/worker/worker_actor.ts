@@ -4,6 +4,7 @@
  * senders retry or respond with 503.
  */
 
+import { replayRules } from '../../alerts/replay/index.ts';
 import { WorkerTransfers } from '../../bulk/transfer/index.ts';
 import type { Staleness } from '../../collect/staleness/index.ts';
 import { CodedError, errorText, type Logger, type NodeClock, type Registry } from '../../lib/base/index.ts';
@@ -110,6 +111,7 @@ class WorkerBehavior implements Behavior<Message> {
         break;
       case 'query':
       case 'lookup':
+      case 'replay':
         this.#startQuery(message, context);
         break;
       case 'assignRules':
@@ -217,15 +219,26 @@ class WorkerBehavior implements Behavior<Message> {
   }
 
   #startQuery(
-    message: Extract<WorkerMessage, { type: 'query' | 'lookup' }>,
+    message: Extract<WorkerMessage, { type: 'query' | 'lookup' | 'replay' }>,
     context: ActorContext<Message>,
   ): void {
-    const { queries, lookups } = this.#parts;
+    const { queries, lookups, rules, clock } = this.#parts;
     const { id } = message;
     switch (message.type) {
       case 'query': {
         const { spec, replyTo } = message;
         this.#query(context, id, replyTo, (signal) => queries.answer(spec, signal), buffersOf);
+        break;
+      }
+      case 'replay': {
+        const { spec, replyTo } = message;
+        this.#query(
+          context,
+          id,
+          replyTo,
+          async (signal) => replayRules(spec, { ...rules.configured, queries, clock, signal }),
+          buffersOf,
+        );
         break;
       }
       case 'lookup': {

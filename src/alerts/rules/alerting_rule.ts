@@ -55,6 +55,8 @@ export interface EvaluationContext {
   readonly partialData: PartialDataPolicy;
   readonly clock: Clock;
   readonly signal: AbortSignal;
+  /** A replay has no schedule to keep, so it does not go ahead of other work. */
+  readonly isReplay?: boolean;
   /** Called for each label and annotation that was expanded. */
   readonly noteExpansion?: (isGood: boolean) => void;
 }

@@ -1,11 +1,18 @@
 // Parses the groups of a rule file. The caller supplies the checks for expressions and templates.
 
-import { type Decoder, decode, decodeYaml, type Report } from '../../lib/config/index.ts';
-import { isValidLabelName, isValidMetricName } from '../../lib/model/index.ts';
+import {
+  type Decoder,
+  decode,
+  decodeYaml,
+  decodeYamlDocuments,
+  type Fields,
+  type Report,
+} from '../../lib/config/index.ts';
+import { isValidLabelName, isValidMetricName, tenantProblem } from '../../lib/model/index.ts';
 import type { Confinement } from './confinement.ts';
 import type { PartialDataPolicy } from './types.ts';
 
-const { field, string, int, duration, list } = decode;
+const { field, string, int, bool, duration, list, checked, optional } = decode;
 
 /** A rule's text: a recording rule has `record` set, an alerting rule `alert`; never both. */
 export interface RuleConfig {
@@ -18,12 +25,9 @@ export interface RuleConfig {
   readonly annotations: Readonly<Record<string, string>>;
 }
 
-export interface RuleGroupConfig {
+/** A group as it was written. The rules API stores it as JSON in Raft and in backups, so later releases must be able to read it. */
+export interface GroupDefinition {
   readonly name: string;
-  /** Path of the rule file as configured. */
-  readonly file: string;
-  /** `file` names a Kubernetes object, so it is the same on all nodes. */
-  readonly isObject?: true;
   /** 0: the global evaluation interval applies. */
   readonly intervalMs: number;
   /** undefined: the global rule_query_offset applies. */
@@ -35,15 +39,37 @@ export interface RuleGroupConfig {
   readonly partialData?: PartialDataPolicy;
   /** Evaluations are at whole multiples of the interval. */
   readonly isAligned?: true;
-  /** Set by the node, from the group's tenant and owner. */
-  readonly confinement?: Confinement | undefined;
+  /** The offset fields as written, if the group uses Mimir's `evaluation_delay`: clients compare what they read back. */
+  readonly writtenOffsets?: {
+    readonly evaluationDelayMs: number;
+    readonly queryOffsetMs: number | undefined;
+  };
+  readonly tenant?: string | undefined;
+  /** The tenants that the group reads, in place of its own. */
+  readonly sourceTenants?: readonly string[];
   readonly rules: readonly RuleConfig[];
+}
+
+export interface RuleGroupConfig extends GroupDefinition {
+  /** The path of the rule file as configured, the ID of a Kubernetes object, or see `apiFile`. */
+  readonly file: string;
+  /** `file` names a Kubernetes object, so it is the same on all nodes. */
+  readonly isObject?: true;
+  /** Present if the group comes from the rules API. */
+  readonly namespace?: string;
+  /** Set by the node, from the group's tenant and owners. */
+  readonly confinement?: Confinement | undefined;
 }
 
 /** Validators for expressions and templates. Each returns an error message, or undefined. */
 export interface RuleFileChecks {
   readonly validateExpr: (text: string) => string | undefined;
   readonly validateTemplate: (text: string) => string | undefined;
+  /** Further requirements of the caller. `report` places a problem at a field of the group, or at the rule with that index. */
+  readonly validateGroup?: (
+    group: GroupDefinition,
+    report: (message: string, at: string | number) => void,
+  ) => void;
 }
 
 /** A rule or group with the function that reports a problem of it at its line. */
@@ -73,20 +99,36 @@ interface RawGroup {
   readonly limit: number;
   readonly labels: Readonly<Record<string, string>>;
   readonly partialData: string;
+  readonly partialResponseStrategy: string;
+  readonly evaluationDelayMs: number | undefined;
+  readonly isAligned: boolean;
+  readonly tenant: string | undefined;
+  readonly sourceTenants: readonly string[];
   readonly rules: readonly Placed<RuleConfig>[];
 }
 
-const group = placed<RawGroup>({
+const groupFields: Fields<RawGroup> = {
   name: field('name', string),
   intervalMs: field('interval', duration),
-  queryOffsetMs: field('query_offset', decode.optional(duration)),
+  queryOffsetMs: field('query_offset', optional(duration)),
   limit: field('limit', int),
   labels: field('labels', decode.map(string)),
   partialData: field('partial_data', string),
+  partialResponseStrategy: field('partial_response_strategy', string),
+  evaluationDelayMs: field('evaluation_delay', optional(duration)),
+  isAligned: field('align_evaluation_time_on_interval', bool),
+  // A field without a value reads as empty, which must not pass for no restriction.
+  tenant: field<string | undefined>('tenant', string, undefined),
+  sourceTenants: field(
+    'source_tenants',
+    list(checked(string, tenantProblem), { nullItem: 'a tenant is missing' }),
+  ),
   rules: field('rules', list(rule)),
-});
+};
 
 interface RawFile {
+  /** mimirtool's name for the file. */
+  readonly namespace: string;
   readonly groups: readonly Placed<RawGroup>[];
 }
 
@@ -100,19 +142,73 @@ export function parseRuleFile(
   checks: RuleFileChecks,
   options: { readonly ignoreUnknownFields?: boolean } = {},
 ): readonly RuleGroupConfig[] {
-  const decoder = decode.section<RawFile, readonly RuleGroupConfig[]>(
-    { groups: field('groups', list(group)) },
-    ({ groups }) => {
+  const { groups } = decodeYaml(
+    text,
+    fileDecoder(checks),
+    { file, ...options },
+    { namespace: '', groups: [] },
+  ).value;
+  return groups.map((definition) => ({ ...definition, file }));
+}
+
+/** Reads every document of a rule file, as mimirtool does. Throws ConfigError. */
+export function parseNamespaces(text: string, file: string, checks: RuleFileChecks): RuleNamespace[] {
+  return decodeYamlDocuments(text, fileDecoder(checks), { file });
+}
+
+/** Reads a single group, as the rules API takes it. Undefined unless the text has exactly one document. Throws ConfigError. */
+export function parseRuleGroup(
+  text: string,
+  file: string,
+  checks: RuleFileChecks,
+): GroupDefinition | undefined {
+  const decoder = decode.section<RawGroup, GroupDefinition>(groupFields, (value, report, scope) => {
+    if (scope !== undefined) checkGroups([{ value, report }], checks);
+    return definitionOf(value);
+  });
+  const [first, second] = decodeYamlDocuments(text, optional(decoder), { file }).filter((one) => one);
+  return second === undefined ? first : undefined;
+}
+
+interface RuleNamespace {
+  readonly namespace: string;
+  readonly groups: readonly GroupDefinition[];
+}
+
+function fileDecoder(checks: RuleFileChecks): Decoder<RuleNamespace> {
+  return decode.section<RawFile, RuleNamespace>(
+    { namespace: field('namespace', string), groups: field('groups', list(placed(groupFields))) },
+    ({ namespace, groups }) => {
       checkGroups(groups, checks);
-      return groups.map(({ value: { partialData, ...value } }) => ({
-        ...value,
-        ...(isPolicy(partialData) ? { partialData } : {}),
-        file,
-        rules: value.rules.map((placedRule) => placedRule.value),
-      }));
+      return { namespace, groups: groups.map(({ value }) => definitionOf(value)) };
     },
   );
-  return decodeYaml(text, decoder, { file, ...options }, []).value;
+}
+
+const strategies: ReadonlyMap<string, PartialDataPolicy> = new Map([
+  ['abort', 'hold'],
+  ['warn', 'evaluate'],
+]);
+
+/** Unused optional fields are absent, so that a group's digest is the same as on nodes of the previous release. */
+function definitionOf(raw: RawGroup): GroupDefinition {
+  const { name, intervalMs, queryOffsetMs, evaluationDelayMs, limit, labels, tenant, sourceTenants } = raw;
+  const partialData = isPolicy(raw.partialData)
+    ? raw.partialData
+    : strategies.get(raw.partialResponseStrategy.toLowerCase());
+  return {
+    name,
+    intervalMs,
+    queryOffsetMs: queryOffsetMs || (evaluationDelayMs ?? queryOffsetMs),
+    limit,
+    labels,
+    rules: raw.rules.map(({ value }) => value),
+    ...(partialData && { partialData }),
+    ...(evaluationDelayMs !== undefined && { writtenOffsets: { evaluationDelayMs, queryOffsetMs } }),
+    ...(raw.isAligned && { isAligned: true }),
+    ...(tenant !== undefined && { tenant }),
+    ...(sourceTenants.length > 0 && { sourceTenants }),
+  };
 }
 
 const isPolicy = (text: string): text is PartialDataPolicy => text === 'hold' || text === 'evaluate';
@@ -126,13 +222,33 @@ function checkGroups(groups: readonly Placed<RawGroup>[], checks: RuleFileChecks
     if (value.partialData !== '' && !isPolicy(value.partialData)) {
       report(`partial_data must be "hold" or "evaluate", got "${value.partialData}"`, 'partial_data');
     }
+    checkExtensions(value, report);
     checkLabels(value.labels, report);
     for (const [index, placedRule] of value.rules.entries()) {
       const name = placedRule.value.alert || placedRule.value.record;
       const prefix = `group "${value.name}", rule ${index + 1}, "${name}": `;
       checkRule(placedRule.value, (message, at) => placedRule.report(prefix + message, at), checks);
     }
+    checks.validateGroup?.(definitionOf(value), (message, at) =>
+      typeof at === 'string' ? report(message, at) : value.rules[at]?.report(message),
+    );
   }
+}
+
+/** The fields of Thanos and Mimir. */
+function checkExtensions(
+  { partialResponseStrategy: strategy, tenant, ...raw }: RawGroup,
+  report: Report,
+): void {
+  if (strategy !== '' && !strategies.has(strategy.toLowerCase()))
+    report(
+      `partial_response_strategy must be "abort" or "warn", got "${strategy}"`,
+      'partial_response_strategy',
+    );
+  if (raw.evaluationDelayMs && raw.queryOffsetMs && raw.evaluationDelayMs !== raw.queryOffsetMs)
+    report('evaluation_delay is the former name of query_offset; set only one of them', 'evaluation_delay');
+  const problem = tenant === undefined ? undefined : tenantProblem(tenant);
+  if (problem !== undefined) report(problem, 'tenant');
 }
 
 function checkLabels(labels: Readonly<Record<string, string>>, report: Report): void {

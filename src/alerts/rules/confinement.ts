@@ -20,6 +20,8 @@ export interface Confinement {
   readonly writes?: SeriesScope | undefined;
   /** Set on every result and alert. */
   readonly tenant?: { readonly label: string; readonly value: string } | undefined;
+  /** Those of the group's owners, without the tenant. */
+  readonly selectors?: SeriesScope | undefined;
   /** Whose share of the shared limits the group uses. */
   readonly holder?: string | undefined;
 }
@@ -45,7 +47,13 @@ export function confinementOf(restrictions: Restrictions): Confinement | undefin
   const reads = within(sourceTenants ?? own);
   const hasTenant = label !== undefined && tenant !== undefined;
   return (
-    reads && { reads, writes: within(own), holder, ...(hasTenant && { tenant: { label, value: tenant } }) }
+    reads && {
+      reads,
+      writes: within(own),
+      selectors,
+      holder,
+      ...(hasTenant && { tenant: { label, value: tenant } }),
+    }
   );
 }
 

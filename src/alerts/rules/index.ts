@@ -1,7 +1,22 @@
 export type { Alert, AlertState } from './alert.ts';
-export { resolvedRetentionMs } from './alert.ts';
-export { AlertingRule, alertNameLabel, alertsForStateMetric, alertsMetric } from './alerting_rule.ts';
-export { parseRuleFile, type RuleConfig, type RuleFileChecks, type RuleGroupConfig } from './config.ts';
+export { pendingAlert, resolvedRetentionMs } from './alert.ts';
+export {
+  AlertingRule,
+  alertNameLabel,
+  alertsForStateMetric,
+  alertsMetric,
+  type EvaluationContext,
+} from './alerting_rule.ts';
+export { checkConfinement, isOpenTo, selectorsOfOwners } from './authors.ts';
+export {
+  type GroupDefinition,
+  parseNamespaces,
+  parseRuleFile,
+  parseRuleGroup,
+  type RuleConfig,
+  type RuleFileChecks,
+  type RuleGroupConfig,
+} from './config.ts';
 export { type Confinement, confinementOf, confiner } from './confinement.ts';
 export {
   DuplicateAlertLabelsError,
@@ -17,9 +32,17 @@ export {
   type RuleGroupOptions,
   ruleGroupKey,
 } from './group.ts';
-export { groupsById, type IdentifiedGroup, placementKey } from './group_ids.ts';
+export { groupDocument } from './group_document.ts';
+export {
+  apiFile,
+  familyOf,
+  groupsById,
+  type IdentifiedGroup,
+  namespaceOfFile,
+  placementKey,
+} from './group_ids.ts';
 export { createRuleMetrics, forgetGroup, type RuleMetrics } from './metrics.ts';
-export type { OutgoingOptions } from './outgoing.ts';
+export { type OutgoingOptions, outgoingLabels } from './outgoing.ts';
 export { ruleProblems } from './problems.ts';
 export { RecordingRule } from './recording_rule.ts';
 export { defaultRestoreOptions, type RestoreOptions } from './restore.ts';
@@ -51,9 +74,11 @@ export {
   type AlertView,
   activeAlertViews,
   alertsView,
+  keyOfView,
   type RecordingRuleView,
   type RuleGroupView,
   type RuleViewOptions,
   ruleGroupView,
   ruleView,
+  withOrigin,
 } from './views.ts';

@@ -18,11 +18,15 @@ function generatorUrl(externalUrl: string, expr: string): string {
   return `${externalUrl.replace(/\/$/, '')}/graph?${query}&g0.tab=1`;
 }
 
-/** undefined when relabeling dropped it. */
-export function postedAlert(alert: Alert, expr: string, options: OutgoingOptions): PostedAlert | undefined {
-  const builder = new LabelsBuilder(alert.labels);
+/** Undefined if relabeling drops the alert. */
+export function outgoingLabels(labels: Labels, options: OutgoingOptions): Labels | undefined {
+  const builder = new LabelsBuilder(labels);
   for (const [name, value] of options.externalLabels) if (builder.get(name) === '') builder.set(name, value);
-  const labels = options.relabel(builder.labels());
+  return options.relabel(builder.labels());
+}
+
+export function postedAlert(alert: Alert, expr: string, options: OutgoingOptions): PostedAlert | undefined {
+  const labels = outgoingLabels(alert.labels, options);
   if (labels === undefined) return undefined;
   return {
     labels: labels.toRecord(),

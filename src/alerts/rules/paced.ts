@@ -7,7 +7,11 @@ const itemsPerCheck = 1024;
 /** Rejects with the signal's reason, or with what `visit` throws. */
 export async function forEachPaced<T>(
   items: Iterable<T>,
-  { clock, signal }: { readonly clock: Clock; readonly signal: AbortSignal },
+  {
+    clock,
+    signal,
+    isReplay,
+  }: { readonly isReplay?: boolean; readonly clock: Clock; readonly signal: AbortSignal },
   visit: (item: T) => void | Promise<void>,
 ): Promise<void> {
   let pace: Pace | undefined;
@@ -16,7 +20,7 @@ export async function forEachPaced<T>(
     const pending = visit(item);
     if (pending !== undefined) await pending;
     if (++count % itemsPerCheck !== 0) continue;
-    pace ??= new Pace(clock, signal, true);
+    pace ??= new Pace(clock, signal, isReplay !== true);
     if (pace.due) await pace.pause();
   }
 }

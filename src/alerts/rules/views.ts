@@ -1,9 +1,11 @@
 /** Rules and alerts as `/api/v1/rules` and `/api/v1/alerts` show them, field for field as Prometheus. */
 
-import { formatFloatE, formatGoTime } from '../../lib/model/index.ts';
+import { formatFloatE, formatGoTime, scopeText } from '../../lib/model/index.ts';
 import type { Alert } from './alert.ts';
 import type { AlertingRule } from './alerting_rule.ts';
-import type { RuleGroup } from './group.ts';
+import type { RuleGroupConfig } from './config.ts';
+import { type RuleGroup, ruleGroupKey } from './group.ts';
+import { apiFile } from './group_ids.ts';
 import type { Rule } from './rule.ts';
 import type { RuleHealth } from './types.ts';
 
@@ -44,7 +46,13 @@ export interface RecordingRuleView extends RuleStatusView {
 
 export interface RuleGroupView {
   readonly name: string;
+  /** The namespace, for a group from the rules API. */
   readonly file: string;
+  /** Absent for a group from a file. */
+  readonly source?: 'operator' | 'api';
+  readonly tenant?: string;
+  /** Those of the group's owners. */
+  readonly selectors?: string;
   readonly rules: readonly (AlertingRuleView | RecordingRuleView)[];
   readonly interval: number;
   readonly limit: number;
@@ -122,6 +130,23 @@ export function ruleGroupView(group: RuleGroup, options: RuleViewOptions = {}): 
     lastEvaluation: formatGoTime(group.lastEvaluationMs),
   };
 }
+
+/** Adds where the group comes from. */
+export function withOrigin(view: RuleGroupView, config: RuleGroupConfig): RuleGroupView {
+  const { file, namespace, isObject, tenant, confinement } = config;
+  return {
+    ...view,
+    file: namespace ?? file,
+    ...(isObject && { source: 'operator' }),
+    ...(namespace !== undefined && { source: 'api' }),
+    ...(tenant !== undefined && { tenant }),
+    ...(confinement?.selectors && { selectors: scopeText(confinement.selectors) }),
+  };
+}
+
+/** The `ruleGroupKey` of the view's group. */
+export const keyOfView = ({ source, tenant, file, name }: RuleGroupView): string =>
+  ruleGroupKey(source === 'api' ? apiFile(tenant, file) : file, name);
 
 const stateRank: Readonly<Record<string, number>> = { firing: 3, pending: 2, inactive: 1, unknown: 0 };
 

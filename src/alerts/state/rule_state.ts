@@ -42,6 +42,7 @@ interface SavedAlert extends Omit<Alert, 'labels' | 'value' | 'lastSentAtMs' | '
   readonly labels: readonly string[];
   /** As text, because JSON has no NaN. */
   readonly value: string;
+  readonly holder?: string;
 }
 
 function signatureOf({ state, activeAtMs, resolvedAtMs, keepFiringSinceMs }: Alert, nowMs: number): string {
@@ -59,7 +60,7 @@ function toSaved({
   return { ...rest, labels: labels.flat, value: String(value) };
 }
 
-function fromSaved(saved: SavedAlert): Alert {
+function fromSaved({ holder: _, ...saved }: SavedAlert): Alert {
   const unsent = { lastSentAtMs: undefined, validUntilMs: undefined };
   return { ...saved, ...unsent, labels: Labels.fromSortedFlat(saved.labels), value: Number(saved.value) };
 }
@@ -194,7 +195,14 @@ export class ReplicatedRuleState implements SharedGroupState {
     for (const alert of alerts) {
       const key = alert.labels.key();
       if (saved.get(key) === wanted.get(key)) continue;
-      updates.push(putJson('rule', prefix + digest(key), toSaved(alert), nowMs + entryLifetimeMs));
+      updates.push(
+        putJson(
+          'rule',
+          prefix + digest(key),
+          { ...toSaved(alert), holder: this.#keys?.holder },
+          nowMs + entryLifetimeMs,
+        ),
+      );
       saved.set(key, '');
     }
     for (const key of saved.keys()) {

@@ -4,7 +4,7 @@
  */
 import { hash } from 'node:crypto';
 import { Labels } from '../../lib/model/index.ts';
-import type { IdentifiedGroup, RuleGroupConfig } from '../rules/index.ts';
+import { familyOf, type IdentifiedGroup, type RuleGroupConfig } from '../rules/index.ts';
 import { legacyGroupIds, legacyPrefixes } from './legacy_rule_state_keys.ts';
 
 export const digest = (text: string): string => hash('sha256', text, 'base64url').slice(0, 12);
@@ -32,7 +32,7 @@ function ruleKeys(group: RuleGroupConfig): readonly RuleKey[] {
       .map(({ alert, labels, expr, forMs, keepFiringForMs }) => {
         const identity = JSON.stringify([alert, Labels.fromRecord({ ...group.labels, ...labels }).flat]);
         const condition = digest(`${forMs} ${keepFiringForMs} ${expr}`);
-        return { identity, prefix: `${digest(`name ${group.name}`)}/${digest(identity)}.${condition}/` };
+        return { identity, prefix: `${digest(familyOf(group))}/${digest(identity)}.${condition}/` };
       });
   keysByGroup.set(group, keys);
   return keys;
@@ -45,16 +45,21 @@ export class RuleStateKeys {
   readonly prefixes: readonly string[];
   /** The first parts of all keys that the group may have to read. */
   readonly namespaces: readonly string[];
+  /** Whose entries are evicted first if they fill the space. */
+  readonly holder: string | undefined;
   readonly #legacy: readonly string[];
   readonly #namesakes: () => readonly IdentifiedGroup[];
 
-  /** `namesakes` returns the configured groups of this name, including this one unless it has been removed. */
+  /** `namesakes` returns the configured groups of this family, including this one unless it has been removed. */
   constructor(group: IdentifiedGroup, namesakes: () => readonly IdentifiedGroup[]) {
     const identities = ruleKeys(group.config).map(({ identity }) => identity);
     this.prefixes = prefixesOf(group);
     this.#legacy = legacyPrefixes(group.id, identities, digest);
     this.#namesakes = namesakes;
-    this.namespaces = [`name ${group.config.name}`, ...legacyGroupIds(group, namesakes())].map(digest);
+    const { namespace, tenant, confinement } = group.config;
+    const legacyIds = (namespace ?? tenant) === undefined ? legacyGroupIds(group, namesakes()) : [];
+    this.holder = confinement?.holder;
+    this.namespaces = [familyOf(group.config), ...legacyIds].map(digest);
   }
 
   /** The prefixes of all configured rules that share the group's namespace. */

@@ -46,7 +46,11 @@ export function decodeManifest(bytes: Uint8Array): Manifest {
   const manifest = JSON.parse(gunzipSync(bytes).toString()) as Manifest & { readonly formatVersion: unknown };
   if (manifest.formatVersion !== formatVersion)
     throw new Error(`format version ${manifest.formatVersion} needs a newer release`);
-  if (![manifest.ranges, manifest.silences, manifest.pushedGroups].every(Array.isArray))
+  if (
+    ![manifest.ranges, manifest.silences, manifest.pushedGroups, manifest.ruleGroups ?? []].every(
+      Array.isArray,
+    )
+  )
     throw new Error('a list is missing');
   if (!blocksOf(manifest).every(({ sha256 }) => /^[0-9a-f]{64}$/.test(sha256)))
     throw new Error('a block has an invalid checksum');

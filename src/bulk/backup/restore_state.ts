@@ -1,9 +1,16 @@
-/** Restores the silences and pushed groups of a backup. What the cluster has already stays as it is. */
+/** Restores the silences, pushed groups and rule groups of a backup. What the cluster has already stays as it is. */
 import type { StateItem, StateOutcome, TransferClient } from '../transfer/index.ts';
 import { mapAhead } from './concurrency.ts';
 import type { Reporter } from './reporter.ts';
 
 export type StateCounts = Record<StateOutcome | 'refused', number>;
+
+function nameOf(item: StateItem): string {
+  if ('silence' in item) return `silence ${(item.silence as { id?: string }).id}`;
+  if ('pushedGroup' in item) return 'a pushed group';
+  const { namespace, group } = item.ruleGroup as { namespace?: string; group?: { name?: string } };
+  return `rule group "${group?.name}" in namespace "${namespace}"`;
+}
 
 /** Reports the items that the cluster refuses, and continues. */
 export async function restoreState(
@@ -15,8 +22,7 @@ export async function restoreState(
   const restore = async (item: StateItem): Promise<keyof StateCounts> => {
     const result = await client.restoreState(item);
     if ('outcome' in result) return result.outcome;
-    const name = 'silence' in item ? `silence ${(item.silence as { id?: string }).id}` : 'a pushed group';
-    reporter.warn(`Failed to restore ${name}: ${result.refusal}`);
+    reporter.warn(`Failed to restore ${nameOf(item)}: ${result.refusal}`);
     return 'refused';
   };
   let done = 0;

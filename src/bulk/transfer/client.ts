@@ -119,6 +119,11 @@ export class TransferClient {
     return (await call(this.#api, { type: 'usage', shard, rules, nodeRetentionMs })).header;
   }
 
+  /** Calls another endpoint of the cluster, with the same retries. */
+  call(request: Parameters<ClusterApi['call']>[0]): Promise<Uint8Array> {
+    return this.#api.call(request);
+  }
+
   async state(): Promise<ClusterState> {
     return (await call(this.#api, { type: 'state' })).header;
   }

@@ -1,4 +1,4 @@
-/** What a backup keeps besides samples: the silences and pushed groups that the Raft group holds. */
+/** What a backup keeps besides samples: the silences, pushed groups and rule groups that the Raft group holds. */
 
 export interface PushedGroup {
   /** The stored form, in base64. */
@@ -10,9 +10,14 @@ export interface ClusterState {
   /** As they are stored; only the cluster reads them. */
   readonly silences: readonly object[];
   readonly pushedGroups: readonly PushedGroup[];
+  /** Those of the rules API. Absent before release 0.4.0. */
+  readonly ruleGroups?: readonly object[];
 }
 
-export type StateItem = { readonly silence: object } | { readonly pushedGroup: PushedGroup };
+export type StateItem =
+  | { readonly silence: object }
+  | { readonly pushedGroup: PushedGroup }
+  | { readonly ruleGroup: object };
 
 /** An item that the cluster has already is `present`, and stays as it is there. */
 export type StateOutcome = 'added' | 'present' | 'expired';

@@ -114,10 +114,10 @@ async function list({ repository, values, progress, cli }: Session): Promise<boo
       .manifest(name)
       .catch((error: unknown) => progress.say(errorText(error)));
     if (manifest === undefined) continue;
-    const { clusterId, startedMs, silences, pushedGroups } = manifest;
+    const { clusterId, startedMs, silences, pushedGroups, ruleGroups = [] } = manifest;
     backups.push({
       ...{ name, clusterId, startedAt: new Date(startedMs), ...totalOf(blocksOf(manifest)) },
-      ...{ silences: silences.length, pushedGroups: pushedGroups.length },
+      ...{ silences: silences.length, pushedGroups: pushedGroups.length, ruleGroups: ruleGroups.length },
     });
     if (!values.json) cli.out(`${name}  ${contentsOf(manifest)}\n`);
   }

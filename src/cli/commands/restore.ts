@@ -62,9 +62,13 @@ async function restore(repository: Repository, values: Values, session: Session)
   };
   print(`Restoring backup ${manifest.name}: ${contentsOf(manifest)}`);
   for (const warning of retentionWarnings(manifest, filter, client.info)) progress.say(`Warning: ${warning}`);
+  const skipsState = values.samplesOnly || selectors.length > 0;
+  const state = {
+    silence: manifest.silences.map((silence) => ({ silence })),
+    'pushed group': manifest.pushedGroups.map((pushedGroup) => ({ pushedGroup })),
+  };
   // First, so that the samples do not fire alerts that were silenced.
-  const isStateComplete =
-    values.samplesOnly || selectors.length > 0 || (await restoreAllState(manifest, session));
+  const isStateComplete = skipsState || (await restoreKinds(state, session));
   const result = await restoreSamples(
     client,
     repository,
@@ -80,18 +84,20 @@ async function restore(repository: Repository, values: Values, session: Session)
       "ahead of the cluster's clock": result.future,
     }),
   );
+  // Last, so that the rules do not run on a part of their history.
+  const rules = { 'rule group': (manifest.ruleGroups ?? []).map((ruleGroup) => ({ ruleGroup })) };
+  const areRulesComplete = skipsState || (await restoreKinds(rules, session));
   if (result.damagedBlocks > 0)
     throw new Error(
       `${counted(result.damagedBlocks, 'damaged block')} could not be restored; try an older backup`,
     );
-  return isStateComplete;
+  return isStateComplete && areRulesComplete;
 }
 
-async function restoreAllState(manifest: Manifest, { client, progress, print }: Session): Promise<boolean> {
-  const kinds: Record<string, readonly StateItem[]> = {
-    silence: manifest.silences.map((silence) => ({ silence })),
-    'pushed group': manifest.pushedGroups.map((pushedGroup) => ({ pushedGroup })),
-  };
+async function restoreKinds(
+  kinds: Record<string, readonly StateItem[]>,
+  { client, progress, print }: Session,
+): Promise<boolean> {
   let isComplete = true;
   for (const [noun, items] of Object.entries(kinds)) {
     if (items.length === 0) continue;

@@ -20,6 +20,8 @@ export const spaceLimits: Readonly<Record<EntrySpace, { entries: number; bytes?:
   policy: { entries: 10_000, bytes: mebibyte },
   session: { entries: 5_000, bytes: mebibyte },
   audit: { entries: 10_000, bytes: 2 * mebibyte },
+  // Never evicted: an entry that does not fit is not stored, and its proposer reports that.
+  ruleGroup: { entries: 10_000, bytes: 16 * mebibyte },
 };
 
 /** Before cluster version 0.4, these spaces have no room for a reserve. Log entries of that time are replayed with these limits. */
@@ -39,6 +41,7 @@ const holderFields: Partial<
 > = {
   notification: { of: 'key', fields: [0] },
   alert: { of: 'payload', fields: [8] },
+  rule: { of: 'payload', fields: ['holder'] },
   history: { of: 'payload', fields: ['receiver'] },
   session: { of: 'payload', fields: ['identity'] },
   // With the outcome, so that failed requests do not push out the same user's changes.
@@ -102,6 +105,7 @@ export class BoundedSpace {
   /** `isFair`: allow for reserves and evict from the largest holder, as all members do from cluster version 0.4. */
   put(entry: KeyedEntry, isFair = false): void {
     const { entries, bytes = Number.POSITIVE_INFINITY } = spaceLimitsAt(isFair)[this.#space];
+    if (this.#space === 'ruleGroup' && !this.#fits(entry, entries, bytes)) return;
     this.delete(entry.key);
     while (this.size >= entries || this.#bytes + sizeOf(entry) > bytes) {
       const evicted =
@@ -113,6 +117,12 @@ export class BoundedSpace {
     this.#bytes += sizeOf(entry);
     this.#hold(entry);
     this.#noteChange(entry.key);
+  }
+
+  #fits(entry: KeyedEntry, entries: number, bytes: number): boolean {
+    const replaced = this.get(entry.key);
+    const growth = sizeOf(entry) - (replaced === undefined ? 0 : sizeOf(replaced));
+    return (replaced !== undefined || this.size < entries) && this.#bytes + growth <= bytes;
   }
 
   #oldestOfLargest(): string | undefined {

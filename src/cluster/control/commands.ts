@@ -31,6 +31,8 @@ export const entrySpaces = [
   'policy',
   'session',
   'audit',
+  // From cluster version 0.4.
+  'ruleGroup',
 ] as const;
 export type EntrySpace = (typeof entrySpaces)[number];
 

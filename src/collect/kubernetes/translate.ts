@@ -34,6 +34,8 @@ function ruleGroup(group: Spec): Json {
   return {
     ...setFields(group),
     partial_response_strategy: undefined,
+    // Not in the resource's schema; an object must not choose a tenant.
+    tenant: undefined,
     rules: group.objects('rules').map(setFields),
   };
 }

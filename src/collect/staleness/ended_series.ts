@@ -11,6 +11,7 @@ import {
   type Matcher,
   metricNameLabel,
   type SeriesColumns,
+  scopeTest,
   setStaleNaN,
   type WriteBatch,
   WriteBatchBuilder,
@@ -156,7 +157,10 @@ async function liveSeries(search: Search): Promise<SeriesColumns[]> {
   const live = found.filter(
     (series) => series.timestamps.length > 0 && !isStaleAt(series, series.values.length - 1),
   );
-  if (writer.kind === 'rule') return live;
+  if (writer.kind === 'rule') {
+    const isInScope = scopeTest(writer.scope ?? [[]]);
+    return live.filter(({ labels }) => isInScope(labels));
+  }
   const own = fromFlat(writer.heartbeat);
   const otherTargets = Map.groupBy(
     live

@@ -1,5 +1,5 @@
 /** The writers of rule groups: one for each name that a group records or alerts under. */
-import { type Labels, metricNameLabel } from '../../lib/model/index.ts';
+import { type Labels, metricNameLabel, type SeriesScope } from '../../lib/model/index.ts';
 import { isOnSchedule, type RuleWriter, type Selector, selectorOf, writerId } from './writer.ts';
 
 const alertSeriesNames = ['ALERTS', 'ALERTS_FOR_STATE'];
@@ -19,12 +19,13 @@ export interface GroupOutput {
   /** The time of any evaluation, modulo the interval. */
   readonly offsetMs: number;
   readonly queryOffsetMs: number;
+  readonly scope?: SeriesScope | undefined;
   readonly rules: readonly RuleOutput[];
 }
 
 /** The writer of each rule. Rules with the same name have the same writer. */
 export function ruleWriters(group: GroupOutput): RuleWriter[] {
-  const { key, intervalMs, offsetMs, queryOffsetMs, rules } = group;
+  const { key, intervalMs, offsetMs, queryOffsetMs, rules, scope } = group;
   const phaseMs = (((offsetMs - queryOffsetMs) % intervalMs) + intervalMs) % intervalMs;
   const writers: RuleWriter[] = [];
   const byName = Map.groupBy(rules.entries(), ([, { type, name }]) => `${type} ${name}`);
@@ -37,6 +38,7 @@ export function ruleWriters(group: GroupOutput): RuleWriter[] {
       phaseMs,
       queryOffsetMs,
       selector,
+      ...(scope && { scope }),
     } as const;
     for (const [index] of namesakes) writers[index] = writer;
   }

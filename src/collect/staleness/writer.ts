@@ -1,5 +1,12 @@
 /** Describes a target or a rule well enough that any node can find its series in storage. */
-import { Labels, type LabelsFlat, Matcher, metricNameLabel, xxHash64 } from '../../lib/model/index.ts';
+import {
+  Labels,
+  type LabelsFlat,
+  Matcher,
+  metricNameLabel,
+  type SeriesScope,
+  xxHash64,
+} from '../../lib/model/index.ts';
 
 /** A series matches if each of the labels has one of the values. The empty value stands for an absent label. */
 export type Selector = readonly (readonly [name: string, values: readonly string[]])[];
@@ -30,6 +37,8 @@ export interface RuleWriter extends Common {
   /** The timestamp of any evaluation, modulo the interval. */
   readonly phaseMs: number;
   readonly queryOffsetMs: number;
+  /** Of a confined group. Series outside it are another's, whatever their timestamps. */
+  readonly scope?: SeriesScope;
 }
 
 /** Stored as JSON in the shards: later releases must be able to read it. */

@@ -205,6 +205,11 @@ export const problemKinds = {
     title: 'Rules failing',
     remedy: 'See the errors on the Rules page. A rule that lacks data resumes once its shards can be read.',
   },
+  rule_owner_missing: {
+    title: 'Rule group without an owner',
+    remedy:
+      "Restore the owner's entry or the tenants section, save the group as another editor with selectors, or delete it.",
+  },
   alert_leader_silent: {
     title: 'Nobody is notified',
     remedy: 'Give every node the same --alertmanager.config.file.',

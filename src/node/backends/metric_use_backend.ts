@@ -1,21 +1,21 @@
 /** Serves /api/v1/status/metric_names_stats from the reports of all nodes, and from this node's rules and dashboards. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import type { Reports } from '../../actors/index.ts';
+import type { Reports, RuleCatalog } from '../../actors/index.ts';
 import { CodedError } from '../../lib/base/index.ts';
 import type { UseCounts, UseReport } from '../../query/usage/index.ts';
 import { dashboardMetrics, type MetricKey, namedMetrics, useRecords } from '../../query/usage/index.ts';
 import type { MetricUseBackend } from '../../server/api/index.ts';
 import type { DashboardCatalog } from '../../server/web/index.ts';
-import type { LoadedConfig } from '../config/load_config.ts';
 import { summed, type WorkerCardinality } from './tsdb_status.ts';
 
 /** Each worker reports this many of its largest metrics. */
 const metricsMax = 20_000;
 
 export interface UsedNode {
-  readonly config: () => LoadedConfig;
   /** Undefined while the node starts. */
-  readonly services: () => { readonly reports: Pick<Reports, 'everywhere'> } | undefined;
+  readonly services: () =>
+    | { readonly reports: Pick<Reports, 'everywhere'>; readonly ruleCatalog: Pick<RuleCatalog, 'groups'> }
+    | undefined;
   readonly useCounts: UseCounts;
   readonly dashboards: () => DashboardCatalog;
 }
@@ -33,8 +33,9 @@ export function metricUseBackend(node: UsedNode): MetricUseBackend {
   return {
     note: (texts) => node.useCounts.note(texts),
     async stats(signal) {
-      const reports = node.services()?.reports;
-      if (reports === undefined) throw new CodedError('unavailable', 'this node is starting');
+      const services = node.services();
+      if (services === undefined) throw new CodedError('unavailable', 'this node is starting');
+      const { reports, ruleCatalog } = services;
       const [sizes, uses] = await Promise.all([
         reports.everywhere('cardinality', signal, { limit: metricsMax }),
         reports.everywhere('metricUse', signal),
@@ -43,9 +44,9 @@ export function metricUseBackend(node: UsedNode): MetricUseBackend {
       const seriesByMetric = summed((sizes.items as WorkerCardinality[]).map((part) => part.seriesByMetric));
       const records = await useRecords(seriesByMetric, {
         counts: ofNodes.flatMap(({ counts }) => counts),
-        rules: node
-          .config()
-          .ruleGroups.flatMap(({ rules }) => rules.flatMap(({ expr }) => [...namedMetrics(expr)])),
+        rules: [...ruleCatalog.groups.values()].flatMap(({ rules }) =>
+          rules.flatMap(({ expr }) => [...namedMetrics(expr)]),
+        ),
         dashboards: await metricsOfCatalog(node.dashboards()),
       });
       const sinceMs = Math.min(node.useCounts.report().sinceMs, ...ofNodes.map((report) => report.sinceMs));

@@ -1,7 +1,14 @@
 /** The backend of the Prometheus API, served by the actors of this node and its peers. */
 
 import { cpus, hostname } from 'node:os';
-import type { LocalWorkers, QueryOrigin, QueryService, Reports, RuleManager } from '../../actors/index.ts';
+import type {
+  LocalWorkers,
+  QueryOrigin,
+  QueryService,
+  Reports,
+  RuleCatalog,
+  RuleManager,
+} from '../../actors/index.ts';
 import type { AlertmanagerEndpoints } from '../../alerts/external/index.ts';
 import type { RuleGroupView } from '../../alerts/rules/index.ts';
 import type { ClusterNode } from '../../cluster/index.ts';
@@ -66,8 +73,7 @@ export interface ClusterParts {
   readonly scrapePools: () => readonly string[];
   /** This node's external URL, without a trailing slash. */
   readonly externalUrl: string;
-  /** Keys of the configured rule groups. */
-  readonly ruleGroups: () => readonly string[];
+  readonly ruleCatalog: Pick<RuleCatalog, 'groups'>;
 }
 
 export interface BackendDeps {
@@ -317,7 +323,10 @@ export class NodeBackend implements PrometheusBackend {
     const { items, warnings } = await this.#parts.reports.everywhere('rules', signal);
     const groups = this.#parts.rules.withLocalPaths(items as RuleGroupView[]);
     if (filter.scope !== undefined)
-      return responseOf(rulesPage(groupsIn(filter.scope, groups), filter), warnings);
+      return responseOf(
+        rulesPage(groupsIn(filter.scope, groups, this.#parts.ruleCatalog.groups), filter),
+        warnings,
+      );
     return responseOf(rulesPage(groups, filter), [...warnings, ...this.#missing(groups)]);
   }
 
@@ -326,7 +335,7 @@ export class NodeBackend implements PrometheusBackend {
   }
 
   #missing(groups: readonly RuleGroupView[]): string[] {
-    return missingGroups(this.#parts.ruleGroups(), groups);
+    return missingGroups([...this.#parts.ruleCatalog.groups.keys()], groups);
   }
 
   async alerts(signal: AbortSignal, scope?: SeriesScope): Promise<Reply> {

@@ -1,6 +1,6 @@
 /** Merges, filters and paginates the rule groups of all nodes for /api/v1/rules. */
 import { createHash } from 'node:crypto';
-import { type AlertingRuleView, type RuleGroupView, ruleGroupKey } from '../../alerts/rules/index.ts';
+import { type AlertingRuleView, keyOfView, type RuleGroupView } from '../../alerts/rules/index.ts';
 import { CodedError } from '../../lib/base/index.ts';
 import { Labels, type Matcher, matchesAll } from '../../lib/model/index.ts';
 import { parseSelector } from '../../query/promql/language.ts';
@@ -14,8 +14,10 @@ export interface RulesPage {
 
 /** Sorted by file and name. A moving group may be reported by both nodes, and is listed once. */
 export function distinctGroups(groups: readonly RuleGroupView[]): RuleGroupView[] {
-  const byKey = new Map(groups.map((group) => [ruleGroupKey(group.file, group.name), group]));
-  return [...byKey.values()].sort((a, b) => compare(a.file, b.file) || compare(a.name, b.name));
+  const byKey = new Map(groups.map((group) => [keyOfView(group), group]));
+  return [...byKey.values()].sort(
+    (a, b) => compare(a.file, b.file) || compare(a.name, b.name) || compare(keyOfView(a), keyOfView(b)),
+  );
 }
 
 /** Groups named in one warning at most. */
@@ -23,7 +25,7 @@ const namedMax = 10;
 
 /** A warning for configured groups that no node reports: they are moving, or their node is down. */
 export function missingGroups(configured: readonly string[], groups: readonly RuleGroupView[]): string[] {
-  const there = new Set(groups.map(({ file, name }) => ruleGroupKey(file, name)));
+  const there = new Set(groups.map(keyOfView));
   const missing = configured.filter((key) => !there.has(key));
   if (missing.length === 0) return [];
   const named = missing.slice(0, namedMax).join(', ');
@@ -58,8 +60,8 @@ export function rulesPage(groups: readonly RuleGroupView[], filter: RulesFilter)
 }
 
 /** As Prometheus makes it, though only we read it. */
-function tokenOf({ file, name }: RuleGroupView): string {
-  return createHash('sha1').update(`${file};${name}`).digest('hex');
+function tokenOf(group: RuleGroupView): string {
+  return createHash('sha1').update(keyOfView(group)).digest('hex');
 }
 
 /** The group with the rules that pass, or nothing when none does. */

@@ -1,4 +1,5 @@
-/** Reads silences and pushed groups for a backup, and restores them. */
+/** Reads silences, pushed groups and rule groups for a backup, and restores them. */
+import type { RuleEditor } from '../../actors/index.ts';
 import type { SilenceStore } from '../../alerts/state/index.ts';
 import type { StateKeeper } from '../../bulk/transfer/index.ts';
 import { type ClusterNode, ProposalError } from '../../cluster/index.ts';
@@ -8,12 +9,16 @@ import { type Clock, CodedError, errorText } from '../../lib/base/index.ts';
 export interface StateServices {
   readonly cluster: ClusterNode;
   readonly silences: SilenceStore;
+  readonly ruleEditor: RuleEditor;
   readonly pushgateway: () => Promise<Gateway>;
 }
 
 const catchUpDeadlineMs = 10_000;
 
-export function stateKeeper({ cluster, silences, pushgateway }: StateServices, clock: Clock): StateKeeper {
+export function stateKeeper(
+  { cluster, silences, pushgateway, ruleEditor }: StateServices,
+  clock: Clock,
+): StateKeeper {
   const catchUp = async (): Promise<void> => {
     if (!(await cluster.catchUp(catchUpDeadlineMs)))
       throw new CodedError('unavailable', 'the cluster has no quorum');
@@ -24,12 +29,13 @@ export function stateKeeper({ cluster, silences, pushgateway }: StateServices, c
       const pushedGroups = [...cluster.keyed('push').entries()]
         .filter(({ expiresAtMs }) => expiresAtMs > clock.nowMs())
         .map(({ payload, expiresAtMs }) => ({ group: Buffer.from(payload).toString('base64'), expiresAtMs }));
-      return { silences: silences.all(), pushedGroups };
+      return { silences: silences.all(), pushedGroups, ruleGroups: ruleEditor.all() };
     },
     async restore(item) {
       await catchUp();
       try {
         if ('silence' in item) return { outcome: await silences.restore(item.silence) };
+        if ('ruleGroup' in item) return { outcome: await ruleEditor.restore(item.ruleGroup) };
         return { outcome: await (await pushgateway()).restore(item.pushedGroup) };
       } catch (error) {
         const mayPass =

@@ -58,8 +58,8 @@ class World {
       deletions03: { isBehind: false },
       deletions: () => ({ last: 0, entries: [] }),
       workers: this.workers,
+      ruleCatalog: { configure: () => this.applied.push('rules') },
       rules: {
-        configure: () => this.applied.push('rules'),
         setTable: () => this.applied.push('table'),
         tellWorkers: async () => undefined,
       },

@@ -6,6 +6,7 @@ import type {
   AlertService,
   DiscoveryManager,
   LocalWorkers,
+  RuleCatalog,
   RuleManager,
   RuleOptions,
   TargetAssigner,
@@ -19,6 +20,7 @@ import { compareBytes } from '../../lib/model/index.ts';
 import type { ActorRef } from '../../lib/runtime/index.ts';
 import type { Tracing } from '../../lib/tracing/index.ts';
 import type { QueryLog } from '../../query/usage/index.ts';
+import { ruleOwners } from '../../server/access/index.ts';
 import type { PolicyAgreement } from '../../storage/limits/index.ts';
 import type { Deletions03 } from '../../storage/replication/index.ts';
 import type { DeletionList } from '../../storage/shards/index.ts';
@@ -43,7 +45,8 @@ interface Parts {
   readonly deletions03: Pick<Deletions03, 'isBehind'>;
   readonly deletions: () => DeletionList;
   readonly workers: Pick<LocalWorkers, 'running'>;
-  readonly rules: Pick<RuleManager, 'configure' | 'setTable' | 'tellWorkers'>;
+  readonly ruleCatalog: Pick<RuleCatalog, 'configure'>;
+  readonly rules: Pick<RuleManager, 'setTable' | 'tellWorkers'>;
   readonly alerts: Pick<AlertService, 'configure'>;
   readonly discovery: Pick<DiscoveryManager, 'configure'>;
   readonly targets: Pick<TargetAssigner, 'configure' | 'setTable' | 'replayTo'>;
@@ -108,7 +111,7 @@ export class ConfigApplier {
   }
 
   async #apply(config: LoadedConfig): Promise<void> {
-    const { workers, discovery, rules, alerts, queryLog } = this.#parts;
+    const { workers, discovery, ruleCatalog, alerts, queryLog } = this.#parts;
     const opened = await queryLog.open(config.prometheus.global.queryLogFile);
     const outcomes = await Promise.allSettled(
       workers.running.map((worker) => this.#configure(worker, config)),
@@ -129,7 +132,12 @@ export class ConfigApplier {
     this.#parts.targets.configure(config.prometheus.scrapeConfigs);
     discovery.configure(config.prometheus.scrapeConfigs);
     this.#parts.endpoints.configure(config.prometheus.alerting.alertmanagers);
-    rules.configure(config.ruleGroups, this.#ruleOptions(config.prometheus));
+    ruleCatalog.configure({
+      groups: config.ruleGroups,
+      options: this.#ruleOptions(config.prometheus),
+      owners: ruleOwners(config.access),
+      tenantLabel: config.policy.tenants?.label,
+    });
     alerts.configure(config.alertmanager);
     this.#unsubscribe ??= this.#followCluster();
     this.#setPlacement(config);

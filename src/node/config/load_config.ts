@@ -60,11 +60,17 @@ export async function loadConfig(
   const prometheus = await loadPrometheusConfig(paths.prometheus, files, { environment });
   const agentWarnings = paths.isAgent === true ? checkAgentConfig(paths.prometheus, prometheus) : [];
   const ruleFiles = await findRuleFiles(prometheus, files);
-  const ruleGroups = await loadRuleGroups(ruleFiles.found, files, ruleFileChecks(enabledFeatures));
+  const policy = paths.policy ? parsePolicy(await files.readText(paths.policy), paths.policy) : emptyPolicy;
+  const ruleGroups = await loadRuleGroups(ruleFiles.found, files, {
+    ...ruleFileChecks(enabledFeatures),
+    validateGroup({ tenant }, report) {
+      if (tenant !== undefined && policy.tenants === undefined)
+        report('a group can have a tenant only if --policy.file has a tenants section', 'tenant');
+    },
+  });
   const setup =
     paths.alertmanager === '' ? undefined : await loadAlertmanagerConfig({ file: paths.alertmanager }, files);
   const alertmanager = setup?.config;
-  const policy = paths.policy ? parsePolicy(await files.readText(paths.policy), paths.policy) : emptyPolicy;
   const access = paths.access ? await loadAccess(paths.access, (path) => files.readText(path)) : undefined;
   const summary = summarize(paths, prometheus, ruleGroups, alertmanager, access);
   const isUnheard =
@@ -82,6 +88,12 @@ export async function loadConfig(
     notYetEffective: [
       ...ruleFiles.missing.map((path) => `rule file ${path} does not exist`),
       ...notYetEffective(prometheus),
+      ...ruleGroups
+        .filter(({ sourceTenants }) => sourceTenants && policy.tenants === undefined)
+        .map(
+          ({ name }) =>
+            `source_tenants of rule group ${name} has no effect: the policy has no tenants section`,
+        ),
       ...agentWarnings,
       ...(setup?.warnings ?? []),
       ...(isUnheard ? [unheardAlerts] : []),

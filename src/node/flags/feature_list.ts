@@ -34,6 +34,7 @@ export function featureList(flags: NodeFlags): FeatureList {
     api: {
       admin: flags.webEnableAdminApi,
       lifecycle: flags.webEnableLifecycle,
+      rules_api: flags.webEnableRulesApi,
       remote_write_receiver: flags.webEnableRemoteWriteReceiver,
       ...all(['exclude_alerts', 'label_values_match', 'query_warnings']),
       ...all(['time_range_labels', 'time_range_series']),

@@ -25,6 +25,7 @@ export interface WebFlags {
   readonly webMaxNotificationsSubscribers: number;
   readonly webEnableLifecycle: boolean;
   readonly webEnableAdminApi: boolean;
+  readonly webEnableRulesApi: boolean;
   readonly webEnableRemoteWriteReceiver: boolean;
   /** Names of the messages that the remote write receiver takes. */
   readonly webRemoteWriteMessages: readonly string[];
@@ -105,6 +106,13 @@ export const webFlags: FlagsOf<WebFlags> = {
     name: 'web.enable-admin-api',
     group: 'Web',
     help: 'Enable the admin endpoints, such as series deletion and snapshots.',
+    initial: false,
+    parse: parseSwitch,
+  },
+  webEnableRulesApi: {
+    name: 'web.enable-rules-api',
+    group: 'Web',
+    help: "Serve Mimir's ruler configuration API, through which editors create and change rule groups.",
     initial: false,
     parse: parseSwitch,
   },

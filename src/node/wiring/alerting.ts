@@ -1,18 +1,29 @@
 /** Wires rule evaluation, silences and notifications. */
 
-import { AlertService, RuleManager, ruleSupportName, ruleSupportProps } from '../../actors/index.ts';
+import {
+  AlertService,
+  RuleCatalog,
+  RuleEditor,
+  RuleManager,
+  ruleSupportName,
+  ruleSupportProps,
+} from '../../actors/index.ts';
 import { createAlertmanagerMetrics, registerStateMetrics } from '../../alerts/alertmanager/index.ts';
 import type { AlertmanagerEndpoints } from '../../alerts/external/index.ts';
 import { AlertSender, UnsentAlerts } from '../../alerts/external/index.ts';
 import type { PostedAlert } from '../../alerts/rules/index.ts';
-import { capacityProblems, QuorumWatch, SilenceStore } from '../../alerts/state/index.ts';
+import { capacityProblems, QuorumWatch, RuleGroupStore, SilenceStore } from '../../alerts/state/index.ts';
 import type { ShardFence } from '../../cluster/index.ts';
 import { refusalReporter } from '../../lib/base/index.ts';
+import { policyInForce } from '../../storage/limits/index.ts';
 import type { PresentTable } from '../../storage/shards/index.ts';
+import { ruleFileChecks } from '../config/config_files.ts';
 import type { ClusterContext } from './context.ts';
 
 export interface AlertingServices {
   readonly rules: RuleManager;
+  readonly ruleCatalog: RuleCatalog;
+  readonly ruleEditor: RuleEditor;
   readonly alerts: AlertService;
   readonly silences: SilenceStore;
   /** Undefined without `--shadow`. */
@@ -35,10 +46,10 @@ export function wireAlerting(
   const unsent = flags.isShadow ? new UnsentAlerts(clock) : undefined;
   const sender = new AlertSender(endpoints, { clock, log, registry, unsent });
   const quorum = new QuorumWatch(cluster, clock, flags.minorityAlertDelayMs);
-  const rules = wireRules(context, table, quorum, (posted, fence) => {
+  const rules = wireRules(context, table, quorum, (posted, fence, holder) => {
     // Rule evaluation does not wait for external Alertmanagers.
     void sender.send(posted);
-    return alerts.post(posted, fence);
+    return alerts.post(posted, fence, holder);
   });
   const alerts: AlertService = new AlertService({
     system,
@@ -69,14 +80,38 @@ export function wireAlerting(
   ]);
   context.onStop(() => quorum.stop());
   context.onStop(() => alerts.stop());
-  return { rules, alerts, silences, unsent };
+  return { rules, alerts, silences, unsent, ...wireCatalog(context, rules) };
+}
+
+/** Every node runs the stored groups, whether or not it serves the rules API. */
+function wireCatalog(
+  context: ClusterContext,
+  manager: RuleManager,
+): Pick<AlertingServices, 'ruleCatalog' | 'ruleEditor'> {
+  const { cluster, clock, flags } = context;
+  const store = new RuleGroupStore(cluster);
+  const tenantLabel = (): string | undefined => policyInForce(cluster)?.policy.tenants?.label;
+  const ruleCatalog = new RuleCatalog({ store, manager, tenantLabel, clock });
+  const onEntries = (space: string): void => {
+    if (space === 'ruleGroup' || space === 'policy') ruleCatalog.refresh();
+  };
+  context.onStop(() => ruleCatalog.stop());
+  context.onStop(cluster.subscribe({ onEntries }));
+  // One report is enough. The leader may be a witness, which need not have the access file.
+  cluster.problems.watch(() =>
+    cluster.table()?.shards[0]?.owner === cluster.nodeId ? ruleCatalog.problems() : [],
+  );
+  return {
+    ruleCatalog,
+    ruleEditor: new RuleEditor(store, ruleCatalog, ruleFileChecks(flags.enableFeatures)),
+  };
 }
 
 function wireRules(
   context: ClusterContext,
   table: PresentTable,
   quorum: QuorumWatch,
-  sendAlerts: (alerts: readonly PostedAlert[], fence: ShardFence) => Promise<void>,
+  sendAlerts: (alerts: readonly PostedAlert[], fence: ShardFence, holder?: string) => Promise<void>,
 ): RuleManager {
   const { cluster, system, queryLog } = context;
   const logQuery = queryLog.write.bind(queryLog);

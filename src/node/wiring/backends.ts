@@ -1,6 +1,5 @@
 /** Wires the backends of the HTTP APIs. They exist before the services do, and respond "unavailable" until then. */
 
-import { ruleGroupKey } from '../../alerts/rules/index.ts';
 import { refusalReporter } from '../../lib/base/index.ts';
 import { agreedSection } from '../../storage/limits/index.ts';
 import { type AlertmanagerParts, NodeAlertmanagerBackend } from '../backends/alertmanager_backend.ts';
@@ -10,6 +9,7 @@ import type { Notifications } from '../backends/notifications.ts';
 import { type ClusterParts, NodeBackend } from '../backends/prometheus_backend.ts';
 import { pushgatewayBackend } from '../backends/pushgateway_backend.ts';
 import { NodeRemoteBackend } from '../backends/remote_backend.ts';
+import { rulesBackend } from '../backends/rules_backend.ts';
 import { transferBackend } from '../backends/transfer_backend.ts';
 import { usageBackend } from '../backends/usage_backend.ts';
 import type { LoadedConfig } from '../config/load_config.ts';
@@ -38,6 +38,7 @@ export interface NodeControl extends Pick<UsedNode, 'useCounts' | 'dashboards'> 
 export interface Backends {
   readonly pendingSync: NodeControl['pendingSync'];
   readonly inspection: ReturnType<typeof inspectionBackend>;
+  readonly rules: ReturnType<typeof rulesBackend>;
   readonly usage: ReturnType<typeof usageBackend>;
   readonly metricUse: ReturnType<typeof metricUseBackend>;
   readonly prometheus: NodeBackend;
@@ -76,6 +77,7 @@ export function createBackends(context: NodeContext, node: NodeControl): Backend
     prometheus,
     pendingSync: node.pendingSync,
     inspection: inspectionBackend(node),
+    rules: rulesBackend(settings.limits, node),
     usage: usageBackend(node),
     metricUse: metricUseBackend(node),
     alertmanager: new NodeAlertmanagerBackend(common),
@@ -92,7 +94,6 @@ function backendParts(node: NodeControl): (ClusterParts & AlertmanagerParts) | u
     reloadCluster: node.reloadCluster,
     config: () => node.config().alertmanager,
     configText: () => node.config().prometheus.shownYaml,
-    ruleGroups: () => node.config().ruleGroups.map(({ file, name }) => ruleGroupKey(file, name)),
     scrapePools: () => node.config().prometheus.scrapeConfigs.map(({ jobName }) => jobName),
   };
 }

@@ -106,6 +106,8 @@ export class HttpServer {
     await app.register(prometheusApi, {
       backend: this.#backends.prometheus,
       inspection: this.#backends.inspection,
+      rules: this.#backends.rules,
+      isRulesApiEnabled: flags.webEnableRulesApi,
       usage: this.#backends.usage,
       metricUse: this.#backends.metricUse,
       dashboards: this.dashboards,

@@ -10,7 +10,7 @@ export type {
   ResponseMessage,
   VectorResult,
 } from './messages.ts';
-export { Queries } from './queries.ts';
+export { Queries, vectorOf } from './queries.ts';
 export { createQueryCache } from './query_cache.ts';
 export { QueryMetrics } from './query_metrics.ts';
 export { type StatsJson, statsJson } from './query_stats.ts';

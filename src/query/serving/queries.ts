@@ -236,7 +236,7 @@ function limited(value: QueryValue, seriesMax: number): { value: QueryValue; isC
   return { value, isCut: false };
 }
 
-function vectorOf(value: QueryValue): VectorResult['samples'] {
+export function vectorOf(value: QueryValue): VectorResult['samples'] {
   if (value.type === 'vector') {
     const { labels, values, histograms } = value;
     return labels.map((each, i) => {

@@ -34,7 +34,7 @@ const undeclared: RouteAccess = { role: 'admin', isScoped: false };
 export function controlAccess(app: FastifyInstance, control: AccessControl): void {
   const callers = new WeakMap<FastifyRequest, Caller>();
   app.addHook('onRequest', async (request, reply) => {
-    const { role, isScoped } = request.routeOptions.config.access ?? undeclared;
+    const { role, ...route } = request.routeOptions.config.access ?? undeclared;
     const access = control.access();
     if (request.is404 || role === 'anyone' || (access === undefined && !hasTenantHeader(request.headers)))
       return undefined;
@@ -48,7 +48,7 @@ export function controlAccess(app: FastifyInstance, control: AccessControl): voi
       const needsLabel = hasTenantHeader(request.headers) || user.grants.some(({ tenants }) => tenants);
       const label = needsLabel ? control.tenantLabel() : undefined;
       const tenancy: Tenancy = { label, named: label === undefined ? [] : namedTenants(request.headers) };
-      const permit = permitFor(user, { role, isScoped }, tenancy);
+      const permit = permitFor(user, { role, ...route }, tenancy);
       grantPermit(request, permit);
       return undefined;
     } catch (error) {
@@ -99,6 +99,11 @@ function auditRequest(
   const params = Params.of(request);
   const given = ['id', 'match[]', 'start', 'end', 'gone'].flatMap((key) =>
     params.all(key).map((value) => `${key}=${value}`),
+  );
+  given.push(
+    ...Object.entries(request.params ?? {}).flatMap(([key, value]) =>
+      key === 'namespace' || key === 'group' ? `${key}=${value}` : [],
+    ),
   );
   const outcome = status < 400 && note?.hasFailed !== true ? 'done' : status === 403 ? 'denied' : 'failed';
   const clientIP = (request.ip ?? '').replace(/^::ffff:/, '');

@@ -9,10 +9,9 @@ import {
   findPlace,
   type Report,
 } from '../../lib/config/index.ts';
-import type { SeriesScope } from '../../lib/model/index.ts';
+import { type SeriesScope, tenantProblem } from '../../lib/model/index.ts';
 import { selectorField } from '../../storage/policy/index.ts';
 import { type Role, roles } from '../api/index.ts';
-import { tenantProblem } from './tenants.ts';
 import { sha256 } from './tokens.ts';
 
 const { checked, field, filePath, list, object, oneOf, optional, string } = decode;
@@ -22,6 +21,8 @@ const emptyList = 'the list is empty; remove the field to allow everything';
 
 /** A role, over all series or over some. */
 export interface Grant {
+  /** Of the entry. Absent for the anonymous role. */
+  readonly name?: string;
   readonly role: Role | undefined;
   readonly selectors?: SeriesScope | undefined;
   readonly tenants?: readonly string[] | undefined;

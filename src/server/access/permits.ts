@@ -1,8 +1,14 @@
 /** Decides what a user may do on a route. Pure. */
 
-import { type MatcherSpec, MatchType, type SeriesScope } from '../../lib/model/index.ts';
-import type { Permit, Role, RouteAccess } from '../api/index.ts';
-import { anonymousName, type Grant } from './access_file.ts';
+import {
+  type MatcherSpec,
+  MatchType,
+  type RuleAuthor,
+  type RuleOwner,
+  type SeriesScope,
+} from '../../lib/model/index.ts';
+import { type Permit, type Role, type RouteAccess, roles } from '../api/index.ts';
+import { type AccessFile, anonymousName, type Grant } from './access_file.ts';
 import { Denial } from './denial.ts';
 
 export interface User {
@@ -24,8 +30,16 @@ export interface Tenancy {
   readonly named: readonly string[];
 }
 
+const lesserRoles: Readonly<Record<Role, readonly Role[]>> = {
+  viewer: [],
+  writer: [],
+  responder: ['viewer'],
+  editor: ['viewer', 'responder'],
+  admin: roles,
+};
+
 export const includes = (role: Role | undefined, needed: Role): boolean =>
-  role === needed || role === 'admin' || (role === 'responder' && needed === 'viewer');
+  role === needed || (role !== undefined && lesserRoles[role].includes(needed));
 
 export const lacksRole = ({ name, noGroupReason }: User, role: Role): Denial =>
   new Denial(403, `user ${name} lacks the role ${role}${noGroupReason ? `: ${noGroupReason}` : ''}`);
@@ -33,7 +47,7 @@ export const lacksRole = ({ name, noGroupReason }: User, role: Role): Denial =>
 /** Throws Denial. */
 export function permitFor(
   user: User,
-  { role, isScoped }: RouteAccess & { role: Role },
+  { role, isScoped, isForRules }: RouteAccess & { role: Role },
   tenancy: Tenancy,
 ): Permit {
   const { name } = user;
@@ -42,7 +56,7 @@ export function permitFor(
     if (name === anonymousName) throw new Denial(401, `a credential with the role ${role} is required`);
     throw lacksRole(user, role);
   }
-  const named = role === 'writer' ? writtenTenants(user, grants, tenancy) : tenancy.named;
+  const named = role === 'writer' || isForRules ? oneTenant(user, grants, tenancy) : tenancy.named;
   const foreign = named.find((tenant) => !grants.some((grant) => grant.tenants?.includes(tenant) ?? true));
   if (foreign !== undefined) throw new Denial(403, `user ${name} may not use the tenant ${foreign}`);
 
@@ -65,8 +79,35 @@ export function permitFor(
     ...(caller !== undefined && { caller, holder: isRestricted ? name : caller }),
     ...(scope && { scope }),
     ...(tenant && { tenant }),
+    ...(isForRules && { author: authorOf(grants, label, value) }),
     ...(hasMatcher && { tenantMatcher: tenantMatcher(label, silenced) }),
   };
+}
+
+function authorOf(
+  grants: readonly Grant[],
+  label: string | undefined,
+  tenant: string | undefined,
+): RuleAuthor {
+  const own = grants.filter(({ tenants }) => tenants?.includes(tenant ?? '') ?? true);
+  const isRestricted = own.every(({ selectors }) => selectors);
+  return {
+    tenant,
+    owners: isRestricted ? own.flatMap(asOwner) : undefined,
+    readable: scopeOf(grants, { label, named: [] }),
+  };
+}
+
+function asOwner(grant: Grant): RuleOwner[] {
+  const { name = '', selectors } = grant;
+  return selectors ? [{ kind: 'tokenSha256' in grant ? 'user' : 'group', name, selectors }] : [];
+}
+
+/** The entries that can own rule groups: editors with selectors. */
+export function ruleOwners(file: AccessFile | undefined): RuleOwner[] {
+  return [...(file?.users ?? []), ...(file?.oidc?.groups ?? [])]
+    .filter(({ role }) => role === 'editor')
+    .flatMap(asOwner);
 }
 
 /** Empty if the user is not limited to tenants. */
@@ -75,9 +116,10 @@ function ownTenants(grants: readonly Grant[]): readonly string[] {
   return [...new Set(grants.flatMap(({ tenants = [] }) => tenants))];
 }
 
-/** A write has one tenant. A writer with only one need not name it. */
-function writtenTenants({ name }: User, grants: readonly Grant[], { named }: Tenancy): readonly string[] {
-  if (named.length > 1) throw new Denial(400, 'a write must name one tenant, not several');
+/** A write or a rule group has one tenant. A user with only one need not name it. */
+function oneTenant({ name }: User, grants: readonly Grant[], { named }: Tenancy): readonly string[] {
+  if (named.length > 1)
+    throw new Denial(400, 'a write or a request about rule groups must name one tenant, not several');
   if (named.length === 1) return named;
   const own = ownTenants(grants);
   if (own.length > 1)

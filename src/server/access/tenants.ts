@@ -1,11 +1,7 @@
 /** Tenant names and headers, as Mimir and Thanos define them. */
 import type { IncomingHttpHeaders } from 'node:http';
+import { tenantProblem } from '../../lib/model/index.ts';
 import { Denial } from './denial.ts';
-
-export function tenantProblem(name: string): string | undefined {
-  if (/^[a-zA-Z0-9!\-_.*'()]{1,150}$/.test(name) && name !== '.' && name !== '..') return undefined;
-  return "a tenant has 1 to 150 letters, digits and !-_.*'(), and is not . or ..";
-}
 
 /** The tenants that a request names, sorted. Throws Denial. */
 export function namedTenants(headers: IncomingHttpHeaders): string[] {

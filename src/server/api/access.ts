@@ -1,14 +1,16 @@
 /** What each route requires of its caller, and what the caller may then do. `src/server/access` enforces it. */
 import type { FastifyRequest } from 'fastify';
-import type { MatcherSpec, SeriesScope } from '../../lib/model/index.ts';
+import type { MatcherSpec, RuleAuthor, SeriesScope } from '../../lib/model/index.ts';
 
-export const roles = ['viewer', 'responder', 'writer', 'admin'] as const;
+export const roles = ['viewer', 'responder', 'editor', 'writer', 'admin'] as const;
 export type Role = (typeof roles)[number];
 
 export interface RouteAccess {
   readonly role: Role | 'anyone';
   /** The route applies `Permit.scope` and `Permit.tenant`. Any other route is refused to a restricted caller. */
   readonly isScoped: boolean;
+  /** The route acts on the rule groups of one tenant, and gets `Permit.author`. */
+  readonly isForRules?: boolean;
   /** The name of the change in the audit log. */
   readonly action?: string;
 }
@@ -32,6 +34,8 @@ export const needs: {
   readonly fullViewer: RouteOptions;
   readonly writer: RouteOptions;
   readonly responder: (action: string) => RouteOptions;
+  readonly ruleViewer: RouteOptions;
+  readonly editor: (action: string) => RouteOptions;
   readonly admin: (action?: string) => RouteOptions;
 } = {
   nothing: route({ role: 'anyone', isScoped: false }),
@@ -39,6 +43,8 @@ export const needs: {
   fullViewer: route({ role: 'viewer', isScoped: false }),
   writer: route({ role: 'writer', isScoped: true }),
   responder: (action) => route({ role: 'responder', isScoped: true, action }),
+  ruleViewer: route({ role: 'viewer', isScoped: true, isForRules: true }),
+  editor: (action) => route({ role: 'editor', isScoped: true, isForRules: true, action }),
   admin: (action) => route({ role: 'admin', isScoped: false, ...(action === undefined ? {} : { action }) }),
 };
 
@@ -54,6 +60,7 @@ export interface Permit {
   readonly scope?: SeriesScope | undefined;
   /** For silences: matches the request's tenants. */
   readonly tenantMatcher?: MatcherSpec | undefined;
+  readonly author?: RuleAuthor;
   /** For writes: the label to set on every series. */
   readonly tenant?: { readonly label: string; readonly value: string } | undefined;
 }

@@ -49,4 +49,5 @@ export type {
 } from './remote_backend.ts';
 export { limitRequests } from './request_pool.ts';
 export { sendData } from './respond.ts';
+export type { RulesBackend } from './rules_backend.ts';
 export { httpServerOptions } from './server_options.ts';

@@ -9,6 +9,7 @@ import { parseForm } from '../form.ts';
 import { countRequests } from '../http_metrics.ts';
 import { plainError, plainErrorHandler, plainRefusal, refuseOtherMethods, statusOf } from '../refusals.ts';
 import { sendError } from '../respond.ts';
+import type { RulesBackend } from '../rules_backend.ts';
 import { type AdminOptions, registerAdminRoutes } from './admin_routes.ts';
 import { refuseServerRoutes } from './agent_mode.ts';
 import { registerClusterReloadRoute } from './cluster_reload_route.ts';
@@ -23,6 +24,8 @@ import { type OtlpOptions, registerOtlpRoute } from './otlp_route.ts';
 import { registerQueryRoutes } from './query_routes.ts';
 import { registerRemoteReadRoute } from './remote_read_route.ts';
 import { type RemoteWriteOptions, registerRemoteWriteRoute } from './remote_write_route.ts';
+import { registerReplayRoutes } from './replay_routes.ts';
+import { rulerRoutes } from './ruler_routes.ts';
 import { registerStatusRoutes } from './status_routes.ts';
 import { registerTransferRoute, type TransferOptions } from './transfer_route.ts';
 import { registerUsageRoutes, type UsageBackend } from './usage_routes.ts';
@@ -34,6 +37,8 @@ export interface PrometheusApiOptions extends ManagementOptions, AdminOptions, T
   readonly backend: PrometheusBackend;
   readonly inspection?: InspectionBackend;
   readonly hasAccessControl?: boolean;
+  readonly rules?: RulesBackend;
+  readonly isRulesApiEnabled?: boolean;
   readonly usage?: UsageBackend;
   readonly metricUse?: MetricUseBackend;
   readonly dashboards?: DashboardBackend;
@@ -82,7 +87,16 @@ function registerCors(app: FastifyInstance, origin: PrometheusApiOptions['corsOr
  * httpServerOptions.
  */
 export const prometheusApi: FastifyPluginAsync<PrometheusApiOptions> = async (app, options) => {
-  const { backend, clock, remoteWrite, otlp, corsOrigin, registry } = options;
+  const {
+    backend,
+    clock,
+    remoteWrite,
+    otlp,
+    corsOrigin,
+    registry,
+    rules,
+    isRulesApiEnabled: isEnabled = false,
+  } = options;
   registerBodyParsers(app);
   countRequests(app, registry);
   if (options.metricUse !== undefined) countMetricUse(app, options.metricUse);
@@ -112,6 +126,7 @@ export const prometheusApi: FastifyPluginAsync<PrometheusApiOptions> = async (ap
             options.usage,
             options.isAdminEnabled || options.hasAccessControl === true,
           );
+        if (rules !== undefined) registerReplayRoutes(readable, rules, clock);
         registerAdminRoutes(readable, backend, options);
         registerClusterRoutes(readable, backend);
         registerClusterReloadRoute(readable, backend, options.isLifecycleEnabled);
@@ -128,10 +143,13 @@ export const prometheusApi: FastifyPluginAsync<PrometheusApiOptions> = async (ap
       await registerRemoteReadRoute(api, backend.remote);
       registerCors(api, corsOrigin);
       registerQueryRoutes(api, backend, clock);
-      registerStatusRoutes(api, backend);
+      // Grafana offers its rule editor if it finds this, as a string.
+      registerStatusRoutes(api, backend, isEnabled ? { features: { ruler_config_api: 'true' } } : {});
     },
     { prefix: '/prometheus/api/v1' },
   );
+  if (rules !== undefined)
+    await app.register(rulerRoutes, { backend: rules, isEnabled, clock, prefix: '/prometheus/config/v1' });
   refuseTheRest();
 };
 

@@ -121,7 +121,11 @@ function scoped<Filter>(filter: Filter, request: FastifyRequest): Filter & Scope
 }
 
 /** GET routes for targets, rules, alerts, metadata and the configuration. */
-export function registerStatusRoutes(app: FastifyInstance, backend: PrometheusBackend): void {
+export function registerStatusRoutes(
+  app: FastifyInstance,
+  backend: PrometheusBackend,
+  moreBuildInfo: object = {},
+): void {
   app.get('/targets', needs.viewer, async (request, reply) => {
     const filter = targetsFilter(Params.of(request));
     if (filter === undefined) return sendData(reply, noTargets);
@@ -159,7 +163,9 @@ export function registerStatusRoutes(app: FastifyInstance, backend: PrometheusBa
   app.get('/status/flags', needs.fullViewer, (_request, reply) =>
     sendData(reply, sortedByName(backend.flags())),
   );
-  app.get('/status/buildinfo', needs.viewer, (_request, reply) => sendData(reply, backend.buildInfo()));
+  app.get('/status/buildinfo', needs.viewer, (_request, reply) =>
+    sendData(reply, { ...backend.buildInfo(), ...moreBuildInfo }),
+  );
   app.get('/status/runtimeinfo', needs.viewer, async (_request, reply) =>
     sendData(reply, await backend.runtimeInfo()),
   );

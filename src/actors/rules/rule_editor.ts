@@ -1,0 +1,138 @@
+/** The operations of the rules API: validates groups, decides who owns them, and stores them. */
+import {
+  checkConfinement,
+  type GroupDefinition,
+  groupDocument,
+  isOpenTo,
+  parseRuleGroup,
+  type RuleFileChecks,
+} from '../../alerts/rules/index.ts';
+import type { RuleGroupStore, StoredGroup } from '../../alerts/state/index.ts';
+import { CodedError } from '../../lib/base/index.ts';
+import { compareBytes, compileScope, type RuleAuthor } from '../../lib/model/index.ts';
+import type { RuleCatalog } from './rule_catalog.ts';
+
+const nameBytesMax = 500;
+const rulesMax = 200;
+const intervalMsMin = 1_000;
+
+/** Names become segments of a URL. */
+function nameProblem(what: string, name: string): string | undefined {
+  const isValid =
+    !/^\.{0,2}$|\p{Cc}/u.test(name) && name.isWellFormed() && Buffer.byteLength(name) <= nameBytesMax;
+  return isValid
+    ? undefined
+    : `a ${what} has 1 to ${nameBytesMax} bytes without control characters, and is not . or ..`;
+}
+
+const checkLimits: NonNullable<RuleFileChecks['validateGroup']> = ({ name, rules, intervalMs }, report) => {
+  const problem = nameProblem('group name', name);
+  if (problem !== undefined && name !== '') report(problem, 'name');
+  if (rules.length === 0 || rules.length > rulesMax)
+    report(`a group has 1 to ${rulesMax} rules, got ${rules.length}`, 'rules');
+  if (intervalMs > 0 && intervalMs < intervalMsMin) report('the interval must be at least 1s', 'interval');
+};
+
+interface Path {
+  readonly namespace?: string | undefined;
+  readonly group?: string | undefined;
+}
+
+export class RuleEditor {
+  readonly #store: RuleGroupStore;
+  readonly #catalog: RuleCatalog;
+  readonly #checks: RuleFileChecks;
+
+  constructor(store: RuleGroupStore, catalog: RuleCatalog, checks: RuleFileChecks) {
+    this.#store = store;
+    this.#catalog = catalog;
+    this.#checks = checks;
+  }
+
+  /** Sorted by namespace and name. */
+  async list(author: RuleAuthor, path: Path): Promise<{ namespace: string; document: object }[]> {
+    return (await this.#find(author, path))
+      .sort((a, b) => compareBytes(a.namespace, b.namespace) || compareBytes(a.group.name, b.group.name))
+      .map(({ namespace, group }) => ({ namespace, document: groupDocument(group) }));
+  }
+
+  /** Creates or replaces a group, and resolves with its name. Rejects with ConfigError, CodedError or ProposalError. */
+  async save(author: RuleAuthor, namespace: string, text: string): Promise<string> {
+    await this.#store.catchUp();
+    const group = this.#parse(namespace, text, (parsed, report) => {
+      checkLimits(parsed, report);
+      if ((parsed.sourceTenants ?? parsed.tenant) && this.#catalog.tenantLabel === undefined)
+        report('the policy file has no tenants section', parsed.tenant ? 'tenant' : 'source_tenants');
+      else if ((parsed.tenant ?? author.tenant) !== author.tenant)
+        report('it must be the tenant of the X-Scope-OrgID header', 'tenant');
+      checkConfinement(author, this.#catalog.configOf(this.#owned(author, namespace, parsed)), report);
+    });
+    await this.#store.put(this.#owned(author, namespace, group));
+    return group.name;
+  }
+
+  /** Resolves with the number of deleted groups. */
+  async delete(author: RuleAuthor, path: Path): Promise<number> {
+    const groups = await this.#find(author, path);
+    if (groups.length > 0) await this.#store.remove(groups);
+    return groups.length;
+  }
+
+  /** For a backup. */
+  all(): StoredGroup[] {
+    return this.#store.all();
+  }
+
+  /** Adds a group of a backup, unless the cluster has one of that name. */
+  async restore(item: object): Promise<'added' | 'present'> {
+    const { namespace, owners, tenantLabel, group: given } = item as StoredGroup;
+    const { tenant } = given;
+    const group = { ...this.#parse(namespace, JSON.stringify(groupDocument(given)), checkLimits), tenant };
+    const hasEmptyOwner =
+      owners?.length === 0 || owners?.some(({ selectors }) => compileScope(selectors).length === 0);
+    if (hasEmptyOwner || (tenant !== undefined && !tenantLabel))
+      throw new CodedError('bad_data', "the group's restrictions are invalid");
+    const stored = { namespace, group, tenantLabel, owners };
+    if (this.#store.replacedBy(stored) !== undefined) return 'present';
+    await this.#store.put(stored);
+    return 'added';
+  }
+
+  #parse(namespace: string, text: string, validateGroup: typeof checkLimits): GroupDefinition {
+    const problem = nameProblem('namespace', namespace);
+    if (problem !== undefined) throw new CodedError('bad_data', problem);
+    const group = parseRuleGroup(text, namespace, { ...this.#checks, validateGroup });
+    if (group === undefined)
+      throw new CodedError('bad_data', 'the body must be one rule group in YAML, with a name and rules');
+    return group;
+  }
+
+  /** A group keeps its owners when somebody with wider rights edits it, so that it never begins to read more. */
+  #owned(author: RuleAuthor, namespace: string, definition: GroupDefinition): StoredGroup {
+    const catalog = this.#catalog;
+    const group = { ...definition, tenant: author.tenant };
+    const stored = { namespace, group, tenantLabel: catalog.tenantLabel, owners: author.owners };
+    const replaced = this.#store.replacedBy(stored);
+    if (replaced === undefined) return stored;
+    if (!isOpenTo(author, catalog.configOf(replaced)))
+      throw new CodedError(
+        'forbidden',
+        `group "${group.name}" in namespace "${namespace}" belongs to an editor with other selectors; choose another namespace or name`,
+      );
+    const isAdopted = catalog.hasLostOwner(replaced) && author.owners !== undefined;
+    return isAdopted ? stored : { ...stored, owners: catalog.ownersOf(replaced) };
+  }
+
+  async #find(author: RuleAuthor, path: Path): Promise<StoredGroup[]> {
+    await this.#store.catchUp();
+    return this.#store
+      .all()
+      .filter(
+        ({ namespace, group }) =>
+          group.tenant === author.tenant &&
+          namespace === (path.namespace ?? namespace) &&
+          group.name === (path.group ?? group.name),
+      )
+      .filter((stored) => isOpenTo(author, this.#catalog.configOf(stored)));
+  }
+}

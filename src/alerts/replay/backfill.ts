@@ -1,0 +1,150 @@
+/** Computes the results that recording rules lack in storage. The client stores them, and asks for the next part. */
+import { ByteReader, ByteWriter, CodedError, inSlices } from '../../lib/base/index.ts';
+import {
+  isStaleAt,
+  pickPoints,
+  pointsOf,
+  type SeriesColumns,
+  Summary,
+  seriesOfPoints,
+  seriesWithin,
+  summaryAt,
+} from '../../lib/model/index.ts';
+import { decodeSeries, encodeSeriesInSteps } from '../../query/promql/index.ts';
+import type { Evaluations, Outcome } from './evaluations.ts';
+import { mayRead, outputMatchers, type ReplayedRule } from './replayed_rules.ts';
+import { RecordedSeries } from './step_vectors.ts';
+
+/** A part ends at either limit. */
+const partMax = { bytes: 16 << 20, durationMs: 10_000 };
+const dayMs = 86_400_000;
+
+export interface BackfillPlan {
+  /** The names of the rules, each after those that it reads. */
+  readonly rules: readonly string[];
+  /** Rules that read their own results, or those of such a rule. */
+  readonly circular: readonly string[];
+}
+
+interface BackfillPart extends Outcome {
+  /** Results that were left out because storage has a sample for their interval. */
+  readonly present: number;
+  readonly warnings: readonly string[];
+  readonly series: readonly SeriesColumns[];
+}
+
+function inDependencyOrder(all: readonly ReplayedRule[]): ReplayedRule[] {
+  const recording = all.filter(({ config }) => config.record !== '');
+  const inputs = new Map(
+    recording.map((rule) => [
+      rule,
+      recording.filter((input) => rule.selectors.some((matchers) => mayRead(matchers, input))),
+    ]),
+  );
+  const ordered = new Set<ReplayedRule>();
+  for (let before = -1; before < ordered.size; ) {
+    before = ordered.size;
+    for (const [rule, read] of inputs) if (read.every((input) => ordered.has(input))) ordered.add(rule);
+  }
+  return [...ordered];
+}
+
+export function backfillPlan(all: readonly ReplayedRule[]): BackfillPlan {
+  const ordered = inDependencyOrder(all);
+  const names = (rules: readonly ReplayedRule[]): string[] =>
+    rules.flatMap(({ config }) => config.record || []);
+  return { rules: names(ordered), circular: names(all.filter((rule) => !ordered.includes(rule))) };
+}
+
+export async function backfillPart(
+  all: readonly ReplayedRule[],
+  evaluations: Evaluations,
+): Promise<Uint8Array<ArrayBuffer>> {
+  const {
+    spec,
+    deps: { clock },
+    pace,
+  } = evaluations;
+  const rule = inDependencyOrder(all)[spec.rule ?? 0];
+  if (rule === undefined) throw new CodedError('bad_data', `the plan has no rule ${spec.rule}`);
+  const {
+    queryOffsetMs,
+    schedule: { intervalMs },
+  } = rule;
+  // The range is that of evaluations, so a group's query offset keeps the backfill away from data that is still arriving.
+  const [startMs, endMs] = [spec.startMs - queryOffsetMs, spec.endMs - queryOffsetMs];
+  const recorded = new RecordedSeries();
+  // The step before the part tells which series end at its first step.
+  await evaluations.record(rule, recorded, { startMs: startMs - intervalMs, endMs: startMs - 1 });
+  const [bytesMax, untilMs] = [recorded.bytes + partMax.bytes, clock.monotonicMs() + partMax.durationMs];
+  const outcome = await evaluations.record(rule, recorded, {
+    startMs,
+    endMs,
+    isEnough: () => recorded.bytes > bytesMax,
+    isLate: () => clock.monotonicMs() > untilMs,
+  });
+  const stored = await storedResults(rule, startMs - intervalMs, outcome.nextMs - queryOffsetMs, evaluations);
+  const series: SeriesColumns[] = [];
+  let present = 0;
+  for (const whole of recorded.finish()) {
+    const computed = seriesWithin(whole, startMs, endMs);
+    const missing = inGaps(computed, stored.get(computed.labels.key()), intervalMs);
+    present += computed.timestamps.length - missing.timestamps.length;
+    if (missing.timestamps.length > 0) series.push(missing);
+    if (pace.due) await pace.pause();
+  }
+  const writer = new ByteWriter();
+  writer.text(JSON.stringify({ ...outcome, present, warnings: [...evaluations.warnings] }));
+  writer.block(await inSlices(encodeSeriesInSteps(series), pace));
+  return new Uint8Array(writer.finish());
+}
+
+export function decodeBackfillPart(bytes: Uint8Array): BackfillPart {
+  const reader = new ByteReader(bytes);
+  return { ...JSON.parse(reader.text()), series: decodeSeries(new Uint8Array(reader.block())) };
+}
+
+async function storedResults(
+  rule: ReplayedRule,
+  fromMs: number,
+  toMs: number,
+  { spec, deps }: Evaluations,
+): Promise<Map<string, SeriesColumns>> {
+  const scope = rule.group.confinement?.writes;
+  const read = async (untilMs: number): Promise<readonly SeriesColumns[]> => {
+    const request = { matchers: outputMatchers(rule), fromMs, toMs: untilMs, stepMs: 0 };
+    const { series, isIncomplete } = await deps.queries.select(request, spec.limits, deps.signal, scope);
+    if (isIncomplete)
+      throw new CodedError('unavailable', `some stored results of ${rule.config.record} cannot be read now`);
+    return series;
+  };
+  let series = await read(toMs);
+  // A downsampled point stands for earlier samples of its day.
+  if (series.some(({ summaries }) => summaries)) series = await read(toMs + dayMs);
+  return new Map(series.map((one) => [one.labels.key(), one]));
+}
+
+/**
+ * The computed samples that have no stored one within an interval. The live rule may have run at other times than the backfill
+ * does, and samples between its own would double `count_over_time` and `sum_over_time`.
+ */
+function inGaps(
+  computed: SeriesColumns,
+  stored: SeriesColumns | undefined,
+  intervalMs: number,
+): SeriesColumns {
+  if (stored === undefined) return computed;
+  const timeAt = (at: number): number => stored.timestamps[at] ?? Number.POSITIVE_INFINITY;
+  const beginOf = (at: number): number => timeAt(at) - summaryAt(stored.summaries, at, Summary.SpanMs);
+  const kept: number[] = [];
+  let first = 0;
+  for (const [i, timeMs] of computed.timestamps.entries()) {
+    while (timeAt(first) <= timeMs - intervalMs) first++;
+    let isCovered = false;
+    // A gap begins with a staleness marker, which stands only for itself and for other markers.
+    for (let at = first; !isCovered && beginOf(at) < timeMs + intervalMs; at++)
+      isCovered = timeAt(at) === timeMs || !isStaleAt(stored, at) || isStaleAt(computed, i);
+    if (!isCovered) kept.push(i);
+  }
+  return seriesOfPoints(computed.labels, pickPoints(pointsOf(computed), kept));
+}

@@ -1,0 +1,142 @@
+/** When a file's alerts would have fired if it had been loaded at the start of the range, and who would have been notified. */
+import { CodedError } from '../../lib/base/index.ts';
+import { formatDuration, formatFloatE, metricNameLabel } from '../../lib/model/index.ts';
+import { AlertingRule, alertsForStateMetric, alertsMetric, confiner } from '../rules/index.ts';
+import { AlertPeriods, type Period } from './alert_periods.ts';
+import type { Evaluations } from './evaluations.ts';
+import { previewNotifications } from './notifications.ts';
+import type { PeriodView, PreviewView, RulePreview } from './preview_view.ts';
+import type { ReplayedRule } from './replayed_rules.ts';
+
+/** Of one rule: 30 days at 15 s. */
+const evaluationsMax = 200_000;
+const periodsMax = 200_000;
+/** The alerting rules of a file share these equally. Counts cover the other periods too. */
+const listedMax = { periods: 2_000, characters: 8 << 20 };
+
+const seconds = (ms: number | undefined): number | null => (ms === undefined ? null : ms / 1000);
+
+export async function preview(all: readonly ReplayedRule[], evaluations: Evaluations): Promise<PreviewView> {
+  const { startMs, endMs, alertmanager } = evaluations.spec;
+  const alerting = all.filter(({ config }) => config.alert !== '');
+  for (const rule of alerting) checkRule(rule, evaluations);
+  const rules: RulePreview[] = [];
+  let periods: Period[] = [];
+  for (const rule of alerting) {
+    const result = await previewRule(rule, evaluations, periodsMax - periods.length, 1 / alerting.length);
+    rules.push(result.view);
+    periods = periods.concat(result.fired);
+  }
+  const notified = alertmanager && (await previewNotifications(periods, alertmanager, evaluations));
+  return {
+    start: startMs / 1000,
+    end: endMs / 1000,
+    rules,
+    ...(notified ?? { receivers: null, notifications: [], notificationsOmitted: 0 }),
+  };
+}
+
+function checkRule(
+  { group, config, schedule: { intervalMs }, selectors }: ReplayedRule,
+  evaluations: Evaluations,
+): void {
+  const { startMs, endMs } = evaluations.spec;
+  if (endMs - startMs > evaluationsMax * intervalMs)
+    throw new CodedError(
+      'bad_data',
+      `a preview covers up to ${evaluationsMax} evaluations, which is ${formatDuration(evaluationsMax * intervalMs)} for group "${group.name}"; choose a shorter range`,
+    );
+  if (
+    selectors
+      .flat()
+      .some(
+        ({ name, value }) => name === metricNameLabel && [alertsMetric, alertsForStateMetric].includes(value),
+      )
+  )
+    evaluations.warn(`${config.alert} reads the alerts that really fired, not those of this preview`);
+}
+
+async function previewRule(
+  rule: ReplayedRule,
+  evaluations: Evaluations,
+  periodsLeft: number,
+  share: number,
+): Promise<{ view: RulePreview; fired: Period[] }> {
+  const { config, group, schedule } = rule;
+  const { startMs, endMs } = evaluations.spec;
+  const alerting = new AlertingRule({
+    ...evaluations.deps.options.outgoing,
+    config,
+    groupLabels: group.labels,
+    confine: confiner(group.confinement),
+  });
+  const tracker = new AlertPeriods(alerting);
+  const isEnough = (): boolean => tracker.size > periodsLeft;
+  const pause = (): Promise<void> | undefined => evaluations.pace.pauseIfDue();
+  const { nextMs: _, ...outcome } = await evaluations.replay(rule, {
+    startMs,
+    endMs,
+    isEnough,
+    evaluate: (vector, slotMs) => tracker.evaluate(vector, evaluations.contextOf(rule, slotMs), pause),
+  });
+  if (isEnough())
+    throw new CodedError(
+      'execution',
+      `with ${config.alert}, alerts become active more than ${periodsMax} times; choose a shorter range or fewer series`,
+    );
+  const { fired = [], pending = [] } = Object.groupBy(tracker.periods, ({ firedAtMs }) =>
+    firedAtMs === undefined ? 'pending' : 'fired',
+  );
+  const alerts = await listAlerts(
+    [...pending, ...fired].reverse(),
+    share,
+    async ({ sample, firedAtMs, activeAtMs }) => {
+      await pause();
+      return alerting.annotationsOf(sample, evaluations.contextOf(rule, firedAtMs ?? activeAtMs));
+    },
+  );
+  const view = {
+    group: group.name,
+    name: config.alert,
+    interval: schedule.intervalMs / 1000,
+    ...outcome,
+    firingCount: fired.length,
+    pendingCount: pending.length,
+    firingSeconds:
+      fired.reduce((sum, { firedAtMs = 0, endedAtMs = endMs }) => sum + endedAtMs - firedAtMs, 0) / 1000,
+    periodsOmitted: alerts.reduce((left, { periods }) => left - periods.length, tracker.periods.length),
+    alerts,
+  };
+  return { view, fired };
+}
+
+/** Lists as many of the first periods as fit, by alert and time. */
+async function listAlerts(
+  periods: readonly Period[],
+  share: number,
+  annotate: (period: Period) => Promise<PeriodView['annotations']>,
+): Promise<RulePreview['alerts']> {
+  const listed: { period: Period; view: PeriodView }[] = [];
+  let characters = 0;
+  for (const period of periods.slice(0, share * listedMax.periods)) {
+    const annotations = await annotate(period);
+    for (const text of [period.labels.key(), ...Object.entries(annotations).flat()])
+      characters += text.length;
+    if (characters > share * listedMax.characters) break;
+    const { activeAtMs, firedAtMs, endedAtMs, sample } = period;
+    listed.push({
+      period,
+      view: {
+        activeAt: activeAtMs / 1000,
+        firedAt: seconds(firedAtMs),
+        endedAt: seconds(endedAtMs),
+        value: formatFloatE(sample.value),
+        annotations,
+      },
+    });
+  }
+  listed.sort((a, b) => a.view.activeAt - b.view.activeAt);
+  return [...Map.groupBy(listed, ({ period }) => period.labels)]
+    .sort(([a], [b]) => a.compare(b))
+    .map(([labels, ofAlert]) => ({ labels: labels.toRecord(), periods: ofAlert.map(({ view }) => view) }));
+}

@@ -1,0 +1,24 @@
+import type { ResponseMessage } from '../../query/serving/index.ts';
+import { backfillPart, backfillPlan } from './backfill.ts';
+import { Evaluations } from './evaluations.ts';
+import { preview } from './preview.ts';
+import { replayedRules } from './replayed_rules.ts';
+import type { ReplayDeps, ReplaySpec } from './types.ts';
+
+const json = (value: unknown): Uint8Array<ArrayBuffer> => new TextEncoder().encode(JSON.stringify(value));
+
+/** Rejects with CodedError `bad_data` for an invalid file, or as a query does. */
+export async function replayRules(spec: ReplaySpec, deps: ReplayDeps): Promise<ResponseMessage> {
+  const rules = replayedRules(spec, deps);
+  // A backfill stores each rule's results before the next rule reads them.
+  const evaluations = new Evaluations(spec, deps, spec.task === 'preview' ? rules : []);
+  const respond = (data: Uint8Array<ArrayBuffer>): ResponseMessage => ({
+    data,
+    warnings: [...evaluations.warnings],
+    infos: [],
+  });
+  if (spec.task === 'preview') return respond(json(await preview(rules, evaluations)));
+  return respond(
+    spec.rule === undefined ? json(backfillPlan(rules)) : await backfillPart(rules, evaluations),
+  );
+}

@@ -1,0 +1,136 @@
+/** The rules of a file, with the schedules and restrictions that they would run with. */
+import { CodedError, errorText } from '../../lib/base/index.ts';
+import { ConfigError } from '../../lib/config/index.ts';
+import { Labels, Matcher, MatchType, metricNameLabel } from '../../lib/model/index.ts';
+import { isCacheable } from '../../query/distributed/index.ts';
+import { selectorsOf } from '../../query/promql/index.ts';
+import {
+  apiFile,
+  checkConfinement,
+  checkRuleTemplate,
+  confinementOf,
+  type GroupDefinition,
+  type GroupSchedule,
+  isOpenTo,
+  namespaceOfFile,
+  parseNamespaces,
+  type RuleConfig,
+  type RuleFileChecks,
+  type RuleGroupConfig,
+  scheduleOf,
+  selectorsOfOwners,
+} from '../rules/index.ts';
+import type { ReplayDeps, ReplaySpec } from './types.ts';
+
+const rulesMax = 1_000;
+
+export interface ReplayedRule {
+  readonly config: RuleConfig;
+  readonly group: RuleGroupConfig;
+  /** In the group. */
+  readonly position: number;
+  readonly schedule: GroupSchedule;
+  readonly queryOffsetMs: number;
+  readonly selectors: readonly (readonly Matcher[])[];
+  /** The name and the labels that all results of a recording rule have. */
+  readonly output: Labels;
+  /** A range query gives the same as an instant query at each step, which `@ end()` for one does not. */
+  readonly isStepwise: boolean;
+}
+
+/** Whether the selector names the rule's metric, and does not exclude its labels. */
+export function mayRead(matchers: readonly Matcher[], { config, output }: ReplayedRule): boolean {
+  return (
+    config.record !== '' &&
+    matchers.some(({ name }) => name === metricNameLabel) &&
+    matchers.every((matcher) => output.get(matcher.name) === '' || matcher.matches(output.get(matcher.name)))
+  );
+}
+
+export const outputMatchers = ({ output }: ReplayedRule): Matcher[] =>
+  Array.from(output, ([name, value]) => Matcher.create(MatchType.Equal, name, value));
+
+/** Throws CodedError `bad_data`. */
+export function replayedRules(spec: ReplaySpec, deps: ReplayDeps): ReplayedRule[] {
+  const groups = parseGroups(spec, deps);
+  const count = groups.reduce((sum, { rules }) => sum + rules.length, 0);
+  if (count === 0 || count > rulesMax)
+    throw new CodedError(
+      'bad_data',
+      `${spec.file}: the file must have 1 to ${rulesMax} rules, and has ${count}`,
+    );
+  return groups.flatMap((group) =>
+    group.rules.map((config, position) => {
+      const expr = deps.queries.parse(config.expr);
+      const tenant = group.confinement?.tenant;
+      return {
+        config,
+        group,
+        position,
+        schedule: scheduleOf(group, deps.options.defaultIntervalMs),
+        queryOffsetMs: group.queryOffsetMs ?? deps.options.defaultQueryOffsetMs,
+        selectors: selectorsOf(expr).map(({ matchers }) => matchers),
+        output: Labels.fromRecord({
+          ...group.labels,
+          ...config.labels,
+          ...(tenant && { [tenant.label]: tenant.value }),
+          [metricNameLabel]: config.record,
+        }),
+        isStepwise: isCacheable(expr),
+      };
+    }),
+  );
+}
+
+function parseGroups(spec: ReplaySpec, { queries, groups }: ReplayDeps): RuleGroupConfig[] {
+  const checks: RuleFileChecks = {
+    validateTemplate: checkRuleTemplate,
+    validateExpr(text) {
+      try {
+        queries.parse(text);
+        return undefined;
+      } catch (error) {
+        return errorText(error);
+      }
+    },
+    validateGroup(group, report) {
+      if (group.tenant !== undefined && spec.tenantLabel === undefined)
+        report('the policy file has no tenants section', 'tenant');
+      else if (
+        spec.author.tenant !== undefined &&
+        (group.tenant ?? spec.author.tenant) !== spec.author.tenant
+      )
+        report(`the request is for the tenant ${spec.author.tenant}`, 'tenant');
+      else checkConfinement(spec.author, asRunning(group, '', spec, []), report);
+    },
+  };
+  try {
+    return parseNamespaces(spec.rules, spec.file, checks).flatMap((document) =>
+      document.groups.map((group) => asRunning(group, spec.namespace ?? document.namespace, spec, groups)),
+    );
+  } catch (error) {
+    throw error instanceof ConfigError ? new CodedError('bad_data', error.message) : error;
+  }
+}
+
+/** A new version of a running group has that group's evaluation times and selectors, which are within the author's. */
+function asRunning(
+  group: GroupDefinition,
+  namespace: string,
+  { author, tenantLabel, file }: ReplaySpec,
+  running: readonly RuleGroupConfig[],
+): RuleGroupConfig {
+  const tenant = group.tenant ?? author.tenant;
+  const wanted = namespace || namespaceOfFile(file);
+  const namesakes = running.filter((one) => one.name === group.name && isOpenTo({ ...author, tenant }, one));
+  const same =
+    namesakes.find((one) => (one.namespace ?? one.file) === wanted) ??
+    namesakes.find((one) => one.namespace === undefined);
+  const selectors = same?.confinement?.selectors ?? selectorsOfOwners(author.owners);
+  return {
+    ...group,
+    tenant,
+    file: same?.file ?? apiFile(tenant, wanted),
+    confinement: confinementOf({ ...group, tenant, tenantLabel, selectors }),
+  };
+}

@@ -1,0 +1,125 @@
+/** The groups of the rules API in the Raft state, one entry each, and the limits on them. */
+import { type ClusterNode, type EntryUpdate, type KeyedEntry, spaceLimits } from '../../cluster/index.ts';
+import { CodedError } from '../../lib/base/index.ts';
+import type { RuleOwner } from '../../lib/model/index.ts';
+import { apiFile, type GroupDefinition, ruleGroupKey } from '../rules/index.ts';
+import { neverMs, readJson } from './replication.ts';
+
+const space = 'ruleGroup';
+const deadlineMs = 5_000;
+const groupBytesMax = 256 * 1024;
+const ownerLimits = { entries: 1_000, bytes: 2 * 1024 * 1024 };
+
+/** Also the form in backups. */
+export interface StoredGroup {
+  readonly namespace: string;
+  readonly group: GroupDefinition;
+  /** With their selectors when the group was saved, which apply if the owner leaves the access file. */
+  readonly owners?: readonly RuleOwner[] | undefined;
+  /** That of the policy when the group was saved, which applies if the policy loses its tenants section. */
+  readonly tenantLabel?: string | undefined;
+}
+
+/** Whose limits the group counts against. A restricted editor has one share, whichever tenants they name. */
+export const holderOfGroup = ({ owners, group }: StoredGroup): string | undefined =>
+  owners?.map(({ name }) => name).join(', ') ?? group.tenant;
+
+const keyOf = ({ namespace, group }: StoredGroup): string =>
+  ruleGroupKey(apiFile(group.tenant, namespace), group.name);
+
+const parsed = new WeakMap<KeyedEntry, StoredGroup>();
+
+function groupOf(entry: KeyedEntry): StoredGroup {
+  const stored = parsed.get(entry) ?? readJson<StoredGroup>(entry);
+  parsed.set(entry, stored);
+  return stored;
+}
+
+const bytesOf = (entries: readonly KeyedEntry[]): number =>
+  entries.reduce((sum, { key, payload }) => sum + key.length + payload.length, 0);
+
+const refusal = (message: string): CodedError => new CodedError('bad_data', message);
+
+function overLimit(whose: string, { entries, bytes = 0 }: typeof spaceLimits.ruleGroup): CodedError {
+  return refusal(
+    `the rule groups of ${whose} would exceed the limit of ${entries} groups or ${bytes >> 20} MiB; delete some first`,
+  );
+}
+
+type Cluster = Pick<ClusterNode, 'keyed' | 'propose' | 'catchUp' | 'hasVersion'>;
+
+export class RuleGroupStore {
+  readonly #cluster: Cluster;
+  /** Proposed by this node, and counted against the limits already. */
+  readonly #pending = new Set<KeyedEntry>();
+
+  constructor(cluster: Cluster) {
+    this.#cluster = cluster;
+  }
+
+  /** A group is the same object until it changes. */
+  all(): StoredGroup[] {
+    return Array.from(this.#cluster.keyed(space).entries(), groupOf);
+  }
+
+  /** The stored group with the same tenant, namespace and name. */
+  replacedBy(stored: StoredGroup): StoredGroup | undefined {
+    const entry = this.#cluster.keyed(space).get(keyOf(stored));
+    return entry && groupOf(entry);
+  }
+
+  /** Resolves once this node has every acknowledged change. Rejects with CodedError `unavailable`. */
+  async catchUp(): Promise<void> {
+    if (await this.#cluster.catchUp(deadlineMs)) return;
+    throw new CodedError(
+      'unavailable',
+      'the cluster has no quorum, so rule groups cannot be read or changed',
+    );
+  }
+
+  /** Rejects with CodedError `bad_data` at a limit, `unavailable` during an upgrade, or with ProposalError. */
+  async put(stored: StoredGroup): Promise<void> {
+    const put = {
+      key: keyOf(stored),
+      payload: new TextEncoder().encode(JSON.stringify(stored)),
+      expiresAtMs: neverMs,
+    };
+    const current = (): KeyedEntry | undefined => this.#cluster.keyed(space).get(put.key);
+    const before = current();
+    // Clients send unchanged groups again and again.
+    if (before !== undefined && Buffer.compare(before.payload, put.payload) === 0) return;
+    this.#checkLimits(put);
+    this.#pending.add(put);
+    await this.#commit([{ space, put }]).finally(() => this.#pending.delete(put));
+    if (current() === before) throw overLimit('the cluster', spaceLimits[space]);
+  }
+
+  remove(groups: readonly StoredGroup[]): Promise<void> {
+    return this.#commit(groups.map((stored) => ({ space, remove: keyOf(stored) })));
+  }
+
+  #checkLimits(put: KeyedEntry): void {
+    if (put.payload.length > groupBytesMax)
+      throw refusal(
+        `the group takes ${put.payload.length} bytes, and the limit is ${groupBytesMax}; split it`,
+      );
+    const holder = holderOfGroup(groupOf(put));
+    const held = [...this.#cluster.keyed(space).entries(), ...this.#pending].filter(
+      (entry) => holderOfGroup(groupOf(entry)) === holder,
+    );
+    const after = [...new Map([...held, put].map((entry) => [entry.key, entry])).values()];
+    // Concurrent requests at several nodes can pass the limit together. Their groups must stay editable.
+    const hasTooMany = after.length > ownerLimits.entries && !held.some(({ key }) => key === put.key);
+    if (hasTooMany || bytesOf(after) > Math.max(ownerLimits.bytes, bytesOf(held)))
+      throw overLimit(holder ?? 'unrestricted editors', ownerLimits);
+  }
+
+  async #commit(updates: readonly EntryUpdate[]): Promise<void> {
+    if (!this.#cluster.hasVersion('0.4'))
+      throw new CodedError(
+        'unavailable',
+        'the rules API needs cluster version 0.4; finish the upgrade of all nodes first',
+      );
+    await this.#cluster.propose({ kind: 'updateEntries', updates }, deadlineMs);
+  }
+}

@@ -1,0 +1,23 @@
+/** Tenants, and the owners of rule groups, as plain data. */
+import type { SeriesScope } from './series_scope.ts';
+
+export function tenantProblem(name: string): string | undefined {
+  if (/^[a-zA-Z0-9!\-_.*'()]{1,150}$/.test(name) && name !== '.' && name !== '..') return undefined;
+  return "a tenant has 1 to 150 letters, digits and !-_.*'(), and is not . or ..";
+}
+
+/** An entry of the access file that has selectors. */
+export interface RuleOwner {
+  readonly kind: 'user' | 'group';
+  readonly name: string;
+  readonly selectors: SeriesScope;
+}
+
+/** The caller of the rules API or of a preview. */
+export interface RuleAuthor {
+  readonly tenant?: string | undefined;
+  /** Absent if no selectors restrict the caller. */
+  readonly owners?: readonly RuleOwner[] | undefined;
+  /** What the caller may read in all their tenants. Absent: everything. */
+  readonly readable?: SeriesScope | undefined;
+}

@@ -1,0 +1,143 @@
+/** Mimir's ruler configuration API, as mimirtool, Alloy, Terraform and Grafana use it. Errors are plain text. */
+import type { FastifyInstance, FastifyPluginAsync, FastifyReply, FastifyRequest } from 'fastify';
+import { stringify } from 'yaml';
+import { type Clock, CodedError, errorText, Pace } from '../../../lib/base/index.ts';
+import { ConfigError } from '../../../lib/config/index.ts';
+import type { RuleAuthor } from '../../../lib/model/index.ts';
+import { auditNotes, needs, permitOf } from '../access.ts';
+import { assertSameOrigin } from '../cross_origin.ts';
+import { ApiError, statusOfError } from '../errors.ts';
+import { plainError, statusOf } from '../refusals.ts';
+import { clientSignal, sendJson } from '../respond.ts';
+import type { RulePath, RulesBackend } from '../rules_backend.ts';
+
+/** A group is parsed on the control thread. */
+const bodyBytesMax = 128 * 1024;
+const problemsShownMax = 20;
+/** Grafana looks for this text. */
+const noGroup = 'group does not exist';
+
+interface RulerOptions {
+  readonly backend: RulesBackend;
+  readonly isEnabled: boolean;
+  readonly clock: Clock;
+}
+
+const authorOf = (request: FastifyRequest): RuleAuthor => permitOf(request).author ?? {};
+const pathOf = (request: FastifyRequest): RulePath => request.params as RulePath;
+
+export const rulerRoutes: FastifyPluginAsync<RulerOptions> = async (app, options) => {
+  // Clients send YAML with any content type, or with none.
+  app.removeAllContentTypeParsers();
+  app.addContentTypeParser('*', { parseAs: 'buffer', bodyLimit: bodyBytesMax }, (_request, body, done) =>
+    done(null, body),
+  );
+  app.setErrorHandler((error, _request, reply) => sendFailure(reply, error));
+  app.addHook('onRequest', async (request) => {
+    assertSameOrigin(request);
+    // Not 404, which clients take for an empty list.
+    if (!options.isEnabled)
+      throw new CodedError(
+        'forbidden',
+        'the rules API is disabled; start the node with --web.enable-rules-api',
+      );
+  });
+  registerReads(app, options);
+  registerChanges(app, options.backend);
+};
+
+function sendFailure(reply: FastifyReply, error: unknown): FastifyReply {
+  if (error instanceof ConfigError) {
+    const lines = error.problems
+      .slice(0, problemsShownMax)
+      .map(({ line, field, message }) => [`line ${line}`, field, message].filter(Boolean).join(': '));
+    if (
+      error.problems.some(
+        ({ field, message }) => field === 'groups' || (field === '' && /\bgroups\b/.test(message)),
+      )
+    )
+      lines.unshift(
+        'the body must be one group, not a rule file; "torchring rules load" sends each group of a file',
+      );
+    return plainError(reply, 400, lines.join('\n'));
+  }
+  if (statusOf(error) === 413)
+    return plainError(reply, 400, `the group is larger than ${bodyBytesMax} bytes; split it`);
+  if (!(error instanceof CodedError)) return plainError(reply, statusOf(error), errorText(error));
+  return plainError(reply, error.code === 'forbidden' ? 403 : statusOfError(error), error.message);
+}
+
+/** Go reads YAML 1.1, in which more words need quotes. Quoted strings keep leading and trailing whitespace in every parser. */
+const toYaml = (value: unknown): string =>
+  stringify(value, {
+    version: '1.1',
+    lineWidth: 0,
+    blockQuote: false,
+    doubleQuotedAsJSON: true,
+    singleQuote: false,
+    defaultStringType: 'QUOTE_DOUBLE',
+    defaultKeyType: 'PLAIN',
+  })
+    // YAML forbids these characters, or takes them for line breaks.
+    .replace(
+      /[\x7f-\x9f\u2028\u2029\ufeff\ufffe\uffff]/g,
+      (one) => `\\u${one.charCodeAt(0).toString(16).padStart(4, '0')}`,
+    );
+
+function registerReads(app: FastifyInstance, { backend, clock }: RulerOptions): void {
+  const wantsJson = (request: FastifyRequest): boolean => request.headers.accept === 'application/json';
+  const sendYaml = (reply: FastifyReply, text: string): FastifyReply =>
+    reply.header('content-type', 'application/yaml').send(Buffer.from(text));
+  const find = async (request: FastifyRequest): ReturnType<RulesBackend['list']> => {
+    const groups = await backend.list(authorOf(request), pathOf(request));
+    // Grafana refuses the whole response if it has a field that Mimir lacks.
+    if (request.headers['user-agent']?.startsWith('Grafana/') !== true) return groups;
+    return groups.map((group) => ({ ...group, document: { ...group.document, partial_data: undefined } }));
+  };
+  for (const url of ['/rules', '/rules/:namespace']) {
+    app.get(url, needs.ruleViewer, async (request, reply) => {
+      const pace = new Pace(clock, clientSignal(request, reply));
+      const namespaces = Array.from(
+        Map.groupBy(await find(request), ({ namespace }) => namespace),
+        ([name, groups]) => [name, groups.map(({ document }) => document)] as const,
+      );
+      if (wantsJson(request)) return sendJson(reply, JSON.stringify(Object.fromEntries(namespaces)));
+      let text = '';
+      for (const [name, documents] of namespaces) {
+        text += `${toYaml(name).trimEnd()}:\n`;
+        for (const document of documents) {
+          text += toYaml([document]);
+          await pace.pauseIfDue();
+        }
+      }
+      return sendYaml(reply, text || '{}\n');
+    });
+  }
+  app.get('/rules/:namespace/:group', needs.ruleViewer, async (request, reply) => {
+    const [found] = await find(request);
+    if (found === undefined) throw new ApiError('not_found', noGroup);
+    return wantsJson(request)
+      ? sendJson(reply, JSON.stringify(found.document))
+      : sendYaml(reply, toYaml(found.document));
+  });
+}
+
+function registerChanges(app: FastifyInstance, backend: RulesBackend): void {
+  const accept = (request: FastifyRequest, reply: FastifyReply, path: RulePath): FastifyReply => {
+    const parts = Object.entries({ tenant: authorOf(request).tenant, ...path }).filter(([, value]) => value);
+    auditNotes.set(request, { subject: parts.map((part) => part.join('=')).join(' ') });
+    return sendJson(reply.code(202), '{"status":"success","data":null,"errorType":"","error":""}');
+  };
+  app.post('/rules/:namespace', needs.editor('save_rule_group'), async (request, reply) => {
+    const { namespace = '' } = pathOf(request);
+    const group = await backend.save(authorOf(request), namespace, String(request.body ?? ''));
+    return accept(request, reply, { namespace, group });
+  });
+  for (const url of ['/rules/:namespace', '/rules/:namespace/:group']) {
+    app.delete(url, needs.editor('delete_rule_groups'), async (request, reply) => {
+      const path = pathOf(request);
+      if ((await backend.delete(authorOf(request), path)) > 0) return accept(request, reply, path);
+      throw new ApiError('not_found', path.group === undefined ? 'group namespace does not exist' : noGroup);
+    });
+  }
+}
