@@ -57,7 +57,13 @@ test('access control on a cluster', async (context) => {
 });
 
 async function checkRoles(node: TestNode): Promise<void> {
-  const lacking = { viewer: 'sender', responder: 'reader', writer: 'oncall', admin: 'oncall' };
+  const lacking = {
+    viewer: 'sender',
+    responder: 'reader',
+    editor: 'oncall',
+    writer: 'oncall',
+    admin: 'oncall',
+  };
   for (const { listener, method, url, access } of await declaredRoutes()) {
     if (listener !== 'main' || access === undefined || access.role === 'anyone') continue;
     if (!['GET', 'POST', 'PUT', 'DELETE'].includes(method)) continue;

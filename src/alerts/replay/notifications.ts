@@ -123,12 +123,10 @@ class Tally {
         groupLabels,
         firing: firing.length,
         resolved: alerts.length - firing.length,
-        alerts: alerts
-          .slice(0, alertsListedMax)
-          .map((alert) => ({
-            labels: alert.labels,
-            status: firing.includes(alert.fingerprint) ? 'firing' : 'resolved',
-          })),
+        alerts: alerts.slice(0, alertsListedMax).map((alert) => ({
+          labels: alert.labels,
+          status: firing.includes(alert.fingerprint) ? 'firing' : 'resolved',
+        })),
       });
     }
   }

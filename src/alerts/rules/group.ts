@@ -489,6 +489,12 @@ export class RuleGroup {
       if (previous.#unresumed.has(from)) this.#unresumed.add(rule);
     }
     this.#restorePending = rules.some((rule) => !rule.restored);
+    // Without this, the API would show a firing rule as unknown until its next evaluation.
+    const unchanged = predecessors(previous.rules, this.rules, (rule) =>
+      JSON.stringify([rule.config, rule.labels.flat]),
+    );
+    for (const [i, from] of unchanged.entries())
+      if (from !== undefined) this.rules[i]?.status.copyFrom(from.status);
     if (previous.schedule.intervalMs === this.schedule.intervalMs) this.#lastSlotMs = previous.#lastSlotMs;
   }
 }

@@ -10,6 +10,10 @@ export class RuleStatus {
   /** The evaluations in a row that have failed or were held. */
   failures = 0;
 
+  copyFrom(other: RuleStatus): void {
+    Object.assign(this, other);
+  }
+
   succeed(): void {
     this.health = 'ok';
     this.lastError = '';

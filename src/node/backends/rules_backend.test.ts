@@ -1,0 +1,247 @@
+/** The rules API over a socket, with the real access control, on a Raft state in memory. */
+import assert from 'node:assert/strict';
+import { type TestContext, test } from 'node:test';
+import fc from 'fast-check';
+import Fastify from 'fastify';
+import { parse } from 'yaml';
+import { RuleCatalog, RuleEditor } from '../../actors/index.ts';
+import { RuleGroupStore } from '../../alerts/state/index.ts';
+import { ControlState } from '../../cluster/testing/control_state.ts';
+import { systemClock as clock, Registry, silentLogger } from '../../lib/base/index.ts';
+import { scopeText } from '../../lib/model/index.ts';
+import {
+  type Access,
+  Authenticator,
+  controlAccess,
+  loadAccess,
+  ruleOwners,
+  sha256,
+} from '../../server/access/index.ts';
+import { httpServerOptions, prometheusApi } from '../../server/api/index.ts';
+import { WebSettings } from '../../server/web/index.ts';
+import { ruleFileChecks } from '../config/config_files.ts';
+import { rulesBackend } from './rules_backend.ts';
+
+const users = {
+  root: { role: 'admin' },
+  oncall: { role: 'responder' },
+  shop: { role: 'editor', selectors: ['{team="shop"}'] },
+  colleague: { role: 'editor', selectors: ['{team="shop"}'] },
+  bank: { role: 'editor', selectors: ['{team="bank"}'] },
+  eu: { role: 'editor', tenants: ['eu'] },
+  both: { role: 'editor', tenants: ['eu', 'us'] },
+};
+
+const group = (name = 'g', more: object = {}): string =>
+  JSON.stringify({ name, rules: [{ alert: 'Down', expr: 'up == 0' }], ...more });
+
+class Api {
+  readonly state = new ControlState();
+  readonly audited: string[] = [];
+  hasVersion = true;
+  readonly #store = new RuleGroupStore({
+    keyed: (space) => ({
+      get: (key) => this.state.get(space, key),
+      entries: () => this.state.entries(space),
+      changesSince: (mark) => this.state.changesSince(space, mark),
+    }),
+    propose: async (command) => void this.state.apply(await Promise.resolve(command)),
+    catchUp: async () => true,
+    hasVersion: () => this.hasVersion,
+  });
+  readonly ruleCatalog = new RuleCatalog({
+    store: this.#store,
+    manager: { configure: () => undefined },
+    tenantLabel: () => 'tenant',
+    clock,
+  });
+  readonly ruleEditor = new RuleEditor(this.#store, this.ruleCatalog, ruleFileChecks([]));
+  #access: Access | undefined;
+  #url = '';
+
+  async start(context: TestContext, isRulesApiEnabled = true): Promise<this> {
+    await this.reload(users);
+    const app = Fastify({ ...httpServerOptions(), forceCloseConnections: true });
+    controlAccess(app, {
+      access: () => this.#access,
+      tenantLabel: () => 'tenant',
+      authenticator: new Authenticator(new WebSettings('', silentLogger), {} as never, clock),
+      audit: {
+        record: ({ user, action, subject, outcome }: Record<string, string>) =>
+          this.audited.push(`${user} ${action} ${subject} ${outcome}`),
+      },
+    } as never);
+    const rules = rulesBackend({} as never, { services: () => this } as never);
+    const others = {
+      backend: { remote: {} },
+      remoteWrite: { acceptedMessages: [] },
+      otlp: {},
+      registry: new Registry(),
+    };
+    await app.register(prometheusApi, { ...others, rules, isRulesApiEnabled, clock } as never);
+    this.#url = await app.listen({ host: '127.0.0.1', port: 0 });
+    context.after(() => app.close());
+    return this;
+  }
+
+  /** Each user's token is their name. Resolves with what each group reads. */
+  async reload(entries: Record<string, object>): Promise<string[]> {
+    const list = Object.entries(entries).map(([name, grant]) => ({
+      name,
+      token_sha256: sha256(name),
+      ...grant,
+    }));
+    this.#access = await loadAccess('access.yml', async () => JSON.stringify({ users: list }));
+    this.ruleCatalog.configure({
+      groups: [],
+      options: {} as never,
+      owners: ruleOwners(this.#access),
+      tenantLabel: undefined,
+    });
+    return Array.from(this.ruleCatalog.groups.values(), ({ confinement }) =>
+      scopeText(confinement?.reads ?? [[]]),
+    );
+  }
+
+  /** `line` is `USER METHOD PATH`. Resolves with the status and the body. Like mimirtool, it sends no content type. */
+  async send(line: string, body?: string, headers: Record<string, string> = {}): Promise<string> {
+    const [user, method = '', path = ''] = line.split(' ');
+    const response = await fetch(`${this.#url}/prometheus/config/v1/rules${path}`, {
+      method,
+      headers: { authorization: `Bearer ${user}`, ...headers },
+      body: body === undefined ? null : Buffer.from(body),
+    });
+    return `${response.status} ${await response.text()}`;
+  }
+
+  async read(line: string, headers: Record<string, string> = {}): Promise<unknown> {
+    return parse((await this.send(line, undefined, headers)).replace(/^200 /, ''), { version: '1.1' });
+  }
+}
+
+test('groups are created, read and deleted as the clients of Mimir expect, and changes are audited', async (context) => {
+  const api = await new Api().start(context);
+  assert.equal(await api.send('root GET'), '200 {}\n');
+  assert.equal(await api.send('root GET /test/test'), '404 group does not exist\n');
+  const text = group('a/b', {
+    interval: '30s',
+    evaluation_delay: '1m',
+    align_evaluation_time_on_interval: true,
+  });
+  assert.match(await api.send('root POST /alloy%2Fshop', text), /^202 {"status":"success"/);
+  assert.deepEqual(await api.read('oncall GET'), { 'alloy/shop': [JSON.parse(text)] });
+  assert.deepEqual(await api.read('root GET /alloy%2Fshop/a%2Fb'), JSON.parse(text));
+  assert.match(await api.send('oncall DELETE /alloy%2Fshop'), /^403 .*lacks the role editor/);
+  assert.match(
+    await api.send('root DELETE /alloy%2Fshop/a%2Fb', undefined, { 'content-type': 'application/json' }),
+    /^202/,
+  );
+  assert.match(await api.send('root DELETE /alloy%2Fshop'), /^404/);
+  assert.deepEqual(api.audited, [
+    'root save_rule_group namespace=alloy/shop group=a/b done',
+    'oncall delete_rule_groups namespace=alloy/shop denied',
+    'root delete_rule_groups namespace=alloy/shop group=a/b done',
+    'root delete_rule_groups namespace=alloy/shop failed',
+  ]);
+  await api.send('root POST /n', group('g', { partial_response_strategy: 'WARN' }));
+  assert.deepEqual(await api.read('root GET /n/g'), JSON.parse(group('g', { partial_data: 'evaluate' })));
+  assert.deepEqual(await api.read('root GET /n/g', { 'user-agent': 'Grafana/12' }), JSON.parse(group()));
+});
+
+test('texts are read back unchanged', async (context) => {
+  const api = await new Api().start(context);
+  const texts = fc.string({
+    unit: fc.constantFrom(...' \n\t"\'\\#:-|é😀\u0085\u2028', 'no', '1'),
+    minLength: 1,
+  });
+  for (const text of fc.sample(texts, { seed: 1, numRuns: 30 })) {
+    const sent = {
+      name: 'no',
+      rules: [{ alert: 'A', expr: '  up\n\n == 0\n', annotations: { on: text, [text]: '1e3' } }],
+    };
+    const escaped = JSON.stringify(sent).replaceAll('\u0085', '\\u0085').replaceAll('\u2028', '\\u2028');
+    assert.match(await api.send('root POST /null', escaped), /^202/);
+    assert.deepEqual(await api.read('root GET'), { null: [sent] });
+  }
+});
+
+test('a refused group changes nothing, and the response says why', async (context) => {
+  const api = await new Api().start(context);
+  await api.send('shop POST /n', group());
+  const before = api.state.snapshot();
+  const cases: [string, RegExp][] = [
+    ['name: g\nrules:\n- alert: A\n  expr: sum(up', /^400 line 4: .*could not parse expression/],
+    [
+      'name: g\nrules:\n- {alert: A, expr: up, labels: {team: bank}}',
+      /^400 line 3: .*outside the group's selectors/,
+    ],
+    [`groups: [${group()}]`, /^400 the body must be one group, not a rule file/],
+    ['', /^400 the body must be one rule group/],
+    [`${group()}\n---\n${group('h')}`, /^400 the body must be one rule group/],
+    [group('g', { rules: [] }), /^400 .*1 to 200 rules/],
+    [group('g', { rules: [null] }), /^400 /],
+    [group('g', { interval: '1ms' }), /^400 .*at least 1s/],
+    [group('g', { tenant: 'eu' }), /^400 .*X-Scope-OrgID/],
+    [group('..'), /^400 .*a group name has/],
+    [group('g', { labels: { a: 'x'.repeat(140_000) } }), /^400 the group is larger than/],
+  ];
+  for (const [text, expected] of cases) assert.match(await api.send('shop POST /n', text), expected);
+  assert.match(await api.send('root POST /n', group('h'), { 'sec-fetch-site': 'cross-site' }), /^403/);
+  api.hasVersion = false;
+  assert.match(await api.send('root POST /n', group('h')), /^503 .*cluster version 0.4/);
+  assert.deepEqual(api.state.snapshot(), before);
+  assert.match(
+    await (await new Api().start(context, false)).send('root GET'),
+    /^403 .*--web.enable-rules-api/,
+  );
+});
+
+test("a group follows its owner's selectors, and keeps them when the owner is removed", async (context) => {
+  const api = await new Api().start(context);
+  await api.send('shop POST /n', group());
+  assert.equal(await api.send('bank GET'), '200 {}\n');
+  assert.match(await api.send('bank POST /n', group()), /^403 .*other selectors/);
+  assert.match(await api.send('bank DELETE /n'), /^404/);
+  assert.match(await api.send('colleague POST /n', group('g', { limit: 1 })), /^202/);
+  assert.match(await api.send('root POST /n', group('g', { limit: 2 })), /^202/);
+  assert.deepEqual(await api.reload(users), ['{team="shop"}']);
+  assert.deepEqual(await api.reload({ ...users, shop: { role: 'editor', selectors: ['{app="cart"}'] } }), [
+    '{app="cart"}',
+  ]);
+  const { shop: _, ...remaining } = users;
+  assert.deepEqual(await api.reload(remaining), ['{team="shop"}']);
+  assert.match(api.ruleCatalog.problems()[0]?.message ?? '', /belongs to user shop/);
+  await api.send('colleague POST /n', group());
+  assert.deepEqual(api.ruleCatalog.problems(), []);
+});
+
+test('tenants have their own namespaces, and read only the source tenants that their editor may', async (context) => {
+  const api = await new Api().start(context);
+  const federated = group('g', { source_tenants: ['eu', 'us'] });
+  assert.match(await api.send('eu POST /n', federated), /^400 .*source_tenants: you may read only/);
+  assert.match(await api.send('both POST /n', federated), /^400 .*several tenants/);
+  assert.match(await api.send('both POST /n', federated, { 'x-scope-orgid': 'us' }), /^202/);
+  await api.send('eu POST /n', group());
+  assert.deepEqual(await api.read('eu GET'), { n: [JSON.parse(group())] });
+  assert.deepEqual(await api.read('root GET'), {});
+  assert.deepEqual(await api.reload(users), ['{tenant="eu"} or {tenant="us"}', '{tenant="eu"}']);
+});
+
+test("concurrent requests stop at an owner's limit, and a full cluster evicts no group", async (context) => {
+  const { ruleEditor, state } = await new Api().start(context);
+  const large = (name: string): string => group(name, { labels: { text: 'x'.repeat(250_000) } });
+  const saves = await Promise.allSettled(
+    [...'0123456789'].map((name) => ruleEditor.save({ tenant: 'eu' }, 'n', large(name))),
+  );
+  assert.equal(saves.filter(({ status }) => status === 'fulfilled').length, 8);
+  await ruleEditor.save({ tenant: 'us' }, 'n', large('0'));
+  const payload = Buffer.from(JSON.stringify({ namespace: 'n', group: {} }));
+  const updates = Array.from({ length: 10_000 }, (_, i) => ({
+    space: 'ruleGroup' as const,
+    put: { key: `${i}`, payload, expiresAtMs: 1 },
+  }));
+  state.apply({ kind: 'updateEntries', updates });
+  await assert.rejects(ruleEditor.save({ tenant: 'us' }, 'n', group()), /of the cluster would exceed/);
+  await ruleEditor.save({ tenant: 'us' }, 'n', group('0'));
+  assert.equal((await ruleEditor.list({ tenant: 'eu' }, {})).length, 8);
+});
