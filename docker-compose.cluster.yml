@@ -63,6 +63,7 @@ services:
       - --web.enable-lifecycle
       - --web.enable-remote-write-receiver
       - --web.enable-pushgateway
+      - --web.enable-rules-api=${TORCHRING_RULES_API:-false}
     # Each container takes a free port of this range.
     ports: ["${TORCHRING_NODE_PORTS:-9091-9100}:9090"]
     healthcheck: *ready

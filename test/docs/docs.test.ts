@@ -135,7 +135,7 @@ test('docs/reference/http-api.md has every route', () => {
     .flatMap(([, text]) => all(text, /(?:route|get|post|delete|lifecycle)\(\s*'(\/[^'*]+)'/g));
   assert.ok(routes.length > 20, 'routes are found');
   for (const route of routes) {
-    const shown = route.replace(/:name/, 'NAME').replace(/:id/, 'ID');
+    const shown = route.replace(/:(namespace|group|name|id)/g, (_, name: string) => name.toUpperCase());
     assert.ok(page.includes(shown.replace(/^\/status\//, '')), `a line for ${route}`);
   }
 });

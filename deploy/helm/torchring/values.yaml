@@ -72,6 +72,10 @@ alertmanager:
   # A Secret with the key `alertmanager.yml`, instead of `config`.
   existingSecret: ""
 
+# Lets editors change rule groups through the UI, mimirtool, Alloy or Terraform. Without `access`, every client may.
+rulesApi:
+  enabled: false
+
 # ServiceMonitor, PodMonitor, Probe and PrometheusRule objects. See docs/collect/operator-resources.md.
 operatorResources:
   enabled: false

@@ -13,6 +13,7 @@ import { compareBytes, compileScope, type RuleAuthor } from '../../lib/model/ind
 import type { RuleCatalog } from './rule_catalog.ts';
 
 const nameBytesMax = 500;
+const charactersMax = 256 * 1024;
 const rulesMax = 200;
 const intervalMsMin = 1_000;
 
@@ -30,6 +31,8 @@ const checkLimits: NonNullable<RuleFileChecks['validateGroup']> = ({ name, rules
   if (problem !== undefined && name !== '') report(problem, 'name');
   if (rules.length === 0 || rules.length > rulesMax)
     report(`a group has 1 to ${rulesMax} rules, got ${rules.length}`, 'rules');
+  if (rules.some(({ alert, record, expr }) => alert + record + expr === ''))
+    report('a rule is empty', 'rules');
   if (intervalMs > 0 && intervalMs < intervalMsMin) report('the interval must be at least 1s', 'interval');
 };
 
@@ -101,7 +104,7 @@ export class RuleEditor {
   #parse(namespace: string, text: string, validateGroup: typeof checkLimits): GroupDefinition {
     const problem = nameProblem('namespace', namespace);
     if (problem !== undefined) throw new CodedError('bad_data', problem);
-    const group = parseRuleGroup(text, namespace, { ...this.#checks, validateGroup });
+    const group = parseRuleGroup(text, namespace, { ...this.#checks, charactersMax, validateGroup });
     if (group === undefined)
       throw new CodedError('bad_data', 'the body must be one rule group in YAML, with a name and rules');
     return group;

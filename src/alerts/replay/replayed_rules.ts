@@ -22,6 +22,7 @@ import {
 } from '../rules/index.ts';
 import type { ReplayDeps, ReplaySpec } from './types.ts';
 
+const charactersMax = 1 << 20;
 const rulesMax = 1_000;
 
 export interface ReplayedRule {
@@ -84,6 +85,7 @@ export function replayedRules(spec: ReplaySpec, deps: ReplayDeps): ReplayedRule[
 
 function parseGroups(spec: ReplaySpec, { queries, groups }: ReplayDeps): RuleGroupConfig[] {
   const checks: RuleFileChecks = {
+    charactersMax,
     validateTemplate: checkRuleTemplate,
     validateExpr(text) {
       try {

@@ -12,6 +12,9 @@ import { alertNameLabel } from './alerting_rule.ts';
 import type { RuleConfig, RuleFileChecks, RuleGroupConfig } from './config.ts';
 import type { Confinement } from './confinement.ts';
 
+/** Each is a selection of its own in every query. */
+const sourceTenantsMax = 100;
+
 export const selectorsOfOwners = (owners: readonly RuleOwner[] | undefined): SeriesScope | undefined =>
   owners?.flatMap(({ selectors }) => selectors);
 
@@ -27,7 +30,9 @@ export function checkConfinement(
   { confinement, labels, rules, sourceTenants }: RuleGroupConfig,
   report: Parameters<NonNullable<RuleFileChecks['validateGroup']>>[1],
 ): void {
-  if (readable !== undefined && !(confinement && isSubscope(confinement.reads, readable)))
+  if ((sourceTenants?.length ?? 0) > sourceTenantsMax)
+    report(`a group can read up to ${sourceTenantsMax} tenants`, 'source_tenants');
+  else if (readable !== undefined && !(confinement && isSubscope(confinement.reads, readable)))
     report(`you may read only ${scopeText(readable)}`, sourceTenants ? 'source_tenants' : 'tenant');
   for (const [index, rule] of rules.entries()) {
     if (

@@ -65,6 +65,8 @@ export interface RuleGroupConfig extends GroupDefinition {
 export interface RuleFileChecks {
   readonly validateExpr: (text: string) => string | undefined;
   readonly validateTemplate: (text: string) => string | undefined;
+  /** Of all texts together. Aliases can make them far longer than the file. Default: no limit. */
+  readonly charactersMax?: number;
   /** Further requirements of the caller. `report` places a problem at a field of the group, or at the rule with that index. */
   readonly validateGroup?: (
     group: GroupDefinition,
@@ -162,8 +164,9 @@ export function parseRuleGroup(
   file: string,
   checks: RuleFileChecks,
 ): GroupDefinition | undefined {
+  const used = { characters: 0 };
   const decoder = decode.section<RawGroup, GroupDefinition>(groupFields, (value, report, scope) => {
-    if (scope !== undefined) checkGroups([{ value, report }], checks);
+    if (scope !== undefined) checkGroups([{ value, report }], checks, used);
     return definitionOf(value);
   });
   const [first, second] = decodeYamlDocuments(text, optional(decoder), { file }).filter((one) => one);
@@ -176,10 +179,11 @@ interface RuleNamespace {
 }
 
 function fileDecoder(checks: RuleFileChecks): Decoder<RuleNamespace> {
+  const used = { characters: 0 };
   return decode.section<RawFile, RuleNamespace>(
     { namespace: field('namespace', string), groups: field('groups', list(placed(groupFields))) },
     ({ namespace, groups }) => {
-      checkGroups(groups, checks);
+      checkGroups(groups, checks, used);
       return { namespace, groups: groups.map(({ value }) => definitionOf(value)) };
     },
   );
@@ -213,9 +217,36 @@ function definitionOf(raw: RawGroup): GroupDefinition {
 
 const isPolicy = (text: string): text is PartialDataPolicy => text === 'hold' || text === 'evaluate';
 
-function checkGroups(groups: readonly Placed<RawGroup>[], checks: RuleFileChecks): void {
+function charactersOf({ labels, rules }: RawGroup): number {
+  const lengthOf = (texts: readonly string[]): number => texts.reduce((sum, { length }) => sum + length, 0);
+  const ofMap = (map: RawGroup['labels']): number => lengthOf(Object.entries(map).flat());
+  const inherited = ofMap(labels);
+  return rules.reduce(
+    (sum, { value }) =>
+      sum +
+      inherited +
+      lengthOf([value.alert, value.record, value.expr]) +
+      ofMap(value.labels) +
+      ofMap(value.annotations),
+    0,
+  );
+}
+
+function checkGroups(
+  groups: readonly Placed<RawGroup>[],
+  checks: RuleFileChecks,
+  used: { characters: number },
+): void {
+  const { charactersMax = Number.POSITIVE_INFINITY } = checks;
   const seen = new Set<string>();
   for (const { value, report } of groups) {
+    used.characters += charactersOf(value);
+    if (used.characters > charactersMax) {
+      report(
+        `the rules have more than ${charactersMax} characters with their aliases and group labels expanded`,
+      );
+      return;
+    }
     if (value.name === '') report('group name must not be empty', 'name');
     if (seen.has(value.name)) report(`group name "${value.name}" is repeated in the same file`, 'name');
     seen.add(value.name);

@@ -67,6 +67,7 @@ export function nodeArguments(node: LocalNode, all: readonly LocalNode[], option
     ...all.filter((other) => other !== node).map((other) => `--cluster.join=127.0.0.1:${other.grpcPort}`),
     '--web.enable-lifecycle',
     '--web.enable-pushgateway',
+    '--web.enable-rules-api',
     '--web.enable-remote-write-receiver',
     ...alertmanager,
     ...options.extraArguments,

@@ -90,7 +90,7 @@ function prometheus(reports: Partial<ClusterParts['reports']>): NodeBackend {
     externalUrl: 'http://me.example:9090',
     scrapePools: () => ['p', 'q'],
     rules: { withLocalPaths: (groups: unknown) => groups },
-    ruleGroups: () => ['f.yml;g', 'f.yml;h'],
+    ruleCatalog: { groups: new Map(['f.yml;g', 'f.yml;h'].map((key) => [key, {}])) },
   } as unknown as ClusterParts;
   return new NodeBackend({ parts: () => parts } as unknown as ConstructorParameters<typeof NodeBackend>[0]);
 }

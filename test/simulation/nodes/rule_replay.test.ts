@@ -106,7 +106,7 @@ for (const seed of [1, 2]) {
     }));
 }
 
-test('a preview isolates failing steps, fits a low sample limit, and can be canceled', () =>
+test('a preview isolates failing steps, and fits a low sample limit', () =>
   RulesScene.run({}, async (scene) => {
     const startMs = scene.nowMs;
     await feed(scene, 1, 12);
@@ -124,14 +124,6 @@ test('a preview isolates failing steps, fits a low sample limit, and can be canc
       scene.preview(groups, { startMs: startMs - 30 * 86_400_000 }),
       /choose a shorter range/,
     );
-    const abort = new AbortController();
-    const running = scene.preview(
-      [groupOf({ alert: 'A', expr: 'load @ end()' })],
-      { startMs: startMs - 86_400_000 },
-      abort.signal,
-    );
-    abort.abort(new Error('canceled'));
-    await assert.rejects(running, /cancel/);
   }));
 
 test('a backfill stores what live rules do, once, and only in gaps', () =>

@@ -100,6 +100,9 @@ spec:
             - {{ printf "--operator.dashboard-selector=%s" . | quote }}
             {{- end }}
             {{- end }}
+            {{- if (.Values.rulesApi).enabled }}
+            - --web.enable-rules-api
+            {{- end }}
             {{- range .Values.extraArgs }}
             - {{ quote . }}
             {{- end }}

@@ -1,6 +1,6 @@
 /** Mimir's ruler configuration API, as mimirtool, Alloy, Terraform and Grafana use it. Errors are plain text. */
 import type { FastifyInstance, FastifyPluginAsync, FastifyReply, FastifyRequest } from 'fastify';
-import { stringify } from 'yaml';
+import { Document, visit } from 'yaml';
 import { type Clock, CodedError, errorText, Pace } from '../../../lib/base/index.ts';
 import { ConfigError } from '../../../lib/config/index.ts';
 import type { RuleAuthor } from '../../../lib/model/index.ts';
@@ -67,22 +67,22 @@ function sendFailure(reply: FastifyReply, error: unknown): FastifyReply {
   return plainError(reply, error.code === 'forbidden' ? 403 : statusOfError(error), error.message);
 }
 
-/** Go reads YAML 1.1, in which more words need quotes. Quoted strings keep leading and trailing whitespace in every parser. */
-const toYaml = (value: unknown): string =>
-  stringify(value, {
-    version: '1.1',
-    lineWidth: 0,
-    blockQuote: false,
-    doubleQuotedAsJSON: true,
-    singleQuote: false,
-    defaultStringType: 'QUOTE_DOUBLE',
-    defaultKeyType: 'PLAIN',
-  })
-    // YAML forbids these characters, or takes them for line breaks.
-    .replace(
-      /[\x7f-\x9f\u2028\u2029\ufeff\ufffe\uffff]/g,
-      (one) => `\\u${one.charCodeAt(0).toString(16).padStart(4, '0')}`,
-    );
+/** Go reads YAML 1.1, in which more words need quotes. */
+function toYaml(value: unknown): string {
+  const document = new Document(value, { version: '1.1', aliasDuplicateObjects: false });
+  visit(document, {
+    Scalar(_, node) {
+      // Parsers disagree about leading whitespace in block scalars.
+      if (/[^ -~]/.test(String(node.value))) node.type = 'QUOTE_DOUBLE';
+    },
+  });
+  const text = document.toString({ lineWidth: 0, blockQuote: false, doubleQuotedAsJSON: true });
+  // YAML forbids these characters, or takes them for line breaks.
+  return text.replace(
+    /[\x7f-\x9f\u2028\u2029\ufeff\ufffe\uffff]/g,
+    (one) => `\\u${one.charCodeAt(0).toString(16).padStart(4, '0')}`,
+  );
+}
 
 function registerReads(app: FastifyInstance, { backend, clock }: RulerOptions): void {
   const wantsJson = (request: FastifyRequest): boolean => request.headers.accept === 'application/json';
