@@ -14,6 +14,7 @@ import { memberFlags, TestNodes } from '../harness/nodes.ts';
 
 const rules = `groups:
   - name: checkout
+    interval: 1m
     rules:
       - record: job:checkout_errors:rate5m
         expr: sum by (job) (rate(checkout_errors_total[5m]))
@@ -90,7 +91,6 @@ test('a team previews and loads a rule file, and an admin backfills and restores
       out,
       error: out,
     });
-    context.diagnostic(printed.join(''));
     return `${code} ${printed.join('')}`;
   };
   const listed = async (user: string): Promise<string> => {
@@ -110,7 +110,7 @@ test('a team previews and loads a rule file, and an admin backfills and restores
   assert.match(await run('bank', 'rules', 'preview', file), /^0 .*never fired/s);
   assert.match(
     await run('shop', 'rules', 'preview', nodes.file('bad.yml', rules.replace('> 1', '>'))),
-    /^1 .*bad.yml:7: /s,
+    /^1 .*bad.yml:8: /s,
   );
   await checkCancellation(node);
 
@@ -122,6 +122,10 @@ test('a team previews and loads a rule file, and an admin backfills and restores
     /"ruler_config_api":"true"/,
   );
 
+  assert.match(
+    await run('root', 'rules', 'backfill', nodes.file('copy.yml', rules), '--since=1d'),
+    /^1 .*--namespace=shop/s,
+  );
   const range = ['--since=30d', `--until=${Math.floor(Date.now() / 1000) - 120}`];
   assert.match(await run('root', 'rules', 'backfill', file, ...range), /^0 .*added 2,87\d samples/s);
   assert.match(await run('root', 'rules', 'backfill', file, ...range), /^0 .*added 0 samples/s);

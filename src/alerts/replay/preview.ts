@@ -8,8 +8,8 @@ import { previewNotifications } from './notifications.ts';
 import type { PeriodView, PreviewView, RulePreview } from './preview_view.ts';
 import type { ReplayedRule } from './replayed_rules.ts';
 
-/** Of one rule: 30 days at 15 s. */
-const evaluationsMax = 200_000;
+/** Of one rule: more than a week at 1 s. */
+const evaluationsMax = 1_000_000;
 const periodsMax = 200_000;
 /** The alerting rules of a file share these equally. Counts cover the other periods too. */
 const listedMax = { periods: 2_000, characters: 8 << 20 };

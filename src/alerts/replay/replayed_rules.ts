@@ -119,15 +119,17 @@ function parseGroups(spec: ReplaySpec, { queries, groups }: ReplayDeps): RuleGro
 function asRunning(
   group: GroupDefinition,
   namespace: string,
-  { author, tenantLabel, file }: ReplaySpec,
+  spec: ReplaySpec,
   running: readonly RuleGroupConfig[],
 ): RuleGroupConfig {
+  const { author, tenantLabel, file } = spec;
   const tenant = group.tenant ?? author.tenant;
   const wanted = namespace || namespaceOfFile(file);
   const namesakes = running.filter((one) => one.name === group.name && isOpenTo({ ...author, tenant }, one));
   const same =
     namesakes.find((one) => (one.namespace ?? one.file) === wanted) ??
     namesakes.find((one) => one.namespace === undefined);
+  if (same === undefined) assertNoRestrictedNamesake(group, spec, running);
   const selectors = same?.confinement?.selectors ?? selectorsOfOwners(author.owners);
   return {
     ...group,
@@ -135,4 +137,25 @@ function asRunning(
     file: same?.file ?? apiFile(tenant, wanted),
     confinement: confinementOf({ ...group, tenant, tenantLabel, selectors }),
   };
+}
+
+/** An admin who forgets a team's namespace or tenant would store results computed from everybody's series. */
+function assertNoRestrictedNamesake(
+  { name, tenant }: GroupDefinition,
+  { task, namespace, author }: ReplaySpec,
+  running: readonly RuleGroupConfig[],
+): void {
+  if (task !== 'backfill' || (tenant ?? author.tenant ?? author.readable) !== undefined) return;
+  const meant = running.find(
+    (one) => one.name === name && one.confinement?.writes && (namespace ?? one.namespace) === one.namespace,
+  );
+  if (meant === undefined) return;
+  const options = [
+    meant.tenant && `--tenant=${meant.tenant}`,
+    meant.namespace && `--namespace=${meant.namespace}`,
+  ].filter(Boolean);
+  throw new CodedError(
+    'bad_data',
+    `a restricted group named "${name}" is running; add ${options.join(' ')} to backfill that group, or another --namespace to read all series`,
+  );
 }

@@ -1,5 +1,11 @@
 /** Converts between the series of a range query and the vectors of its steps, in time proportional to the samples. */
-import { FloatHistogram, type Labels, type SeriesColumns, setStaleNaN } from '../../lib/model/index.ts';
+import {
+  FloatHistogram,
+  type Labels,
+  LabelsMap,
+  type SeriesColumns,
+  setStaleNaN,
+} from '../../lib/model/index.ts';
 import type { VectorSample } from '../rules/index.ts';
 
 /** One vector for each step. A series keeps its Labels object. */
@@ -52,12 +58,12 @@ const bytesPer = { series: 500, sample: 16, histogram: 1_000 };
 export class RecordedSeries {
   /** An estimate. */
   bytes = 0;
-  readonly #byKey = new Map<string, Growing>();
+  readonly #byLabels = new LabelsMap<Growing>();
   #previous: readonly Growing[] = [];
 
   add(timeMs: number, samples: readonly VectorSample[]): void {
     const current = samples.map(({ labels, value, histogram }) => {
-      const series = this.#byKey.get(labels.key()) ?? this.#begin(labels);
+      const series = this.#byLabels.get(labels) ?? this.#begin(labels);
       this.#append(series, timeMs, value, histogram);
       return series;
     });
@@ -73,7 +79,7 @@ export class RecordedSeries {
 
   /** Sorted by labels. */
   finish(): SeriesColumns[] {
-    return Array.from(this.#byKey.values(), ({ labels, times, histograms, markers, ...series }) => {
+    return Array.from(this.#byLabels.values(), ({ labels, times, histograms, markers, ...series }) => {
       const values = new Float64Array(series.values);
       for (const at of markers) setStaleNaN(values, at);
       return {
@@ -87,7 +93,7 @@ export class RecordedSeries {
 
   #begin(labels: Labels): Growing {
     const series = { labels, times: [], values: [], histograms: [], markers: [] };
-    this.#byKey.set(labels.key(), series);
+    this.#byLabels.set(labels, series);
     this.bytes += bytesPer.series;
     return series;
   }

@@ -3,6 +3,7 @@ import {
   compileScope,
   type Labels,
   LabelsBuilder,
+  labelCache,
   type Matcher,
   type MatcherSpec,
   MatchType,
@@ -64,7 +65,7 @@ export type Confine = (labels: Labels) => Labels;
 export function confiner({ writes, tenant }: Partial<Confinement> = {}): Confine | undefined {
   if (writes === undefined) return undefined;
   const selectors = compileScope(writes);
-  return (given) => {
+  return labelCache.memoize(`confine ${JSON.stringify([writes, tenant])}`, (given) => {
     const labels = tenant ? new LabelsBuilder(given).set(tenant.label, tenant.value).labels() : given;
     if (selectors.some((selector) => matchesAll(selector, labels))) return labels;
     for (const selector of selectors) {
@@ -72,7 +73,7 @@ export function confiner({ writes, tenant }: Partial<Confinement> = {}): Confine
       if (matchesAll(selector, completed)) return completed;
     }
     throw new OutsideScopeError(String(labels), scopeText(writes));
-  };
+  });
 }
 
 function withMissingLabels(labels: Labels, selector: readonly Matcher[]): Labels {

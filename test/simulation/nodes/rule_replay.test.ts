@@ -121,7 +121,7 @@ test('a preview isolates failing steps, and fits a low sample limit', () =>
     const limits = { samplesMax: 20, timeoutMs: 60_000, lookbackMs: 300_000 };
     assert.deepEqual(await scene.preview(groups, { ...range, limits }), preview);
     await assert.rejects(
-      scene.preview(groups, { startMs: startMs - 30 * 86_400_000 }),
+      scene.preview(groups, { startMs: startMs - 200 * 86_400_000 }),
       /choose a shorter range/,
     );
   }));
