@@ -11,6 +11,7 @@ RUN npm prune --omit=dev --ignore-scripts --no-audit --no-fund && sh trim_packag
 FROM dependencies AS build
 COPY tsconfig.json ./
 COPY ui ./ui
+COPY docs ./docs
 COPY src/server/dashboards ./src/server/dashboards
 RUN node_modules/.bin/vite build ui
 COPY bin ./bin

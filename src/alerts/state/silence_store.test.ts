@@ -5,7 +5,7 @@ import { ControlState } from '../../cluster/testing/control_state.ts';
 import { VirtualClock } from '../../lib/runtime/testing/index.ts';
 import { SilenceStore } from './silence_store.ts';
 
-function world(countMax: number) {
+function world(countMax: number, isUpgraded = true) {
   const [state, clock, seen] = [new ControlState(), new VirtualClock(), { reads: 0 }];
   const counted = <T>(value: T): T => {
     seen.reads++;
@@ -18,16 +18,23 @@ function world(countMax: number) {
         entries: () => Array.from(state.entries(space), counted),
         changesSince: (mark) => state.changesSince(space, mark),
       }),
-      hasVersion: () => true,
+      hasVersion: () => isUpgraded,
       propose: async (command) => void state.apply(await command),
     },
     clock,
     { countMax, sizeBytesMax: 0, retentionMs: 1_000 },
   );
-  const put = (holder: string, comment = '') => {
+  const put = (holder: string, comment = '', fields = {}) => {
     const [startsAt, endsAt] = [0, 60_000].map((inMs) => new Date(clock.nowMs() + inMs).toISOString());
     return store.put(
-      { matchers: [{ name: 'a', value: 'b', isRegex: false }], startsAt, endsAt, createdBy: holder, comment },
+      {
+        matchers: [{ name: 'a', value: 'b', isRegex: false }],
+        startsAt,
+        endsAt,
+        createdBy: holder,
+        comment,
+        ...fields,
+      },
       holder,
     );
   };
@@ -80,4 +87,13 @@ test('the Raft state holds more than 50,000 silences only from cluster version 0
   put('reserve');
   restored.restore(state.snapshot());
   assert.equal([...restored.entries('silence')].length, 50_001);
+});
+
+test('an acknowledgement waits for cluster version 0.4, and is still one after a restore', async () => {
+  const fields = { acknowledges: { fingerprint: 'f', startsAt: new Date(5_000).toISOString() } };
+  await assert.rejects(world(10, false).put('shop', '', fields), /need cluster version 0.4/);
+  const [first, second] = [world(10), world(10)];
+  const id = await first.put('shop', '', fields);
+  await second.store.restore(first.store.get(id) ?? {});
+  assert.deepEqual(second.store.get(id)?.acknowledges, { fingerprint: 'f', startsAtMs: 5_000 });
 });

@@ -1,11 +1,11 @@
 /** Serves /api/v1/status/metric_names_stats from the reports of all nodes, and from this node's rules and dashboards. */
-import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Reports, RuleCatalog } from '../../actors/index.ts';
 import { CodedError } from '../../lib/base/index.ts';
 import type { UseCounts, UseReport } from '../../query/usage/index.ts';
-import { dashboardMetrics, type MetricKey, namedMetrics, useRecords } from '../../query/usage/index.ts';
+import { namedMetrics, useRecords } from '../../query/usage/index.ts';
 import type { MetricUseBackend } from '../../server/api/index.ts';
 import type { DashboardCatalog } from '../../server/web/index.ts';
+import { metricsOfCatalog } from './dashboard_backend.ts';
 import { summed, type WorkerCardinality } from './tsdb_status.ts';
 
 /** Each worker reports this many of its largest metrics. */
@@ -18,15 +18,6 @@ export interface UsedNode {
     | undefined;
   readonly useCounts: UseCounts;
   readonly dashboards: () => DashboardCatalog;
-}
-
-async function metricsOfCatalog(catalog: DashboardCatalog): Promise<MetricKey[]> {
-  const keys: Set<MetricKey>[] = [];
-  for (const { uid } of (await catalog.list()).dashboards) {
-    keys.push(dashboardMetrics(String((await catalog.json(uid)) ?? '{}')));
-    await nextTurn();
-  }
-  return keys.flatMap((ofOne) => [...ofOne]);
 }
 
 export function metricUseBackend(node: UsedNode): MetricUseBackend {
@@ -47,7 +38,7 @@ export function metricUseBackend(node: UsedNode): MetricUseBackend {
         rules: [...ruleCatalog.groups.values()].flatMap(({ rules }) =>
           rules.flatMap(({ expr }) => [...namedMetrics(expr)]),
         ),
-        dashboards: await metricsOfCatalog(node.dashboards()),
+        dashboards: [...(await metricsOfCatalog(node.dashboards())).values()].flatMap((keys) => [...keys]),
       });
       const sinceMs = Math.min(node.useCounts.report().sinceMs, ...ofNodes.map((report) => report.sinceMs));
       return { records, sinceMs, warnings: [...new Set([...sizes.warnings, ...uses.warnings])] };

@@ -18,6 +18,7 @@ import {
   routePrefix,
   type WebSettings,
 } from '../../server/web/index.ts';
+import { dashboardBackend } from '../backends/dashboard_backend.ts';
 import type { Backends } from './backends.ts';
 import { reachableAddress } from './cluster_options.ts';
 import type { NodeContext } from './context.ts';
@@ -110,7 +111,7 @@ export class HttpServer {
       isRulesApiEnabled: flags.webEnableRulesApi,
       usage: this.#backends.usage,
       metricUse: this.#backends.metricUse,
-      dashboards: this.dashboards,
+      dashboards: dashboardBackend(this.dashboards),
       registerPages: (scope) => registerUi(scope, 'prometheus', { homeDashboard: flags.webDashboardsHome }),
       clock,
       registry,

@@ -96,6 +96,7 @@ function ignoredOptions(panel: Panel): string[] {
     },
     histogram: { bucketOffset: option('bucketOffset') },
     table: {
+      'footer.countRows': option('footer.show') && option('footer.countRows'),
       'custom.footer': [
         ...settings(panel, 'custom.footer').map((footer) => at(footer, 'reducers')),
         ...settings(panel, 'custom.footer.reducers'),

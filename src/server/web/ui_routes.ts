@@ -7,7 +7,15 @@ import { builtUiDirectory, readAsset, readIndexPage } from './ui_assets.ts';
 /** The API that is served beside the pages. */
 type Api = 'prometheus' | 'alertmanager';
 
-const alertingPages = ['alerts', 'silences', 'notifications', 'routing', 'audit', 'alertmanager-discovery'];
+const alertingPages = [
+  'alerts',
+  'silences',
+  'notifications',
+  'routing',
+  'runbook',
+  'audit',
+  'alertmanager-discovery',
+];
 /** As in ui/src/app/routes.ts. */
 const pagesOf: Readonly<Record<Api, readonly string[]>> = {
   alertmanager: alertingPages,
@@ -20,6 +28,7 @@ const pagesOf: Readonly<Record<Api, readonly string[]>> = {
     'query-activity',
     'usage',
     'rules',
+    'alert-editor',
     'targets',
     'service-discovery',
     'push-groups',

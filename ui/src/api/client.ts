@@ -64,7 +64,7 @@ function errorMessage(text: string): string {
 }
 
 /** Only a backstop: the server enforces --query.timeout. */
-const queryTimeoutMs = 30 * 60_000;
+export const queryTimeoutMs = 30 * 60_000;
 
 export function post<T>(endpoint: string, params: Params, signal?: AbortSignal): Promise<Envelope<T>> {
   const init = { method: 'POST', body: encodeParams(params), signal };
@@ -73,4 +73,12 @@ export function post<T>(endpoint: string, params: Params, signal?: AbortSignal):
 
 export function get<T>(endpoint: string, params: Params, signal?: AbortSignal): Promise<Envelope<T>> {
   return request(`api/v1/${endpoint}?${encodeParams(params)}`, { signal });
+}
+
+export function postJson<T>(path: string, body: object, headers: Record<string, string> = {}): Promise<T> {
+  return request(path, {
+    method: 'POST',
+    headers: { ...headers, 'content-type': 'application/json' },
+    body: JSON.stringify(body),
+  });
 }

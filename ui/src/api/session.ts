@@ -1,6 +1,6 @@
 import { createContext, useContext } from 'react';
 
-export type Role = 'viewer' | 'responder' | 'writer' | 'admin';
+export type Role = 'viewer' | 'responder' | 'editor' | 'writer' | 'admin';
 
 export interface Session {
   /** False on a node without an access file. */
@@ -17,7 +17,7 @@ export interface Session {
 export const openSession: Session = {
   enabled: false,
   user: null,
-  roles: ['viewer', 'responder', 'writer', 'admin'],
+  roles: ['viewer', 'responder', 'editor', 'writer', 'admin'],
   restrictions: [],
 };
 

@@ -72,6 +72,7 @@ export interface Rule {
   labels?: Labels;
   annotations?: Labels;
   duration?: number;
+  keepFiringFor?: number;
   state?: string;
   alerts?: RuleAlert[] | null;
   health: 'ok' | 'err' | 'unknown';
@@ -81,7 +82,10 @@ export interface Rule {
 
 export interface RuleGroup {
   name: string;
+  /** The namespace, if the source is `api`. */
   file: string;
+  source?: 'file' | 'operator' | 'api';
+  tenant?: string;
   node?: string;
   interval: number;
   evaluationTime: number;
@@ -96,7 +100,7 @@ export interface RoutedAlert {
   startsAt: string;
   generatorURL?: string;
   receivers: { name: string }[];
-  status: { silencedBy: string[]; inhibitedBy: string[] };
+  status: { silencedBy: string[]; inhibitedBy: string[]; acknowledgedBy?: string };
 }
 
 export interface Delivery {
@@ -132,6 +136,7 @@ export interface Silence {
   endsAt: string;
   createdBy: string;
   comment: string;
+  acknowledges?: { fingerprint: string; startsAt: string };
 }
 
 export interface Member {

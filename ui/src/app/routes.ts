@@ -58,6 +58,8 @@ export interface PageRoute {
 const QueryPage = lazy(() => import('../pages/query/query_page.tsx'));
 const DashboardListPage = lazy(() => import('../pages/dashboards/list_page.tsx'));
 const DashboardPage = lazy(() => import('../pages/dashboards/dashboard_page.tsx'));
+const AlertEditorPage = lazy(() => import('../pages/alert_editor/editor_page.tsx'));
+const RunbookPage = lazy(() => import('../pages/alerts/runbook_page.tsx'));
 
 const dashboards = {
   path: '/dashboards',
@@ -147,8 +149,11 @@ export const sections = Object.entries(routes)
   .map(([name, pages]) => ({ name, pages: pages.filter((page) => page.alertmanager || !isAlertmanagerOnly) }))
   .filter(({ pages }) => pages.length > 0);
 
-/** A dashboard at /d/UID belongs to the navigation entry of the list. */
+/** A page without an entry in the navigation has the `path` of the entry that it belongs to. */
 export function routeOf(path: string): PageRoute | undefined {
   if (path.startsWith('/d/') && !isAlertmanagerOnly) return { ...dashboards, page: DashboardPage };
+  if (path === '/alert-editor' && !isAlertmanagerOnly)
+    return { path: '/rules', title: 'Alert editor', icon: Bell, page: AlertEditorPage };
+  if (path === '/runbook') return { path: '/alerts', title: 'Runbook', icon: Bell, page: RunbookPage };
   return sections.flatMap(({ pages }) => pages).find((page) => page.path === path);
 }

@@ -1,6 +1,7 @@
 import { Link } from 'wouter';
 import type { Labels } from '../api/types.ts';
 import { httpUrl, splitUrls } from '../lib/format.ts';
+import { isRunbook, runbookLink } from '../lib/runbooks.ts';
 import { formatRelative, formatTime } from '../lib/time.ts';
 import { queryLink, useTimeZone } from '../lib/url_state.ts';
 
@@ -63,8 +64,9 @@ export function RelativeTime({ time }: { time: string | number }) {
   );
 }
 
-/** Plain text in which HTTP URLs are links. */
+/** Plain text in which HTTP URLs and shipped runbooks are links. */
 export function MaybeLink({ text }: { text: string }) {
+  if (isRunbook(text)) return <Link href={runbookLink(text)}>{text}</Link>;
   const parts = httpUrl(text) ? ['', text] : splitUrls(text);
   return parts.map((part, i) =>
     i % 2 && httpUrl(part) ? (

@@ -31,6 +31,9 @@ export const pageLink = (path: string, params: Record<string, string>) =>
   `${path}?${new URLSearchParams(params)}`;
 export const queryLink = (expr: string, tab = 'graph') =>
   pageLink('/query', { 'g0.expr': expr, 'g0.tab': tab });
+/** The editor starts with the first expression, and offers the others. */
+export const alertEditorLink = (expressions: string[], title = '') =>
+  `/alert-editor?${new URLSearchParams([...expressions.filter(Boolean).map((expr) => ['expr', expr]), ...(title ? [['title', title]] : [])])}`;
 
 export const browserTimeZone = currentZoneName(Intl.DateTimeFormat().resolvedOptions().timeZone);
 

@@ -9,10 +9,12 @@ import type { Tone } from '../../lib/colors.ts';
 import { formatMatchers, matchersOf } from '../../lib/matchers.ts';
 import { formatDuration } from '../../lib/time.ts';
 import { pageLink } from '../../lib/url_state.ts';
+import { AcknowledgeButton } from './acknowledge.tsx';
+import { ScrapeErrors, useDashboardLinks } from './alert_links.tsx';
 import { type Alert, alertTones } from './merge_alerts.ts';
 import { AlertNotifications } from './notifications_page.tsx';
 import type { OutgoingLabels } from './outgoing_labels.ts';
-import { RuleHistory } from './rule_links.tsx';
+import { EditButton, RuleHistory } from './rule_links.tsx';
 
 const deliveryTones: Record<string, Tone> = {
   notified: 'good',
@@ -33,21 +35,14 @@ export function AlertDetails({
   deliveries: Delivery[];
   outgoing?: OutgoingLabels;
 }) {
-  const { labels, annotations, rule, routed, value } = alert;
+  const { labels, annotations, rule, routed } = alert;
   const inhibitors = alerts.filter(
     (other) => other.routed && routed?.status.inhibitedBy.includes(other.routed.fingerprint),
   );
-  const facts = {
-    State: <Status tone={alertTones[alert.state]}>{alert.state}</Status>,
-    Started: <RelativeTime time={alert.since} />,
-    Labels: <LabelChips labels={labels} />,
-    Expression: rule && <ExpressionLink expr={rule.query} />,
-    Value: value && Number.isFinite(Number(value)) ? Number(value) : value,
-    Source: !rule && routed?.generatorURL && <MaybeLink text={routed.generatorURL} />,
-  };
   return (
     <Stack>
-      <Facts values={facts} />
+      <Overview alert={alert} />
+      <ScrapeErrors labels={labels} />
       {Object.keys(annotations).length > 0 && (
         <Card title="Annotations" padded>
           <Facts
@@ -57,7 +52,7 @@ export function AlertDetails({
           />
         </Card>
       )}
-      {rule && <RuleHistory rule={rule} labels={labels} />}
+      {rule && <RuleHistory rule={rule} alert={alert.ofRule} />}
       <Card
         title="Has it paged?"
         aside={
@@ -94,6 +89,27 @@ export function AlertDetails({
       {routed && <AlertNotifications fingerprint={routed.fingerprint} />}
     </Stack>
   );
+}
+
+function Overview({ alert }: { alert: Alert }) {
+  const { labels, rule, group, routed, value } = alert;
+  const dashboards = useDashboardLinks(alert);
+  const facts = {
+    State: (
+      <div className="toolbar">
+        <Status tone={alertTones[alert.state]}>{alert.state}</Status>
+        <AcknowledgeButton alert={alert} />
+        {rule && group && <EditButton rule={rule} group={group} />}
+      </div>
+    ),
+    Started: <RelativeTime time={alert.since} />,
+    Labels: <LabelChips labels={labels} />,
+    Expression: rule && <ExpressionLink expr={rule.query} />,
+    Value: value && Number.isFinite(Number(value)) ? Number(value) : value,
+    Source: !rule && routed?.generatorURL && <MaybeLink text={routed.generatorURL} />,
+    Dashboards: dashboards,
+  };
+  return <Facts values={facts} />;
 }
 
 function RouteCaveat({ outgoing: { unknownNames, isRelabeled } }: { outgoing: OutgoingLabels }) {
@@ -157,12 +173,14 @@ function SilencedBy({ id }: { id: string }) {
   return (
     <div className="list-row">
       <p>
-        <Link href={pageLink('/silences', { filter: id })}>Silenced</Link>
+        <Link href={pageLink('/silences', { filter: id })}>
+          {silence?.acknowledges ? 'Acknowledged' : 'Silenced'}
+        </Link>
         {silence && (
           <>
             {' '}
-            by {silence.createdBy}, ending <RelativeTime time={silence.endsAt} />:{' '}
-            <MaybeLink text={silence.comment} />
+            by {silence.createdBy}, ending {silence.acknowledges && 'when the alert resolves or '}
+            <RelativeTime time={silence.endsAt} />: <MaybeLink text={silence.comment} />
           </>
         )}
       </p>

@@ -8,6 +8,7 @@ import { LabelChips, RelativeTime } from '../../components/values.tsx';
 import { plural } from '../../lib/format.ts';
 import { formatMatchers, matchersOf } from '../../lib/matchers.ts';
 import { useParam } from '../../lib/url_state.ts';
+import { AcknowledgeButton } from './acknowledge.tsx';
 import { deliveryTone } from './alert_details.tsx';
 import { type Alert, alertTones, commonLabels } from './merge_alerts.ts';
 
@@ -48,7 +49,7 @@ export function AlertGroup({ title, groupBy, alerts, deliveriesOf, onPickLabel }
       <ShowMore items={alerts} first={5}>
         {(alert) => (
           <div key={alert.id + alert.rule?.query} className="list-row">
-            <div style={{ width: 80 }}>
+            <div style={{ minWidth: 80 }}>
               <Status tone={alertTones[alert.state]}>{alert.state}</Status>
             </div>
             <div className="list-main">
@@ -66,6 +67,10 @@ export function AlertGroup({ title, groupBy, alerts, deliveriesOf, onPickLabel }
             </div>
             <div className="toolbar">
               {alert.state === 'firing' && <DeliverySummary deliveries={deliveriesOf(alert)} />}
+              {alert.state === 'acknowledged' && (
+                <span className="muted">Acknowledged by {alert.routed?.status.acknowledgedBy}</span>
+              )}
+              <AcknowledgeButton alert={alert} />
               <Button size="compact-sm" onClick={() => openAlert(alert.id)}>
                 Details
               </Button>

@@ -1,10 +1,11 @@
 /** Joins what the rules say about an alert with what the Alertmanager says. */
-import type { Labels, RoutedAlert, Rule, RuleGroup } from '../../api/types.ts';
+import type { Labels, RoutedAlert, Rule, RuleAlert, RuleGroup } from '../../api/types.ts';
 import { labelValue, seriesName } from '../../lib/matchers.ts';
 
-export const alertStates = ['firing', 'pending', 'silenced', 'inhibited'] as const;
+export const alertStates = ['firing', 'acknowledged', 'pending', 'silenced', 'inhibited'] as const;
 export const alertTones = {
   firing: 'bad',
+  acknowledged: 'info',
   pending: 'warn',
   silenced: 'neutral',
   inhibited: 'neutral',
@@ -23,11 +24,15 @@ export interface Alert {
   value?: string;
   /** Absent for alerts posted by other programs. */
   rule?: Rule;
+  group?: RuleGroup;
+  /** The alert as its rule lists it. */
+  ofRule?: RuleAlert;
   /** Absent until the built-in Alertmanager has received the alert. */
   routed?: RoutedAlert;
 }
 
 function routedState({ status }: RoutedAlert): Alert['state'] {
+  if (status.acknowledgedBy !== undefined) return 'acknowledged';
   if (status.silencedBy.length > 0) return 'silenced';
   return status.inhibitedBy.length > 0 ? 'inhibited' : 'firing';
 }
@@ -54,9 +59,10 @@ export function mergeAlerts(
 ): Alert[] {
   const find = supersetFinder(routedAlerts);
   const ofRules = groups
-    .flatMap(({ rules }) => rules)
-    .flatMap((rule) =>
-      (rule.alerts ?? []).map(({ labels, annotations, state, activeAt, value }): Alert => {
+    .flatMap((group) => group.rules.map((rule) => ({ group, rule })))
+    .flatMap(({ group, rule }) =>
+      (rule.alerts ?? []).map((ofRule): Alert => {
+        const { labels, annotations, state, activeAt, value } = ofRule;
         const routed = state === 'firing' ? find(labels) : undefined;
         return {
           id: seriesName(labels),
@@ -67,6 +73,8 @@ export function mergeAlerts(
           since: activeAt,
           value,
           rule,
+          group,
+          ofRule,
           routed,
         };
       }),

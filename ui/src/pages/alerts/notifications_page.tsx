@@ -1,6 +1,6 @@
 import { Send } from 'lucide-react';
 import { useAlertmanager } from '../../api/hooks.ts';
-import type { AlertDeliveries, Labels } from '../../api/types.ts';
+import type { AlertDeliveries } from '../../api/types.ts';
 import { FilterInput, StateFilter } from '../../components/controls.tsx';
 import {
   Empty,
@@ -18,24 +18,21 @@ import { compileFilter } from '../../lib/matchers.ts';
 import { useParam } from '../../lib/url_state.ts';
 import { AlertmanagerRequired } from './alertmanager_required.tsx';
 import { commonLabels } from './merge_alerts.ts';
+import { NotifiedAlerts, type NotifiedGroup } from './notified_alerts.tsx';
 import { type Retry, retriesOf } from './retries.ts';
 import { ShadowCards } from './shadow_cards.tsx';
 
 const tones = { delivered: 'good', failed: 'bad', not_sent: 'info' } as const;
 
-interface Notification {
+interface Notification extends NotifiedGroup {
   id: string;
   time: string;
   receiver: string;
   integration: string;
-  groupLabels: Labels;
   reason: string;
   outcome: keyof typeof tones;
   error?: string;
   node: string;
-  firing: number;
-  resolved: number;
-  alerts: { labels: Labels }[];
 }
 
 const outcomeText = ({ outcome }: Notification) => outcome.replace('_', ' ');
@@ -120,6 +117,14 @@ function Retries({ retries }: { retries: Retry[] }) {
               <p className="toolbar">
                 <b>{receiver}</b> <LabelChips labels={commonLabels(alerts)} />
               </p>
+              {alerts.length > 1 && (
+                <NotifiedAlerts
+                  groupLabels={commonLabels(alerts)}
+                  firing={alerts.length}
+                  resolved={0}
+                  alerts={alerts.slice(0, 5).map((labels) => ({ labels, status: 'firing' }))}
+                />
+              )}
               <p className="muted">
                 {plural(alerts.length, 'alert')} · {integration}
               </p>
@@ -161,6 +166,7 @@ function Rows({ notifications }: { notifications: Notification[] }) {
             <p className="toolbar">
               <b>{entry.receiver}</b> <LabelChips labels={entry.groupLabels} />
             </p>
+            <NotifiedAlerts {...entry} />
             <p className="muted">
               {entry.firing} firing, {entry.resolved} resolved · {entry.reason} · {entry.integration} from{' '}
               {entry.node}

@@ -4,7 +4,7 @@ import { SegmentedControl, Stack } from '@mantine/core';
 import { useQuery } from '@tanstack/react-query';
 import { useMemo, useState } from 'react';
 import { post } from '../../api/client.ts';
-import type { Labels, Rule, Series } from '../../api/types.ts';
+import type { Labels, Rule, RuleAlert, Series } from '../../api/types.ts';
 import { Loaded } from '../../components/feedback.tsx';
 import { Card } from '../../components/layout.tsx';
 import { ExpressionLink } from '../../components/values.tsx';
@@ -15,7 +15,8 @@ import { useTimeZone } from '../../lib/url_state.ts';
 import { Chart } from '../query/chart.tsx';
 import { timestamps, toLines } from '../query/chart_data.ts';
 import { conditionOf, unitOf } from '../query/expression.ts';
-import { emptyPanel, type TimeGrid, timeGrid } from '../query/panel_state.ts';
+import { emptyPanel, timeGrid } from '../query/panel_state.ts';
+import { historyRanges, rangeFor, resolutionSeconds, stateTime } from './state_times.ts';
 
 const linesMax = 50;
 const thresholdColor = '#ef4444';
@@ -26,32 +27,38 @@ async function load(rule: Rule, labels: Labels | undefined, rangeMs: number, sig
   const grid = { ...timeGrid({ ...emptyPanel, rangeMs }, end * 1000), start: end - rangeMs / 1000 };
   const condition = conditionOf(rule.query);
   // A state that lasted less than a step must show too.
-  const alerts = seriesName({ __name__: 'ALERTS', alertname: rule.name });
+  const alerts = seriesName({ ...labels, __name__: 'ALERTS', alertname: rule.name });
   const states = `max_over_time(${alerts}[${grid.step}s]) or ${alerts}`;
-  const responses = await Promise.all(
-    [condition.value, condition.threshold, states].map((query) =>
+  const resolution = resolutionSeconds(rangeMs);
+  const counts = `count_over_time(group by (alertstate) (${alerts})[${rangeMs}ms:${resolution}s])`;
+  const responses = await Promise.all([
+    ...[condition.value, condition.threshold, states].map((query) =>
       query === undefined ? undefined : post<{ result: Series[] }>('query_range', { query, ...grid }, signal),
     ),
-  );
+    post<{ result: Series[] }>('query', { query: counts, time: end }, signal),
+  ]);
   // A rule's own labels replace those of the series, so they say nothing about which series it was.
   const isOwn = ({ metric }: Series) =>
     Object.entries(metric).every(
       ([name, value]) => name in (rule.labels ?? {}) || (labels?.[name] ?? value) === value,
     );
-  const [values = [], thresholds = [], history = []] = responses.map((response) =>
+  const [values = [], thresholds = [], history = [], totals = []] = responses.map((response) =>
     response?.data.result.filter(isOwn),
   );
   const warnings = [...new Set(responses.flatMap((response) => response?.warnings ?? []))];
-  return { data: { grid, condition, values, thresholds, history }, warnings };
+  return { data: { grid, condition, values, thresholds, history, totals, resolution }, warnings };
 }
 
-/** The value of a rule's expression beside its threshold, and the rule's state. `labels` narrow both to one alert. */
-export default function RuleGraph({ rule, labels }: { rule: Rule; labels?: Labels }) {
-  const [range, setRange] = useState('1d');
+type RuleData = Awaited<ReturnType<typeof load>>['data'];
+
+/** The value of a rule's expression beside its threshold, and the rule's state. `alert` narrows both to one alert. */
+export default function RuleGraph({ rule, alert }: { rule: Rule; alert?: RuleAlert }) {
+  const [range, setRange] = useState(alert ? rangeFor(Date.now() - Date.parse(alert.activeAt)) : '1d');
+  const labels = alert?.labels;
   const query = useQuery({
     queryKey: ['rule history', rule.name, rule.query, labels, range],
     queryFn: ({ signal }) => load(rule, labels, parseDuration(range) ?? emptyPanel.rangeMs, signal),
-    refetchInterval: 60_000,
+    refetchInterval: range.endsWith('m') ? 5_000 : 60_000,
   });
   return (
     <Card
@@ -60,7 +67,7 @@ export default function RuleGraph({ rule, labels }: { rule: Rule; labels?: Label
         <SegmentedControl
           size="xs"
           aria-label="Range"
-          data={['15m', '1h', '1d']}
+          data={historyRanges}
           value={range}
           onChange={setRange}
         />
@@ -74,8 +81,8 @@ export default function RuleGraph({ rule, labels }: { rule: Rule; labels?: Label
   );
 }
 
-function History({ rule, data }: { rule: Rule; data: Awaited<ReturnType<typeof load>>['data'] }) {
-  const { grid, condition, values, thresholds, history } = data;
+function History({ rule, data }: { rule: Rule; data: RuleData }) {
+  const { grid, condition, values, thresholds } = data;
   const content = useMemo(() => {
     const limits = toLines(thresholds.slice(0, linesMax), grid).map((line) => ({
       ...line,
@@ -108,12 +115,12 @@ function History({ rule, data }: { rule: Rule; data: Awaited<ReturnType<typeof l
         </span>
       </p>
       {values.length > 0 && <Chart content={content} />}
-      <StateStrip history={history} grid={grid} />
+      <StateStrip {...data} />
     </Stack>
   );
 }
 
-function StateStrip({ history, grid }: { history: Series[]; grid: TimeGrid }) {
+function StateStrip({ history, grid, totals, resolution }: RuleData) {
   const [zone] = useTimeZone();
   const timesIn = (state: string) =>
     new Set(
@@ -129,10 +136,9 @@ function StateStrip({ history, grid }: { history: Series[]; grid: TimeGrid }) {
     if (last?.state === state) last.steps++;
     else spans.push({ state, from: time, steps: 1 });
   }
-  const duration = (steps: number) => `about ${formatDuration(steps * grid.step * 1000, 2)}`;
-  const summary = ['firing', 'pending'].flatMap((state) => {
-    const steps = spans.reduce((sum, span) => sum + (span.state === state ? span.steps : 0), 0);
-    return steps === 0 ? [] : `${state} for ${duration(steps)}`;
+  const summary = Object.entries({ firing, pending }).flatMap(([state, times]) => {
+    const count = Number(totals.find(({ metric }) => metric['alertstate'] === state)?.value?.[1] ?? 0);
+    return times.size === 0 ? [] : `${state} for ${stateTime(count, resolution)}`;
   });
   return (
     <div>
@@ -142,7 +148,7 @@ function StateStrip({ history, grid }: { history: Series[]; grid: TimeGrid }) {
             key={from}
             data-state={state}
             style={{ flex: steps }}
-            title={`${state} from ${formatTime(from * 1000, zone)} for ${duration(steps)}`}
+            title={`${state} between ${formatTime((from - grid.step) * 1000, zone)} and ${formatTime((from + (steps - 1) * grid.step) * 1000, zone)}`}
           />
         ))}
       </div>

@@ -1,15 +1,17 @@
 import { Button, Drawer, Stack } from '@mantine/core';
+import { BellPlus } from 'lucide-react';
 import { lazy, Suspense } from 'react';
-import type { Labels, Rule, RuleGroup } from '../../api/types.ts';
+import { Link } from 'wouter';
+import type { Rule, RuleAlert, RuleGroup } from '../../api/types.ts';
 import { ErrorText, Loading, Status } from '../../components/feedback.tsx';
 import { Card, ShowMore } from '../../components/layout.tsx';
 import { ExpressionLink } from '../../components/values.tsx';
 import { compileFilter } from '../../lib/matchers.ts';
-import { useParam } from '../../lib/url_state.ts';
+import { pageLink, useParam } from '../../lib/url_state.ts';
 
 const RuleGraph = lazy(() => import('./rule_graph.tsx'));
 
-export function RuleHistory(props: { rule: Rule; labels?: Labels }) {
+export function RuleHistory(props: { rule: Rule; alert?: RuleAlert }) {
   return (
     <Suspense fallback={<Loading />}>
       <RuleGraph {...props} />
@@ -28,6 +30,37 @@ export function HistoryButton({ rule }: { rule: Rule }) {
     </Button>
   );
 }
+
+export function EditButton({ rule, group }: { rule: Rule; group: RuleGroup }) {
+  const nth = String(
+    alertingRules([group])
+      .filter(({ name }) => name === rule.name)
+      .indexOf(rule),
+  );
+  const params = {
+    file: group.file,
+    group: group.name,
+    rule: rule.name,
+    nth,
+    ...(group.tenant && { tenant: group.tenant }),
+  };
+  return (
+    <Button
+      component={Link}
+      href={pageLink('/alert-editor', params)}
+      size="compact-sm"
+      aria-label={`Edit rule ${rule.name}`}
+    >
+      Edit rule
+    </Button>
+  );
+}
+
+export const CreateAlertButton = () => (
+  <Button component={Link} href="/alert-editor" leftSection={<BellPlus />}>
+    Create alert
+  </Button>
+);
 
 /** Shows the rules named by the URL's `rule`. Several rules may share a name, such as one for each severity. */
 export function RuleDrawer({ groups = [] }: { groups?: RuleGroup[] }) {

@@ -11,7 +11,7 @@ import { compileFilter, withMatcher } from '../../lib/matchers.ts';
 import { formatDuration } from '../../lib/time.ts';
 import { pageLink, useParam } from '../../lib/url_state.ts';
 import { alertTones } from './merge_alerts.ts';
-import { HistoryButton, RuleDrawer } from './rule_links.tsx';
+import { CreateAlertButton, EditButton, HistoryButton, RuleDrawer } from './rule_links.tsx';
 
 const healthNames = { ok: 'healthy', err: 'failing', unknown: 'unknown' };
 const healthTones = { ok: 'good', err: 'bad', unknown: 'neutral' } as const;
@@ -35,7 +35,9 @@ export function RulesPage() {
   );
   return (
     <>
-      <PageHeader title="Rules" description="Recording and alerting rules. One node evaluates each group." />
+      <PageHeader title="Rules" description="Recording and alerting rules. One node evaluates each group.">
+        <CreateAlertButton />
+      </PageHeader>
       <div className="toolbar">
         <FilterInput
           label="Filter rules"
@@ -77,7 +79,7 @@ export function RulesPage() {
             aside={<Evaluation group={group} />}
           >
             <ShowMore items={entries} first={20}>
-              {({ rule }, position) => <RuleRow key={position} rule={rule} />}
+              {({ rule }, position) => <RuleRow key={position} rule={rule} group={group} />}
             </ShowMore>
           </Card>
         )}
@@ -100,7 +102,7 @@ function Evaluation({ group: { node, interval, evaluationTime, lastEvaluation } 
   );
 }
 
-function RuleRow({ rule }: { rule: Rule }) {
+function RuleRow({ rule, group }: { rule: Rule; group: RuleGroup }) {
   const { name, state, duration, annotations = {} } = rule;
   return (
     <div className="list-row">
@@ -134,7 +136,12 @@ function RuleRow({ rule }: { rule: Rule }) {
           <Status tone={alertTones[state]}>{state}</Status>
         </Link>
       )}
-      {rule.type === 'alerting' && <HistoryButton rule={rule} />}
+      {rule.type === 'alerting' && (
+        <div className="toolbar">
+          <HistoryButton rule={rule} />
+          <EditButton rule={rule} group={group} />
+        </div>
+      )}
       <span className="muted" style={{ minWidth: 48, textAlign: 'right' }}>
         {formatSeconds(rule.evaluationTime)}
       </span>

@@ -1,10 +1,9 @@
 import { Button, Drawer, Group, SimpleGrid, Stack, Textarea, TextInput } from '@mantine/core';
-import { useDebouncedValue, useLocalStorage } from '@mantine/hooks';
+import { useDebouncedValue } from '@mantine/hooks';
 import { useMutation, useQueryClient } from '@tanstack/react-query';
 import { type SyntheticEvent, useState } from 'react';
-import { alertmanagerPath, request } from '../../api/client.ts';
+import { alertmanagerPath, postJson } from '../../api/client.ts';
 import { useAlertmanager } from '../../api/hooks.ts';
-import { useSession } from '../../api/session.ts';
 import type { RoutedAlert, Silence } from '../../api/types.ts';
 import { Empty, Loaded, Notice } from '../../components/feedback.tsx';
 import { Card, ShowMore } from '../../components/layout.tsx';
@@ -13,6 +12,7 @@ import { plural } from '../../lib/format.ts';
 import { formatMatcher } from '../../lib/matchers.ts';
 import { updateUrl, useParam, useTimeZone, useUrlParams } from '../../lib/url_state.ts';
 import { type Draft, draftOf, emptyDraft, readDraft, readMatchers } from './silence_draft.ts';
+import { useAuthor } from './use_author.ts';
 
 function close() {
   updateUrl((params) => {
@@ -54,30 +54,19 @@ function SilenceForm({ original }: { original?: Silence }) {
   const [zone] = useTimeZone();
   const params = useUrlParams();
   const client = useQueryClient();
-  const [createdBy, rememberAuthor] = useLocalStorage({
-    key: 'torchring.author',
-    defaultValue: '',
-    getInitialValueInEffect: false,
-  });
+  const { name: createdBy, isFixed: isAuthorFixed, remember: rememberAuthor } = useAuthor();
   const linked = {
     matchers: params.get('new')?.replace(/^\{(.*)\}$/s, '$1') ?? '',
     comment: params.get('comment') ?? '',
   };
-  // With access control, the server records the user as the author.
-  const { enabled: isAuthorFixed, user } = useSession();
   const [draft, setDraft] = useState({
     ...(original ? draftOf(original, zone) : { ...emptyDraft, ...linked, createdBy }),
-    ...(isAuthorFixed && { createdBy: user ?? 'anonymous' }),
+    ...(isAuthorFixed && { createdBy }),
   });
   const [errors, setErrors] = useState<Partial<Draft>>({});
   const edited = original?.status.state === 'expired' ? undefined : original;
   const save = useMutation({
-    mutationFn: (body: object) =>
-      request(`${alertmanagerPath}/silences`, {
-        method: 'POST',
-        headers: { 'content-type': 'application/json' },
-        body: JSON.stringify(body),
-      }),
+    mutationFn: (body: object) => postJson(`${alertmanagerPath}/silences`, body),
     onSuccess: async () => {
       if (!original) rememberAuthor(draft.createdBy);
       await client.invalidateQueries({ queryKey: ['alertmanager'] });

@@ -103,7 +103,9 @@ function SilenceRow({ silence, alerts }: { silence: Silence; alerts?: RoutedAler
           <MaybeLink text={silence.comment} />
         </p>
         <p className="muted">
-          {silence.createdBy} · {event}{' '}
+          {silence.acknowledges && 'Acknowledged by '}
+          {silence.createdBy} ·{' '}
+          {silence.acknowledges && state === 'active' ? 'ends when the alert resolves, or' : event}{' '}
           <RelativeTime time={state === 'pending' ? silence.startsAt : silence.endsAt} />
           {state === 'active' && silenced && (
             <>
@@ -117,11 +119,13 @@ function SilenceRow({ silence, alerts }: { silence: Silence; alerts?: RoutedAler
         </p>
       </div>
       <div className="toolbar">
-        <ForResponders>
-          <Button size="compact-sm" onClick={() => edit(id)}>
-            {state === 'expired' ? 'Recreate' : 'Edit'}
-          </Button>
-        </ForResponders>
+        {!silence.acknowledges && (
+          <ForResponders>
+            <Button size="compact-sm" onClick={() => edit(id)}>
+              {state === 'expired' ? 'Recreate' : 'Edit'}
+            </Button>
+          </ForResponders>
+        )}
         {state !== 'expired' && (
           <ConfirmButton
             label="Expire"

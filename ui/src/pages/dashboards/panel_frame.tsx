@@ -1,11 +1,14 @@
 /** A panel's title, actions and status. It queries while it is in view, and keeps its failures to itself. */
 import { ActionIcon, Tooltip } from '@mantine/core';
 import { useElementSize, useIntersection } from '@mantine/hooks';
-import { ChartLine, CircleAlert, Info, Maximize2, TriangleAlert } from 'lucide-react';
+import { BellPlus, ChartLine, CircleAlert, Info, Maximize2, TriangleAlert } from 'lucide-react';
 import { Component, type CSSProperties, type ReactNode, Suspense, useMemo } from 'react';
 import { Link } from 'wouter';
 import {
+  builtIns,
+  expressionOf,
   interpolate,
+  layered,
   type PanelRequest,
   type Period,
   type PlacedPanel,
@@ -15,7 +18,7 @@ import {
 } from '../../../../src/server/dashboards/index.ts';
 import { IconButton } from '../../components/controls.tsx';
 import type { Tone } from '../../lib/colors.ts';
-import { updateUrl } from '../../lib/url_state.ts';
+import { alertEditorLink, updateUrl } from '../../lib/url_state.ts';
 import { emptyPanel, writePanels } from '../query/panel_state.ts';
 import { panelPeriod } from './data/time_range.ts';
 import { FileLink } from './links.tsx';
@@ -96,6 +99,7 @@ export function PanelFrame({
               </ActionIcon>
             </Tooltip>
           )}
+          {requests.length > 0 && <CreateAlert placed={placed} period={period} title={title} />}
           {!isAlone && (
             <IconButton
               label="View alone"
@@ -122,6 +126,31 @@ export function PanelFrame({
         )}
       </div>
     </section>
+  );
+}
+
+/** Intervals get their smallest values, so that the alert does not depend on the zoom. */
+function CreateAlert({
+  placed: { panel, values },
+  period,
+  title,
+}: {
+  placed: PlacedPanel;
+  period: Period;
+  title: string;
+}) {
+  const expressions = panel.targets.map((target) =>
+    expressionOf(
+      target,
+      layered(builtIns({ ...period, stepMs: 0 }, interpolate(target.minInterval, values)), values),
+    ),
+  );
+  return (
+    <Tooltip label="Create alert" openDelay={300}>
+      <ActionIcon component={Link} href={alertEditorLink(expressions, title)} aria-label="Create alert">
+        <BellPlus />
+      </ActionIcon>
+    </Tooltip>
   );
 }
 

@@ -15,9 +15,12 @@ function tooltipPosition({ cursor: { left = 0, top = 0 }, over, width }: uPlot):
 export function Chart({
   content,
   onZoom,
+  onPick,
 }: {
   content: PlotContent;
   onZoom?: (fromMs: number, toMs: number) => void;
+  /** Called with the value at a click, and the height of one pixel there. */
+  onPick?: (value: number, precision: number) => void;
 }) {
   const container = useRef<HTMLDivElement>(null);
   const [zone] = useTimeZone();
@@ -30,6 +33,10 @@ export function Chart({
         Math.floor(plot.posToVal(left, 'x')) * 1000,
         Math.ceil(plot.posToVal(left + width, 'x')) * 1000,
       );
+  });
+  const pick = useEffectEvent((plot: uPlot) => {
+    const valueAt = (offset: number) => plot.posToVal((plot.cursor.top ?? 0) + offset, 'y');
+    onPick?.(valueAt(0), valueAt(0) - valueAt(1));
   });
   useEffect(() => {
     const element = container.current;
@@ -45,6 +52,7 @@ export function Chart({
       plotData(content),
       element,
     );
+    plot.over.addEventListener('click', () => pick(plot));
     const observer = new ResizeObserver(() => element.clientWidth !== plot.width && plot.setSize(size()));
     observer.observe(element);
     return () => {

@@ -72,20 +72,23 @@ export function Editor({
   expr,
   onRun,
   onFocus,
+  onChange,
   ref,
 }: {
   expr: string;
-  onRun: () => void;
-  onFocus: () => void;
-  ref: Ref<EditorHandle>;
+  onRun?: () => void;
+  onFocus?: () => void;
+  onChange?: (text: string) => void;
+  ref?: Ref<EditorHandle>;
 }) {
   const parent = useRef<HTMLDivElement>(null);
   const view = useRef<EditorView>(undefined);
   const run = useEffectEvent((editor: EditorView) => {
     closeCompletion(editor);
-    onRun();
+    onRun?.();
     return true;
   });
+  const changed = useEffectEvent((text: string) => onChange?.(text));
   useImperativeHandle(ref, () => ({
     text: () => view.current?.state.doc.toString() ?? '',
     replace: (text) => replaceText(view.current, text),
@@ -106,6 +109,7 @@ export function Editor({
         new PromQLExtension().setComplete({ remote: { url: baseUrl } }).asExtension(),
         placeholder('Enter a PromQL expression'),
         EditorView.lineWrapping,
+        EditorView.updateListener.of(({ docChanged, state }) => docChanged && changed(state.doc.toString())),
         EditorView.contentAttributes.of({ 'aria-label': 'PromQL expression' }),
         Prec.high(
           keymap.of([

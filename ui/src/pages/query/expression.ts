@@ -143,3 +143,34 @@ export function conditionOf(expr: string): {
   }
   return { value: expr, isPartial: false };
 }
+
+/** `value operator threshold`, with the parentheses or line break that the value needs. */
+export function compared(value: string, operator: string, threshold: string): string {
+  const root = rootOf(value);
+  const text = value.slice(root?.to).includes('#') ? `${value}\n` : value;
+  const bindsLess = [...comparisons, 'And', 'Or', 'Unless'].some((name) => root?.getChild(name));
+  return `${bindsLess ? `(${text})` : text} ${operator} ${threshold}`;
+}
+
+export interface SelectorUse {
+  selector: string;
+  /** The text in the brackets of a range selector, or empty. */
+  range: string;
+  /** The names of the functions around it, the innermost first. */
+  calls: string[];
+}
+
+export function selectorsOf(expr: string): SelectorUse[] {
+  const uses: SelectorUse[] = [];
+  parser.parse(expr).iterate({
+    enter({ name, node }) {
+      if (name !== 'VectorSelector') return;
+      const calls: string[] = [];
+      for (let outer = node.parent; outer; outer = outer.parent)
+        if (outer.name === 'FunctionCall') calls.push(textOf(expr, outer).replace(/\s*\(.*/s, ''));
+      const brackets = node.parent?.name === 'MatrixSelector' ? expr.slice(node.to, node.parent.to) : '';
+      uses.push({ selector: textOf(expr, node), range: brackets.trim().slice(1, -1), calls });
+    },
+  });
+  return uses;
+}

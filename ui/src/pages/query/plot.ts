@@ -14,6 +14,8 @@ export interface PlotContent {
   isStacked: boolean;
   startsAtZero: boolean;
   unit?: string;
+  /** For choosing a threshold: the cursor is a horizontal line, and the margins are fixed so that timelines align below. */
+  isThresholdPicker?: boolean;
 }
 
 export interface PlotPoint {
@@ -83,7 +85,7 @@ export function plotOptions(
   zone: string,
   isDark: boolean,
 ): Omit<uPlot.Options, 'width' | 'height'> {
-  const { grid, lines, heatmap, isStacked } = content;
+  const { grid, lines, heatmap, isStacked, isThresholdPicker = false } = content;
   const axis: uPlot.Axis = {
     stroke: isDark ? '#a3a3ad' : '#66635e',
     font: '11px Inter, sans-serif',
@@ -102,7 +104,12 @@ export function plotOptions(
       };
   return {
     legend: { show: false },
-    cursor: { y: false, points: { show: false }, drag: { setScale: false, dist: 5 } },
+    ...(isThresholdPicker && { padding: [12, 24, 0, 0] }),
+    cursor: {
+      y: isThresholdPicker,
+      points: { show: false },
+      drag: { x: !isThresholdPicker, setScale: false, dist: 5 },
+    },
     tzDate: (seconds) => uPlot.tzDate(new Date(seconds * 1000), zone),
     scales: {
       x: { range: [grid.start, grid.end] },
@@ -118,7 +125,8 @@ export function plotOptions(
       {
         ...axis,
         ...valueAxis,
-        size: (_, labels) => 14 + 7 * Math.max(3, ...(labels ?? []).map((label) => label.length)),
+        size: (_, labels) =>
+          isThresholdPicker ? 72 : 14 + 7 * Math.max(3, ...(labels ?? []).map((label) => label.length)),
       },
     ],
     series: [{}, ...lineOptions(content)],

@@ -1,13 +1,15 @@
 import { Button, Group, Loader, SegmentedControl } from '@mantine/core';
 import { useMutation } from '@tanstack/react-query';
-import { Download, History, ListPlus, ListTree, Play, WandSparkles, X } from 'lucide-react';
+import { BellPlus, Download, History, ListPlus, ListTree, Play, WandSparkles, X } from 'lucide-react';
 import { useDeferredValue, useMemo, useRef, useState } from 'react';
+import { useLocation } from 'wouter';
 import { post } from '../../api/client.ts';
 import type { Series } from '../../api/types.ts';
 import { FilterInput, IconButton } from '../../components/controls.tsx';
 import { Empty, Loading, Notice, Warnings } from '../../components/feedback.tsx';
 import { formatCount, formatSeconds } from '../../lib/format.ts';
 import { compileFilter } from '../../lib/matchers.ts';
+import { alertEditorLink } from '../../lib/url_state.ts';
 import { toCsv } from './csv.ts';
 import { Editor, type EditorHandle } from './editor.tsx';
 import { Examples } from './examples.tsx';
@@ -34,6 +36,7 @@ export function QueryPanel({
 }: PanelProps & { onRemove?: () => void; refreshMs?: number }) {
   const editor = useRef<EditorHandle>(null);
   const [drawer, setDrawer] = useState<'metrics' | 'history'>();
+  const [, navigate] = useLocation();
   const history = useHistory();
   const { query, cancel } = usePanelQuery(panel, refreshMs);
   const typed = () => editor.current?.text() ?? '';
@@ -117,6 +120,15 @@ export function QueryPanel({
             value={panel.tab}
             onChange={(tab) => run(typed(), { tab })}
           />
+          {panel.expr && (
+            <Button
+              size="xs"
+              leftSection={<BellPlus />}
+              onClick={() => navigate(alertEditorLink([typed(), ...typedMore()]))}
+            >
+              Create alert
+            </Button>
+          )}
           {query.isFetching && (
             <Button size="xs" leftSection={<Loader size={12} />} onClick={cancel}>
               Cancel

@@ -1,0 +1,152 @@
+/** Converts between an alerting rule and the editor's fields. */
+import type { Labels, Rule } from '../../api/types.ts';
+import { formatMatchers, matchersOf, parseFilter } from '../../lib/matchers.ts';
+import { formatDuration, parseDuration } from '../../lib/time.ts';
+import { compared, conditionOf, metricsOf } from '../query/expression.ts';
+
+/** As in a rule file. */
+export interface RuleConfig {
+  alert?: string;
+  expr: string;
+  for?: string;
+  keep_firing_for?: string;
+  labels?: Labels;
+  annotations?: Labels;
+}
+
+export interface GroupConfig {
+  name: string;
+  interval?: string;
+  rules: RuleConfig[];
+}
+
+/** As typed. Without an operator, `value` is the whole condition. */
+export type Draft = Record<
+  'name' | 'value' | 'operator' | 'threshold' | 'for' | 'keep' | 'labels' | 'summary' | 'description',
+  string
+>;
+
+export const isNumber = (text: string) => /^[-+]?(\d+\.?\d*|\.\d+)(e[-+]?\d+)?$/i.test(text.trim());
+const unlessEmpty = (labels: Labels = {}) => (Object.keys(labels).length > 0 ? labels : undefined);
+
+export function configOf({ name, query, duration, keepFiringFor, labels, annotations }: Rule): RuleConfig {
+  const text = (seconds = 0) => (seconds > 0 ? formatDuration(seconds * 1000) : undefined);
+  return {
+    alert: name,
+    expr: query,
+    for: text(duration),
+    keep_firing_for: text(keepFiringFor),
+    labels: unlessEmpty(labels),
+    annotations: unlessEmpty(annotations),
+  };
+}
+
+type Condition = Pick<Draft, 'value' | 'operator' | 'threshold'>;
+
+function split(expr: string): Condition {
+  const { value, operator = '', threshold = '', isPartial } = conditionOf(expr);
+  return isNumber(threshold) && !isPartial
+    ? { value, operator, threshold }
+    : { value: expr.trim(), operator: '', threshold: '' };
+}
+
+export const isCondition = (expr: string) =>
+  conditionOf(expr).operator !== undefined || /^\s*absent(_over_time)?\s*\(/.test(expr);
+
+/** A query that is not yet a condition gets a threshold. */
+export const conditionFor = (expr: string): Condition =>
+  isCondition(expr) ? split(expr) : { value: expr, operator: '>', threshold: '' };
+
+export function draftOf({
+  alert = '',
+  expr,
+  for: hold,
+  keep_firing_for: keep,
+  labels,
+  annotations,
+}: RuleConfig): Draft {
+  const { summary = '', description = '' } = annotations ?? {};
+  return {
+    name: alert,
+    ...split(String(expr)),
+    for: String(hold ?? ''),
+    keep: String(keep ?? ''),
+    labels: formatMatchers(matchersOf(labels ?? {})),
+    summary,
+    description,
+  };
+}
+
+export function newDraft(expr: string, title: string): Draft {
+  const words =
+    (title || metricsOf(expr)[0]?.replace(/_(total|bucket|count|sum)$/, '') || '').match(/[\p{L}\d]+/gu) ??
+    [];
+  const alert = words.map((word) => word.charAt(0).toUpperCase() + word.slice(1)).join('');
+  return { ...draftOf({ alert, expr, for: '5m', labels: { severity: 'warning' } }), ...conditionFor(expr) };
+}
+
+const joined = ({ value, operator, threshold }: Condition) =>
+  operator ? compared(value.trim(), operator, threshold.trim()) : value.trim();
+
+/** The rule, or the errors by field. Whatever the fields do not cover is kept from `original`. */
+export function readDraft(
+  draft: Draft,
+  original?: RuleConfig,
+): { errors: Partial<Draft>; rule?: RuleConfig } {
+  const errors: Partial<Draft> = {};
+  const { matchers, words } = parseFilter(draft.labels);
+  if (!draft.value.trim()) errors.value = 'Enter a query';
+  if (draft.operator && !isNumber(draft.threshold)) errors.threshold = 'Enter a number';
+  if (words.length > 0 || matchers.some(({ isEqual, isRegex }) => !isEqual || isRegex))
+    errors.labels = 'Write each label as name="value"';
+  const duration = (field: 'for' | 'keep') => {
+    const text = draft[field].replaceAll(' ', '');
+    if (/^(0[smh]?)?$/.test(text)) return undefined;
+    if (parseDuration(text) === undefined) errors[field] = 'Use a duration such as 5m';
+    return text;
+  };
+  const annotations: Labels = {
+    ...original?.annotations,
+    summary: draft.summary,
+    description: draft.description,
+  };
+  for (const name of ['summary', 'description']) if (!annotations[name]) delete annotations[name];
+  const rule = {
+    ...original,
+    alert: draft.name.trim() || 'NewAlert',
+    expr: original && joined(draft) === joined(draftOf(original)) ? original.expr : joined(draft),
+    for: duration('for'),
+    keep_firing_for: duration('keep'),
+    labels: unlessEmpty(Object.fromEntries(matchers.map(({ name, value }) => [name, value]))),
+    annotations: unlessEmpty(annotations),
+  };
+  return Object.keys(errors).length > 0 ? { errors } : { errors, rule };
+}
+
+/** Whatever the order of fields and the spelling of durations. */
+export function isSameRule(...pair: [RuleConfig, RuleConfig]): boolean {
+  const [a, b] = pair.map(({ alert, expr, for: hold, keep_firing_for: keep, labels, annotations }) =>
+    JSON.stringify([
+      alert,
+      expr,
+      [hold, keep].map((text) => parseDuration(String(text))),
+      [labels, annotations].map((set) => Object.entries(set ?? {}).sort()),
+    ]),
+  );
+  return a === b;
+}
+
+/** The group with `rule` added, or in place of `original`. Throws rather than overwrite or duplicate another's work. */
+export function withRule(group: GroupConfig, rule: RuleConfig, original?: RuleConfig): GroupConfig {
+  const rules = group.rules ?? [];
+  const at = rules.findIndex((one) => original && isSameRule(one, original));
+  if (original && at < 0)
+    throw new Error(
+      'The rule was changed or deleted after you opened it. Reload the page to compare with its current version.',
+    );
+  const identity = ({ alert, labels }: RuleConfig) =>
+    JSON.stringify([alert, Object.entries(labels ?? {}).sort()]);
+  if (!original && rules.some((one) => identity(one) === identity(rule)))
+    throw new Error(`The group ${group.name} already has an alert ${rule.alert} with these labels.`);
+  return { ...group, rules: original ? rules.with(at, rule) : [...rules, rule] };
+}

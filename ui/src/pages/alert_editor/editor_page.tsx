@@ -1,0 +1,211 @@
+/** Edits one alerting rule, and replays it over stored history while it is typed. */
+import 'uplot/dist/uPlot.min.css';
+import '../query/query.css';
+import './editor.css';
+import { Group, SegmentedControl, Stack, TextInput } from '@mantine/core';
+import { useDebouncedValue } from '@mantine/hooks';
+import { useQuery } from '@tanstack/react-query';
+import { useEffect, useMemo, useState } from 'react';
+import { useApi } from '../../api/hooks.ts';
+import { useMay } from '../../api/session.ts';
+import { Loaded, Loading, Notice } from '../../components/feedback.tsx';
+import { PageHeader } from '../../components/layout.tsx';
+import { parseDuration } from '../../lib/time.ts';
+import { updateUrl, useParam } from '../../lib/url_state.ts';
+import { suggestedThreshold } from './advice.ts';
+import { type Draft, draftOf, newDraft, readDraft } from './draft.ts';
+import { ConditionFields, NotificationFields } from './fields.tsx';
+import { previewRanges } from './preview.ts';
+import { PreviewCards } from './preview_cards.tsx';
+import { groupIn, loadOriginal, type Original, storedGroups } from './requests.ts';
+import { SaveCard } from './save_card.tsx';
+import { SelectorWarnings } from './selector_warnings.tsx';
+import { useValues } from './threshold_graph.tsx';
+
+const settleMs = 400;
+
+function obstacleOf(original: Original | undefined, hasApi: boolean, isEditor: boolean): string {
+  if (original && original.source !== 'api')
+    return `This rule comes from ${original.namespace}. Replace it there with the YAML below.`;
+  if (!hasApi)
+    return 'Add the YAML to a rule file. To save from here, start the nodes with --web.enable-rules-api.';
+  return isEditor ? '' : 'Saving needs the role editor. You can copy the YAML instead.';
+}
+
+export default function AlertEditorPage() {
+  const [link] = useState(() => Object.fromEntries(new URLSearchParams(location.search)));
+  const features = useApi<{ api?: { rules_api?: boolean } }>('features');
+  const hasApi = features.data?.data.api?.rules_api === true;
+  const isEditor = useMay('editor');
+  const query = useQuery({
+    queryKey: ['edited rule', link],
+    queryFn: async () => ({ data: link['rule'] ? await loadOriginal(link, hasApi && isEditor) : undefined }),
+    enabled: features.isFetched,
+    staleTime: Infinity,
+    gcTime: 0,
+  });
+  if (!features.isFetched) return <Loading />;
+  return (
+    <Loaded query={query} what="the rule">
+      {(opened) => <AlertEditor opened={opened} obstacle={obstacleOf(opened, hasApi, isEditor)} />}
+    </Loaded>
+  );
+}
+
+/** Changed fields are kept in the URL, so that a draft survives a reload and can be shared. */
+function useDraft(original: Original | undefined) {
+  const [params] = useState(() => new URLSearchParams(location.search));
+  const base = useMemo(
+    () => (original ? draftOf(original.rule) : newDraft(params.get('expr') ?? '', params.get('title') ?? '')),
+    [original, params],
+  );
+  const [draft, setDraft] = useState(
+    () =>
+      Object.fromEntries(
+        Object.entries(base).map(([name, text]) => [name, params.get(name) ?? text]),
+      ) as Draft,
+  );
+  const [settled] = useDebouncedValue(draft, settleMs);
+  useEffect(() => {
+    updateUrl((next) => {
+      for (const [name, text] of Object.entries(settled)) {
+        if (text === base[name as keyof Draft]) next.delete(name);
+        else next.set(name, text);
+      }
+    });
+  }, [settled, base]);
+  const change = (fields: Partial<Draft>) => setDraft((before) => ({ ...before, ...fields }));
+  return { draft, settled, change, ...readDraft(draft, original?.rule) };
+}
+
+/** Offers a threshold once for each query, unless the user has entered one. */
+function useSuggestion(
+  { draft, change }: ReturnType<typeof useDraft>,
+  { data }: ReturnType<typeof useValues>,
+) {
+  const [last, setLast] = useState({ value: '', threshold: '' });
+  if (!data?.lines.length || !draft.operator || data.value !== draft.value || data.value === last.value)
+    return;
+  const threshold = suggestedThreshold(
+    data.lines.flatMap(({ values }) => values.filter((value) => value !== null)),
+    draft.operator,
+  );
+  const isWanted = draft.threshold === '' || draft.threshold === last.threshold;
+  setLast({ value: data.value, threshold: isWanted ? threshold : '' });
+  if (isWanted) change({ threshold });
+}
+
+/** The namespace and group of a new rule, and the fields that choose them. */
+function useNewPlace(enabled: boolean) {
+  const [typed, setTyped] = useState({ Namespace: 'default', Group: 'alerts' });
+  const stored = useQuery({ queryKey: ['stored groups'], queryFn: () => storedGroups(), enabled }).data;
+  const namespace = typed.Namespace.trim() || 'default';
+  const name = typed.Group.trim() || 'alerts';
+  const place = useMemo(
+    () => ({ namespace, group: groupIn(stored, namespace, name) }),
+    [stored, namespace, name],
+  );
+  const known = {
+    Namespace: [...(stored?.keys() ?? [])],
+    Group: (stored?.get(namespace) ?? []).map((group) => group.name),
+  };
+  const fields = (['Namespace', 'Group'] as const).map((label) => (
+    <div key={label}>
+      <TextInput
+        label={label}
+        list={`known${label}`}
+        value={typed[label]}
+        onChange={(event) => setTyped({ ...typed, [label]: event.target.value })}
+      />
+      <datalist id={`known${label}`}>
+        {known[label].map((value) => (
+          <option key={value} value={value} />
+        ))}
+      </datalist>
+    </div>
+  ));
+  return { place, fields };
+}
+
+/** After a save, a reload opens the saved rule. */
+function linkTo({ namespace, group, rule }: Original) {
+  const nth = group.rules.filter(({ alert }) => alert === rule.alert).indexOf(rule);
+  updateUrl((params) => {
+    for (const [name, value] of Object.entries({ file: namespace, group: group.name, rule: rule.alert, nth }))
+      params.set(name, String(value));
+    for (const name of ['expr', 'title']) params.delete(name);
+  });
+}
+
+function AlertEditor({ opened, obstacle }: { opened: Original | undefined; obstacle: string }) {
+  const [original, setOriginal] = useState(opened);
+  const form = useDraft(original);
+  const fresh = useNewPlace(!original && !obstacle);
+  const place = original ?? fresh.place;
+  const [settledPlace] = useDebouncedValue(place, settleMs);
+  const [linked, setRange] = useParam('range', '7d');
+  const range = Object.hasOwn(previewRanges, linked) ? linked : '7d';
+  const tenant = opened?.tenant;
+  const scope = useMemo(() => {
+    const end = Math.floor(Date.now() / 1000);
+    return { start: end - (parseDuration(range) ?? 0) / 1000, end, tenant };
+  }, [range, tenant]);
+  const values = useValues(form.settled, scope);
+  useSuggestion(form, values);
+  const onSaved = (saved: Original) => {
+    linkTo(saved);
+    setOriginal(saved);
+  };
+  return (
+    <>
+      <PageHeader
+        title={original ? `Edit ${original.rule.alert}` : 'Create alert'}
+        description="The preview replays the rule over stored history with today's routes. It sends nothing."
+      >
+        <SegmentedControl
+          aria-label="Preview range"
+          data={Object.keys(previewRanges)}
+          value={range}
+          onChange={setRange}
+        />
+      </PageHeader>
+      <div className="alert-editor">
+        <Stack>
+          <ConditionFields form={form}>
+            {values.error && (
+              <Notice tone="bad" title="Query failed">
+                {values.error.message}
+              </Notice>
+            )}
+            {values.data && !values.isPlaceholderData && (
+              <SelectorWarnings expr={form.settled.value} scope={scope} />
+            )}
+          </ConditionFields>
+          <PreviewCards
+            {...{ form, values, original, scope }}
+            place={settledPlace}
+            period={previewRanges[range] ?? range}
+          />
+        </Stack>
+        <Stack>
+          <NotificationFields form={form} />
+          <SaveCard
+            {...{ original, place, obstacle, onSaved }}
+            rule={form.rule}
+            isNamed={form.draft.name.trim() !== ''}
+          >
+            {original ? (
+              <p className="muted">
+                In the group {place.group.name} of the namespace {place.namespace}.
+              </p>
+            ) : (
+              <Group gap="xs" grow>
+                {fresh.fields}
+              </Group>
+            )}
+          </SaveCard>
+        </Stack>
+      </div>
+    </>
+  );
+}
