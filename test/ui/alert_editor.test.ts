@@ -220,8 +220,11 @@ describe('the path of an alert', { skip: withoutBrowser }, () => {
     await page.goBack();
     await follow('Edit rule TargetDown');
     await page.getByText('1h', { exact: true }).click();
+    await see('The query has data only within the last');
     await see(/This rule comes from .*rules\.yml/);
     await field('For').fill('10m');
+    await headline('After', 'Would not have fired');
+    await settle('file-rule');
     await press('Copy YAML');
     assert.deepEqual(parse(await page.evaluate<string>('navigator.clipboard.readText()')), [
       {

@@ -108,6 +108,8 @@ class AlertLeaderBehavior implements Behavior<AlertLeaderMessage> {
   /** Silences are read when they are next needed, so that the cost of a change does not grow with their number. */
   #hasOldSilences = false;
   #isExpiring = false;
+  /** Acknowledgements of alerts that a rule has fired anew. */
+  readonly #superseded = new Set<string>();
   #dueMs: number | undefined;
   /** The latest save of alerts. */
   #saved: Promise<void> = Promise.resolve();
@@ -196,10 +198,12 @@ class AlertLeaderBehavior implements Behavior<AlertLeaderMessage> {
   }
 
   #expireAcknowledgements(nowMs: number): void {
-    const ids = this.#isExpiring ? [] : this.#dispatcher.endedAcknowledgements(nowMs);
+    if (this.#isExpiring) return;
+    const ids = [...new Set([...this.#superseded, ...this.#dispatcher.endedAcknowledgements(nowMs)])];
+    this.#superseded.clear();
     if (ids.length === 0) return;
     this.#isExpiring = true;
-    // After a failure, the next tick or the next leader finds them again.
+    // After a failure, a later tick or leader finds them again.
     const done = (): void => {
       this.#isExpiring = false;
     };
@@ -207,7 +211,7 @@ class AlertLeaderBehavior implements Behavior<AlertLeaderMessage> {
   }
 
   #receiveAlerts(
-    { alerts: posted, holder, isHandoff, replyTo }: Extract<AlertLeaderMessage, { type: 'alerts' }>,
+    { alerts: posted, fence, holder, isHandoff, replyTo }: Extract<AlertLeaderMessage, { type: 'alerts' }>,
     context: ActorContext<AlertLeaderMessage>,
   ): void {
     let outcome: ReturnType<typeof parsePostedAlerts>;
@@ -225,6 +229,10 @@ class AlertLeaderBehavior implements Behavior<AlertLeaderMessage> {
     const alerts =
       holder === undefined ? outcome.alerts : outcome.alerts.map((alert) => ({ ...alert, holder }));
     this.#step({ kind: 'alerts', alerts: isHandoff === true ? this.#unheardOf(alerts) : alerts }, context);
+    // If a resolution was lost, the dispatcher merges two incidents. Only the cluster's own rules keep an incident's
+    // start across restarts, so only their later start proves a new one.
+    for (const alert of fence === undefined ? [] : alerts)
+      for (const id of this.#dispatcher.muting.acknowledgements.predating(alert)) this.#superseded.add(id);
     const [firstError] = outcome.errors;
     if (firstError === undefined) settle(this.#saved, replyTo);
     else replyTo.fail(new CodedError('bad_alerts', outcome.errors.join('; ')));

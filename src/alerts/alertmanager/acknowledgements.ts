@@ -42,6 +42,13 @@ export class Acknowledgements {
     );
   }
 
+  /** The IDs of the acknowledgements that were made before the incident of this report began. */
+  predating({ fingerprint, startsAtMs }: StoredAlert): string[] {
+    return (this.#byFingerprint.get(fingerprint) ?? [])
+      .filter((silence) => startsAtMs > Math.max(silence.startsAtMs, silence.acknowledges?.startsAtMs ?? 0))
+      .map(({ id }) => id);
+  }
+
   /**
    * The alerts for an integration whose last notification was `entry`. An acknowledged alert causes no notification,
    * but stays listed once announced: otherwise the receiver would see the group resolve early, and the alert never.

@@ -202,3 +202,21 @@ scenario(
     await it.expect(20, 'page');
   },
 );
+
+scenario(
+  'an acknowledgement ends when a rule fires anew, even if the resolution was lost',
+  { repeatInterval: '40s' },
+  async (it) => {
+    const fire = (fence?: { shard: number; epoch: number }) =>
+      it.leader.services?.alerts.post([{ labels: { alertname: 'B' } }], fence);
+    await fire();
+    await it.expect(20, 'page');
+    await acknowledge(it.leader, () => true);
+    await it.expect(10);
+    // An outside sender may report a new start with each renewal.
+    await fire();
+    await it.expect(60);
+    await fire({ shard: 0, epoch: 1_000 });
+    await it.expect(20, 'page');
+  },
+);

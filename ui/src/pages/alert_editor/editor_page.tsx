@@ -15,7 +15,7 @@ import { updateUrl, useParam } from '../../lib/url_state.ts';
 import { suggestedThreshold } from './advice.ts';
 import { type Draft, draftOf, newDraft, readDraft } from './draft.ts';
 import { ConditionFields, NotificationFields } from './fields.tsx';
-import { previewRanges } from './preview.ts';
+import { previewRanges, rangesFor } from './preview.ts';
 import { PreviewCards } from './preview_cards.tsx';
 import { groupIn, loadOriginal, type Original, storedGroups } from './requests.ts';
 import { SaveCard } from './save_card.tsx';
@@ -144,7 +144,8 @@ function AlertEditor({ opened, obstacle }: { opened: Original | undefined; obsta
   const place = original ?? fresh.place;
   const [settledPlace] = useDebouncedValue(place, settleMs);
   const [linked, setRange] = useParam('range', '7d');
-  const range = Object.hasOwn(previewRanges, linked) ? linked : '7d';
+  const ranges = rangesFor(settledPlace.group.interval);
+  const range = ranges.includes(linked) ? linked : (ranges.findLast((one) => one !== '30d') ?? '1h');
   const tenant = opened?.tenant;
   const scope = useMemo(() => {
     const end = Math.floor(Date.now() / 1000);
@@ -162,12 +163,7 @@ function AlertEditor({ opened, obstacle }: { opened: Original | undefined; obsta
         title={original ? `Edit ${original.rule.alert}` : 'Create alert'}
         description="The preview replays the rule over stored history with today's routes. It sends nothing."
       >
-        <SegmentedControl
-          aria-label="Preview range"
-          data={Object.keys(previewRanges)}
-          value={range}
-          onChange={setRange}
-        />
+        <SegmentedControl aria-label="Preview range" data={ranges} value={range} onChange={setRange} />
       </PageHeader>
       <div className="alert-editor">
         <Stack>

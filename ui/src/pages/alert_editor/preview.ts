@@ -1,6 +1,8 @@
 /** The response of /api/v1/rules/preview, and what the editor makes of it. Times are in seconds. */
+
 import type { Labels } from '../../api/types.ts';
 import { formatCount } from '../../lib/format.ts';
+import { parseDuration } from '../../lib/time.ts';
 
 interface Period {
   activeAt: number;
@@ -34,6 +36,15 @@ export const previewRanges: Record<string, string> = {
   '7d': '7 days',
   '30d': '30 days',
 };
+
+/** The server's limit for one rule. */
+const evaluationsMax = 200_000;
+
+/** The ranges that a group with this evaluation interval can be previewed over. */
+export const rangesFor = (interval = '') =>
+  Object.keys(previewRanges).filter(
+    (range) => (parseDuration(range) ?? 0) <= evaluationsMax * (parseDuration(interval) ?? Infinity),
+  );
 
 export const times = (count: number) => (count === 1 ? 'once' : `${formatCount(count)} times`);
 

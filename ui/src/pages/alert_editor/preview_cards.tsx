@@ -2,6 +2,7 @@ import { Loader } from '@mantine/core';
 import { BellPlus } from 'lucide-react';
 import { Empty, Loading, Notice, Warnings } from '../../components/feedback.tsx';
 import { Card } from '../../components/layout.tsx';
+import { formatDuration } from '../../lib/time.ts';
 import { type Draft, draftOf, isSameRule, readDraft } from './draft.ts';
 import type { Form } from './fields.tsx';
 import { Headline, Incidents, Timeline, timelineStates } from './outcome.tsx';
@@ -63,6 +64,14 @@ export function PreviewCards({
         </div>
         {isBusy && <Loader size={16} className="preview-loader" />}
         <Warnings warnings={warnings} />
+        {draft.operator && values.data?.shortHistoryMs && (
+          <Notice
+            tone="info"
+            title={`The query has data only within the last ${formatDuration(values.data.shortHistoryMs, 2)}`}
+          >
+            The rule may page more often than this preview shows.
+          </Notice>
+        )}
         {values.isLoading && <Loading />}
         {values.data?.lines.length === 0 && (
           <Empty title="No data">The query returned no series in the last {period}.</Empty>

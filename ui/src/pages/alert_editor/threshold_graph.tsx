@@ -19,10 +19,11 @@ export const drawnCondition = (draft: Draft) => (draft.operator ? draft : condit
 
 /** A long step would skip the spikes that make the alert fire, so each point is then the extreme of its step. */
 export function useValues(draft: Draft, { start, end, tenant }: Scope) {
-  const { value, operator = '' } = drawnCondition(draft);
+  const { value, operator = '', threshold } = drawnCondition(draft);
   const grid = { start, end, step: timeGrid({ ...emptyPanel, rangeMs: (end - start) * 1000 }, 0).step };
-  const extreme = operator.startsWith('<') ? 'min' : 'max';
-  const isReduced = grid.step > 60 && operator !== '==' && operator !== '!=';
+  const isZeroTest = operator === '==' && Number(threshold) === 0;
+  const extreme = operator.startsWith('<') || isZeroTest ? 'min' : 'max';
+  const isReduced = grid.step > 60;
   const query = isReduced
     ? `${extreme}_over_time((${value}\n)[${grid.step}s:${Math.max(60, grid.step / 30)}s])`
     : value;
@@ -47,7 +48,11 @@ export function useValues(draft: Draft, { start, end, tenant }: Scope) {
           : `${all.length} series.`,
         isReduced ? `Each point is the ${word} value in ${formatDuration(grid.step * 1000)}.` : '',
       ];
-      return { value, grid, lines: all.slice(0, linesMax), note: notes.join(' '), warnings };
+      const first = data.result.reduce((min, { values }) => Math.min(min, values?.[0]?.[0] ?? start), end);
+      // A preview over mostly missing history looks quieter than the rule is.
+      const shortHistoryMs =
+        all.length > 0 && first > (start + end) / 2 ? (end - first + grid.step) * 1000 : undefined;
+      return { value, grid, shortHistoryMs, lines: all.slice(0, linesMax), note: notes.join(' '), warnings };
     },
     enabled: value.trim() !== '',
     placeholderData: keepPreviousData,
@@ -99,6 +104,7 @@ export function ThresholdGraph({
       startsAtZero: false,
       unit: unitOf(value),
       isThresholdPicker: true,
+      hasTimeline: true,
     };
   }, [value, grid, lines, threshold, before]);
   return <Chart content={content} onPick={(picked, precision) => onPick?.(roundTo(picked, precision))} />;

@@ -51,7 +51,7 @@ function Form({
         startsAt,
         endsAt: new Date(Date.now() + daysMax * 86_400_000).toISOString(),
         createdBy,
-        comment: comment.trim() || 'Acknowledged',
+        comment: comment.trim(),
         acknowledges: { fingerprint, startsAt },
       }),
     onSuccess: async () => {

@@ -180,7 +180,8 @@ function SilencedBy({ id }: { id: string }) {
           <>
             {' '}
             by {silence.createdBy}, ending {silence.acknowledges && 'when the alert resolves or '}
-            <RelativeTime time={silence.endsAt} />: <MaybeLink text={silence.comment} />
+            <RelativeTime time={silence.endsAt} />
+            {silence.comment && ':'} <MaybeLink text={silence.comment} />
           </>
         )}
       </p>

@@ -34,7 +34,7 @@ export function ScrapeErrors({ labels }: { labels: Labels }) {
     .slice(0, errorsMax)
     .map((target, at) => (
       <Notice key={at} tone="bad" title={`Scraping ${target.labels['instance']} fails`}>
-        {target.lastError}{' '}
+        {target.lastError} ·{' '}
         <Link
           href={pageLink('/targets', {
             pool: target.scrapePool,

@@ -97,6 +97,7 @@ function History({ rule, data }: { rule: Rule; data: RuleData }) {
       exemplars: [],
       isStacked: false,
       startsAtZero: false,
+      hasTimeline: true,
       unit: unitOf(condition.value),
     };
   }, [grid, condition, values, thresholds]);

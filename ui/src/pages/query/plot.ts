@@ -14,7 +14,9 @@ export interface PlotContent {
   isStacked: boolean;
   startsAtZero: boolean;
   unit?: string;
-  /** For choosing a threshold: the cursor is a horizontal line, and the margins are fixed so that timelines align below. */
+  /** The margins are fixed, so that a timeline below aligns with the graph. */
+  hasTimeline?: boolean;
+  /** The cursor has a horizontal line, and does not select a range. */
   isThresholdPicker?: boolean;
 }
 
@@ -67,6 +69,7 @@ function valueRange(
   if (heatmap) return [0, heatmap.rows.length];
   const values = [min ?? 0, max ?? 1, ...exemplars.map(({ value }) => Number(value)).filter(Number.isFinite)];
   if (isStacked || startsAtZero) values.push(0);
+  if (values.every((value) => value === 0)) return [0, 1];
   return uPlot.rangeNum(
     values.reduce((a, b) => Math.min(a, b)),
     values.reduce((a, b) => Math.max(a, b)),
@@ -85,7 +88,7 @@ export function plotOptions(
   zone: string,
   isDark: boolean,
 ): Omit<uPlot.Options, 'width' | 'height'> {
-  const { grid, lines, heatmap, isStacked, isThresholdPicker = false } = content;
+  const { grid, lines, heatmap, isStacked, hasTimeline, isThresholdPicker = false } = content;
   const axis: uPlot.Axis = {
     stroke: isDark ? '#a3a3ad' : '#66635e',
     font: '11px Inter, sans-serif',
@@ -104,7 +107,7 @@ export function plotOptions(
       };
   return {
     legend: { show: false },
-    ...(isThresholdPicker && { padding: [12, 24, 0, 0] }),
+    ...(hasTimeline && { padding: [12, 24, 0, 0] }),
     cursor: {
       y: isThresholdPicker,
       points: { show: false },
@@ -126,7 +129,7 @@ export function plotOptions(
         ...axis,
         ...valueAxis,
         size: (_, labels) =>
-          isThresholdPicker ? 72 : 14 + 7 * Math.max(3, ...(labels ?? []).map((label) => label.length)),
+          hasTimeline ? 72 : 14 + 7 * Math.max(3, ...(labels ?? []).map((label) => label.length)),
       },
     ],
     series: [{}, ...lineOptions(content)],

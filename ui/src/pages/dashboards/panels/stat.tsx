@@ -40,6 +40,7 @@ export function Stat(props: PanelProps) {
           className="stat"
           style={colored(reading.display.color)}
           data-color={textOf(colorMode).replace('_solid', '')}
+          data-opaque={/^(#[\da-f]{6}$|rgb\()/i.test(reading.display.color ?? '')}
           data-inline={isInline}
           data-graph={hasGraph}
           title={reading.name}
