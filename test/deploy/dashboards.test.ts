@@ -1,13 +1,16 @@
 /** Replays the dashboards against two real nodes, the node exporter and a stand-in for a kubelet. */
+
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
-import { writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { freePorts } from '../../src/lib/base/testing/ports.ts';
 import { until } from '../../src/lib/base/testing/until.ts';
+import { query } from '../harness/api.ts';
 import { Child } from '../harness/child.ts';
 import { startCluster, testDirectory } from '../harness/nodes.ts';
 import { readDashboard, replayDashboard, replayDataSource } from './grafana.ts';
@@ -38,6 +41,18 @@ kube_pod_status_phase{phase="Running",${pod}} 1
 kube_pod_status_ready{condition="true",${pod}} 0
 kube_pod_container_status_restarts_total{container="web",${pod}} ${counter}
 `;
+}
+
+async function assertDiskUseAsDf(url: string): Promise<void> {
+  const [quoted = ''] =
+    /"sort_desc.*node_filesystem.*"/.exec(
+      readFileSync(path('deploy/grafana/dashboards/machine.json'), 'utf8'),
+    ) ?? [];
+  const { data } = await query(url, JSON.parse(quoted).replaceAll('="$instance"', '!=""'));
+  const { metric, value } = data?.result[0] ?? assert.fail('no file system');
+  const df = execFileSync('df', ['-P', metric['mountpoint'] ?? ''], { encoding: 'utf8' });
+  // Other processes may have written since the scrape.
+  assert.ok(Math.abs(100 * Number(value?.[1]) - Number(/(\d+)%/.exec(df)?.[1])) < 1.5, `${value} but ${df}`);
 }
 
 test('every dashboard query returns data', { skip: process.platform !== 'linux' }, async (context) => {
@@ -85,6 +100,7 @@ test('every dashboard query returns data', { skip: process.platform !== 'linux' 
     assert.ok((await until(name, () => replayDashboard(url, readDashboard(name)))) > 10);
   }
   await replayDataSource(url);
+  await assertDiskUseAsDf(url);
 
   await context.test('the alert rules use metrics that a node exports', async () => {
     const read = async (route: string) => (await fetch(`${url}/${route}`)).text();
