@@ -85,17 +85,17 @@ export function NotificationFields({ form }: { form: Form }) {
   return (
     <Card title="Notification" padded>
       <Stack gap="xs">
-        <TextInput label="Name" placeholder="HighErrorRate" {...field(form, 'name')} />
+        <TextInput label="Name" placeholder="Example: HighErrorRate" {...field(form, 'name')} />
         <TextInput
           label="Labels"
           description="They decide which receiver is paged."
-          placeholder={'severity="critical", team="shop"'}
+          placeholder={'Example: team="shop"'}
           {...field(form, 'labels')}
         />
         <Textarea
           label="Summary"
           resize="vertical"
-          placeholder="{{ $labels.instance }} is at {{ $value | humanize }}"
+          placeholder="Example: {{ $labels.instance }} is at {{ $value | humanize }}"
           {...field(form, 'summary')}
         />
         <Textarea
