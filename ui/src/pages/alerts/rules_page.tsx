@@ -70,10 +70,11 @@ export function RulesPage() {
       <ShowMore items={[...shown]} first={20}>
         {([group, entries]) => (
           <Card
-            key={`${group.file};${group.name}`}
+            key={`${group.file};${group.name};${group.tenant}`}
             title={
               <>
                 {group.name} <span className="chip muted">{group.file}</span>
+                {group.tenant && <LabelChips labels={{ tenant: group.tenant }} />}
               </>
             }
             aside={<Evaluation group={group} />}
