@@ -5,6 +5,7 @@ import { type Random, seededRandom, systemClock } from '../../lib/base/index.ts'
 import {
   FloatHistogram,
   Labels,
+  labelCache,
   Matcher,
   MatchType,
   PastChanges,
@@ -255,6 +256,25 @@ test('a cached window follows changes that add no sample to the shard', async (c
   assert.deepEqual(await compare('sum_over_time(m[4d])'), { '{i="0"}': 110 });
   await store.expireBefore(originMs + 6 * hourMs);
   assert.deepEqual(await compare('sum_over_time(m[4d])'), { '{i="0"}': 10 });
+});
+
+test('a first query is charged for the series of all blocks, and interns none of them', async (context) => {
+  const { store, view, clock } = await openWorld(context);
+  const shortLived = (i: number, atMs = originMs - (i % 10) * dayMs) =>
+    sampledSeries(labelsOf(i), atMs, atMs + 1, 1, () => 1);
+  await importSeries(
+    store,
+    Array.from({ length: 500 }, (_, i) => shortLived(i)),
+  );
+  const held = [0];
+  const charge = (bytes: number) => void held.push((held.at(-1) ?? 0) + bytes);
+  const fold = { kind: 'ends', usesStartTimes: false } as const;
+  const request = { matchers: [], fromMs: 0, toMs: clock.nowMs(), stepMs: 1, fold, charge };
+  const interned = async () =>
+    (await view().select(request)).filter(({ labels }) => labelCache.has(labels)).length;
+  assert.deepEqual([await interned(), await interned()], [0, 500]);
+  assert.ok(Math.max(...held) > 500 * 400);
+  assert.equal(held.at(-1), 0);
 });
 
 test('sums that depend on the order of addition are computed from the samples', async (context) => {

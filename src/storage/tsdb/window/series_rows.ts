@@ -7,14 +7,21 @@ const rowBytes = 400;
 
 export class SeriesRows {
   readonly #index = new LabelsIndex();
+  readonly #labels: Labels[] = [];
 
   /** By row. The list grows. */
   get labels(): readonly Labels[] {
-    return this.#index.keys;
+    return this.#labels;
   }
 
   get bytes(): number {
     return this.#index.size * rowBytes;
+  }
+
+  /** Only for windows that are used again, so that a one-off query does not fill the label cache. */
+  interned(row: number): Labels {
+    this.#labels[row] = labelCache.intern(this.#labels[row] as Labels);
+    return this.#labels[row];
   }
 
   /** The row of each series. Unknown series get new rows. */
@@ -24,8 +31,8 @@ export class SeriesRows {
     for (let i = 0, row = -1; i < series.length; i++) {
       const { labels } = series[i] as SeriesColumns;
       // Most reads list the same series in the same order.
-      row = index.keys[row + 1]?.equals(labels) === true ? row + 1 : index.indexOf(labels);
-      if (row < 0) row = index.add(labelCache.intern(labels));
+      row = this.#labels[row + 1]?.equals(labels) === true ? row + 1 : index.add(labels);
+      if (row === this.#labels.length) this.#labels.push(labels);
       rows[i] = row;
       if (endsStep(i)) yield;
     }

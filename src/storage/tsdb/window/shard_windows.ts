@@ -8,7 +8,6 @@ import {
   Folds,
   foldedSeries,
   type Labels,
-  labelCache,
   type Matcher,
   type SeriesColumns,
 } from '../../../lib/model/index.ts';
@@ -26,6 +25,7 @@ import {
 import { ShardSlicer } from '../shard/shard_slices.ts';
 import { type CachedWindow, CachedWindows, edgeMs } from './cached_windows.ts';
 import { RangeVersions } from './range_versions.ts';
+import type { SeriesRows } from './series_rows.ts';
 import { addEdge, addFolds, addSeries, type NumberedSeries } from './window_parts.ts';
 import { type WindowQuery, WindowReader } from './window_reader.ts';
 
@@ -124,8 +124,10 @@ export class ShardWindows {
         cached.add(window);
         isMostlyDead = contents !== undefined && cached.isMostlyDead(tail?.rows.length ?? 0);
       }
+      const joining = tail && this.#join(window, tail, cached.rows, fromMs, known !== undefined);
+      const series = joining && (await inSlices(joining, query.pace));
       reader.release();
-      return tail && (await inSlices(this.#join(window, tail, cached.rows.labels, fromMs), query.pace));
+      return series;
     } finally {
       // A query that fails may have added rows too.
       if (known === undefined || cached.rows.labels.length > rowCount)
@@ -141,11 +143,13 @@ export class ShardWindows {
   *#join(
     { contents }: CachedWindow,
     tail: NumberedSeries,
-    labels: readonly Labels[],
+    rows: SeriesRows,
     fromMs: number,
+    isReused: boolean,
   ): Steps<SeriesColumns[] | undefined> {
     if (contents === undefined) return undefined;
     const { edges, body } = contents;
+    const { labels } = rows;
     const expiries = this.#deps.rules.expiries(fromMs);
     const keptMs = expiries.length === 0 ? undefined : labels.map((one) => keptFromMs(expiries, one));
     if (keptMs && body.rows.some((row, i) => (keptMs[row] as number) > body.folds.get(i, Fold.FirstMs)))
@@ -158,7 +162,7 @@ export class ShardWindows {
     for (let row = 0; row < folds.rows; row++) {
       if (!folds.isExact(row)) return undefined;
       if (folds.get(row, Fold.Count) > 0)
-        series.push(foldedSeries(labelCache.intern(labels[row] as Labels), folds, row));
+        series.push(foldedSeries(isReused ? rows.interned(row) : (labels[row] as Labels), folds, row));
       if (endsStep(row)) yield;
     }
     return series;

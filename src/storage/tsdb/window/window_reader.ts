@@ -5,7 +5,14 @@ import type { SelectOptions } from '../shard/shard_queries.ts';
 import type { ShardSlice } from '../shard/shard_slices.ts';
 import { type CachedWindows, edgeMs, type Piece, type WindowContents } from './cached_windows.ts';
 import type { RangeVersion, RangeVersions } from './range_versions.ts';
-import { edgeOf, foldsOf, joinFolds, type NumberedSeries } from './window_parts.ts';
+import {
+  type Edge,
+  edgeOf,
+  foldsOf,
+  joinFolds,
+  type NumberedFolds,
+  type NumberedSeries,
+} from './window_parts.ts';
 
 export interface WindowQuery {
   readonly fromMs: number;
@@ -36,6 +43,8 @@ export class WindowReader {
   /** Holds the samples of one read at a time. */
   #memory: PartMemory | undefined;
   #chargedBytes = 0;
+  /** The part of the charge that outlasts a read: new rows, edges and folds. */
+  #keptBytes = 0;
 
   constructor(query: WindowQuery, cached: CachedWindows, versions: RangeVersions) {
     this.#query = query;
@@ -55,7 +64,7 @@ export class WindowReader {
     let atMs = endAfter(bodyMs);
     // The edge and the rest of its block are in the same chunks.
     const oldest = await this.#reduce(fromMs, atMs, function* (read) {
-      return { edge: yield* edgeOf(read, bodyMs), rest: yield* foldsOf(fold.kind, read, bodyMs) };
+      return { edge: yield* edgeOf(read, bodyMs), ...(yield* foldsOf(fold.kind, read, bodyMs)) };
     });
     if (oldest === undefined) return undefined;
     const pieces: Piece[] = [];
@@ -65,11 +74,7 @@ export class WindowReader {
       pieces.push(piece);
       atMs = piece.version.endMs;
     }
-    const joining = joinFolds(
-      fold.kind,
-      [...oldest.map(({ rest }) => rest), ...pieces],
-      this.#cached.rows.labels.length,
-    );
+    const joining = joinFolds(fold.kind, [...oldest, ...pieces], this.#cached.rows.labels.length);
     return { edges: oldest.map(({ edge }) => edge), body: await inSlices(joining, pace), pieces };
   }
 
@@ -92,37 +97,38 @@ export class WindowReader {
     const folded =
       (parts.length === 1 && parts[0]) ||
       (await inSlices(joinFolds(kind, parts, labels.length), this.#query.pace));
-    this.#charge(folded.folds.bytes);
     return { ...folded, version };
   }
 
   /** One result for each slice of the series. Their samples are valid, and charged to the query, until `reduce` returns. */
-  async #reduce<T>(
+  async #reduce<T extends NumberedFolds & { readonly edge?: Edge }>(
     fromMs: number,
     endMs: number,
     reduce: (read: NumberedSeries) => Steps<T>,
   ): Promise<T[] | undefined> {
-    const keptBytes = this.#chargedBytes;
+    const tailBytes = this.#chargedBytes - this.#keptBytes;
     const results: T[] = [];
     const waiting: { slice?: ShardSlice; bytesMax: number }[] = [{ bytesMax: readBytesMax }];
     this.#memory ??= new PartMemory();
     for (const { slice, bytesMax } of waiting) {
       const charge = (bytes: number): void => {
         this.#charge(bytes);
-        if (this.#chargedBytes - keptBytes > bytesMax) throw new ReadTooLargeError();
+        if (this.#chargedBytes - this.#keptBytes - tailBytes > bytesMax) throw new ReadTooLargeError();
       };
       try {
         this.#memory.reuse();
         const read = await this.#read(fromMs, endMs, { memory: this.#memory, slice, charge });
         if (read === undefined) return undefined;
-        results.push(await inSlices(reduce(read), this.#query.pace));
+        const result = await inSlices(reduce(read), this.#query.pace);
+        this.#keep(result.folds.bytes + (result.edge?.bytes ?? 0));
+        results.push(result);
       } catch (error) {
         if (!(error instanceof ReadTooLargeError)) throw error;
         const slices = await this.#query.cut(fromMs, endMs - 1, slice);
         for (const one of slices)
           waiting.push({ slice: one, bytesMax: slices.length > 1 ? readBytesMax : Infinity });
       }
-      this.release(keptBytes);
+      this.release(this.#keptBytes + tailBytes);
     }
     return results;
   }
@@ -135,7 +141,15 @@ export class WindowReader {
       summaries === undefined &&
       (startTimes === undefined || !fold.usesStartTimes);
     if (!series.every(isFoldable)) return undefined;
-    return { series, rows: await inSlices(this.#cached.rows.of(series), pace) };
+    const { bytes } = this.#cached.rows;
+    const rows = await inSlices(this.#cached.rows.of(series), pace);
+    this.#keep(this.#cached.rows.bytes - bytes);
+    return { series, rows };
+  }
+
+  #keep(bytes: number): void {
+    this.#keptBytes += bytes;
+    this.#charge(bytes);
   }
 
   readonly #charge = (bytes: number): void => {
