@@ -75,7 +75,7 @@ export type LabelFunction = (labels: Labels) => Labels;
 class LabelCache {
   bytesMax: number = labelCacheBytesDefault;
   #bytes = 0;
-  #generation = 0;
+  #generation = {};
   #sources = 0;
   /** By ID. */
   #sets: Labels[] = [];
@@ -89,6 +89,16 @@ class LabelCache {
     return this.#bytes;
   }
 
+  /** Replaced by `clear`. A WeakMap with this key holds data for as long as the label sets are interned. */
+  get generation(): object {
+    return this.#generation;
+  }
+
+  /** Counts such data. A negative number releases it. */
+  charge(bytes: number): void {
+    this.#bytes += bytes;
+  }
+
   get isFull(): boolean {
     return this.#bytes >= this.bytesMax;
   }
@@ -97,7 +107,7 @@ class LabelCache {
   clear(): void {
     for (const memo of this.#memos.values()) memo.clear();
     this.#memos.clear();
-    this.#generation++;
+    this.#generation = {};
     this.#bytes = 0;
     this.#sets = [];
     this.#setIndex = new HashIndex();
@@ -210,7 +220,7 @@ class LabelCache {
 
   /** A memoized function may outlive a `clear`, so it finds its memo through this. */
   #memoNamed(name: string, pageBits = idPageBits): () => Memo | undefined {
-    let generation = -1;
+    let generation: object | undefined;
     let memo: Memo | undefined;
     return () => {
       if (generation === this.#generation) return memo;

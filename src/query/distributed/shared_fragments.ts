@@ -3,7 +3,7 @@
  * evaluation of a group.
  */
 import { inSlices, type Pace } from '../../lib/base/index.ts';
-import { metricNameLabel } from '../../lib/model/index.ts';
+import { labelSetBytes, metricNameLabel } from '../../lib/model/index.ts';
 import {
   copySeries,
   type Fragment,
@@ -130,7 +130,8 @@ export class SharedFragments {
     const entry = { result: compute(), gaps: this.#gaps, writes: this.#written.length };
     pool.entries.set(key, entry);
     const result = await entry.result;
-    const bytes = vectorBytes(result.matrix.series);
+    const { series } = result.matrix;
+    const bytes = series.reduce((sum, { labels }) => sum + labelSetBytes(labels), vectorBytes(series));
     if (pool.bytes + bytes > keptBytesMax) pool.entries.delete(key);
     else pool.bytes += bytes;
     return result;

@@ -20,7 +20,7 @@ import { batchingOfPartial, batchingOfVector, type NextPart, partReader } from '
 import { type BatchOptions, planReads, prefetch, type ReadPlan, type Sources } from './eval/prefetch.ts';
 import type { QueryProfile } from './eval/profile.ts';
 import { SampleCounts } from './eval/sample_counts.ts';
-import { dropMarkedNames, histogramSize, type Value, withoutMetadata } from './eval/values.ts';
+import { dropMarkedNames, histogramSize, withoutMetadata } from './eval/values.ts';
 import { evaluateRange, moveWindow, Window } from './eval/windows.ts';
 import { typeOf } from './parse/check.ts';
 import type { ParserOptions } from './parse/expression_parser.ts';
@@ -317,8 +317,12 @@ async function evaluateSteps(run: Run): Promise<QueryValue> {
   }
   const value = await run.evaluator.evaluate(run.expr);
   if (value.type === 'string') throw new ExecutionError('a range query has no string result');
+  const settled =
+    value.type === 'vector'
+      ? { ...value, series: await inSlices(dropMarkedNames(value.series), run.context) }
+      : value;
   return run.timings.sort(() =>
-    inSlices(rangeValue(settleNames(value), run.grid, run.context.options.charge), run.context),
+    inSlices(rangeValue(settled, run.grid, run.context.options.charge), run.context),
   );
 }
 
@@ -389,11 +393,6 @@ function refuseExtended(extension: string, histograms: MatrixSeries['histograms'
   if (histograms?.some((histogram) => histogram !== null)) {
     throw new ExecutionError(`${extension} modifier is not supported with histograms`);
   }
-}
-
-function settleNames<V extends Value>(value: V): V {
-  if (value.type !== 'vector') return value;
-  return { ...value, series: dropMarkedNames(value.series) };
 }
 
 function asQueryError(error: unknown): unknown {

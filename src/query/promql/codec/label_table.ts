@@ -20,6 +20,7 @@ import {
   labelCache,
   mixHash,
 } from '../../../lib/model/index.ts';
+import { recentTables } from './recent_tables.ts';
 
 const labelSetsVersion = 1;
 /** A larger table would take much of the label cache for one query. */
@@ -30,6 +31,12 @@ export function writeLabelTable(writer: ByteWriter, sets: readonly Labels[]): vo
 }
 
 export function* writeLabelTableInSteps(writer: ByteWriter, sets: readonly Labels[]): Steps<void> {
+  const known = recentTables().ofSets(sets);
+  if (known !== undefined) {
+    writer.raw(known.bytes);
+    return;
+  }
+  const from = writer.length;
   const table = new TableWriter(sets.length);
   for (let i = 0; i < sets.length; i++) {
     table.add(sets[i] as Labels);
@@ -43,6 +50,7 @@ export function* writeLabelTableInSteps(writer: ByteWriter, sets: readonly Label
   }
   writer.varint(sets.length);
   writer.raw(table.sets.bytes.subarray(0, table.sets.length));
+  recentTables().add({ sets, textCount: table.refs.size, bytes: writer.bytes.subarray(from, writer.length) });
 }
 
 class TableWriter {
@@ -79,8 +87,15 @@ export function readLabelTable(reader: ByteReader): Labels[] {
 
 /** Returns the label cache's strings and sets where it has them, and adds the others unless `interns` is false. */
 export function* readLabelTableInSteps(reader: ByteReader, interns = true): Steps<Labels[]> {
+  const input = reader.bytes.subarray(reader.skip(0));
+  const textCount = boundedCount(reader);
+  const known = recentTables().atStartOf(input, textCount);
+  if (known !== undefined) {
+    reader.skip(known.bytes.length - (input.length - reader.remaining));
+    return known.sets.slice();
+  }
   const table = new TableReader(reader);
-  for (let i = 0, count = boundedCount(reader); i < count; i++) {
+  for (let i = 0; i < textCount; i++) {
     table.readText();
     if (endsStep(i)) yield;
   }
@@ -91,6 +106,8 @@ export function* readLabelTableInSteps(reader: ByteReader, interns = true): Step
     sets.push(interns && count <= internedSetsMax ? labelCache.intern(labels) : labels);
     if (endsStep(i)) yield;
   }
+  if (interns)
+    recentTables().add({ sets, textCount, bytes: input.subarray(0, input.length - reader.remaining) });
   return sets;
 }
 

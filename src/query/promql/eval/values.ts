@@ -2,7 +2,7 @@
  * Values during evaluation: columns with one element per step. The caller of an evaluation owns its value, so
  * operators may overwrite the columns of their operands.
  */
-import { atOnce, endsStep, type Pace, type Steps } from '../../../lib/base/index.ts';
+import { endsStep, type Pace, type Steps } from '../../../lib/base/index.ts';
 import {
   type FloatHistogram,
   type LabelFunction,
@@ -259,16 +259,13 @@ function hasNameAlone(flat: readonly string[]): boolean {
 }
 
 /** The end of a query with delayed removal. */
-export function dropMarkedNames(series: StepSeries[]): StepSeries[] {
+export function* dropMarkedNames(series: StepSeries[]): Steps<StepSeries[]> {
   // Every operator leaves label sets that differ: only names that go can make two of them equal.
   if (!series.some(({ dropName }) => dropName === true)) return series;
-  return atOnce(
-    mergeSameLabels(
-      series.map((one) => {
-        if (one.dropName !== true) return one;
-        const { dropName: _, ...rest } = one;
-        return { ...rest, labels: withoutMetadata(one.labels) };
-      }),
-    ),
-  );
+  const dropped: StepSeries[] = [];
+  for (const { dropName, ...one } of series) {
+    dropped.push(dropName === true ? withLabels(one, withoutMetadata(one.labels)) : one);
+    if (endsStep(dropped.length)) yield;
+  }
+  return yield* mergeSameLabels(dropped);
 }

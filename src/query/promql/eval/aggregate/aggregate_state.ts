@@ -3,11 +3,10 @@
  * gives the result; a query in one place does the first and the last, a distributed one all three.
  */
 import { assert, type Steps } from '../../../../lib/base/index.ts';
-import { type Labels, LabelsMap } from '../../../../lib/model/index.ts';
+import { type Labels, LabelsMap, labelSetBytes } from '../../../../lib/model/index.ts';
 import type { AggregateExpr, AggregateOp } from '../../parse/tree.ts';
 import type { StepSeries } from '../../types.ts';
 import type { Annotations } from '../annotations.ts';
-import { labelBytes } from '../label_bytes.ts';
 import { endsSeriesStep, type TakeSeries, takeAll } from '../values.ts';
 import type { GroupState, Setup } from './group_state.ts';
 import { type Grouping, groupFinder } from './grouping.ts';
@@ -46,7 +45,7 @@ export class AggregateState {
   }
 
   groupBytes(labels: Labels): number {
-    return groupOverheadBytes + labelBytes(labels) + stateKinds[this.op].stepBytes * this.setup.steps;
+    return groupOverheadBytes + labelSetBytes(labels) + stateKinds[this.op].stepBytes * this.setup.steps;
   }
 
   async partial(series: readonly StepSeries[], grouping: Grouping, pacing: Pacing): Promise<void> {

@@ -6,13 +6,13 @@ import {
   keepingLabels,
   type LabelFunction,
   LabelsMap,
+  labelSetBytes,
   metricNameLabel,
   withoutLabels,
 } from '../../../../lib/model/index.ts';
 import type { VectorMatching } from '../../parse/tree.ts';
 import type { Charge } from '../../query_memory.ts';
 import type { StepSeries } from '../../types.ts';
-import { labelBytes } from '../label_bytes.ts';
 
 export const defaultMatching: VectorMatching = {
   cardinality: 'one-to-one',
@@ -41,7 +41,7 @@ export function* groupByMatch(
     const labels = reduce(one.labels);
     const group = groups.get(labels);
     if (group === undefined) {
-      charge(matchGroupBytes + labelBytes(labels));
+      charge(matchGroupBytes + labelSetBytes(labels));
       groups.set(labels, [one]);
     } else group.push(one);
     if (endsStep(i)) yield;

@@ -8,6 +8,7 @@ import { assert, endsStep, inSlices, type Steps } from '../../../../lib/base/ind
 import {
   type Labels,
   LabelsIndex,
+  labelSetBytes,
   metadataLabels,
   type SeriesColumns,
   withoutLabels,
@@ -26,7 +27,6 @@ import {
 import type { Charge } from '../../query_memory.ts';
 import type { StepSeries } from '../../types.ts';
 import type { Evaluator, QueryContext } from '../context.ts';
-import { labelBytes } from '../label_bytes.ts';
 import { JoinedSeries, sourceLabels, withColumns } from '../passing.ts';
 import { seriesOf } from '../raw.ts';
 import { PassingColumns } from '../step_columns.ts';
@@ -181,7 +181,7 @@ function* partnersOf(
   for (let i = 0; i < ones.length; i++) {
     const match = reduce((ones[i] as StepSeries).labels);
     if (matches.add(match) < i) return undefined;
-    charge(labelBytes(match));
+    charge(labelSetBytes(match));
     if (endsStep(i)) yield;
   }
   // The selector's series still have metadata labels, which the expression's have lost.

@@ -3,11 +3,10 @@
  * in their match group at that step. Values pass unchanged.
  */
 import type { Steps } from '../../../../lib/base/index.ts';
-import { LabelsMap } from '../../../../lib/model/index.ts';
+import { LabelsMap, labelSetBytes } from '../../../../lib/model/index.ts';
 import type { BinaryExpr } from '../../parse/tree.ts';
 import type { Charge } from '../../query_memory.ts';
 import type { StepSeries } from '../../types.ts';
-import { labelBytes } from '../label_bytes.ts';
 import { byteColumn } from '../short_columns.ts';
 import { endsSeriesStep, isEmptyColumn, isWhole, mergeSameLabels, type VectorValue } from '../values.ts';
 import { defaultMatching, matchLabels } from './matching.ts';
@@ -28,7 +27,7 @@ export function* evaluateSet(
     const { labels, present } = others[i] as StepSeries;
     const match = reduce(labels);
     const known = presence.get(match);
-    if (known === undefined) charge(labelBytes(match) + present.length);
+    if (known === undefined) charge(labelSetBytes(match) + present.length);
     if (known === undefined || !isWhole(known))
       presence.set(match, known === undefined ? present : united(known, present));
     if (endsSeriesStep(i, present.length)) yield;
