@@ -105,6 +105,29 @@ test('a selector that could match the changed job, but does not, is pushed down 
   assert.equal(cluster.calls.length, 3);
 });
 
+test('a selector of new samples is pushed down beside one of old samples', async () => {
+  const range = { ...hour, startMs: 75 * minute };
+  assert.deepEqual(await run(clusterOf(spreadAt(changedMs)), 'sum(a) / sum(b offset 40m)', range), ['30-40']);
+});
+
+test('the other requests of a plan are cancelled when its check fails', async () => {
+  const cluster = clusterOf(spreadAt(changedMs));
+  const signals: AbortSignal[] = [];
+  cluster.execute = (at, kind, payload, abort) => {
+    signals.push(abort);
+    return MemoryCluster.prototype.execute.call(cluster, at, kind, payload, abort);
+  };
+  const query = {
+    expr: 'sum(c) / sum(a)',
+    range: hour,
+    limits: testLimits,
+    subqueryStepMs: minute,
+    partialResponse: false,
+  };
+  await new Coordinator(testEngine(), cluster, systemClock).run(query, signal);
+  assert.deepEqual([signals[0]?.aborted, signals.at(-1)?.aborted], [true, false]);
+});
+
 test('nothing is assumed while a node cannot check it', async () => {
   const cluster = clusterOf(spreadAt(changedMs));
   cluster.placed = { ...cluster.placed, shardOf: undefined };

@@ -27,6 +27,8 @@ export interface Period {
 type Read = Pick<SelectRequest, 'matchers' | 'fromMs' | 'toMs'>;
 
 interface JobState extends MixedJob {
+  /** The selectors that reach back to its mixed samples. */
+  readonly selectors: ReadonlySet<string>;
   /** A step reads the job's samples from `backMs` before it until `aheadMs` after it. */
   readonly backMs: number;
   readonly aheadMs: number;
@@ -59,7 +61,12 @@ export class PlacementPeriods {
       const fromMs = Math.min(...own.map((read) => read.fromMs));
       if (fromMs > one.mixedUntilMs) return [];
       const toMs = Math.max(...own.map((read) => read.toMs));
-      return [{ ...one, backMs: range.startMs - fromMs, aheadMs: toMs - this.#stepUntil(range.endMs) }];
+      const selectors = new Set(
+        own.flatMap((read) => (read.fromMs > one.mixedUntilMs ? [] : read.matchers.join())),
+      );
+      return [
+        { ...one, selectors, backMs: range.startMs - fromMs, aheadMs: toMs - this.#stepUntil(range.endMs) },
+      ];
     });
   }
 
@@ -68,7 +75,7 @@ export class PlacementPeriods {
     const lastStepMs = this.#stepUntil(this.#range.endMs);
     const shardOf = this.#failures < failuresMax ? this.#shardOf : undefined;
     const rules: JobRule[] = [];
-    const unknown: string[] = [];
+    const unknown: JobState[] = [];
     let { endMs } = this.#range;
     for (const state of this.#jobs) {
       const { labels, untilMs } = assumptionAt(state, startMs);
@@ -76,13 +83,13 @@ export class PlacementPeriods {
       if (shardOf !== undefined && endsEarly && this.#isDivisible)
         endMs = Math.min(endMs, this.#stepUntil(untilMs));
       if (shardOf === undefined || labels === undefined || (endsEarly && !this.#isDivisible))
-        unknown.push(state.job);
+        unknown.push(state);
       else rules.push({ job: state.job, labels });
     }
     return {
       startMs,
       endMs,
-      liesWhole: (matchers) => !unknown.some((job) => maySelect(matchers, job)),
+      liesWhole: (matchers) => !unknown.some(({ selectors }) => selectors.has(matchers.join())),
       check: shardOf !== undefined && rules.length > 0 ? { rules, shardOf } : undefined,
     };
   }

@@ -278,7 +278,7 @@ export class Engine {
       guard.checkDeadline();
       return result;
     } catch (error) {
-      throw asQueryError(error);
+      throw guard.fail(asQueryError(error));
     } finally {
       guard.stop();
     }
@@ -449,6 +449,12 @@ class Guard {
       signal.addEventListener('abort', onAbort, { once: true });
       work.then(resolve, reject).finally(() => signal.removeEventListener('abort', onAbort));
     });
+  }
+
+  /** Cancels the reads and fragments that are still running, since the caller may try another plan at once. */
+  fail<E>(error: E): E {
+    this.#controller.abort(error);
+    return error;
   }
 
   stop(): void {
