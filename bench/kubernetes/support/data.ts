@@ -6,7 +6,7 @@ import { Labels, parseFloatText } from '../../../src/lib/model/index.ts';
 import { send } from '../../peers/measure.ts';
 import type { PeerProcess } from '../../peers/process.ts';
 import { clusterTargets, type Target } from './cluster.ts';
-import { historyBodies, Requests } from './history.ts';
+import { encodeLabels, historyBodies, Requests } from './history.ts';
 import type { Query, RuleGroup } from './inputs.ts';
 import { type Program, prometheus } from './programs.ts';
 import { difference, instant, ruleQueries, sendAll } from './queries.ts';
@@ -110,7 +110,9 @@ export class Data {
       if (record === undefined) continue;
       for (const { metric, value } of await instant(url, expr, this.#comparedMs)) {
         const series = Labels.fromRecord({ ...metric, ...labels, __name__: record });
-        requests.add(series, this.#comparedMs - 2 * intervalMs, 1, () => parseFloatText(value?.[1] ?? ''));
+        requests.add(encodeLabels(series), this.#comparedMs - 2 * intervalMs, 1, () =>
+          parseFloatText(value?.[1] ?? ''),
+        );
         if (requests.isFull) await write(url, requests.take());
       }
       await write(url, requests.take());

@@ -11,6 +11,19 @@ const tag = { series: 0x0a, label: 0x0a, name: 0x0a, text: 0x12, sample: 0x12, v
 /** Snappy's tag for a literal whose length follows in four bytes. */
 const longLiteral = 63 << 2;
 
+const labelWriter = new ProtoWriter();
+
+export function encodeLabels({ flat }: Labels): Uint8Array {
+  labelWriter.reset();
+  for (let i = 0; i < flat.length; i += 2) {
+    const label = labelWriter.open(tag.label);
+    labelWriter.text(tag.name, flat[i] as string);
+    labelWriter.text(tag.text, flat[i + 1] as string);
+    labelWriter.close(label);
+  }
+  return Buffer.from(labelWriter.written);
+}
+
 /** Encoded samples whose values are yet to be filled in. The series of a target share their times. */
 function samplesAt(firstMs: number, count: number) {
   const writer = new ProtoWriter();
@@ -36,15 +49,15 @@ export class Requests {
   }
 
   /** Adds `count` samples an interval apart. An undefined value is a staleness marker. */
-  add({ flat }: Labels, firstMs: number, count: number, value: (index: number) => number | undefined): void {
+  add(
+    labels: Uint8Array,
+    firstMs: number,
+    count: number,
+    value: (index: number) => number | undefined,
+  ): void {
     const writer = this.#writer;
     const series = writer.open(tag.series);
-    for (let i = 0; i < flat.length; i += 2) {
-      const label = writer.open(tag.label);
-      writer.text(tag.name, flat[i] as string);
-      writer.text(tag.text, flat[i + 1] as string);
-      writer.close(label);
-    }
+    writer.raw(labels);
     if (this.#samples.firstMs !== firstMs || this.#samples.count !== count)
       this.#samples = samplesAt(firstMs, count);
     const { bytes, view, valuesAt } = this.#samples;
@@ -81,7 +94,7 @@ export function* historyBodies(
     const end = Math.min(toTick, first + ticksAtOnce);
     for (const target of targets) {
       const up = Labels.fromRecord({ ...target.labels, __name__: 'up' });
-      requests.add(up, first * intervalMs + target.offsetMs, end - first, () => 1);
+      requests.add(encodeLabels(up), first * intervalMs + target.offsetMs, end - first, () => 1);
       for (const slot of target.slots) {
         addSlot(requests, target, slot, first, end);
         if (requests.isFull) yield* requests.take();
@@ -103,8 +116,9 @@ function addSlot(
     const { series, firstTick, endTick } = slot(tick);
     const from = Math.max(first, tick);
     for (const one of series) {
+      one.encoded ??= encodeLabels(storedLabels(target, one));
       requests.add(
-        storedLabels(target, one),
+        one.encoded,
         from * intervalMs + target.offsetMs,
         Math.min(end, endTick + 1) - from,
         (i) => (from + i === endTick ? undefined : valueAt(one, from + i - firstTick)),

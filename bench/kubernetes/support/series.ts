@@ -20,6 +20,8 @@ export interface Series {
   /** For a histogram bucket: one in so many observations is above its bound. */
   readonly oneAboveIn: number;
   readonly seed: number;
+  /** Its stored labels as remote write has them, once they were needed. */
+  encoded: Uint8Array | undefined;
 }
 
 /** In [0, 1). */
@@ -85,6 +87,6 @@ export class SeriesList {
     const random = noise(this.#seed, this.series.length);
     const size = typical * per * (0.5 + random);
     const seed = Math.floor(random * 2 ** 30);
-    return { name, labels, kind, size, per, oneAboveIn: Number.POSITIVE_INFINITY, seed };
+    return { name, labels, kind, size, per, oneAboveIn: Number.POSITIVE_INFINITY, seed, encoded: undefined };
   }
 }
