@@ -5,17 +5,26 @@ import { VirtualClock } from '../../lib/base/testing/virtual_clock.ts';
 import { DeletionFence } from './deletion_fence.ts';
 
 /** A worker whose shard has yet to apply deletion 7. */
-function worker(holders = []) {
-  const [clock, applied, learned] = [new VirtualClock(), Promise.withResolvers(), Promise.withResolvers()];
+function worker(holders: string[] = []) {
+  const [clock, applied, learned] = [
+    new VirtualClock(),
+    Promise.withResolvers<void>(),
+    Promise.withResolvers<boolean>(),
+  ];
   const view = {
     self: 'a',
     deletions: { last: 7 },
     table: { shards: [{ holders }] },
     learnsOfDeletion: () => learned.promise,
   };
-  const fence = new DeletionFence(view, { hosted: [0], change: () => applied.promise }, clock);
-  const reads = [];
-  const read = (lastDeletion) => fence.pass(async () => reads.push(view.deletions.last), lastDeletion);
+  const fence = new DeletionFence(
+    view as never,
+    { hosted: [0], change: () => applied.promise as never },
+    clock,
+  );
+  const reads: number[] = [];
+  const read = (lastDeletion: number) =>
+    fence.pass(async () => reads.push(view.deletions.last), lastDeletion);
   return { clock, view, applied, learned, reads, read };
 }
 
