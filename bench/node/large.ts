@@ -25,7 +25,8 @@ const setting = (name: string): string | undefined => process.env[`TORCHRING_BEN
 const series = chosenSeries(4_000_000);
 const rounds = Number(setting('SAMPLES') ?? 44);
 const rows = new RegExp(setting('ROWS') ?? '');
-const intervalMs = 60_000;
+/** The samples cover 44 minutes if there are enough for a rate over 15. */
+const intervalMs = Math.min(4, Math.ceil(44 / rounds)) * 60_000;
 const readyMs = 1_800_000;
 const mebibyte = 2 ** 20;
 /** As docs/setup/sizing.md plans. */
@@ -37,7 +38,13 @@ async function* ingest(server: Server, endMs: number): AsyncGenerator<Figure> {
   await server.ready(readyMs);
   const beganMs = performance.now();
   for (let round = 1; round <= rounds; round++)
-    await sendRound(server.url, series / seriesPerInstance, round, endMs - (rounds - round) * intervalMs, round === rounds);
+    await sendRound(
+      server.url,
+      series / seriesPerInstance,
+      round,
+      endMs - (rounds - round) * intervalMs,
+      round === rounds,
+    );
   yield* costs(server, 'ingest', beganMs);
   await server.kill();
 }
@@ -92,8 +99,13 @@ async function* measure(name: string, read: Read, loaded: Loaded, holdsFile: str
   });
   const [isServed] = await Promise.all([reading, watchMemory(), watchWaits()]);
   const holds = (await readFile(holdsFile, 'utf8')).split('\n').map((line) => line.split(' ').map(Number));
-  const longest = (column: number): number => Math.round(holds.reduce((most, hold) => Math.max(most, hold[column] ?? 0), 0));
-  yield { figure: isServed ? name : `${name} (refused)`, value: (performance.now() - beganMs) / 1000, unit: 's' };
+  const longest = (column: number): number =>
+    Math.round(holds.reduce((most, hold) => Math.max(most, hold[column] ?? 0), 0));
+  yield {
+    figure: isServed ? name : `${name} (refused)`,
+    value: (performance.now() - beganMs) / 1000,
+    unit: 's',
+  };
   yield { figure: '  CPU', value: usageOf(node.pid).cpuSeconds - before.cpuSeconds, unit: 's' };
   yield { figure: '  longest hold of a worker', value: longest(0), unit: 'ms' };
   yield { figure: '  longest hold in thread CPU time', value: longest(1), unit: 'ms', max: 1000 };
@@ -116,12 +128,18 @@ async function nodeIn(root: string, holdsFile?: string): Promise<TestNode> {
     exemplarsFlag,
   ];
   const preload = new URL('./support/hold_probe.ts', import.meta.url);
-  return singleNode(root, { name: 'Torchring', flags, preload, environment: { BENCH_HOLDS_FILE: holdsFile } });
+  return singleNode(root, {
+    name: 'Torchring',
+    flags,
+    preload,
+    environment: { BENCH_HOLDS_FILE: holdsFile },
+  });
 }
 
 export default async function* large(): AsyncGenerator<Figure> {
   const kept = setting('DATA');
-  const root = kept === undefined ? await mkdtemp(join(tmpdir(), 'torchring-bench-')) : join(kept, `large-${series}`);
+  const root =
+    kept === undefined ? await mkdtemp(join(tmpdir(), 'torchring-bench-')) : join(kept, `large-${series}`);
   await mkdir(root, { recursive: true });
   const [endFile, holdsFile] = [join(root, 'loaded-until'), join(root, 'holds')];
   const [loader, node] = [await nodeIn(root), await nodeIn(root, holdsFile)];
@@ -137,8 +155,13 @@ export default async function* large(): AsyncGenerator<Figure> {
     // A node collects the garbage of its start after a second.
     await sleep(3000);
     yield { figure: 'memory limit', value: limitMiB, unit: 'MiB' };
-    yield { figure: '  in use before the reads', value: Math.round(usageOf(node.pid).anonymousBytes / mebibyte), unit: 'MiB' };
-    for (const [name, read] of Object.entries(largeReads)) if (rows.test(name)) yield* measure(name, read, loaded, holdsFile);
+    yield {
+      figure: '  in use before the reads',
+      value: Math.round(usageOf(node.pid).anonymousBytes / mebibyte),
+      unit: 'MiB',
+    };
+    for (const [name, read] of Object.entries(largeReads))
+      if (rows.test(name)) yield* measure(name, read, loaded, holdsFile);
     await node.kill();
     if (rows.test(prometheus.name)) yield* ofPrometheus(root);
   } finally {

@@ -55,7 +55,13 @@ function template(timeMs: number, hasExemplars: boolean) {
 }
 
 /** One sample of each series. Every series of `a` grows twice as fast as its partner in `b`. */
-export async function sendRound(url: string, instances: number, round: number, timeMs: number, hasExemplars: boolean): Promise<void> {
+export async function sendRound(
+  url: string,
+  instances: number,
+  round: number,
+  timeMs: number,
+  hasExemplars: boolean,
+): Promise<void> {
   const { bytes, ends } = template(timeMs, hasExemplars);
   const view = new DataView(bytes.buffer);
   const fill = (place: number, instance: number): void => {

@@ -16,6 +16,7 @@ if (!isMainThread && file !== undefined) {
   setInterval(() => {
     const { wallMs, cpuMs } = last;
     last = now();
-    if (last.wallMs - wallMs >= reportedMsMin) appendFileSync(file, `${last.wallMs - wallMs} ${last.cpuMs - cpuMs}\n`);
+    if (last.wallMs - wallMs >= reportedMsMin)
+      appendFileSync(file, `${last.wallMs - wallMs} ${last.cpuMs - cpuMs}\n`);
   }, intervalMs).unref();
 }

@@ -34,49 +34,71 @@ function request({ node, endMs }: Loaded, path: string, params: Record<string, s
   return fetch(`${node.url}${path}?${new URLSearchParams({ ...times, ...params })}`);
 }
 
-const get = (path: string, params: Record<string, string> = {}): Read => async (loaded) => drained(await request(loaded, path, params));
+const get =
+  (path: string, params: Record<string, string> = {}): Read =>
+  async (loaded) =>
+    drained(await request(loaded, path, params));
 
 /** Checks that the last values add up to this share of the number of series. */
-const checked = (route: string, query: string, share: number): Read => async (loaded) => {
-  const response = await request(loaded, `/api/v1/${route}`, { query });
-  if (!response.ok) return drained(response);
-  const { data } = (await response.json()) as { data: { result: { value?: string[]; values?: string[][] }[] } };
-  const sum = data.result.reduce((total, { value, values }) => total + Number((value ?? values?.at(-1))?.[1]), 0);
-  assert.equal(Math.round(sum), Math.round(loaded.series * share), query);
-  return true;
-};
-
-const remoteRead = (selector: string, isStreamed: boolean): Read => async ({ node, endMs }) => {
-  const streamed = encodeReadRequest({ matchers: parseSelector(selector), fromMs: 0, toMs: endMs });
-  // The last field lists the accepted response types.
-  const body = isStreamed ? streamed : snappyCompress(snappyUncompress(streamed, 1000).subarray(0, -4));
-  const headers = { 'content-type': 'application/x-protobuf', 'content-encoding': 'snappy' };
-  return drained(await fetch(`${node.url}/api/v1/read`, { method: 'POST', headers, body: new Uint8Array(body) }));
-};
-
-const rule = (spec: object): Read => async ({ node }) => {
-  const load = async (groups: object[]): Promise<void> => {
-    await writeFile(join(dirname(node.data), 'rules.yml'), JSON.stringify({ groups }));
-    assert.ok((await node.post('/-/reload')).ok);
+const checked =
+  (route: string, query: string, share: number): Read =>
+  async (loaded) => {
+    const response = await request(loaded, `/api/v1/${route}`, { query });
+    if (!response.ok) return drained(response);
+    const { data } = (await response.json()) as {
+      data: { result: { value?: string[]; values?: string[][] }[] };
+    };
+    const sum = data.result.reduce(
+      (total, { value, values }) => total + Number((value ?? values?.at(-1))?.[1]),
+      0,
+    );
+    assert.equal(Math.round(sum), Math.round(loaded.series * share), query);
+    return true;
   };
-  await load([{ name: Object.keys(spec).join(), interval: '10s', rules: [spec] }]);
-  let state = '';
-  const hasRun = async (): Promise<boolean> => {
-    state = await (await node.get('/api/v1/rules')).text();
-    return /"health":"(ok|err)"/.test(state);
-  };
-  await node.waitFor('the rule is evaluated', hasRun, 600_000, 250);
-  await load([]);
-  if (state.includes('"health":"ok"')) return true;
-  assert.match(state, limitError);
-  return false;
-};
 
-const command = (words: (output: string) => string[]): Read => async ({ node }) => {
-  const output = `${node.data}-output`;
-  await promisify(execFile)(process.execPath, [currentProgram, ...words(output), `--url=${node.url}`]).finally(() => rm(output, { recursive: true, force: true }));
-  return true;
-};
+const remoteRead =
+  (selector: string, isStreamed: boolean): Read =>
+  async ({ node, endMs }) => {
+    const streamed = encodeReadRequest({ matchers: parseSelector(selector), fromMs: 0, toMs: endMs });
+    // The last field lists the accepted response types.
+    const body = isStreamed ? streamed : snappyCompress(snappyUncompress(streamed, 1000).subarray(0, -4));
+    const headers = { 'content-type': 'application/x-protobuf', 'content-encoding': 'snappy' };
+    return drained(
+      await fetch(`${node.url}/api/v1/read`, { method: 'POST', headers, body: new Uint8Array(body) }),
+    );
+  };
+
+const rule =
+  (spec: object): Read =>
+  async ({ node }) => {
+    const load = async (groups: object[]): Promise<void> => {
+      await writeFile(join(dirname(node.data), 'rules.yml'), JSON.stringify({ groups }));
+      assert.ok((await node.post('/-/reload')).ok);
+    };
+    await load([{ name: Object.keys(spec).join(), interval: '10s', rules: [spec] }]);
+    let state = '';
+    const hasRun = async (): Promise<boolean> => {
+      state = await (await node.get('/api/v1/rules')).text();
+      return /"health":"(ok|err)"/.test(state);
+    };
+    await node.waitFor('the rule is evaluated', hasRun, 600_000, 250);
+    await load([]);
+    if (state.includes('"health":"ok"')) return true;
+    assert.match(state, limitError);
+    return false;
+  };
+
+const command =
+  (words: (output: string) => string[]): Read =>
+  async ({ node }) => {
+    const output = `${node.data}-output`;
+    await promisify(execFile)(process.execPath, [
+      currentProgram,
+      ...words(output),
+      `--url=${node.url}`,
+    ]).finally(() => rm(output, { recursive: true, force: true }));
+    return true;
+  };
 
 const ratio = checked('query_range', 'sum by (job) (rate(a[15m]) / rate(b[15m]))', 0.2);
 const matched = checked('query', `count(${oneToOne})`, 0.1);
@@ -100,10 +122,18 @@ export const largeReads: Readonly<Record<string, Read>> = {
   'remote: sampled read of a metric': remoteRead('a', false),
   'excess: all series by query': get('/api/v1/query', { query: everything }),
   'excess: all samples by query': get('/api/v1/query', { query: `${everything}[1h]` }),
-  'excess: a group for each series': get('/api/v1/query', { query: `sum by (__name__, instance, path) (${everything})` }),
+  'excess: a group for each series': get('/api/v1/query', {
+    query: `sum by (__name__, instance, path) (${everything})`,
+  }),
   'excess: all series by lookup': get('/api/v1/series', { 'match[]': everything }),
-  'excess: eight joins at once': async (loaded) => (await Promise.all(Array.from({ length: 8 }, () => matched(loaded)))).every(Boolean),
-  'bulk: export of a metric': command((output) => ['export', '--match=a', '--format=blocks', `--output=${output}`]),
+  'excess: eight joins at once': async (loaded) =>
+    (await Promise.all(Array.from({ length: 8 }, () => matched(loaded)))).every(Boolean),
+  'bulk: export of a metric': command((output) => [
+    'export',
+    '--match=a',
+    '--format=blocks',
+    `--output=${output}`,
+  ]),
   'bulk: backup': command((output) => ['backup', output]),
   'rule: alert on a join': rule({ alert: 'Never', expr: `${oneToOne} < 0` }),
   // Last, because it adds series.

@@ -31,7 +31,7 @@ const promptingBytes = 65 << 20;
  * shapes with no live instance, which covers most of the query path. The allocated memory is never written, so it
  * does not become resident.
  */
-function beginCollection(): void {
+export function beginCollection(): void {
   try {
     new ArrayBuffer(promptingBytes).transfer(0);
   } catch {

@@ -10,6 +10,7 @@ function refusals(...readings: (readonly [used: number, buffers: number])[]): st
   let [used, buffers] = [0, 0];
   const pressure = new MemoryPressure(100, clock, {
     usedBytes: () => used,
+    heapShare: () => 0,
     bufferBytes: () => buffers,
     collect: () => undefined,
   });
@@ -50,4 +51,19 @@ test('default budgets shrink with the memory limit', () => {
     blockCacheBytes: 400,
   });
   assert.equal(defaultBudgets(2 ** 40).queryMemoryMaxBytes, 2 ** 30);
+});
+
+test('rules are refused later than queries, by the memory of the process or the heap of the worker', () => {
+  const admitted = (used: number, heap: number): boolean[] => {
+    const memory = {
+      usedBytes: () => used,
+      heapShare: () => heap,
+      bufferBytes: () => 0,
+      collect: () => undefined,
+    };
+    const pressure = new MemoryPressure(100, new VirtualClock(), memory);
+    return [pressure.hasRoomForQuery(1), pressure.hasRoomForRule(1)];
+  };
+  for (const late of [admitted(90, 0), admitted(10, 0.8)]) assert.deepEqual(late, [false, true]);
+  for (const full of [admitted(96, 0), admitted(10, 0.9)]) assert.deepEqual(full, [false, false]);
 });

@@ -7,6 +7,8 @@ import type { Clock } from '../../lib/base/index.ts';
 const queryShare = 0.7;
 const seriesShare = 0.85;
 const ruleShare = 0.95;
+/** V8 ends a thread whose heap is full, however much memory the node has left. */
+const heapShare = { query: 0.7, rule: 0.85 } as const;
 /** A reading is reused for this long on the write path. */
 const readingMs = 20;
 /** Forced collections take at most one part in so many of a thread's time. */
@@ -16,6 +18,8 @@ interface ProcessMemory {
   usedBytes(): number;
   /** This thread's memory outside the JavaScript heap. */
   bufferBytes(): number;
+  /** How full this thread's JavaScript heap is, from 0 to 1. */
+  heapShare(): number;
   /** Frees this thread's garbage. */
   collect(): void;
 }
@@ -31,6 +35,10 @@ const processMemory: ProcessMemory = {
     }
   },
   bufferBytes: () => getHeapStatistics().external_memory,
+  heapShare() {
+    const heap = getHeapStatistics();
+    return heap.used_heap_size / heap.heap_size_limit;
+  },
   collect: () => globalThis.gc?.({ type: 'major', execution: 'sync', flavor: 'last-resort' }),
 };
 
@@ -52,6 +60,7 @@ export class MemoryPressure {
 
   hasRoomForQuery(moreBytes: number): boolean {
     return this.#holds((usedBytes) => {
+      if (this.#process.heapShare() > heapShare.query) return false;
       const allowedBytes = this.limitBytes * queryShare + this.#reusableBytes(usedBytes);
       return usedBytes + moreBytes < Math.min(allowedBytes, this.limitBytes * seriesShare);
     });
@@ -59,7 +68,10 @@ export class MemoryPressure {
 
   /** One heavy rule must fail rather than have the process killed, and all other rules with it. */
   hasRoomForRule(moreBytes: number): boolean {
-    return this.#holds((usedBytes) => usedBytes + moreBytes < this.limitBytes * ruleShare);
+    return this.#holds(
+      (usedBytes) =>
+        usedBytes + moreBytes < this.limitBytes * ruleShare && this.#process.heapShare() <= heapShare.rule,
+    );
   }
 
   /** Freed buffers often stay resident in the allocator. Counted as used, they would block queries after every burst. */

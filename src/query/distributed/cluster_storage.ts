@@ -5,7 +5,6 @@
 import { inSlices } from '../../lib/base/index.ts';
 import type { SeriesColumns } from '../../lib/model/index.ts';
 import {
-  bytesOfSeries,
   Column,
   decodeSeriesInSteps,
   type EngineLimits,
@@ -67,9 +66,8 @@ export class HoldersStorage implements Storage {
     for (const [own, far] of responses) {
       lists.push(...own);
       for (const payload of far) {
-        const series = await inSlices(decodeSeriesInSteps(payload), request.pace);
-        request.charge?.(bytesOfSeries(series) - payload.length);
-        lists.push(series);
+        request.charge?.(-payload.length);
+        lists.push(await inSlices(decodeSeriesInSteps(payload, request.charge), request.pace));
       }
     }
     return inSlices(mergeSeries(lists), request.pace);

@@ -131,7 +131,12 @@ export class Coordinator {
         const ofPeriod = { ...query, range: { ...range, startMs, endMs } };
         const part = await this.#run(ofPeriod, period, placement, may, signal);
         result =
-          result === undefined ? part : appended(result, withHeading(part, startMs), limits.memoryMax ?? 0);
+          result === undefined
+            ? part
+            : await inSlices(
+                appended(result, withHeading(part, startMs), limits.memoryMax ?? 0),
+                new Pace(this.#clock, signal),
+              );
         if (endMs === range.endMs) return result;
         startMs = endMs + range.stepMs;
       } catch (error) {

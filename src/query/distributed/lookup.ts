@@ -56,7 +56,7 @@ export async function queryAll(
 interface Lookup<T> {
   readonly kind: string;
   readonly payload: (tableVersion: number) => Uint8Array;
-  readonly decode: (payload: Uint8Array) => Steps<T[]>;
+  readonly decode: (payload: Uint8Array, charge: ReadBudget['charge']) => Steps<T[]>;
   readonly findHere: (shards: OpenShards, budget: ReadBudget) => Promise<T[]>;
 }
 
@@ -80,8 +80,12 @@ async function gather<T>(
   const received = payloads.reduce((sum, { length }) => sum + length, 0);
   charge(received);
   for (const list of lists) await inSlices(page.add(list), pace);
-  for (const payload of payloads)
-    await inSlices(page.add(await inSlices(lookup.decode(payload), pace)), pace);
+  for (const payload of payloads) {
+    const memory = new MemoryScope(charge);
+    const list = await inSlices(lookup.decode(payload, memory.charge), pace);
+    memory.resize(0);
+    await inSlices(page.add(list), pace);
+  }
   charge(-received);
   return { values: await inSlices(page.sorted(), pace), warnings: gaps.warnings() };
 }

@@ -1,6 +1,8 @@
 /** Evaluates a long range query piece by piece once it turns out not to fit into memory as a whole. */
+
+import { inSlices, type Pace, type Steps } from '../../lib/base/index.ts';
 import { bytesOfSeries, isMemoryError, MemoryLimitError, type QueryRange } from '../promql/index.ts';
-import { joined } from './cache/extents.ts';
+import { joinInSteps } from './cache/extents.ts';
 import type { CoordinatedResult } from './coordinated_result.ts';
 
 /** A query that does not fit at this length selects too many series, and fails. */
@@ -11,6 +13,7 @@ export async function inPieces(
   { startMs, endMs, stepMs }: QueryRange,
   memoryMax: number,
   evaluate: (startMs: number, endMs: number) => Promise<CoordinatedResult>,
+  pace?: Pace,
 ): Promise<CoordinatedResult> {
   let steps = Math.floor((endMs - startMs) / stepMs) + 1;
   let result: CoordinatedResult | undefined;
@@ -23,20 +26,20 @@ export async function inPieces(
       steps = Math.ceil(steps / 4);
       continue;
     }
-    result = result === undefined ? piece : appended(result, piece, memoryMax);
+    result = result === undefined ? piece : await inSlices(appended(result, piece, memoryMax), pace);
     fromMs += steps * stepMs;
   }
   return result;
 }
 
 /** The result over two consecutive ranges of steps. */
-export function appended(
+export function* appended(
   earlier: CoordinatedResult,
   later: CoordinatedResult,
   memoryMax: number,
-): CoordinatedResult {
+): Steps<CoordinatedResult> {
   if (earlier.value.type !== 'matrix' || later.value.type !== 'matrix') return later;
-  const series = joined(earlier.value.series, later.value.series);
+  const series = yield* joinInSteps(earlier.value.series, later.value.series);
   if (memoryMax > 0 && bytesOfSeries(series) > memoryMax) throw new MemoryLimitError(memoryMax);
   const [a, b] = [earlier.stats.samples, later.stats.samples];
   const samples = {

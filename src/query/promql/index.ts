@@ -29,7 +29,7 @@ export { copySeries } from './eval/values.ts';
 export { explain } from './explain.ts';
 export * from './language.ts';
 export type { HistogramUse } from './parse/tree.ts';
-export { BatchMemory, batchBytesOf, type Charge, MemoryScope } from './query_memory.ts';
+export { BatchMemory, batchBytesOf, type Charge, collectingAfter, MemoryScope } from './query_memory.ts';
 export { resultBlocks } from './result_json.ts';
 export type {
   EngineLimits,

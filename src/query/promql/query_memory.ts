@@ -1,4 +1,6 @@
 /** Counts the bytes that one query holds in one worker, against its own limit and the memory that the node has left. */
+
+import { beginCollection } from '../../lib/base/index.ts';
 import { BatchTooLargeError, MemoryLimitError, NodeMemoryError } from './errors.ts';
 
 /** Counts bytes before they are allocated; a negative number releases them. Throws a QueryError above a limit. */
@@ -6,6 +8,20 @@ export type Charge = (bytes: number) => void;
 
 /** A query below this size is light and always runs. A larger one asks the node each time it has grown by as much. */
 const grantBytes = 2 * 1024 * 1024;
+
+const largeBytes = 96 * 2 ** 20;
+/** How many reads of this thread have grown beyond that. */
+let largeReads = 0;
+
+/** Starts a garbage collection after a large read. V8 would wait until the heap is twice as large as during the read. */
+export async function collectingAfter<T>(read: () => Promise<T>): Promise<T> {
+  const before = largeReads;
+  try {
+    return await read();
+  } finally {
+    if (largeReads > before) beginCollection();
+  }
+}
 
 export function queryMemory(bytesMax: number, hasRoom: (moreBytes: number) => boolean = () => true): Charge {
   let held = 0;
@@ -16,6 +32,7 @@ export function queryMemory(bytesMax: number, hasRoom: (moreBytes: number) => bo
     if (held > bytesMax) throw new MemoryLimitError(bytesMax);
     if (held <= granted) return;
     if (!hasRoom(bytes + grantBytes)) throw new NodeMemoryError();
+    if (granted < largeBytes && held + grantBytes >= largeBytes) largeReads++;
     granted = held + grantBytes;
   };
 }

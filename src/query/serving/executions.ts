@@ -16,7 +16,7 @@ import {
   ShardReads,
   StaleTableError,
 } from '../distributed/index.ts';
-import { type Engine, QueryTimeoutError, type Storage } from '../promql/index.ts';
+import { collectingAfter, type Engine, QueryTimeoutError, type Storage } from '../promql/index.ts';
 
 type ShardsRequest = Pick<ChannelRequest, 'shards' | 'payload'>;
 
@@ -99,7 +99,7 @@ export class Executions {
     };
     const { placedSince, table } = view;
     try {
-      const part = await execute(payload, context, abort.signal);
+      const part = await collectingAfter(() => execute(payload, context, abort.signal));
       // The shards were not read at one instant, so a series that moved to another shard may have been seen in both.
       if (view.placedSince !== placedSince) throw new StaleTableError(table.version, view.table.version);
       return okResponse(part, own.unreadable, reads?.list);

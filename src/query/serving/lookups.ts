@@ -17,7 +17,14 @@ import {
   seriesPages,
   withExternalLabels,
 } from '../distributed/index.ts';
-import { exprToJson, MemoryScope, parseSelector, prettyExpr, selectorsOf } from '../promql/index.ts';
+import {
+  collectingAfter,
+  exprToJson,
+  MemoryScope,
+  parseSelector,
+  prettyExpr,
+  selectorsOf,
+} from '../promql/index.ts';
 import { beginRead, type ReadDeps } from './cluster_reads.ts';
 import type { LookupSpec, ResponseMessage } from './messages.ts';
 import { SeriesCounter } from './series_counts.ts';
@@ -53,7 +60,7 @@ export class Lookups {
       case 'exemplars':
         return this.#exemplars(spec, read);
       default:
-        return this.#lookup(spec, read);
+        return collectingAfter(() => this.#lookup(spec, read));
     }
   }
 

@@ -1,6 +1,6 @@
 /** Runs queries over the cluster in this worker, and turns results into what the control thread hands out. */
 
-import type { Clock } from '../../lib/base/index.ts';
+import { type Clock, Pace } from '../../lib/base/index.ts';
 import { Labels, type Matcher, MatchType, metricNameLabel } from '../../lib/model/index.ts';
 import {
   type CoordinatedResult,
@@ -19,6 +19,7 @@ import {
   selectSeries,
 } from '../distributed/index.ts';
 import {
+  collectingAfter,
   type Engine,
   ExecutionError,
   type QueryValue,
@@ -60,7 +61,11 @@ export class Queries {
   }
 
   /** Rejects with QueryError or IncompleteResultError. */
-  async answer(spec: QuerySpec, signal: AbortSignal): Promise<ResponseMessage> {
+  answer(spec: QuerySpec, signal: AbortSignal): Promise<ResponseMessage> {
+    return collectingAfter(() => this.#answer(spec, signal));
+  }
+
+  async #answer(spec: QuerySpec, signal: AbortSignal): Promise<ResponseMessage> {
     const result = await this.run(spec, signal);
     const { stats, infos, explain, nodes } = result;
     const { value, isCut } = limited(result.value, spec.seriesMax);
@@ -177,7 +182,12 @@ export class Queries {
     const selections = this.#stepwiseSelections(spec);
     if (selections === undefined) return evaluateRange(startMs, endMs);
     const evaluate = (fromMs: number): Promise<CoordinatedResult> =>
-      inPieces({ startMs: fromMs, endMs, stepMs }, limits.memoryMax ?? 0, evaluateRange);
+      inPieces(
+        { startMs: fromMs, endMs, stepMs },
+        limits.memoryMax ?? 0,
+        evaluateRange,
+        new Pace(this.#clock, signal),
+      );
     if (external !== undefined || spec.isFresh || !this.#cache.isOn) return evaluate(startMs);
     // Replicas learn of a change at different times, so the cache must ask the same replicas that were read.
     const { isNear = false } = replicas.assignment(undefined, selections);

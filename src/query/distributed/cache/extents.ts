@@ -1,6 +1,6 @@
 /** A cache of computed range query steps, by query. Its largest holder loses the least recently used. Pure. */
 
-import { FairPool } from '../../../lib/base/index.ts';
+import { atOnce, FairPool, type Steps } from '../../../lib/base/index.ts';
 import { lowerBound } from '../../../lib/model/index.ts';
 import type { MatrixSeries } from '../../promql/index.ts';
 
@@ -24,7 +24,7 @@ const sampleBytes = 16;
 /** An overestimate. */
 const histogramBytes = 1_000;
 
-function bytesOf({ series }: Extent): number {
+function bytesOf({ series }: Pick<Extent, 'series'>): number {
   let bytes = seriesBytes;
   for (const { labels, timestamps, histograms } of series) {
     bytes += seriesBytes + labels.flat.length * labelBytes + timestamps.length * sampleBytes;
@@ -51,6 +51,11 @@ export class Extents {
     if (found === undefined) return undefined;
     this.#pool.set(key, found.holder, this.#pool.sizeOf(key));
     return found.extent;
+  }
+
+  /** False for a result so large that cutting its steps out would only hold up the worker. */
+  mayFit(series: readonly MatrixSeries[]): boolean {
+    return bytesOf({ series }) <= this.bytesMax;
   }
 
   /** One that would take more than a quarter of the memory is not kept. */
@@ -91,6 +96,13 @@ export function within(series: readonly MatrixSeries[], fromMs: number, toMs: nu
 
 /** Both sorted by labels, and all samples of `before` older than those of `after`. */
 export function joined(before: readonly MatrixSeries[], after: readonly MatrixSeries[]): MatrixSeries[] {
+  return atOnce(joinInSteps(before, after));
+}
+
+export function* joinInSteps(
+  before: readonly MatrixSeries[],
+  after: readonly MatrixSeries[],
+): Steps<MatrixSeries[]> {
   const all: MatrixSeries[] = [];
   let at = 0;
   for (const one of after) {
@@ -102,6 +114,7 @@ export function joined(before: readonly MatrixSeries[], after: readonly MatrixSe
     }
     if (at < before.length && order === 0) all.push(concatenated(before[at++] as MatrixSeries, one));
     else all.push(one);
+    yield;
   }
   for (; at < before.length; at++) all.push(before[at] as MatrixSeries);
   return all;

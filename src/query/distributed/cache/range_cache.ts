@@ -72,7 +72,7 @@ export class RangeCache {
     const series = joined(within(before, startMs, fromMs - 1), rest.value.series);
     const infos = [...new Set([...(known?.infos ?? []), ...rest.infos])];
     // Other annotations would have to be cached with the steps that caused them.
-    if (rest.warnings.length === 0 && infos.every(isDownsamplingInfo))
+    if (rest.warnings.length === 0 && infos.every(isDownsamplingInfo) && this.#extents.mayFit(series))
       this.#keep(key, marks, range, settled, { series, infos }, known);
     return { ...rest, infos, value: { type: 'matrix', series } };
   }

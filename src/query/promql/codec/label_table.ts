@@ -18,8 +18,10 @@ import {
   hashOfText,
   Labels,
   labelCache,
+  labelSetBytes,
   mixHash,
 } from '../../../lib/model/index.ts';
+import type { Charge } from '../query_memory.ts';
 import { recentTables } from './recent_tables.ts';
 
 const labelSetsVersion = 1;
@@ -86,7 +88,7 @@ export function readLabelTable(reader: ByteReader): Labels[] {
 }
 
 /** Returns the label cache's strings and sets where it has them, and adds the others unless `interns` is false. */
-export function* readLabelTableInSteps(reader: ByteReader, interns = true): Steps<Labels[]> {
+export function* readLabelTableInSteps(reader: ByteReader, interns = true, charge?: Charge): Steps<Labels[]> {
   const input = reader.bytes.subarray(reader.skip(0));
   const textCount = boundedCount(reader);
   const known = recentTables().atStartOf(input, textCount);
@@ -103,6 +105,7 @@ export function* readLabelTableInSteps(reader: ByteReader, interns = true): Step
   const sets: Labels[] = [];
   for (let i = 0; i < count; i++) {
     const labels = table.readSet();
+    charge?.(labelSetBytes(labels));
     sets.push(interns && count <= internedSetsMax ? labelCache.intern(labels) : labels);
     if (endsStep(i)) yield;
   }
@@ -169,8 +172,8 @@ export function* encodeLabelSets(sets: readonly Labels[]): Steps<Uint8Array<Arra
 }
 
 /** Throws ByteFormatError on bytes that are no label sets of a known version. */
-export function decodeLabelSets(bytes: Uint8Array): Steps<Labels[]> {
+export function decodeLabelSets(bytes: Uint8Array, charge?: Charge): Steps<Labels[]> {
   const reader = new ByteReader(bytes);
   checkVersion(reader, labelSetsVersion, 'label sets');
-  return readLabelTableInSteps(reader, false);
+  return readLabelTableInSteps(reader, false, charge);
 }

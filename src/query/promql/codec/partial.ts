@@ -17,7 +17,7 @@ import type { PartialAggregate } from '../distribute/partial.ts';
 import { AggregateState } from '../eval/aggregate/aggregate_state.ts';
 import type { ReadContext, Setup } from '../eval/aggregate/group_state.ts';
 import { stateKinds } from '../eval/aggregate/states.ts';
-import { cellBytes } from '../eval/column_bytes.ts';
+import { cellBytes, seriesObjectBytes } from '../eval/column_bytes.ts';
 import type { PairNote } from '../eval/pair_notes.ts';
 import { endsSeriesStep } from '../eval/values.ts';
 import type { AggregateOp } from '../parse/tree.ts';
@@ -175,7 +175,8 @@ function* readGroups(reader: ByteReader, state: AggregateState): Steps<void> {
     },
     claim: (columns) => {
       cells += columns * state.setup.steps;
-      if (state.keepsColumns) state.setup.charge?.(columns * state.setup.steps * cellBytes);
+      if (state.keepsColumns)
+        state.setup.charge?.(columns * (seriesObjectBytes + state.setup.steps * cellBytes));
       if (cells > cellsMax) throw new ByteFormatError('a partial aggregate is too large');
     },
   };

@@ -23,11 +23,15 @@ import {
   writeHistogram,
 } from '../../../lib/model/index.ts';
 import { withoutBuckets } from '../eval/bucketless.ts';
+import { seriesObjectBytes } from '../eval/column_bytes.ts';
 import { floatColumn } from '../eval/short_columns.ts';
+import type { Charge } from '../query_memory.ts';
 import { Column } from '../types.ts';
 import { boundedCount, checkVersion, readLabelTableInSteps, writeLabelTableInSteps } from './label_table.ts';
 
 const seriesVersion = 2;
+/** A series with more samples is a step of its own. */
+const shortSeriesMax = 32;
 const flags = { histograms: 1, startTimes: 2, noValues: 4, summaries: 8 } as const;
 const flagsMax = flags.histograms | flags.startTimes | flags.noValues | flags.summaries;
 
@@ -49,7 +53,7 @@ export function* encodeSeriesInSteps(
     series.map(({ labels }) => labels),
   );
   for (const [at, one] of series.entries()) {
-    if (endsStep(at)) yield;
+    if (endsStep(at) || one.timestamps.length > shortSeriesMax) yield;
     const { timestamps, values, histograms } = unneeded & Column.buckets ? withoutBuckets(one) : one;
     const startTimes = unneeded & Column.startTimes ? undefined : one.startTimes;
     // Any NaN may be a stale marker.
@@ -75,13 +79,14 @@ export function decodeSeries(bytes: Uint8Array): SeriesColumns[] {
   return atOnce(decodeSeriesInSteps(bytes));
 }
 
-export function* decodeSeriesInSteps(bytes: Uint8Array): Steps<SeriesColumns[]> {
+export function* decodeSeriesInSteps(bytes: Uint8Array, charge?: Charge): Steps<SeriesColumns[]> {
   const reader = new ByteReader(bytes);
   checkVersion(reader, seriesVersion, 'series');
   const series: SeriesColumns[] = [];
-  for (const labels of yield* readLabelTableInSteps(reader)) {
-    if (endsStep(series.length)) yield;
+  for (const labels of yield* readLabelTableInSteps(reader, true, charge)) {
     const count = boundedCount(reader);
+    if (endsStep(series.length) || count > shortSeriesMax) yield;
+    charge?.(seriesObjectBytes + count * 16);
     const set = reader.u8();
     if (set > flagsMax) throw new ByteFormatError(`series flags ${set} exceed ${flagsMax}`);
     const timestamps = readTimestamps(reader, count, series.at(-1)?.timestamps);

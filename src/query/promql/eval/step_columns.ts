@@ -4,7 +4,7 @@
  */
 import { TooManySamplesError } from '../errors.ts';
 import type { StepSeries } from '../types.ts';
-import { cellBytes, columnBytes } from './column_bytes.ts';
+import { cellBytes, columnBytes, seriesObjectBytes } from './column_bytes.ts';
 import type { Evaluator } from './context.ts';
 import type { Coverage } from './step_windows.ts';
 
@@ -63,7 +63,7 @@ export class StepColumns implements ColumnSource {
       this.#blockSeries *= 2;
       this.#series += inBlock;
       if (this.#series * this.#steps > cellsMax) throw new TooManySamplesError();
-      this.#evaluator.context.columnMemory.charge(inBlock * this.#steps * cellBytes);
+      this.#evaluator.context.columnMemory.charge(inBlock * (seriesObjectBytes + this.#steps * cellBytes));
       this.#capacity = inBlock * this.#steps;
       this.#values = new ArrayBuffer(this.#capacity * 8);
       this.#present = new ArrayBuffer(this.#capacity);
