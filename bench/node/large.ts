@@ -108,6 +108,7 @@ async function* measure(name: string, read: Read, loaded: Loaded, holdsFile: str
   };
   yield { figure: '  CPU', value: usageOf(node.pid).cpuSeconds - before.cpuSeconds, unit: 's' };
   yield { figure: '  longest hold of a worker', value: longest(0), unit: 'ms' };
+  yield { figure: '  longest garbage collection', value: longest(2), unit: 'ms' };
   yield { figure: '  longest hold in thread CPU time', value: longest(1), unit: 'ms', max: 1000 };
   yield { figure: '  slowest trivial query', value: Math.round(waitMs), unit: 'ms' };
   yield { figure: '  peak memory', value: Math.round(peakBytes / mebibyte), unit: 'MiB', max: limitMiB };

@@ -2,7 +2,7 @@
 
 import { readFileSync } from 'node:fs';
 import { getHeapStatistics } from 'node:v8';
-import type { Clock } from '../../lib/base/index.ts';
+import { beginCollection, type Clock } from '../../lib/base/index.ts';
 
 const queryShare = 0.7;
 const seriesShare = 0.85;
@@ -13,6 +13,9 @@ const heapShare = { query: 0.7, rule: 0.85 } as const;
 const readingMs = 20;
 /** Forced collections take at most one part in so many of a thread's time. */
 const collectionSpacing = 20;
+/** Collecting a larger heap at once would hold the thread for too long. */
+const collectedAtOnceBytesMax = 96 * 2 ** 20;
+const backgroundSpacingMs = 2_000;
 
 interface ProcessMemory {
   usedBytes(): number;
@@ -20,8 +23,8 @@ interface ProcessMemory {
   bufferBytes(): number;
   /** How full this thread's JavaScript heap is, from 0 to 1. */
   heapShare(): number;
-  /** Frees this thread's garbage. */
-  collect(): void;
+  /** Frees this thread's garbage, or only begins to. */
+  collect(): 'begun' | undefined;
 }
 
 const processMemory: ProcessMemory = {
@@ -39,7 +42,14 @@ const processMemory: ProcessMemory = {
     const heap = getHeapStatistics();
     return heap.used_heap_size / heap.heap_size_limit;
   },
-  collect: () => globalThis.gc?.({ type: 'major', execution: 'sync', flavor: 'last-resort' }),
+  collect() {
+    if (getHeapStatistics().used_heap_size > collectedAtOnceBytesMax) {
+      beginCollection();
+      return 'begun';
+    }
+    globalThis.gc?.({ type: 'major', execution: 'sync', flavor: 'last-resort' });
+    return undefined;
+  },
 };
 
 export class MemoryPressure {
@@ -98,7 +108,10 @@ export class MemoryPressure {
     if (fits(this.#process.usedBytes())) return true;
     const startMs = this.#clock.monotonicMs();
     if (startMs < this.#collectAgainMs) return false;
-    this.#process.collect();
+    if (this.#process.collect() === 'begun') {
+      this.#collectAgainMs = startMs + backgroundSpacingMs;
+      return false;
+    }
     this.#collectAgainMs = startMs + (this.#clock.monotonicMs() - startMs) * collectionSpacing;
     return fits(this.#process.usedBytes());
   }

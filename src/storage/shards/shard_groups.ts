@@ -70,7 +70,7 @@ export class ShardGroups {
 }
 
 /** Series that are matched to plan one read. Planning cannot pause. */
-const matchedMax = 1 << 14;
+const matchedMax = 4096;
 
 /** Counts a shard's series of the largest selection: exactly while that is cheap, and then by an upper bound. */
 export function seriesCounter(

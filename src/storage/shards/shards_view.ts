@@ -72,7 +72,8 @@ export class ShardsView implements LocalShards {
   async select(request: SelectRequest): Promise<readonly SeriesColumns[]> {
     const { matchers, fromMs, toMs, newestAt, sampled, fold, memory, readShard, pace, onTooLarge } = request;
     this.#onRead?.({ fromMs, toMs });
-    let [bytes, tested] = [0, 0];
+    let bytes = 0;
+    let candidates: number | undefined;
     const charge = (more: number): void => {
       bytes += more;
       request.charge?.(more);
@@ -95,13 +96,13 @@ export class ShardsView implements LocalShards {
     const found: SeriesColumns[] = [];
     const waiting: Promise<SeriesColumns[]>[] = [];
     for (let at = 0; at < this.#stores.length; at++) {
-      if (pace?.due === true) {
-        if (Math.max(found.length, tested) > seriesAtOnceMax || bytes > headReadMax.bytes) {
+      if (at > 0 && pace?.due === true) {
+        candidates ??= this.#stores.reduce((sum, { slicer }) => sum + slicer.candidateCount(matchers), 0);
+        if (candidates > seriesAtOnceMax || bytes > headReadMax.bytes) {
           onTooLarge?.();
           await waiting.at(-1);
           await pace.pause();
-        } else if (at < this.#stores.length - 1)
-          tested += this.#stores[at]?.slicer.candidateCount(matchers) ?? 0;
+        }
       }
       const part = this.#read(at, read);
       // Most reads are synchronous, and most shards return nothing.

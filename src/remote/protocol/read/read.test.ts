@@ -243,3 +243,17 @@ test('arbitrary and damaged requests give queries or a coded error', () => {
     { numRuns: 1000, seed: 5 },
   );
 });
+
+test('a sampled response that is compressed in pieces is one snappy block', () => {
+  const response = new SampledResponse({ externalLabels: {}, samplesMax: 0 }, () => undefined);
+  const lengths = [[9000, 9000, 9000], [], [2]];
+  for (const ofQuery of lengths) {
+    for (const length of ofQuery) atOnce(response.add([series({ __name__: 'm' }, length)]));
+    response.endQuery();
+  }
+  const { results } = fromBinary(ReadResponseSchema, snappyUncompress(atOnce(response.finish()), 1e6));
+  assert.deepEqual(
+    results.map(({ timeseries }) => timeseries.map(({ samples }) => samples.length)),
+    lengths,
+  );
+});

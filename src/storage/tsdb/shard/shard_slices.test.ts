@@ -1,0 +1,40 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { Pace } from '../../../lib/base/index.ts';
+import { Labels, WriteBatchBuilder } from '../../../lib/model/index.ts';
+import { dayMs, HistoryStore, originMs } from '../testing/history_store.ts';
+
+test('slices have each series once, and keep names together, although the head is flushed between them', async (context) => {
+  const history = await HistoryStore.open(originMs);
+  const { store, clock } = history;
+  context.after(() => history.directory.close());
+  const append = async (names: string[], timeMs: number): Promise<void> => {
+    const builder = new WriteBatchBuilder();
+    for (const __name__ of names)
+      for (let i = 0; i < 100; i++) builder.add(Labels.fromRecord({ __name__, id: `${i}` }), timeMs, i);
+    await store.append(builder.finish(), { epoch: 1, nowMs: timeMs });
+  };
+  await append(['a', 'b'], originMs);
+  const pace = new Pace(clock, { sliceMs: 0, breathe: async () => undefined });
+  const slices = await store.slicer.cut([{ matchers: [], fromMs: 0, toMs: originMs }], {
+    pace,
+    ignoresNames: true,
+  });
+  assert.equal(slices.length, 4);
+  const ids: string[] = [];
+  for (const slice of slices) {
+    const found = await store.select([], 0, originMs, { slice, pace });
+    const { a = [], b = [] } = Object.groupBy(found, ({ labels }) => labels.metricName);
+    assert.deepEqual(
+      a.map(({ values }) => values),
+      b.map(({ values }) => values),
+    );
+    ids.push(...a.map(({ labels }) => labels.get('id')));
+    clock.advance(dayMs);
+    // The new series take the slots of flushed ones.
+    await append([`later_${ids.length}`], clock.nowMs());
+    await history.maintain();
+    assert.equal(store.bySeries.headRef(Labels.fromRecord({ __name__: 'a', id: '0' })), -1);
+  }
+  assert.deepEqual([ids.length, new Set(ids).size], [100, 100]);
+});
