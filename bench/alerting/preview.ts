@@ -29,6 +29,7 @@ export default async function* preview(): AsyncGenerator<Figure> {
       `--alertmanager.config.file=${nodes.file('am.yml', alertmanager)}`,
     ];
     const node = await nodes.start({ name: 'node', flags });
+    await node.ready();
     const endMs = Date.now();
     const source = new SmallTargets({
       targets: 200,

@@ -9,11 +9,12 @@ import {
 } from '../../alerts/rules/index.ts';
 import type { RuleGroupStore, StoredGroup } from '../../alerts/state/index.ts';
 import { CodedError } from '../../lib/base/index.ts';
-import { compareBytes, compileScope, type RuleAuthor } from '../../lib/model/index.ts';
+import { AnchoredRegex, compareBytes, compileScope, type RuleAuthor } from '../../lib/model/index.ts';
 import type { RuleCatalog } from './rule_catalog.ts';
 
 const nameBytesMax = 500;
 const charactersMax = 256 * 1024;
+const repetitionsMax = 20_000;
 const rulesMax = 200;
 const intervalMsMin = 1_000;
 
@@ -68,7 +69,12 @@ export class RuleEditor {
         report('the policy file has no tenants section', parsed.tenant ? 'tenant' : 'source_tenants');
       else if ((parsed.tenant ?? author.tenant) !== author.tenant)
         report('it must be the tenant of the X-Scope-OrgID header', 'tenant');
-      checkConfinement(author, this.#catalog.configOf(this.#owned(author, namespace, parsed)), report);
+      checkConfinement(
+        author,
+        this.#catalog.configOf(this.#owned(author, namespace, parsed)),
+        report,
+        this.#checks,
+      );
     });
     await this.#store.put(this.#owned(author, namespace, group));
     return group.name;
@@ -104,7 +110,9 @@ export class RuleEditor {
   #parse(namespace: string, text: string, validateGroup: typeof checkLimits): GroupDefinition {
     const problem = nameProblem('namespace', namespace);
     if (problem !== undefined) throw new CodedError('bad_data', problem);
-    const group = parseRuleGroup(text, namespace, { ...this.#checks, charactersMax, validateGroup });
+    const group = AnchoredRegex.withBudget(repetitionsMax, () =>
+      parseRuleGroup(text, namespace, { ...this.#checks, charactersMax, validateGroup }),
+    );
     if (group === undefined)
       throw new CodedError('bad_data', 'the body must be one rule group in YAML, with a name and rules');
     return group;

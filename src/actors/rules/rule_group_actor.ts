@@ -56,7 +56,7 @@ class RuleGroupBehavior implements Behavior<RuleGroupMessage> {
         break;
       case 'evaluated':
         this.#isEvaluating = false;
-        if (this.#isOutdated) this.#reconfigure();
+        if (this.#isOutdated) this.#reconfigure(context);
         if (this.#mustResend) context.self.tell({ type: 'resend' });
         this.#schedule(context);
         break;
@@ -69,7 +69,7 @@ class RuleGroupBehavior implements Behavior<RuleGroupMessage> {
         // The evaluation in progress still changes the state that the new group inherits.
         if (this.#isEvaluating) this.#isOutdated = true;
         else {
-          this.#reconfigure();
+          this.#reconfigure(context);
           this.#schedule(context);
         }
         break;
@@ -81,11 +81,13 @@ class RuleGroupBehavior implements Behavior<RuleGroupMessage> {
     }
   }
 
-  #reconfigure(): void {
+  #reconfigure(context: ActorContext<RuleGroupMessage>): void {
     assert(!this.#isEvaluating, 'rule invariant violated: a group is replaced between evaluations');
     this.#isOutdated = false;
     const next = this.#deps.makeGroup();
     next.inherit(this.#group);
+    // The alerts that were sent last would expire before the next evaluation.
+    if (next.schedule.intervalMs > this.#group.schedule.intervalMs) context.self.tell({ type: 'resend' });
     this.#group = next;
   }
 

@@ -6,6 +6,7 @@ import { type Labels, type Matcher, matchesAll } from '../../lib/model/index.ts'
 import { isResolved, type StoredAlert } from './alert.ts';
 import { isCanary } from './canary.ts';
 import type { InhibitRule } from './config.ts';
+import { fingerprint } from './fingerprint.ts';
 import { compileMatchers } from './matchers.ts';
 
 interface CompiledRule {
@@ -20,8 +21,13 @@ function equalKey(labels: Labels, names: readonly string[]): string {
   return JSON.stringify(names.map((name) => labels.get(name)));
 }
 
+/** Begins the holder of alerts from confined rule groups. Such an alert mutes only those of the same holder. */
+export const confinedHolderPrefix = 'rules of ';
+
 export class Inhibitor {
   readonly #rules: readonly CompiledRule[];
+  /** The holders of confined alerts, by fingerprint. */
+  readonly #confined = new Map<string, string>();
 
   constructor(rules: readonly InhibitRule[]) {
     this.#rules = rules.map((rule) => ({
@@ -35,6 +41,8 @@ export class Inhibitor {
   /** Learns an alert, or its newer state. */
   put(alert: StoredAlert): void {
     if (isCanary(alert.labels)) return;
+    if (alert.holder?.startsWith(confinedHolderPrefix)) this.#confined.set(alert.fingerprint, alert.holder);
+    else this.#confined.delete(alert.fingerprint);
     for (const rule of this.#rules) {
       if (!matchesAll(rule.source, alert.labels)) continue;
       const key = equalKey(alert.labels, rule.equal);
@@ -44,6 +52,7 @@ export class Inhibitor {
   }
 
   forget(alert: StoredAlert): void {
+    this.#confined.delete(alert.fingerprint);
     for (const rule of this.#rules) {
       const key = equalKey(alert.labels, rule.equal);
       const same = rule.sources.get(key);
@@ -59,6 +68,8 @@ export class Inhibitor {
       for (const source of rule.sources.get(equalKey(labels, rule.equal))?.values() ?? []) {
         if (isResolved(source, nowMs)) continue;
         if (bothSides && matchesAll(rule.target, source.labels)) continue;
+        const holder = this.#confined.get(source.fingerprint);
+        if (holder !== undefined && holder !== this.#confined.get(fingerprint(labels))) continue;
         return source.fingerprint;
       }
     }

@@ -1,4 +1,5 @@
 /** Drives an alerting rule's state machine through past evaluations, and notes when each alert was pending and firing. */
+import { CodedError, type Pace } from '../../lib/base/index.ts';
 import type { Labels } from '../../lib/model/index.ts';
 import {
   type Alert,
@@ -32,13 +33,16 @@ const labelReference = /\{\{-? *(\$labels|\$externalLabels|\.Labels|\.ExternalLa
 export class AlertPeriods {
   /** In the order of their start. */
   readonly periods: Period[] = [];
+  readonly #budget: { characters: number };
   readonly #rule: AlertingRule;
   /** By the labels of a series. Undefined if the rule's label templates may depend on the value or the time. */
   readonly #bySeries: WeakMap<Labels, Tracked> | undefined;
   readonly #byKey = new Map<string, Tracked>();
   readonly #active = new Set<Tracked>();
 
-  constructor(rule: AlertingRule) {
+  /** `budget` is for the label sets of all rules of the preview. */
+  constructor(rule: AlertingRule, budget: { characters: number }) {
+    this.#budget = budget;
     this.#rule = rule;
     // Such a rule makes no ALERTS samples.
     rule.restored = false;
@@ -47,19 +51,15 @@ export class AlertPeriods {
   }
 
   /** Unlike a live evaluation, it expands no annotations. Rejects as a live one does. */
-  async evaluate(
-    vector: readonly VectorSample[],
-    context: EvaluationContext,
-    pause: () => Promise<void> | undefined,
-  ): Promise<void> {
+  async evaluate(vector: readonly VectorSample[], context: EvaluationContext, pace: Pace): Promise<void> {
     if (vector.length === 0 && this.#active.size === 0) return;
     const found = new Map<string, Alert>();
     const begun: Tracked[] = [];
     for (const sample of vector) {
       let tracked = this.#bySeries?.get(sample.labels);
       if (tracked === undefined) {
-        tracked = await this.#track(sample, context);
-        await pause();
+        tracked = await this.#track(sample, context, pace);
+        await pace.pauseIfDue();
       }
       tracked.sample = sample;
       if (tracked.period === undefined) {
@@ -85,9 +85,12 @@ export class AlertPeriods {
     return Math.max(this.#byKey.size, this.periods.length);
   }
 
-  async #track(sample: VectorSample, context: EvaluationContext): Promise<Tracked> {
-    const labels = await this.#rule.labelsOf(sample, context);
+  async #track(sample: VectorSample, context: EvaluationContext, pace: Pace): Promise<Tracked> {
+    const labels = await this.#rule.labelsOf(sample, context, pace);
     const key = labels.key();
+    if (!this.#byKey.has(key)) this.#budget.characters -= key.length;
+    if (this.#budget.characters < 0)
+      throw new CodedError('rule_limit', 'the labels of the alerts are too large');
     const tracked = this.#byKey.get(key) ?? {
       key,
       alert: pendingAlert(labels, 0, 0),

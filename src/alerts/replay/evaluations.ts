@@ -86,6 +86,13 @@ export class Evaluations {
     if (this.warnings.size < warningsMax) this.warnings.add(text);
   }
 
+  /** Warns of a recording rule's first failure. */
+  noteFailure(rule: ReplayedRule, { error }: Outcome): void {
+    if (error === undefined || this.#failedInputs.has(rule)) return;
+    this.#failedInputs.add(rule);
+    this.warnings.add(`incomplete answer: recording rule ${rule.config.record} failed ${error}`);
+  }
+
   /** Its `query` runs an instant query, as templates need. */
   contextOf(rule: ReplayedRule, timeMs: number): EvaluationContext {
     const { clock, signal } = this.deps;
@@ -240,15 +247,12 @@ export class Evaluations {
       };
       // A later rule of the same group has not run yet when this one does.
       const delayMs = input.group === rule.group && input.position > rule.position ? 1 : 0;
-      const { error } = await this.record(input, recorded, { ...range, isEnough, readers }, delayMs);
+      const outcome = await this.record(input, recorded, { ...range, isEnough, readers }, delayMs);
       if (isEnough())
         throw new OverlayTooLargeError(
           `the results of ${name} are too large to preview; backfill that rule, and preview the file without it`,
         );
-      if (error !== undefined && !this.#failedInputs.has(input)) {
-        this.#failedInputs.add(input);
-        this.warnings.add(`incomplete answer: recording rule ${name} failed ${error}`);
-      }
+      this.noteFailure(input, outcome);
       bytesLeft -= recorded.bytes;
       inputs.set(input, recorded.finish());
     }

@@ -1,15 +1,18 @@
 /** When a file's alerts would have fired if it had been loaded at the start of the range, and who would have been notified. */
 import { CodedError } from '../../lib/base/index.ts';
-import { formatDuration, formatFloatE, metricNameLabel } from '../../lib/model/index.ts';
+import { formatDuration, formatFloatE, metricNameLabel, scopeText } from '../../lib/model/index.ts';
 import { AlertingRule, alertsForStateMetric, alertsMetric, confiner } from '../rules/index.ts';
 import { AlertPeriods, type Period } from './alert_periods.ts';
 import type { Evaluations } from './evaluations.ts';
 import { previewNotifications } from './notifications.ts';
 import type { PeriodView, PreviewView, RulePreview } from './preview_view.ts';
 import type { ReplayedRule } from './replayed_rules.ts';
+import { RecordedSeries } from './step_vectors.ts';
 
 /** Of one rule: more than a week at 1 s. */
 const evaluationsMax = 1_000_000;
+const labelCharactersMax = 64 << 20;
+const checkedSteps = 10;
 const periodsMax = 200_000;
 /** The alerting rules of a file share these equally. Counts cover the other periods too. */
 const listedMax = { periods: 2_000, characters: 8 << 20 };
@@ -21,12 +24,15 @@ export async function preview(all: readonly ReplayedRule[], evaluations: Evaluat
   const alerting = all.filter(({ config }) => config.alert !== '');
   for (const rule of alerting) checkRule(rule, evaluations);
   const rules: RulePreview[] = [];
+  const left = { periods: periodsMax, characters: labelCharactersMax };
   let periods: Period[] = [];
   for (const rule of alerting) {
-    const result = await previewRule(rule, evaluations, periodsMax - periods.length, 1 / alerting.length);
+    const result = await previewRule(rule, evaluations, left, 1 / alerting.length);
     rules.push(result.view);
+    left.periods -= result.fired.length;
     periods = periods.concat(result.fired);
   }
+  for (const rule of all) if (rule.config.record !== '') await checkRecording(rule, evaluations);
   const notified = alertmanager && (await previewNotifications(periods, alertmanager, evaluations));
   return {
     start: startMs / 1000,
@@ -56,10 +62,17 @@ function checkRule(
     evaluations.warn(`${config.alert} reads the alerts that really fired, not those of this preview`);
 }
 
+/** Finds the errors of a rule that no alert reads. */
+async function checkRecording(rule: ReplayedRule, evaluations: Evaluations): Promise<void> {
+  const endMs = evaluations.spec.endMs - rule.queryOffsetMs;
+  const range = { startMs: endMs - checkedSteps * rule.schedule.intervalMs + 1, endMs };
+  evaluations.noteFailure(rule, await evaluations.record(rule, new RecordedSeries(), range));
+}
+
 async function previewRule(
   rule: ReplayedRule,
   evaluations: Evaluations,
-  periodsLeft: number,
+  left: { readonly periods: number; characters: number },
   share: number,
 ): Promise<{ view: RulePreview; fired: Period[] }> {
   const { config, group, schedule } = rule;
@@ -70,19 +83,19 @@ async function previewRule(
     groupLabels: group.labels,
     confine: confiner(group.confinement),
   });
-  const tracker = new AlertPeriods(alerting);
-  const isEnough = (): boolean => tracker.size > periodsLeft;
-  const pause = (): Promise<void> | undefined => evaluations.pace.pauseIfDue();
+  const tracker = new AlertPeriods(alerting, left);
+  const isEnough = (): boolean => tracker.size > left.periods || left.characters < 0;
+  const { pace } = evaluations;
   const { nextMs: _, ...outcome } = await evaluations.replay(rule, {
     startMs,
     endMs,
     isEnough,
-    evaluate: (vector, slotMs) => tracker.evaluate(vector, evaluations.contextOf(rule, slotMs), pause),
+    evaluate: (vector, slotMs) => tracker.evaluate(vector, evaluations.contextOf(rule, slotMs), pace),
   });
   if (isEnough())
     throw new CodedError(
       'execution',
-      `with ${config.alert}, alerts become active more than ${periodsMax} times; choose a shorter range or fewer series`,
+      `with ${config.alert}, alerts become active more than ${periodsMax} times, or their labels are too large; choose a shorter range or fewer series`,
     );
   const { fired = [], pending = [] } = Object.groupBy(tracker.periods, ({ firedAtMs }) =>
     firedAtMs === undefined ? 'pending' : 'fired',
@@ -91,20 +104,21 @@ async function previewRule(
     [...pending, ...fired].reverse(),
     share,
     async ({ sample, firedAtMs, activeAtMs }) => {
-      await pause();
-      return alerting.annotationsOf(sample, evaluations.contextOf(rule, firedAtMs ?? activeAtMs));
+      await pace.pauseIfDue();
+      return alerting.annotationsOf(sample, evaluations.contextOf(rule, firedAtMs ?? activeAtMs), pace);
     },
   );
   const view = {
     group: group.name,
     name: config.alert,
     interval: schedule.intervalMs / 1000,
+    selectors: group.confinement && scopeText(group.confinement.reads),
     ...outcome,
     firingCount: fired.length,
     pendingCount: pending.length,
     firingSeconds:
       fired.reduce((sum, { firedAtMs = 0, endedAtMs = endMs }) => sum + endedAtMs - firedAtMs, 0) / 1000,
-    periodsOmitted: alerts.reduce((left, { periods }) => left - periods.length, tracker.periods.length),
+    periodsOmitted: alerts.reduce((count, { periods }) => count - periods.length, tracker.periods.length),
     alerts,
   };
   return { view, fired };

@@ -16,6 +16,8 @@ export interface RulePreview {
   readonly group: string;
   readonly name: string;
   readonly interval: number;
+  /** What a restricted group reads. */
+  readonly selectors?: string | undefined;
   readonly evaluations: number;
   readonly failedEvaluations: number;
   /** Of the first failed evaluation. */

@@ -1,9 +1,9 @@
 /** The rules of a file, with the schedules and restrictions that they would run with. */
 import { CodedError, errorText } from '../../lib/base/index.ts';
 import { ConfigError } from '../../lib/config/index.ts';
-import { Labels, Matcher, MatchType, metricNameLabel } from '../../lib/model/index.ts';
+import { AnchoredRegex, Labels, Matcher, MatchType, metricNameLabel } from '../../lib/model/index.ts';
 import { isCacheable } from '../../query/distributed/index.ts';
-import { selectorsOf } from '../../query/promql/index.ts';
+import { dropsLabel, selectorsOf } from '../../query/promql/language.ts';
 import {
   apiFile,
   checkConfinement,
@@ -23,6 +23,7 @@ import {
 import type { ReplayDeps, ReplaySpec } from './types.ts';
 
 const charactersMax = 1 << 20;
+const repetitionsMax = 50_000;
 const rulesMax = 1_000;
 
 export interface ReplayedRule {
@@ -53,7 +54,7 @@ export const outputMatchers = ({ output }: ReplayedRule): Matcher[] =>
 
 /** Throws CodedError `bad_data`. */
 export function replayedRules(spec: ReplaySpec, deps: ReplayDeps): ReplayedRule[] {
-  const groups = parseGroups(spec, deps);
+  const groups = AnchoredRegex.withBudget(repetitionsMax, () => parseGroups(spec, deps));
   const count = groups.reduce((sum, { rules }) => sum + rules.length, 0);
   if (count === 0 || count > rulesMax)
     throw new CodedError(
@@ -87,6 +88,7 @@ function parseGroups(spec: ReplaySpec, { queries, groups }: ReplayDeps): RuleGro
   const checks: RuleFileChecks = {
     charactersMax,
     validateTemplate: checkRuleTemplate,
+    dropsLabel: (text, label) => dropsLabel(queries.parse(text), label),
     validateExpr(text) {
       try {
         queries.parse(text);
@@ -103,7 +105,7 @@ function parseGroups(spec: ReplaySpec, { queries, groups }: ReplayDeps): RuleGro
         (group.tenant ?? spec.author.tenant) !== spec.author.tenant
       )
         report(`the request is for the tenant ${spec.author.tenant}`, 'tenant');
-      else checkConfinement(spec.author, asRunning(group, '', spec, []), report);
+      else checkConfinement(spec.author, asRunning(group, '', spec, []), report, checks);
     },
   };
   try {
@@ -126,10 +128,14 @@ function asRunning(
   const tenant = group.tenant ?? author.tenant;
   const wanted = namespace || namespaceOfFile(file);
   const namesakes = running.filter((one) => one.name === group.name && isOpenTo({ ...author, tenant }, one));
-  const same =
-    namesakes.find((one) => (one.namespace ?? one.file) === wanted) ??
-    namesakes.find((one) => one.namespace === undefined);
-  if (same === undefined) assertNoRestrictedNamesake(group, spec, running);
+  const exact = namesakes.find((one) => (one.namespace ?? one.file) === wanted);
+  const same = exact ?? namesakes.find((one) => one.namespace === undefined);
+  if (exact === undefined)
+    assertNoRestrictedNamesake(
+      { ...group, tenant },
+      spec,
+      running.filter((one) => one !== same),
+    );
   const selectors = same?.confinement?.selectors ?? selectorsOfOwners(author.owners);
   return {
     ...group,
@@ -145,9 +151,14 @@ function assertNoRestrictedNamesake(
   { task, namespace, author }: ReplaySpec,
   running: readonly RuleGroupConfig[],
 ): void {
-  if (task !== 'backfill' || (tenant ?? author.tenant ?? author.readable) !== undefined) return;
+  if (task !== 'backfill' || author.readable !== undefined) return;
   const meant = running.find(
-    (one) => one.name === name && one.confinement?.writes && (namespace ?? one.namespace) === one.namespace,
+    (one) =>
+      one.name === name &&
+      (tenant === undefined
+        ? one.confinement?.writes
+        : one.tenant === tenant && one.confinement?.selectors) &&
+      (namespace ?? one.namespace) === one.namespace,
   );
   if (meant === undefined) return;
   const options = [

@@ -3,7 +3,7 @@
  * expression returns. Its state is also written as series: `ALERTS{alertstate}` = 1 and `ALERTS_FOR_STATE` =
  * when it became active, in seconds, from which a restarted rule restores how long it has been pending.
  */
-import { type Clock, errorText } from '../../lib/base/index.ts';
+import { type Clock, errorText, Pace } from '../../lib/base/index.ts';
 import { Labels, LabelsBuilder, metricNameLabel } from '../../lib/model/index.ts';
 import {
   type CompiledTemplate,
@@ -28,12 +28,16 @@ import type { Confine } from './confinement.ts';
 import { DuplicateAlertLabelsError, PartialDataError, RuleLimitError } from './errors.ts';
 import { forEachPaced } from './paced.ts';
 import { RuleStatus } from './rule_status.ts';
+import { TemplateBudget } from './template_budget.ts';
 import type { PartialDataPolicy, QueryFunc, VectorSample } from './types.ts';
 
 export const alertNameLabel = 'alertname';
 const alertStateLabel = 'alertstate';
 export const alertsMetric = 'ALERTS';
 export const alertsForStateMetric = 'ALERTS_FOR_STATE';
+
+/** Of one alert in a replay. */
+const alertCharactersMax = 1 << 20;
 
 /** Variables that every label and annotation finds set. */
 export const templateVariables: readonly string[] = ['labels', 'externalLabels', 'externalURL', 'value'];
@@ -43,6 +47,8 @@ export interface AlertingRuleOptions {
   readonly groupLabels: Readonly<Record<string, string>>;
   readonly externalLabels: Labels;
   readonly externalUrl: string;
+  /** See TemplateBudget. Default: no limit. */
+  readonly charactersMax?: number | undefined;
   readonly confine?: Confine | undefined;
 }
 
@@ -191,8 +197,13 @@ export class AlertingRule {
     context: EvaluationContext,
   ): Promise<Map<string, Alert>> {
     const found = new Map<string, Alert>();
+    const { charactersMax } = this.#options;
+    const budget =
+      charactersMax && vector.length > 0
+        ? new TemplateBudget(charactersMax, new Pace(context.clock, context.signal, true))
+        : undefined;
     await forEachPaced(vector, context, async (sample) => {
-      const alert = await this.#newAlert(sample, context);
+      const alert = await this.#newAlert(sample, context, budget);
       const key = alert.labels.key();
       if (found.has(key)) throw new DuplicateAlertLabelsError();
       found.set(key, alert);
@@ -200,31 +211,37 @@ export class AlertingRule {
     return found;
   }
 
-  async #newAlert(sample: VectorSample, context: EvaluationContext): Promise<Alert> {
+  async #newAlert(sample: VectorSample, context: EvaluationContext, budget?: TemplateBudget): Promise<Alert> {
     const expand = this.#expander(sample, context);
-    const alert = pendingAlert(await this.#labels(sample, expand), sample.value, context.timeMs);
-    alert.annotations = await this.#annotations(expand);
+    const alert = pendingAlert(await this.#labels(sample, expand, budget), sample.value, context.timeMs);
+    alert.annotations = await this.#annotations(expand, budget);
     return alert;
   }
 
-  labelsOf(sample: VectorSample, context: EvaluationContext): Promise<Labels> {
-    return this.#labels(sample, this.#expander(sample, context));
+  labelsOf(sample: VectorSample, context: EvaluationContext, pace: Pace): Promise<Labels> {
+    return this.#labels(
+      sample,
+      this.#expander(sample, context),
+      new TemplateBudget(alertCharactersMax, pace),
+    );
   }
 
-  annotationsOf(sample: VectorSample, context: EvaluationContext): Promise<Alert['annotations']> {
-    return this.#annotations(this.#expander(sample, context));
+  annotationsOf(sample: VectorSample, context: EvaluationContext, pace: Pace): Promise<Alert['annotations']> {
+    return this.#annotations(this.#expander(sample, context), new TemplateBudget(alertCharactersMax, pace));
   }
 
-  async #labels(sample: VectorSample, expand: Expand): Promise<Labels> {
+  async #labels(sample: VectorSample, expand: Expand, budget?: TemplateBudget): Promise<Labels> {
     const builder = new LabelsBuilder(sample.labels).delete(metricNameLabel);
-    for (const text of this.#labelTexts) builder.set(text.name, await expand(text));
+    for (const text of this.#labelTexts)
+      builder.set(text.name, await (budget?.label(() => expand(text)) ?? expand(text)));
     const labels = builder.set(alertNameLabel, this.name).labels();
     return this.#options.confine?.(labels) ?? labels;
   }
 
-  async #annotations(expand: Expand): Promise<Alert['annotations']> {
+  async #annotations(expand: Expand, budget?: TemplateBudget): Promise<Alert['annotations']> {
     const annotations: [string, string][] = [];
-    for (const text of this.#annotationTexts) annotations.push([text.name, await expand(text)]);
+    for (const text of this.#annotationTexts)
+      annotations.push([text.name, await (budget?.annotation(() => expand(text)) ?? expand(text))]);
     // Not by assignment, which for a name like __proto__ means something else.
     return Object.fromEntries(annotations);
   }

@@ -2,6 +2,7 @@
 import {
   compileScope,
   isSubscope,
+  MatchType,
   metricNameLabel,
   type RuleAuthor,
   type RuleOwner,
@@ -29,30 +30,44 @@ export function checkConfinement(
   { readable }: RuleAuthor,
   { confinement, labels, rules, sourceTenants }: RuleGroupConfig,
   report: Parameters<NonNullable<RuleFileChecks['validateGroup']>>[1],
+  checks: RuleFileChecks,
 ): void {
   if ((sourceTenants?.length ?? 0) > sourceTenantsMax)
     report(`a group can read up to ${sourceTenantsMax} tenants`, 'source_tenants');
   else if (readable !== undefined && !(confinement && isSubscope(confinement.reads, readable)))
     report(`you may read only ${scopeText(readable)}`, sourceTenants ? 'source_tenants' : 'tenant');
+  if (confinement?.writes === undefined) return;
   for (const [index, rule] of rules.entries()) {
-    if (
-      confinement?.writes === undefined ||
-      mayFit({ ...rule, labels: { ...labels, ...rule.labels } }, confinement)
-    )
-      continue;
-    report(
-      `the name or labels of "${rule.alert || rule.record}" are outside the group's selectors ${scopeText(confinement.writes)}`,
-      index,
-    );
+    if (checks.validateExpr(rule.expr) !== undefined) continue;
+    const problem = misfit({ ...rule, labels: { ...labels, ...rule.labels } }, confinement, checks);
+    if (problem !== undefined) report(`"${rule.alert || rule.record}": ${problem}`, index);
   }
 }
 
-function mayFit({ alert, record, labels }: RuleConfig, { writes = [], tenant }: Confinement): boolean {
+/** An alert that does not fit would otherwise look healthy until the incident, and then page nobody, or the wrong team. */
+function misfit(
+  { alert, record, labels, expr }: RuleConfig,
+  { writes = [], tenant }: Confinement,
+  checks: RuleFileChecks,
+): string | undefined {
   const fixed = new Map(Object.entries(labels).filter(([, text]) => text !== '' && !text.includes('{{')));
   fixed.set(metricNameLabel, record);
   if (alert !== '') fixed.set(alertNameLabel, alert);
   if (tenant !== undefined) fixed.set(tenant.label, tenant.value);
-  return compileScope(writes).some((selector) =>
+  const possible = compileScope(writes).filter((selector) =>
     selector.every((matcher) => !fixed.has(matcher.name) || matcher.matches(fixed.get(matcher.name) ?? '')),
   );
+  if (possible.length === 0)
+    return `its name or labels are outside the group's selectors ${scopeText(writes)}`;
+  const dropped = [...new Set(possible.flat().map(({ name }) => name))].filter(
+    (name) => !fixed.has(name) && !labels[name] && checks.dropsLabel?.(expr, name),
+  );
+  const missing = possible.map((selector) =>
+    selector.filter((one) => dropped.includes(one.name) && !one.matches('')),
+  );
+  if (missing.some(({ length }) => length === 0)) return undefined;
+  const canBeAdded =
+    new Set(missing.map(String)).size === 1 && missing.flat().every(({ type }) => type === MatchType.Equal);
+  if (canBeAdded) return undefined;
+  return `the expression drops ${dropped.join(' and ')}, which the group's selectors ${scopeText(writes)} need; keep the label with "by", or set it in the rule's labels`;
 }

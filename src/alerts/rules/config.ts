@@ -65,6 +65,8 @@ export interface RuleGroupConfig extends GroupDefinition {
 export interface RuleFileChecks {
   readonly validateExpr: (text: string) => string | undefined;
   readonly validateTemplate: (text: string) => string | undefined;
+  /** Whether a valid expression has results without the label. */
+  readonly dropsLabel?: (expr: string, label: string) => boolean;
   /** Of all texts together. Aliases can make them far longer than the file. Default: no limit. */
   readonly charactersMax?: number;
   /** Further requirements of the caller. `report` places a problem at a field of the group, or at the rule with that index. */

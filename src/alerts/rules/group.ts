@@ -23,6 +23,7 @@ import { RuleOutput } from './rule_output.ts';
 import { type GroupSchedule, nextSlot, scheduleOf } from './schedule.ts';
 import type { SharedGroupState } from './shared_state.ts';
 import type { StepInputs } from './step_inputs.ts';
+import { groupCharactersMax } from './template_budget.ts';
 import type {
   AlertSink,
   Appender,
@@ -112,10 +113,14 @@ export class RuleGroup {
     this.#restorePending = deps.readSeries !== undefined;
     const { externalLabels, externalUrl } = options.outgoing;
     const ofGroup = { groupLabels: config.labels, confine: confiner(config.confinement) };
+    const charactersMax =
+      config.namespace === undefined
+        ? undefined
+        : groupCharactersMax / config.rules.filter(({ alert }) => alert !== '').length;
     this.rules = config.rules.map((rule) =>
       rule.alert === ''
         ? new RecordingRule({ config: rule, ...ofGroup })
-        : new AlertingRule({ config: rule, ...ofGroup, externalLabels, externalUrl }),
+        : new AlertingRule({ config: rule, ...ofGroup, charactersMax, externalLabels, externalUrl }),
     );
     for (const rule of this.alertingRules) rule.restored = !this.#restorePending;
     this.#outputs = this.rules.map(() => RuleOutput.none);

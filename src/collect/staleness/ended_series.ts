@@ -42,7 +42,7 @@ export interface Search {
   readonly lookbackMs: number;
   readonly read: ReadSeries;
   /** Rule results can have all labels of a target, and by chance its timestamps. */
-  readonly isRuleResult: (labels: Labels, timeMs: number | undefined) => boolean;
+  readonly isRuleResult: (labels: Labels, timeMs: number | undefined, exceptId?: string) => boolean;
 }
 
 export interface Successor {
@@ -159,7 +159,10 @@ async function liveSeries(search: Search): Promise<SeriesColumns[]> {
   );
   if (writer.kind === 'rule') {
     const isInScope = scopeTest(writer.scope ?? [[]]);
-    return live.filter(({ labels }) => isInScope(labels));
+    // Aligned groups have the same timestamps, so a series that either may have written is left to expire.
+    const isShared = (series: SeriesColumns): boolean =>
+      isOnSchedule(writer, newestMs(series)) && isRuleResult(series.labels, newestMs(series), writer.id);
+    return live.filter((series) => isInScope(series.labels) && !isShared(series));
   }
   const own = fromFlat(writer.heartbeat);
   const otherTargets = Map.groupBy(

@@ -1,5 +1,5 @@
 /** The writers of rule groups: one for each name that a group records or alerts under. */
-import { type Labels, metricNameLabel, type SeriesScope } from '../../lib/model/index.ts';
+import { type Labels, metricNameLabel, type SeriesScope, scopeTest } from '../../lib/model/index.ts';
 import { isOnSchedule, type RuleWriter, type Selector, selectorOf, writerId } from './writer.ts';
 
 const alertSeriesNames = ['ALERTS', 'ALERTS_FOR_STATE'];
@@ -80,14 +80,17 @@ export class ConfiguredRules {
     return this.#ids.has(id);
   }
 
-  /** Whether a rule may have written the series, at `timeMs` if that is given. */
-  isResult(labels: Labels, timeMs: number | undefined): boolean {
+  /** Whether a rule, other than the writer `exceptId`, may have written the series, at `timeMs` if that is given. */
+  isResult(labels: Labels, timeMs: number | undefined, exceptId?: string): boolean {
     const name = labels.get(metricNameLabel);
-    if (alertSeriesNames.includes(name)) return true;
+    const isAlert = alertSeriesNames.includes(name);
+    if (isAlert && exceptId === undefined) return true;
     const mayHaveWritten = (writer: RuleWriter): boolean =>
+      writer.id !== exceptId &&
       (timeMs === undefined || isOnSchedule(writer, timeMs)) &&
-      writer.selector.every(([label, values]) => values.includes(labels.get(label)));
-    return this.#byMetric.get(name)?.some(mayHaveWritten) === true;
+      writer.selector.every(([label, values]) => values.includes(labels.get(label))) &&
+      (writer.scope === undefined || scopeTest(writer.scope)(labels));
+    return this.#byMetric.get(isAlert ? 'ALERTS' : name)?.some(mayHaveWritten) === true;
   }
 
   /** The interval of a rule that may continue the writer's series, as after its group was renamed. */

@@ -87,7 +87,7 @@ export class Staleness {
     this.#lists = lists;
     this.#deps = deps;
     setMaxListeners(0, this.#stop.signal);
-    this.#jobs = new MarkerJobs(deps, (labels, timeMs) => this.#rules?.isResult(labels, timeMs) === true);
+    this.#jobs = new MarkerJobs(deps, (...args) => this.#rules?.isResult(...args) === true);
   }
 
   stop(): void {

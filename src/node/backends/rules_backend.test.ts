@@ -183,6 +183,10 @@ test('a refused group changes nothing, and the response says why', async (contex
     [`{name: g, rules: [&r {record: a, expr: ${'x'.repeat(9_000)}}${', *r'.repeat(99)}]}`, /^400 .*aliases/],
     [group('g', { interval: '1ms' }), /^400 .*at least 1s/],
     [group('g', { tenant: 'eu' }), /^400 .*X-Scope-OrgID/],
+    [
+      group('g', { rules: [{ alert: 'A', expr: `up{a=~"${'[a-z]{1000}'.repeat(30)}"}` }] }),
+      /^400 .*counted repetitions/,
+    ],
     [group('..'), /^400 .*a group name has/],
     [group('g', { labels: { a: 'x'.repeat(140_000) } }), /^400 the group is larger than/],
   ];
@@ -245,4 +249,26 @@ test("concurrent requests stop at an owner's limit, and a full cluster evicts no
   await assert.rejects(ruleEditor.save({ tenant: 'us' }, 'n', group()), /of the cluster would exceed/);
   await ruleEditor.save({ tenant: 'us' }, 'n', group('0'));
   assert.equal((await ruleEditor.list({ tenant: 'eu' }, {})).length, 8);
+});
+
+test('a rule is refused if it drops a label that the selectors cannot supply', async (context) => {
+  const api = await new Api().start(context);
+  await api.reload({
+    two: { role: 'editor', selectors: ['{team="a"}', '{team="b"}'] },
+    regex: { role: 'editor', selectors: ['{team=~"a.*"}'] },
+  });
+  for (const user of ['two', 'regex']) {
+    const save = (expr: string, labels = {}): Promise<string> =>
+      api.send(`${user} POST /${user}`, group('g', { rules: [{ alert: 'A', expr, labels }] }));
+    for (const expr of ['1 < sum(rate(x[5m]))', 'absent(x)', 'x / on (job) y', 'x or vector(1)'])
+      assert.match(await save(expr), /^400 .*drops team/, expr);
+    for (const expr of [
+      'sum by (team) (x) > 1',
+      'absent(x{team="a"})',
+      'topk(1, x / y)',
+      'x / on () group_left sum(y)',
+    ])
+      assert.match(await save(expr), /^202/, expr);
+    assert.match(await save('sum(x)', { team: 'a' }), /^202/);
+  }
 });

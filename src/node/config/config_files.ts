@@ -11,7 +11,7 @@ import {
   prometheusFunctionsForCheck,
   validateTemplate,
 } from '../../lib/template/index.ts';
-import { parseExpr } from '../../query/promql/language.ts';
+import { dropsLabel, parseExpr } from '../../query/promql/language.ts';
 import { engineFeatures } from '../flags/features.ts';
 import type { FileReader } from './config.ts';
 
@@ -62,6 +62,7 @@ export function ruleFileChecks(enabledFeatures: readonly string[]): RuleFileChec
   const features = engineFeatures(enabledFeatures);
   return {
     validateExpr: (text) => problemOf(() => parseExpr(text, features)),
+    dropsLabel: (text, label) => dropsLabel(parseExpr(text, features), label),
     validateTemplate: (text) =>
       problemOf(() => validateTemplate(alertVariables + text, prometheusFunctionsForCheck)),
   };

@@ -8,7 +8,11 @@ import {
   ruleSupportName,
   ruleSupportProps,
 } from '../../actors/index.ts';
-import { createAlertmanagerMetrics, registerStateMetrics } from '../../alerts/alertmanager/index.ts';
+import {
+  confinedHolderPrefix,
+  createAlertmanagerMetrics,
+  registerStateMetrics,
+} from '../../alerts/alertmanager/index.ts';
 import type { AlertmanagerEndpoints } from '../../alerts/external/index.ts';
 import { AlertSender, UnsentAlerts } from '../../alerts/external/index.ts';
 import type { PostedAlert } from '../../alerts/rules/index.ts';
@@ -49,7 +53,7 @@ export function wireAlerting(
   const rules = wireRules(context, table, quorum, (posted, fence, holder) => {
     // Rule evaluation does not wait for external Alertmanagers.
     void sender.send(posted);
-    return alerts.post(posted, fence, holder);
+    return alerts.post(posted, fence, holder && confinedHolderPrefix + holder);
   });
   const alerts: AlertService = new AlertService({
     system,

@@ -16,6 +16,7 @@ export type { ParserOptions } from './parse/expression_parser.ts';
 export { parseExpr } from './parse/parser.ts';
 export { prettyExpr } from './parse/pretty.ts';
 export { printExpr } from './parse/print.ts';
+export { dropsLabel } from './parse/result_labels.ts';
 export { parseSelector, type SelectorOptions } from './parse/selector.ts';
 export type {
   AggregateExpr,

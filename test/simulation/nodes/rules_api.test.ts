@@ -114,3 +114,35 @@ test("deleting a group marks no other tenant's series stale, even at the group's
     await scene.cluster.pause(30_000);
     assert.deepEqual(await scene.query('orders'), ['orders bank 7']);
   }));
+
+test("a tenant's alert inhibits only that tenant's, and a longer interval resolves nothing", () =>
+  RulesScene.run({}, async (scene) => {
+    await scene.save(group({ alert: 'Outage', expr: '1' }, always), { tenant: 'eu' });
+    await scene.save(group(always), { tenant: 'us' });
+    await scene.cluster.pause(30_000);
+    await scene.save({ ...group(always), interval: '1d' }, { tenant: 'us' });
+    await scene.cluster.pause(300_000);
+    assert.deepEqual(pages(scene), ['eu first notification', 'us first notification']);
+  }));
+
+test("aligned groups that record one name leave each other's series alone", () =>
+  RulesScene.run({}, async (scene) => {
+    for (const interval of ['1m', '5s']) {
+      const rules = [{ record: 'same', expr: `absent(x{of="${interval}"})` }];
+      await scene.save({ name: interval, interval, align_evaluation_time_on_interval: true, rules });
+      await scene.cluster.pause(interval === '1m' ? 70_000 - (scene.nowMs % 60_000) : 20_000);
+    }
+    assert.deepEqual(await scene.query('same'), ['same 1m 1', 'same 5s 1']);
+  }));
+
+test('a preview bounds the text of templates', () =>
+  RulesScene.run({}, async (scene) => {
+    const text = '{{ printf "%10000d" 1 }}'.repeat(60);
+    const large = { a: text, b: text, c: text };
+    const { rules } = await scene.preview(
+      [group({ ...always, labels: large }, { ...always, annotations: large })],
+      {},
+    );
+    assert.match(rules[0]?.error ?? '', /labels .* exceed/);
+    assert.match(rules[1]?.alerts[0]?.periods[0]?.annotations['c'] ?? '', /too large/);
+  }));

@@ -26,6 +26,7 @@ const alertmanager = JSON.stringify({
     },
     routes: [{ matchers: ['severity=page'], receiver: 'oncall', group_by: ['...'] }],
   },
+  inhibit_rules: [{ source_matchers: ['alertname=Outage'], target_matchers: ['alertname=Always'] }],
   receivers: [
     { name: 'all', ...hook },
     { name: 'oncall', ...hook },

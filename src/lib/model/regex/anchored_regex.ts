@@ -19,8 +19,12 @@ const cacheMax = 512;
 /** Longer patterns are compiled anew each time, so that the cache stays small. */
 const cachedLengthMax = 4096;
 
+const repetitionsOf = (pattern: string): number => Math.max(0, expandedSize(pattern) - pattern.length);
+
 export class AnchoredRegex {
   static readonly #cache = new Map<string, AnchoredRegex>();
+  static #cachedRepetitions = 0;
+  static #budget: number | undefined;
 
   readonly pattern: string;
   /** All texts that match, when they are known and finite. */
@@ -43,11 +47,30 @@ export class AnchoredRegex {
     return this.#compiled;
   }
 
+  /** Limits the counted repetitions of all patterns that the synchronous `work` compiles, together. */
+  static withBudget<T>(repetitions: number, work: () => T): T {
+    const outer = AnchoredRegex.#budget;
+    AnchoredRegex.#budget = repetitions;
+    try {
+      return work();
+    } finally {
+      AnchoredRegex.#budget = outer;
+    }
+  }
+
   /** Throws BadRegexError. */
   static compile(pattern: string): AnchoredRegex {
+    if (AnchoredRegex.#budget !== undefined) {
+      AnchoredRegex.#budget -= repetitionsOf(pattern);
+      if (AnchoredRegex.#budget < 0)
+        throw new BadRegexError(
+          pattern,
+          'the regular expressions have too many counted repetitions together',
+        );
+    }
     const known = AnchoredRegex.#cache.get(pattern);
     if (known !== undefined) return known;
-    if (pattern.length > patternLengthMax || expandedSize(pattern) - pattern.length > repetitionMax) {
+    if (pattern.length > patternLengthMax || repetitionsOf(pattern) > repetitionMax) {
       throw new BadRegexError(pattern, 'error parsing regexp: expression too large');
     }
     let regex: AnchoredRegex;
@@ -58,9 +81,13 @@ export class AnchoredRegex {
       throw new BadRegexError(pattern, errorText(cause).replace('`(?s)', '`'), { cause });
     }
     if (pattern.length > cachedLengthMax) return regex;
-    const oldest =
-      AnchoredRegex.#cache.size < cacheMax ? undefined : AnchoredRegex.#cache.keys().next().value;
-    if (oldest !== undefined) AnchoredRegex.#cache.delete(oldest);
+    AnchoredRegex.#cachedRepetitions += repetitionsOf(pattern);
+    for (const oldest of AnchoredRegex.#cache.keys()) {
+      if (AnchoredRegex.#cache.size < cacheMax && AnchoredRegex.#cachedRepetitions <= 2 * repetitionMax)
+        break;
+      AnchoredRegex.#cache.delete(oldest);
+      AnchoredRegex.#cachedRepetitions -= repetitionsOf(oldest);
+    }
     AnchoredRegex.#cache.set(pattern, regex);
     return regex;
   }
