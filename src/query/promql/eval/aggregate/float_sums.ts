@@ -75,20 +75,10 @@ export class FloatSums {
   }
 
   #addWhole(values: Float64Array): void {
-    const cells = this.#cells;
-    const sums = this.#sums;
-    const lost = this.#lost;
     this.#whole++;
-    for (let i = 0, { length } = values; i < length; i++) {
-      const value = values[i] as number;
-      const sum = cells[sums + i] as number;
-      const total = sum + value;
-      if (total - total === 0) {
-        // What is lost, as above, but without asking which of the two is larger (Knuth's TwoSum).
-        const added = total - sum;
-        cells[sums + i] = total;
-        cells[lost + i] = (cells[lost + i] as number) + (sum - (total - added) + (value - added));
-      } else this.#combine(i, value, 0, 0, false);
+    for (let i = 0; i < values.length; i++) {
+      i = addFinite(values, i, this.#cells, this.#sums, this.#lost);
+      if (i < values.length) this.#combine(i, values[i] as number, 0, 0, false);
     }
   }
 
@@ -181,4 +171,28 @@ export class FloatSums {
     const scaled = readSharedSteps(reader, steps);
     if (scaled !== noSteps && !isEmptyColumn(scaled)) this.#scaled = scaled.slice();
   }
+}
+
+/** Adds values from `from` on, and returns the first step whose sum is not finite. V8 compiles a loop without calls much tighter. */
+function addFinite(
+  values: Float64Array,
+  from: number,
+  cells: Float64Array,
+  sums: number,
+  lost: number,
+): number {
+  const { length } = values;
+  for (let i = from; i < length; i++) {
+    const sumAt = (sums + i) | 0;
+    const lostAt = (lost + i) | 0;
+    const value = values[i] as number;
+    const sum = cells[sumAt] as number;
+    const total = sum + value;
+    if (total - total !== 0) return i;
+    // Knuth's TwoSum finds the lost bits without asking which operand is larger.
+    const added = total - sum;
+    cells[sumAt] = total;
+    cells[lostAt] = (cells[lostAt] as number) + (sum - (total - added) + (value - added));
+  }
+  return length;
 }
