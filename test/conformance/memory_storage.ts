@@ -1,7 +1,13 @@
 /**
  * An in-memory Storage for scripts.
  */
-import { type Labels, matchesAll, type SeriesColumns, setStaleNaN } from '../../src/lib/model/index.ts';
+import {
+  type Labels,
+  labelCache,
+  matchesAll,
+  type SeriesColumns,
+  setStaleNaN,
+} from '../../src/lib/model/index.ts';
 import type { SelectRequest, Storage } from '../../src/query/promql/index.ts';
 import { thinned } from '../../src/query/promql/testing/thinned.ts';
 import type { Point } from '../../src/tools/ruletest/series_line.ts';
@@ -24,7 +30,8 @@ export class MemoryStorage implements Storage {
     for (const line of customBuckets ? [...series, ...customBucketSeries(series)] : series) {
       const key = line.labels.key();
       const stored = this.#series.get(key) ?? {
-        labels: line.labels,
+        // Operators must treat cached and uncached label sets alike.
+        labels: this.#series.size % 3 === 2 ? line.labels : labelCache.intern(line.labels),
         points: new Map(),
         startTimes: new Map(),
       };

@@ -3,6 +3,7 @@
  * other difference is one of ours, or worth a line here.
  */
 import { seededRandom, systemClock } from '../../../src/lib/base/index.ts';
+import { labelCache } from '../../../src/lib/model/index.ts';
 import { Engine } from '../../../src/query/promql/index.ts';
 import { GivenStorage } from '../../../src/query/promql/testing/storage.ts';
 import { type ApiResponse, api, difference, engineResponse } from '../compare.ts';
@@ -166,7 +167,10 @@ export async function compareRandom(url: string, options: RandomOptions): Promis
   const delayedNameRemoval = options.delayedNameRemoval ?? false;
   const features = { experimentalFunctions: true, durationExpressions: true, delayedNameRemoval };
   const engine = new Engine({ limits, clock: systemClock, features });
-  const storage = new GivenStorage(series);
+  // Operators must treat cached and uncached label sets alike.
+  const storage = new GivenStorage(
+    series.map((one, i) => (i % 3 === 2 ? one : { ...one, labels: labelCache.intern(one.labels) })),
+  );
   const random = seededRandom(options.seed + 1);
   const known: Record<string, number> = {};
   const differences: Difference[] = [];

@@ -1,7 +1,6 @@
 /**
- * Reading the head: series by matchers, their labels and their samples. Answers are copies, never views of
- * what the head holds, so that appends don't disturb them; series of one target share their times. In the head label sets
- * are numbers; those that were asked for lately are kept as sets, since the same queries come again and again.
+ * Reads the series of the head. Samples are copied, so that appends cannot change a result; the series of one target share their
+ * timestamps. The label sets of repeated selections come from the label cache.
  */
 
 import type { Steps } from '../../../lib/base/index.ts';
