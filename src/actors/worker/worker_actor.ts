@@ -65,6 +65,8 @@ type Message = WorkerMessage | { readonly type: 'maintain' };
 class WorkerBehavior implements Behavior<Message> {
   readonly #parts: WorkerParts;
   readonly #running = new Map<number, ActorRef<QueryMessage>>();
+  /** Remote reads and federation requests that wait until the worker is readable. */
+  readonly #waitingReads = new Set<number>();
   readonly #transfers: WorkerTransfers;
   /** A slow disk makes it last longer than its interval. */
   #isMaintaining = false;
@@ -101,13 +103,12 @@ class WorkerBehavior implements Behavior<Message> {
       case 'otlp':
       case 'remoteReadNext':
       case 'remoteReadEnd':
+        if (message.type === 'remoteReadEnd') this.#waitingReads.delete(message.id);
         this.#parts.remote.receive(message);
         break;
       case 'remoteRead':
       case 'federate':
-        this.#whenReadable(async () => this.#parts.remote.receive(message)).catch((error: Error) =>
-          message.replyTo.fail(error),
-        );
+        this.#startRemoteRead(message);
         break;
       case 'query':
       case 'lookup':
@@ -216,6 +217,18 @@ class WorkerBehavior implements Behavior<Message> {
     // First, so that the samples of new targets are sent.
     await this.#parts.remoteStorage.configure(settings.remoteStorage);
     return scrapes.configure(settings);
+  }
+
+  #startRemoteRead(message: Extract<WorkerMessage, { type: 'remoteRead' | 'federate' }>): void {
+    this.#waitingReads.add(message.id);
+    this.#whenReadable(async () => {
+      if (!this.#waitingReads.delete(message.id))
+        throw new CodedError('canceled', 'the request was cancelled');
+      this.#parts.remote.receive(message);
+    }).catch((error: Error) => {
+      this.#waitingReads.delete(message.id);
+      message.replyTo.fail(error);
+    });
   }
 
   #startQuery(

@@ -15,9 +15,11 @@ import {
   seriesWithin,
   summaryAt,
 } from '../../lib/model/index.ts';
+import { BatchMemory, BatchTooLargeError } from '../../query/promql/index.ts';
 import {
   compactedBlockRangeMs,
   compareMetricFirst,
+  findLabels,
   findSeries,
   type Pausing,
   type ShardStore,
@@ -34,6 +36,8 @@ const groupSeriesMin = 16;
 const groupSeriesMax = 512;
 /** Label sets that are listed at a time. Each page takes a pass over the shard's index. */
 const listedMax = 1 << 15;
+/** A group is halved if it takes more, with the other series that its matchers select. */
+const selectedBytesMax = 32 << 20;
 const sliceMs = 2;
 
 /** The series that pass any of the matcher sets, in the order of `compareMetricFirst`, starting behind `after`. */
@@ -82,12 +86,24 @@ async function selectExactly(
   { fromMs, toMs }: TimeRange,
   pace?: Pace,
 ): Promise<(SeriesColumns | undefined)[]> {
-  const found = new Map(
-    (await store.select(matchersCovering(wanted), fromMs, toMs, { pace })).map((one) => [
-      one.labels.key(),
-      one,
-    ]),
-  );
+  const range = { fromMs, toMs };
+  const matchers = matchersCovering(wanted);
+  let series: SeriesColumns[];
+  try {
+    const { charge } = new BatchMemory(() => undefined, selectedBytesMax);
+    series = await store.select(matchers, fromMs, toMs, { pace, charge });
+  } catch (error) {
+    if (!(error instanceof BatchTooLargeError)) throw error;
+    await pace?.pause();
+    const half = wanted.length >> 1;
+    if (half > 0) {
+      const first = await selectExactly(store, wanted.slice(0, half), range, pace);
+      return first.concat(await selectExactly(store, wanted.slice(half), range, pace));
+    }
+    const names = await findLabels([store.labelSource], { ...range, matchers, name: undefined });
+    series = await store.select(matchersCovering(wanted, names.unsorted()), fromMs, toMs, { pace });
+  }
+  const found = new Map(series.map((one) => [one.labels.key(), one]));
   return wanted.map((labels) => found.get(labels.key()));
 }
 

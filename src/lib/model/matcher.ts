@@ -99,9 +99,9 @@ export function matchesAll(matchers: readonly Matcher[], labels: Labels): boolea
   return true;
 }
 
-/** Matchers that all these series pass. Few others do, if the series are neighbours in label order. */
-export function matchersCovering(series: readonly Labels[]): Matcher[] {
-  const names = new Set<string>();
+/** Matchers that all these series pass. So do mixtures of them, and series with further labels that are not in `otherNames`. */
+export function matchersCovering(series: readonly Labels[], otherNames: Iterable<string> = []): Matcher[] {
+  const names = new Set(otherNames);
   for (const { flat } of series) for (let i = 0; i < flat.length; i += 2) names.add(flat[i] as string);
   return Array.from(names, (name) => Matcher.oneOf(name, new Set(series.map((labels) => labels.get(name)))));
 }

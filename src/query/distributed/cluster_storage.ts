@@ -5,9 +5,12 @@
 import { inSlices } from '../../lib/base/index.ts';
 import type { SeriesColumns } from '../../lib/model/index.ts';
 import {
+  BatchTooLargeError,
+  batchBytesOf,
   Column,
   decodeSeriesInSteps,
   type EngineLimits,
+  isMemoryError,
   MemoryLimitError,
   type PartsPlan,
   type SelectRequest,
@@ -85,16 +88,23 @@ export class HoldersStorage implements Storage {
   }
 
   #movingPart(sets: readonly ShardsAt[]): Storage {
-    const storage = new HoldersStorage(this.#attempt, sets, this.#limits);
     const shards = [...new Set(sets.flatMap((at) => at.shards))];
+    const isDivisible = shards.length > 1;
+    const limits = isDivisible
+      ? { ...this.#limits, memoryMax: batchBytesOf(this.#limits.memoryMax) }
+      : this.#limits;
+    const storage = new HoldersStorage(this.#attempt, sets, limits);
+    const fail = (error: unknown): never => {
+      throw isDivisible && isMemoryError(error) ? new BatchTooLargeError() : error;
+    };
     const ofShard = (shard: number): Storage =>
       this.#movingPart(
         sets.filter((at) => at.shards.includes(shard)).map((at) => ({ ...at, shards: [shard] })),
       );
     return {
       // Merging needs sorted series, which a request with `memory` does not get.
-      select: ({ memory: _, ...request }, signal) => storage.select(request, signal),
-      split: async () => (shards.length > 1 ? shards.map(ofShard) : []),
+      select: ({ memory: _, ...request }, signal) => storage.select(request, signal).catch(fail),
+      split: async () => (isDivisible ? shards.map(ofShard) : []),
     };
   }
 }

@@ -12,7 +12,7 @@ import {
   type SelectRequest,
 } from '../promql/index.ts';
 import type { ReadLimits } from './cluster_storage.ts';
-import { findSeries, type LookupResult, type SelectedSeries, selectSeries } from './lookup.ts';
+import { findSeries, findStrings, type LookupResult, type SelectedSeries, selectSeries } from './lookup.ts';
 import { mergeSeries } from './merge.ts';
 import type { LookupRequest } from './payload.ts';
 import type { Replicas } from './replicas.ts';
@@ -31,8 +31,6 @@ const pageSeriesMax = 1 << 18;
 const memoryPerListedSeries = 2048;
 const firstBatchSeries = 64;
 const batchSeriesMax = 8192;
-/** A downsampled point this long after a range may still summarize samples in it. */
-const summarizedMsMax = 86_400_000;
 
 /** The matching label sets in order. Each page is charged to the budget until the next is taken. */
 export async function* seriesPages(
@@ -70,12 +68,22 @@ export async function* selectInBatches(
   let size = firstBatchSeries;
   for await (const { values, warnings } of seriesPages(read, {
     ...selection,
-    toMs: selection.toMs + summarizedMsMax,
+    takesNeighbours: true,
   })) {
     if (warnings.length > 0) yield { series: [], isIncomplete: true };
     for (let from = 0; from < values.length; ) {
       const wanted = values.slice(from, from + size);
       const narrowed = { ...selection, anyOf: [matchersCovering(wanted)] };
+      if (wanted.length === 1) {
+        // The series may have been too large only together with others that have more labels.
+        const memory = new BatchMemory(read.budget.charge);
+        const names = await findStrings(read.replicas, narrowed, undefined, {
+          ...read.budget,
+          charge: memory.charge,
+        });
+        memory.release();
+        narrowed.anyOf = [matchersCovering(wanted, names.values)];
+      }
       const batch = await selectWithin(read, narrowed, wanted.length > 1 ? bytesMax : undefined);
       if (batch === undefined) {
         size = Math.ceil(wanted.length / 4);

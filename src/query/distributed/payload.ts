@@ -42,6 +42,8 @@ export interface LookupRequest {
   readonly limit?: number;
   /** Of series: only those that sort after this one. */
   readonly after?: Labels | undefined;
+  /** Of series: also those with a downsampled point next to the range, which a selection returns too. */
+  readonly takesNeighbours?: boolean | undefined;
 }
 
 export const matcherSets = ({ anyOf }: LookupRequest): LookupRequest['anyOf'] =>
@@ -168,16 +170,25 @@ export function encodeLookup(
     label,
     limit: Math.min(request.limit ?? 0, uint32Max),
     after: [...(request.after?.flat ?? [])],
+    takesNeighbours: request.takesNeighbours === true,
   };
   return encode(envelope, { case: kind, value });
 }
 
-export function lookupRequestOf({ anyOf, fromMs, toMs, limit, after }: LookupPart): LookupRequest {
+export function lookupRequestOf({
+  anyOf,
+  fromMs,
+  toMs,
+  limit,
+  after,
+  takesNeighbours,
+}: LookupPart): LookupRequest {
   return {
     anyOf: anyOf.map(({ matchers }) => matchersOf(matchers)),
     fromMs: Number(fromMs),
     toMs: Number(toMs),
     limit,
+    takesNeighbours,
     after: after.length === 0 ? undefined : Labels.fromSortedFlat(after),
   };
 }

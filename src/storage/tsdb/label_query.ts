@@ -7,6 +7,8 @@ export interface SeriesQuery {
   /** Both inclusive. */
   readonly fromMs: number;
   readonly toMs: number;
+  /** Of series: also those with a downsampled point next to the range, which a selection returns too. */
+  readonly takesNeighbours?: boolean | undefined;
 }
 
 export interface LabelQuery extends SeriesQuery {

@@ -224,7 +224,9 @@ export class BlockSet {
    * read, so a series with a gap around the whole range is listed too.
    */
   addSeries(query: SeriesQuery, found: SortedPage<Labels>, pace: Pace = this.#pace()): Promise<void> {
-    return this.#listing(query, pace, (listing) => addListedSeries(listing, found));
+    const reachMs = query.takesNeighbours ? neighbourReachMs(this.#blocks, query.fromMs, query.toMs) : 0;
+    const wanted = { ...query, toMs: query.toMs + reachMs };
+    return this.#listing(wanted, pace, (listing) => addListedSeries(listing, found));
   }
 
   /** Adds the label names or values of those series. */

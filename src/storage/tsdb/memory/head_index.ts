@@ -8,7 +8,7 @@ import { Labels, type Matcher, type SymbolTable } from '../../../lib/model/index
 import { labelsPerSeriesMax, offsetOf } from './label_runs.ts';
 import { PairTable } from './pair_table.ts';
 import { Postings, type SlotRange } from './postings.ts';
-import { candidateSeries, matchInSteps, matchSeries } from './series_match.ts';
+import { candidateSeries, type Matching, matchInSteps, matchSeries } from './series_match.ts';
 import { pageMask } from './series_page.ts';
 import { SeriesTable } from './series_table.ts';
 import { type ShardState, ShardTable } from './shard_table.ts';
@@ -107,7 +107,7 @@ export class HeadIndex {
   }
 
   /** The same in steps, of the series that exist now. */
-  matchInSteps(shard: number, matchers: readonly Matcher[]): Generator<number[], void> {
+  matchInSteps(shard: number, matchers: readonly Matcher[]): Matching {
     return matchInSteps(this, candidateSeries(this, shard, this.all(shard), matchers));
   }
 

@@ -25,7 +25,7 @@ export function* headLabels(
     return;
   }
   for (const shard of inRange) {
-    for (const slots of index.matchInSteps(shard, query.matchers)) {
+    for (const slots of index.matchInSteps(shard, query.matchers).steps) {
       fromSeries(index, samples, slots, query, found);
       yield;
     }

@@ -30,12 +30,27 @@ export interface EpochColumns {
   readonly columns: SeriesColumns[];
 }
 
+/** Series as of one instant. Reading them later leaves out the samples that were appended since. */
+export interface PinnedSeries {
+  readonly refs: Uint32Array;
+  readonly newestMs: Float64Array;
+}
+
+export function pickPinned({ refs, newestMs }: PinnedSeries, places: ArrayLike<number>): PinnedSeries {
+  const picked = { refs: new Uint32Array(places.length), newestMs: new Float64Array(places.length) };
+  for (let i = 0; i < places.length; i++) {
+    picked.refs[i] = refs[places[i] as number] as number;
+    picked.newestMs[i] = newestMs[places[i] as number] as number;
+  }
+  return picked;
+}
+
 export interface HeadSelectOptions {
   /** Samples of floats that are not the newest at any of these instants may be left out. */
   readonly newestAt?: Lookups | undefined;
   readonly memory?: PartMemory | undefined;
   /** Only these series are read. They have passed the matchers. */
-  readonly refs?: Uint32Array | undefined;
+  readonly pinned?: PinnedSeries | undefined;
   /** The read gives up if several series take more than this. */
   readonly bytesMax?: number | undefined;
 }
@@ -63,11 +78,13 @@ export class HeadReader {
     matchers: readonly Matcher[],
     fromMs: number,
     toMs: number,
-    { newestAt, memory, refs, bytesMax = Number.POSITIVE_INFINITY }: HeadSelectOptions,
+    { newestAt, memory, pinned, bytesMax = Number.POSITIVE_INFINITY }: HeadSelectOptions,
   ): SeriesColumns[] | undefined {
     const from = Math.max(fromMs, this.#index.table.get(shard, Cell.floorMs));
     const response: SeriesColumns[] = [];
     if (from > toMs) return response;
+    const refs = pinned?.refs;
+    const appended = pinned && this.#appendedSince(pinned, toMs);
     const slots =
       refs === undefined ? this.matches.find(shard, matchers) : this.#inOrder(this.#slotsOf(refs));
     // True for most shards when a query selects few series.
@@ -83,14 +100,16 @@ export class HeadReader {
       const slot = slots[k] as number;
       const page = this.#index.series.page(slot);
       const i = slot & pageMask;
-      if (((page.extras[i] as number) & ~SeriesExtra.epochs) === 0) {
+      const pinnedMs = appended?.get(slot);
+      if (pinnedMs !== undefined && pinnedMs < from) continue;
+      if (pinnedMs === undefined && ((page.extras[i] as number) & ~SeriesExtra.epochs) === 0) {
         if (!reader.read(page, i)) continue;
         const own = keepsLabels ? this.#labels(slot) : this.#index.labels(slot);
         response.push({ labels: own, timestamps: reader.times, values: reader.values });
         bytes += reader.values.byteLength;
         continue;
       }
-      this.#samples.read(slot, from, toMs, column);
+      this.#samples.read(slot, from, pinnedMs ?? toMs, column);
       if (column.count === 0) continue;
       const columns = this.#columns(slot, column, arena);
       response.push(columns);
@@ -161,7 +180,7 @@ export class HeadReader {
   ): Generator<Labels[], void> {
     const hasSample = (slot: number, firstMs: number): boolean =>
       firstMs <= toMs && this.#samples.hasSampleIn(slot, firstMs, toMs);
-    for (const slots of this.#index.matchInSteps(shard, matchers)) {
+    for (const slots of this.#index.matchInSteps(shard, matchers).steps) {
       const found: Labels[] = [];
       for (const slot of slots) {
         if (!hasSample(slot, fromMs)) continue;
@@ -183,18 +202,44 @@ export class HeadReader {
     return this.#index.seriesCount(shard) > count && this.candidateCount(shard, matchers) > count;
   }
 
-  /** For each selector, the references of its series as of the first step. */
-  *refs(shard: number, selectors: readonly (readonly Matcher[])[]): Steps<Uint32Array[]> {
-    const found: Uint32Array[] = [];
-    for (const steps of selectors.map((matchers) => this.#index.matchInSteps(shard, matchers))) {
-      const refs: number[] = [];
-      for (const slots of steps) {
-        for (const slot of slots) refs.push(this.#index.series.refOf(slot));
+  /** For each selector, its series as of the first step. */
+  *pin(shard: number, selectors: readonly (readonly Matcher[])[]): Steps<PinnedSeries[]> {
+    const { series } = this.#index;
+    const all = selectors.map((matchers) => {
+      const { refs, steps } = this.#index.matchInSteps(shard, matchers);
+      const newestMs = new Float64Array(refs.length);
+      for (let i = 0; i < refs.length; i++) newestMs[i] = this.#newestMs(series.slotOf(refs[i] as number));
+      return { refs, newestMs, steps };
+    });
+    const found: PinnedSeries[] = [];
+    for (const candidates of all) {
+      const places: number[] = [];
+      let place = 0;
+      for (const slots of candidates.steps) {
+        for (const slot of slots) {
+          place = candidates.refs.indexOf(series.refOf(slot), place);
+          places.push(place);
+        }
         yield;
       }
-      found.push(new Uint32Array(refs));
+      found.push(pickPinned(candidates, places));
     }
     return found;
+  }
+
+  #newestMs(slot: number): number {
+    return slot < 0 ? Number.NEGATIVE_INFINITY : this.#index.series.page(slot).newestMs(slot & pageMask);
+  }
+
+  /** By slot, the pinned time of the series that may have got samples up to `toMs` since. */
+  #appendedSince({ refs, newestMs }: PinnedSeries, toMs: number): Map<number, number> {
+    const appended = new Map<number, number>();
+    for (let i = 0; i < refs.length; i++) {
+      const slot = this.#index.series.slotOf(refs[i] as number);
+      const pinnedMs = newestMs[i] as number;
+      if (pinnedMs < toMs && this.#newestMs(slot) > pinnedMs) appended.set(slot, pinnedMs);
+    }
+    return appended;
   }
 
   #columns(slot: number, column: SampleColumn, arena: ColumnArena): SeriesColumns {

@@ -59,16 +59,19 @@ export function candidateSeries(
   return { ranges: candidates, count: fewest, unchecked: matchers.filter((matcher) => matcher !== source) };
 }
 
-/** Takes the candidates at once and tests them in steps. The slots of a step are valid until the caller pauses. */
-export function matchInSteps(
-  index: SeriesIndex,
-  { ranges, count, unchecked }: Candidates,
-): Generator<number[], void> {
+export interface Matching {
+  /** The references of the candidates, which were taken at once. */
+  readonly refs: Uint32Array;
+  /** The slots of those that pass, in the same order. They are valid until the caller pauses. */
+  readonly steps: Generator<number[], void>;
+}
+
+export function matchInSteps(index: SeriesIndex, { ranges, count, unchecked }: Candidates): Matching {
   const refs = new Uint32Array(count);
   let at = 0;
   for (const { slots, from, to } of ranges)
     for (let k = from; k < to; k++) refs[at++] = index.series.refOf(slots[k] as number);
-  return passingSlots(index, refs, unchecked);
+  return { refs, steps: passingSlots(index, refs, unchecked) };
 }
 
 function* passingSlots(

@@ -85,7 +85,8 @@ export function selectFromShard(
   const { head, blocks, rules } = parts;
   const { newestAt, memory, pace } = options;
   const expiries = rules.expiries(fromMs);
-  const refs = options.slice?.refs(matchers);
+  const pinned = options.slice?.ofHead(matchers);
+  const refs = pinned?.refs;
   const hasTooMany =
     pace !== undefined &&
     (refs === undefined
@@ -94,7 +95,7 @@ export function selectFromShard(
   const bytesMax = pace && headReadMax.bytes;
   let newest = hasTooMany
     ? undefined
-    : head.reader.select(shard, matchers, fromMs, toMs, { newestAt, memory, refs, bytesMax });
+    : head.reader.select(shard, matchers, fromMs, toMs, { newestAt, memory, pinned, bytesMax });
   if (newest === undefined) {
     options.onTooLarge?.();
     return selectSlices(shard, parts, { matchers, fromMs, toMs }, options);

@@ -21,6 +21,10 @@ test('slices have each series once, and keep names together, although the head i
     ignoresNames: true,
   });
   assert.equal(slices.length, 4);
+  await append(['a'], originMs + 1);
+  for (const slice of slices)
+    for (const { timestamps } of await store.select([], 0, originMs + 1, { slice, pace }))
+      assert.deepEqual([...timestamps], [originMs], 'a later scrape is hidden');
   const ids: string[] = [];
   for (const slice of slices) {
     const found = await store.select([], 0, originMs, { slice, pace });

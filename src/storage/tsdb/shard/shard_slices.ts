@@ -6,13 +6,15 @@ import { assert, endsStep, inSlices, type Pace, sortInSteps } from '../../../lib
 import { compareBytes, type Labels, type Matcher, metadataLabels } from '../../../lib/model/index.ts';
 import { type Block, selectionKey } from '../block/block.ts';
 import type { BlockSet } from '../block/block_set.ts';
+import { allOrdinals } from '../block/ordinals.ts';
 import type { SeriesQuery } from '../label_query.ts';
+import { type PinnedSeries, pickPinned } from '../memory/head_reader.ts';
 import type { HeadStore } from '../memory/head_store.ts';
 
-/** It outlasts flushes and compactions. Series that are created after the first cut are not read from the head. */
+/** It outlasts flushes and compactions. All slices show the head as of the first cut, so no scrape is seen in part. */
 export interface ShardSlice {
   /** For a selector that the shard was cut for. */
-  refs(matchers: readonly Matcher[]): Uint32Array;
+  ofHead(matchers: readonly Matcher[]): PinnedSeries;
   ordinals(block: Block, matchers: readonly Matcher[]): Promise<Uint32Array>;
 }
 
@@ -24,7 +26,7 @@ export interface CutOptions {
   readonly ignoresNames: boolean;
 }
 
-/** Finds the labels of the head's references, or of a block's ordinals. */
+/** Finds the labels of pinned series by their places, or of a block's by their ordinals. */
 type Describe = (ids: Uint32Array, take: (id: number, labels: Labels) => void) => Promise<void>;
 
 const seriesOfSlice = 2048;
@@ -68,23 +70,31 @@ export class ShardSlicer {
       await describe(ids, (id, labels) => lists[sliceOf(labels, bounds, compare)]?.push(id));
       return lists.map((list) => new Uint32Array(list));
     };
-    const refs = new Map<string, Uint32Array[]>();
-    for (const matchers of selectors)
-      refs.set(selectionKey(matchers), await divide(whole.refs(matchers), this.#describeHead(pace)));
+    const ofHead = new Map<string, PinnedSeries[]>();
+    for (const matchers of selectors) {
+      const pinned = whole.ofHead(matchers);
+      const { ids, describe } = this.#headSource(pinned, pace);
+      ofHead.set(
+        selectionKey(matchers),
+        (await divide(ids, describe)).map((places) => pickPinned(pinned, places)),
+      );
+    }
     const ordinals = perBlock(async (block, matchers) =>
       divide(await whole.ordinals(block, matchers), describeBlock(block, pace)),
     );
     return Array.from({ length: bounds.length + 1 }, (_, i) => ({
-      refs: (matchers) => ofSelector(refs, matchers)[i] as Uint32Array,
+      ofHead: (matchers) => ofSelector(ofHead, matchers)[i] as PinnedSeries,
       ordinals: async (block, matchers) => (await ordinals(block, matchers))[i] as Uint32Array,
     }));
   }
 
   async #whole(selectors: readonly (readonly Matcher[])[], pace: Pace): Promise<ShardSlice> {
-    const found = await inSlices(this.#head.reader.refs(this.#shard, selectors), pace);
-    const refs = new Map(selectors.map((matchers, i) => [selectionKey(matchers), found[i] as Uint32Array]));
+    const found = await inSlices(this.#head.reader.pin(this.#shard, selectors), pace);
+    const ofHead = new Map(
+      selectors.map((matchers, i) => [selectionKey(matchers), found[i] as PinnedSeries]),
+    );
     return {
-      refs: (matchers) => ofSelector(refs, matchers),
+      ofHead: (matchers) => ofSelector(ofHead, matchers),
       ordinals: perBlock(({ index }, matchers) => index.find(matchers, pace)),
     };
   }
@@ -100,7 +110,7 @@ export class ShardSlicer {
     return this.#blocks.reading(fromMs, toMs, async ({ blocks }) => {
       const sources: { ids: Uint32Array; describe: Describe }[] = [];
       for (const { matchers, ...range } of queries) {
-        sources.push({ ids: whole.refs(matchers), describe: this.#describeHead(pace) });
+        sources.push(this.#headSource(whole.ofHead(matchers), pace));
         for (const block of blocks.filter((one) => one.overlaps(range.fromMs, range.toMs)))
           sources.push({ ids: await whole.ordinals(block, matchers), describe: describeBlock(block, pace) });
       }
@@ -122,14 +132,16 @@ export class ShardSlicer {
     });
   }
 
-  #describeHead(pace: Pace): Describe {
-    return async (refs, take) => {
-      for (let i = 0; i < refs.length; i++) {
-        const labels = this.#head.labelsOf(refs[i] as number);
-        if (labels !== undefined) take(refs[i] as number, labels);
+  #headSource({ refs }: PinnedSeries, pace: Pace): { ids: Uint32Array; describe: Describe } {
+    const describe: Describe = async (places, take) => {
+      for (let i = 0; i < places.length; i++) {
+        const place = places[i] as number;
+        const labels = this.#head.labelsOf(refs[place] as number);
+        if (labels !== undefined) take(place, labels);
         if (endsStep(i) && pace.due) await pace.pause();
       }
     };
+    return { ids: allOrdinals(refs.length), describe };
   }
 }
 
