@@ -1,6 +1,6 @@
 /** Damages files in place, as a failing disk does. */
 import { readdirSync, readFileSync, statSync, truncateSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { join, relative } from 'node:path';
 
 export function largestFile(directory: string, pattern: RegExp): string {
   const paths = readdirSync(directory, { recursive: true, encoding: 'utf8' })
@@ -28,4 +28,9 @@ function change(path: string, share: number, apply: (bytes: Buffer, at: number) 
   const bytes = readFileSync(path);
   apply(bytes, Math.floor((bytes.length - 1) * share));
   writeFileSync(path, bytes, { flag: 'r+' });
+}
+
+/** Where a file of a store is kept in a quarantine directory. */
+export function quarantinedName(store: string, file: string): string {
+  return relative(store, file).replace(/^wal.(\d+)./, 'wal-$1-');
 }

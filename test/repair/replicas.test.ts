@@ -2,11 +2,11 @@
 import assert from 'node:assert/strict';
 import { execFileSync, spawnSync } from 'node:child_process';
 import { globSync, readFileSync, rmSync, statSync, truncateSync } from 'node:fs';
-import { basename, dirname, join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { until } from '../../src/lib/base/testing/until.ts';
 import type { TestNode } from '../harness/node.ts';
-import { cutOff, flipBit, largestFile, overwrite } from './damage.ts';
+import { cutOff, flipBit, largestFile, overwrite, quarantinedName } from './damage.ts';
 import { count, ProbeCluster, untilProblem, verify } from './probe_cluster.ts';
 
 const cluster = new ProbeCluster();
@@ -62,7 +62,9 @@ test(
     await assertRepaired(node);
     assert.equal(cluster.written, 50_000);
     assert.ok((await node.metric('prometheus_tsdb_wal_corruptions_total')) > 0);
-    const [kept = ''] = globSync(join(node.data, 'quarantine', '*', basename(wal)));
+    const [kept = ''] = globSync(
+      join(node.data, 'quarantine', '*', quarantinedName(join(node.data, 'store-0'), wal)),
+    );
     assert.deepEqual(readFileSync(kept), damaged);
     clearQuarantine(node);
   }),
@@ -98,7 +100,7 @@ test(
     const node = cluster.node(0);
     overwrite(largestFile(join(node.data, 'store-1'), /\.ldb$/), 0.4);
     const { code, out, progress } = await verify(cluster.node(2));
-    assert.match(out, /n0: store-1: \d+\.ldb /);
+    assert.match(out, /n0: store-1: \S+\.ldb /);
     assert.match(progress, /Verifying: n0 \d+%/);
     assert.equal(code, 3);
     await writeMore(2);

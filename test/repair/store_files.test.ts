@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { basename, join, relative } from 'node:path';
+import { basename, join } from 'node:path';
 import { after, test } from 'node:test';
 import { seededRandom } from '../../src/lib/base/index.ts';
 import { VirtualClock } from '../../src/lib/base/testing/virtual_clock.ts';
@@ -14,7 +14,7 @@ import { openStoreDirectory, type StoreDirectory } from '../../src/storage/tsdb/
 import { batchOf, type Row, storeOptions } from '../../src/storage/tsdb/testing/fixtures.ts';
 import { testedEngines } from '../../src/storage/tsdb/testing/tested_engines.ts';
 import { recordKey } from '../../src/storage/tsdb/wal/keys.ts';
-import { cutOff, flipBit, largestFile, overwrite } from './damage.ts';
+import { cutOff, flipBit, largestFile, overwrite, quarantinedName } from './damage.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'torchring-integrity-'));
 after(() => rmSync(root, { recursive: true }));
@@ -102,7 +102,9 @@ async function survives(
   }
   if (damaged !== undefined && incidents[0] !== undefined)
     assert.ok(
-      readFileSync(join(files.quarantinePath(incidents[0].id), relative(path, target))).equals(damaged),
+      readFileSync(join(files.quarantinePath(incidents[0].id), quarantinedName(path, target))).equals(
+        damaged,
+      ),
     );
   await shard.append(batchOf([{ i: 'new' }, nowMs, 1]), { epoch: 1, nowMs });
   await directory.close();
@@ -126,6 +128,16 @@ for (const engine of engineNames) {
     assertBetween(await survives(engine, (path) => flipBit(path, 0.999), wal), 0.99);
     assertBetween(await survives(engine, (path) => cutOff(path, 0.9), wal), 0.9);
     assert.equal(await survives(engine, rmSync, wal), 0.5);
+  });
+
+  test(`${engine}: a damaged table of a WAL segment, or a missing segment, is named`, { skip }, async () => {
+    const damageTable = async (path: string): Promise<void> => {
+      // Opening a database writes its log to a table.
+      await (await engineNamed(engine)(path, { number: 2 })).close();
+      overwrite(largestFile(join(path, 'wal'), table), 0.5);
+    };
+    assertBetween(await survives(engine, damageTable), 0.6);
+    assert.equal(await survives(engine, (path) => rmSync(join(path, 'wal'), { recursive: true })), 0.5);
   });
 
   test(`${engine}: damage to a block file costs at most that block`, { skip }, async () => {
@@ -191,7 +203,7 @@ test('a damaged manifest loses no sample', async () => {
 
 test('a gap in the sequence of WAL records is found although the files are valid', async () => {
   const removeRecord = async (path: string): Promise<void> => {
-    const engine = await engineNamed('level')(path);
+    const engine = await engineNamed('level')(path, { number: 2 });
     await engine.write([{ type: 'del', key: recordKey(0, { epoch: 1, sequence: 100 }) }], true);
     await engine.close();
   };

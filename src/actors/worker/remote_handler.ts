@@ -19,6 +19,8 @@ import type { OtlpRequest, RemoteMessage, RemoteWriteOutcome } from '../../stora
 
 interface Deps extends ReadDeps {
   readonly router: Pick<Router, 'ingest'>;
+  /** This worker's part of the node's memory limit. */
+  readonly memoryBytes?: number;
   readonly registry: Registry;
   readonly clock: Clock;
   readonly log: Logger;
@@ -33,7 +35,7 @@ export class RemoteHandler {
   constructor(deps: Deps) {
     this.#deps = deps;
     this.#metrics = createRemoteWriteMetrics(deps.registry);
-    this.#writes = new RemoteWrites(deps.router, this.#metrics);
+    this.#writes = new RemoteWrites(deps.router, this.#metrics, deps.memoryBytes);
     this.#reads = new RemoteReads(deps);
   }
 

@@ -83,7 +83,9 @@ export class BatchColumns {
 
   /** Gives all samples from position `first` on to series `ref`. */
   assign(first: number, ref: number): void {
-    this.#memory.refs.fill(ref, first, this.#count);
+    // Most series have one sample, for which a call of `fill` costs many times as much.
+    const { refs } = this.#memory;
+    for (let at = first; at < this.#count; at++) refs[at] = ref;
   }
 
   /** Forgets the samples from position `first` on. */

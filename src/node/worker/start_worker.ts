@@ -173,7 +173,10 @@ export async function startWorker(
       cache: createQueryCache((settings.queryCacheBytes ?? 0) / layout.workers, { clock, registry }),
     }),
     lookups: new Lookups({ replicasFor, engine, memoryMax }),
-    remote: new RemoteHandler({ router, replicasFor, engine, memoryMax, registry, clock, log }),
+    remote: new RemoteHandler({
+      ...{ router, replicasFor, engine, memoryMax, registry, clock, log },
+      memoryBytes: (settings.memoryLimitBytes ?? 0) / layout.workers,
+    }),
     ...shared,
   };
   const requests: PeerRequests = servePeers({ ...parts, peers, engine });

@@ -22,6 +22,8 @@ export interface RemoteWriteOptions {
   readonly sizeMax: number;
   /** A number that senders cannot guess. */
   readonly hashSeed: number;
+  /** The memory that the series cache may take now. */
+  readonly cacheBytes?: () => number;
   /** Applied once to each new series; the cache holds its result. */
   readonly admit?: Admit | undefined;
 }
@@ -61,7 +63,7 @@ export class RemoteWriteDecoder {
 
   /** The same for a request that is not compressed. */
   decodeRequest(bytes: Uint8Array): DecodedRemoteWrite {
-    if (this.#assembly.isFull) this.#assembly.forget();
+    if (this.#assembly.isFull(this.#options.cacheBytes?.())) this.#assembly.forget();
     this.#assembly.begin();
     this.#reader = new ProtoReader(bytes);
     const reader = this.#reader;
@@ -86,7 +88,7 @@ export class RemoteWriteDecoder {
     const { known } = assembly;
     const firstSample = assembly.columns.count;
     const start = reader.at;
-    let labelsEnd = known.guessEnd(reader.view, start);
+    let labelsEnd = known.guessEnd(reader.view, start, end);
     let series = -1;
     if (
       labelsEnd >= 0 &&
@@ -100,6 +102,7 @@ export class RemoteWriteDecoder {
     }
     if (series < 0) this.#beginLabels(start);
     else reader.seek(labelsEnd);
+    assembly.readUsualSamples(reader, end);
     let isWhole = true;
     while (reader.at < end) {
       const tag = reader.tag(end);

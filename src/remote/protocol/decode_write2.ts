@@ -77,7 +77,7 @@ export class RemoteWrite2Decoder {
 
   /** The same for a request that is not compressed. */
   decodeRequest(bytes: Uint8Array): DecodedRemoteWrite {
-    if (this.#assembly.isFull || this.#symbols.isFull) this.#forget();
+    if (this.#assembly.isFull(this.#options.cacheBytes?.()) || this.#symbols.isFull) this.#forget();
     this.#assembly.begin();
     this.#symbols.beginRequest();
     this.#reader = new ProtoReader(bytes);

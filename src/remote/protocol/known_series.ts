@@ -92,8 +92,8 @@ export class KnownSeries implements RosterOwner {
    * Senders keep their series order, so this guesses that the spelling at `at` is the successor of the last one
    * found. Returns its end, or -1 for a wrong guess. `take` confirms the guess.
    */
-  guessEnd(body: DataView, at: number): number {
-    return this.#keys.size === 0 ? -1 : this.#keys.matchEndIn(this.#next(), body, at);
+  guessEnd(body: DataView, at: number, bodyLength?: number): number {
+    return this.#keys.size === 0 ? -1 : this.#keys.matchEndIn(this.#next(), body, at, bodyLength);
   }
 
   take(): number {

@@ -31,10 +31,11 @@ import { readRemoteHistogram } from './read_histogram.ts';
 const requestSamplesMax = 4_000_000;
 /** Histograms, exemplars and metadata of one request together: each is an object, and two bytes may be one. */
 const requestObjectsMax = 500_000;
-/** Limit of cached series and of their encodings; beyond it the cache is cleared. */
-const seriesMax = 500_000;
-const spellingBytesMax = 128 * 1024 * 1024;
-/** Requests whose series are remembered together. */
+/** The series cache is cleared beyond its budget, which is at least this. A series counts with its encoding and a fixed size. */
+const cacheBytesMin = 200 * 1024 * 1024;
+const cacheBytesMax = 2 ** 31;
+const seriesBytes = 150;
+/** The series of a request are remembered together. Senders whose requests never repeat fill this memory in vain. */
 const rostersMax = 256;
 const rosterSeriesMax = 500_000;
 /** Batches that are being stored at a time and whose columns are used again. */
@@ -42,6 +43,8 @@ const lentBatchesMax = 8;
 
 const sampleValue = 0x09;
 const sampleTimestamp = 0x10;
+/** A sample as nearly all are sent: field 2 of 16 bytes, the value, and a timestamp whose varint has six bytes (1971 to 2109). */
+const usualSample = { start: 0x091012, bytes: 18 } as const;
 
 export interface DecodedRemoteWrite {
   /** To be given back with `settled`. */
@@ -69,8 +72,11 @@ class SeriesMemory {
     this.roster = new RosterBuilder(this.known);
   }
 
-  get isFull(): boolean {
-    return this.known.isStale || this.known.size > seriesMax || this.known.keyBytes > spellingBytesMax;
+  isFull(budgetBytes: number): boolean {
+    const { isStale, size, keyBytes } = this.known;
+    return (
+      isStale || size * seriesBytes + keyBytes > Math.min(Math.max(budgetBytes, cacheBytesMin), cacheBytesMax)
+    );
   }
 
   remember(roster: BatchRoster): void {
@@ -119,8 +125,8 @@ export class WriteAssembly {
   }
 
   /** The cache has reached its limit, or holds mostly series that have ended; see `forget`. */
-  get isFull(): boolean {
-    return this.#memory.isFull;
+  isFull(budgetBytes = 0): boolean {
+    return this.#memory.isFull(budgetBytes);
   }
 
   /** Forgets all series. */
@@ -200,6 +206,26 @@ export class WriteAssembly {
   refuse(reason: string): void {
     this.#rejected++;
     this.#firstError ??= reason;
+  }
+
+  /** Reads the fields at the cursor for as long as they are samples in the usual layout. */
+  readUsualSamples(reader: ProtoReader, end: number): void {
+    const { view } = reader;
+    const { columns } = this;
+    let { at } = reader;
+    for (; at + usualSample.bytes <= end && columns.count < requestSamplesMax; at += usualSample.bytes) {
+      // Each has three bytes of the varint, after the tag or after a byte that was already read.
+      const first = view.getInt32(at + 11, true);
+      const second = view.getInt32(at + 14, true);
+      const isUsual =
+        (view.getInt32(at, true) & 0xffffff) === usualSample.start &&
+        (first & 0x808080ff) === (0x80808000 | sampleTimestamp) &&
+        (second & 0x80808000) === 0x808000;
+      if (!isUsual) break;
+      const place = columns.add(0, varintBits(second) * 2 ** 21 + varintBits(first));
+      columns.setWords(place, view.getInt32(at + 3, true), view.getInt32(at + 7, true));
+    }
+    reader.seek(at);
   }
 
   /** Reads `Sample`, which both protocols have alike. */
@@ -283,6 +309,11 @@ export class WriteAssembly {
     // The series is only known after its samples have been read.
     return this.columns.add(0, timestampMs);
   }
+}
+
+/** The 21 bits in the upper three bytes of a word of a varint. */
+function varintBits(word: number): number {
+  return ((word >> 8) & 0x7f) | ((word >> 9) & 0x3f80) | ((word >> 10) & 0x1fc000);
 }
 
 function tooMany(max: number, what: string): RemoteRequestError {

@@ -10,6 +10,7 @@ export {
   probeWrite,
   quarantineRoot,
   replaceFile,
+  syncDirectory,
   unlessMissing,
 } from './files.ts';
 export type { KeySpan, TableDamage, TableInfo } from './table_file.ts';

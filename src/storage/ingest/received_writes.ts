@@ -1,8 +1,9 @@
 /** Batches for shards of this worker that came from another thread or node. */
+
 import { type Clock, CodedError } from '../../lib/base/index.ts';
 import type { ShardBatch } from '../../lib/rpc/index.ts';
 import type { ClusterView, HostedShards } from '../shards/index.ts';
-import { actorErrorCodes, notOwnerError } from '../shards/index.ts';
+import { actorErrorCodes, decompressSamples, notOwnerError } from '../shards/index.ts';
 import type { AppendOutcome } from '../tsdb/index.ts';
 import type { Router } from './router.ts';
 import { ReceivedBatches } from './sent_batches.ts';
@@ -40,7 +41,7 @@ export class ReceivedWrites {
         `${view.self} has not received the placement rules yet`,
       );
     }
-    const received = this.#received.read(shard, one.batch);
+    const received = this.#received.read(shard, decompressSamples(one.batch));
     const hosted = await this.#hosted.host(shard);
     // Opening a shard takes a while, and the handoff would miss what a former owner accepted now.
     if (!view.owns(shard)) throw notOwnerError(shard, view.self);

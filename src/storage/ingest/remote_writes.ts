@@ -24,6 +24,8 @@ const limitedMax = 20_000;
 
 /** Senders with other tenants or selectors need their own series cache. */
 const decodersMax = 128;
+/** Of the worker's memory, for all series caches. A sample whose series is not cached costs several times the CPU. */
+const cacheShare = 0.1;
 
 type Decoder = Pick<RemoteWriteDecoder, 'decode' | 'settled'>;
 
@@ -35,8 +37,11 @@ export class RemoteWrites {
   readonly #decoders = new Map<string, Decoder>();
   readonly #holders = new FairPool<string>();
   readonly #limited = new FairPool<string>();
+  readonly #cacheBytes: () => number;
 
-  constructor(router: Pick<Router, 'ingest'>, metrics: RemoteWriteMetrics) {
+  /** `memoryBytes` is this worker's part of the node's memory limit. */
+  constructor(router: Pick<Router, 'ingest'>, metrics: RemoteWriteMetrics, memoryBytes = 0) {
+    this.#cacheBytes = () => (memoryBytes * cacheShare) / this.#decoders.size;
     this.#router = router;
     this.#metrics = metrics;
   }
@@ -85,7 +90,12 @@ export class RemoteWrites {
     const { protocol, zeroSamples } = sender;
     let decoder = this.#decoders.get(key);
     if (decoder === undefined) {
-      const options = { sizeMax: requestBytesMax, hashSeed: this.#hashSeed, admit: admission(sender) };
+      const options = {
+        sizeMax: requestBytesMax,
+        hashSeed: this.#hashSeed,
+        admit: admission(sender),
+        cacheBytes: this.#cacheBytes,
+      };
       decoder =
         protocol === 1
           ? new RemoteWriteDecoder(options)

@@ -19,7 +19,7 @@ import {
 } from '../../lib/base/index.ts';
 import { type Labels, type WriteBatch, WriteBatchBuilder } from '../../lib/model/index.ts';
 import type { ClusterView, HostedShards, PeerChannel } from '../shards/index.ts';
-import { actorErrorCodes, notOwnerError } from '../shards/index.ts';
+import { actorErrorCodes, compressSamples, notOwnerError } from '../shards/index.ts';
 import { type AppendOptions, type AppendOutcome, hasDeltas } from '../tsdb/index.ts';
 import { type BatchPart, BatchSplitter, noVerdict, Placer } from './batch_split.ts';
 import { EarlierTotals } from './earlier_totals.ts';
@@ -319,8 +319,8 @@ export class Router {
             isLate,
             lastDeletion: own.bypassOutOfOrder && !isLate ? (own.lastDeletion ?? 0) : undefined,
             mayWait,
-            isRepeated,
-            mayBeRetry: isPromised,
+            // A client resends a request whose response it did not get.
+            isRepeated: isRepeated || isPromised,
             isRuleResult,
             earlierTotals,
             precondition,
@@ -374,7 +374,7 @@ export class Router {
     const { bytes, stream } = this.#sent.encode(shard, batch, mayBeStored, options);
     const write = {
       shard,
-      batch: bytes,
+      batch: handOverEpoch === undefined ? bytes : compressSamples(bytes, this.#view),
       epoch: handOverEpoch ?? 0,
       bypassOutOfOrder: handOverEpoch !== undefined,
       placedSince: this.#view.placedSince,

@@ -1,7 +1,6 @@
 /** The reading and sending of a catch-up. The state machine decides on its phases. */
 import { encodeWriteBatch, WriteBatchBuilder } from '../../lib/model/index.ts';
 import type { ShardStore } from '../tsdb/index.ts';
-import { encodeCopiedBatch } from './copied_batches.ts';
 import { frameOf } from './frames.ts';
 import type { CatchUp, CatchUpResult, Follower } from './machine/state.ts';
 import type { Delivery } from './peer_link.ts';
@@ -51,7 +50,7 @@ async function copyShard(
     if ('head' in part) delivery = await peer.sendBlock(follower, part, isOver);
     else {
       const frame = {
-        ...frameOf(follower, 'batch', encodeCopiedBatch(part, peer.readsCompressedBatches), lastDeletion),
+        ...frameOf(follower, 'batch', peer.compress(encodeWriteBatch(part)), lastDeletion),
         dataEpoch: part.epoch,
       };
       await peer.budget(follower, { samples: part.refs.length, bytes: frame.bytes.length });

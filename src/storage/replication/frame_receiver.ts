@@ -1,7 +1,10 @@
 /** Stores the frames that a ShardActor receives: records and blocks from the owner, or blocks handed off to the owner. */
+
 import { type Clock, CodedError, errorText, type Logger } from '../../lib/base/index.ts';
+import { decodeWriteBatch } from '../../lib/model/index.ts';
 import { runtimeErrorCodes } from '../../lib/runtime/index.ts';
 import type { ClusterView } from '../shards/index.ts';
+import { decompressSamples } from '../shards/index.ts';
 import {
   type AppendOutcome,
   type BlockCopy,
@@ -10,7 +13,6 @@ import {
   ReplicaBatches,
   type ShardStore,
 } from '../tsdb/index.ts';
-import { decodeCopiedBatch } from './copied_batches.ts';
 import { blockKinds, type FrameStatus, type ReplicaFrame } from './frames.ts';
 
 /** A replica that was down for long receives thousands of records at once; other work gets a turn after this many. */
@@ -92,7 +94,7 @@ export class FrameReceiver {
     }
     const missedDeletions = () => this.#deps.view.deletions.after(lastDeletion);
     if (kind === 'batch')
-      return this.#store.append(decodeCopiedBatch(bytes), {
+      return this.#store.append(decodeWriteBatch(decompressSamples(bytes)), {
         epoch: dataEpoch,
         nowMs,
         bypassOutOfOrder: true,
@@ -100,7 +102,7 @@ export class FrameReceiver {
       });
     if (this.#stream?.number !== stream) return 'unknownStream';
     try {
-      const { batch, epoch } = this.#stream.batches.batchOf(bytes);
+      const { batch, epoch } = this.#stream.batches.batchOf(decompressSamples(bytes));
       return this.#store.append(batch, { epoch, nowMs, isReplica: true, missedDeletions });
     } catch (error) {
       if (!(error instanceof CodedError) || error.code !== 'bad_batch') throw error;

@@ -7,6 +7,7 @@ import { proposalErrorCodes } from '../../cluster/index.ts';
 import { type Clock, CodedError, type Counter, delay, errorText, type Logger } from '../../lib/base/index.ts';
 import type { ActorRef } from '../../lib/runtime/index.ts';
 import type { ClusterView, ControlMessage } from '../shards/index.ts';
+import { compressSamples } from '../shards/index.ts';
 import type { BlockCopy } from '../tsdb/index.ts';
 import { encodeFrames } from './frames.ts';
 import {
@@ -73,8 +74,8 @@ export class ReplicaPeer {
     });
   }
 
-  get readsCompressedBatches(): boolean {
-    return this.#deps.view.hasVersion('0.4');
+  compress(samples: Uint8Array): Uint8Array {
+    return compressSamples(samples, this.#deps.view);
   }
 
   async sendBlock(follower: Follower, copy: BlockCopy, isOver: () => boolean): Promise<Delivery> {

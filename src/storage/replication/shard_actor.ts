@@ -14,6 +14,7 @@ import type { ActorContext, ActorProps, ActorRef, Behavior, ReplyTo } from '../.
 import {
   actorErrorCodes,
   type ClusterView,
+  compressSamples,
   missedDeletionError,
   notOwnerError,
   tableValidMs,
@@ -180,7 +181,6 @@ class ShardActor implements Behavior<ReplicaMessage>, RunningReplica {
           isLate: change.isLate === true,
           mayWait,
           isRepeated,
-          mayBeRetry: change.mayBeRetry === true,
           isRuleResult,
           mayBeLiveElsewhere: change.mayBeLiveElsewhere,
           precondition: change.precondition,
@@ -225,13 +225,14 @@ class ShardActor implements Behavior<ReplicaMessage>, RunningReplica {
   }
 
   /** Resolves when a write may be acknowledged. The store calls it for each WAL record, so it must not throw. */
-  readonly #write = (bytes?: Uint8Array, mayWait = false): Promise<void> => {
+  readonly #write = (record?: Uint8Array, mayWait = false, isBulk = false): Promise<void> => {
     if (!this.#deps.running.has(this))
       return Promise.reject(notOwnerError(this.state.shard, this.#deps.view.self));
     const [id, write] = [++this.#lastWrite, Promise.withResolvers<void>()];
     this.#writes.set(id, write);
     try {
       this.#followCluster();
+      const bytes = record !== undefined && isBulk ? compressSamples(record, this.#deps.view) : record;
       this.#dispatch({ type: 'write', id, bytes, lastDeletion: this.#lastDeletion, mayWait });
     } catch (error) {
       this.#later(Promise.reject(error));

@@ -19,7 +19,7 @@ export class DeletionFence {
     this.#hosted = hosted;
   }
 
-  /** Rejects if this worker does not learn of `lastDeletion`. A shard whose disk refuses the deletion is read as it is. */
+  /** Rejects if this worker does not learn of `lastDeletion`. A shard whose disk refuses a deletion applies it in memory. */
   pass<T>(read: () => Promise<T>, lastDeletion = 0): Promise<T> {
     const { last } = this.#view.deletions;
     if (lastDeletion > last)

@@ -1,4 +1,5 @@
 export { ClusterView } from './cluster_view.ts';
+export { compressSamples, decompressSamples } from './compressed_samples.ts';
 export { DeletionFence } from './deletion_fence.ts';
 export { actorErrorCodes, missedDeletionError, noTableError, notOwnerError } from './errors.ts';
 export { HostedShards } from './hosted_shards.ts';

@@ -36,7 +36,6 @@ export type ShardMessage =
       readonly lastDeletion?: number | undefined;
       readonly mayWait?: boolean;
       readonly isRepeated?: boolean;
-      readonly mayBeRetry?: boolean;
       readonly isRuleResult?: boolean;
       readonly mayBeLiveElsewhere?: AppendOptions['mayBeLiveElsewhere'];
       readonly precondition?: AppendOptions['precondition'];

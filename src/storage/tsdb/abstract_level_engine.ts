@@ -2,6 +2,7 @@
  * A store engine over any database that speaks abstract-level, which is all that LevelDB's and RocksDB's bindings have in
  * common. Entries come in blocks of rows, because one promise per row costs more than the row.
  */
+
 import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { errorText } from '../../lib/base/index.ts';
@@ -15,9 +16,11 @@ import {
   type KeyRange,
   plainBytes,
   type ReadOptions,
+  type SegmentFolders,
   type StoreEngine,
 } from './engine.ts';
 import { StoreError, storeErrorCodes } from './errors.ts';
+import { segmentFolders } from './segments/segment_folders.ts';
 
 /** Rows and bytes that an iterator fetches at once. */
 const blockRowsMax = 1000;
@@ -31,7 +34,6 @@ interface BlockReader<Row> {
 interface IteratorOptions {
   gte: Uint8Array;
   lt: Uint8Array;
-  reverse?: boolean;
   limit?: number;
   highWaterMarkBytes?: number;
 }
@@ -57,6 +59,7 @@ export interface LevelExtras {
 export class AbstractLevelEngine implements StoreEngine {
   readonly capabilities: EngineCapabilities;
   readonly files: FileTree;
+  readonly segments: SegmentFolders;
   readonly #database: LevelDatabase;
   readonly #extras: LevelExtras;
 
@@ -64,6 +67,7 @@ export class AbstractLevelEngine implements StoreEngine {
     this.#database = database;
     this.#extras = extras;
     this.files = new DiskFileTree(blocksPath(path));
+    this.segments = segmentFolders(path);
     this.capabilities = { sizeFromIndex: extras.sizeOf !== undefined };
   }
 
@@ -77,8 +81,8 @@ export class AbstractLevelEngine implements StoreEngine {
   }
 
   async *blocks(range: KeyRange, options: ReadOptions = {}): AsyncIterable<readonly Entry[]> {
-    const { reverse = false, limit = Number.POSITIVE_INFINITY } = options;
-    const bounds = { gte: range.from, lt: range.to, reverse, highWaterMarkBytes: blockBytesMax };
+    const { limit = Number.POSITIVE_INFINITY } = options;
+    const bounds = { gte: range.from, lt: range.to, highWaterMarkBytes: blockBytesMax };
     const iterator = this.#database.iterator(Number.isFinite(limit) ? { ...bounds, limit } : bounds);
     let next = iterator.nextv(blockRowsMax);
     try {

@@ -7,7 +7,13 @@ import { join } from 'node:path';
 import type { FileTree } from '../disk/index.ts';
 
 export type KeyOperation =
-  | { readonly type: 'put'; readonly key: Uint8Array; readonly value: Uint8Array }
+  | {
+      readonly type: 'put';
+      readonly key: Uint8Array;
+      readonly value: Uint8Array;
+      /** Keeps a WAL record out of the segments. */
+      readonly isForMain?: true;
+    }
   | { readonly type: 'del'; readonly key: Uint8Array };
 
 /** Keys from `from` (inclusive) to `to` (exclusive). */
@@ -17,8 +23,6 @@ export interface KeyRange {
 }
 
 export interface ReadOptions {
-  /** From the last key to the first. */
-  readonly reverse?: boolean;
   /** At most so many entries. */
   readonly limit?: number;
 }
@@ -36,6 +40,7 @@ export interface StoreEngine {
   readonly capabilities: EngineCapabilities;
   /** The block files, which are opened and closed with the database that has their catalog. */
   readonly files: FileTree;
+  readonly segments: SegmentFolders;
   get(key: Uint8Array): Promise<Uint8Array | undefined>;
   /** In the order of `keys`; undefined where there is no such key. */
   getMany(keys: readonly Uint8Array[]): Promise<(Uint8Array | undefined)[]>;
@@ -51,7 +56,7 @@ export interface StoreEngine {
   clear(range: KeyRange): Promise<void>;
   /** Bytes that the range takes on disk; what was written a moment ago may be missing from it. */
   approximateSize(range: KeyRange): Promise<number>;
-  /** Gives the space of what was deleted in the range back. An engine that does so by itself has nothing to do. */
+  /** Gives the space of what was deleted in the range back. RocksDB does so for all ranges. */
   compact(range: KeyRange): Promise<void>;
   close(): Promise<void>;
 }
@@ -72,8 +77,31 @@ export function plainBytes(bytes: Uint8Array): Uint8Array {
   return new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }
 
-/** Opens, creating when absent, the engine's files in the folder `path`. Rejects with StoreError `store_open`. */
-export type OpenEngine = (path: string) => Promise<StoreEngine>;
+/** The directories of a store's WAL segments, by number. */
+export interface SegmentFolders {
+  /** Ascending. */
+  list(): Promise<number[]>;
+  /** Makes new directories durable. */
+  sync(): Promise<void>;
+  /** Durable. A missing segment is no error. */
+  remove(number: number): Promise<void>;
+}
+
+export interface SegmentOptions {
+  readonly number: number;
+  /** Set if the segment is opened for writing. */
+  readonly writeBufferBytes?: number;
+}
+
+export const writeBufferBytesDefault: number = 4 << 20;
+
+/** Opens or creates the main database of the store in `path`, or one of its WAL segments. Rejects with StoreError `store_open`. */
+export type OpenEngine = (path: string, segment?: SegmentOptions) => Promise<StoreEngine>;
+
+export const walPath = (storePath: string): string => join(storePath, 'wal');
+
+export const segmentPath = (storePath: string, number: number): string =>
+  join(walPath(storePath), `${number}`.padStart(8, '0'));
 
 /** The directory of a store's block files. */
 export const blocksPath = (storePath: string): string => join(storePath, 'blocks');

@@ -18,6 +18,7 @@ test('the appends of one tick, over all shards, are one write', async () => {
     storeOptions({ openEngine: disk.openEngine, fsync: 'always' }),
   );
   const shards = await Promise.all([1, 2, 3].map((shard) => directory.openShard(shard)));
+  await shards[0]?.append(batchOf([up, 0, 1]), now);
   disk.writes.length = 0;
   await Promise.all(shards.map((shard) => shard.append(batchOf([up, 1000, 1]), now)));
   assert.deepEqual(
@@ -32,6 +33,7 @@ test('appends that may wait go with the next write that does not, or a quarter o
   const clock = new VirtualClock(0);
   const directory = await openStoreDirectory('', storeOptions({ openEngine: disk.openEngine, clock }));
   const shard = await directory.openShard(1);
+  await shard.append(batchOf([up, 0, 1]), now);
   disk.writes.length = 0;
   const waiting = { ...now, mayWait: true };
   let answered = 0;
@@ -74,6 +76,7 @@ test('interval: a power cut costs at most what was written within a second', asy
   const options = storeOptions({ openEngine: disk.openEngine, fsync: 'interval', clock });
   const directory = await openStoreDirectory('', options);
   const shard = await directory.openShard(1);
+  await shard.append(batchOf([up, 0, 1]), now);
   disk.writes.length = 0;
   await shard.append(batchOf([up, 1000, 1]), now);
   await shard.append(batchOf([up, 2000, 1]), now);

@@ -13,7 +13,7 @@ import { FatalStoreError, StoreError, storeErrorCodes } from './errors.ts';
 import { FramePool } from './frame_pool.ts';
 import type { TsdbMetrics } from './metrics.ts';
 import type { ReopenableEngine } from './reopenable_engine.ts';
-import { storeKey } from './wal/keys.ts';
+import { fitsSegment, syncMarker } from './wal/keys.ts';
 
 /** `always`: on disk before it is acknowledged. `interval`: at most a second later. `os`: when the system likes. */
 export type FsyncPolicy = 'always' | 'interval' | 'os';
@@ -38,6 +38,8 @@ export interface WriteOptions {
   readonly sync?: boolean;
   /** Not awaited: it goes with the next write that is due, or after a quarter of a second. */
   readonly mayWait?: boolean;
+  /** While writes are failing it rejects, but is done ahead of anything new. */
+  readonly isKept?: boolean;
 }
 
 interface Pending {
@@ -128,9 +130,9 @@ export class GroupCommit {
    */
   write(
     operations: readonly KeyOperation[],
-    { sync = false, mayWait = false }: WriteOptions = {},
+    { sync = false, mayWait = false, isKept = false }: WriteOptions = {},
   ): Promise<void> {
-    return this.#enqueue({ kind: 'operations', operations, sync }, mayWait);
+    return this.#enqueue({ kind: 'operations', operations, sync }, mayWait, isKept);
   }
 
   /**
@@ -138,7 +140,7 @@ export class GroupCommit {
    * `store_failed` it is only late: it is done ahead of anything new.
    */
   clear(range: KeyRange): Promise<void> {
-    return this.#enqueue({ kind: 'clear', range });
+    return this.#enqueue({ kind: 'clear', range }, false, true);
   }
 
   /**
@@ -168,13 +170,13 @@ export class GroupCommit {
     await this.#running;
     await this.#retrying;
     if (this.#trouble !== undefined) await this.#closeInTrouble(this.#trouble);
-    else if (this.#unsynced.length > 0) await this.#deps.engine.write([syncMarker()], true);
+    else if (this.#unsynced.length > 0) await this.#deps.engine.write([syncMarker], true);
   }
 
-  #enqueue(work: Work, mayWait = false): Promise<void> {
+  #enqueue(work: Work, mayWait: boolean, isKept: boolean): Promise<void> {
     if (this.#refusal !== undefined) return Promise.reject(this.#refusal);
     const error = this.#trouble?.error;
-    if (error !== undefined && work.kind === 'operations') return Promise.reject(error);
+    if (error !== undefined && !isKept) return Promise.reject(error);
     return new Promise((resolve, reject) => {
       this.#queue.push({ work, resolve, reject });
       this.#pendingBytes += workBytes(work);
@@ -200,11 +202,11 @@ export class GroupCommit {
     }
   }
 
-  /** The longest run of operations at the head of the queue, or one clear; they stay in the queue. */
+  /** The longest run of operations for one database at the head of the queue, or one clear; they stay in the queue. */
   #nextGroup(): readonly Pending[] {
-    const end = this.#queue.findIndex((pending) => pending.work.kind === 'clear');
-    const count = end === 0 ? 1 : end === -1 ? this.#queue.length : end;
-    return this.#queue.slice(0, count);
+    const first = destinationOf((this.#queue[0] as Pending).work);
+    const end = first === 'clear' ? 1 : this.#queue.findIndex(({ work }) => destinationOf(work) !== first);
+    return this.#queue.slice(0, end === -1 ? undefined : end);
   }
 
   async #runGroup(group: readonly Pending[]): Promise<void> {
@@ -233,8 +235,11 @@ export class GroupCommit {
 
   #release(work: Work): void {
     if (work.kind === 'clear') return;
-    for (const operation of work.operations)
-      if (operation.type === 'put') this.frames.release(operation.value);
+    for (const operation of work.operations) {
+      if (operation.type !== 'put') continue;
+      this.frames.release(operation.key);
+      this.frames.release(operation.value);
+    }
   }
 
   /** One clear, or operations as one write. Gives whether they are kept until a sync. */
@@ -242,7 +247,7 @@ export class GroupCommit {
     const { engine, fsync } = this.#deps;
     for (const work of works) if (work.kind === 'clear') await engine.clear(work.range);
     // A cleared range is not synced by itself; the marker carries it along as the policy demands.
-    const operations = works.flatMap((work) => (work.kind === 'clear' ? [syncMarker()] : work.operations));
+    const operations = works.flatMap((work) => (work.kind === 'clear' ? [syncMarker] : work.operations));
     if (operations.length === 0) return false;
     await engine.write(operations, sync);
     if (sync) this.#noteSynced();
@@ -296,7 +301,7 @@ export class GroupCommit {
       if (this.#unsynced.length === 0 || isBlocked) return;
       this.#lastSyncMs = Number.NEGATIVE_INFINITY;
       // This write is not awaited; a failure is handled and logged by the recovery path.
-      this.write([syncMarker()]).catch(() => undefined);
+      this.write([syncMarker]).catch(() => undefined);
     });
   }
 
@@ -389,9 +394,9 @@ function failure(cause: unknown): StoreError {
 
 function noop(): void {}
 
-/** An entry whose only purpose is to be written with a sync, which carries everything before it to the disk. */
-function syncMarker(): KeyOperation {
-  return { type: 'put', key: storeKey('S'), value: new Uint8Array(0) };
+function destinationOf(work: Work): 'segment' | 'main' | 'clear' {
+  if (work.kind === 'clear') return 'clear';
+  return work.operations.every(fitsSegment) ? 'segment' : 'main';
 }
 
 function workBytes(work: Work): number {

@@ -11,6 +11,7 @@ import type {
   KeyRange,
   OpenEngine,
   ReadOptions,
+  SegmentFolders,
   StoreEngine,
 } from './engine.ts';
 import { StoreError, storeErrorCodes } from './errors.ts';
@@ -18,6 +19,7 @@ import { StoreError, storeErrorCodes } from './errors.ts';
 export class ReopenableEngine implements StoreEngine {
   readonly capabilities: EngineCapabilities;
   readonly files: FileTree;
+  readonly segments: SegmentFolders;
   readonly #path: string;
   readonly #open: OpenEngine;
   #current: StoreEngine | undefined;
@@ -30,6 +32,7 @@ export class ReopenableEngine implements StoreEngine {
     this.#open = open;
     this.#current = current;
     this.files = current.files;
+    this.segments = current.segments;
     this.capabilities = current.capabilities;
   }
 

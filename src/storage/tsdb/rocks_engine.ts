@@ -2,7 +2,9 @@
  * RocksDB as store engine, by an optional binding that is loaded only when it is asked for: it has no binary for every
  * platform, and whoever stays with LevelDB should not pay for it. Writes and point reads run on the calling thread.
  */
+
 import { mkdir } from 'node:fs/promises';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { errorText } from '../../lib/base/index.ts';
 import {
   AbstractLevelEngine,
@@ -10,14 +12,16 @@ import {
   type LevelDatabase,
   openError,
 } from './abstract_level_engine.ts';
-import type { StoreEngine } from './engine.ts';
+import { type SegmentOptions, type StoreEngine, segmentPath, writeBufferBytesDefault } from './engine.ts';
 import { StoreError, storeErrorCodes } from './errors.ts';
+import { storeKey } from './wal/keys.ts';
 
-/** A quarter of it is one write buffer, and level 1 is as large. */
-const writeBuffersBytesMax = 16 << 20;
+/** The binding makes a write buffer a quarter of its budget, and level 1 as large as the budget. */
+const buffersPerBudget = 4;
 const cacheBytesMax = 1 << 20;
 /** Flushes and compactions at once. */
 const backgroundThreadsMax = 2;
+const compactionWait = { checkMs: 100, checksMax: 300 } as const;
 
 interface RocksOptions {
   readonly keyEncoding: 'view';
@@ -41,6 +45,7 @@ interface RocksDatabase extends LevelDatabase {
   open(): Promise<void>;
   _chainedBatch(): RocksBatch;
   _getManySync(keys: Uint8Array[], options: { valueEncoding: 'buffer' }): (Uint8Array | undefined)[];
+  getProperty(name: string): string;
   readonly status: string;
 }
 
@@ -63,7 +68,8 @@ export async function loadRocksBinding(): Promise<RocksBinding> {
 }
 
 /** Throws StoreError (`store_open`) when the folder can't be used or the binding can't be loaded. */
-export async function openRocksEngine(path: string): Promise<StoreEngine> {
+export async function openRocksEngine(storePath: string, segment?: SegmentOptions): Promise<StoreEngine> {
+  const path = segment === undefined ? storePath : segmentPath(storePath, segment.number);
   const { RocksLevel } = await loadRocksBinding();
   try {
     await mkdir(path, { recursive: true });
@@ -73,14 +79,42 @@ export async function openRocksEngine(path: string): Promise<StoreEngine> {
       valueEncoding: 'view',
       createIfMissing: true,
       compaction: 'level',
-      memtableMemoryBudget: writeBuffersBytesMax,
+      memtableMemoryBudget: buffersPerBudget * (segment?.writeBufferBytes ?? writeBufferBytesDefault),
       cacheSize: cacheBytesMax,
       parallelism: backgroundThreadsMax,
     });
     await rocks.open();
-    return new AbstractLevelEngine(path, withOneBatch(rocks));
+    const database = withOneBatch(rocks);
+    return new AbstractLevelEngine(path, database, {
+      compact: () => fillWriteBuffers(database).then(() => untilCompacted(rocks)),
+    });
   } catch (cause) {
     throw openError(path, cause);
+  }
+}
+
+/**
+ * The binding has no call to flush or compact, and a deleted range is freed only after it has left the write buffers. So they
+ * are filled with a value that is deleted at once, and reaches no table.
+ */
+async function fillWriteBuffers(database: LevelDatabase): Promise<void> {
+  const [key, value] = [storeKey('F'), new Uint8Array(writeBufferBytesDefault)];
+  for (let i = 0; i <= buffersPerBudget; i++)
+    await database.batch(
+      [
+        { type: 'put', key, value },
+        { type: 'del', key },
+      ],
+      { sync: false },
+    );
+}
+
+/** Keeps the migration from running ahead of the compactions that free its space. */
+async function untilCompacted(rocks: RocksDatabase): Promise<void> {
+  const isBusy = (kind: string): boolean => Number(rocks.getProperty(`rocksdb.num-running-${kind}`)) > 0;
+  for (let check = 0; check < compactionWait.checksMax; check++) {
+    await sleep(compactionWait.checkMs);
+    if (rocks.status !== 'open' || !['flushes', 'compactions'].some(isBusy)) return;
   }
 }
 

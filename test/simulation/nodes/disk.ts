@@ -28,7 +28,8 @@ export class VirtualDisk {
     this.hasLostPower = true;
     for (const store of this.#stores.values()) store.cutPower(() => this.#world.random.below(2) === 0);
     // The commit mark is never synced.
-    for (const files of this.#files.values()) files.mark = new Uint8Array();
+    for (const files of this.#files.values())
+      for (const one of [files, ...files.segments.values()]) one.mark = new Uint8Array();
   }
 
   get losses(): Loss[] {
@@ -52,7 +53,7 @@ export class VirtualDisk {
     for (const [path, store] of this.#stores) {
       const keys = this.#someKeys(store, 1 + this.#world.random.below(30));
       for (const key of keys) store.delete(key);
-      store.apply([], true);
+      store.sync();
       this.filesOf(path).lostKeys = keys;
     }
   }
@@ -91,12 +92,20 @@ export class VirtualDisk {
 
   /** The engine for a process' stores. Operations of a process that has ended are not executed. */
   engineOf(process: VirtualProcess): OpenEngine {
-    return async (path) => {
+    return async (path, segment) => {
       const store = this.#stores.get(path) ?? new MemoryDisk();
       this.#stores.set(path, store);
-      const engine = await store.openEngine(path);
+      const engine = await store.openEngine(path, segment);
       const [write, clear] = [engine.write.bind(engine), engine.clear.bind(engine)];
-      const changes: Pick<StoreEngine, 'write' | 'clear' | 'files'> = {
+      const changes: Pick<StoreEngine, 'write' | 'clear' | 'files' | 'segments'> = {
+        segments: {
+          ...store.segments,
+          remove: (number) =>
+            this.#write(process, () => {
+              this.filesOf(path).segments.delete(number);
+              return store.segments.remove(number);
+            }),
+        },
         files: interceptedFiles(store.files, () =>
           this.#write(process, () => undefined, this.stalledUntilMs),
         ),

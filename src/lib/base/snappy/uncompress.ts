@@ -53,7 +53,7 @@ function readElements(input: Uint8Array, from: number, output: Uint8Array): numb
       const start = at + 1 + extra;
       if (start + length > input.length || outAt + length > size)
         throw corrupt('a literal runs over the end');
-      moveLiteral(inputView, start, outputView, outAt, length);
+      moveLiteral(inputView, start, outputView, outAt, length, Math.min(input.length - start, size - outAt));
       at = start + length;
       outAt += length;
       continue;
@@ -75,7 +75,7 @@ function readElements(input: Uint8Array, from: number, output: Uint8Array): numb
     if (outAt + length > size) throw corrupt('a copy runs over the end');
     if (length > longCopyBytes && length <= offset)
       output.copyWithin(outAt, outAt - offset, outAt - offset + length);
-    else moveCopy(outputView, outAt, offset, length);
+    else moveCopy(outputView, outAt, offset, length, size - outAt);
     outAt += length;
   }
   return outAt;
@@ -118,13 +118,21 @@ const loopBytesMax = 64;
 /** Bytes moved at a time, as BigInts that are never allocated. Later output overwrites any excess of the last move. */
 const wordBytes = 8;
 
-function moveLiteral(input: DataView, from: number, output: DataView, to: number, length: number): void {
+/** `room` is what both views have left. Their `byteLength` would be a call each time. */
+function moveLiteral(
+  input: DataView,
+  from: number,
+  output: DataView,
+  to: number,
+  length: number,
+  room: number,
+): void {
   if (length > loopBytesMax) {
     const bytes = new Uint8Array(input.buffer, input.byteOffset + from, length);
     new Uint8Array(output.buffer, output.byteOffset + to, length).set(bytes);
     return;
   }
-  if (from + length + wordBytes > input.byteLength || to + length + wordBytes > output.byteLength) {
+  if (length + wordBytes > room) {
     for (let i = 0; i < length; i++) output.setUint8(to + i, input.getUint8(from + i));
     return;
   }
@@ -133,8 +141,8 @@ function moveLiteral(input: DataView, from: number, output: DataView, to: number
 }
 
 /** Source and target may overlap: then the bytes just written repeat. */
-function moveCopy(output: DataView, to: number, offset: number, length: number): void {
-  if (offset < wordBytes || to + length + wordBytes > output.byteLength) {
+function moveCopy(output: DataView, to: number, offset: number, length: number, room: number): void {
+  if (offset < wordBytes || length + wordBytes > room) {
     for (let i = 0; i < length; i++) output.setUint8(to + i, output.getUint8(to + i - offset));
     return;
   }

@@ -13,7 +13,13 @@ import {
   type Registry,
 } from '../../../lib/base/index.ts';
 import { type BatchMetadata, WriteBatchBuilder } from '../../../lib/model/index.ts';
-import { type HostedShards, isListed, missedDeletionError, type PeerChannel } from '../../shards/index.ts';
+import {
+  compressSamples,
+  type HostedShards,
+  isListed,
+  missedDeletionError,
+  type PeerChannel,
+} from '../../shards/index.ts';
 import { digestSliceMs, formatRange, sliceAt, type TimeRange } from '../../tsdb/index.ts';
 import { compareKind, decodeRequest, RemoteReplica, Responder } from './protocol.ts';
 import { Reconciliation, type ReconciliationDeps } from './reconciliation.ts';
@@ -108,7 +114,8 @@ export class AntiEntropy {
       );
     const { deletions } = this.#deps.view;
     if (deletions.appliedTo(this.#deps.hosted.store(shard)) < deletions.last) throw missedDeletionError(self);
-    return this.#responder.respond(request, new LocalReplica(shard, this.#deps));
+    const response = await this.#responder.respond(request, new LocalReplica(shard, this.#deps));
+    return request.method === 'series' ? compressSamples(response, this.#deps.view) : response;
   }
 
   /** The caller makes the attempts. Differences are expected after a crash; otherwise they are logged and counted. */

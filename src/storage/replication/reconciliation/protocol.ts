@@ -1,6 +1,8 @@
 /** The `Replica` interface between nodes. docs/formats/reconciliation.md has the layout. */
+
 import { ByteReader, ByteWriter, type Clock, CodedError, type Timer } from '../../../lib/base/index.ts';
 import { decodeSeries, encodeSeries } from '../../../query/promql/index.ts';
+import { decompressSamples } from '../../shards/index.ts';
 import {
   type Digests,
   readDigests,
@@ -80,7 +82,8 @@ export class RemoteReplica implements Replica {
     writer.u8(formatVersion);
     writer.u8(methods.indexOf(method));
     for (const number of [shard, epoch, range.fromMs, range.toMs, read, ...groups]) writer.varint(number);
-    return new ByteReader(await this.#send(writer.finish()));
+    const response = await this.#send(writer.finish());
+    return new ByteReader(method === 'series' ? decompressSamples(response) : response);
   }
 }
 

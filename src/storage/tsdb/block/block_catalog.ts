@@ -1,13 +1,15 @@
 /** What a shard has on the disk when it is opened: the headers of its blocks, its tombstones, and what a crash has left. */
+
 import { assert, type Logger } from '../../../lib/base/index.ts';
 import { entriesOf, type StoreEngine } from '../engine.ts';
 import type { BlockHeader } from './block_header.ts';
 import { openChunk, Section } from './chunk_frame.ts';
 import { damaged } from './errors.ts';
-import { type BlockId, generationMax, KeyKind, kindRange, parseTombstoneKey } from './keys.ts';
+import { type BlockId, generationMax, isSameBlock, KeyKind, kindRange, parseTombstoneKey } from './keys.ts';
 import type { BlockStorage } from './stored/block_storage.ts';
 import { openEngineBlocks } from './stored/engine_blocks.ts';
 import { openFileCatalog } from './stored/file_catalog.ts';
+import { blockFileName } from './stored/file_format.ts';
 import { decodeTombstone, type Tombstone } from './tombstone.ts';
 
 export interface Catalog {
@@ -19,8 +21,8 @@ export interface Catalog {
   /** Those of `headers` whose file does not exist. */
   readonly missing: readonly BlockHeader[];
   readonly generations: Generations;
-  /** Deletes unfinished and obsolete blocks. To be called before a generation is taken. */
-  readonly sweep: () => Promise<void>;
+  /** Deletes unfinished and obsolete blocks, except the files in `spared`. To be called before a generation is taken. */
+  readonly sweep: (spared?: readonly BlockHeader[]) => Promise<void>;
 }
 
 /** Gives out generations of blocks that start together; one is never used twice. */
@@ -63,9 +65,13 @@ export async function openCatalog(
     damaged: [...inEngine.damaged, ...inFiles.damaged],
     missing: inFiles.missing,
     generations,
-    sweep: async () => {
+    sweep: async (spared = []) => {
       await inEngine.sweepPages();
-      await storage.removeFiles(inFiles.leftovers);
+      const { names, entries } = inFiles.leftovers;
+      await storage.removeFiles({
+        names: names.filter((name) => !spared.some((header) => blockFileName(shard, header) === name)),
+        entries: entries.filter((id) => !spared.some((header) => isSameBlock(header, id))),
+      });
     },
   };
 }

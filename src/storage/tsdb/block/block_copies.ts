@@ -4,7 +4,6 @@ import type { Pace } from '../../../lib/base/index.ts';
 import type { Block } from './block.ts';
 import { type BlockCopy, copyOfBlock, isHeadOf, readHead } from './block_copy.ts';
 import { type BlockHeader, compareBlocks } from './block_header.ts';
-import type { BlockSet } from './block_set.ts';
 import { mergedStream } from './compaction.ts';
 import { isDamage } from './errors.ts';
 import { importedEpoch } from './limits.ts';
@@ -12,12 +11,24 @@ import { copiesOfSeries } from './memory_block.ts';
 import { shareIn } from './series_sets.ts';
 import { covers, type Tombstone } from './tombstone.ts';
 
+interface CopiedSet {
+  readonly copies: BlockCopies;
+  readonly deletions: readonly Tombstone[];
+  hasDeletions(header: BlockHeader): boolean;
+  countingDamage<T>(items: AsyncIterable<T>): AsyncGenerator<T>;
+  streaming<T>(
+    fromMs: number,
+    toMs: number,
+    read: (blocks: readonly Block[], tombstones: readonly Tombstone[], pace: Pace) => AsyncIterable<T>,
+  ): AsyncGenerator<T>;
+}
+
 export class BlockCopies {
   /** The shard's; it changes in the same step as the tombstones. */
   lastDeletion = 0;
-  readonly #set: BlockSet;
+  readonly #set: CopiedSet;
 
-  constructor(set: BlockSet) {
+  constructor(set: CopiedSet) {
     this.#set = set;
   }
 

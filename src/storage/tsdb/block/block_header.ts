@@ -179,7 +179,8 @@ function readFirstItems(reader: ByteReader): number[] {
     item += reader.varint();
     items.push(item);
   }
-  return items;
+  // An array that has grown keeps spare room, and headers stay in memory.
+  return items.slice();
 }
 
 /** The last chunk whose first item is at or before `item`: where a single item lies. */

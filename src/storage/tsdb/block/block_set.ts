@@ -70,7 +70,7 @@ export class BlockSet {
   /** The blocks of each streaming read. Their tombstones stay, even if compaction has replaced them. */
   readonly #streamed = new Set<readonly Block[]>();
   readonly #flushes = new WaitingFlushes();
-  readonly #retiring = new Set<Promise<void>>();
+  readonly #retiring = new Map<BlockHeader, Promise<void>>();
   readonly #metrics: BlockMetrics | undefined;
   readonly #gauges: SetGauges;
 
@@ -373,7 +373,7 @@ export class BlockSet {
   /** Resolves when no change and no clean-up is under way any more; readers must have left. */
   async settle(): Promise<void> {
     await this.#changing;
-    await Promise.all(this.#retiring);
+    await Promise.all(this.#retiring.values());
   }
 
   #adopt({ headers, tombstones, damaged, missing, sweep }: Catalog): void {
@@ -400,7 +400,7 @@ export class BlockSet {
       try {
         await this.#ascertain();
         // Not at the start, where it would cost a read for each block in the engine.
-        await this.#pendingSweep?.();
+        await this.#pendingSweep?.([...this.#retiring.keys()]);
         this.#pendingSweep = undefined;
         return await change();
       } finally {
@@ -416,7 +416,8 @@ export class BlockSet {
 
   async #ascertain(): Promise<void> {
     if (!this.#isUncertain) return;
-    await Promise.all(this.#retiring);
+    // The sweep spares the files that still have readers, but not the pages in the engine.
+    for (const [header, retired] of this.#retiring) if (header.file === undefined) await retired;
     const { engine, log } = this.#deps;
     // A write may have landed although it failed. Data that is served must survive a power loss: a synced delete of
     // an unused key flushes everything before it.
@@ -436,13 +437,13 @@ export class BlockSet {
     const stage = history?.stage ?? Stage.none;
     const [tombstones, flushes] = [this.#tombstones, this.#flushes];
     const span = { startMs, lengthMs, epoch: epochOf(group), sequence, alongside: [] };
-    const mayFlush = (): boolean => flushes.size > 0 && !this.#isUncertain;
+    const isUncertain = (): boolean => this.#isUncertain;
     // Changes are serialized, so nothing retires the group while it is read.
     await this.#write({ ...span, downsampledAs: stage.markOf(span) }, group, async function* (pace) {
       for await (const series of stage.applied(mergedStream(group, tombstones, pace))) {
         closing?.throwIfAborted();
         yield series;
-        if (mayFlush()) await flushes.runNext();
+        if (flushes.size > 0) await flushes.runNext(isUncertain());
       }
     });
     if (startMs < stage.beforeMs) history?.noteRewritten(startMs);
@@ -523,8 +524,8 @@ export class BlockSet {
           const fields = { shard: this.shard, startMs: header.startMs, reason: errorText(error) };
           this.#deps.log.warn(fields, 'Failed to delete an obsolete block; retrying');
         })
-        .finally(() => this.#retiring.delete(retiring));
-      this.#retiring.add(retiring);
+        .finally(() => this.#retiring.delete(header));
+      this.#retiring.set(header, retiring);
     }
   }
 

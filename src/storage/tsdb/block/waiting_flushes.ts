@@ -20,8 +20,13 @@ export class WaitingFlushes {
     });
   }
 
-  /** A failure goes to the caller of `add`. */
-  async runNext(): Promise<void> {
+  /**
+   * A failure goes to the caller of `add`. After a failed write the flush needs a turn of its own, in which the catalog is
+   * read again, so this throws to end the compaction.
+   */
+  async runNext(hasWriteFailed: boolean): Promise<void> {
+    if (hasWriteFailed)
+      throw new Error('a compaction was cancelled so that a flush can follow a failed write');
     await this.#waiting.values().next().value?.();
   }
 }

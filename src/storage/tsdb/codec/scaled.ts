@@ -115,6 +115,14 @@ function isScaled(value: number, integer: number, power: number): boolean {
   );
 }
 
+/** A value that is scaled at all is so with the most decimals that its size allows, so one test rules out a noisy float. */
+function hasFewDecimals(value: number): boolean {
+  let decimals = decimalsMax;
+  while (decimals > 0 && Math.abs(value) * (powers[decimals] as number) > integerMax) decimals--;
+  const power = powers[decimals] as number;
+  return isScaled(value, Math.round(value * power), power);
+}
+
 /** The least decimals that nearly all values have; undefined if there is none. */
 function decimalsOf(values: Float64Array, from: number, to: number, asideMax: number): number | undefined {
   let decimals = 0;
@@ -123,7 +131,7 @@ function decimalsOf(values: Float64Array, from: number, to: number, asideMax: nu
   for (let i = from; i < to; i++) {
     const value = values[i] as number;
     if (isScaled(value, Math.round(value * power), power)) continue;
-    let more = decimals + 1;
+    let more = hasFewDecimals(value) ? decimals + 1 : decimalsMax + 1;
     while (more <= decimalsMax) {
       const next = powers[more] as number;
       if (isScaled(value, Math.round(value * next), next)) break;

@@ -36,6 +36,11 @@ export function encodeXor(words: Uint32Array, count: number, mask: number, out: 
   out.u32(words[0] as number);
   out.u32(words[1] as number);
   for (let plane = 0; plane < 8; plane++) {
+    if ((plane & 3) === 0 && ((mask >> plane) & 0xf) === 0xf) {
+      encodeWords(words, count, plane >> 2, out);
+      plane += 3;
+      continue;
+    }
     if ((mask & (1 << plane)) === 0) continue;
     const at = out.reserve(count - 1);
     const { bytes } = out;
@@ -45,6 +50,20 @@ export function encodeXor(words: Uint32Array, count: number, mask: number, out: 
       const place = 2 * i + word;
       bytes[at + i - 1] = ((words[place] as number) ^ (words[place - 2] as number)) >>> shift;
     }
+  }
+}
+
+/** All four planes of the low or the high words, in one pass. */
+function encodeWords(words: Uint32Array, count: number, word: number, out: ByteWriter): void {
+  const rest = count - 1;
+  const at = out.reserve(4 * rest);
+  const { bytes } = out;
+  for (let i = 0; i < rest; i++) {
+    const changed = (words[2 * i + word] as number) ^ (words[2 * i + word + 2] as number);
+    bytes[at + i] = changed;
+    bytes[at + rest + i] = changed >> 8;
+    bytes[at + 2 * rest + i] = changed >> 16;
+    bytes[at + 3 * rest + i] = changed >> 24;
   }
 }
 

@@ -1,4 +1,5 @@
 /** Verifies the blocks of a shard, and replaces a damaged block by one that has its readable series. */
+
 import { errorText, type Pace } from '../../../lib/base/index.ts';
 import { type Catalog, openCatalog } from '../block/block_catalog.ts';
 import type { BlockHeader } from '../block/block_header.ts';
@@ -13,6 +14,7 @@ import { type BlockId, blockKeyRange, KeyKind, kindRange } from '../block/keys.t
 import { storagePace } from '../block/pace.ts';
 import { BlockStorage } from '../block/stored/block_storage.ts';
 import { headerKey, headerRemoval } from '../block/stored/catalog_entry.ts';
+import { lostDeletions } from '../block/stored/deletions_file.ts';
 import { blockFileName } from '../block/stored/file_format.ts';
 import { blocksPath, type KeyRange } from '../engine.ts';
 import { blockRange, hex } from './lost_ranges.ts';
@@ -78,6 +80,9 @@ class BlockRepair {
   }
 
   async run(): Promise<void> {
+    const { engine } = this.#deps;
+    const deletions = await lostDeletions(this.#shard, engine, true);
+    if (deletions.length > 0) await engine.write(deletions, true);
     const remove = (id: BlockId): Promise<void> => this.#removeHeaderless(id);
     const catalog = await openCatalog(this.#storage, this.#deps.log, remove).catch(ignoreDamage);
     if (catalog === undefined) return this.#removeAll();

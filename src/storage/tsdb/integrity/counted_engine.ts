@@ -7,16 +7,18 @@ import {
   type KeyOperation,
   type KeyRange,
   type ReadOptions,
+  type SegmentFolders,
   type StoreEngine,
 } from '../engine.ts';
 import { storeKey } from '../wal/keys.ts';
-import type { StoreFiles } from './store_files.ts';
+import type { DatabaseFiles } from './store_files.ts';
 
 const slots: KeyRange = { from: storeKey('W'), to: storeKey('X') };
 
 export class CountedEngine implements StoreEngine {
   readonly capabilities: EngineCapabilities;
   readonly files: FileTree;
+  readonly segments: SegmentFolders;
   readonly #engine: StoreEngine;
   readonly #counter: CommitCounter;
   readonly #onCorruption: () => void;
@@ -25,6 +27,7 @@ export class CountedEngine implements StoreEngine {
 
   private constructor(engine: StoreEngine, counter: CommitCounter, onCorruption: () => void) {
     this.files = engine.files;
+    this.segments = engine.segments;
     this.capabilities = engine.capabilities;
     this.#engine = engine;
     this.#counter = counter;
@@ -34,7 +37,7 @@ export class CountedEngine implements StoreEngine {
   /** Closes the engine when it rejects. */
   static async wrap(
     engine: StoreEngine,
-    files: StoreFiles,
+    files: DatabaseFiles,
     onCorruption: () => void,
   ): Promise<CountedEngine> {
     try {

@@ -1,4 +1,5 @@
 /** The files of a store on a real disk: `store-N/`, its commit mark and notes beside it, and `quarantine/TIME-store-N/`. */
+
 import { existsSync } from 'node:fs';
 import { readdir, readFile, rename, rm, statfs } from 'node:fs/promises';
 import { basename, join } from 'node:path';
@@ -19,8 +20,9 @@ import {
   type TableInfo,
   unlessMissing,
 } from '../../disk/index.ts';
-import { blocksPath } from '../engine.ts';
+import { blocksPath, segmentPath, walPath } from '../engine.ts';
 import { type EngineName, engineNamed } from '../engines.ts';
+import { segmentFolders } from '../segments/segment_folders.ts';
 import { allKeys, type Finding, type Incident, type RepairRequest } from './incident.ts';
 import { hex } from './lost_ranges.ts';
 import { copyReadable } from './salvage.ts';
@@ -36,11 +38,28 @@ export class DiskStoreFiles implements StoreFiles {
   readonly name: string;
   readonly #path: string;
   readonly #engine: EngineName;
+  readonly #storePath: string;
+  /** Precedes the file names of a WAL segment in messages and in the quarantine. Empty for the main database. */
+  readonly #prefix: string;
 
-  constructor(path: string, engine: EngineName) {
-    this.name = basename(path);
-    this.#path = path;
+  constructor(storePath: string, engine: EngineName, segment?: number) {
+    this.#storePath = storePath;
+    this.#path = segment === undefined ? storePath : segmentPath(storePath, segment);
+    this.name = segment === undefined ? basename(storePath) : `wal-${basename(this.#path)}`;
+    this.#prefix = segment === undefined ? '' : `${this.name}-`;
     this.#engine = engine;
+  }
+
+  segment(number: number): DiskStoreFiles {
+    return new DiskStoreFiles(this.#storePath, this.#engine, number);
+  }
+
+  async #segments(): Promise<DiskStoreFiles[]> {
+    return (await segmentFolders(this.#path).list()).map((number) => this.segment(number));
+  }
+
+  #scoped(finding: Finding): Finding {
+    return this.#prefix !== '' && finding.kind === 'keys' ? { ...finding, isOfSegment: true } : finding;
   }
 
   openCommitMark(): CommitMark {
@@ -72,15 +91,15 @@ export class DiskStoreFiles implements StoreFiles {
   }
 
   quarantinePath(incidentId: string): string {
-    return join(quarantineRoot(this.#path), incidentId);
+    return join(quarantineRoot(this.#storePath), incidentId);
   }
 
   quarantine(incidentId: string, name: string, contents: Uint8Array | AsyncIterable<string>): Promise<void> {
     return replaceFile(join(this.quarantinePath(incidentId), name), contents);
   }
 
-  checkLogs(): Promise<readonly DamagedLog[]> {
-    return checkLogs(this.#path);
+  async checkLogs(): Promise<readonly DamagedLog[]> {
+    return (await checkLogs(this.#path)).map((log) => ({ ...log, name: this.#prefix + log.name }));
   }
 
   async checkTables(
@@ -91,8 +110,14 @@ export class DiskStoreFiles implements StoreFiles {
     if (typeof listed === 'string') return { tables: [], rebuildReason: listed };
     const tables: string[] = [];
     for (const [i, table] of listed.entries()) {
-      if ((await this.#quarantineIfDamaged(table, record)) !== undefined) tables.push(table.name);
+      if ((await this.#quarantineIfDamaged(table, record)) !== undefined)
+        tables.push(this.#prefix + table.name);
       await pause((i + 1) / listed.length);
+    }
+    for (const segment of await this.#segments()) {
+      // A segment may be removed meanwhile. One with a damaged manifest is rebuilt when it is next opened.
+      const found = await unlessMissing(segment.checkTables(() => pause(1), record));
+      tables.push(...(found?.tables ?? []));
     }
     return { tables };
   }
@@ -101,7 +126,9 @@ export class DiskStoreFiles implements StoreFiles {
     await this.#recoverRebuild();
     const tables = await this.#listTables();
     if (typeof tables === 'string') return this.rebuild(tables, record);
-    let budget = checkedAtStartBytes;
+    for (const segment of await this.#segments())
+      if (requested.some((name) => name.startsWith(segment.#prefix))) await segment.repairTables([], record);
+    let budget = this.#prefix === '' ? checkedAtStartBytes : Number.POSITIVE_INFINITY;
     for (const table of tables) {
       if (budget <= 0 && !requested.includes(table.name)) continue;
       budget -= table.bytes;
@@ -114,10 +141,12 @@ export class DiskStoreFiles implements StoreFiles {
     const damage = await checkTableFile(this.#path, table);
     if (damage === undefined) return undefined;
     const findings = damage.lostKeys.map(
-      ({ first, last }): Finding => ({ kind: 'keys', first: hex(first), last: hex(last) }),
+      ({ first, last }): Finding => this.#scoped({ kind: 'keys', first: hex(first), last: hex(last) }),
     );
-    const id = await record(damage.reason, findings);
-    await unlessMissing(linkOrCopy(join(this.#path, table.name), join(this.quarantinePath(id), table.name)));
+    const id = await record(this.#prefix + damage.reason, findings);
+    await unlessMissing(
+      linkOrCopy(join(this.#path, table.name), join(this.quarantinePath(id), this.#prefix + table.name)),
+    );
     return damage;
   }
 
@@ -129,13 +158,16 @@ export class DiskStoreFiles implements StoreFiles {
   /** A crash between the renames of a rebuild leaves the block files, or the whole store, in the new directory. */
   async #recoverRebuild(): Promise<void> {
     const rebuilt = `${this.#path}.rebuilt`;
-    if (existsSync(this.#path)) await unlessMissing(rename(blocksPath(rebuilt), blocksPath(this.#path)));
+    if (existsSync(this.#path)) await moveData(rebuilt, this.#path);
     else await unlessMissing(rename(rebuilt, this.#path));
   }
 
   async rebuild(reason: string, record: RecordDamage): Promise<void> {
     await this.#recoverRebuild();
-    const quarantine = this.quarantinePath(await record(reason, [allKeys]));
+    const quarantine = this.quarantinePath(await record(reason, [this.#scoped(allKeys)]));
+    // Only reading shows which of RocksDB's databases is damaged.
+    if (this.#engine === 'rocksdb')
+      for (const segment of await this.#segments()) await segment.rebuild(reason, record);
     const [scratch, rebuilt] = [`${this.#path}.salvage`, `${this.#path}.rebuilt`];
     for (const path of [scratch, rebuilt]) await rm(path, { recursive: true, force: true });
     await cloneDatabase(this.#path, scratch);
@@ -144,7 +176,7 @@ export class DiskStoreFiles implements StoreFiles {
     await rm(scratch, { recursive: true });
     let kept = join(quarantine, this.name);
     while (existsSync(kept)) kept += '.again';
-    await unlessMissing(rename(blocksPath(this.#path), blocksPath(rebuilt)));
+    await moveData(this.#path, rebuilt);
     await rename(this.#path, kept);
     await rename(rebuilt, this.#path);
   }
@@ -157,6 +189,10 @@ export class DiskStoreFiles implements StoreFiles {
     const { bavail, blocks, bsize } = await statfs(this.#path);
     return { freeBytes: bavail * bsize, totalBytes: blocks * bsize };
   }
+}
+
+async function moveData(from: string, to: string): Promise<void> {
+  for (const pathIn of [blocksPath, walPath]) await unlessMissing(rename(pathIn(from), pathIn(to)));
 }
 
 /** A note that is itself damaged counts as absent: it must not keep the store from opening. */

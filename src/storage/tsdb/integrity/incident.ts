@@ -19,8 +19,8 @@ export type Finding =
   | { readonly kind: 'tail' }
   /** Recent writes, with later ones intact. */
   | { readonly kind: 'hole' }
-  /** Any keys between these two, in hexadecimal. */
-  | { readonly kind: 'keys'; readonly first: string; readonly last: string }
+  /** Any keys between these two, in hexadecimal. Those of a WAL segment belong to no block. */
+  | { readonly kind: 'keys'; readonly first: string; readonly last: string; readonly isOfSegment?: true }
   | { readonly kind: 'wal'; readonly shard: number }
   | ({ readonly kind: 'block'; readonly shard: number } & TimeRange);
 

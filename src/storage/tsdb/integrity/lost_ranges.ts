@@ -24,7 +24,10 @@ const touches = ({ first, last }: KeysFinding, { from, to }: KeyRange): boolean 
   first < hex(to) && last >= hex(from);
 
 export function mayAffectBlocks(finding: Finding, shard: number): boolean {
-  return finding.kind === 'hole' || (finding.kind === 'keys' && touches(finding, shardRange(shard)));
+  return (
+    finding.kind === 'hole' ||
+    (finding.kind === 'keys' && !finding.isOfSegment && touches(finding, shardRange(shard)))
+  );
 }
 
 /** The longest range that a block with this start can cover. */
@@ -57,7 +60,7 @@ function rangesOf(finding: Finding, shard: number, span: StoreSpan): TimeRange[]
   const ranges = kinds.some((kind) => touches(finding, kindRange(shard, kind))) ? [head] : [];
   // Missing pages show when a block is verified. A block whose index is gone may have left no trace.
   const index = kindRange(shard, KeyKind.Index);
-  if (!touches(finding, index)) return ranges;
+  if (finding.isOfSegment || !touches(finding, index)) return ranges;
   const startOf = (key: string, padding: string): number | undefined => {
     const digits = key.slice(startDigits.from).padEnd(startDigits.count, padding).slice(0, startDigits.count);
     return key.startsWith(hex(index.from)) ? Number.parseInt(digits, 16) * 1000 : undefined;

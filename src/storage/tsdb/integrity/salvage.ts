@@ -1,12 +1,16 @@
 /** Copies every readable key of a damaged store to a new one. */
+
 import { isCorruption } from '../../disk/index.ts';
 import { behind, KeyKind } from '../block/keys.ts';
-import type { KeyOperation, OpenEngine, StoreEngine } from '../engine.ts';
+import type { Entry, KeyOperation, OpenEngine, StoreEngine } from '../engine.ts';
+import { segmentEntries } from '../segments/segment_entries.ts';
 import { shardMax, shardOfKey, shardsFrom, WalKeyKind } from '../wal/keys.ts';
 
 const kinds = [...Object.values(WalKeyKind), ...Object.values(KeyKind)].sort((a, b) => a - b);
 /** After this many failed reads in a row, the steps over the damage double. */
 const failuresPerDoubling = 64;
+
+const putOf = ([key, value]: Entry): KeyOperation => ({ type: 'put', key, value });
 
 /** The new store is empty when the damaged one cannot be opened at all. */
 export async function copyReadable(from: string, to: string, openEngine: OpenEngine): Promise<void> {
@@ -15,6 +19,7 @@ export async function copyReadable(from: string, to: string, openEngine: OpenEng
   try {
     source = await openEngine(from);
     await copyKeys(source, target);
+    for await (const rows of source.blocks(segmentEntries)) await target.write(rows.map(putOf), true);
   } catch (error) {
     if (!isCorruption(error)) throw error;
   } finally {
@@ -32,10 +37,7 @@ async function copyKeys(source: StoreEngine, target: StoreEngine): Promise<void>
     const start = from;
     try {
       for await (const rows of source.blocks({ from, to }, isNearDamage ? { limit: 1 } : {})) {
-        await target.write(
-          rows.map(([key, value]): KeyOperation => ({ type: 'put', key, value })),
-          false,
-        );
+        await target.write(rows.map(putOf), false);
         from = behind(rows.at(-1)?.[0] ?? from);
         failures = 0;
       }

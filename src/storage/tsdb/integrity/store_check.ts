@@ -19,11 +19,12 @@ export interface CheckScope {
 
 /** Verifies all table files, and the blocks and WAL of the given shards. Resolves with undefined when all are intact. */
 export async function checkStore(
-  { files, record }: StoreIntegrity,
+  integrity: StoreIntegrity,
   blocks: ReadonlyMap<number, BlockSet>,
   deps: BlockSetDeps,
   { shards, pause }: CheckScope,
 ): Promise<RepairRequest | undefined> {
+  const { files, record } = integrity;
   await flushDamagedLogs(files, deps);
   const found = await files.checkTables((done) => pause(done / 2), record);
   const damaged: number[] = [];
@@ -43,12 +44,15 @@ export async function checkStore(
   }
   const request = { tables: found.tables, shards: damaged, ...(blockFiles.length > 0 && { blockFiles }) };
   if (rebuildReason !== undefined) return { ...request, rebuildReason };
-  return found.tables.length + damaged.length > 0 ? request : undefined;
+  // Opening a WAL segment repairs it, but only a start assesses the loss.
+  return found.tables.length + damaged.length > 0 || integrity.unassessed !== undefined ? request : undefined;
 }
 
 /** The engine has the contents of its WAL files in memory too, and any compaction writes them to a table. */
 async function flushDamagedLogs(files: StoreFiles, { engine, log }: BlockSetDeps): Promise<void> {
-  const damaged = (await files.checkLogs()).find(({ kind }) => kind !== 'torn');
+  const newest = (await engine.segments.list()).slice(-1).map((number) => files.segment(number));
+  const logs = await Promise.all([files, ...newest].map((database) => database.checkLogs()));
+  const damaged = logs.flat().find(({ kind }) => kind !== 'torn');
   if (damaged === undefined) return;
   log.warn({ store: files.name, file: damaged.name }, 'A WAL file is damaged; rewriting it from memory');
   await engine.compact({ from: storeKey('V'), to: storeKey('W') });

@@ -11,9 +11,13 @@ export interface StoreNotes {
   readonly deletions: readonly { selectors: readonly string[]; fromMs: number; toMs: number }[];
 }
 
+/** What the main database and each WAL segment have alike. */
+export type DatabaseFiles = Pick<StoreFiles, 'openCommitMark' | 'checkLogs' | 'repairTables'>;
+
 export interface StoreFiles {
   /** The store's directory name. */
   readonly name: string;
+  segment(number: number): DatabaseFiles;
   openCommitMark(): CommitMark;
   readNote<K extends keyof StoreNotes>(name: K): Promise<StoreNotes[K] | undefined>;
   /** Undefined removes the note. */
@@ -35,7 +39,7 @@ export interface StoreFiles {
   ): Promise<Omit<RepairRequest, 'shards'>>;
   /** While the store is closed: verifies the newest tables and the requested ones, and replaces the damaged. */
   repairTables(requested: readonly string[], record: RecordDamage): Promise<void>;
-  /** While the store is closed: quarantines its database and builds a new one from the readable keys. Block files stay. */
+  /** While the store is closed: quarantines its database and builds a new one from the readable keys. Block files and WAL segments stay. */
   rebuild(reason: string, record: RecordDamage): Promise<void>;
 
   /** Rejects unless the disk has room to reopen the engine. */

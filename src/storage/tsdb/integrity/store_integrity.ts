@@ -13,7 +13,7 @@ import { shardsFrom } from '../wal/keys.ts';
 import { CountedEngine } from './counted_engine.ts';
 import { allKeys, formatRange, type Incident, type Loss, type RepairRequest } from './incident.ts';
 import { hex, lostRanges, mayAffectBlocks, type StoreSpan } from './lost_ranges.ts';
-import type { RecordDamage, StoreFiles } from './store_files.ts';
+import type { DatabaseFiles, RecordDamage, StoreFiles } from './store_files.ts';
 
 /** The causes that an incident lists and logs. */
 const causesMax = 10;
@@ -35,6 +35,8 @@ export class StoreIntegrity {
   #request: RepairRequest | undefined;
   #assessed: Incident | undefined;
   #isChecked = false;
+  /** After a failed write it is opened again unchecked, because the group commit repeats what it has lost. */
+  #writtenSegment: number | undefined;
   #saved: Promise<void> = Promise.resolve();
 
   constructor(files: StoreFiles, deps: Deps) {
@@ -63,20 +65,31 @@ export class StoreIntegrity {
 
   /** Checks and repairs the files before the engine first opens them. */
   guard(openEngine: OpenEngine): OpenEngine {
-    return async (path) => {
+    return async (path, segment) => {
+      const files = segment === undefined ? this.files : this.files.segment(segment.number);
       const open = async (): Promise<CountedEngine> =>
-        CountedEngine.wrap(await openEngine(path), this.files, () => this.suspects.add('files'));
-      const engine = await (this.#isChecked ? open() : this.#checkAndOpen(open));
-      this.#isChecked = true;
+        CountedEngine.wrap(await openEngine(path, segment), files, () => this.suspects.add('files'));
+      if (segment === undefined) return this.#isChecked ? open() : this.#openMain(open);
+      const isWritten = segment.writeBufferBytes !== undefined;
+      if (isWritten && segment.number === this.#writtenSegment) return open();
+      await files.repairTables([], this.record);
+      const engine = await this.#checkAndOpen(files, open);
+      if (isWritten) this.#writtenSegment = segment.number;
+      if (this.unassessed !== undefined) this.suspects.add('files');
       return engine;
     };
   }
 
-  async #checkAndOpen(open: () => Promise<CountedEngine>): Promise<StoreEngine> {
-    const { files } = this;
-    this.incidents = await files.listIncidents();
-    this.#request = await files.readNote('repair');
+  async #openMain(open: () => Promise<CountedEngine>): Promise<StoreEngine> {
+    this.incidents = await this.files.listIncidents();
+    this.#request = await this.files.readNote('repair');
     await this.#repairFiles(this.#request ?? { tables: [] });
+    const engine = await this.#checkAndOpen(this.files, open);
+    this.#isChecked = true;
+    return engine;
+  }
+
+  async #checkAndOpen(files: DatabaseFiles, open: () => Promise<CountedEngine>): Promise<StoreEngine> {
     const logs = await files.checkLogs();
     for (const log of logs) if (log.kind === 'hole') await this.#quarantineLog(log);
     const engine = await open();
@@ -93,7 +106,7 @@ export class StoreIntegrity {
       (key) => key === undefined,
       () => false,
     );
-    if (isEmpty) await this.record('the store has lost all its data', [allKeys]);
+    if (isEmpty && files === this.files) await this.record('the store has lost all its data', [allKeys]);
     else await this.record(`the last ${lostWrites} writes are missing from the WAL`, [{ kind: 'tail' }]);
     await engine.write([], true);
     return engine;
@@ -187,6 +200,7 @@ export class StoreIntegrity {
           (range): Loss => ({ shard, ...range, state: 'detected' }),
         ),
       );
+      this.suspects.delete('files');
       incident.losses = losses;
       this.#assessed = incident;
       await this.save(incident);

@@ -258,7 +258,7 @@ export class SampleChunks {
     const count = this.#times.count(block);
     into.reserve(count);
     this.#times.decode(block, into);
-    decodeValues(slab.bytes, unit * 8 + chunkHeaderBytes, count, into.values, into.count);
+    decodeValues(slab.bytes, unit * 8 + chunkHeaderBytes, count, into.values, into.count, into.words);
     into.count += count;
   }
 

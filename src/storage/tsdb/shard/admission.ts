@@ -17,6 +17,7 @@ import { blockRangeMs } from '../block/limits.ts';
 import { StoreError, storeErrorCodes } from '../errors.ts';
 import { type ExemplarRing, ExemplarVerdict } from '../memory/exemplar_ring.ts';
 import type { HeadStore } from '../memory/head_store.ts';
+import { SampleColumn } from '../memory/sample_column.ts';
 import { Verdict } from '../memory/verdict.ts';
 import type { NewSeries, SampleParts } from '../wal/record.ts';
 import { admitsMetadata } from './metadata_limit.ts';
@@ -53,7 +54,6 @@ export interface AdmitRules {
   readonly checksNewSeries: boolean;
   /** See AppendOptions. */
   readonly isRepeated: boolean;
-  readonly mayBeRetry: boolean;
 }
 
 /** What the shard knows beside its head. */
@@ -115,6 +115,7 @@ export class Admission {
   #refs = new Int32Array(1024);
   #histograms: (FloatHistogram | null)[] = [];
   #newSeries: NewSeries[] = [];
+  readonly #column = new SampleColumn();
   #count = 0;
   #newestMs = Number.NEGATIVE_INFINITY;
   /** The batch at hand. */
@@ -138,22 +139,26 @@ export class Admission {
     this.#head.setEpoch(rules.epoch);
     const bounds = this.#boundsOf(place.shard, batch, rules);
     const count = batch.refs.length;
-    const isRow = isOfOneTime(batch);
+    const isPlain = batch.histograms === undefined && batch.startTimes === undefined;
     let verdicts: Uint8Array | undefined;
     for (let i = 0; i < count; i++) {
-      if (isRow) {
-        const next = this.#admitRow(place.shard, batch, refs, i, rules, bounds.minValidMs);
+      while (isPlain && i < count) {
+        const next =
+          i + 1 < count && batch.refs[i + 1] === batch.refs[i]
+            ? this.#admitColumn(place.shard, batch, refs, i, rules, bounds.minValidMs)
+            : this.#admitRow(place.shard, batch, refs, i, rules, bounds.minValidMs);
+        if (next === i) break;
         outcome.appended += next - i;
         i = next;
-        if (i === count) break;
       }
+      if (i === count) break;
       let verdict = this.#judge(place, batch, refs, i, rules, bounds);
       if (verdict === SampleVerdict.ok) {
         this.#keep(place, batch, refs, i);
         outcome.appended++;
         continue;
       }
-      if (rules.mayBeRetry && isRefusedForAge(verdict, batch, i) && this.#isThere(place, batch, i))
+      if (rules.isRepeated && mayBeStored(verdict, batch, i) && this.#isThere(place, batch, i))
         verdict = SampleVerdict.duplicate;
       verdicts ??= new Uint8Array(count);
       verdicts[i] = verdict;
@@ -204,7 +209,7 @@ export class Admission {
     };
   }
 
-  /** Appends samples from `from` on while they need no validation; returns the index where that ends. */
+  /** Appends samples of one time from `from` on while they need no validation; returns the index where that ends. */
   #admitRow(
     shard: number,
     batch: WriteBatch,
@@ -218,12 +223,53 @@ export class Admission {
     if (timeMs < rules.floorMs || timeMs > rules.ceilingMs || timeMs < minValidMs) return from;
     const at = this.#count;
     const to = this.#head.appendRow(shard, { refs, series, times, values }, from, this.#ids, at);
-    if (to === from) return from;
-    this.#count = at + to - from;
-    this.#times.fill(timeMs, at, this.#count);
-    this.#words.set(this.#batchWords.subarray(from * 2, to * 2), at * 2);
-    if (timeMs > this.#newestMs) this.#newestMs = timeMs;
+    this.#keepAll(batch, from, to);
     return to;
+  }
+
+  /** The same for consecutive samples of one series, as a backfill or a handoff sends them. */
+  #admitColumn(
+    shard: number,
+    batch: WriteBatch,
+    refs: Int32Array,
+    from: number,
+    rules: AdmitRules,
+    minValidMs: number,
+  ): number {
+    const { refs: series, timestamps: times } = batch;
+    const ref = refs[series[from] as number] as number;
+    const id = ref >= 0 && this.#head.isOf(ref, shard) ? this.#head.idOf(ref) : 0;
+    const firstMs = times[from] as number;
+    if (id === 0 || firstMs < rules.floorMs || firstMs > rules.ceilingMs || firstMs < minValidMs) return from;
+    // Samples that are out of order end here, before any is copied.
+    if (this.#head.appendAt(ref, times, batch.values, from) !== Verdict.ok) return from;
+    this.#head.setStartTime(ref, firstMs, 0);
+    let end = from + 1;
+    for (; end < series.length && series[end] === series[from]; end++)
+      if ((times[end] as number) <= (times[end - 1] as number) || (times[end] as number) > rules.ceilingMs)
+        break;
+    const column = this.#column;
+    column.clear();
+    column.reserve(end - from);
+    for (let i = from + 1; i < end; i++) column.push(times[i] as number, this.#batchWords, i * 2);
+    const to = from + 1 + this.#head.appendColumn(ref, column, 0);
+    for (let i = 0; i < to - from; i++) this.#ids[this.#count + i] = id;
+    this.#keepAll(batch, from, to);
+    return to;
+  }
+
+  /** Puts the times and values of accepted samples into the columns for the WAL. The last one is the newest. */
+  #keepAll({ timestamps }: WriteBatch, from: number, to: number): void {
+    const times = this.#times;
+    const words = this.#words;
+    const sent = this.#batchWords;
+    for (let i = from, at = this.#count; i < to; i++, at++) {
+      times[at] = timestamps[i] as number;
+      words[at * 2] = sent[i * 2] as number;
+      words[at * 2 + 1] = sent[i * 2 + 1] as number;
+    }
+    this.#count += to - from;
+    if (to > from) this.#newestMs = Math.max(this.#newestMs, timestamps[to - 1] as number);
   }
 
   #judge(
@@ -239,7 +285,6 @@ export class Admission {
     if (timeMs > rules.ceilingMs) return SampleVerdict.tooFarInFuture;
     // See delta_totals.ts.
     if (batch.startTimes?.[i] === deltaStartTime) return SampleVerdict.outOfOrder;
-    if (rules.isRepeated && this.#isThere(place, batch, i)) return SampleVerdict.duplicate;
     const { merge, checksNewSeries, outOfOrderWindowMs } = rules;
     const isCurrent = timeMs >= bounds.minValidMs;
     const mayBeOutOfOrder = merge || (outOfOrderWindowMs > 0 && timeMs >= bounds.lateMs);
@@ -413,11 +458,6 @@ function firstValidMs({ timestamps }: WriteBatch, { ceilingMs }: AdmitRules): nu
   return timestamps.find((timeMs) => timeMs <= ceilingMs) ?? Number.NEGATIVE_INFINITY;
 }
 
-/** Whether the batch is what a target exposes: floats, mostly of one time. */
-function isOfOneTime({ timestamps, histograms, startTimes }: WriteBatch): boolean {
-  return histograms === undefined && startTimes === undefined && timestamps[0] === timestamps.at(-1);
-}
-
 /** The metadata entries that changed. */
 function takeMetadata({ metadata }: AdmitPlace, batch: WriteBatch, quotas?: SeriesQuotas): BatchMetadata[] {
   const changed: BatchMetadata[] = [];
@@ -507,7 +547,10 @@ export function oldestOf(timestamps: ArrayLike<number>): number {
 }
 
 /** A refused delta does not count: its value is not comparable with the stored total. */
-function isRefusedForAge(verdict: SampleVerdict, batch: WriteBatch, i: number): boolean {
-  const isOld = verdict === SampleVerdict.outOfOrder || verdict === SampleVerdict.tooOld;
-  return isOld && batch.startTimes?.[i] !== deltaStartTime;
+function mayBeStored(verdict: SampleVerdict, batch: WriteBatch, i: number): boolean {
+  return (
+    verdict !== SampleVerdict.duplicate &&
+    verdict !== SampleVerdict.limited &&
+    batch.startTimes?.[i] !== deltaStartTime
+  );
 }

@@ -44,6 +44,8 @@ interface Parts {
   ) => Promise<void>;
 }
 
+const durable = { sync: true, isKept: true } as const;
+
 /**
  * Takes effect in memory before it returns. `lastDeletion` is written after the ranges and before any later sample, so a crash
  * in between only repeats them. If the disk refuses, all of it stays in effect and is written later.
@@ -53,14 +55,16 @@ export async function deleteRanges(
   ranges: readonly DeletedRange[],
   lastDeletion?: number,
 ): Promise<void> {
-  parts.commit.assertReady();
+  // The cluster has committed a numbered deletion, so a failing disk must not keep it from taking effect.
+  if (lastDeletion === undefined || !parts.commit.isInTrouble) parts.commit.assertReady();
   for (const { matchers, fromMs, toMs } of ranges) assertDeletion(matchers, fromMs, toMs);
   const writes = ranges.map((range) => deleteRange(parts, range));
   if (lastDeletion !== undefined) {
     parts.blocks.copies.lastDeletion = lastDeletion;
-    writes.push(parts.commit.write([lastDeletionOperation(parts.shard, lastDeletion)], { sync: true }));
+    writes.push(parts.commit.write([lastDeletionOperation(parts.shard, lastDeletion)], durable));
   }
   await Promise.all(writes);
+  await parts.blocks.storage.copyDeletions(parts.blocks.deletions.length > 0);
 }
 
 function deleteRange(parts: Parts, range: DeletedRange): Promise<void> {
@@ -72,8 +76,13 @@ function deleteRange(parts: Parts, range: DeletedRange): Promise<void> {
   return blocks.delete(matchers, fromMs, toMs, (alongside) => {
     parts.pastChanges.note(fromMs, parts.clock.nowMs());
     parts.bySeries.noteDeletion(matchers, fromMs, toMs);
-    if (head.delete(shard, matchers, fromMs, toMs) === 0) return commit.write(alongside, { sync: true });
-    return parts.write(0, newestMs, () => encodeDeletion(parts.payload, range), { alongside, sync: true });
+    if (head.delete(shard, matchers, fromMs, toMs) === 0) return commit.write(alongside, durable);
+    const onDeletion = blocks.storage.deletions.noteRecord;
+    return parts.write(0, newestMs, () => encodeDeletion(parts.payload, range), {
+      ...durable,
+      alongside,
+      onDeletion,
+    });
   });
 }
 

@@ -1,6 +1,6 @@
 /**
- * Gives the space of deleted keys back. LevelDB does so only when it compacts their key range, which for old WAL records and
- * blocks may be never. Three bytes of WAL per sample would stay, beside less than one in blocks.
+ * Frees the space of blocks and WAL records that were deleted from the main database, where releases before 0.4.0 kept them.
+ * LevelDB does so only when it compacts their key range, which may be never.
  */
 import type { BlockHeader } from '../block/block_header.ts';
 import { blockKeyRange, KeyKind } from '../block/keys.ts';
@@ -9,12 +9,16 @@ import type { KeyRange, StoreEngine } from '../engine.ts';
 import { joinedRanges } from '../joined_ranges.ts';
 import { kindRange, WalKeyKind } from '../wal/keys.ts';
 
+/** A WAL range that takes less of the main database is not worth a compaction. */
+const walBytesMin = 32 << 10;
+
 export class FreedSpace {
+  readonly #truncated = new Set<number>();
   #ranges: KeyRange[] = [];
 
   /** Records of the shard's WAL were deleted. */
   noteWal(shard: number): void {
-    this.#ranges.push(kindRange(shard, WalKeyKind.Snapshot), kindRange(shard, WalKeyKind.Record));
+    this.#truncated.add(shard);
   }
 
   /** While blocks are still written to the engine, it soon compacts the range of a flushed one by itself. */
@@ -28,14 +32,17 @@ export class FreedSpace {
 
   /** Rejects as the engine does. */
   async reclaim(engine: StoreEngine, closing: AbortSignal): Promise<void> {
+    const shards = engine.capabilities.sizeFromIndex ? [...this.#truncated] : [];
+    this.#truncated.clear();
+    for (const shard of shards)
+      for (const range of [kindRange(shard, WalKeyKind.Snapshot), kindRange(shard, WalKeyKind.Record)])
+        if ((await engine.approximateSize(range)) >= walBytesMin) this.#ranges.push(range);
     const sorted = this.#ranges.sort((a, b) => Buffer.compare(a.from, b.from));
     this.#ranges = [];
-    const distinct = sorted.filter(
-      ({ from }, i) => i === 0 || Buffer.compare(from, (sorted[i - 1] as KeyRange).from) !== 0,
-    );
-    for await (const range of joinedRanges(distinct, engine)) {
+    for await (const range of joinedRanges(sorted, engine)) {
       if (closing.aborted) return;
       await engine.compact(range);
+      if (!engine.capabilities.sizeFromIndex) return;
     }
   }
 }

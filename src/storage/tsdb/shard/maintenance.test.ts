@@ -51,3 +51,20 @@ test('a compaction delays neither the flushes and writes of another shard, nor a
   assert.deepEqual((await compacted.select([], 0, nowMs))[0]?.values, Float64Array.of(1, 3, 5, 9));
   await directory.close();
 });
+
+test('while a flush is behind, acknowledgements are delayed in proportion to the backlog', async () => {
+  const [{ files, openEngine }, clock] = [new MemoryDisk(), new VirtualClock(nowMs)];
+  const directory = await openStoreDirectory('', storeOptions({ openEngine, retentionMs: 0, clock }));
+  const shard = await directory.openShard(0);
+  const [mayWrite, write] = [Promise.withResolvers<void>(), files.write.bind(files)];
+  files.write = (...all) => mayWrite.promise.then(() => write(...all));
+  const delays: number[] = [];
+  for (const hour of [0, 3, 6, 7, 8, 9]) {
+    const [beganMs, appended] = [clock.nowMs(), append(shard, hour).then(() => true)];
+    while (!(await Promise.race([appended, new Promise(setImmediate)]))) clock.advance(10);
+    delays.push(clock.nowMs() - beganMs);
+  }
+  assert.deepEqual(delays, [0, 0, 0, 40, 130, 290]);
+  mayWrite.resolve();
+  await directory.close();
+});

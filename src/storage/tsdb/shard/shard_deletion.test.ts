@@ -154,3 +154,31 @@ test('a start time that came with a duplicate of a higher epoch is there after a
   assert.deepEqual(await starts(shard), [Float64Array.of(500)]);
   assert.deepEqual(await starts(await scene.restarted(false)), [Float64Array.of(500)]);
 });
+
+const ranges = [{ matchers: all, fromMs: 0, toMs: nowMs }];
+
+test('a numbered deletion takes effect while the disk refuses writes, and is written when it recovers', async () => {
+  const scene = new Scene();
+  const { shard } = await populated(scene);
+  scene.disk.writesLeft = 0;
+  await assert.rejects(
+    shard.append(batchOf([{ ...up, job: 'b' }, nowMs, 1]), { epoch: 3, nowMs, bypassOutOfOrder: true }),
+  );
+  await assert.rejects(shard.applyDeletions(ranges, 7), { code: 'store_failed' });
+  assert.deepEqual([await read(shard), shard.lastDeletion], [[], 7]);
+  await scene.recovered(shard);
+  const again = await scene.restarted(true);
+  assert.deepEqual([await read(again), again.lastDeletion], [[], 7]);
+});
+
+for (const [name, prefix] of Object.entries({ 'WAL record': '4c', tombstone: '54', number: '4d64' })) {
+  test(`a deletion survives damage to its ${name}`, async () => {
+    const scene = new Scene();
+    await (await populated(scene)).shard.applyDeletions(ranges, 7);
+    const key =
+      scene.memory.keys.findLast((one) => one.startsWith(`0001${prefix}`)) ?? assert.fail('no such key');
+    scene.memory.value(key)?.fill(0xa5, 3);
+    const again = await scene.restarted(true);
+    assert.deepEqual([await read(again), again.lastDeletion], [[], 7]);
+  });
+}

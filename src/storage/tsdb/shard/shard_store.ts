@@ -41,12 +41,10 @@ export interface AppendOptions {
    */
   readonly isReplica?: boolean;
   /**
-   * The sender may be retrying: a sample that is already in the head counts as a duplicate, however many newer ones
+   * The sender may be retrying: a sample that is already stored counts as a duplicate, however many newer ones
    * its series has.
    */
   readonly isRepeated?: boolean;
-  /** From a client, which resends a request whose response it did not get. A sample that the head has is not refused for its age. */
-  readonly mayBeRetry?: boolean;
   /** Stored totals that the head may lack, by the place in the batch of a series with deltas. */
   readonly earlierTotals?: ReadonlyMap<number, SeriesColumns> | undefined;
   /** Under a limit, a staleness marker creates its series only if this says that it may end one. */
@@ -64,9 +62,9 @@ export interface AppendOptions {
 /**
  * Sends a record to the shard's other replicas. The result resolves when they have it and all earlier ones. It may
  * reject, and then so does the append, whose samples are kept anyway; it must not throw. `mayWait`: no client waits
- * for the append.
+ * for the append. `isBulk`: the record has samples of a handoff or a repair.
  */
-export type Replicate = (record: Uint8Array, mayWait: boolean) => Promise<void> | undefined;
+export type Replicate = (record: Uint8Array, mayWait: boolean, isBulk?: boolean) => Promise<void> | undefined;
 
 /** Forwards a block to the other replicas. */
 export type PassOn = (copy: BlockCopy) => Promise<void>;

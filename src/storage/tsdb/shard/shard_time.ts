@@ -23,6 +23,8 @@ export interface ShardTimeDeps {
 
 /** With so many blocks in memory, appends wait for the flushing. */
 const openBlocksMax = 4;
+/** From so many on, each acknowledgement is delayed, by up to this long. */
+const throttle = { openBlocksMin: 2, delayMaxMs: 500 } as const;
 /** Timestamps this little ahead of the clock are ordinary skew. */
 const skewMs = 1_000;
 /** A head with more samples per series is flushed whatever the clock says, so that its memory stays bounded. */
@@ -71,7 +73,6 @@ export class ShardTime {
       outOfOrderWindowMs: Math.max(rules.outOfOrderWindowMs, isAhead ? lagMaxMs : 0),
       // Merged samples are never out of order, and may carry a higher epoch.
       isRepeated: !merge && options.isRepeated === true,
-      mayBeRetry: !merge && options.mayBeRetry === true,
       mayBeLiveElsewhere: options.mayBeLiveElsewhere,
       isRuleResult: options.isRuleResult === true,
       isReplica: options.isReplica === true,
@@ -158,9 +159,23 @@ export class ShardTime {
   isOverfull(): boolean {
     const { head } = this.#deps;
     if (head.outOfOrderCount(this.#shard) > outOfOrderFlushCount * 4) return true;
+    return this.#openBlocks() > openBlocksMax;
+  }
+
+  /** Grows with the backlog of flushing, so that senders slow down evenly and the head does not get overfull. */
+  throttleMs(): number {
+    const share = (this.#openBlocks() - throttle.openBlocksMin) / (openBlocksMax - throttle.openBlocksMin);
+    return share > 0 ? Math.floor(Math.min(share, 1) ** 2 * throttle.delayMaxMs) : 0;
+  }
+
+  /** How many block ranges the head spans. */
+  #openBlocks(): number {
+    const { head } = this.#deps;
     const floorMs = head.floorMs(this.#shard);
     const sinceMs = floorMs === Number.NEGATIVE_INFINITY ? head.minTimeMs(this.#shard) : floorMs;
-    const fullAtMs = sinceMs + openBlocksMax * blockRangeMs;
-    return head.maxTimeMs(this.#shard) > fullAtMs && this.horizonMs > fullAtMs;
+    const blocks = (head.maxTimeMs(this.#shard) - sinceMs) / blockRangeMs;
+    return blocks > throttle.openBlocksMin
+      ? Math.min(blocks, (this.horizonMs - sinceMs) / blockRangeMs)
+      : blocks;
   }
 }

@@ -11,6 +11,8 @@ import type { ShardWal } from '../wal/shard_wal.ts';
 
 /** Fewer samples are replayed from the WAL in no time. */
 const samplesMinDefault = 8192;
+/** A store with fewer samples in its head replays them in a second or two, so its shards need no snapshots. */
+const storeSamplesMin = 16_000_000;
 /** The share of the head that may be in the WAL only. */
 const growth = 0.5;
 /** Plus this many per series, since each series has a fixed cost in a snapshot. */
@@ -27,8 +29,16 @@ export class SnapshotPace {
   #freeMs = Number.NEGATIVE_INFINITY;
   #beganMs = 0;
 
-  constructor(clock: Clock) {
+  readonly #storeSamples: () => number;
+
+  /** `storeSamples` counts the samples in the store's head. */
+  constructor(clock: Clock, storeSamples: () => number = () => Number.POSITIVE_INFINITY) {
+    this.#storeSamples = storeSamples;
     this.#clock = clock;
+  }
+
+  get isStoreSmall(): boolean {
+    return this.#storeSamples() < storeSamplesMin;
   }
 
   /** Whether the calling shard may write the next snapshot; no other may then. */
@@ -87,7 +97,9 @@ export class HeadSnapshotter {
     const perSeries = Math.min(samplesPerSeries, this.#samplesMin);
     const { series, samples } = head.stats(shard);
     // Flushed samples are not replayed.
-    this.#hasClaim = Math.min(this.#unimaged, samples) >= series * perSeries && this.#pace.claim();
+    if (Math.min(this.#unimaged, samples) < series * perSeries) return false;
+    if (this.#pace.isStoreSmall) this.#dueCount = this.#unimaged + this.#samplesMin;
+    else this.#hasClaim = this.#pace.claim();
     return this.#hasClaim;
   }
 
@@ -125,7 +137,7 @@ export class HeadSnapshotter {
     // After a failure it is not retried with the very next sample.
     this.#dueCount = before * (1 + growth) + this.#samplesMin;
     this.#isStale = false;
-    if (head.stats(shard).samples === 0) {
+    if (head.stats(shard).samples === 0 || this.#pace.isStoreSmall) {
       if (log.snapshot.exists) await log.snapshot.clear();
       this.#isMade(before, 0);
       return;

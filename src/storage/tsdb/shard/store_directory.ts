@@ -41,6 +41,7 @@ import { ReopenableEngine } from '../reopenable_engine.ts';
 import { type ClusterHistory, History, type NodeRetention } from '../retention/history.ts';
 import type { Stage } from '../retention/stage.ts';
 import { StoreTime } from '../retention/store_time.ts';
+import { SegmentedEngine } from '../segments/segmented_engine.ts';
 import { shardOfKey, shardsFrom } from '../wal/keys.ts';
 import { type WalMetrics, walMetrics } from '../wal/metrics.ts';
 import { ShardWal } from '../wal/shard_wal.ts';
@@ -91,7 +92,7 @@ export interface StoreOptions extends Partial<StoreSettings> {
   readonly integrity?: StoreIntegrity;
   /** Of pages and indexes that were read lately. */
   readonly cacheBytes?: number;
-  /** A shard with fewer samples than these that are in its WAL alone needs no new head snapshot. */
+  /** A shard with fewer samples than these that are in its WAL alone needs no new head snapshot. Applies to a small store too. */
   readonly snapshotSamplesMin?: number;
   /** Whether jumps of the clock need confirmation before data is deleted or flushed. Requires `confirmTime`. */
   readonly distrustsClock?: boolean;
@@ -155,10 +156,18 @@ export interface StoreDirectory {
 
 /** Opens or creates the folder. Throws StoreError (`store_open`) when it is in use or of an unknown version. */
 export async function openStoreDirectory(path: string, options: StoreOptions): Promise<StoreDirectory> {
-  const { openEngine = openLevelEngine, integrity } = options;
-  const engine = await ReopenableEngine.open(path, integrity?.guard(openEngine) ?? openEngine);
+  const { openEngine = openLevelEngine, integrity, clock = systemClock, log } = options;
+  let format: StoreFormat | undefined;
+  const engine = await ReopenableEngine.open(path, () =>
+    SegmentedEngine.open(path, {
+      ...{ clock, log },
+      openEngine: integrity?.guard(openEngine) ?? openEngine,
+      writesSegments: () => format?.hasBlockFiles === true,
+      onMissing: async (number) => integrity?.record(`WAL segment ${number} is missing`, [{ kind: 'tail' }]),
+    }),
+  );
   try {
-    const format = await StoreFormat.open(engine, path, options.awaitsUpgrade === true);
+    format = await StoreFormat.open(engine, path, options.awaitsUpgrade === true);
     return new EngineStoreDirectory(path, engine, format, options);
   } catch (error) {
     await engine.close();
@@ -254,7 +263,10 @@ class EngineStoreDirectory implements StoreDirectory {
       ...{ format, clock, log, sets: this.#blocks, commit: this.#commit, closing: this.#closing.signal },
       reclaimSpace: () => this.#reclaimSpace(),
     });
-    this.#snapshotPace = new SnapshotPace(clock);
+    this.#snapshotPace = new SnapshotPace(
+      clock,
+      options.snapshotSamplesMin === undefined ? () => this.#headSamples() : undefined,
+    );
     this.#maintenance = new Maintenance((shard) => shard.maintain(clock.nowMs()), log);
     this.#flushes = new Maintenance((shard) => shard.flushIfDue(clock.nowMs()), log);
   }
@@ -408,6 +420,12 @@ class EngineStoreDirectory implements StoreDirectory {
     } catch (error) {
       this.#options.log.error({ err: errorText(error) }, 'Enforcing the retention size failed');
     }
+  }
+
+  #headSamples(): number {
+    let samples = 0;
+    for (const shard of this.#shards.keys()) samples += this.#head.stats(shard).samples;
+    return samples;
   }
 
   headTimes(): { readonly minMs: number; readonly maxMs: number } {

@@ -4,9 +4,9 @@ import type { KeyOperation, StoreEngine } from '../engine.ts';
 import { StoreError, storeErrorCodes } from '../errors.ts';
 import { shardMax, storeKey } from '../wal/keys.ts';
 
-/** Blocks are in the engine. */
+/** Blocks and the WAL are in the main database. */
 const previousVersion = 2;
-/** Blocks may be files. Release 0.3.0 refuses such a store, in which it would miss samples. */
+/** Blocks may be files, and the WAL may be in segments. Release 0.3.0 refuses such a store, in which it would miss samples. */
 const currentVersion = 3;
 
 const key = storeKey('V');
@@ -28,7 +28,10 @@ export class StoreFormat {
       throw new StoreError(storeErrorCodes.open, message);
     }
     const isCurrent =
-      !awaitsUpgrade || found === currentVersion || (await shardsWithFiles(engine)).length > 0;
+      !awaitsUpgrade ||
+      found === currentVersion ||
+      (await engine.segments.list()).length > 0 ||
+      (await shardsWithFiles(engine)).length > 0;
     const version = isCurrent ? currentVersion : previousVersion;
     try {
       if (version !== found) await engine.write([versionPut(version)], true);

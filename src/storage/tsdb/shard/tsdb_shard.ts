@@ -5,7 +5,7 @@
  * Reads take the head and the list of blocks in one synchronous step.
  */
 
-import { assert, type ByteWriter, type Clock, type Pace } from '../../../lib/base/index.ts';
+import { assert, type ByteWriter, type Clock, delay, type Pace } from '../../../lib/base/index.ts';
 import type {
   BatchMetadata,
   Labels,
@@ -17,13 +17,7 @@ import type {
 import type { BlockCopy, BlockIntake } from '../block/block_copy.ts';
 import type { BlockHeader } from '../block/block_header.ts';
 import type { BlockSet } from '../block/block_set.ts';
-import {
-  blockRangeMs,
-  blocksOfDayMax,
-  compactedBlockRangeMs,
-  importedEpoch,
-  isLong,
-} from '../block/limits.ts';
+import { blockRangeMs, importedEpoch, isLong } from '../block/limits.ts';
 import { storagePace } from '../block/pace.ts';
 import type { Cardinality } from '../cardinality.ts';
 import type { Entry, StoreEngine } from '../engine.ts';
@@ -36,14 +30,16 @@ import type { RecordPage } from '../wal/record_pages.ts';
 import type { RecordOptions, ShardWal } from '../wal/shard_wal.ts';
 import type { Flushed } from '../wal/state.ts';
 import type { ShardWindows } from '../window/shard_windows.ts';
-import { type Admission, assertEpoch, lagMaxMs, oldestOf } from './admission.ts';
+import { type Admission, assertEpoch, oldestOf } from './admission.ts';
 import { dropped, flushCut } from './block_flush.ts';
 import { Changes } from './changes.ts';
 import { assertRoomForTombstones, type DeletedRange, deleteRanges, withoutRanges } from './deletions.ts';
 import { hasDeltas, withTotals } from './delta_totals.ts';
 import { type ExportedBatch, exportHead } from './export.ts';
 import { type Extent, extentsOf } from './extents.ts';
+import { acceptFlushedRetry } from './flushed_retries.ts';
 import { type ShardObserver, withNotes } from './observer.ts';
+import { receiveBlock } from './received_blocks.ts';
 import { HeadReplay } from './replay.ts';
 import type { ReplayLot } from './replay_lot.ts';
 import { copyOf, definitionRecords, repeatedRecord } from './replica_records.ts';
@@ -110,6 +106,7 @@ export class TsdbShard implements ShardStore {
   /** The WAL sequence at the last deletion or received block: records up to here do not describe the shard's contents. */
   #unloggedThrough = 0;
   #isFlushing = false;
+  #flushed: Promise<void> | undefined;
   /** A flush failed: the floor may not be on the disk, and the samples below it may be in no block. */
   #isCutOpen = false;
   /** The shard was deleted in memory, but perhaps not on disk. */
@@ -182,19 +179,29 @@ export class TsdbShard implements ShardStore {
     if (outcome.appended > 0) this.#time.noteAppend(options.nowMs);
     // A duplicate that raises a sample's epoch is logged too, and may now win over a block's value.
     if (admitted !== undefined) this.#deps.pastChanges.note(oldestOf(batch.timestamps), options.nowMs);
-    if (parts === undefined) {
-      if (outcome.duplicates > 0 || isReplica) await this.#settled(batch, outcome);
-      return outcome;
-    }
-    const encode = (): void => encodeSamples(this.#deps.payload, parts);
-    const mayWait = options.mayWait === true;
-    const written = this.#write(options.epoch, newestMs, encode, { mayWait });
-    const replicated = this.#replicate?.(copyOf(this.#deps.payload), mayWait);
-    const repeated = outcome.duplicates > 0 ? this.#repeat(batch, outcome) : undefined;
-    if (!this.#isCutOpen && (this.#isSnapshotDue() || this.#isFlushDue(options.nowMs)))
-      void this.#deps.requestMaintenance(this);
-    await (replicated === undefined ? written : Promise.all([written, replicated, repeated]));
-    return outcome;
+    const isBulk = options.bypassOutOfOrder === true;
+    if (parts !== undefined) {
+      const encode = (): void => encodeSamples(this.#deps.payload, parts);
+      const mayWait = options.mayWait === true;
+      const written = this.#write(options.epoch, newestMs, encode, { mayWait });
+      const replicated = this.#replicate?.(copyOf(this.#deps.payload), mayWait, isBulk);
+      const repeated = outcome.duplicates > 0 ? this.#repeat(batch, outcome, isBulk) : undefined;
+      const throttled = this.#maintainIfDue(options.nowMs);
+      await (replicated === undefined ? written : Promise.all([written, replicated, repeated]));
+      if (throttled !== undefined) await throttled;
+    } else if (outcome.duplicates > 0 || isReplica)
+      await Promise.all([log.settled(), this.#repeat(batch, outcome, isBulk)]);
+    const mayBeFlushed = outcome.tooOld > 0 && admitRules.isRepeated && batch === sent;
+    return mayBeFlushed ? acceptFlushedRetry(this.bySeries, batch, outcome) : outcome;
+  }
+
+  /** While flushing is behind, returns a delay for the acknowledgement. Delaying the append itself would reorder samples. */
+  #maintainIfDue(nowMs: number): Promise<void> | undefined {
+    if (!this.#isCutOpen && (this.#isSnapshotDue() || this.#isFlushDue(nowMs)))
+      this.#flushed = this.#deps.requestMaintenance(this);
+    else if (!this.#isFlushing) return undefined;
+    const delayMs = this.#time.throttleMs();
+    return delayMs > 0 ? Promise.race([this.#flushed, delay(this.#deps.clock, delayMs)]) : undefined;
   }
 
   setReplicator(replicate: Replicate | undefined): void {
@@ -215,21 +222,14 @@ export class TsdbShard implements ShardStore {
     return sequence < this.#unloggedThrough ? undefined : page;
   }
 
-  /** Resolves when all that was appended before is logged, and at the other replicas. */
-  async #settled(batch: WriteBatch, outcome: AppendOutcome): Promise<void> {
-    const written = this.#deps.log.settled();
-    const replicated = this.#repeat(batch, outcome);
-    await (replicated === undefined ? written : Promise.all([written, replicated]));
-  }
-
   /**
    * Replicates samples that this replica already had. A crashed worker or former owner may never have sent them, and
    * the sender relies on them from now on.
    */
-  #repeat(batch: WriteBatch, { verdicts }: AppendOutcome): Promise<void> | undefined {
+  #repeat(batch: WriteBatch, { verdicts }: AppendOutcome, isBulk: boolean): Promise<void> | undefined {
     if (this.#replicate === undefined) return undefined;
     const { head, payload } = this.#deps;
-    return this.#replicate(repeatedRecord(payload, batch, verdicts, head, this.shard), false);
+    return this.#replicate(repeatedRecord(payload, batch, verdicts, head, this.shard), false, isBulk);
   }
 
   select(
@@ -328,34 +328,14 @@ export class TsdbShard implements ShardStore {
     else yield* blocks.copies.except(new Set(outside));
   }
 
-  async receiveBlock(head: Uint8Array, passOn?: PassOn): Promise<BlockIntake | undefined> {
-    this.#deps.commit.assertHasRoom();
-    // A deletion that is not on the disk yet would be applied to this block after a crash.
-    if (this.lastDeletion > 0) this.#deps.commit.assertReady();
-    const { blocks, pastChanges, clock, log } = this.#deps;
-    return blocks.receive(head, {
-      before: async ({ startMs, lengthMs, maxTimeMs, epoch }, copy) => {
-        await passOn?.(copy);
-        // It loses to every sample in the head anyway, and writers may still be sending samples of its range.
-        if (epoch === importedEpoch) return;
-        // A block from a replica whose clock is ahead must not raise the floor above the present.
-        if (this.#deps.time !== undefined && startMs + lengthMs > clock.nowMs()) return;
-        // Writers may still be sending samples for the rest of a block that was flushed early, or merged into a day.
-        const isEarly = this.#deps.time !== undefined && startMs + lengthMs > clock.nowMs() - lagMaxMs;
-        const isOpen = isEarly || lengthMs >= compactedBlockRangeMs;
-        // In-order head samples would win over a block's value for the same timestamp.
-        await this.#changeHead(() => this.#raiseFloor(isOpen ? maxTimeMs + 1 : startMs + lengthMs));
-      },
-      after: ({ minTimeMs, maxTimeMs, epoch }) => {
+  receiveBlock(head: Uint8Array, passOn?: PassOn): Promise<BlockIntake | undefined> {
+    return receiveBlock(this.#deps, head, passOn, {
+      raiseFloor: (floorMs) => this.#changeHead(() => this.#raiseFloor(floorMs)),
+      requestMaintenance: () => void this.#deps.requestMaintenance(this),
+      onStored: ({ minTimeMs, maxTimeMs, epoch }) => {
         // A replica that has all records still lacks this block.
-        this.#unloggedThrough = log.lastSequence + 1;
-        pastChanges.note(minTimeMs, clock.nowMs());
+        this.#unloggedThrough = this.#deps.log.lastSequence + 1;
         if (epoch !== importedEpoch) this.observer?.blockReceived(minTimeMs, maxTimeMs);
-        const dayMs = minTimeMs - (minTimeMs % compactedBlockRangeMs);
-        const ofDay = blocks
-          .blocks()
-          .filter(({ startMs }) => startMs - (startMs % compactedBlockRangeMs) === dayMs);
-        if (ofDay.length >= blocksOfDayMax) void this.#deps.requestMaintenance(this);
       },
     });
   }

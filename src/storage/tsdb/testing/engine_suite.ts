@@ -40,9 +40,7 @@ export function engineSuite(tested: TestedEngine): void {
     );
     const sorted = [[1], [1, 0], [1, 0, 0], [0x7f, 0xff], [0x80], [0xfe]];
     assert.deepEqual(await keysOf(engine, all), sorted);
-    assert.deepEqual(await keysOf(engine, all, { reverse: true }), [...sorted].reverse());
     assert.deepEqual(await keysOf(engine, all, { limit: 2 }), sorted.slice(0, 2));
-    assert.deepEqual(await keysOf(engine, all, { reverse: true, limit: 1 }), [[0xfe]]);
     assert.deepEqual(await keysOf(engine, { from: bytes(1, 0), to: bytes(0x80) }), sorted.slice(1, 4));
     assert.deepEqual(await keysOf(engine, { from: bytes(2), to: bytes(2) }), []);
     assert.deepEqual(await engine.firstKey({ from: bytes(2), to: bytes(0xff) }), bytes(0x7f, 0xff));
@@ -78,8 +76,8 @@ export function engineSuite(tested: TestedEngine): void {
       next++;
     }
     assert.equal(next, count);
-    const last = await keysOf(engine, all, { reverse: true, limit: 1500 });
-    assert.deepEqual([last.length, last.at(-1)], [1500, [...key(1000)]]);
+    const last = await keysOf(engine, all, { limit: 1500 });
+    assert.deepEqual([last.length, last.at(-1)], [1500, [...key(1499)]]);
   });
 
   rule('what is read does not change while it is read', async (engine) => {

@@ -12,6 +12,7 @@ import {
   type KeyRange,
   type OpenEngine,
   type ReadOptions,
+  type SegmentFolders,
   type StoreEngine,
 } from '../engine.ts';
 import { interceptedFiles } from './memory_file_tree.ts';
@@ -46,10 +47,10 @@ export class FaultyDisk {
     this.#open = open;
   }
 
-  readonly openEngine: OpenEngine = async (path) => {
+  readonly openEngine: OpenEngine = async (path, segment) => {
     this.#check();
-    this.opened++;
-    return new FaultyEngine(this, await this.#open(path));
+    if (segment === undefined) this.opened++;
+    return new FaultyEngine(this, await this.#open(path, segment));
   };
 
   async write(engine: StoreEngine, operations: readonly KeyOperation[], sync: boolean): Promise<void> {
@@ -82,6 +83,7 @@ export class FaultyDisk {
 class FaultyEngine implements StoreEngine {
   readonly capabilities: EngineCapabilities;
   readonly files: FileTree;
+  readonly segments: SegmentFolders;
   readonly #disk: FaultyDisk;
   readonly #engine: StoreEngine;
 
@@ -93,6 +95,7 @@ class FaultyEngine implements StoreEngine {
       () => disk.beforeChange(),
       (bytes, name) => disk.damageFile?.(name, bytes) ?? bytes,
     );
+    this.segments = engine.segments;
     this.capabilities = engine.capabilities;
   }
 

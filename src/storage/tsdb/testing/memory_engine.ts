@@ -9,25 +9,62 @@ import type {
   KeyRange,
   OpenEngine,
   ReadOptions,
+  SegmentFolders,
   StoreEngine,
 } from '../engine.ts';
 import { MemoryFileTree } from './memory_file_tree.ts';
 
-/** What survives the engine. Keys are hexadecimal, which sorts as the bytes do. */
+const hex = (key: Uint8Array): string => Buffer.from(key).toString('hex');
+
+/** Keys are hexadecimal, which sorts as the bytes do. */
+class Database {
+  readonly current: Map<string, Uint8Array> = new Map();
+  /** For each key that has changed since the last sync, its value then. */
+  readonly synced: Map<string, Uint8Array | undefined> = new Map();
+
+  set(key: string, value: Uint8Array | undefined): void {
+    if (!this.synced.has(key)) this.synced.set(key, this.current.get(key));
+    if (value === undefined) this.current.delete(key);
+    else this.current.set(key, value);
+  }
+
+  keysIn(range: KeyRange): string[] {
+    const [from, to] = [hex(range.from), hex(range.to)];
+    return [...this.current.keys()].filter((key) => key >= from && key < to).sort();
+  }
+}
+
+const mainNumber = 0;
+
+/** What survives the engine. Tests see the keys of all databases together, including the deleted keys of a WAL segment. */
 export class MemoryDisk {
   readonly files: MemoryFileTree = new MemoryFileTree();
-  readonly #current = new Map<string, Uint8Array>();
-  /** For each key that has changed since the last sync, its value then. */
-  readonly #synced = new Map<string, Uint8Array | undefined>();
+  readonly #databases = new Map<number, Database>();
+  readonly segments: SegmentFolders = {
+    list: async () => [...this.#databases.keys()].filter((number) => number !== mainNumber),
+    sync: async () => undefined,
+    remove: async (number) => void this.#databases.delete(number),
+  };
   /** When set, the next write fails with it. */
   nextWriteError: Error | undefined;
   /** The operations of every write, and whether it was synced. */
   readonly writes: { operations: readonly KeyOperation[]; sync: boolean }[] = [];
 
-  readonly openEngine: OpenEngine = async () => new MemoryEngine(this);
+  readonly openEngine: OpenEngine = async (_, segment) =>
+    new MemoryEngine(this, this.#database(segment?.number));
+
+  #database(number = mainNumber): Database {
+    const database = this.#databases.get(number) ?? new Database();
+    this.#databases.set(number, database);
+    return database;
+  }
+
+  #holderOf(key: string): Database {
+    return [...this.#databases.values()].findLast(({ current }) => current.has(key)) ?? this.#database();
+  }
 
   get keys(): string[] {
-    return [...this.#current.keys()].sort();
+    return [...new Set([...this.#databases.values()].flatMap(({ current }) => [...current.keys()]))].sort();
   }
 
   /** Keys and file names. */
@@ -38,46 +75,44 @@ export class MemoryDisk {
   /** With everything synced. */
   copy(): MemoryDisk {
     const copy = new MemoryDisk();
-    for (const [key, value] of this.#current) copy.#current.set(key, value.slice());
+    for (const [number, { current }] of this.#databases)
+      for (const [key, value] of current) copy.#database(number).current.set(key, value.slice());
     for (const name of this.files.names) copy.files.set(name, this.files.contents(name).slice());
     return copy;
   }
 
   /** The stored bytes themselves, so that a test can damage them. */
   value(key: string): Uint8Array | undefined {
-    return this.#current.get(key);
+    return this.#holderOf(key).current.get(key);
   }
 
   set(key: string, value: Uint8Array): void {
-    this.#noteChange(key);
-    this.#current.set(key, value);
-  }
-
-  #noteChange(key: string): void {
-    if (!this.#synced.has(key)) this.#synced.set(key, this.#current.get(key));
+    this.#holderOf(key).set(key, value);
   }
 
   /** Everything since the last sync is gone, except the changes of folders that `survives` picks. */
   cutPower(survives?: () => boolean): void {
     this.files.cutPower(survives);
-    for (const [key, value] of this.#synced) {
-      if (value === undefined) this.#current.delete(key);
-      else this.#current.set(key, value);
-    }
-    this.#synced.clear();
+    for (const database of this.#databases.values())
+      for (const [key, value] of database.synced) database.set(key, value);
+    this.sync();
   }
 
-  apply(operations: readonly KeyOperation[], sync: boolean): void {
+  sync(): void {
+    for (const { synced } of this.#databases.values()) synced.clear();
+  }
+
+  apply(operations: readonly KeyOperation[], sync: boolean, database: Database = this.#database()): void {
     const error = this.nextWriteError;
     this.nextWriteError = undefined;
     if (error !== undefined) throw error;
     this.writes.push({ operations, sync });
-    for (const operation of operations) {
-      const key = Buffer.from(operation.key).toString('hex');
-      if (operation.type === 'put') this.set(key, operation.value.slice());
-      else this.delete(key);
-    }
-    if (sync) this.#synced.clear();
+    for (const operation of operations)
+      database.set(
+        hex(operation.key),
+        operation.type === 'put' ? new Uint8Array(operation.value) : undefined,
+      );
+    if (sync) database.synced.clear();
   }
 
   keysIn(range: KeyRange): string[] {
@@ -87,8 +122,7 @@ export class MemoryDisk {
   }
 
   delete(key: string): void {
-    this.#noteChange(key);
-    this.#current.delete(key);
+    this.#holderOf(key).set(key, undefined);
   }
 }
 
@@ -96,49 +130,49 @@ class MemoryEngine implements StoreEngine {
   readonly capabilities: EngineCapabilities = { sizeFromIndex: true };
   readonly files: MemoryFileTree;
   readonly #disk: MemoryDisk;
+  readonly #database: Database;
+  readonly segments: SegmentFolders;
 
-  constructor(disk: MemoryDisk) {
+  constructor(disk: MemoryDisk, database: Database) {
+    this.#database = database;
+    this.segments = disk.segments;
     this.#disk = disk;
     this.files = disk.files;
   }
 
   async get(key: Uint8Array): Promise<Uint8Array | undefined> {
-    return this.#disk.value(Buffer.from(key).toString('hex'))?.slice();
+    return this.#database.current.get(Buffer.from(key).toString('hex'))?.slice();
   }
 
   getMany(keys: readonly Uint8Array[]): Promise<(Uint8Array | undefined)[]> {
     return Promise.all(keys.map((key) => this.get(key)));
   }
 
-  async *blocks(
-    range: KeyRange,
-    { reverse = false, limit }: ReadOptions = {},
-  ): AsyncIterable<readonly Entry[]> {
-    const keys = this.#disk.keysIn(range);
-    if (reverse) keys.reverse();
-    const rows = keys.slice(0, limit).map((key) => [key, this.#disk.value(key)] as const);
+  async *blocks(range: KeyRange, { limit }: ReadOptions = {}): AsyncIterable<readonly Entry[]> {
+    const keys = this.#database.keysIn(range);
+    const rows = keys.slice(0, limit).map((key) => [key, this.#database.current.get(key)] as const);
     for (const [key, value] of rows) {
       if (value !== undefined) yield [[new Uint8Array(Buffer.from(key, 'hex')), value.slice()]];
     }
   }
 
   async firstKey(range: KeyRange): Promise<Uint8Array | undefined> {
-    const [key] = this.#disk.keysIn(range);
+    const [key] = this.#database.keysIn(range);
     return key === undefined ? undefined : new Uint8Array(Buffer.from(key, 'hex'));
   }
 
   async write(operations: readonly KeyOperation[], sync: boolean): Promise<void> {
-    this.#disk.apply(operations, sync);
+    this.#disk.apply(operations, sync, this.#database);
   }
 
   async clear(range: KeyRange): Promise<void> {
-    for (const key of this.#disk.keysIn(range)) this.#disk.delete(key);
+    for (const key of this.#database.keysIn(range)) this.#database.set(key, undefined);
   }
 
   async approximateSize(range: KeyRange): Promise<number> {
-    const sizes = this.#disk
+    const sizes = this.#database
       .keysIn(range)
-      .map((key) => key.length / 2 + (this.#disk.value(key)?.length ?? 0));
+      .map((key) => key.length / 2 + (this.#database.current.get(key)?.length ?? 0));
     return sizes.reduce((sum, size) => sum + size, 0);
   }
 

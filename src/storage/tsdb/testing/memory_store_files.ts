@@ -13,6 +13,14 @@ export class MemoryStoreFiles implements StoreFiles {
   /** Sorted keys, in hexadecimal, that the next start finds missing from a table. */
   lostKeys: string[] = [];
 
+  readonly segments: Map<number, MemoryStoreFiles> = new Map();
+
+  segment(number: number): MemoryStoreFiles {
+    const files = this.segments.get(number) ?? new MemoryStoreFiles();
+    this.segments.set(number, files);
+    return files;
+  }
+
   openCommitMark(): CommitMark {
     const write = (stamp: Uint8Array): void => {
       this.mark = stamp;

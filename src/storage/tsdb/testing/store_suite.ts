@@ -130,13 +130,22 @@ export function storeSuite(factory: StoreFactory): void {
       const others = batchOf([up, 4000, 9], [up, 4500, 1], [up, 7000, 4]);
       const mixed = await shard.append(others, { ...now, isRepeated: true });
       assert.equal(counts(mixed), 'appended=1 outOfOrder=2');
-      const retry = { ...now, mayBeRetry: true };
-      assert.equal(counts(await shard.append(batch, retry)), 'duplicates=3');
-      assert.equal(counts(await shard.append(others, retry)), 'duplicates=1 outOfOrder=2');
       // What is handed over twice still gets the higher epoch, so that one in between loses.
       const handedOver = (epoch: number): AppendOptions => ({ ...now, epoch, bypassOutOfOrder: true });
       await shard.append(batchOf([up, 5000, 2]), { ...handedOver(9), isRepeated: true });
       assert.equal(counts(await shard.append(batchOf([up, 5000, 7]), handedOver(5))), 'conflicts=1');
+    }),
+  );
+
+  test(title('a retry succeeds after its samples were flushed, and other old samples are refused'), () =>
+    withShard(async (shard) => {
+      const [batch, retry] = [batchOf([up, 4000, 1], [up, 5000, 2]), { ...now, isRepeated: true }];
+      await shard.append(batch, now);
+      await shard.flushHead();
+      const again = await shard.append(batch, retry);
+      assert.deepEqual([counts(again), again.firstError], ['duplicates=2', undefined]);
+      for (const other of [batchOf([up, 4000, 9]), batchOf([up, 4500, 1])])
+        assert.equal(counts(await shard.append(other, retry)), 'tooOld=1');
     }),
   );
 

@@ -142,9 +142,8 @@ export function troubleSuite(tested: TestedEngine): void {
   rule('a flipped bit is found out: the log ends before it', async (scene) => {
     const { disk, shard } = scene;
     for (const t of [1000, 2000, 3000]) await shard.append(batchOf([up, t, 1]), now);
-    let frames = 0;
     disk.damage = (key, value) => {
-      if (key[2] !== 0x4c || ++frames !== 2) return value;
+      if (key[2] !== 0x4c || key.at(-1) !== 2) return value;
       const damaged = value.slice();
       damaged[damaged.length - 3] = (damaged.at(-3) as number) ^ 0x10;
       return damaged;

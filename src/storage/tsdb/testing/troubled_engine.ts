@@ -12,6 +12,7 @@ import {
   type KeyRange,
   type OpenEngine,
   type ReadOptions,
+  type SegmentFolders,
   type StoreEngine,
 } from '../engine.ts';
 import { diskError } from './faulty_disk.ts';
@@ -39,11 +40,11 @@ export class TroubledDisk {
     const assertAlive = (): void => {
       if (owner !== this.#owner) throw new Error('the process was killed');
     };
-    return async (path) => {
+    return async (path, segment) => {
       assertAlive();
       if (this.writesLeft <= 0) throw diskError('ENOSPC');
       this.spendRead();
-      return new TroubledEngine(this, await this.#open(path), assertAlive);
+      return new TroubledEngine(this, await this.#open(path, segment), assertAlive);
     };
   }
 
@@ -74,6 +75,7 @@ export class TroubledDisk {
 class TroubledEngine implements StoreEngine {
   readonly capabilities: EngineCapabilities;
   readonly files: FileTree;
+  readonly segments: SegmentFolders;
   readonly #disk: TroubledDisk;
   readonly #engine: StoreEngine;
   readonly #assertAlive: () => void;
@@ -93,6 +95,12 @@ class TroubledEngine implements StoreEngine {
         return bytes;
       },
     );
+    const remove = async (number: number): Promise<void> => {
+      assertAlive();
+      disk.spendWrite();
+      await engine.segments.remove(number);
+    };
+    this.segments = { ...engine.segments, remove };
     this.capabilities = engine.capabilities;
   }
 

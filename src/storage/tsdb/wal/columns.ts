@@ -19,6 +19,9 @@ const varintBytesMax = 8;
 /** Differences of times up to here fit a zigzag-coded varint. */
 const deltaTimeMax: number = 2 ** 50;
 
+/** Smaller numbers are zigzag-coded with integer operations. */
+const smallMax = 1 << 29;
+
 /** A place in a column's bytes; every read is checked. */
 export class ColumnReader {
   readonly bytes: Uint8Array;
@@ -44,7 +47,7 @@ export class ColumnReader {
   /** Zigzag-coded. */
   varsint(): number {
     const coded = this.varint();
-    return coded % 2 === 1 ? -(coded + 1) / 2 : coded / 2;
+    return (coded & 1) === 1 ? -(coded + 1) / 2 : coded / 2;
   }
 
   f64(): number {
@@ -232,5 +235,12 @@ function putVarint(bytes: Uint8Array, at: number, value: number): number {
 }
 
 function putVarsint(bytes: Uint8Array, at: number, value: number): number {
+  if (value > -smallMax && value < smallMax) {
+    let place = at;
+    let rest = (value << 1) ^ (value >> 31);
+    for (; rest >= 0x80; rest >>= 7) bytes[place++] = rest | 0x80;
+    bytes[place] = rest;
+    return place + 1;
+  }
   return putVarint(bytes, at, value < 0 ? -value * 2 - 1 : value * 2);
 }

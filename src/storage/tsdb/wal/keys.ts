@@ -3,7 +3,7 @@
  * records sort as they were written.
  */
 import { assert } from '../../../lib/base/index.ts';
-import type { KeyRange } from '../engine.ts';
+import type { KeyOperation, KeyRange } from '../engine.ts';
 
 /** Shard numbers end here; the keys after belong to the store itself. */
 export const shardMax = 0xfffe;
@@ -13,7 +13,7 @@ const storePrefix = 0xffff;
 export const WalKeyKind = { Record: 0x4c, Definition: 0x53, State: 0x4d, Snapshot: 0x48 } as const;
 export type WalKeyKind = (typeof WalKeyKind)[keyof typeof WalKeyKind];
 
-const recordKeyBytes = 15;
+export const recordKeyBytes = 15;
 const definitionsKeyBytes = 7;
 const snapshotPartKeyBytes = 11;
 const deletionMark = 0x64; // 'd'
@@ -30,14 +30,23 @@ export interface RecordPosition {
   readonly sequence: number;
 }
 
-export function recordKey(shard: number, { epoch, sequence }: RecordPosition): Uint8Array<ArrayBuffer> {
-  assert(epoch >= 0 && epoch <= idMax, `epoch ${epoch} does not fit 32 bits`);
-  assert(Number.isSafeInteger(sequence) && sequence >= 0, `sequence ${sequence} is not a safe integer`);
-  const key = kindKey(shard, WalKeyKind.Record, recordKeyBytes);
-  const view = new DataView(key.buffer);
-  view.setUint32(3, epoch);
-  view.setUint32(7, Math.floor(sequence / 2 ** 32));
-  view.setUint32(11, sequence % 2 ** 32);
+export function recordKey(
+  shard: number,
+  { epoch, sequence }: RecordPosition,
+  key: Uint8Array<ArrayBuffer> = new Uint8Array(recordKeyBytes),
+): Uint8Array<ArrayBuffer> {
+  assert(epoch >= 0 && epoch <= idMax, 'the epoch of a key fits 32 bits');
+  assert(Number.isSafeInteger(sequence) && sequence >= 0, 'the sequence of a key is a safe integer');
+  assert(shard >= 0 && shard <= shardMax, 'the shard of a key fits 16 bits');
+  key[0] = shard >> 8;
+  key[1] = shard;
+  key[2] = WalKeyKind.Record;
+  const high = Math.floor(sequence / 2 ** 32);
+  for (let i = 0; i < 4; i++) {
+    key[6 - i] = epoch >>> (8 * i);
+    key[10 - i] = high >>> (8 * i);
+    key[14 - i] = sequence >>> (8 * i);
+  }
   return key;
 }
 
@@ -142,6 +151,23 @@ export function shardOfKey(key: Uint8Array): number {
 /** A key of the store itself, named by one letter. */
 export function storeKey(letter: string): Uint8Array<ArrayBuffer> {
   return new Uint8Array([0xff, 0xff, letter.charCodeAt(0)]);
+}
+
+/** An entry whose only purpose is to be written with a sync, which carries everything before it to the disk. */
+export const syncMarker: KeyOperation = { type: 'put', key: storeKey('S'), value: new Uint8Array(0) };
+
+/** Records and the parts of head snapshots, which live for hours. */
+export function isSegmentKey(key: Uint8Array): boolean {
+  if (key[2] === WalKeyKind.Record) return key.length === recordKeyBytes;
+  return key[2] === WalKeyKind.Snapshot && key.length === snapshotPartKeyBytes;
+}
+
+/** A batch goes to a WAL segment if this holds for all of its operations. */
+export function fitsSegment(operation: KeyOperation): boolean {
+  return (
+    operation === syncMarker ||
+    (operation.type === 'put' && !operation.isForMain && isSegmentKey(operation.key))
+  );
 }
 
 function prefix(shard: number): Uint8Array<ArrayBuffer> {

@@ -113,10 +113,6 @@ export function isExpired({ firstSequence, count, newestMs }: RecordGroup, flush
   return firstSequence + count - 1 <= flushed.throughSequence && newestMs < flushed.floorMs;
 }
 
-export function* positionsOf({ epoch, firstSequence, count }: RecordGroup): Generator<RecordPosition> {
-  for (let i = 0; i < count; i++) yield { epoch, sequence: firstSequence + i };
-}
-
 /** The keys of blocks, neighbours together. */
 export function rangesOf(shard: number, blocks: readonly RecordGroup[]): KeyRange[] {
   const ranges: KeyRange[] = [];

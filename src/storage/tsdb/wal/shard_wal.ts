@@ -7,16 +7,24 @@
  */
 import type { ByteWriter, Logger } from '../../../lib/base/index.ts';
 import type { BatchMetadata } from '../../../lib/model/index.ts';
-import type { KeyOperation, KeyRange, StoreEngine } from '../engine.ts';
+import type { Entry, KeyOperation, KeyRange, StoreEngine } from '../engine.ts';
 import { isDiskTrouble } from '../errors.ts';
 import type { GroupCommit, WriteOptions } from '../group_commit.ts';
 import type { NewSeries } from './definitions.ts';
 import { encodeFrame } from './frame.ts';
 import { DamagedSnapshotError, HeadSnapshotStore, type SnapshotStart } from './head_snapshot_store.ts';
-import { definitionsKey, idMax, kindRange, metadataKey, recordKey, WalKeyKind } from './keys.ts';
+import {
+  definitionsKey,
+  idMax,
+  kindRange,
+  metadataKey,
+  recordKey,
+  recordKeyBytes,
+  WalKeyKind,
+} from './keys.ts';
 import type { WalMetrics } from './metrics.ts';
 import type { RecordSink } from './record.ts';
-import { positionsOf, type RecordGroup, RecordGroups, rangesOf } from './record_groups.ts';
+import { type RecordGroup, RecordGroups, rangesOf } from './record_groups.ts';
 import { type RecordPage, readRecordPage } from './record_pages.ts';
 import { type Cut, WalReplay } from './replay.ts';
 import {
@@ -40,6 +48,8 @@ const deadDefinitionsMin = 4096;
 export interface RecordOptions extends WriteOptions {
   /** Other operations to include in the same write. */
   readonly alongside?: readonly KeyOperation[];
+  /** For a deletion: receives a copy of the record, which is stored in the same database as the deletion's number. */
+  readonly onDeletion?: (record: Entry) => void;
 }
 
 export interface ShardWalDeps {
@@ -198,7 +208,7 @@ export class ShardWal {
     epoch: number,
     newestMs: number,
     payload: ByteWriter,
-    { alongside = [], ...options }: RecordOptions = {},
+    options: RecordOptions = {},
   ): Promise<void> {
     const sequence = this.#lastSequence + 1;
     const position = { epoch: Math.max(this.#keyEpoch, epoch), sequence };
@@ -208,7 +218,10 @@ export class ShardWal {
     this.#blocks.add(position, newestMs, key.length + value.length);
     this.#countBytes();
     this.#metrics.walRecords.inc();
-    await this.#writeDefining([{ type: 'put', key, value }, ...alongside], options);
+    const { alongside = [], onDeletion } = options;
+    onDeletion?.([key.slice(), value.slice()]);
+    const put = { type: 'put', key, value } as const;
+    await this.#writeDefining([onDeletion ? { ...put, isForMain: true } : put, ...alongside], options);
   }
 
   /** Resolves when everything that was appended before is logged. */
@@ -334,7 +347,8 @@ export class ShardWal {
     payload: ByteWriter,
   ): { key: Uint8Array; value: Uint8Array } {
     try {
-      const key = recordKey(this.#shard, position);
+      // Native code would move a small array of its own out of the heap, at the cost of an allocation.
+      const key = recordKey(this.#shard, position, this.#takeFrame(recordKeyBytes));
       return { key, value: encodeFrame(key, payload.bytes, payload.length, this.#takeFrame) };
     } catch (cause) {
       throw this.#commit.stop(cause);
@@ -342,9 +356,13 @@ export class ShardWal {
   }
 
   /** Writes, and in the same write the definitions that records may use and that are not on the disk yet. */
-  async #writeDefining(operations: readonly KeyOperation[], options?: WriteOptions): Promise<void> {
+  #writeDefining(operations: readonly KeyOperation[], options?: WriteOptions): Promise<void> {
+    if (this.#undefinedOnDisk.length === 0) return this.#commit.write(operations, options);
+    return this.#writeWithDefinitions(operations, options);
+  }
+
+  async #writeWithDefinitions(operations: readonly KeyOperation[], options?: WriteOptions): Promise<void> {
     const series = this.#undefinedOnDisk;
-    if (series.length === 0) return this.#commit.write(operations, options);
     const incarnation = this.#incarnation;
     this.#undefinedOnDisk = [];
     try {
@@ -394,22 +412,13 @@ export class ShardWal {
     // Retention may delete records that the stored state does not cover; replay must not take that for damage.
     const leavesGaps = blocks.length > 0 && throughSequence > this.#state.throughSequence;
     if (leavesGaps && !(await write([knownGapsOperation(this.#shard, throughSequence)]))) return;
-    let done = 0;
-    try {
-      while (done < blocks.length) {
-        const operations: KeyOperation[] = [];
-        let end = done;
-        for (; end < blocks.length && operations.length < operationsMax; end++) {
-          for (const position of positionsOf(blocks[end] as RecordGroup))
-            operations.push({ type: 'del', key: recordKey(this.#shard, position) });
-        }
-        if (!(await write(operations))) return;
-        done = end;
-      }
-    } finally {
-      this.#blocks.remove(blocks.slice(0, done));
-      this.#countBytes();
+    const incarnation = this.#incarnation;
+    for (const range of rangesOf(this.#shard, blocks)) {
+      await this.#commit.clear(range);
+      if (incarnation !== this.#incarnation) return;
     }
+    this.#blocks.remove(blocks);
+    this.#countBytes();
   }
 
   async #cut({ key, position, reason, deletionKeys }: Cut): Promise<void> {

@@ -124,3 +124,20 @@ test('after a full disk, a flush does not wait for the reader of a dropped block
   disk.files.isFull = false;
   assert.equal((await set.flush({ startMs: 0, epoch: 1, series }))?.generation, 1);
 });
+
+test('after a failed commit, a flush neither waits for the reader of a dropped block nor deletes its file', {
+  timeout: waitMs,
+}, async () => {
+  const disk = await written();
+  const set = await openSet(disk);
+  const reader = set.copies.except(new Set());
+  await reader.next();
+  await set.dropOldest();
+  disk.nextWriteError = new Error('the commit fails');
+  await assert.rejects(set.flush({ startMs: 0, epoch: 1, series }), /the commit fails/);
+  await set.flush({ startMs: 0, epoch: 1, series });
+  assert.equal(disk.files.blockNames.length, 2);
+  await reader.return(undefined);
+  await set.settle();
+  assert.equal(disk.files.blockNames.length, 1);
+});

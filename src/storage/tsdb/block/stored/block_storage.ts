@@ -2,6 +2,7 @@
  * Creates, commits and deletes the stored blocks of one shard. A file is synced under a temporary name, committed to the
  * catalog and then renamed, so every `.block` file is one that the catalog has accepted.
  */
+import { errorText } from '../../../../lib/base/index.ts';
 import type { Digests } from '../../digest.ts';
 import { blocksPath, type Entry, entriesOf, type KeyOperation, type StoreEngine } from '../../engine.ts';
 import { shardRange } from '../../wal/keys.ts';
@@ -13,7 +14,7 @@ import { KeyKind, kindRange, nameOfId, parseBlockKey } from '../keys.ts';
 import { fileEntryKey, headerPut, isObsoleteMark } from './catalog_entry.ts';
 import { engineSink } from './compat/engine_sink.ts';
 import type { BlockSink } from './contents.ts';
-import { deletionsFileName, saveDeletions } from './deletions_file.ts';
+import { DeletionsFile } from './deletions_file.ts';
 import { clearEngineBlock, engineContents } from './engine_blocks.ts';
 import type { Leftovers } from './file_catalog.ts';
 import { blockFileName, type FileId, parseFileName, temporaryFileName } from './file_format.ts';
@@ -32,6 +33,7 @@ export type Fill = (sink: BlockSink) => Promise<NewBlock | undefined>;
 export class BlockStorage {
   readonly shard: number;
   readonly engine: StoreEngine;
+  readonly deletions: DeletionsFile;
   readonly #deps: BlockSetDeps;
   /** Snapshots that have yet to link their files. No file is deleted meanwhile. */
   readonly #snapshots = new Set<Promise<void>>();
@@ -40,6 +42,7 @@ export class BlockStorage {
   constructor(shard: number, deps: BlockSetDeps) {
     this.shard = shard;
     this.engine = deps.engine;
+    this.deletions = new DeletionsFile(shard, deps.engine);
     this.#deps = deps;
   }
 
@@ -98,7 +101,7 @@ export class BlockStorage {
 
   async #commit({ header, digests }: NewBlock, alongside: readonly KeyOperation[]): Promise<void> {
     const { shard, engine } = this;
-    if (header.file !== undefined) await saveDeletions(shard, engine);
+    if (header.file !== undefined) await this.deletions.save();
     await engine.write([...alongside, headerPut(shard, header, digests)], true);
     if (header.file === undefined) return;
     await engine.files.rename(temporaryFileName(shard, header), blockFileName(shard, header));
@@ -108,10 +111,20 @@ export class BlockStorage {
 
   /** For a shard without blocks. A write that a failing disk completed late may have left tombstones that are not tracked. */
   async clearDeletions(): Promise<void> {
-    const name = deletionsFileName(this.shard);
     await this.engine.clear(kindRange(this.shard, KeyKind.Tombstone));
-    for (const entry of await this.engine.files.list(`${this.shard}`))
-      if (`${this.shard}/${entry}`.startsWith(name)) await this.engine.files.remove(`${this.shard}/${entry}`);
+    await this.deletions.remove();
+  }
+
+  /** The deletion is already durable, so a failure is only logged. The next flush writes the copy. */
+  async copyDeletions(hasTombstones: boolean): Promise<void> {
+    const { format, log } = this.#deps;
+    if (format?.hasBlockFiles === false || !(hasTombstones || this.deletions.hasNewRecords)) return;
+    await this.deletions.save().catch((error: unknown) => {
+      log.warn(
+        { shard: this.shard, err: errorText(error) },
+        'Failed to write the second copy of a deletion; retrying at the next flush',
+      );
+    });
   }
 
   /** Deletes the contents of a block whose `headerRemoval` is on the disk. */

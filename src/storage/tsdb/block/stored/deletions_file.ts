@@ -1,51 +1,118 @@
 /**
- * A copy of a shard's tombstones and of the number of its last deletion, beside its block files. Without it, a rebuilt
- * catalog would show deleted samples, and old deletions would be applied again to samples that were restored since.
+ * A second copy of a shard's tombstones, of the deletion records in its WAL and of the number of its last deletion, beside its
+ * block files. Without it, damage to the engine would bring deleted samples back, or repeat old deletions on restored samples.
  */
 import { crc32 } from 'node:zlib';
 import { ByteFormatError, ByteReader, ByteWriter } from '../../../../lib/base/index.ts';
 import { type Entry, entriesOf, type KeyOperation, type StoreEngine } from '../../engine.ts';
-import { lastDeletionKey } from '../../wal/keys.ts';
+import { decodeFrame } from '../../wal/frame.ts';
+import { lastDeletionKey, WalKeyKind } from '../../wal/keys.ts';
 import { readNumber } from '../../wal/state.ts';
+import { openChunk, Section } from '../chunk_frame.ts';
+import { isMismatch } from '../errors.ts';
 import { KeyKind, kindRange } from '../keys.ts';
 
-export const deletionsFileName = (shard: number): string => `${shard}/deletions`;
+const deletionsFileName = (shard: number): string => `${shard}/deletions`;
 
-/** Precedes each commit of a block file, so that every deletion which the copy lacks came after all blocks. */
-export async function saveDeletions(shard: number, engine: StoreEngine): Promise<void> {
-  const writer = new ByteWriter();
-  // The number is read first, because it is written after its tombstones.
-  const last = await engine.get(lastDeletionKey(shard));
-  if (last !== undefined) for (const bytes of [lastDeletionKey(shard), last]) writer.block(bytes);
-  for await (const entry of entriesOf(engine, kindRange(shard, KeyKind.Tombstone)))
-    for (const bytes of entry) writer.block(bytes);
-  const contents = writer.finish();
-  if (Buffer.compare(contents, await readContents(shard, engine)) === 0) return;
-  writer.u32(crc32(contents));
-  const [{ files }, name] = [engine, deletionsFileName(shard)];
-  await files.remove(`${name}.new`);
-  await files.write(`${name}.new`, 0, writer.finish());
-  await files.rename(`${name}.new`, name);
-  await files.sync(`${shard}`);
+export class DeletionsFile {
+  readonly #shard: number;
+  readonly #engine: StoreEngine;
+  #newRecords: Entry[] = [];
+  #changing: Promise<void> = Promise.resolve();
+
+  constructor(shard: number, engine: StoreEngine) {
+    this.#shard = shard;
+    this.#engine = engine;
+  }
+
+  get hasNewRecords(): boolean {
+    return this.#newRecords.length > 0;
+  }
+
+  readonly noteRecord = (record: Entry): void => void this.#newRecords.push(record);
+
+  /** Follows a deletion, and precedes each commit of a block file. */
+  save(): Promise<void> {
+    return this.#inTurn(() => this.#save());
+  }
+
+  remove(): Promise<void> {
+    const [{ files }, folder] = [this.#engine, `${this.#shard}`];
+    return this.#inTurn(async () => {
+      this.#newRecords = [];
+      for (const entry of await files.list(folder)) {
+        if (!`${folder}/${entry}`.startsWith(deletionsFileName(this.#shard))) continue;
+        await files.remove(`${folder}/${entry}`);
+        await files.sync(folder);
+      }
+    });
+  }
+
+  #inTurn(change: () => Promise<void>): Promise<void> {
+    this.#changing = this.#changing.then(change, change);
+    return this.#changing;
+  }
+
+  async #save(): Promise<void> {
+    const [shard, engine] = [this.#shard, this.#engine];
+    const before = await readContents(shard, engine);
+    // The number is read first, because it is written after its tombstones and records.
+    const last = await engine.get(lastDeletionKey(shard));
+    const entries: Entry[] = last === undefined ? [] : [[lastDeletionKey(shard), last]];
+    for await (const entry of entriesOf(engine, kindRange(shard, KeyKind.Tombstone))) entries.push(entry);
+    const records = [...parse(before).filter(([key]) => key[2] === WalKeyKind.Record), ...this.#newRecords];
+    const stored = records.length === 0 ? [] : await engine.getMany(records.map(([key]) => key));
+    const live = new Set(records.filter((_, i) => stored[i] !== undefined));
+    const writer = new ByteWriter();
+    for (const bytes of [...entries, ...live].flat()) writer.block(bytes);
+    const contents = writer.finish();
+    if (Buffer.compare(contents, before) === 0) return;
+    writer.u32(crc32(contents));
+    const [{ files }, name] = [engine, deletionsFileName(shard)];
+    await files.remove(`${name}.new`);
+    await files.write(`${name}.new`, 0, writer.finish());
+    await files.rename(`${name}.new`, name);
+    this.#newRecords = this.#newRecords.filter((record) => !live.has(record));
+    await files.sync(`${shard}`);
+  }
 }
 
-/** The writes that bring back what the engine has lost. Without a sign of damage, a missing tombstone is an applied one. */
+/** The writes that bring back what the engine has lost. Without a sign of damage, a missing deletion is an applied one. */
 export async function lostDeletions(
   shard: number,
   engine: StoreEngine,
   hasLostEntries: boolean,
 ): Promise<KeyOperation[]> {
-  const reader = new ByteReader(await readContents(shard, engine));
   const lost: Entry[] = [];
   let isDamaged = hasLostEntries;
-  while (reader.remaining > 0) {
-    const [key, value] = [reader.block(), reader.block()];
+  for (const [key, value] of parse(await readContents(shard, engine))) {
     const stored = await engine.get(key);
-    const isBehind = key[2] !== KeyKind.Tombstone && numberOf(key, stored) < numberOf(key, value);
-    isDamaged ||= isBehind;
-    if (isBehind || stored === undefined) lost.push([key, value]);
+    const isWrong =
+      key[2] === WalKeyKind.State
+        ? numberOf(key, stored) < numberOf(key, value)
+        : stored !== undefined && !isIntact(key, stored);
+    isDamaged ||= isWrong;
+    if (isWrong || stored === undefined) lost.push([key, value]);
   }
-  return isDamaged ? lost.map(([key, value]) => ({ type: 'put', key, value })) : [];
+  return isDamaged ? lost.map(([key, value]) => ({ type: 'put', key, value, isForMain: true })) : [];
+}
+
+function isIntact(key: Uint8Array, value: Uint8Array): boolean {
+  if (key[2] === WalKeyKind.Record) return decodeFrame(key, value).ok;
+  try {
+    openChunk(key, Section.Tombstone, value);
+    return true;
+  } catch (error) {
+    if (isMismatch(error)) return false;
+    throw error;
+  }
+}
+
+function parse(contents: Uint8Array): Entry[] {
+  const reader = new ByteReader(contents);
+  const entries: Entry[] = [];
+  while (reader.remaining > 0) entries.push([reader.block(), reader.block()]);
+  return entries;
 }
 
 function numberOf(key: Uint8Array, value: Uint8Array | undefined): number {

@@ -60,7 +60,7 @@ export async function openFileCatalog(shard: number, engine: StoreEngine, log: L
     else if (files.has(temporary)) await engine.files.rename(temporary, final);
     else missing.push(header);
   }
-  const deletions = headers.length > 0 ? await lostDeletions(shard, engine, rebuilt.length > 0) : [];
+  const deletions = await lostDeletions(shard, engine, rebuilt.length > 0);
   if (rebuilt.length + deletions.length > 0) {
     await engine.write([...deletions, ...rebuilt.map((header) => headerPut(shard, header))], true);
     log.warn({ shard, blocks: rebuilt.length }, 'Rebuilt lost catalog entries from the block files');

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ByteFormatError, seededRandom } from '../../lib/base/index.ts';
-import { encodeWriteBatch, Labels, WriteBatchBuilder } from '../../lib/model/index.ts';
-import { decodeCopiedBatch, encodeCopiedBatch } from './copied_batches.ts';
+import { decodeWriteBatch, encodeWriteBatch, Labels, WriteBatchBuilder } from '../../lib/model/index.ts';
+import { compressSamples, decompressSamples } from './compressed_samples.ts';
 
 test('copied counters take under five bytes a sample, and release 0.3.0 gets a plain batch', () => {
   const [builder, random] = [new WriteBatchBuilder(), seededRandom(1)];
@@ -11,11 +11,10 @@ test('copied counters take under five bytes a sample, and release 0.3.0 gets a p
     for (let step = 0; step < 500; step++)
       builder.add(labels, 1.8e12 + step * 15_000, step * 100 + random.below(100));
   }
-  const batch = builder.finish();
-  const [plain, compressed] = [encodeCopiedBatch(batch, false), encodeCopiedBatch(batch, true)];
-  assert.deepEqual(plain, encodeWriteBatch(batch));
+  const plain = encodeWriteBatch(builder.finish());
+  const compressed = compressSamples(plain, { hasVersion: () => true });
+  assert.equal(compressSamples(plain, { hasVersion: () => false }), plain);
   assert.ok(compressed.length < 5 * 5000, `${compressed.length} bytes`);
-  for (const bytes of [plain, compressed])
-    assert.deepEqual(encodeWriteBatch(decodeCopiedBatch(bytes)), plain);
-  assert.throws(() => decodeCopiedBatch(compressed.subarray(0, 100)), ByteFormatError);
+  for (const bytes of [plain, compressed]) assert.deepEqual(decompressSamples(bytes), plain);
+  assert.throws(() => decodeWriteBatch(decompressSamples(compressed.subarray(0, 100))), ByteFormatError);
 });

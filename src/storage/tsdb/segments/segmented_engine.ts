@@ -1,0 +1,352 @@
+/**
+ * Presents a store's main database and its WAL segments as one key space. WAL records and head snapshots go to the newest
+ * segment, a database that is closed before it needs a compaction. Deleting them only changes the segment's entry in the
+ * main database, and a segment without live keys is removed whole.
+ *
+ * A batch goes to one database, so it is atomic. A database is synced before another is written, so a power failure leaves a
+ * prefix of all writes. A key of a segment gets another value only after it was deleted.
+ */
+import { type Clock, errorText, type Logger } from '../../../lib/base/index.ts';
+import type { FileTree } from '../../disk/index.ts';
+import { behind } from '../block/keys.ts';
+import {
+  type EngineCapabilities,
+  type Entry,
+  entriesOf,
+  type KeyOperation,
+  type KeyRange,
+  type OpenEngine,
+  type ReadOptions,
+  type SegmentFolders,
+  type StoreEngine,
+  writeBufferBytesDefault,
+} from '../engine.ts';
+import { fitsSegment, isSegmentKey, shardsFrom, syncMarker } from '../wal/keys.ts';
+import { KeySpans, keyText, rangeOf, type Span, spanOf } from './key_spans.ts';
+import { mergedRows } from './merged_rows.ts';
+import { Segment } from './segment.ts';
+import { entryKey, entryPut, readEntries } from './segment_entries.ts';
+
+/** RocksDB compacts after four write buffers, and LevelDB after six. */
+const buffersPerSegment = 3.5;
+/** What an entry takes in a write buffer besides its key and value. */
+const entryOverheadBytes = 32;
+/** A large WAL has larger segments: one step for so many of them, up to a limit. */
+const growth = { segmentsPerStep: 32, stepsMax: 8 } as const;
+/** Time for the engine to write the last table of a finished segment. */
+const finishMs = 1000;
+/** Records that no flush deletes, such as the metadata of a shard without samples, then move to the main database. */
+const segmentAgeMaxMs = 6 * 3_600_000;
+
+export interface SegmentedDeps {
+  readonly openEngine: OpenEngine;
+  readonly clock: Clock;
+  readonly log: Logger;
+  /** False while release 0.3.0 must be able to read the store. */
+  readonly writesSegments: () => boolean;
+  /** Awaited before a missing segment is forgotten. */
+  readonly onMissing: (number: number) => Promise<unknown>;
+}
+
+interface Current {
+  readonly segment: Segment;
+  readonly engine: StoreEngine;
+  bytesLeft: number;
+}
+
+interface Piece extends Span {
+  readonly segment: Segment;
+}
+
+const bytesOf = (key: Uint8Array, value: Uint8Array): number =>
+  key.length + value.length + entryOverheadBytes;
+
+export class SegmentedEngine implements StoreEngine {
+  readonly capabilities: EngineCapabilities;
+  readonly files: FileTree;
+  readonly segments: SegmentFolders;
+  readonly #path: string;
+  readonly #main: StoreEngine;
+  readonly #deps: SegmentedDeps;
+  /** Oldest first, including those that wait for their removal. */
+  readonly #all = new Set<Segment>();
+  #current: Current | undefined;
+  #lastNumber = 0;
+  readonly #unsynced = new Set<StoreEngine>();
+  /** Segments that are gone, and whose entries are not. */
+  readonly #removed: number[] = [];
+  #changing: Promise<unknown> = Promise.resolve();
+  #removing: Promise<void> = Promise.resolve();
+
+  private constructor(path: string, main: StoreEngine, deps: SegmentedDeps) {
+    this.capabilities = main.capabilities;
+    this.files = main.files;
+    this.segments = main.segments;
+    this.#path = path;
+    this.#main = main;
+    this.#deps = deps;
+    this.#unsynced.add(main);
+  }
+
+  static async open(path: string, deps: SegmentedDeps): Promise<SegmentedEngine> {
+    const engine = new SegmentedEngine(path, await deps.openEngine(path), deps);
+    try {
+      await engine.#load();
+      return engine;
+    } catch (error) {
+      await engine.close();
+      throw error;
+    }
+  }
+
+  async #load(): Promise<void> {
+    const entries = await readEntries(this.#main);
+    const present = new Set(await this.segments.list());
+    const empty = new Map<Segment, KeySpans>();
+    for (const number of [...new Set([...present, ...entries.keys()])].sort((a, b) => a - b)) {
+      const segment = this.#add(number);
+      const keys = entries.get(number);
+      if (keys?.all.length === 0 || !present.has(number)) {
+        if (keys?.all.length !== 0) await this.#deps.onMissing(number);
+        empty.set(segment, new KeySpans());
+      } else if (keys === undefined) await this.#resume(segment);
+      else segment.keys = keys;
+    }
+    if (empty.size > 0) await this.#record(empty);
+  }
+
+  #add(number: number): Segment {
+    const segment = new Segment(number, this.#deps.clock);
+    this.#lastNumber = number;
+    this.#all.add(segment);
+    return segment;
+  }
+
+  async #resume(segment: Segment): Promise<void> {
+    const current = await this.#makeCurrent(segment);
+    this.#unsynced.add(current.engine);
+    for await (const rows of current.engine.blocks(shardsFrom(0))) {
+      for (const [key, value] of rows) {
+        segment.keys.add(key);
+        current.bytesLeft -= bytesOf(key, value);
+      }
+    }
+  }
+
+  async #makeCurrent(segment: Segment): Promise<Current> {
+    const former = this.#current?.segment;
+    if (former !== undefined) await this.#record(new Map([[former, former.keys.without([])]]));
+    const steps = Math.min(Math.ceil(this.#all.size / growth.segmentsPerStep), growth.stepsMax);
+    const options = { number: segment.number, writeBufferBytes: steps * writeBufferBytesDefault };
+    segment.enter();
+    const engine = await segment.engine(() => this.#deps.openEngine(this.#path, options));
+    this.#current = { segment, engine, bytesLeft: options.writeBufferBytes * buffersPerSegment };
+    return this.#current;
+  }
+
+  async get(key: Uint8Array): Promise<Uint8Array | undefined> {
+    return (await this.getMany([key]))[0];
+  }
+
+  async getMany(keys: readonly Uint8Array[]): Promise<(Uint8Array | undefined)[]> {
+    const values = await this.#main.getMany(keys);
+    for (const [i, key] of keys.entries())
+      if (values[i] === undefined && isSegmentKey(key))
+        for await (const [, value] of entriesOf(this, { from: key, to: behind(key) })) values[i] = value;
+    return values;
+  }
+
+  async *blocks(range: KeyRange, options: ReadOptions = {}): AsyncIterable<readonly Entry[]> {
+    const pieces = this.#piecesOf(range, this.#all);
+    const ofMain = this.#main.blocks(range, options);
+    if (pieces.length === 0) return yield* ofMain;
+    let { limit = Number.POSITIVE_INFINITY } = options;
+    for (const { segment } of pieces) segment.enter();
+    try {
+      for await (const rows of mergedRows(ofMain, this.#read(pieces, options))) {
+        yield rows.slice(0, limit);
+        limit -= rows.length;
+        if (limit <= 0) return;
+      }
+    } finally {
+      for (const { segment } of pieces) segment.leave();
+    }
+  }
+
+  /** Opens no segment, so it may name a key that damage has destroyed. */
+  async firstKey(range: KeyRange): Promise<Uint8Array | undefined> {
+    const [piece] = this.#piecesOf(range, this.#all);
+    const key = await this.#main.firstKey(range);
+    if (piece === undefined || (key !== undefined && keyText(key) < piece.from)) return key;
+    return new Uint8Array(rangeOf(piece).from);
+  }
+
+  #piecesOf(range: KeyRange, segments: Iterable<Segment>): Piece[] {
+    const wanted = spanOf(range);
+    return [...segments]
+      .flatMap((segment) => segment.keys.within(wanted).map((span) => ({ ...span, segment })))
+      .sort((a, b) => (a.from < b.from ? -1 : Number(a.from > b.from)));
+  }
+
+  /** Pieces overlap where a write was repeated after a failure. */
+  async *#read(pieces: readonly Piece[], options?: ReadOptions): AsyncGenerator<readonly Entry[]> {
+    let next = '';
+    for (const { segment, from, to } of pieces) {
+      if (next >= to) continue;
+      const engine = await segment.engine(() =>
+        this.#deps.openEngine(this.#path, { number: segment.number }),
+      );
+      for await (const rows of engine.blocks(rangeOf({ from: from > next ? from : next, to }), options)) {
+        next = `${keyText((rows.at(-1) as Entry)[0])}\0`;
+        yield rows;
+      }
+    }
+  }
+
+  write(operations: readonly KeyOperation[], sync: boolean): Promise<void> {
+    return this.#inTurn(() => {
+      if (this.#deps.writesSegments() && operations.every(fitsSegment)) return this.#append(operations, sync);
+      const deleted = new KeySpans();
+      for (const { type, key } of operations) if (type === 'del' && isSegmentKey(key)) deleted.add(key);
+      return this.#record(this.#without(deleted.all), operations, sync);
+    });
+  }
+
+  clear(range: KeyRange): Promise<void> {
+    return this.#inTurn(async () => {
+      const changes = this.#without([spanOf(range)]);
+      // A snapshot's header goes in the same write as its parts.
+      const key = await this.#main.firstKey(range);
+      if (changes.size > 0) await this.#record(changes, key === undefined ? [] : [{ type: 'del', key }]);
+      if (key !== undefined) {
+        await this.#switchTo(this.#main);
+        await this.#main.clear(range);
+      }
+      await this.#evacuateOldest();
+    });
+  }
+
+  #inTurn(change: () => Promise<void>): Promise<void> {
+    const changed = this.#changing.then(change, change);
+    this.#changing = changed;
+    return changed;
+  }
+
+  async #append(operations: readonly KeyOperation[], sync: boolean): Promise<void> {
+    if (!operations.some(({ key }) => isSegmentKey(key))) {
+      const [engine = this.#current?.engine ?? this.#main] = this.#unsynced;
+      return this.#writeTo(engine, operations, sync);
+    }
+    let current = this.#current;
+    if (current === undefined || current.bytesLeft <= 0) {
+      current = await this.#makeCurrent(this.#add(this.#lastNumber + 1));
+      await this.segments.sync();
+      await this.#writeTo(this.#main, [entryPut(current.segment.number)], true);
+    }
+    await this.#writeTo(current.engine, operations, sync);
+    for (const operation of operations) {
+      if (operation.type !== 'put' || !isSegmentKey(operation.key)) continue;
+      current.segment.keys.add(operation.key);
+      current.bytesLeft -= bytesOf(operation.key, operation.value);
+    }
+    // The commit counter adds an entry to each write.
+    current.bytesLeft -= 2 * entryOverheadBytes;
+  }
+
+  async #writeTo(engine: StoreEngine, operations: readonly KeyOperation[], sync: boolean): Promise<void> {
+    await this.#switchTo(engine);
+    await engine.write(operations, sync);
+    if (sync) this.#unsynced.clear();
+  }
+
+  async #switchTo(engine: StoreEngine): Promise<void> {
+    for (const other of this.#unsynced) {
+      if (other === engine) continue;
+      await other.write([syncMarker], true);
+      this.#unsynced.delete(other);
+    }
+    this.#unsynced.add(engine);
+  }
+
+  /** The remaining keys of each segment that has some of these. */
+  #without(spans: readonly Span[]): Map<Segment, KeySpans> {
+    const touched = [...this.#all].filter(({ keys }) => spans.some((span) => keys.within(span).length > 0));
+    return new Map(touched.map((segment) => [segment, segment.keys.without(spans)]));
+  }
+
+  /** Writes the segments' entries and `alongside` to the main database. A segment whose keys are recorded takes no more. */
+  async #record(
+    changes: ReadonlyMap<Segment, KeySpans>,
+    alongside: readonly KeyOperation[] = [],
+    sync = false,
+  ): Promise<void> {
+    const operations = [...alongside];
+    for (const number of this.#removed.splice(0)) operations.push({ type: 'del', key: entryKey(number) });
+    for (const [{ number }, keys] of changes) operations.push(entryPut(number, keys));
+    await this.#writeTo(this.#main, operations, sync || changes.size > 0);
+    for (const [segment, keys] of changes) {
+      segment.keys = keys;
+      if (segment === this.#current?.segment) {
+        this.#current = undefined;
+        segment.leave(finishMs);
+      }
+      if (keys.all.length === 0) segment.whenUnused(() => this.#remove(segment));
+    }
+  }
+
+  #remove(segment: Segment): void {
+    this.#removing = this.#removing.then(async () => {
+      try {
+        await segment.close();
+        await this.segments.remove(segment.number);
+        this.#all.delete(segment);
+        this.#removed.push(segment.number);
+      } catch (error) {
+        this.#postpone(segment, error);
+      }
+    });
+  }
+
+  async #evacuateOldest(): Promise<void> {
+    const dueMs = this.#deps.clock.monotonicMs() - segmentAgeMaxMs;
+    const segment = [...this.#all].find(({ sinceMs }) => sinceMs < dueMs);
+    if (segment === undefined) return;
+    const operations: KeyOperation[] = [];
+    segment.sinceMs = this.#deps.clock.monotonicMs();
+    segment.enter();
+    try {
+      for await (const rows of this.#read(this.#piecesOf(shardsFrom(0), [segment])))
+        for (const [key, value] of rows) operations.push({ type: 'put', key, value });
+    } catch (error) {
+      return this.#postpone(segment, error);
+    } finally {
+      segment.leave();
+    }
+    await this.#record(new Map([[segment, new KeySpans()]]), operations);
+  }
+
+  #postpone({ number }: Segment, error: unknown): void {
+    const fields = { store: this.#path, segment: number, err: errorText(error) };
+    this.#deps.log.warn(fields, 'Failed to delete an old WAL segment; retrying later');
+  }
+
+  /** Of the main database only. */
+  approximateSize(range: KeyRange): Promise<number> {
+    return this.#main.approximateSize(range);
+  }
+
+  /** A range of the store's own keys, which every database has, also makes the newest segment write its buffer to a table. */
+  async compact(range: KeyRange): Promise<void> {
+    if (Buffer.compare(range.from, shardsFrom(0).to) >= 0)
+      await this.#inTurn(async () => this.#current?.engine.compact(range));
+    await this.#main.compact(range);
+  }
+
+  async close(): Promise<void> {
+    await this.#inTurn(async () => {
+      for (const segment of this.#all) await segment.close();
+    });
+    await this.#removing;
+    await this.#main.close();
+  }
+}
