@@ -1,6 +1,16 @@
 /** Real files of both engines, damaged while the store is closed. */
 import assert from 'node:assert/strict';
-import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { after, test } from 'node:test';
@@ -138,6 +148,19 @@ for (const engine of engineNames) {
     };
     assertBetween(await survives(engine, damageTable), 0.6);
     assert.equal(await survives(engine, (path) => rmSync(join(path, 'wal'), { recursive: true })), 0.5);
+  });
+
+  test(`${engine}: a store opens with a half-created WAL segment, or one with a damaged manifest`, {
+    skip,
+  }, async () => {
+    const halfCreate = (path: string): void => {
+      mkdirSync(join(path, 'wal/00000003'));
+      writeFileSync(join(path, 'wal/00000003/CURRENT'), 'MANIFEST-000001\n');
+      writeFileSync(join(path, 'wal/00000003/MANIFEST-000001'), '');
+    };
+    assert.equal(await survives(engine, halfCreate), 1);
+    const share = await survives(engine, (path) => overwrite(largestFile(join(path, 'wal'), /MANIFEST/), 0));
+    assert.equal(share, engine === 'level' ? 1 : 0.5);
   });
 
   test(`${engine}: damage to a block file costs at most that block`, { skip }, async () => {

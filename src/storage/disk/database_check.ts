@@ -58,8 +58,8 @@ export async function checkTableFile(path: string, table: TableInfo): Promise<Ta
   }
 }
 
-async function hasData(path: string): Promise<boolean> {
-  for (const name of await namesIn(path, /\.(ldb|log)$/))
+export async function hasData(path: string): Promise<boolean> {
+  for (const name of await namesIn(path, /\.(ldb|sst|log)$/))
     if ((await stat(join(path, name))).size > 0) return true;
   return false;
 }

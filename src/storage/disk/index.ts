@@ -1,6 +1,13 @@
 export { CommitCounter, type CommitMark, openCommitMark } from './commit_counter.ts';
 export { crc32c, maskedCrc32c } from './crc32c.ts';
-export { checkLogs, checkTableFile, type DamagedLog, isCorruption, listTables } from './database_check.ts';
+export {
+  checkLogs,
+  checkTableFile,
+  type DamagedLog,
+  hasData,
+  isCorruption,
+  listTables,
+} from './database_check.ts';
 export { DiskFileTree, type FileTree } from './file_tree.ts';
 export {
   cloneDatabase,

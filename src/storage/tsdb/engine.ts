@@ -85,6 +85,9 @@ export interface SegmentFolders {
   sync(): Promise<void>;
   /** Durable. A missing segment is no error. */
   remove(number: number): Promise<void>;
+  /** Durably notes beside the segments that they have no live key in the range. */
+  noteCleared(numbers: readonly number[], range: KeyRange): Promise<void>;
+  cleared(): Promise<(KeyRange & { readonly number: number })[]>;
 }
 
 export interface SegmentOptions {

@@ -10,6 +10,7 @@ import {
   checkTableFile,
   cloneDatabase,
   type DamagedLog,
+  hasData,
   linkOrCopy,
   listTables,
   openCommitMark,
@@ -124,6 +125,9 @@ export class DiskStoreFiles implements StoreFiles {
 
   async repairTables(requested: readonly string[], record: RecordDamage): Promise<void> {
     await this.#recoverRebuild();
+    // A power failure can leave a new segment with an empty manifest. Its commit mark shows whether it ever had data.
+    if (this.#prefix !== '' && !(await hasData(this.#path)))
+      return rm(this.#path, { recursive: true, force: true });
     const tables = await this.#listTables();
     if (typeof tables === 'string') return this.rebuild(tables, record);
     for (const segment of await this.#segments())

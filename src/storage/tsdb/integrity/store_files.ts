@@ -12,7 +12,7 @@ export interface StoreNotes {
 }
 
 /** What the main database and each WAL segment have alike. */
-export type DatabaseFiles = Pick<StoreFiles, 'openCommitMark' | 'checkLogs' | 'repairTables'>;
+export type DatabaseFiles = Pick<StoreFiles, 'openCommitMark' | 'checkLogs' | 'repairTables' | 'rebuild'>;
 
 export interface StoreFiles {
   /** The store's directory name. */

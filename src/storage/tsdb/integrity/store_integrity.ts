@@ -73,7 +73,11 @@ export class StoreIntegrity {
       const isWritten = segment.writeBufferBytes !== undefined;
       if (isWritten && segment.number === this.#writtenSegment) return open();
       await files.repairTables([], this.record);
-      const engine = await this.#checkAndOpen(files, open);
+      const engine = await this.#checkAndOpen(files, open).catch(async (error: unknown) => {
+        if (!isCorruption(error)) throw error;
+        await files.rebuild(errorText(error), this.record);
+        return this.#checkAndOpen(files, open);
+      });
       if (isWritten) this.#writtenSegment = segment.number;
       if (this.unassessed !== undefined) this.suspects.add('files');
       return engine;

@@ -170,9 +170,9 @@ test('a crash at any write of compaction, expiry or downsampling loses nothing',
   const crashed: MemoryDisk[] = [];
   let isInBatch = false;
   const [apply, remove] = [running.apply.bind(running), running.delete.bind(running)];
-  running.apply = (operations, sync) => {
+  running.apply = (operations, sync, database) => {
     isInBatch = true;
-    apply(operations, sync);
+    apply(operations, sync, database);
     isInBatch = false;
     crashed.push(running.copy());
   };

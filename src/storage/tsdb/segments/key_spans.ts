@@ -13,6 +13,10 @@ const keyBytes = (text: string): Uint8Array => Buffer.from(text, 'latin1');
 export const spanOf = ({ from, to }: KeyRange): Span => ({ from: keyText(from), to: keyText(to) });
 export const rangeOf = ({ from, to }: Span): KeyRange => ({ from: keyBytes(from), to: keyBytes(to) });
 
+/** The shard and the kind of a key. */
+export const prefixOf = (key: Uint8Array): number =>
+  ((key[0] as number) << 16) | ((key[1] as number) << 8) | (key[2] as number);
+
 export class KeySpans {
   readonly #spans: Span[];
   /** The latest span of each shard and kind of key. */
@@ -51,7 +55,7 @@ export class KeySpans {
   }
 
   add(key: Uint8Array): void {
-    const prefix = ((key[0] as number) << 16) | ((key[1] as number) << 8) | (key[2] as number);
+    const prefix = prefixOf(key);
     let range = this.#growing.get(prefix);
     if (range === undefined || !isSame(range.to, key)) {
       if (range !== undefined) this.#spans.push(spanOf(range));

@@ -2,16 +2,24 @@
 import type { Clock, Timer } from '../../../lib/base/index.ts';
 import type { StoreEngine } from '../engine.ts';
 import { StoreError, storeErrorCodes } from '../errors.ts';
-import { KeySpans } from './key_spans.ts';
+import { KeySpans, prefixOf, rangeOf } from './key_spans.ts';
 
 /** A replay or a scrub reads a segment once for each shard. */
 const idleMsDefault = 30_000;
+/** What an entry takes in a write buffer besides its key and value. */
+export const entryOverheadBytes = 32;
+/** By then, only records that no flush deletes are left, such as the metadata of a shard without samples. */
+const ageMaxMs = 6 * 3_600_000;
+/** A segment is sparse when so little of it is live, and the flushes of its shards have stopped deleting from it. */
+const sparse = { share: 1 / 4, quietMs: 60_000 } as const;
 
 export class Segment {
   readonly number: number;
-  keys: KeySpans = new KeySpans();
-  /** When it was created or found, on the monotonic clock. */
-  sinceMs: number;
+  #keys = new KeySpans();
+  /** By `prefixOf`. Unknown for a segment that was finished before the store opened. */
+  readonly #bytes = new Map<number, number>();
+  #oldAtMs: number;
+  #quietAtMs = Number.POSITIVE_INFINITY;
   readonly #clock: Clock;
   #engine: Promise<StoreEngine> | undefined;
   #closed: Promise<void> = Promise.resolve();
@@ -23,7 +31,40 @@ export class Segment {
   constructor(number: number, clock: Clock) {
     this.number = number;
     this.#clock = clock;
-    this.sinceMs = clock.monotonicMs();
+    this.#oldAtMs = clock.monotonicMs() + ageMaxMs;
+  }
+
+  get keys(): KeySpans {
+    return this.#keys;
+  }
+
+  set keys(keys: KeySpans) {
+    this.#keys = keys;
+    this.#quietAtMs = this.#clock.monotonicMs() + sparse.quietMs;
+  }
+
+  /** Returns what the entry takes in a write buffer. */
+  add(key: Uint8Array, value: Uint8Array): number {
+    const bytes = key.length + value.length + entryOverheadBytes;
+    this.#keys.add(key);
+    this.#bytes.set(prefixOf(key), (this.#bytes.get(prefixOf(key)) ?? 0) + bytes);
+    return bytes;
+  }
+
+  /** Whether its remaining records should move to the main database now. True once for each reason. */
+  takeEvacuation(): boolean {
+    const nowMs = this.#clock.monotonicMs();
+    if (nowMs >= this.#oldAtMs) {
+      this.#oldAtMs = nowMs + ageMaxMs;
+      return true;
+    }
+    if (nowMs < this.#quietAtMs) return false;
+    this.#quietAtMs = Number.POSITIVE_INFINITY;
+    const sum = (prefixes: Iterable<number>): number =>
+      [...new Set(prefixes)].reduce((total, prefix) => total + (this.#bytes.get(prefix) ?? 0), 0);
+    return (
+      sum(this.#keys.all.map((span) => prefixOf(rangeOf(span).from))) < sum(this.#bytes.keys()) * sparse.share
+    );
   }
 
   /** Keeps the segment on the disk until `leave`. */

@@ -1,5 +1,5 @@
-/** The directories of a store's WAL segments: `wal/NUMBER`, with the files of its checks as `wal/NUMBER.*`. */
-import { readdir, rename, rm } from 'node:fs/promises';
+/** The directories of a store's WAL segments: `wal/NUMBER`, with the files that belong to it as `wal/NUMBER.*`. */
+import { readdir, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { syncDirectory, unlessMissing } from '../../disk/index.ts';
 import { type SegmentFolders, segmentPath, walPath } from '../engine.ts';
@@ -15,6 +15,18 @@ export function segmentFolders(storePath: string): SegmentFolders {
     sync,
     list: async () =>
       [...new Set((await names()).map(numberOf).filter(Number.isInteger))].sort((a, b) => a - b),
+    noteCleared: async (numbers, { from, to }) => {
+      const name = ['cleared', ...[from, to].map((key) => Buffer.from(key).toString('hex'))].join('-');
+      for (const number of numbers) await writeFile(`${segmentPath(storePath, number)}.${name}`, '');
+      await sync();
+    },
+    cleared: async () =>
+      (await names()).flatMap((name) => {
+        const [, from, to] = /\.cleared-(\w+)-(\w+)$/.exec(name) ?? [];
+        return from && to
+          ? { number: numberOf(name), from: Buffer.from(from, 'hex'), to: Buffer.from(to, 'hex') }
+          : [];
+      }),
     remove: async (number) => {
       const path = segmentPath(storePath, number);
       // A scrub would take a half-deleted database for a damaged one.

@@ -6,7 +6,8 @@ import { entriesOf, type KeyOperation, type OpenEngine, type StoreEngine } from 
 import { MemoryDisk } from '../testing/memory_engine.ts';
 import { testedEngines } from '../testing/tested_engines.ts';
 import { TroubledDisk } from '../testing/troubled_engine.ts';
-import { flushedKey, recordKey, shardRange, shardsFrom } from '../wal/keys.ts';
+import { flushedKey, kindRange, recordKey, shardRange, shardsFrom, WalKeyKind } from '../wal/keys.ts';
+import { entryKey } from './segment_entries.ts';
 import { type SegmentedDeps, SegmentedEngine } from './segmented_engine.ts';
 
 const open = (openEngine: OpenEngine, more: Partial<SegmentedDeps> = {}, path = ''): Promise<StoreEngine> =>
@@ -122,3 +123,34 @@ test('a missing segment is reported once', async () => {
   for (const _ of [1, 2]) await open(disk.openEngine, { onMissing: async (number) => missing.push(number) });
   assert.deepEqual(missing, [1]);
 });
+
+test('a few live records do not keep the segment of a flushed backfill', async () => {
+  const [disk, clock] = [new MemoryDisk(), new VirtualClock(0)];
+  const engine = await open(disk.openEngine, { clock });
+  await engine.write([put(keyOf(0, 1), new Uint8Array(1000)), put(keyOf(1, 1))], false);
+  await engine.clear(shardRange(0));
+  clock.advance(60_000);
+  await engine.write([put(keyOf(1, 2))], false).then(turn);
+  assert.deepEqual(
+    [await contents(engine), await disk.segments.list()],
+    [`${keyOf(1, 1)}=1 ${keyOf(1, 2)}=1 `, [2]],
+  );
+});
+
+for (const { name, skip, withFolder } of testedEngines) {
+  test(
+    `${name}: damage to a segment's entry loses no record, and brings back none of a deleted shard`,
+    { skip },
+    () =>
+      withFolder(async (path, openEngine) => {
+        const first = await open(openEngine, {}, path);
+        await first.write([put(keyOf(0, 1)), put(keyOf(1, 1))], false);
+        await first.clear(kindRange(0, WalKeyKind.Record));
+        await first.write([put(entryKey(1))], false);
+        await first.close();
+        const second = await open(openEngine, {}, path);
+        assert.equal(await contents(second), `${keyOf(1, 1)}=1 `);
+        await second.close();
+      }),
+  );
+}

@@ -21,22 +21,18 @@ import {
   type StoreEngine,
   writeBufferBytesDefault,
 } from '../engine.ts';
-import { fitsSegment, isSegmentKey, shardsFrom, syncMarker } from '../wal/keys.ts';
+import { fitsSegment, isSegmentKey, shardsFrom, syncMarker, WalKeyKind } from '../wal/keys.ts';
 import { KeySpans, keyText, rangeOf, type Span, spanOf } from './key_spans.ts';
 import { mergedRows } from './merged_rows.ts';
-import { Segment } from './segment.ts';
+import { entryOverheadBytes, Segment } from './segment.ts';
 import { entryKey, entryPut, readEntries } from './segment_entries.ts';
 
 /** RocksDB compacts after four write buffers, and LevelDB after six. */
 const buffersPerSegment = 3.5;
-/** What an entry takes in a write buffer besides its key and value. */
-const entryOverheadBytes = 32;
 /** A large WAL has larger segments: one step for so many of them, up to a limit. */
 const growth = { segmentsPerStep: 32, stepsMax: 8 } as const;
 /** Time for the engine to write the last table of a finished segment. */
 const finishMs = 1000;
-/** Records that no flush deletes, such as the metadata of a shard without samples, then move to the main database. */
-const segmentAgeMaxMs = 6 * 3_600_000;
 
 export interface SegmentedDeps {
   readonly openEngine: OpenEngine;
@@ -58,9 +54,6 @@ interface Piece extends Span {
   readonly segment: Segment;
 }
 
-const bytesOf = (key: Uint8Array, value: Uint8Array): number =>
-  key.length + value.length + entryOverheadBytes;
-
 export class SegmentedEngine implements StoreEngine {
   readonly capabilities: EngineCapabilities;
   readonly files: FileTree;
@@ -76,6 +69,8 @@ export class SegmentedEngine implements StoreEngine {
   /** Segments that are gone, and whose entries are not. */
   readonly #removed: number[] = [];
   #changing: Promise<unknown> = Promise.resolve();
+  #isClosed = false;
+  #evacuating: Promise<void> = Promise.resolve();
   #removing: Promise<void> = Promise.resolve();
 
   private constructor(path: string, main: StoreEngine, deps: SegmentedDeps) {
@@ -102,17 +97,21 @@ export class SegmentedEngine implements StoreEngine {
   async #load(): Promise<void> {
     const entries = await readEntries(this.#main);
     const present = new Set(await this.segments.list());
-    const empty = new Map<Segment, KeySpans>();
+    const cleared = Map.groupBy(await this.segments.cleared(), ({ number }) => number);
+    const changes = new Map<Segment, KeySpans>();
     for (const number of [...new Set([...present, ...entries.keys()])].sort((a, b) => a - b)) {
       const segment = this.#add(number);
       const keys = entries.get(number);
       if (keys?.all.length === 0 || !present.has(number)) {
         if (keys?.all.length !== 0) await this.#deps.onMissing(number);
-        empty.set(segment, new KeySpans());
+        changes.set(segment, new KeySpans());
       } else if (keys === undefined) await this.#resume(segment);
       else segment.keys = keys;
+      const dead = (cleared.get(number) ?? []).map(spanOf);
+      if (dead.some((span) => segment.keys.within(span).length > 0))
+        changes.set(segment, segment.keys.without(dead));
     }
-    if (empty.size > 0) await this.#record(empty);
+    if (changes.size > 0) await this.#record(changes);
   }
 
   #add(number: number): Segment {
@@ -127,8 +126,7 @@ export class SegmentedEngine implements StoreEngine {
     this.#unsynced.add(current.engine);
     for await (const rows of current.engine.blocks(shardsFrom(0))) {
       for (const [key, value] of rows) {
-        segment.keys.add(key);
-        current.bytesLeft -= bytesOf(key, value);
+        current.bytesLeft -= segment.add(key, value);
       }
     }
   }
@@ -218,11 +216,16 @@ export class SegmentedEngine implements StoreEngine {
       // A snapshot's header goes in the same write as its parts.
       const key = await this.#main.firstKey(range);
       if (changes.size > 0) await this.#record(changes, key === undefined ? [] : [{ type: 'del', key }]);
+      // After the end of a shard's WAL is deleted, its series IDs may be used again. If damage to an entry brought those records
+      // back, samples would go to the wrong series.
+      const kept = [...changes].flatMap(([{ number }, keys]) => (keys.all.length > 0 ? number : []));
+      if (kept.length > 0 && range.from[2] === WalKeyKind.Record && !isSegmentKey(range.to))
+        await this.segments.noteCleared(kept, range);
       if (key !== undefined) {
         await this.#switchTo(this.#main);
         await this.#main.clear(range);
       }
-      await this.#evacuateOldest();
+      this.#evacuateDue();
     });
   }
 
@@ -242,12 +245,12 @@ export class SegmentedEngine implements StoreEngine {
       current = await this.#makeCurrent(this.#add(this.#lastNumber + 1));
       await this.segments.sync();
       await this.#writeTo(this.#main, [entryPut(current.segment.number)], true);
+      this.#evacuateDue();
     }
     await this.#writeTo(current.engine, operations, sync);
     for (const operation of operations) {
       if (operation.type !== 'put' || !isSegmentKey(operation.key)) continue;
-      current.segment.keys.add(operation.key);
-      current.bytesLeft -= bytesOf(operation.key, operation.value);
+      current.bytesLeft -= current.segment.add(operation.key, operation.value);
     }
     // The commit counter adds an entry to each write.
     current.bytesLeft -= 2 * entryOverheadBytes;
@@ -307,25 +310,34 @@ export class SegmentedEngine implements StoreEngine {
     });
   }
 
-  async #evacuateOldest(): Promise<void> {
-    const dueMs = this.#deps.clock.monotonicMs() - segmentAgeMaxMs;
-    const segment = [...this.#all].find(({ sinceMs }) => sinceMs < dueMs);
-    if (segment === undefined) return;
+  #evacuateDue(): void {
+    for (const segment of this.#all) {
+      if (segment === this.#current?.segment || !segment.takeEvacuation()) continue;
+      this.#evacuating = this.#evacuating
+        .then(() => this.#evacuate(segment))
+        .catch((error: unknown) => this.#postpone(segment, error));
+    }
+  }
+
+  /** Writes go on while the segment is read. */
+  async #evacuate(segment: Segment): Promise<void> {
+    const { keys } = segment;
     const operations: KeyOperation[] = [];
-    segment.sinceMs = this.#deps.clock.monotonicMs();
     segment.enter();
     try {
       for await (const rows of this.#read(this.#piecesOf(shardsFrom(0), [segment])))
         for (const [key, value] of rows) operations.push({ type: 'put', key, value });
-    } catch (error) {
-      return this.#postpone(segment, error);
     } finally {
       segment.leave();
     }
-    await this.#record(new Map([[segment, new KeySpans()]]), operations);
+    await this.#inTurn(async () => {
+      if (segment.keys === keys && !this.#isClosed)
+        await this.#record(new Map([[segment, new KeySpans()]]), operations);
+    });
   }
 
   #postpone({ number }: Segment, error: unknown): void {
+    if (this.#isClosed) return;
     const fields = { store: this.#path, segment: number, err: errorText(error) };
     this.#deps.log.warn(fields, 'Failed to delete an old WAL segment; retrying later');
   }
@@ -343,6 +355,7 @@ export class SegmentedEngine implements StoreEngine {
   }
 
   async close(): Promise<void> {
+    this.#isClosed = true;
     await this.#inTurn(async () => {
       for (const segment of this.#all) await segment.close();
     });

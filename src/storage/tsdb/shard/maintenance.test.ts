@@ -41,14 +41,14 @@ test('a compaction delays neither the flushes and writes of another shard, nor a
   // Far more than a head takes before appends wait for a flush.
   for (let hour = 50; hour < 70; hour++) await append(other, hour);
   await until('the other shard is flushed', () => other.stats().blocks > 3);
-  for (const hour of [5, 9]) await append(compacted, hour);
+  for (const hour of [5, 7]) await append(compacted, hour);
   await new Promise(setImmediate);
   mayRead.resolve();
   await until('the flush has overtaken the compaction', () => compacted.stats().blocks === 3);
 
   mayWrite.resolve();
   await maintained;
-  assert.deepEqual((await compacted.select([], 0, nowMs))[0]?.values, Float64Array.of(1, 3, 5, 9));
+  assert.deepEqual((await compacted.select([], 0, nowMs))[0]?.values, Float64Array.of(1, 3, 5, 7));
   await directory.close();
 });
 
@@ -61,7 +61,7 @@ test('while a flush is behind, acknowledgements are delayed in proportion to the
   const delays: number[] = [];
   for (const hour of [0, 3, 6, 7, 8, 9]) {
     const [beganMs, appended] = [clock.nowMs(), append(shard, hour).then(() => true)];
-    while (!(await Promise.race([appended, new Promise(setImmediate)]))) clock.advance(10);
+    while ((await Promise.race([appended, new Promise(setImmediate)])) !== true) clock.advance(10);
     delays.push(clock.nowMs() - beganMs);
   }
   assert.deepEqual(delays, [0, 0, 0, 40, 130, 290]);

@@ -174,7 +174,8 @@ export class TsdbShard implements ShardStore {
       this.observer === undefined
         ? admitted
         : withNotes(this.observer, { ...place, head: this.#deps.head, batch, parts: admitted });
-    this.#counts.appended(outcome, batch);
+    const mayBeFlushed = outcome.tooOld > 0 && admitRules.isRepeated && batch === sent;
+    if (!mayBeFlushed) this.#counts.appended(outcome, batch);
     this.#deps.snapshotter.note(outcome.appended);
     if (outcome.appended > 0) this.#time.noteAppend(options.nowMs);
     // A duplicate that raises a sample's epoch is logged too, and may now win over a block's value.
@@ -191,8 +192,11 @@ export class TsdbShard implements ShardStore {
       if (throttled !== undefined) await throttled;
     } else if (outcome.duplicates > 0 || isReplica)
       await Promise.all([log.settled(), this.#repeat(batch, outcome, isBulk)]);
-    const mayBeFlushed = outcome.tooOld > 0 && admitRules.isRepeated && batch === sent;
-    return mayBeFlushed ? acceptFlushedRetry(this.bySeries, batch, outcome) : outcome;
+    if (!mayBeFlushed) return outcome;
+    const retried = await acceptFlushedRetry(this.bySeries, batch, outcome);
+    this.#counts.appended(retried, batch);
+    if (retried !== outcome) await this.#repeat(batch, retried, isBulk);
+    return retried;
   }
 
   /** While flushing is behind, returns a delay for the acknowledgement. Delaying the append itself would reorder samples. */

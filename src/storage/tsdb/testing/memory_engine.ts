@@ -2,6 +2,8 @@
  * A store engine in memory that can do what disks do: lose what was not synced, fail a write, hold a damaged record.
  * For tests and for the simulator.
  */
+
+import { behind } from '../block/keys.ts';
 import type {
   EngineCapabilities,
   Entry,
@@ -12,12 +14,16 @@ import type {
   SegmentFolders,
   StoreEngine,
 } from '../engine.ts';
+import { KeySpans, spanOf } from '../segments/key_spans.ts';
+import { entryKey } from '../segments/segment_entries.ts';
+import { decodeFrame } from '../wal/frame.ts';
 import { MemoryFileTree } from './memory_file_tree.ts';
 
 const hex = (key: Uint8Array): string => Buffer.from(key).toString('hex');
 
 /** Keys are hexadecimal, which sorts as the bytes do. */
 class Database {
+  readonly cleared: KeyRange[] = [];
   readonly current: Map<string, Uint8Array> = new Map();
   /** For each key that has changed since the last sync, its value then. */
   readonly synced: Map<string, Uint8Array | undefined> = new Map();
@@ -36,12 +42,17 @@ class Database {
 
 const mainNumber = 0;
 
-/** What survives the engine. Tests see the keys of all databases together, including the deleted keys of a WAL segment. */
+/** What survives the engine. Tests see the live keys of all databases together. */
 export class MemoryDisk {
   readonly files: MemoryFileTree = new MemoryFileTree();
   readonly #databases = new Map<number, Database>();
   readonly segments: SegmentFolders = {
     list: async () => [...this.#databases.keys()].filter((number) => number !== mainNumber),
+    noteCleared: async (numbers, range) => {
+      for (const number of numbers) this.#databases.get(number)?.cleared.push(range);
+    },
+    cleared: async () =>
+      [...this.#databases].flatMap(([number, { cleared }]) => cleared.map((range) => ({ ...range, number }))),
     sync: async () => undefined,
     remove: async (number) => void this.#databases.delete(number),
   };
@@ -59,12 +70,28 @@ export class MemoryDisk {
     return database;
   }
 
+  #liveKeys(number: number, keys: readonly string[]): readonly string[] {
+    const frame = decodeFrame(
+      entryKey(number),
+      this.#database().current.get(hex(entryKey(number))) ?? new Uint8Array(),
+    );
+    if (!frame.ok || frame.payload.length === 0) return keys;
+    const live = KeySpans.decode(frame.payload);
+    const isLive = (from: Uint8Array): boolean => live.within(spanOf({ from, to: behind(from) })).length > 0;
+    return keys.filter((key) => isLive(Buffer.from(key, 'hex')));
+  }
+
   #holderOf(key: string): Database {
-    return [...this.#databases.values()].findLast(({ current }) => current.has(key)) ?? this.#database();
+    const holds = ([number, { current }]: [number, Database]): boolean =>
+      current.has(key) && this.#liveKeys(number, [key]).length > 0;
+    return this.#database([...this.#databases].findLast(holds)?.[0]);
   }
 
   get keys(): string[] {
-    return [...new Set([...this.#databases.values()].flatMap(({ current }) => [...current.keys()]))].sort();
+    const keys = [...this.#databases].flatMap(([number, { current }]) =>
+      this.#liveKeys(number, [...current.keys()]),
+    );
+    return [...new Set(keys)].sort();
   }
 
   /** Keys and file names. */
@@ -82,8 +109,8 @@ export class MemoryDisk {
   }
 
   /** The stored bytes themselves, so that a test can damage them. */
-  value(key: string): Uint8Array | undefined {
-    return this.#holderOf(key).current.get(key);
+  value(key: string, database: Database = this.#holderOf(key)): Uint8Array | undefined {
+    return database.current.get(key);
   }
 
   set(key: string, value: Uint8Array): void {
@@ -121,8 +148,8 @@ export class MemoryDisk {
     return this.keys.filter((key) => key >= from && key < to);
   }
 
-  delete(key: string): void {
-    this.#holderOf(key).set(key, undefined);
+  delete(key: string, database: Database = this.#holderOf(key)): void {
+    database.set(key, undefined);
   }
 }
 
@@ -141,7 +168,7 @@ class MemoryEngine implements StoreEngine {
   }
 
   async get(key: Uint8Array): Promise<Uint8Array | undefined> {
-    return this.#database.current.get(Buffer.from(key).toString('hex'))?.slice();
+    return this.#disk.value(hex(key), this.#database)?.slice();
   }
 
   getMany(keys: readonly Uint8Array[]): Promise<(Uint8Array | undefined)[]> {
@@ -166,7 +193,7 @@ class MemoryEngine implements StoreEngine {
   }
 
   async clear(range: KeyRange): Promise<void> {
-    for (const key of this.#database.keysIn(range)) this.#database.set(key, undefined);
+    for (const key of this.#database.keysIn(range)) this.#disk.delete(key, this.#database);
   }
 
   async approximateSize(range: KeyRange): Promise<number> {

@@ -388,7 +388,7 @@ export class ShardWorld {
     for (const step of steps) await this.#step(step);
     const end = await working;
     if ('error' in end) throw end.error;
-    finish();
+    if (steps.every(({ kind }) => kind !== 'delete')) finish(); // A deletion may leave nothing to flush.
   }
 
   // --- opening and closing ---

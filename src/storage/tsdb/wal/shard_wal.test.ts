@@ -425,23 +425,24 @@ test('definitions and the flushed state reach the disk before the first record g
   await scene.replay();
   for (let i = 0; i < 70; i++) await scene.append([{ id: i + 1, t: i }]);
   const before = disk.writes.length;
+  const writesAtDeletions: number[] = [];
+  disk.delete = () => void writesAtDeletions.push(disk.writes.length);
   await scene.log.truncate(70, 64, liveOf(...Array.from({ length: 6 }, (_, i) => i + 65)), [1, 2]);
   const kinds = disk.writes
-    .slice(before)
+    .slice(before, writesAtDeletions[0])
     .flatMap(({ operations }) =>
       operations.map(({ type, key }) => type + String.fromCharCode(key[2] as number)),
     );
-  assert.deepEqual(kinds, ['putS', 'putM', ...Array.from({ length: 64 }, () => 'delL')]);
+  assert.deepEqual([kinds, writesAtDeletions.length], [['putS', 'putM'], 64]);
 });
 
 test('records that the disk did not let go of are deleted by the next truncation', async () => {
   const disk = new MemoryDisk();
-  const apply = disk.apply.bind(disk);
+  const remove = disk.delete.bind(disk);
   let isRefusing = true;
-  disk.apply = (operations, sync) => {
-    if (isRefusing && operations.some(({ type, key }) => type === 'del' && key[2] === WalKeyKind.Record))
-      throw diskError('EIO');
-    apply(operations, sync);
+  disk.delete = (key) => {
+    if (isRefusing) throw diskError('EIO');
+    remove(key);
   };
   const scene = await WalScene.open('', disk.openEngine);
   await scene.replay();
