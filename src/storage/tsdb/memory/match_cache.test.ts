@@ -70,8 +70,8 @@ test('an entry follows series that come, go and pass their slots on, and is matc
   const match = t.mock.method(index, 'match');
   const live = new Set<string>();
   for (let round = 0; round < 300; round++) {
-    for (let changes = round % 100 === 0 ? 500 : random.below(30); changes > 0; changes--) {
-      const [shard, i] = [random.below(2), `${random.below(40)}`];
+    for (let changes = round % 100 === 0 ? 500 : random.below(60); changes > 0; changes--) {
+      const [shard, i] = [random.below(2), `${random.below(14)}`];
       const labels = Labels.fromRecord({ i });
       const slot = index.find(shard, labels);
       if (slot < 0) index.create(shard, labels);

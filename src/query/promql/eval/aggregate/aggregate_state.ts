@@ -86,9 +86,8 @@ export class AggregateState {
       const own = this.groups.get(group.labels);
       if (own === undefined) this.groups.set(group.labels, group);
       else {
-        own.state.merge(group.state);
-        const settling = own.state.settle?.();
-        if (settling !== undefined) yield* settling;
+        const merging = own.state.merge(group.state);
+        if (merging !== undefined) yield* merging;
         other.setup.charge?.(-other.groupBytes(group.labels));
         if (group.dropName) own.dropName = true;
       }

@@ -78,7 +78,7 @@ export class CountValuesState implements GroupState {
     this.#charge?.(count * (valueOverheadBytes + this.#steps * cellBytes));
   }
 
-  merge(other: CountValuesState): void {
+  merge(other: CountValuesState): undefined {
     other.#chargeValues(-other.#counts.size);
     for (const [text, counts] of other.#counts) {
       const own = this.#ofText(text);

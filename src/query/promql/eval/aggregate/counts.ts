@@ -32,7 +32,7 @@ export class CountState implements GroupState {
     addColumn(this.#counts, present);
   }
 
-  merge(other: CountState): void {
+  merge(other: CountState): undefined {
     addColumn(this.#counts, other.#counts);
   }
 

@@ -52,7 +52,7 @@ export class ExtremumState implements GroupState {
     }
   }
 
-  merge(other: ExtremumState): void {
+  merge(other: ExtremumState): undefined {
     if (other.#ignored) this.#ignored = true;
     this.add({ values: other.#values, present: other.#present });
   }

@@ -3,7 +3,7 @@
  * most values are turned away by one comparison. Values lie in the heaps, so that columns need not be kept.
  */
 
-import { sortInSteps } from '../../../../lib/base/index.ts';
+import { endsStep, type Steps, sortInSteps } from '../../../../lib/base/index.ts';
 import type { Labels } from '../../../../lib/model/index.ts';
 import type { Charge } from '../../query_memory.ts';
 import type { StepSeries } from '../../types.ts';
@@ -98,8 +98,9 @@ export class ExtremeHeaps {
   }
 
   /** The series that are kept at some step, with the steps at which they are, in the order in which they came. */
-  kept(): StepSeries[] {
+  *kept(): Steps<StepSeries[]> {
     const steps = this.#sizes.length;
+    let count = 0;
     const columns = new Map<number, { values: Float64Array; present: Uint8Array }>();
     for (let step = 0; step < steps; step++) {
       const from = step * this.#room;
@@ -113,9 +114,10 @@ export class ExtremeHeaps {
         }
         column.values[step] = this.#values[i] as number;
         column.present[step] = 1;
+        if (endsStep(count++)) yield;
       }
     }
-    const inOrder = [...columns].sort(([a], [b]) => a - b);
+    const inOrder = yield* sortInSteps([...columns], (a, b) => a[0] - b[0]);
     return inOrder.map(([member, { values, present }]) => this.#series(member, values, present));
   }
 

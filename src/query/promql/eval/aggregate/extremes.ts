@@ -4,7 +4,7 @@
  * outside the top k of the whole.
  */
 
-import type { ByteWriter, Steps } from '../../../../lib/base/index.ts';
+import { assert, type ByteWriter, type Steps } from '../../../../lib/base/index.ts';
 import type { Labels } from '../../../../lib/model/index.ts';
 import { MemoryScope } from '../../query_memory.ts';
 import type { StepSeries } from '../../types.ts';
@@ -24,8 +24,6 @@ export class ExtremesState implements GroupState {
   /** Created for the second series. Queries that remove duplicates with `topk by (...) (1, x)` mostly have one per group. */
   #heaps: ExtremeHeaps | undefined;
   #ignored = false;
-  /** Series of other states, which `settle` adds. */
-  #pending: StepSeries[] | undefined;
   /** The result, until something is added. */
   #kept: StepSeries[] | undefined;
 
@@ -80,16 +78,19 @@ export class ExtremesState implements GroupState {
     return { labels, values, present: floats, ...(dropName === true ? { dropName } : {}) };
   }
 
-  merge(other: ExtremesState): void {
+  *merge(other: ExtremesState): Steps<void> {
     if (other.#ignored) this.#ignored = true;
-    this.#pending = (this.#pending ?? []).concat(other.#pending ?? [], other.#members());
+    yield* other.settle() ?? [];
+    yield* this.#addAll(other.#members());
     other.#memory?.resize(0);
   }
 
   settle(): Steps<void> | undefined {
-    const pending = this.#pending;
-    this.#pending = undefined;
-    return pending && this.#addAll(pending);
+    return this.#kept === undefined ? this.#collect() : undefined;
+  }
+
+  *#collect(): Steps<void> {
+    this.#kept = this.#heaps === undefined ? [] : yield* this.#heaps.kept();
   }
 
   *#addAll(members: readonly StepSeries[]): Steps<void> {
@@ -106,7 +107,7 @@ export class ExtremesState implements GroupState {
   }
 
   #members(): StepSeries[] {
-    this.#kept ??= this.#heaps?.kept() ?? [];
+    assert(this.#kept !== undefined, 'the state is settled');
     return this.#kept;
   }
 

@@ -22,8 +22,8 @@ export interface Finish {
 
 export interface GroupState {
   add(series: StepSeries): void;
-  /** Adds the state of the same aggregation over other series; that one is used up. */
-  merge(other: GroupState): void;
+  /** Adds the state of the same aggregation over other series; that one is used up. May return the steps that do so. */
+  merge(other: GroupState): Steps<void> | undefined;
   /** Does the work that `add` and `merge` have deferred. Must run before any of the methods below. */
   settle?(): Steps<void> | undefined;
   /** The series of the result, none that is empty. A generator also yields undefined wherever long work may pause. Only once. */

@@ -44,7 +44,7 @@ export class QuantileState implements GroupState {
     if (!isEmptyColumn(present)) this.#columns.push({ values, present });
   }
 
-  merge(other: QuantileState): void {
+  merge(other: QuantileState): undefined {
     if (other.#ignored) this.#ignored = true;
     for (const column of other.#columns) this.#columns.push(column);
   }

@@ -30,9 +30,10 @@ export class SelectState implements GroupState {
     this.#isLoose = true;
   }
 
-  merge(other: SelectState): void {
+  merge(other: SelectState): Steps<void> {
     for (const member of other.#members) this.#members.push(member);
     this.#isLoose = true;
+    return this.settle();
   }
 
   finish(): StepSeries[] {

@@ -36,7 +36,7 @@ export class SumState implements GroupState {
     this.#histograms.add(series, series.histograms, this.#charge);
   }
 
-  merge(other: SumState): void {
+  merge(other: SumState): undefined {
     this.#floats.merge(other.#floats);
     this.#firsts.merge(other.#firsts);
     if (other.#histograms === undefined) return;

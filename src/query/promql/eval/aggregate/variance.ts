@@ -65,7 +65,7 @@ export class VarianceState implements GroupState {
     }
   }
 
-  merge(other: VarianceState): void {
+  merge(other: VarianceState): undefined {
     if (other.#ignored) this.#ignored = true;
     for (let i = 0; i < this.#counts.length; i++) {
       const added = other.#counts[i] as number;
