@@ -17,6 +17,7 @@ function picked(ratio: number): string {
     const labels = Labels.fromRecord({ __name__: 'm', ...set });
     state.add({ labels, values: new Float64Array(1), present: Uint8Array.of(1) });
   }
+  Array.from(state.settle());
   return state
     .memberLabels()
     .map((labels) => labels.get('i'))
