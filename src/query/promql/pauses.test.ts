@@ -167,7 +167,7 @@ test('operators and functions pause between series, and inside a large group', a
     ['histogram_quantile(0.9, native)', 'native'],
     ['histogram_fraction(0, 1, x)', 'x'],
     ['histogram_fraction(0, 1, native)', 'native'],
-    ['info(x)', 'x', 'target_info'],
+    ['info(x)', 'x', 'count(target_info)'],
     ['x * on() group_left vector(1)', 'x'],
     ['count_values("v", x)', 'count(x)'],
   ] as const;

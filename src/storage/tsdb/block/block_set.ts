@@ -28,7 +28,7 @@ import { isSameBlock, tombstoneKey } from './keys.ts';
 import { addKnownLabels, addListedSeries, type Listing, listLabels } from './label_lists.ts';
 import { blockRangeMs, longestBlockMs } from './limits.ts';
 import { type BlockMetrics, SetGauges, timed } from './metrics.ts';
-import { neighbourReachMs, withNeighbours } from './neighbours.ts';
+import { isPastBlocks, neighbourReachMs, withNeighbours } from './neighbours.ts';
 import { storagePace } from './pace.ts';
 import { mayMatch, type Overlay, type ReadOptions, selectBlocks } from './select_blocks.ts';
 import { SharedFindings } from './shared_findings.ts';
@@ -111,6 +111,7 @@ export class BlockSet {
 
   /** Whether a series that passes the matchers may have a sample in the range, both ends included. Reads nothing. */
   mayMatch(matchers: readonly Matcher[], fromMs: number, toMs: number): boolean {
+    if (isPastBlocks(this.#blocks, fromMs)) return false;
     const reachMs = neighbourReachMs(this.#blocks, fromMs, toMs);
     return mayMatch(this.#within(fromMs - reachMs, toMs + reachMs), matchers);
   }

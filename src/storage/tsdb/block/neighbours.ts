@@ -20,6 +20,22 @@ export function neighbourReachMs(blocks: readonly Block[], fromMs: number, toMs:
   return reachMs;
 }
 
+const lastReachedMs = new WeakMap<readonly Block[], number>();
+
+/** Whether a range from this time on needs none of the blocks. True for most rules, in every shard, so it takes constant time. */
+export function isPastBlocks(blocks: readonly Block[], fromMs: number): boolean {
+  let lastMs = lastReachedMs.get(blocks);
+  if (lastMs === undefined) {
+    const reachMs = neighbourReachMs(blocks, Number.NEGATIVE_INFINITY, Number.POSITIVE_INFINITY);
+    lastMs = blocks.reduce(
+      (last, { header }) => Math.max(last, header.maxTimeMs + reachMs),
+      Number.NEGATIVE_INFINITY,
+    );
+    lastReachedMs.set(blocks, lastMs);
+  }
+  return fromMs > lastMs;
+}
+
 /** Cuts each series to the range, but keeps both ends of a summary's span that crosses an edge. */
 export function withNeighbours(all: readonly SeriesColumns[], fromMs: number, toMs: number): SeriesColumns[] {
   return all.flatMap((series) => {

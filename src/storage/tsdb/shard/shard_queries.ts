@@ -83,6 +83,9 @@ export function selectFromShard(
   options: SelectOptions,
 ): SeriesColumns[] | Promise<SeriesColumns[]> {
   const { head, blocks, rules } = parts;
+  // Most shards have no series of a given selector.
+  const isAbsent = options.slice === undefined && head.reader.matches.knownCount(shard, matchers) === 0;
+  if (isAbsent && !blocks.mayMatch(matchers, fromMs, toMs)) return [];
   const { newestAt, memory, pace } = options;
   const expiries = rules.expiries(fromMs);
   const pinned = options.slice?.ofHead(matchers);
