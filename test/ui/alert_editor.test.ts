@@ -258,9 +258,12 @@ describe('the path of an alert', { skip: withoutBrowser }, () => {
     assert.equal(await field('Name').inputValue(), 'SlowCheckout');
   });
 
-  test('the editor warns of a selector without series and of a short range, also on a phone', async () => {
+  test('the editor warns of a restricted group, an empty selector and a short range, also on a phone', async () => {
     await page.setViewportSize({ width: 390, height: 1200 });
+    const groups = [{ name: 'alerts', file: 'default', selectors: '{team="shop"}' }];
+    await page.route(/v1\/rules\?/, (route) => route.fulfill({ json: { data: { groups } } }));
     await page.goto(`${url}/alert-editor?range=6h`);
+    await see('The group alerts in default reads only {team="shop"}');
     await page.locator('.cm-content').fill(`delta(${latency}[3m]) or up{job="typo"}`);
     await see('up{job="typo"} matches no series');
     await see(/Samples are 2m apart.*Use \[8m\]/);

@@ -108,8 +108,6 @@ class AlertLeaderBehavior implements Behavior<AlertLeaderMessage> {
   /** Silences are read when they are next needed, so that the cost of a change does not grow with their number. */
   #hasOldSilences = false;
   #isExpiring = false;
-  /** Acknowledgements of alerts that a rule has fired anew. */
-  readonly #superseded = new Set<string>();
   #dueMs: number | undefined;
   /** The latest save of alerts. */
   #saved: Promise<void> = Promise.resolve();
@@ -199,8 +197,7 @@ class AlertLeaderBehavior implements Behavior<AlertLeaderMessage> {
 
   #expireAcknowledgements(nowMs: number): void {
     if (this.#isExpiring) return;
-    const ids = [...new Set([...this.#superseded, ...this.#dispatcher.endedAcknowledgements(nowMs)])];
-    this.#superseded.clear();
+    const ids = this.#dispatcher.endedAcknowledgements(nowMs);
     if (ids.length === 0) return;
     this.#isExpiring = true;
     // After a failure, a later tick or leader finds them again.
@@ -228,11 +225,8 @@ class AlertLeaderBehavior implements Behavior<AlertLeaderMessage> {
     }
     const alerts =
       holder === undefined ? outcome.alerts : outcome.alerts.map((alert) => ({ ...alert, holder }));
-    this.#step({ kind: 'alerts', alerts: isHandoff === true ? this.#unheardOf(alerts) : alerts }, context);
-    // If a resolution was lost, the dispatcher merges two incidents. Only the cluster's own rules keep an incident's
-    // start across restarts, so only their later start proves a new one.
-    for (const alert of fence === undefined ? [] : alerts)
-      for (const id of this.#dispatcher.muting.acknowledgements.predating(alert)) this.#superseded.add(id);
+    const reports = isHandoff === true ? this.#unheardOf(alerts) : alerts;
+    this.#step({ kind: 'alerts', alerts: reports, isFromRule: fence !== undefined }, context);
     const [firstError] = outcome.errors;
     if (firstError === undefined) settle(this.#saved, replyTo);
     else replyTo.fail(new CodedError('bad_alerts', outcome.errors.join('; ')));

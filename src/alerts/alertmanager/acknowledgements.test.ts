@@ -94,5 +94,38 @@ test('an edit by a client that drops the field keeps the acknowledgement', () =>
   const edit = parsePostedSilence({ ...view, acknowledges: undefined });
   const [edited] = putSilence(new Map([['ack', stored]]), edit, time.nowMs, () => 'new').put;
   assert.equal(edited?.acknowledges?.startsAtMs, time.nowMs);
+  assert.throws(
+    () => putSilence(new Map([['ack', stored]]), { ...edit, startsAtMs: 0 }, time.nowMs, () => 'new'),
+    /create a new silence/,
+  );
   assert.throws(() => parsePostedSilence({ ...view, acknowledges: true }), /fingerprint and startsAt/);
+});
+
+for (const resolution of ['not yet sent', 'lost']) {
+  test(`the next incident pages once if the resolution before it was ${resolution}`, () => {
+    const time = firing('a');
+    time.pass(minuteMs);
+    acknowledge(time, 'a');
+    const [alert = assert.fail()] = time.leader.alerts;
+    if (resolution !== 'lost') time.push({ id: 'a', resolvedMs: 0 });
+    assert.deepEqual(time.pass(2_000), []);
+    time.step({ kind: 'alerts', alerts: [{ ...alert, startsAtMs: time.nowMs }], isFromRule: true });
+    assert.deepEqual(time.pass(5 * minuteMs), ['team first notification: +a']);
+  });
+}
+
+test('an acknowledged alert that was muted for a while still holds its group open, and resolves', () => {
+  const time = firing('a', 'b');
+  time.pass(minuteMs);
+  const acknowledgement = acknowledge(time, 'a');
+  const { acknowledges: _, ...plain } = acknowledgement;
+  time.step({
+    kind: 'silences',
+    silences: [acknowledgement, { ...plain, id: 'plain', endsAtMs: time.nowMs + 11 * minuteMs }],
+  });
+  assert.deepEqual(time.pass(13 * minuteMs), ['team repeat interval elapsed: +b']);
+  time.push({ id: 'b', resolvedMs: 0 });
+  assert.deepEqual(time.pass(minuteMs), ['team some alerts resolved: +a -b']);
+  time.push({ id: 'a', resolvedMs: 0 });
+  assert.deepEqual(time.pass(minuteMs), ['team all alerts resolved: -a']);
 });

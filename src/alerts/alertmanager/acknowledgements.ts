@@ -42,30 +42,51 @@ export class Acknowledgements {
     );
   }
 
-  /** The IDs of the acknowledgements that were made before the incident of this report began. */
-  predating({ fingerprint, startsAtMs }: StoredAlert): string[] {
-    return (this.#byFingerprint.get(fingerprint) ?? [])
-      .filter((silence) => startsAtMs > Math.max(silence.startsAtMs, silence.acknowledges?.startsAtMs ?? 0))
-      .map(({ id }) => id);
+  /** Whether `report` began after `stored` was acknowledged, which means that a resolution between them was lost. */
+  isSuperseded(stored: StoredAlert, report: StoredAlert, nowMs: number): boolean {
+    return (
+      report.startsAtMs > stored.startsAtMs &&
+      this.of(stored, nowMs).some(({ startsAtMs }) => report.startsAtMs > startsAtMs)
+    );
+  }
+
+  /** Whether the alert began after the last notification, which was about an incident that was then acknowledged. */
+  #isNextIncident(alert: StoredAlert, { timestampMs }: LogEntry, nowMs: number): boolean {
+    if (isResolved(alert, nowMs) || alert.startsAtMs <= timestampMs || alert.startsAtMs > nowMs) return false;
+    return (this.#byFingerprint.get(alert.fingerprint) ?? []).some(
+      (silence) =>
+        silence.endsAtMs >= timestampMs &&
+        silenceMatches(silence, alert.labels) &&
+        !isOngoing(silence, alert, nowMs),
+    );
   }
 
   /**
-   * The alerts for an integration whose last notification was `entry`. An acknowledged alert causes no notification,
-   * but stays listed once announced: otherwise the receiver would see the group resolve early, and the alert never.
+   * What to decide on for an integration whose last notification was `entry`. An acknowledged alert counts as `known`,
+   * so it causes no notification. It is still listed, or the receiver would see its group resolve without it.
    */
   select(
     alerts: readonly StoredAlert[],
     entry: LogEntry | undefined,
     nowMs: number,
-  ): { readonly alerts: readonly StoredAlert[]; readonly repeats: boolean } {
-    if (this.#byFingerprint.size === 0) return { alerts, repeats: true };
-    const acknowledged = new Set(alerts.filter((alert) => this.of(alert, nowMs).length > 0));
-    if (acknowledged.size === 0) return { alerts, repeats: true };
-    const announced = new Set(entry?.firing);
-    return {
-      alerts: alerts.filter((alert) => !acknowledged.has(alert) || announced.has(alert.fingerprint)),
-      repeats: alerts.some((alert) => !acknowledged.has(alert) && !isResolved(alert, nowMs)),
-    };
+  ): {
+    readonly alerts: readonly StoredAlert[];
+    readonly known: LogEntry | undefined;
+    readonly repeats: boolean;
+  } {
+    const affected = alerts.filter(({ fingerprint }) => this.#byFingerprint.has(fingerprint));
+    if (affected.length === 0) return { alerts, known: entry, repeats: true };
+    const acknowledged = new Set(affected.filter((alert) => this.of(alert, nowMs).length > 0));
+    const others = alerts.filter((alert) => !acknowledged.has(alert));
+    const repeats = acknowledged.size === 0 || others.some((alert) => !isResolved(alert, nowMs));
+    if (entry === undefined || entry.firing.length === 0)
+      return { alerts: repeats ? alerts : others, known: entry, repeats };
+    const firing = new Set(entry.firing);
+    for (const alert of affected) {
+      if (acknowledged.has(alert)) firing.add(alert.fingerprint);
+      else if (this.#isNextIncident(alert, entry, nowMs)) firing.delete(alert.fingerprint);
+    }
+    return { alerts, known: { ...entry, firing: [...firing] }, repeats };
   }
 }
 

@@ -179,7 +179,7 @@ export class Dispatcher {
   step(event: DispatcherEvent, nowMs: number): DispatcherEffect[] {
     switch (event.kind) {
       case 'alerts':
-        return this.#receive(event.alerts, nowMs);
+        return this.#receive(event.alerts, event.isFromRule === true, nowMs);
       case 'tick':
         return this.#tick(nowMs);
       case 'config':
@@ -209,7 +209,7 @@ export class Dispatcher {
     }
   }
 
-  #receive(reports: readonly StoredAlert[], nowMs: number): DispatcherEffect[] {
+  #receive(reports: readonly StoredAlert[], isFromRule: boolean, nowMs: number): DispatcherEffect[] {
     const { metrics } = this.#options;
     const alerts: StoredAlert[] = [];
     const effects: DispatcherEffect[] = [{ kind: 'saveAlerts', alerts, removed: [] }];
@@ -218,7 +218,7 @@ export class Dispatcher {
     metrics?.received.inc({ status: 'firing' }, reports.length - resolved);
     for (const report of reports) {
       const limit = this.#alerts.exceededLimit(report, nowMs);
-      if (limit === undefined) alerts.push(this.#accept(report, nowMs, effects));
+      if (limit === undefined) alerts.push(this.#accept(report, isFromRule, nowMs, effects));
       else {
         (limit === 'total' ? metrics?.limited : metrics?.limitedByName)?.inc();
         this.#options.onRefusal?.(limit === 'total' ? 'alerts' : 'alerts_per_name', report.holder ?? '');
@@ -229,8 +229,11 @@ export class Dispatcher {
     return effects;
   }
 
-  #accept(report: StoredAlert, nowMs: number, effects: DispatcherEffect[]): StoredAlert {
+  #accept(report: StoredAlert, isFromRule: boolean, nowMs: number, effects: DispatcherEffect[]): StoredAlert {
     const before = this.#alerts.get(report.fingerprint);
+    // Merging would extend the acknowledgement to the new incident.
+    if (isFromRule && before && this.#muting.acknowledgements.isSuperseded(before, report, nowMs))
+      this.#alerts.delete(before);
     const alert = this.#alerts.put(report, nowMs);
     this.#muting.inhibitor.put(alert);
     // Senders repeat a resolved alert for 15 minutes; it must not return to groups that have announced it.
@@ -370,12 +373,12 @@ export class Dispatcher {
   ): string | undefined {
     const { integration, target } = logged;
     const entry = this.#entry(target);
-    const { alerts, repeats } = this.#muting.acknowledgements.select(unmuted, entry, nowMs);
+    const { alerts, known, repeats } = this.#muting.acknowledgements.select(unmuted, entry, nowMs);
     if (alerts.length === 0) return undefined;
     const { firing, resolved } = fingerprintsByState(alerts, nowMs);
     const { repeatIntervalMs, groupIntervalMs } = group.route.options;
     const decision = decideNotification({
-      entry,
+      entry: known,
       firing: new Set(firing),
       resolved: new Set(resolved),
       sendResolved: integration.sendResolved,

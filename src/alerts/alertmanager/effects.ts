@@ -6,8 +6,8 @@ import type { Intent, LogEntry, NotificationRecord, NotifiedAlert, Outcome } fro
 import type { Silence } from './silence.ts';
 
 export type DispatcherEvent =
-  /** Reports of alerts, validated (see parsePostedAlerts). */
-  | { readonly kind: 'alerts'; readonly alerts: readonly StoredAlert[] }
+  /** Reports of alerts, validated (see parsePostedAlerts). Only the cluster's own rules never move an incident's start. */
+  | { readonly kind: 'alerts'; readonly alerts: readonly StoredAlert[]; readonly isFromRule?: boolean }
   /** Time has passed; see `nextDueMs`. */
   | { readonly kind: 'tick' }
   | { readonly kind: 'config'; readonly config: AlertmanagerConfig }

@@ -172,6 +172,10 @@ export function putSilence(
       put: [withinSize({ ...kept, ...request, startsAtMs, updatedAtMs: nowMs }, sizeBytesMax)],
     };
   }
+  if (before?.acknowledges !== undefined && request.acknowledges === undefined)
+    throw new BadSilenceError(
+      'only the end and the comment of an active acknowledgement can be changed; create a new silence instead',
+    );
   const id = newId();
   const startsAtMs = Math.max(request.startsAtMs, nowMs);
   const put: Silence[] = [withinSize({ ...request, id, startsAtMs, updatedAtMs: nowMs }, sizeBytesMax)];

@@ -53,6 +53,9 @@ export interface RuleGroupView {
   readonly tenant?: string;
   /** Those of the group's owners. */
   readonly selectors?: string;
+  readonly sourceTenants?: readonly string[];
+  /** In seconds; absent unless the group sets one. */
+  readonly queryOffset?: number;
   readonly rules: readonly (AlertingRuleView | RecordingRuleView)[];
   readonly interval: number;
   readonly limit: number;
@@ -133,13 +136,15 @@ export function ruleGroupView(group: RuleGroup, options: RuleViewOptions = {}): 
 
 /** Adds where the group comes from. */
 export function withOrigin(view: RuleGroupView, config: RuleGroupConfig): RuleGroupView {
-  const { file, namespace, isObject, tenant, confinement } = config;
+  const { file, namespace, isObject, tenant, confinement, sourceTenants, queryOffsetMs } = config;
   return {
     ...view,
     file: namespace ?? file,
     ...(isObject && { source: 'operator' }),
     ...(namespace !== undefined && { source: 'api' }),
     ...(tenant !== undefined && { tenant }),
+    ...(sourceTenants && { sourceTenants }),
+    ...(queryOffsetMs ? { queryOffset: queryOffsetMs / 1000 } : {}),
     ...(confinement?.selectors && { selectors: scopeText(confinement.selectors) }),
   };
 }

@@ -128,7 +128,7 @@ export class NodeAlertmanagerBackend implements AlertmanagerBackend {
     const query = { ...states, filter: [], receiver: '', fingerprint };
     const alerts = (await this.#parts.alerts.view('alerts', query)) as GettableAlert[];
     const isAcknowledged = ({ labels, startsAt }: GettableAlert): boolean =>
-      Date.parse(startsAt) <= startsAtMs && silenceMatches(request, Labels.fromRecord(labels));
+      Date.parse(startsAt) === startsAtMs && silenceMatches(request, Labels.fromRecord(labels));
     if (!alerts.some(isAcknowledged))
       throw new BadSilenceError(
         'no firing alert has this fingerprint, start and labels; it may have resolved',

@@ -86,6 +86,11 @@ export interface RuleGroup {
   file: string;
   source?: 'file' | 'operator' | 'api';
   tenant?: string;
+  /** Those of the group's owners, which limit what it reads. */
+  selectors?: string;
+  sourceTenants?: string[];
+  queryOffset?: number;
+  limit?: number;
   node?: string;
   interval: number;
   evaluationTime: number;

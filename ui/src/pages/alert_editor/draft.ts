@@ -1,5 +1,5 @@
 /** Converts between an alerting rule and the editor's fields. */
-import type { Labels, Rule } from '../../api/types.ts';
+import type { Labels, Rule, RuleGroup } from '../../api/types.ts';
 import { formatMatchers, matchersOf, parseFilter } from '../../lib/matchers.ts';
 import { formatDuration, parseDuration } from '../../lib/time.ts';
 import { compared, conditionOf, metricsOf } from '../query/expression.ts';
@@ -7,6 +7,7 @@ import { compared, conditionOf, metricsOf } from '../query/expression.ts';
 /** As in a rule file. */
 export interface RuleConfig {
   alert?: string;
+  record?: string;
   expr: string;
   for?: string;
   keep_firing_for?: string;
@@ -17,6 +18,9 @@ export interface RuleConfig {
 export interface GroupConfig {
   name: string;
   interval?: string;
+  query_offset?: string;
+  limit?: number;
+  source_tenants?: string[];
   rules: RuleConfig[];
 }
 
@@ -29,16 +33,35 @@ export type Draft = Record<
 export const isNumber = (text: string) => /^[-+]?(\d+\.?\d*|\.\d+)(e[-+]?\d+)?$/i.test(text.trim());
 const unlessEmpty = (labels: Labels = {}) => (Object.keys(labels).length > 0 ? labels : undefined);
 
-export function configOf({ name, query, duration, keepFiringFor, labels, annotations }: Rule): RuleConfig {
-  const text = (seconds = 0) => (seconds > 0 ? formatDuration(seconds * 1000) : undefined);
+const durationText = (seconds = 0) => (seconds > 0 ? formatDuration(seconds * 1000) : undefined);
+
+function configOf({ type, name, query, duration, keepFiringFor, labels, annotations }: Rule): RuleConfig {
   return {
-    alert: name,
+    [type === 'alerting' ? 'alert' : 'record']: name,
     expr: query,
-    for: text(duration),
-    keep_firing_for: text(keepFiringFor),
+    for: durationText(duration),
+    keep_firing_for: durationText(keepFiringFor),
     labels: unlessEmpty(labels),
     annotations: unlessEmpty(annotations),
   };
+}
+
+export const groupConfigOf = (group: RuleGroup): GroupConfig => ({
+  name: group.name,
+  interval: durationText(group.interval),
+  query_offset: durationText(group.queryOffset),
+  limit: group.limit,
+  source_tenants: group.sourceTenants,
+  rules: group.rules.map(configOf),
+});
+
+/** The group's recording rules that the expression reads, directly or through others. Their results may not be stored yet. */
+export function recordingRulesFor(expr: string, { rules }: GroupConfig): RuleConfig[] {
+  const names = new Set(metricsOf(expr));
+  for (const name of names)
+    for (const used of rules.flatMap((rule) => (rule.record === name ? metricsOf(rule.expr) : [])))
+      names.add(used);
+  return rules.filter(({ record = '' }) => names.has(record));
 }
 
 type Condition = Pick<Draft, 'value' | 'operator' | 'threshold'>;

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { selectorsOf } from '../query/expression.ts';
 import { rangeAdvice, sampleIntervalMs, suggestedThreshold } from './advice.ts';
-import { draftOf, isSameRule, newDraft, readDraft, withRule } from './draft.ts';
+import { draftOf, isSameRule, newDraft, readDraft, recordingRulesFor, withRule } from './draft.ts';
 
 test('the threshold applies to the whole query, and a condition keeps its meaning', () => {
   for (const [query, expr] of [
@@ -68,4 +68,13 @@ test('the first threshold is a round number between the usual values and the out
     [suggestedThreshold(values, '>'), suggestedThreshold(values, '<'), suggestedThreshold([0], '>')],
     ['0.6', '0.2', '0'],
   );
+});
+
+test('a preview includes the chain of recording rules that the alert reads', () => {
+  const rules = [
+    { record: 'a', expr: 'up' },
+    { record: 'b', expr: 'sum(a)' },
+    { record: 'c', expr: 'a' },
+  ];
+  assert.deepEqual(recordingRulesFor('b > 1', { name: 'g', rules }), rules.slice(0, 2));
 });

@@ -2,7 +2,7 @@
 import 'uplot/dist/uPlot.min.css';
 import '../query/query.css';
 import './editor.css';
-import { Group, SegmentedControl, Stack, TextInput } from '@mantine/core';
+import { SegmentedControl, Stack } from '@mantine/core';
 import { useDebouncedValue } from '@mantine/hooks';
 import { useQuery } from '@tanstack/react-query';
 import { useEffect, useMemo, useState } from 'react';
@@ -15,9 +15,10 @@ import { updateUrl, useParam } from '../../lib/url_state.ts';
 import { suggestedThreshold } from './advice.ts';
 import { type Draft, draftOf, newDraft, readDraft } from './draft.ts';
 import { ConditionFields, NotificationFields } from './fields.tsx';
+import { RestrictionNotice, TenantField, useNewPlace } from './place.tsx';
 import { previewRanges, rangesFor } from './preview.ts';
 import { PreviewCards } from './preview_cards.tsx';
-import { groupIn, loadOriginal, type Original, storedGroups } from './requests.ts';
+import { loadOriginal, type Original } from './requests.ts';
 import { SaveCard } from './save_card.tsx';
 import { SelectorWarnings } from './selector_warnings.tsx';
 import { useValues } from './threshold_graph.tsx';
@@ -95,38 +96,6 @@ function useSuggestion(
   if (isWanted) change({ threshold });
 }
 
-/** The namespace and group of a new rule, and the fields that choose them. */
-function useNewPlace(enabled: boolean) {
-  const [typed, setTyped] = useState({ Namespace: 'default', Group: 'alerts' });
-  const stored = useQuery({ queryKey: ['stored groups'], queryFn: () => storedGroups(), enabled }).data;
-  const namespace = typed.Namespace.trim() || 'default';
-  const name = typed.Group.trim() || 'alerts';
-  const place = useMemo(
-    () => ({ namespace, group: groupIn(stored, namespace, name) }),
-    [stored, namespace, name],
-  );
-  const known = {
-    Namespace: [...(stored?.keys() ?? [])],
-    Group: (stored?.get(namespace) ?? []).map((group) => group.name),
-  };
-  const fields = (['Namespace', 'Group'] as const).map((label) => (
-    <div key={label}>
-      <TextInput
-        label={label}
-        list={`known${label}`}
-        value={typed[label]}
-        onChange={(event) => setTyped({ ...typed, [label]: event.target.value })}
-      />
-      <datalist id={`known${label}`}>
-        {known[label].map((value) => (
-          <option key={value} value={value} />
-        ))}
-      </datalist>
-    </div>
-  ));
-  return { place, fields };
-}
-
 /** After a save, a reload opens the saved rule. */
 function linkTo({ namespace, group, rule }: Original) {
   const nth = group.rules.filter(({ alert }) => alert === rule.alert).indexOf(rule);
@@ -146,7 +115,7 @@ function AlertEditor({ opened, obstacle }: { opened: Original | undefined; obsta
   const [linked, setRange] = useParam('range', '7d');
   const ranges = rangesFor(settledPlace.group.interval);
   const range = ranges.includes(linked) ? linked : (ranges.findLast((one) => one !== '30d') ?? '1h');
-  const tenant = opened?.tenant;
+  const { tenant } = place;
   const scope = useMemo(() => {
     const end = Math.floor(Date.now() / 1000);
     return { start: end - (parseDuration(range) ?? 0) / 1000, end, tenant };
@@ -163,11 +132,13 @@ function AlertEditor({ opened, obstacle }: { opened: Original | undefined; obsta
         title={original ? `Edit ${original.rule.alert}` : 'Create alert'}
         description="The preview replays the rule over stored history with today's routes. It sends nothing."
       >
+        {!original && <TenantField />}
         <SegmentedControl aria-label="Preview range" data={ranges} value={range} onChange={setRange} />
       </PageHeader>
       <div className="alert-editor">
         <Stack>
           <ConditionFields form={form}>
+            <RestrictionNotice place={settledPlace} />
             {values.error && (
               <Notice tone="bad" title="Query failed">
                 {values.error.message}
@@ -195,9 +166,7 @@ function AlertEditor({ opened, obstacle }: { opened: Original | undefined; obsta
                 In the group {place.group.name} of the namespace {place.namespace}.
               </p>
             ) : (
-              <Group gap="xs" grow>
-                {fresh.fields}
-              </Group>
+              fresh.fields
             )}
           </SaveCard>
         </Stack>

@@ -38,7 +38,7 @@ export const previewRanges: Record<string, string> = {
 };
 
 /** The server's limit for one rule. */
-const evaluationsMax = 200_000;
+const evaluationsMax = 1_000_000;
 
 /** The ranges that a group with this evaluation interval can be previewed over. */
 export const rangesFor = (interval = '') =>

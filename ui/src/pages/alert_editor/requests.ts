@@ -11,8 +11,7 @@ import {
   request,
 } from '../../api/client.ts';
 import type { RuleGroup } from '../../api/types.ts';
-import { formatDuration } from '../../lib/time.ts';
-import { configOf, type GroupConfig, type RuleConfig, withRule } from './draft.ts';
+import { type GroupConfig, groupConfigOf, type RuleConfig, recordingRulesFor, withRule } from './draft.ts';
 import type { Preview } from './preview.ts';
 
 /** Where a rule is, or will be, stored. */
@@ -60,7 +59,6 @@ export async function loadOriginal(
   maySave: boolean,
 ): Promise<Original> {
   const { data } = await get<{ groups: RuleGroup[] }>('rules', {
-    type: 'alert',
     exclude_alerts: 'true',
     'rule_group[]': name,
   });
@@ -69,13 +67,9 @@ export async function loadOriginal(
   const group =
     source === 'api' && maySave
       ? groupIn(await storedGroups(tenant), file, name)
-      : {
-          name,
-          interval: formatDuration(1000 * (running?.interval ?? 0)),
-          rules: running?.rules.map(configOf) ?? [],
-        };
-  const rule = group.rules.filter((one) => one.alert === alert)[Number(nth ?? 0)];
-  if (rule === undefined) throw new Error(`The group ${name} in ${file} has no alert ${alert}.`);
+      : running && groupConfigOf(running);
+  const rule = group?.rules.filter((one) => one.alert === alert)[Number(nth ?? 0)];
+  if (!group || !rule) throw new Error(`The group ${name} in ${file} has no alert ${alert}.`);
   return { namespace: file, group, tenant, source, rule };
 }
 
@@ -95,7 +89,9 @@ export function usePreview(
   rule: RuleConfig | undefined,
   { start, end, tenant }: Scope,
 ) {
-  const rules = JSON.stringify({ groups: [{ ...group, rules: [rule] }] });
+  const rules = JSON.stringify({
+    groups: [{ ...group, rules: rule && [...recordingRulesFor(rule.expr, group), rule] }],
+  });
   return useQuery({
     queryKey: ['rule preview', rules, namespace, start, end, tenant],
     queryFn: ({ signal }) =>
