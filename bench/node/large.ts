@@ -26,7 +26,7 @@ const series = chosenSeries(4_000_000);
 const rounds = Number(setting('SAMPLES') ?? 44);
 const rows = new RegExp(setting('ROWS') ?? '');
 /** The samples cover 44 minutes if there are enough for a rate over 15. */
-const intervalMs = Math.min(4, Math.ceil(44 / rounds)) * 60_000;
+const intervalMs = Math.min(7, Math.ceil(44 / rounds)) * 60_000;
 const readyMs = 1_800_000;
 const mebibyte = 2 ** 20;
 /** As docs/setup/sizing.md plans. */
