@@ -36,7 +36,7 @@ const slow = [
   'src/remote/client/write/{position,requests}.test.ts',
   'src/storage/replication/reconciliation/reconciliation.test.ts',
   'src/lib/runtime/threads/threads.test.ts',
-  'src/storage/shards/{downsampling,totals}.test.ts',
+  'src/storage/shards/downsampling.test.ts',
   'src/storage/tsdb/{engines,full_disk}.test.ts',
   'src/storage/tsdb/shard/*',
   'test/simulation/nodes/{label_cache,large_cluster,large_rule,lost_disks,partition,retention,series_limits,staleness}.test.ts',
