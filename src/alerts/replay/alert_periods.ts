@@ -24,21 +24,29 @@ export interface Period {
 interface Tracked {
   readonly key: string;
   alert: Alert;
-  sample: VectorSample;
+  /** The last evaluation that returned it, and its position in that vector. */
+  step: number;
+  position: number;
   period: Period | undefined;
 }
 
 const labelReference = /\{\{-? *(\$labels|\$externalLabels|\.Labels|\.ExternalLabels)\.\w+ *-?\}\}/g;
 
+/** Whether the alert's state stays the same for as long as the expression returns it. */
+const isSteady = (alert: Alert): boolean => alert.state === 'firing' && alert.keepFiringSinceMs === undefined;
+
 export class AlertPeriods {
   /** In the order of their start. */
   readonly periods: Period[] = [];
+  /** Another evaluation with the same series would change nothing, whatever their values. */
+  isSteady = false;
   readonly #budget: { characters: number };
   readonly #rule: AlertingRule;
   /** By the labels of a series. Undefined if the rule's label templates may depend on the value or the time. */
   readonly #bySeries: WeakMap<Labels, Tracked> | undefined;
   readonly #byKey = new Map<string, Tracked>();
   readonly #active = new Set<Tracked>();
+  #step = 0;
 
   /** `budget` is for the label sets of all rules of the preview. */
   constructor(rule: AlertingRule, budget: { characters: number }) {
@@ -52,23 +60,38 @@ export class AlertPeriods {
 
   /** Unlike a live evaluation, it expands no annotations. Rejects as a live one does. */
   async evaluate(vector: readonly VectorSample[], context: EvaluationContext, pace: Pace): Promise<void> {
-    if (vector.length === 0 && this.#active.size === 0) return;
-    const found = new Map<string, Alert>();
+    this.isSteady = false;
+    const step = ++this.#step;
     const begun: Tracked[] = [];
-    for (const sample of vector) {
+    let steadyCount = 0;
+    for (let position = 0; position < vector.length; position++) {
+      const sample = vector[position] as VectorSample;
       let tracked = this.#bySeries?.get(sample.labels);
       if (tracked === undefined) {
         tracked = await this.#track(sample, context, pace);
         await pace.pauseIfDue();
       }
-      tracked.sample = sample;
+      if (tracked.step === step) throw new DuplicateAlertLabelsError();
+      tracked.step = step;
+      tracked.position = position;
       if (tracked.period === undefined) {
         tracked.alert = pendingAlert(tracked.alert.labels, sample.value, context.timeMs);
         begun.push(tracked);
-      }
-      found.set(tracked.key, tracked.alert);
+      } else if (isSteady(tracked.alert)) steadyCount++;
     }
-    if (found.size < vector.length) throw new DuplicateAlertLabelsError();
+    if (begun.length === 0 && steadyCount === this.#active.size) {
+      this.isSteady = this.#bySeries !== undefined;
+      return;
+    }
+    // The rule gets only the alerts that can change, unless it must count all of them for the group's limit.
+    const needsAll = context.limit > 0 && this.#active.size + begun.length > context.limit;
+    const changing: Tracked[] = [];
+    for (const tracked of this.#active)
+      if (needsAll || tracked.step !== step || !isSteady(tracked.alert)) changing.push(tracked);
+    this.#rule.replaceAlerts(changing.map(({ alert }) => alert));
+    const advanced = changing.concat(begun);
+    const found = new Map<string, Alert>();
+    for (const tracked of advanced) if (tracked.step === step) found.set(tracked.key, tracked.alert);
     try {
       await this.#rule.advance(found, context);
     } catch (error) {
@@ -77,7 +100,7 @@ export class AlertPeriods {
         for (const tracked of this.#active) this.#end(tracked, context.timeMs);
       throw error;
     }
-    this.#observe(begun, context.timeMs);
+    for (const tracked of advanced) this.#observe(tracked, vector, context.timeMs);
   }
 
   /** The label sets and periods that are held in memory. */
@@ -94,7 +117,8 @@ export class AlertPeriods {
     const tracked = this.#byKey.get(key) ?? {
       key,
       alert: pendingAlert(labels, 0, 0),
-      sample,
+      step: 0,
+      position: 0,
       period: undefined,
     };
     this.#byKey.set(key, tracked);
@@ -102,9 +126,11 @@ export class AlertPeriods {
     return tracked;
   }
 
-  #observe(begun: readonly Tracked[], timeMs: number): void {
-    for (const tracked of begun) {
-      const { alert, sample } = tracked;
+  #observe(tracked: Tracked, vector: readonly VectorSample[], timeMs: number): void {
+    const { alert } = tracked;
+    // An alert begins or fires only at an evaluation that returns it.
+    const sample = vector[tracked.position] as VectorSample;
+    if (tracked.period === undefined) {
       tracked.period = {
         labels: alert.labels,
         activeAtMs: timeMs,
@@ -115,11 +141,8 @@ export class AlertPeriods {
       this.periods.push(tracked.period);
       this.#active.add(tracked);
     }
-    for (const tracked of this.#active) {
-      const { alert, period, sample } = tracked;
-      if (alert.state === 'inactive') this.#end(tracked, timeMs);
-      else if (alert.firedAtMs === timeMs) Object.assign(period as Period, { firedAtMs: timeMs, sample });
-    }
+    if (alert.state === 'inactive') this.#end(tracked, timeMs);
+    else if (alert.firedAtMs === timeMs) Object.assign(tracked.period, { firedAtMs: timeMs, sample });
   }
 
   #end(tracked: Tracked, timeMs: number): void {

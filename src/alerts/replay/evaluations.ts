@@ -42,6 +42,8 @@ export interface Outcome {
 interface Replay extends TimeRange {
   /** A rejection counts as a failed evaluation. */
   readonly evaluate: (vector: readonly VectorSample[], slotMs: number) => Promise<void>;
+  /** Whether an evaluation with the same series as the last one can be skipped. */
+  readonly isSteady?: () => boolean;
   /** Ends the replay after the present evaluation. */
   readonly isEnough?: () => boolean;
   /** Ends it after the present window. */
@@ -154,9 +156,9 @@ export class Evaluations {
     const series = value.type === 'matrix' ? value.series : [];
     for (const vector of range.instant
       ? [vectorOf(value)]
-      : stepVectors(series, startMs, intervalMs, steps)) {
+      : stepVectors(series, startMs, intervalMs, steps, replay.isSteady)) {
       try {
-        await replay.evaluate(vector, outcome.nextMs);
+        if (vector !== undefined) await replay.evaluate(vector, outcome.nextMs);
       } catch (error) {
         signal.throwIfAborted();
         fail(outcome, error);

@@ -90,6 +90,7 @@ async function previewRule(
     startMs,
     endMs,
     isEnough,
+    isSteady: () => tracker.isSteady,
     evaluate: (vector, slotMs) => tracker.evaluate(vector, evaluations.contextOf(rule, slotMs), pace),
   });
   if (isEnough())
@@ -120,8 +121,23 @@ async function previewRule(
       fired.reduce((sum, { firedAtMs = 0, endedAtMs = endMs }) => sum + endedAtMs - firedAtMs, 0) / 1000,
     periodsOmitted: alerts.reduce((count, { periods }) => count - periods.length, tracker.periods.length),
     alerts,
+    unmatchedSelectors:
+      tracker.periods.length + outcome.failedEvaluations === 0
+        ? await unmatchedSelectors(rule, evaluations)
+        : [],
   };
   return { view, fired };
+}
+
+/** An alert with a misspelled metric or label would otherwise pass for a quiet one. */
+async function unmatchedSelectors(rule: ReplayedRule, evaluations: Evaluations): Promise<string[]> {
+  const { query, timeMs, signal } = evaluations.contextOf(rule, evaluations.spec.endMs - rule.queryOffsetMs);
+  const unmatched: string[] = [];
+  // The second argument of info() need not be a valid selector of its own.
+  const selectors = rule.selectors.filter((matchers) => matchers.some((one) => !one.matches('')));
+  for (const text of new Set(selectors.map((matchers) => scopeText([matchers]))))
+    if ((await query(`count(${text})`, timeMs, signal)).vector.length === 0) unmatched.push(text);
+  return unmatched;
 }
 
 /** Lists as many of the first periods as fit, by alert and time. */

@@ -27,6 +27,8 @@ export interface RulePreview {
   readonly pendingCount: number;
   readonly firingSeconds: number;
   readonly periodsOmitted: number;
+  /** Of a rule that was never active: the selectors that match no series at the end of the range. */
+  readonly unmatchedSelectors: readonly string[];
   readonly alerts: readonly { readonly labels: Texts; readonly periods: readonly PeriodView[] }[];
 }
 

@@ -8,13 +8,35 @@ import {
 } from '../../lib/model/index.ts';
 import type { VectorSample } from '../rules/index.ts';
 
-/** One vector for each step. A series keeps its Labels object. */
+/** Marks the steps at which a series appears or disappears, and both ends of the range. */
+function changedSteps(
+  series: readonly SeriesColumns[],
+  startMs: number,
+  stepMs: number,
+  steps: number,
+): Uint8Array {
+  const changed = new Uint8Array(steps + 1).fill(1, 0, 1).fill(1, steps);
+  for (const { timestamps } of series)
+    for (let at = 0; at < timestamps.length; at++) {
+      const timeMs = timestamps[at] as number;
+      if (at === 0 || timestamps[at - 1] !== timeMs - stepMs) changed[(timeMs - startMs) / stepMs] = 1;
+      if (at + 1 === timestamps.length || timestamps[at + 1] !== timeMs + stepMs)
+        changed[(timeMs - startMs) / stepMs + 1] = 1;
+    }
+  return changed;
+}
+
+/**
+ * One vector for each step. A series keeps its Labels object. While `isSteady`, a step with the same series as its
+ * neighbors yields undefined.
+ */
 export function* stepVectors(
   series: readonly SeriesColumns[],
   startMs: number,
   stepMs: number,
   steps: number,
-): Generator<VectorSample[]> {
+  isSteady?: () => boolean,
+): Generator<VectorSample[] | undefined> {
   // Each series waits in a linked list at the step of its next sample.
   const first = new Int32Array(steps).fill(-1);
   const next = new Int32Array(series.length);
@@ -26,11 +48,19 @@ export function* stepVectors(
     first[step] = index;
   };
   for (const [index, { timestamps }] of series.entries()) enqueue(index, timestamps[0]);
+  const changed = isSteady && changedSteps(series, startMs, stepMs, steps);
+  let skipped = 0;
   for (let step = 0; step < steps; step++) {
+    if (changed?.[step] === 0 && changed[step + 1] === 0 && isSteady?.()) {
+      first[step + 1] = first[step] as number;
+      skipped++;
+      yield undefined;
+      continue;
+    }
     const vector: VectorSample[] = [];
     for (let index = first[step] as number; index >= 0; ) {
       const { labels, timestamps, values, histograms } = series[index] as SeriesColumns;
-      const at = cursors[index] as number;
+      const at = (cursors[index] as number) + skipped;
       const following = next[index] as number;
       const histogram = histograms?.[at];
       vector.push(histogram ? { labels, value: 0, histogram } : { labels, value: values[at] as number });
@@ -38,6 +68,7 @@ export function* stepVectors(
       enqueue(index, timestamps[at + 1]);
       index = following;
     }
+    skipped = 0;
     yield vector;
   }
 }

@@ -66,6 +66,8 @@ function ruleLines(rule: RulePreview): string[] {
   const lines = ['', `${rule.name} (group ${rule.group}): ${fired}${pending}`];
   if (rule.failedEvaluations > 0)
     lines.push(`  ${rule.failedEvaluations} of ${rule.evaluations} evaluations failed, first ${rule.error}`);
+  for (const selector of rule.unmatchedSelectors)
+    lines.push(`  Warning: ${selector} matches no series at the end of the range`);
   const shown = rule.alerts
     .flatMap(({ labels, periods }) =>
       periods.flatMap(({ firedAt, ...period }) => (firedAt === null ? [] : { ...period, firedAt, labels })),

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import type { PreviewView } from '../../../src/alerts/replay/index.ts';
-import { FloatHistogram, Labels } from '../../../src/lib/model/index.ts';
+import { FloatHistogram, Labels, MatchType, type RuleAuthor } from '../../../src/lib/model/index.ts';
 import { RulesScene } from './rules_scene.ts';
 
 const stepMs = 10_000;
@@ -171,4 +171,51 @@ test('a backfill stores what live rules do, once, and only in gaps', () =>
       added.length >= 5 && added.length <= 8,
       `only the minute before the live results: ${added.length}`,
     );
+  }));
+
+test('a preview counts steady alerts against the limit, and names the selectors that match nothing', () =>
+  RulesScene.run({}, async (scene) => {
+    const startMs = scene.nowMs;
+    for (const instance of 'ab') {
+      await scene.write({ __name__: 'load', instance }, 1);
+      await scene.cluster.pause(3 * stepMs);
+    }
+    const group = groupOf(
+      { record: 'total', expr: 'sum(load)' },
+      { alert: 'Limited', expr: 'load' },
+      { alert: 'Typo', expr: 'total > 9 or load > 9 or rate(laod{"a.b"="c"}[1m])' },
+    );
+    const [limited, typo] = (await scene.preview([{ ...group, limit: 1 }], { startMs })).rules;
+    assert.equal(limited?.firingSeconds, 30);
+    assert.match(limited?.error ?? '', /limit of 1 with 2 alerts/);
+    assert.equal(typo?.unmatchedSelectors.length, 1);
+    assert.match(typo?.unmatchedSelectors[0] ?? '', /laod/);
+  }));
+
+test("a backfill keeps a group's restrictions, and does not name other teams' groups to a restricted user", () =>
+  RulesScene.run({}, async (scene) => {
+    const editor = (name: string): RuleAuthor => {
+      const selectors = [[{ type: MatchType.Equal, name: 'team', value: name }]];
+      return { owners: [{ kind: 'user', name, selectors }], readable: selectors };
+    };
+    const startMs = scene.nowMs;
+    await scene.write({ __name__: 'orders', team: 'shop' }, 1);
+    await scene.write({ __name__: 'orders', team: 'bank', tenant: 'eu' }, 100);
+    await scene.save(groupOf({ alert: 'A', expr: 'none' }), editor('shop'));
+    await scene.save({ ...groupOf({ alert: 'A', expr: 'none' }), name: 'of eu' }, { tenant: 'eu' });
+    await scene.cluster.pause(3 * stepMs);
+    const fill = async (record: string, spec: object, name = 'g'): Promise<unknown> => {
+      await scene.backfill(
+        [{ ...groupOf({ record, expr: 'sum(orders)' }), name }],
+        startMs,
+        scene.nowMs,
+        spec,
+      );
+      return scene.query(record);
+    };
+    await assert.rejects(fill('a', { file: 'copy.yml' }), /add --namespace=rules to backfill/);
+    await assert.rejects(fill('a', {}, 'of eu'), /add --tenant=eu --namespace=rules/);
+    assert.deepEqual(await fill('a', {}), ['a shop 1']);
+    assert.deepEqual(await fill('b', { namespace: 'other' }), ['b 101']);
+    assert.deepEqual(await fill('c', { author: editor('bank') }), ['c bank 100']);
   }));

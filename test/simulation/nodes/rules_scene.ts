@@ -5,6 +5,7 @@ import type { PreviewView, ReplaySpec } from '../../../src/alerts/replay/index.t
 import { Progress } from '../../../src/bulk/migrate/index.ts';
 import { ClusterApi, type NodeConnection, TransferClient } from '../../../src/bulk/transfer/index.ts';
 import { backfillRules } from '../../../src/cli/rules/backfill.ts';
+import { CodedError } from '../../../src/lib/base/index.ts';
 import {
   type FloatHistogram,
   Labels,
@@ -105,7 +106,12 @@ export class RulesScene {
   }
 
   /** Resolves with what the command prints. */
-  async backfill(groups: readonly object[], since: number, until: number): Promise<string> {
+  async backfill(
+    groups: readonly object[],
+    since: number,
+    until: number,
+    spec: Partial<ReplaySpec> = {},
+  ): Promise<string> {
     const { clock } = this.cluster.world;
     const text = JSON.stringify({ groups });
     const send: NodeConnection['send'] = async ({ path, body = new Uint8Array() }) => {
@@ -116,7 +122,13 @@ export class RulesScene {
         endMs: Date.parse(end),
         rule: rule ? Number(rule) : undefined,
       };
-      return { status: 200, body: await this.#replay({ task: 'backfill', rules: text, ...part }) };
+      return this.#replay({ task: 'backfill', rules: text, ...part, ...spec }).then(
+        (data) => ({ status: 200, body: data }),
+        (error: unknown) => {
+          if (!(error instanceof CodedError) || error.code !== 'bad_data') throw error;
+          return { status: 400, body: Buffer.from(JSON.stringify({ error: error.message })) };
+        },
+      );
     };
     const client = await TransferClient.open(
       new ClusterApi([{ send, close: async () => undefined }], { clock }),
