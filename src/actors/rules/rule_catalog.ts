@@ -1,18 +1,20 @@
 /**
  * The one list of a node's rule groups: those of its files and of operator resources, and those that the rules API has
- * stored in Raft. Each is confined to its tenant and to the present selectors of its owners.
+ * stored in Raft. Each is confined to its tenant and to the present rights of its editors.
  */
 import { isDeepStrictEqual } from 'node:util';
 import {
   apiFile,
+  checkConfinement,
   confinementOf,
+  type RuleFileChecks,
   type RuleGroupConfig,
   ruleGroupKey,
   selectorsOfOwners,
 } from '../../alerts/rules/index.ts';
 import { holderOfGroup, type RuleGroupStore, type StoredGroup } from '../../alerts/state/index.ts';
 import type { Clock, Problem, Timer } from '../../lib/base/index.ts';
-import type { RuleOwner } from '../../lib/model/index.ts';
+import { type AccessEntry, isSubscope, type RuleOwner, type SeriesScope } from '../../lib/model/index.ts';
 import type { RuleOptions } from './messages.ts';
 import type { RuleManager } from './rule_manager.ts';
 
@@ -24,6 +26,8 @@ export interface ConfiguredRules {
   readonly groups: readonly RuleGroupConfig[];
   readonly options: RuleOptions;
   readonly owners: readonly RuleOwner[];
+  /** Undefined if the entries may read all series. */
+  readonly readableBy: (entries: readonly AccessEntry[], tenantLabel: string) => SeriesScope | undefined;
   /** In this node's policy file. */
   readonly tenantLabel: string | undefined;
 }
@@ -33,6 +37,7 @@ interface Deps {
   readonly manager: Pick<RuleManager, 'configure'>;
   /** In the policy in force. */
   readonly tenantLabel: () => string | undefined;
+  readonly checks: RuleFileChecks;
   readonly clock: Clock;
 }
 
@@ -43,6 +48,12 @@ export class RuleCatalog {
   #groups = new Map<string, RuleGroupConfig>();
   /** What `#groups` was made from, besides the configuration. */
   #inputs: readonly unknown[] = [];
+  /** The status is polled, so these results are kept: the first until the next reload, the second while the selectors are the same. */
+  #revoked = new WeakMap<StoredGroup, readonly string[]>();
+  readonly #misfits = new WeakMap<
+    StoredGroup,
+    { owners: RuleOwner[] | undefined; first: string | undefined }
+  >();
   #timer: Timer | undefined;
 
   constructor(deps: Deps) {
@@ -65,6 +76,7 @@ export class RuleCatalog {
   configure(configured: ConfiguredRules): void {
     this.#configured = configured;
     this.#owners = Map.groupBy(configured.owners, entryName);
+    this.#revoked = new WeakMap();
     this.#inputs = [];
     this.#publish();
   }
@@ -86,6 +98,7 @@ export class RuleCatalog {
     const { namespace, group } = stored;
     const confinement = confinementOf({
       ...group,
+      sourceTenants: group.sourceTenants?.filter((one) => !this.#revokedTenants(stored).includes(one)),
       tenantLabel: this.tenantLabel ?? stored.tenantLabel,
       selectors: selectorsOfOwners(this.ownersOf(stored)),
       holder: holderOfGroup(stored),
@@ -109,18 +122,74 @@ export class RuleCatalog {
 
   problems(): Problem[] {
     if (this.#configured === undefined) return [];
-    const lacksTenant = ({ group }: StoredGroup): boolean =>
-      group.tenant !== undefined && this.tenantLabel === undefined;
-    const [first, ...others] = this.#deps.store
-      .all()
-      .filter((one) => this.hasLostOwner(one) || lacksTenant(one));
-    if (first === undefined) return [];
-    const reason = lacksTenant(first)
-      ? `the tenant ${first.group.tenant}, but the policy has no tenants section`
-      : `${first.owners?.map(entryName).join(' and ')}, which the access file does not list as an editor with selectors`;
-    const more = others.length > 0 ? `, as do ${others.length} more without an owner` : '';
-    const message = `Rule group "${first.group.name}" in namespace "${first.namespace}" belongs to ${reason}. It runs with the restrictions that it was saved with${more}`;
-    return [{ code: 'rule_owner_missing', severity: 'warning', message }];
+    const all = this.#deps.store.all();
+    const report = (
+      code: Problem['code'],
+      describe: (stored: StoredGroup) => string | undefined,
+    ): Problem[] => {
+      const [first, ...others] = all.filter(describe);
+      if (first === undefined) return [];
+      const { name, tenant } = first.group;
+      const place = `namespace "${first.namespace}"${tenant === undefined ? '' : ` of tenant ${tenant}`}`;
+      const more = others.length > 0 ? ` (${others.length + 1} groups are affected)` : '';
+      return [
+        { code, severity: 'warning', message: `Rule group "${name}" in ${place} ${describe(first)}${more}` },
+      ];
+    };
+    return [
+      ...report('rule_owner_missing', (stored) => this.#ownerProblem(stored)),
+      ...report('rule_tenant_revoked', (stored) => this.#tenantProblem(stored)),
+      ...report('rule_outside_selectors', (stored) => this.#selectorProblem(stored)),
+    ];
+  }
+
+  #ownerProblem(stored: StoredGroup): string | undefined {
+    const lacksTenant = stored.group.tenant !== undefined && this.tenantLabel === undefined;
+    if (!lacksTenant && !this.hasLostOwner(stored)) return undefined;
+    const reason = lacksTenant
+      ? 'a tenant, but the policy has no tenants section'
+      : `${entryNames(stored.owners)}, which the access file does not list as an editor with selectors`;
+    return `belongs to ${reason}. It runs with the selectors and tenant that it was saved with`;
+  }
+
+  #tenantProblem(stored: StoredGroup): string | undefined {
+    const revoked = this.#revokedTenants(stored);
+    if (revoked.length === 0) return undefined;
+    return `no longer reads the source_tenants [${revoked.join(', ')}], because its last editor, ${entryNames(stored.savedBy)}, has lost access to them`;
+  }
+
+  /** Repeats the check of a save, since an alert that no longer fits looks healthy until it should page. */
+  #selectorProblem(stored: StoredGroup): string | undefined {
+    const owners = this.ownersOf(stored);
+    if (isDeepStrictEqual(owners, stored.owners)) return undefined;
+    let checked = this.#misfits.get(stored);
+    if (checked === undefined || !isDeepStrictEqual(checked.owners, owners)) {
+      const found: string[] = [];
+      checkConfinement({}, this.configOf(stored), (message) => found.push(message), this.#deps.checks);
+      checked = { owners, first: found[0] };
+      this.#misfits.set(stored, checked);
+    }
+    return (
+      checked.first &&
+      `does not fit the changed selectors of ${entryNames(owners)}, so it may fail or mislabel its results. Rule ${checked.first}`
+    );
+  }
+
+  /** The `source_tenants` that the last editor may no longer read. A group can always read its own tenant. */
+  #revokedTenants(stored: StoredGroup): readonly string[] {
+    const { group, savedBy } = stored;
+    const tenantLabel = this.tenantLabel ?? stored.tenantLabel;
+    if (savedBy === undefined || tenantLabel === undefined) return [];
+    const known = this.#revoked.get(stored);
+    if (known !== undefined) return known;
+    const readable = this.#configured?.readableBy(savedBy, tenantLabel);
+    const selectors = selectorsOfOwners(this.ownersOf(stored));
+    const mayRead = (tenant: string): boolean =>
+      readable === undefined ||
+      isSubscope(confinementOf({ tenantLabel, tenant, selectors })?.reads ?? [[]], readable);
+    const revoked = group.sourceTenants?.filter((one) => one !== group.tenant && !mayRead(one)) ?? [];
+    this.#revoked.set(stored, revoked);
+    return revoked;
   }
 
   #publish(): void {
@@ -130,6 +199,7 @@ export class RuleCatalog {
     const inputs = [tenantLabel, ...stored];
     if (inputs.length === this.#inputs.length && inputs.every((input, i) => input === this.#inputs[i]))
       return;
+    if (tenantLabel !== this.#inputs[0]) this.#revoked = new WeakMap();
     this.#inputs = inputs;
     const groups = [
       ...this.#configured.groups.map((group) => ({
@@ -143,4 +213,5 @@ export class RuleCatalog {
   }
 }
 
-const entryName = ({ kind, name }: RuleOwner): string => `${kind} ${name}`;
+const entryName = ({ kind, name }: AccessEntry): string => `${kind} ${name}`;
+const entryNames = (entries: readonly AccessEntry[] = []): string => entries.map(entryName).join(' and ');

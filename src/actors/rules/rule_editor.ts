@@ -76,7 +76,8 @@ export class RuleEditor {
         this.#checks,
       );
     });
-    await this.#store.put(this.#owned(author, namespace, group));
+    const savedBy = group.sourceTenants && author.entries;
+    await this.#store.put({ ...this.#owned(author, namespace, group), savedBy });
     return group.name;
   }
 
@@ -94,14 +95,14 @@ export class RuleEditor {
 
   /** Adds a group of a backup, unless the cluster has one of that name. */
   async restore(item: object): Promise<'added' | 'present'> {
-    const { namespace, owners, tenantLabel, group: given } = item as StoredGroup;
+    const { namespace, owners, savedBy, tenantLabel, group: given } = item as StoredGroup;
     const { tenant } = given;
     const group = { ...this.#parse(namespace, JSON.stringify(groupDocument(given)), checkLimits), tenant };
     const hasEmptyOwner =
       owners?.length === 0 || owners?.some(({ selectors }) => compileScope(selectors).length === 0);
-    if (hasEmptyOwner || (tenant !== undefined && !tenantLabel))
+    if (hasEmptyOwner || savedBy?.some(({ name }) => !name) || (tenant !== undefined && !tenantLabel))
       throw new CodedError('bad_data', "the group's restrictions are invalid");
-    const stored = { namespace, group, tenantLabel, owners };
+    const stored = { namespace, group, tenantLabel, owners, savedBy };
     if (this.#store.replacedBy(stored) !== undefined) return 'present';
     await this.#store.put(stored);
     return 'added';

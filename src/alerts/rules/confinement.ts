@@ -41,6 +41,9 @@ export function confinementOf(restrictions: Restrictions): Confinement | undefin
   const { tenantLabel: label, tenant, sourceTenants, selectors, holder = tenant } = restrictions;
   const within = (tenants: readonly string[] | undefined): SeriesScope | undefined => {
     if (label === undefined || tenants === undefined) return selectors;
+    // A scope needs a selector, so a group that has lost all its source tenants gets one that matches nothing.
+    if (tenants.length === 0)
+      return [[MatchType.Equal, MatchType.NotEqual].map((type) => ({ type, name: label, value: '' }))];
     const matchers = tenants.map((value): MatcherSpec => ({ type: MatchType.Equal, name: label, value }));
     return matchers.flatMap((matcher) => (selectors ?? [[]]).map((selector) => [...selector, matcher]));
   };

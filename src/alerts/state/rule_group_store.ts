@@ -1,7 +1,7 @@
 /** The groups of the rules API in the Raft state, one entry each, and the limits on them. */
 import { type ClusterNode, type EntryUpdate, type KeyedEntry, spaceLimits } from '../../cluster/index.ts';
 import { CodedError } from '../../lib/base/index.ts';
-import type { RuleOwner } from '../../lib/model/index.ts';
+import type { AccessEntry, RuleOwner } from '../../lib/model/index.ts';
 import { apiFile, type GroupDefinition, ruleGroupKey } from '../rules/index.ts';
 import { neverMs, readJson } from './replication.ts';
 
@@ -16,6 +16,8 @@ export interface StoredGroup {
   readonly group: GroupDefinition;
   /** With their selectors when the group was saved, which apply if the owner leaves the access file. */
   readonly owners?: readonly RuleOwner[] | undefined;
+  /** The last editor of a group with `source_tenants`, whose present rights decide which of them it reads. */
+  readonly savedBy?: readonly AccessEntry[] | undefined;
   /** That of the policy when the group was saved, which applies if the policy loses its tenants section. */
   readonly tenantLabel?: string | undefined;
 }

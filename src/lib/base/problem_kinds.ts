@@ -210,6 +210,15 @@ export const problemKinds = {
     remedy:
       "Restore the owner's entry or the tenants section, save the group as another editor with selectors, or delete it.",
   },
+  rule_tenant_revoked: {
+    title: 'Rule group lost a source tenant',
+    remedy:
+      "Restore the editor's access, save the group as an editor who may read those tenants, or remove them from source_tenants.",
+  },
+  rule_outside_selectors: {
+    title: "Rule outside its owner's selectors",
+    remedy: "Correct the rule and save its group again, or restore the owner's selectors.",
+  },
   alert_leader_silent: {
     title: 'Nobody is notified',
     remedy: 'Give every node the same --alertmanager.config.file.',

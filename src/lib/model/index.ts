@@ -76,7 +76,7 @@ export {
 } from './names.ts';
 export { formatFloat, formatFloatE, formatFloatG, formatFloatJson, parseFloatText } from './numbers.ts';
 export { sentMetadata, withOwnedMetadata } from './owned_metadata.ts';
-export { type RuleAuthor, type RuleOwner, tenantProblem } from './ownership.ts';
+export { type AccessEntry, type RuleAuthor, type RuleOwner, tenantProblem } from './ownership.ts';
 export { type PartColumn, PartMemory } from './part_memory.ts';
 export { changedSince, type PastChangeList, PastChanges } from './past_changes.ts';
 export { PieceTable } from './piece_table.ts';

@@ -6,10 +6,14 @@ export function tenantProblem(name: string): string | undefined {
   return "a tenant has 1 to 150 letters, digits and !-_.*'(), and is not . or ..";
 }
 
-/** An entry of the access file that has selectors. */
-export interface RuleOwner {
+/** Names an entry of the access file. */
+export interface AccessEntry {
   readonly kind: 'user' | 'group';
   readonly name: string;
+}
+
+/** An entry that has selectors. */
+export interface RuleOwner extends AccessEntry {
   readonly selectors: SeriesScope;
 }
 
@@ -18,6 +22,8 @@ export interface RuleAuthor {
   readonly tenant?: string | undefined;
   /** Absent if no selectors restrict the caller. */
   readonly owners?: readonly RuleOwner[] | undefined;
+  /** The entries that give the caller their rights. Absent for the anonymous role, and without an access file. */
+  readonly entries?: readonly AccessEntry[] | undefined;
   /** What the caller may read in all their tenants. Absent: everything. */
   readonly readable?: SeriesScope | undefined;
 }

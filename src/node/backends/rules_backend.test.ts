@@ -14,6 +14,7 @@ import {
   Authenticator,
   controlAccess,
   loadAccess,
+  readRights,
   ruleOwners,
   sha256,
 } from '../../server/access/index.ts';
@@ -53,6 +54,7 @@ class Api {
     store: this.#store,
     manager: { configure: () => undefined },
     tenantLabel: () => 'tenant',
+    checks: ruleFileChecks([]),
     clock,
   });
   readonly ruleEditor = new RuleEditor(this.#store, this.ruleCatalog, ruleFileChecks([]));
@@ -96,6 +98,7 @@ class Api {
       groups: [],
       options: {} as never,
       owners: ruleOwners(this.#access),
+      readableBy: readRights(this.#access),
       tenantLabel: undefined,
     });
     return Array.from(this.ruleCatalog.groups.values(), ({ confinement }) =>
@@ -103,8 +106,15 @@ class Api {
     );
   }
 
+  get status(): string {
+    return this.ruleCatalog
+      .problems()
+      .map(({ code, message }) => `${code}: ${message}`)
+      .join('\n');
+  }
+
   /** `line` is `USER METHOD PATH`. Resolves with the status and the body. Like mimirtool, it sends no content type. */
-  async send(line: string, body?: string, headers: Record<string, string> = {}): Promise<string> {
+  async send(line: string, body?: string | Buffer, headers: Record<string, string> = {}): Promise<string> {
     const [user, method = '', path = ''] = line.split(' ');
     const response = await fetch(`${this.#url}/prometheus/config/v1/rules${path}`, {
       method,
@@ -163,6 +173,16 @@ test('texts are read back unchanged', async (context) => {
     assert.match(await api.send('root POST /null', escaped), /^202/);
     assert.deepEqual(await api.read('root GET'), { null: [sent] });
   }
+});
+
+test('a group saved on Windows is read, unless its encoding would change its text', async (context) => {
+  const api = await new Api().start(context);
+  const text = 'name: g\r\nrules:\r\n- {alert: Café, expr: up}\r\n';
+  for (const encoding of ['utf8', 'utf16le'] as const) {
+    await api.send(`root POST /${encoding}`, Buffer.from(`\ufeff${text}`, encoding));
+    assert.deepEqual(await api.read(`root GET /${encoding}/g`), parse(text));
+  }
+  assert.match(await api.send('root POST /n', Buffer.from(text, 'latin1')), /^400 line 3: invalid UTF-8/);
 });
 
 test('a refused group changes nothing, and the response says why', async (context) => {
@@ -230,6 +250,50 @@ test('tenants have their own namespaces, and read only the source tenants that t
   assert.deepEqual(await api.read('eu GET'), { n: [JSON.parse(group())] });
   assert.deepEqual(await api.read('root GET'), {});
   assert.deepEqual(await api.reload(users), ['{tenant="eu"} or {tenant="us"}', '{tenant="eu"}']);
+});
+
+test('a group stops reading a source tenant that its last editor has lost, also after a restore', async (context) => {
+  const [api, restored] = [await new Api().start(context), await new Api().start(context)];
+  const save = (user: string): Promise<string> =>
+    api.send(`${user} POST /n`, group('g', { source_tenants: ['eu', 'us'] }), { 'x-scope-orgid': 'eu' });
+  await save('both');
+  await restored.ruleEditor.restore(JSON.parse(JSON.stringify(api.ruleEditor.all()[0])));
+  const { both: _, ...removed } = users;
+  for (const node of [api, restored])
+    for (const entries of [{ both: users.eu }, { both: users.shop }, { both: { role: 'writer' } }, removed]) {
+      assert.deepEqual(await node.reload(users), ['{tenant="eu"} or {tenant="us"}']);
+      assert.equal(node.status, '');
+      assert.deepEqual(await node.reload(entries), ['{tenant="eu"}']);
+      assert.match(node.status, /^rule_tenant_revoked: .*of tenant eu .*\[us\].*user both/);
+    }
+  assert.match(await save('eu'), /^400 .*you may read only/);
+  await save('root');
+  assert.deepEqual(await api.reload(removed), ['{tenant="eu"} or {tenant="us"}']);
+  assert.equal(api.status, '');
+});
+
+test('a group that has lost all its source tenants reads nothing', async (context) => {
+  const api = await new Api().start(context);
+  await api.send('both POST /n', group('g', { source_tenants: ['us'] }), { 'x-scope-orgid': 'eu' });
+  assert.deepEqual(await api.reload({ both: users.eu }), ['{tenant="", tenant!=""}']);
+});
+
+test("the status names a rule that no longer fits its owner's selectors, before it is evaluated", async (context) => {
+  const api = await new Api().start(context);
+  const save = (labels: object): Promise<string> =>
+    api.send('shop POST /n', group('g', { rules: [{ alert: 'A', expr: 'sum(x) > 1', labels }] }));
+  const statusWith = async (...selectors: string[]): Promise<string> => {
+    await api.reload({ shop: { role: 'editor', selectors } });
+    return api.status;
+  };
+  await save({});
+  const dropsTeam = /^rule_outside_selectors: .*user shop.*"A": the expression drops team/;
+  assert.match(await statusWith('{team=~"shop.*"}'), dropsTeam);
+  assert.equal(await statusWith('{team="store"}'), '');
+  assert.match(await statusWith('{team="bank"}', '{team="shop"}'), dropsTeam);
+  await save({ team: 'shop' });
+  assert.equal(api.status, '');
+  assert.match(await statusWith('{team="store"}'), /"A": its name or labels are outside/);
 });
 
 test("concurrent requests stop at an owner's limit, and a full cluster evicts no group", async (context) => {

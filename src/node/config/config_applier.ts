@@ -20,7 +20,7 @@ import { compareBytes } from '../../lib/model/index.ts';
 import type { ActorRef } from '../../lib/runtime/index.ts';
 import type { Tracing } from '../../lib/tracing/index.ts';
 import type { QueryLog } from '../../query/usage/index.ts';
-import { ruleOwners } from '../../server/access/index.ts';
+import { readRights, ruleOwners } from '../../server/access/index.ts';
 import type { PolicyAgreement } from '../../storage/limits/index.ts';
 import type { Deletions03 } from '../../storage/replication/index.ts';
 import type { DeletionList } from '../../storage/shards/index.ts';
@@ -136,6 +136,7 @@ export class ConfigApplier {
       groups: config.ruleGroups,
       options: this.#ruleOptions(config.prometheus),
       owners: ruleOwners(config.access),
+      readableBy: readRights(config.access),
       tenantLabel: config.policy.tenants?.label,
     });
     alerts.configure(config.alertmanager);

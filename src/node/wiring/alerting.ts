@@ -95,7 +95,8 @@ function wireCatalog(
   const { cluster, clock, flags } = context;
   const store = new RuleGroupStore(cluster);
   const tenantLabel = (): string | undefined => policyInForce(cluster)?.policy.tenants?.label;
-  const ruleCatalog = new RuleCatalog({ store, manager, tenantLabel, clock });
+  const checks = ruleFileChecks(flags.enableFeatures);
+  const ruleCatalog = new RuleCatalog({ store, manager, tenantLabel, checks, clock });
   const onEntries = (space: string): void => {
     if (space === 'ruleGroup' || space === 'policy') ruleCatalog.refresh();
   };
@@ -107,7 +108,7 @@ function wireCatalog(
   );
   return {
     ruleCatalog,
-    ruleEditor: new RuleEditor(store, ruleCatalog, ruleFileChecks(flags.enableFeatures)),
+    ruleEditor: new RuleEditor(store, ruleCatalog, checks),
   };
 }
 

@@ -4,7 +4,7 @@ export { accessRoutes } from './access_routes.ts';
 export { AuditLog } from './audit_log.ts';
 export { Authenticator } from './authenticator.ts';
 export { Denial } from './denial.ts';
-export { ruleOwners } from './permits.ts';
+export { readRights, ruleOwners } from './permits.ts';
 export { Sessions } from './sessions.ts';
 export type { SharedRecords } from './shared_records.ts';
 export { newToken, sha256 } from './tokens.ts';

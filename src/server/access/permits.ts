@@ -1,6 +1,7 @@
 /** Decides what a user may do on a route. Pure. */
 
 import {
+  type AccessEntry,
   type MatcherSpec,
   MatchType,
   type RuleAuthor,
@@ -94,20 +95,44 @@ function authorOf(
   return {
     tenant,
     owners: isRestricted ? own.flatMap(asOwner) : undefined,
+    entries: grants.every(({ name }) => name) ? grants.map(entryOf) : undefined,
     readable: scopeOf(grants, { label, named: [] }),
   };
 }
 
+const entryOf = (grant: Grant): AccessEntry => ({
+  kind: 'tokenSha256' in grant ? 'user' : 'group',
+  name: grant.name ?? '',
+});
+
+const grantsIn = (file: AccessFile | undefined): Grant[] => [
+  ...(file?.users ?? []),
+  ...(file?.oidc?.groups ?? []),
+];
+
 function asOwner(grant: Grant): RuleOwner[] {
-  const { name = '', selectors } = grant;
-  return selectors ? [{ kind: 'tokenSha256' in grant ? 'user' : 'group', name, selectors }] : [];
+  const { selectors } = grant;
+  return selectors ? [{ ...entryOf(grant), selectors }] : [];
 }
 
 /** The entries that can own rule groups: editors with selectors. */
 export function ruleOwners(file: AccessFile | undefined): RuleOwner[] {
-  return [...(file?.users ?? []), ...(file?.oidc?.groups ?? [])]
+  return grantsIn(file)
     .filter(({ role }) => role === 'editor')
     .flatMap(asOwner);
+}
+
+/** Returns a function that gives the series that some entries may read together, or undefined for all series. */
+export function readRights(
+  file: AccessFile | undefined,
+): (entries: readonly AccessEntry[], tenantLabel: string) => SeriesScope | undefined {
+  const readers = Map.groupBy(
+    grantsIn(file).filter(({ role }) => includes(role, 'viewer')),
+    ({ name }) => name,
+  );
+  const grantsOf = ({ kind, name }: AccessEntry): Grant[] =>
+    readers.get(name)?.filter((grant) => entryOf(grant).kind === kind) ?? [];
+  return (entries, label) => file && scopeOf(entries.flatMap(grantsOf), { label, named: [] });
 }
 
 /** Empty if the user is not limited to tenants. */

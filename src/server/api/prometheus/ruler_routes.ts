@@ -1,8 +1,9 @@
 /** Mimir's ruler configuration API, as mimirtool, Alloy, Terraform and Grafana use it. Errors are plain text. */
+import { isUtf8 } from 'node:buffer';
 import type { FastifyInstance, FastifyPluginAsync, FastifyReply, FastifyRequest } from 'fastify';
 import { Document, visit } from 'yaml';
 import { type Clock, CodedError, errorText, Pace } from '../../../lib/base/index.ts';
-import { ConfigError } from '../../../lib/config/index.ts';
+import { ConfigError, decodeFileText } from '../../../lib/config/index.ts';
 import type { RuleAuthor } from '../../../lib/model/index.ts';
 import { auditNotes, needs, permitOf } from '../access.ts';
 import { assertSameOrigin } from '../cross_origin.ts';
@@ -25,6 +26,18 @@ interface RulerOptions {
 
 const authorOf = (request: FastifyRequest): RuleAuthor => permitOf(request).author ?? {};
 const pathOf = (request: FastifyRequest): RulePath => request.params as RulePath;
+
+/** A label with replaced characters would miss its route, so other encodings are refused. */
+function bodyText(request: FastifyRequest): string {
+  const bytes = (request.body ?? new Uint8Array()) as Uint8Array;
+  const text = decodeFileText(bytes);
+  const at = text.indexOf('\ufffd');
+  if (at < 0 || isUtf8(bytes)) return text;
+  throw new CodedError(
+    'bad_data',
+    `line ${text.slice(0, at).split('\n').length}: invalid UTF-8; save the group as UTF-8`,
+  );
+}
 
 export const rulerRoutes: FastifyPluginAsync<RulerOptions> = async (app, options) => {
   // Clients send YAML with any content type, or with none.
@@ -130,7 +143,7 @@ function registerChanges(app: FastifyInstance, backend: RulesBackend): void {
   };
   app.post('/rules/:namespace', needs.editor('save_rule_group'), async (request, reply) => {
     const { namespace = '' } = pathOf(request);
-    const group = await backend.save(authorOf(request), namespace, String(request.body ?? ''));
+    const group = await backend.save(authorOf(request), namespace, bodyText(request));
     return accept(request, reply, { namespace, group });
   });
   for (const url of ['/rules/:namespace', '/rules/:namespace/:group']) {
