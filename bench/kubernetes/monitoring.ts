@@ -58,7 +58,7 @@ export default async function* monitoring(): AsyncGenerator<Figure> {
     const programs = chosenPrograms();
     progress('Loading the history');
     const wanted = programs.filter((program) => !hasRow('run') || !data.has(program));
-    for (const load of await Promise.allSettled(wanted.map((program) => data.prepare(program))))
+    for (const load of await Promise.allSettled(wanted.map((program) => data.prepare(program, true))))
       if (load.status === 'rejected') throw load.reason;
     for (const program of hasRow('run') ? programs : []) {
       progress(`${program.name}: bringing the history up to date`);

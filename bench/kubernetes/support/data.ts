@@ -54,8 +54,8 @@ export class Data {
     return existsSync(join(this.#directoryOf(program), nextTickFile));
   }
 
-  /** Resolves with the directory of the stopped program, which has all scrapes until now. */
-  async prepare(program: Program): Promise<string> {
+  /** Resolves with the directory of the stopped program, which has all scrapes until now. `settles` always waits for it to be idle. */
+  async prepare(program: Program, settles = false): Promise<string> {
     const directory = this.#directoryOf(program);
     const file = join(directory, nextTickFile);
     const keptTick = readJson<number>(file);
@@ -68,11 +68,15 @@ export class Data {
       if (keptTick === undefined) {
         await this.#load(url);
         if (program === prometheus) await this.#saveReference(url);
-        await untilIdle(processes);
       }
-      const nowTick = tickOf(Date.now());
-      await write(url, historyBodies(this.targets, keptTick ?? tickOf(this.#comparedMs) + 1, nowTick));
-      writeFileSync(file, String(nowTick));
+      const fromTick = keptTick ?? tickOf(this.#comparedMs) + 1;
+      let nextTick = await this.#catchUp(url, fromTick);
+      // A flush of the head becomes due at a full hour, and must not fall into the measurement.
+      if (settles || Math.floor(fromTick / hourTicks) < Math.floor(nextTick / hourTicks)) {
+        await untilIdle(processes);
+        nextTick = await this.#catchUp(url, nextTick);
+      }
+      writeFileSync(file, String(nextTick));
     } finally {
       await Promise.all(processes.map((one) => one.stop()));
     }
@@ -97,6 +101,13 @@ export class Data {
 
   #directoryOf({ name }: Program): string {
     return join(this.#root, name.replace(' ', '-'));
+  }
+
+  /** Resolves with the first scrape that is still missing. */
+  async #catchUp(url: string, fromTick: number): Promise<number> {
+    const nowTick = tickOf(Date.now());
+    await write(url, historyBodies(this.targets, fromTick, nowTick));
+    return nowTick;
   }
 
   async #load(url: string): Promise<void> {
