@@ -121,8 +121,6 @@ export const inherentCycles: Readonly<Record<string, string>> = {
   'src/lib/template/value.ts': 'src/lib/template/time.ts',
   // A system sends through its link, which delivers into the system.
   'src/lib/runtime/remote/node_link.ts': 'src/lib/runtime/system.ts',
-  // One object in two files: a block set exposes its copies, which read the set.
-  'src/storage/tsdb/block/block_copies.ts': 'src/storage/tsdb/block/block_set.ts',
 };
 
 /** Folders whose code is a function of its arguments: no I/O, clock, timers or randomness of their own. */

@@ -162,16 +162,14 @@ export async function startWorker(
   const resendNotes = (times: Float64Array) => remoteStorage.resendNotes(times);
   const antiEntropy = new AntiEntropy({ ...shared, view, hosted, router, peers, shareBlock, resendNotes });
   const repairParts = { view, hosted, antiEntropy, disk };
+  const cache = createQueryCache((settings.queryCacheBytes ?? 0) / layout.workers, { clock, registry });
   const parts = {
     ...{ connections, replication, antiEntropy },
     repair: startRepair(index, settings, { ...deps, ...shared, ...repairParts }),
     moves,
     ...{ view, hosted, router, handOver, deletionFence: new DeletionFence(view, hosted, clock) },
     ...startScraping({ ...deps, ...shared, system, view, hosted, router, replicasFor, engine }, settings),
-    queries: new Queries(engine, replicasFor, {
-      clock,
-      cache: createQueryCache((settings.queryCacheBytes ?? 0) / layout.workers, { clock, registry }),
-    }),
+    queries: new Queries(engine, replicasFor, { clock, cache }),
     lookups: new Lookups({ replicasFor, engine, memoryMax }),
     remote: new RemoteHandler({
       ...{ router, replicasFor, engine, memoryMax, registry, clock, log },
