@@ -30,7 +30,8 @@ async function drained(response: Response): Promise<boolean> {
 
 function request({ node, endMs }: Loaded, path: string, params: Record<string, string>): Promise<Response> {
   const end = endMs / 1000;
-  const times = { time: `${end}`, start: `${end - 1800}`, end: `${end}`, step: '15', lookback_delta: '5m' };
+  const start = end - (path.endsWith('query_range') ? 1800 : 3600);
+  const times = { time: `${end}`, start: `${start}`, end: `${end}`, step: '15', lookback_delta: '1h' };
   return fetch(`${node.url}${path}?${new URLSearchParams({ ...times, ...params })}`);
 }
 
