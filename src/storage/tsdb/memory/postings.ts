@@ -29,6 +29,10 @@ export class SlotList {
     return this.#count;
   }
 
+  get unsortedCount(): number {
+    return this.#count - this.#sorted;
+  }
+
   get heldBytes(): number {
     return this.#slots.byteLength;
   }
@@ -171,6 +175,11 @@ export class Postings {
     const only = this.#only[pair] as number;
     const key = this.#keyOf(only);
     return key >= fromKey && key < toKey ? { slots: Uint32Array.of(only), from: 0, to: 1 } : emptyRange;
+  }
+
+  /** How many series, of all shards, the next `range` of the pair has to sort. */
+  unsortedCount(pair: number): number {
+    return this.#lists[pair]?.unsortedCount ?? 0;
   }
 
   /** Whether any series with the pair, of any shard, is accepted; it may be one that was taken out. */

@@ -29,6 +29,8 @@ interface Candidates {
 
 /** Label values or series that are tested without a pause. */
 const testsPerStep = 4096;
+/** Sorting postings cannot pause. A matcher with more new series passes a quarter of its store, so testing all costs little more. */
+const sortedAtOnceMax = 1 << 20;
 
 /** The series of the most selective matcher that is cheap to look up. `all`: the shard's series. */
 export function candidateSeries(
@@ -48,6 +50,7 @@ export function candidateSeries(
     if (lookupsOf(matcher) > fewest) break;
     if (matcher.setMatches === undefined && lookupsOf(matcher) > testsPerStep) continue;
     const ranges = rangesOf(index, shard, matcher);
+    if (ranges === undefined) continue;
     let count = 0;
     for (const { from, to } of ranges) count += to - from;
     if (count === 0) return { ranges: [], count, unchecked: [] };
@@ -127,21 +130,23 @@ function passes(index: SeriesIndex, slot: number, checks: readonly Check[]): boo
 
 const noPairs = new Uint32Array(0);
 
-/** The series of every pair that a matcher accepts; pairs of one name share no series. */
-function rangesOf(index: SeriesIndex, shard: number, matcher: Matcher): SlotRange[] {
+/** The series of every pair that a matcher accepts; pairs of one name share no series. Undefined above `sortedAtOnceMax`. */
+function rangesOf(index: SeriesIndex, shard: number, matcher: Matcher): SlotRange[] | undefined {
   const { pairs, postings } = index;
-  const ranges: SlotRange[] = [];
+  const accepted: number[] = [];
+  let unsorted = 0;
   const take = (pair: number): void => {
     if (pair < 0) return;
-    const range = postings.range(pair, shard);
-    if (range.to > range.from) ranges.push(range);
+    accepted.push(pair);
+    unsorted += postings.unsortedCount(pair);
   };
   if (matcher.setMatches !== undefined) {
     for (const value of new Set(matcher.setMatches)) take(pairs.find(matcher.name, value));
   } else {
     for (const pair of pairs.ofName(matcher.name)) if (matcher.matches(pairs.value(pair))) take(pair);
   }
-  return ranges;
+  if (unsorted > sortedAtOnceMax) return undefined;
+  return accepted.map((pair) => postings.range(pair, shard)).filter(({ from, to }) => to > from);
 }
 
 function checkOf(index: SeriesIndex, matcher: Matcher): Check {
