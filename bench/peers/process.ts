@@ -9,7 +9,7 @@ import { freePorts } from '../../src/lib/base/testing/ports.ts';
 import { Server } from '../../test/harness/child.ts';
 import { type NodeSpec, portsPerNode, TestNode } from '../../test/harness/node.ts';
 
-const readyDeadlineMs = 120_000;
+const readyDeadlineMs = 600_000;
 const readyIntervalMs = 10;
 /** Stopping writes what is in memory. */
 const stopDeadlineMs = 120_000;
