@@ -122,7 +122,7 @@ export class Coordinator {
         ? []
         : await plannedReads(this.#engine, parsed, range, { limits, subqueryStepMs });
     const isDivisible = reads.length > 0 && query.countsSteps !== true && isCacheable(parsed);
-    const periods = new PlacementPeriods(placement, reads, range, isDivisible);
+    const periods = new PlacementPeriods(placement, parsed, reads, range, isDivisible);
     let result: CoordinatedResult | undefined;
     for (let { startMs } = range; ; ) {
       const period = periods.from(startMs);

@@ -110,7 +110,7 @@ test('a selector of new samples is pushed down beside one of old samples', async
   assert.deepEqual(await run(clusterOf(spreadAt(changedMs)), 'sum(a) / sum(b offset 40m)', range), ['30-40']);
 });
 
-test('the other requests of a plan are cancelled when its check fails', async () => {
+test('the other requests of a plan are cancelled when its check fails, and the next run does not fail', async () => {
   const cluster = clusterOf(spreadAt(changedMs));
   const signals: AbortSignal[] = [];
   cluster.execute = (at, kind, payload, abort) => {
@@ -124,8 +124,12 @@ test('the other requests of a plan are cancelled when its check fails', async ()
     subqueryStepMs: minute,
     partialResponse: false,
   };
-  await new Coordinator(testEngine(), cluster, systemClock).run(query, signal);
+  const coordinator = new Coordinator(testEngine(), cluster, systemClock);
+  await coordinator.run(query, signal);
   assert.deepEqual([signals[0]?.aborted, signals.at(-1)?.aborted], [true, false]);
+  signals.length = 0;
+  await coordinator.run(query, signal);
+  assert.ok(signals.length > 0 && signals.every(({ aborted }) => !aborted));
 });
 
 test('nothing is assumed while a node cannot check it', async () => {

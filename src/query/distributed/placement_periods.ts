@@ -4,7 +4,7 @@
  * failed check corrects the periods. Only steps that read samples of two rules need raw series.
  */
 import type { Matcher } from '../../lib/model/index.ts';
-import type { JobRule, QueryRange, SelectRequest } from '../promql/index.ts';
+import type { Expr, JobRule, QueryRange, SelectRequest } from '../promql/index.ts';
 import type { Misplaced, PlacementCheck } from './placement_check.ts';
 import type { MixedJob, SeriesPlacement } from './replicas.ts';
 
@@ -32,8 +32,24 @@ interface JobState extends MixedJob {
   /** A step reads the job's samples from `backMs` before it until `aheadMs` after it. */
   readonly backMs: number;
   readonly aheadMs: number;
-  /** Samples before this range are assumed to be placed without a rule, and those after it by the current rule. */
-  change?: { fromMs: number; toMs: number };
+  change: Change | undefined;
+}
+
+/** Samples before this range are assumed to be placed without a rule, and those after it by the current rule. */
+interface Change {
+  fromMs: number;
+  toMs: number;
+}
+
+/** What failed checks have shown, by query and job, so that a rule or a dashboard does not fail them again each time. */
+const learned = new WeakMap<Expr, { readonly since: number; readonly changes: Map<string, Change> }>();
+
+function changesOf(query: Expr, since: number): Map<string, Change> {
+  const known = learned.get(query);
+  if (known?.since === since) return known.changes;
+  const changes = new Map<string, Change>();
+  learned.set(query, { since, changes });
+  return changes;
 }
 
 const maySelect = (matchers: readonly Matcher[], job: string): boolean =>
@@ -44,15 +60,18 @@ export class PlacementPeriods {
   readonly #range: QueryRange;
   readonly #shardOf: SeriesPlacement['shardOf'];
   readonly #isDivisible: boolean;
+  readonly #changes: Map<string, Change>;
   #failures = 0;
 
   /** `reads` are those of the whole range. A query is divisible if no step's result depends on the range. */
   constructor(
-    { mixed, shardOf }: SeriesPlacement,
+    { mixed, shardOf, since }: SeriesPlacement,
+    query: Expr,
     reads: readonly Read[],
     range: QueryRange,
     isDivisible: boolean,
   ) {
+    this.#changes = changesOf(query, since);
     this.#range = range;
     this.#shardOf = shardOf;
     this.#isDivisible = isDivisible;
@@ -65,7 +84,13 @@ export class PlacementPeriods {
         own.flatMap((read) => (read.fromMs > one.mixedUntilMs ? [] : read.matchers.join())),
       );
       return [
-        { ...one, selectors, backMs: range.startMs - fromMs, aheadMs: toMs - this.#stepUntil(range.endMs) },
+        {
+          ...one,
+          change: this.#changes.get(one.job),
+          selectors,
+          backMs: range.startMs - fromMs,
+          aheadMs: toMs - this.#stepUntil(range.endMs),
+        },
       ];
     });
   }
@@ -101,6 +126,7 @@ export class PlacementPeriods {
     if (state === undefined) return;
     const { changedMs = toMs } = state;
     state.change ??= { fromMs: changedMs - slackMs, toMs: changedMs };
+    this.#changes.set(job, state.change);
     const wasCurrent = check?.rules.find((rule) => rule.job === job)?.labels === state.labels;
     if (!wasCurrent) state.change.fromMs = Math.min(state.change.fromMs, fromMs - slackMs);
     else if (toMs > state.change.toMs) state.change.toMs = toMs + slackMs;
