@@ -3,6 +3,7 @@
  * Plain JavaScript that Node 20 can read.
  */
 import { createRequire } from 'node:module';
+import { availableParallelism, totalmem } from 'node:os';
 
 /**
  * Node's file system. An import of it would run all of its getters, and load its streams: a seventh of the time that Node
@@ -12,26 +13,44 @@ export const files = process.getBuiltinModule?.('node:fs') ?? (await import('nod
 
 const nodeMajorMin = 24;
 
+/** The node validates `--memory.limit` itself. Here, a value that is not understood counts as very small. */
+function memoryBytes(words, totalBytes) {
+  const given = /--memory\.limit[= ](\S+)/.exec(words.join(' '))?.[1] ?? process.env.TORCHRING_MEMORY_LIMIT;
+  if (!given || given === '0') return Math.min(process.constrainedMemory() || totalBytes, totalBytes);
+  const [, number = 0, unit = ''] = /^([\d.]+)([KMGT]?)/i.exec(given) ?? [];
+  return Number(number) * 1024 ** ' KMGT'.indexOf(unit.toUpperCase());
+}
+
 /**
- * The young generation of each thread's heap grows in the rush of the start and then stays large for good: it is
- * bounded to a fourth of Node's default. The old one is collected when it has doubled: V8 would do it after a tenth already
- * where a program lets it, for an eighth of a cluster's CPU. The young one is so small that threads that help to collect it
- * cost more than they do. `gc` is for the end of the start. docs/design/runtime.md says why pretenuring is off.
+ * A join of thousands of series takes half the CPU if its objects die in the young generation. That has up to three
+ * semi-spaces in each thread, and all of them together get at most a twentieth of the memory.
  */
-export const nodeFlags = [
-  '--max-semi-space-size=4',
+function semiSpaceMegabytes(words) {
+  const workers = /--workers[= ](\d+)/.exec(words.join(' '))?.[1] ?? process.env.TORCHRING_WORKERS;
+  const threads = 1 + (Number(workers) || Math.max(1, Math.min(8, availableParallelism() - 1)));
+  const megabytes = memoryBytes(words, totalmem()) / 2 ** 20 / 20 / threads / 3;
+  return [32, 16, 8].find((size) => size <= megabytes) ?? 4;
+}
+
+/** `gc` is for the end of the start. docs/design/runtime.md gives the reasons for the others. */
+const heapFlags = (semiSpace) => [
+  `--max-semi-space-size=${semiSpace}`,
   '--heap-growing-percent=100',
   '--no-parallel-scavenge',
   '--no-allocation-site-pretenuring',
   '--expose-gc',
 ];
 
+export const nodeFlags = heapFlags(semiSpaceMegabytes([]));
+
 /**
  * An exporter is mostly idle, so it trades speed for memory. The blackbox exporter keeps the optimizing compilers, which RE2
- * needs to match large bodies. The kube-state exporter writes tens of megabytes per scrape, so it runs like a node.
+ * needs to match large bodies. The kube-state exporter writes tens of megabytes per scrape, so it runs like a small node.
  */
-function flagsFor([command, name]) {
-  if (command !== 'exporter' || name === 'kube-state') return nodeFlags;
+function flagsFor(words) {
+  const [command = '', name] = words;
+  if (command === 'node' || command.startsWith('-')) return heapFlags(semiSpaceMegabytes(words));
+  if (command !== 'exporter' || name === 'kube-state') return heapFlags(4);
   const compilers = name === 'blackbox' ? [] : ['--no-turbofan', '--no-maglev'];
   return ['--max-semi-space-size=1', '--optimize-for-size', '--no-parallel-scavenge', ...compilers];
 }

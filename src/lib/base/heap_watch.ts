@@ -17,7 +17,7 @@ const shrunkBytesMax = 64 * 1024 * 1024;
 
 export interface HeapWatch {
   readonly clock: Clock;
-  /** This thread's heap, including garbage. */
+  /** This thread's old generation, including garbage. */
   readonly usedBytes: () => number;
   /** The size of the heap's pages. */
   readonly heldBytes: () => number;

@@ -39,12 +39,18 @@ export function beginCollection(): void {
   }
 }
 
+/** The young generation's garbage needs no full collection. */
+function oldBytes(size: 'space_size' | 'space_used_size'): number {
+  const spaces = process.getBuiltinModule('node:v8').getHeapSpaceStatistics();
+  return spaces.reduce((sum, space) => sum + (space.space_name === 'new_space' ? 0 : space[size]), 0);
+}
+
 /** Keeps this thread's heap small. Returns a function that stops it. */
 export function keepHeapSmall(clock: Clock): () => void {
   return watchHeap({
     clock,
-    usedBytes: () => process.memoryUsage().heapUsed,
-    heldBytes: () => process.memoryUsage().heapTotal,
+    usedBytes: () => oldBytes('space_used_size'),
+    heldBytes: () => oldBytes('space_size'),
     beginCollection,
     shrink: shrinkHeap,
   });
