@@ -53,13 +53,18 @@ export async function* seriesPages(
   } while (after !== undefined);
 }
 
-/** Each batch is charged to the budget until the next is taken. */
+/** Each batch is charged to the budget until the next is taken. A selection within `wholeBytesMax` is one batch. */
 export async function* selectInBatches(
   read: ClusterRead,
   selection: Selection,
+  wholeBytesMax: number = batchBytesOf(read.limits.memoryMax),
 ): AsyncGenerator<SelectedSeries> {
   const bytesMax = batchBytesOf(read.limits.memoryMax);
-  const whole = await selectWithin(read, selection, read.replicas.takesPages === true ? bytesMax : undefined);
+  const whole = await selectWithin(
+    read,
+    selection,
+    read.replicas.takesPages === true ? wholeBytesMax : undefined,
+  );
   if (whole !== undefined) {
     yield whole;
     whole.memory.release();

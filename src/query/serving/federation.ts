@@ -28,12 +28,10 @@ export async function federate(
     const body = new FederateBody(format, externalLabels, charge);
     const newestAt = { firstMs: nowMs, stepMs: 1, steps: 1 };
     let warnings = 0;
-    for await (const batch of selectInBatches(read, {
-      anyOf,
-      fromMs: nowMs - lookbackMs,
-      toMs: nowMs,
-      newestAt,
-    })) {
+    const selection = { anyOf, fromMs: nowMs - lookbackMs, toMs: nowMs, newestAt };
+    // Listing the series first takes longer than reading one sample of each, and a scrape has a short timeout.
+    const wholeBytesMax = Math.ceil(deps.memoryMax / 2) || Number.MAX_SAFE_INTEGER;
+    for await (const batch of selectInBatches(read, selection, wholeBytesMax)) {
       if (batch.isIncomplete) warnings = 1;
       await inSlices(body.add(batch.series), pace);
     }
