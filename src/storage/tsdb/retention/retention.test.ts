@@ -159,11 +159,15 @@ test('the retention size drops a block although there is no room to flush its ou
 
 test('a selection over its memory limit ends before all blocks are read', async (context) => {
   const { shard, clock } = await withMonth(context);
+  // The first read also charges the index of each block.
+  await shard.select([], 0, clock.nowMs());
+  // Each of the 30 blocks has one sample, which is charged with its series.
+  const blockBytes = 308;
   let held = 0;
   const charge = (bytes: number): void => {
     held += bytes;
-    if (held > 40) throw new RangeError('too large');
+    if (held > 2.5 * blockBytes) throw new RangeError('too large');
   };
   await assert.rejects(async () => shard.select([], 0, clock.nowMs(), { charge }), RangeError);
-  assert.equal(held, 48);
+  assert.equal(held, 3 * blockBytes);
 });

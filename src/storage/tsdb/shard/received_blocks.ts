@@ -13,7 +13,7 @@ import type { PassOn } from './shard_store.ts';
 interface Deps {
   readonly commit: GroupCommit;
   readonly blocks: BlockSet;
-  readonly pastChanges: PastChanges;
+  readonly pastChanges: Pick<PastChanges, 'note'>;
   readonly clock: Clock;
   readonly time: StoreTime | undefined;
 }
