@@ -104,7 +104,10 @@ export async function measure(
       meanMegabytes,
       scrapesPerTarget: await number(`avg(sum_over_time(up${window}))`),
       scrapedSeries: await number(`sum(min_over_time(scrape_samples_scraped${window}))`),
-      recordedSeries: await number(`count(last_over_time({__name__=~"${recorded.join('|')}"}${window}))`),
+      // vmalert dates its results back by up to two intervals.
+      recordedSeries: await number(
+        `count(last_over_time({__name__=~"${recorded.join('|')}"}[${(measuredMs + 2 * intervalMs) / 1000}s]))`,
+      ),
       failedRules: [...new Set(failures.map(({ name, lastError }) => `${name}: ${lastError}`))],
       groupSeconds,
       queryMs: loads.at(-1)?.responses.map(({ ms }) => Math.round(ms)) ?? [],
