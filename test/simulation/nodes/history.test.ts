@@ -12,7 +12,7 @@ const exercised = [
   'exact totals',
   'imports',
   'deletions acknowledged',
-  'placement changes',
+  'spread jobs',
   'policies lifted',
   'restores',
   'writes refused',

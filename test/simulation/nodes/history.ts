@@ -103,6 +103,7 @@ class History {
       for (const injuries of rounds) await this.#round(injuries);
       await clients.stop();
       await this.#checkEqual();
+      if (cluster.table.placement !== undefined) clients.count('spread jobs');
       // A wrong clock sets back the time by which a node applies the policy.
       const isOnTime = !clockFaults.some((fault) => rounds.flat().includes(fault));
       if (this.#operator.hasHistoryPolicy && isOnTime && liftsPolicy) await this.#operator.liftPolicy();

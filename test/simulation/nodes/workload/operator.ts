@@ -152,6 +152,5 @@ export class Operator {
     await cluster.reload({
       sections: { ...sections, scrape_configs: [...(sections.scrape_configs ?? []), job] },
     });
-    if (cluster.table.placement !== undefined) this.#clients.count('placement changes');
   }
 }
