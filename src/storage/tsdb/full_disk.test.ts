@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { appendFileSync, existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
@@ -62,7 +62,18 @@ for (const { name, skip, withFolder } of testedEngines.filter((one) => one.name 
         writeFileSync(ballast, Buffer.alloc(ballastBytes, 1));
         const clock = new VirtualClock(0);
         const spy = new LogSpy();
-        const options = storeOptions({ openEngine, clock, log: spy.logger, fsync: 'interval' });
+        // Closing RocksDB frees the space that it has preallocated, so the ballast takes that too.
+        const openOnFullDisk: typeof openEngine = (...where) => {
+          if (spy.lines.length > 0 && existsSync(ballast))
+            assert.throws(() => appendFileSync(ballast, Buffer.alloc(diskBytes, 1)), { code: 'ENOSPC' });
+          return openEngine(...where);
+        };
+        const options = storeOptions({
+          openEngine: openOnFullDisk,
+          clock,
+          log: spy.logger,
+          fsync: 'interval',
+        });
         const directory = await openStoreDirectory(path, options);
         const shard = await directory.openShard(1);
         let t = 0;
