@@ -43,6 +43,11 @@ export class ByteWriter {
     return this.#bytes;
   }
 
+  /** Of `bytes`, and valid for as long. */
+  get view(): DataView {
+    return this.#view;
+  }
+
   /** Forgets what was written and keeps the memory. */
   reset(): void {
     this.#length = 0;

@@ -2,7 +2,7 @@ export { BatchColumns } from './batch_columns.ts';
 export type { BatchExemplar, BatchMetadata } from './batch_extras.ts';
 export { type BatchRoster, noteStoreRefs, RosterBuilder, type RosterOwner } from './batch_roster.ts';
 export { ByteTable } from './byte_table.ts';
-export { ColumnPool } from './column_pool.ts';
+export { type ColumnMemory, ColumnPool } from './column_pool.ts';
 export {
   foldedSeries,
   type Lookups,

@@ -58,6 +58,14 @@ export async function checkTableFile(path: string, table: TableInfo): Promise<Ta
   }
 }
 
+/** The size of the engine's log files, which it rewrites as tables when it opens. */
+export async function logBytes(path: string): Promise<number> {
+  let bytes = 0;
+  for (const name of await namesIn(path, /^\d+\.log$/))
+    bytes += (await unlessMissing(stat(join(path, name))))?.size ?? 0;
+  return bytes;
+}
+
 export async function hasData(path: string): Promise<boolean> {
   for (const name of await namesIn(path, /\.(ldb|sst|log)$/))
     if ((await stat(join(path, name))).size > 0) return true;

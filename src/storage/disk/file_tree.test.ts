@@ -32,12 +32,12 @@ test('concurrent reads of many files keep a bounded number open, and none after 
 
 test('a linked file shares its storage, and a removed one is not read from an open descriptor', async () => {
   const files = new DiskFileTree(root);
-  await files.write('a/one', 0, Uint8Array.of(1, 2));
-  await files.write('a/one', 2, Uint8Array.of(3));
+  await files.write('a/one', 0, [Uint8Array.of(1), Uint8Array.of(2)]);
+  await files.write('a/one', 2, [Uint8Array.of(3)]);
   assert.deepEqual(await files.read('a/one', 1, 2), Uint8Array.of(2, 3));
   await files.linkInto(join(root, 'copy'), ['a/one']);
   assert.equal(statSync(join(root, 'copy/a/one')).nlink, 2);
   await files.remove('a/one');
   await assert.rejects(files.read('a/one', 0, 1), { code: 'ENOENT' });
-  await assert.rejects(files.write('a/one', 3, Uint8Array.of(4)), { code: 'ENOENT' });
+  await assert.rejects(files.write('a/one', 3, [Uint8Array.of(4)]), { code: 'ENOENT' });
 });

@@ -14,7 +14,7 @@ export interface FileTree {
   /** Shorter than `length` where the file ends. */
   read(name: string, offset: number, length: number): Promise<Uint8Array>;
   /** Offset 0 creates the file and its folder. The bytes are synced, but the file's name is not. */
-  write(name: string, offset: number, bytes: Uint8Array): Promise<void>;
+  write(name: string, offset: number, parts: readonly Uint8Array[]): Promise<void>;
   rename(from: string, to: string): Promise<void>;
   /** A missing file is no error. */
   remove(name: string): Promise<void>;
@@ -47,13 +47,15 @@ export class DiskFileTree implements FileTree {
     return this.#open.read(this.#path(name), offset, length);
   }
 
-  async write(name: string, offset: number, bytes: Uint8Array): Promise<void> {
+  async write(name: string, offset: number, parts: readonly Uint8Array[]): Promise<void> {
     const path = this.#path(name);
     if (offset === 0) await mkdir(dirname(path), { recursive: true });
     const file = await open(path, constants.O_WRONLY | (offset === 0 ? constants.O_CREAT : 0));
     try {
-      for (let at = 0; at < bytes.length; )
-        at += (await file.write(bytes, at, bytes.length - at, offset + at)).bytesWritten;
+      const length = parts.reduce((sum, part) => sum + part.length, 0);
+      // After a short write, the next one reports the cause.
+      for (let at = (await file.writev(parts, offset)).bytesWritten; at < length; )
+        at += (await file.write(Buffer.concat(parts), at, length - at, offset + at)).bytesWritten;
       await file.datasync();
     } finally {
       await file.close();

@@ -53,11 +53,18 @@ export async function cloneDatabase(from: string, to: string): Promise<void> {
   }
 }
 
+const probePieceBytes = 1 << 20;
+
 /** Rejects unless the directory takes a file of this size. Free space says nothing of quotas, limits or read-only mounts. */
 export async function probeWrite(directory: string, bytes: number): Promise<void> {
   const path = join(directory, 'write-probe');
+  // Random, because the file system may compress or deduplicate.
+  function* pieces(): Generator<Uint8Array> {
+    for (let left = bytes; left > 0; left -= probePieceBytes)
+      yield randomBytes(Math.min(left, probePieceBytes));
+  }
   try {
-    await writeFile(path, randomBytes(bytes), { flush: true });
+    await writeFile(path, pieces(), { flush: true });
   } finally {
     await rm(path, { force: true });
   }

@@ -7,6 +7,7 @@ export {
   hasData,
   isCorruption,
   listTables,
+  logBytes,
 } from './database_check.ts';
 export { DiskFileTree, type FileTree } from './file_tree.ts';
 export {

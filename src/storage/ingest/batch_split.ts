@@ -8,6 +8,8 @@ import { placementShard, type ShardTable } from '../../cluster/index.ts';
 import { atOnce, endsStep, type Steps } from '../../lib/base/index.ts';
 import {
   type BatchMetadata,
+  type ColumnMemory,
+  ColumnPool,
   type FloatHistogram,
   hashMod,
   type LabelSets,
@@ -52,18 +54,36 @@ export const noVerdict = 0xff;
 
 export class BatchSplitter {
   readonly #plans = new WeakMap<LabelSets, SplitPlan>();
+  readonly #pool = new ColumnPool();
+  readonly #lent = new WeakMap<readonly BatchPart[], ColumnMemory>();
 
   /**
    * One part per shard; the batch itself where all of it belongs to one, which is the rule for a scrape. Of the parts with
    * samples, that of the last series comes last.
    */
   split(batch: WriteBatch, table: ShardTable): readonly BatchPart[] {
-    return partsBy(batch, this.#knownPlan(batch, table) ?? atOnce(this.#plan(batch, table)));
+    return this.#partsBy(batch, this.#knownPlan(batch, table) ?? atOnce(this.#plan(batch, table)));
   }
 
   /** The same for a batch of any length. */
   *splitInSteps(batch: WriteBatch, table: ShardTable): Steps<readonly BatchPart[]> {
-    return partsBy(batch, this.#knownPlan(batch, table) ?? (yield* this.#plan(batch, table)));
+    return this.#partsBy(batch, this.#knownPlan(batch, table) ?? (yield* this.#plan(batch, table)));
+  }
+
+  /** Lets the next split reuse the columns of these parts. They must not be read afterwards. */
+  release(parts: readonly BatchPart[]): void {
+    const memory = this.#lent.get(parts);
+    this.#lent.delete(parts);
+    if (memory !== undefined) this.#pool.give(memory);
+  }
+
+  #partsBy(batch: WriteBatch, plan: SplitPlan): readonly BatchPart[] {
+    if (plan.only !== undefined)
+      return withMetadata([{ shard: plan.only, batch }], batch.metadata, plan.shards);
+    const memory = this.#pool.take(batch.refs.length);
+    const parts = withMetadata(partsOf(batch, plan, memory), batch.metadata, plan.shards);
+    this.#lent.set(parts, memory);
+    return parts;
   }
 
   /**
@@ -121,11 +141,6 @@ export class BatchSplitter {
 /** The number under which a series is sent to other workers (SentRecords). Unlike a store's reference, it holds in every shard. */
 function isSentNumber(storeRef: number): boolean {
   return storeRef < -1;
-}
-
-function partsBy(batch: WriteBatch, plan: SplitPlan): readonly BatchPart[] {
-  const parts = plan.only === undefined ? partsOf(batch, plan) : [{ shard: plan.only, batch }];
-  return batch.metadata === undefined ? parts : withMetadata(parts, batch.metadata, plan.shards);
 }
 
 function* planOf({ series, storeRefs }: WriteBatch, table: ShardTable): Steps<SplitPlan> {
@@ -203,9 +218,9 @@ export class Placer {
 }
 
 /** The parts that have samples or exemplars. Their columns lie side by side in the same memory: many small pieces cost more. */
-function partsOf(batch: WriteBatch, plan: SplitPlan): BatchPart[] {
-  const { begins, places } = arranged(batch.refs, plan);
-  const columns = columnsOf(batch, plan, places);
+function partsOf(batch: WriteBatch, plan: SplitPlan, memory: ColumnMemory): BatchPart[] {
+  const begins = beginsOf(batch.refs, plan);
+  const columns = columnsOf(batch, plan, begins.slice(), memory);
   const exemplars = Map.groupBy(batch.exemplars ?? [], ({ ref }) => plan.partOf[ref]);
   return plan.parts.flatMap(({ shard, series, storeRefs }, part) => {
     const [from, to] = [begins[part] as number, begins[part + 1] as number];
@@ -228,11 +243,8 @@ function partsOf(batch: WriteBatch, plan: SplitPlan): BatchPart[] {
   });
 }
 
-/** Part by part: where each begins, with the end behind the last one, and where each sample goes. */
-function arranged(
-  refs: Uint32Array,
-  { parts, partOf }: SplitPlan,
-): { readonly begins: Uint32Array; readonly places: Uint32Array } {
+/** The offset of each part's samples, followed by the end of the last part. */
+function beginsOf(refs: Uint32Array, { parts, partOf }: SplitPlan): Uint32Array {
   const begins = new Uint32Array(parts.length + 1);
   for (let i = 0; i < refs.length; i++) {
     const behind = (partOf[refs[i] as number] as number) + 1;
@@ -240,51 +252,47 @@ function arranged(
   }
   for (let part = 0; part < parts.length; part++)
     begins[part + 1] = (begins[part + 1] as number) + (begins[part] as number);
-  const next = begins.slice();
-  const places = new Uint32Array(refs.length);
-  for (let i = 0; i < refs.length; i++) {
-    const part = partOf[refs[i] as number] as number;
-    const place = next[part] as number;
-    next[part] = place + 1;
-    places[i] = place;
-  }
-  return { begins, places };
+  return begins;
 }
 
-/** The samples of the batch at their new places. */
+/** Orders the samples by part. `next` has the offset of each part, and is overwritten. */
 function columnsOf(
-  { refs, timestamps, values, histograms, startTimes }: WriteBatch,
-  { placeIn }: SplitPlan,
-  places: Uint32Array,
-): Pick<WriteBatch, 'refs' | 'timestamps' | 'values' | 'histograms' | 'startTimes'> {
-  const count = refs.length;
-  const moved = {
-    refs: new Uint32Array(count),
-    timestamps: new Float64Array(count),
-    values: new Float64Array(count),
-    ...(histograms === undefined ? {} : { histograms: new Array<FloatHistogram | null>(count).fill(null) }),
-    ...(startTimes === undefined ? {} : { startTimes: new Float64Array(count) }),
-  };
+  batch: WriteBatch,
+  { partOf, placeIn }: SplitPlan,
+  next: Uint32Array,
+  { refs, timestamps, values }: ColumnMemory,
+): ColumnMemory & {
+  histograms: (FloatHistogram | null)[] | undefined;
+  startTimes: Float64Array | undefined;
+} {
+  const { refs: sentRefs, timestamps: sentTimes } = batch;
+  const count = sentRefs.length;
+  const histograms = batch.histograms && new Array<FloatHistogram | null>(count).fill(null);
+  const startTimes = batch.startTimes && new Float64Array(count);
   // Values move as words, so that no bit changes.
-  const from = new Uint32Array(values.buffer, values.byteOffset, count * 2);
-  const to = new Uint32Array(moved.values.buffer);
+  const from = new Int32Array(batch.values.buffer, batch.values.byteOffset, count * 2);
+  const to = new Int32Array(values.buffer);
   for (let i = 0; i < count; i++) {
-    const place = places[i] as number;
-    moved.refs[place] = placeIn[refs[i] as number] as number;
-    moved.timestamps[place] = timestamps[i] as number;
+    const ref = sentRefs[i] as number;
+    const part = partOf[ref] as number;
+    const place = next[part] as number;
+    next[part] = place + 1;
+    refs[place] = placeIn[ref] as number;
+    timestamps[place] = sentTimes[i] as number;
     to[place * 2] = from[i * 2] as number;
     to[place * 2 + 1] = from[i * 2 + 1] as number;
-    if (moved.histograms !== undefined) moved.histograms[place] = histograms?.[i] ?? null;
-    if (moved.startTimes !== undefined) moved.startTimes[place] = startTimes?.[i] ?? 0;
+    if (histograms !== undefined) histograms[place] = batch.histograms?.[i] ?? null;
+    if (startTimes !== undefined) startTimes[place] = batch.startTimes?.[i] ?? 0;
   }
-  return moved;
+  return { refs, timestamps, values, histograms, startTimes };
 }
 
 function withMetadata(
   parts: readonly BatchPart[],
-  metadata: readonly BatchMetadata[],
+  metadata: readonly BatchMetadata[] | undefined,
   shards: number,
-): BatchPart[] {
+): readonly BatchPart[] {
+  if (metadata === undefined) return parts;
   const byShard = new Map<number, BatchMetadata[]>();
   for (const one of metadata) {
     const shard = hashMod(xxHash64Words([metricNameLabel, one.metric]), shards);

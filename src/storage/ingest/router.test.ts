@@ -389,3 +389,22 @@ for (const [until, live, waitMs] of [
     await done;
   });
 }
+
+test('the columns of a split batch are reused, unless a part may still be in a mailbox', async () => {
+  const world = new World();
+  world.owners(() => 'a');
+  const columnsUsed = async (code?: string): Promise<ArrayBufferLike | undefined> => {
+    const done = world.router.ingest(batchOf(...'abcdefgh'));
+    const [first, ...others] = await world.appends();
+    for (const { replyTo, batch } of others) replyTo.ok(appended(batch.refs.length));
+    if (code === undefined) first?.replyTo.ok(appended(1));
+    else first?.replyTo.fail(new CodedError(code, 'no response in time'));
+    await world.scheduler.runFor(200);
+    for (const { replyTo } of await world.appends()) replyTo.ok(appended(1));
+    await done;
+    return first?.batch.values.buffer;
+  };
+  const columns = await columnsUsed();
+  assert.equal(await columnsUsed('ask_deadline'), columns);
+  assert.notEqual(await columnsUsed(), columns);
+});

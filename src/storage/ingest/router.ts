@@ -197,7 +197,11 @@ export class Router {
       addOutcome(outcome, appended);
       if (appended.verdicts !== undefined) outcome.verdicts = appended.verdicts;
     } catch (error) {
-      if (this.#isMisplaced(shard, batch)) return this.#ingest(withoutStoreRefs(batch), options);
+      if (this.#isMisplaced(shard, batch))
+        return {
+          ...(await this.#ingest(withoutStoreRefs(batch), options)),
+          ...(attempts.isHeld && { isHeld: true }),
+        };
       outcome.verdicts = new Uint8Array(batch.refs.length).fill(noVerdict);
       if (isRefusal(error)) {
         outcome.firstError = errorText(error);
@@ -225,6 +229,7 @@ export class Router {
     assert(routed === batch.refs.length, 'ingest invariant violated: each sample goes to one shard');
     const sum = emptyOutcome();
     for (const outcome of outcomes) addOutcome(sum, outcome);
+    if (sum.isHeld !== true) this.#splitter.release(parts);
     if (outcomes.every(({ verdicts }) => verdicts === undefined)) return sum;
     const byShard = new Map(parts.map(({ shard }, at) => [shard, outcomes[at]?.verdicts]));
     sum.verdicts = this.#splitter.mergeVerdicts(batch, (shard) => byShard.get(shard));

@@ -94,6 +94,8 @@ export interface SegmentOptions {
   readonly number: number;
   /** Set if the segment is opened for writing. */
   readonly writeBufferBytes?: number;
+  /** The segment was in use a moment ago, so its tables are not verified again. */
+  readonly isVerified?: boolean;
 }
 
 export const writeBufferBytesDefault: number = 4 << 20;

@@ -148,9 +148,11 @@ export class Framer {
   }
 
   #sendPacket(): void {
-    const packet = this.#packet.finish();
-    if (this.#packet.bytes.length > keptBytesMax) this.#packet = new ByteWriter();
-    else this.#packet.reset();
+    const { bytes, length } = this.#packet;
+    const isKept = bytes.length <= keptBytesMax;
+    const packet = isKept ? this.#packet.finish() : bytes.subarray(0, length);
+    if (isKept) this.#packet.reset();
+    else this.#packet = new ByteWriter();
     this.#unacknowledgedBytes += packet.length;
     this.#pipe.send(packet);
   }

@@ -163,7 +163,12 @@ export class Scrubber {
     const request = (await directory.check(scope)) ?? (unassessed && { tables: [], shards: [] });
     if (request === undefined) return;
     // On a full disk the store could not be opened again.
-    await files.probeWrite();
+    await files.probeWrite().catch((cause: unknown) => {
+      throw new Error(
+        `${files.name} has damaged data, and its repair needs a writable disk: ${errorText(cause)}`,
+        { cause },
+      );
+    });
     signal.throwIfAborted();
     await files.writeNote('repair', { ...request, resumesVerification: this.#isVerifying });
     log.error(

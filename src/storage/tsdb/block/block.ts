@@ -97,8 +97,8 @@ export class Block {
   }
 
   /** Whether it is known without reading that no series passes the matchers; `key` is their `selectionKey`. */
-  lacks(key: string): boolean {
-    return this.source.known<Matched>(key)?.series.length === 0;
+  lacks(matchers: readonly Matcher[], key: string): boolean {
+    return !this.index.mayHave(matchers) || this.source.known<Matched>(key)?.series.length === 0;
   }
 
   /** Series in the block's order; series without a sample in the range are left out. */

@@ -85,7 +85,7 @@ async function* piecesOf(block: Block): AsyncGenerator<Uint8Array> {
 }
 
 class PieceWriter {
-  #writer = new ByteWriter();
+  readonly #writer = new ByteWriter();
   #number = 0;
   #isEmpty = true;
 
@@ -104,7 +104,7 @@ class PieceWriter {
     const checksum = crc32(this.#writer.bytes.subarray(0, this.#writer.length));
     this.#writer.u32(checksum);
     yield this.#writer.finish();
-    this.#writer = new ByteWriter();
+    this.#writer.reset();
     this.#isEmpty = true;
   }
 }

@@ -437,3 +437,13 @@ test('queries that share a matcher of many series each get their own series', as
       assert.deepEqual(found.map(({ labels }) => `${labels}`).sort(), expected.map(String).sort());
     }
 });
+
+test('compacted blocks leave nothing in the block cache', async () => {
+  const cache = new ByteCache(1 << 20);
+  const set = await openSet(new MemoryDisk(), { cache });
+  for (const time of [1, 2]) await set.flush({ startMs: 0, epoch: 1, series: [oneSeries(a, [time, 1])] });
+  assert.equal(await set.compact(0), true);
+  await set.settle();
+  assert.ok(cache.misses > 0);
+  assert.equal(cache.bytes, 0);
+});

@@ -70,7 +70,7 @@ export class BlockSource {
 
   /** To be paired with `leave`. */
   enter(): void {
-    assert(!this.#retired || this.#readers > 0, 'a window that is gone has no new readers');
+    assert(!this.#retired || this.#readers > 0, 'a retired block has no new readers');
     this.#readers++;
   }
 
@@ -88,6 +88,16 @@ export class BlockSource {
         this.#cleared = resolve;
       });
     }
+    this.#evict();
+  }
+
+  /** Compaction reads the index of every block that it replaces, so the cache would fill up even without queries. */
+  #evict(): void {
+    const { cache, contents } = this.#deps;
+    cache.delete(this.#smallIndexKey);
+    for (const i of sectionsOfChunks(this.header).keys()) cache.delete(`${this.#cachePrefix}i${i + 1}`);
+    for (let page = 0; page < this.header.pages; page++) cache.delete(`${this.#cachePrefix}p${page}`);
+    contents.evict?.();
   }
 
   /** One chunk of a section, parsed; at once if it is in the cache. Throws BlockError (`window_damaged`, `window_unreadable`). */

@@ -155,12 +155,15 @@ test('compaction and export leave the pages of queries in the cache, and read se
   assert.equal(exported, 2 * 1000 * 60);
   const { bytes } = cache;
   trips = 0;
-  assert.equal(await set.compact(0), true);
-  assert.equal(cache.bytes, bytes);
+  // A reader keeps the replaced blocks in the cache.
+  await set.reading(...everything, async () => {
+    assert.equal(await set.compact(0), true);
+    assert.equal(cache.bytes, bytes);
+  });
   assert.ok(pages > 10 && trips <= pages / 4, `${trips} trips for ${pages} pages`);
   trips = 0;
   await set.select([], ...everything);
-  assert.ok(cache.bytes > bytes + 400_000, `${cache.bytes - bytes} bytes of pages`);
+  assert.ok(cache.bytes > 400_000, `${cache.bytes} bytes of pages`);
   const left = set.blocks()[0]?.pages ?? 0;
   assert.ok(trips < left, `${trips} trips for ${left} pages`);
 });

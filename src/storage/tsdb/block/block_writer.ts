@@ -1,6 +1,6 @@
 /** Encodes series as one block: pages as they fill, and then the index. */
 import { crc32 } from 'node:zlib';
-import { AssertionError, assert, type Pace } from '../../../lib/base/index.ts';
+import { AssertionError, type Pace } from '../../../lib/base/index.ts';
 import { type FloatHistogram, type Labels, Summary, summaryAt } from '../../../lib/model/index.ts';
 import { addBySlice, type Digests } from '../digest.ts';
 import { PageBuilder } from '../page/page_builder.ts';
@@ -94,7 +94,8 @@ export class BlockWriter {
   ): Promise<(WrittenBlock & { readonly digests: Digests | undefined }) | undefined> {
     for await (const one of series) {
       if (one !== undefined && one.count > 0) await this.#add(one);
-      await this.#pace.pauseIfDue();
+      const rest = this.#pace.pauseIfDue();
+      if (rest !== undefined) await rest;
     }
     for (const page of this.#pages) await this.#closePage(page);
     if (this.#samples === 0) return undefined;
@@ -106,8 +107,8 @@ export class BlockWriter {
     const firstMs = times[0] as number;
     const lastMs = times[count - 1] as number;
     const { startMs, lengthMs } = this.#plan;
-    const isInside = firstMs >= startMs && lastMs < startMs + lengthMs;
-    assert(isInside, `samples from ${firstMs} to ${lastMs} do not lie in the window at ${startMs}`);
+    if (!(firstMs >= startMs && lastMs < startMs + lengthMs))
+      throw new AssertionError(`samples from ${firstMs} to ${lastMs} do not lie in the block at ${startMs}`);
     if (this.#previous !== undefined && compareMetricFirst(this.#previous, labels) >= 0)
       throw new AssertionError(`series ${labels} comes behind ${this.#previous}`);
     this.#previous = labels;

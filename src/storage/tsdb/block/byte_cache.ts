@@ -122,10 +122,15 @@ export class ByteCache {
     }
   }
 
+  /** Returns whether there was such an entry. */
+  delete(key: string): boolean {
+    this.#bytes -= this.#entries.get(key)?.bytes ?? 0;
+    return this.#entries.delete(key);
+  }
+
   /** Adds or replaces an entry. One that is larger than the cache is dropped. */
   set(key: string, { value, bytes }: Sized<unknown>): void {
-    this.#bytes -= this.#entries.get(key)?.bytes ?? 0;
-    const isUsed = this.#entries.delete(key);
+    const isUsed = this.delete(key);
     if (bytes > this.#bytesMax) return;
     this.#bytes += bytes;
     for (const [oldest, entry] of this.#entries) {

@@ -78,8 +78,9 @@ export class IndexBuilder {
   addSeries(labels: Labels, minTimeMs: number, maxTimeMs: number, absentDays: number): void {
     const ordinal = this.#series.length;
     const pairs: Pair[] = [];
-    for (const [name, value] of labels) {
-      const pair = this.#pair(name, value);
+    const { flat } = labels;
+    for (let at = 0; at < flat.length; at += 2) {
+      const pair = this.#pair(flat[at] as string, flat[at + 1] as string);
       pair.ordinals.push(ordinal);
       pairs.push(pair);
     }

@@ -71,10 +71,15 @@ export class IndexReader {
     return this.#source.header;
   }
 
+  /** False if the label filter rules out a match. Reads nothing. */
+  mayHave(matchers: readonly Matcher[]): boolean {
+    const filter = this.#header.file?.labelFilter;
+    return filter === undefined || passesFilter(filter, matchers);
+  }
+
   /** The ordinals of the series that pass all matchers, ascending. */
   async find(matchers: readonly Matcher[], pace: Pace): Promise<Ordinals> {
-    const filter = this.#header.file?.labelFilter;
-    if (filter !== undefined && !passesFilter(filter, matchers)) return noOrdinals;
+    if (!this.mayHave(matchers)) return noOrdinals;
     let found: Ordinals | undefined;
     const needed: (() => Ordinals | Promise<Ordinals>)[] = [];
     // Most blocks lack a value that a selective query names: then no posting list is read, and no regular expression

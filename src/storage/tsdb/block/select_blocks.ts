@@ -48,7 +48,7 @@ export async function selectBlocks(
   const overlays = selection.overlays.filter(({ columns }) => columns.length > 0);
   const [overlay] = overlays;
   const key = selectionKey(selection.matchers);
-  const candidates = candidatesOf(all, key);
+  const candidates = candidatesOf(all, selection.matchers);
   if (candidates.length === 0 && overlays.length <= 1) return [...(overlay?.columns ?? [])];
   const selected = await mapAtOnce(candidates, blocksAtOnceMax, (block) =>
     inTurn(pace, () => block.select(selection, key, pace)),
@@ -78,13 +78,14 @@ export async function selectBlocks(
 
 /** False if it is known without reading that no series of the blocks passes the matchers. */
 export function mayMatch(all: SharedFindings, matchers: readonly Matcher[]): boolean {
-  return all.blocks.length > 0 && candidatesOf(all, selectionKey(matchers)).length > 0;
+  return all.blocks.length > 0 && candidatesOf(all, matchers).length > 0;
 }
 
-/** The blocks in which a series may pass the matchers of that key. */
-function candidatesOf(all: SharedFindings, key: string): readonly Block[] {
+/** The blocks in which a series may pass the matchers. */
+function candidatesOf(all: SharedFindings, matchers: readonly Matcher[]): readonly Block[] {
+  const key = selectionKey(matchers);
   if (all.known<true>(key) === true) return [];
-  const candidates = all.blocks.filter((block) => !block.lacks(key));
+  const candidates = all.blocks.filter((block) => !block.lacks(matchers, key));
   if (candidates.length === 0 && all.blocks.length > 1) all.keep(key, { value: true, bytes: 0 });
   return candidates;
 }

@@ -17,6 +17,9 @@ const slotCount = 4 * distinctMax;
 const numbers = new Scratch();
 /** Number plus 1 of a value, by the hash of its bits; 0 is free. */
 const slots = new Uint16Array(slotCount);
+/** Clearing all slots would cost more than planning a short column. */
+const usedSlots = new Uint16Array(distinctMax);
+let usedCount = 0;
 const distinct = new Uint32Array(2 * distinctMax);
 
 export interface DictionaryPlan {
@@ -31,7 +34,7 @@ export interface DictionaryPlan {
 export function planDictionary(words: Uint32Array, count: number): DictionaryPlan | undefined {
   const limit = Math.min(distinctMax, Math.floor(count * distinctShareMax));
   const column = numbers.column(count);
-  slots.fill(0);
+  while (usedCount > 0) slots[usedSlots[--usedCount] as number] = 0;
   let size = 0;
   for (let i = 0; i < count; i++) {
     const low = words[2 * i] as number;
@@ -49,6 +52,7 @@ export function planDictionary(words: Uint32Array, count: number): DictionaryPla
       size++;
       number = size;
       slots[slot] = number;
+      usedSlots[usedCount++] = slot;
     }
     column[i] = number - 1;
   }

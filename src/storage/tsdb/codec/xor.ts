@@ -36,9 +36,10 @@ export function encodeXor(words: Uint32Array, count: number, mask: number, out: 
   out.u32(words[0] as number);
   out.u32(words[1] as number);
   for (let plane = 0; plane < 8; plane++) {
-    if ((plane & 3) === 0 && ((mask >> plane) & 0xf) === 0xf) {
+    if ((plane & 3) === 0 && ((mask >> plane) & 7) === 7) {
       encodeWords(words, count, plane >> 2, out);
       plane += 3;
+      if ((mask & (1 << plane)) === 0) out.truncate(out.length - (count - 1));
       continue;
     }
     if ((mask & (1 << plane)) === 0) continue;
@@ -53,12 +54,34 @@ export function encodeXor(words: Uint32Array, count: number, mask: number, out: 
   }
 }
 
+/** Bytes 0 and 2, or 1 and 3, of two words, interleaved. */
+const evenBytes = (a: number, b: number): number => (a & 0xff00ff) | ((b & 0xff00ff) << 8);
+const oddBytes = (a: number, b: number): number => ((a >>> 8) & 0xff00ff) | (b & ~0xff00ff);
+
 /** All four planes of the low or the high words, in one pass. */
 function encodeWords(words: Uint32Array, count: number, word: number, out: ByteWriter): void {
   const rest = count - 1;
   const at = out.reserve(4 * rest);
-  const { bytes } = out;
-  for (let i = 0; i < rest; i++) {
+  const { bytes, view } = out;
+  let i = 0;
+  // Transposes four words at a time, which takes a quarter of the stores.
+  for (let last = (words[word] as number) | 0; i + 4 <= rest; i += 4) {
+    const from = 2 * i + word;
+    const first = (words[from + 2] as number) | 0;
+    const second = (words[from + 4] as number) | 0;
+    const third = (words[from + 6] as number) | 0;
+    const fourth = (words[from + 8] as number) | 0;
+    const evenLow = evenBytes(last ^ first, first ^ second);
+    const oddLow = oddBytes(last ^ first, first ^ second);
+    const evenHigh = evenBytes(second ^ third, third ^ fourth);
+    const oddHigh = oddBytes(second ^ third, third ^ fourth);
+    view.setInt32(at + i, (evenLow & 0xffff) | (evenHigh << 16), true);
+    view.setInt32(at + rest + i, (oddLow & 0xffff) | (oddHigh << 16), true);
+    view.setInt32(at + 2 * rest + i, (evenLow >>> 16) | (evenHigh & ~0xffff), true);
+    view.setInt32(at + 3 * rest + i, (oddLow >>> 16) | (oddHigh & ~0xffff), true);
+    last = fourth;
+  }
+  for (; i < rest; i++) {
     const changed = (words[2 * i + word] as number) ^ (words[2 * i + word + 2] as number);
     bytes[at + i] = changed;
     bytes[at + rest + i] = changed >> 8;
@@ -84,7 +107,7 @@ function decodeWords(
   words: Uint32Array,
   word: number,
 ): void {
-  let value = words[word] as number;
+  let value = (words[word] as number) | 0;
   if (mask === 0) {
     for (let i = 1; i < count; i++) words[2 * i + word] = value;
     return;

@@ -13,6 +13,7 @@ import {
   hasData,
   linkOrCopy,
   listTables,
+  logBytes,
   openCommitMark,
   probeWrite,
   quarantineRoot,
@@ -31,8 +32,8 @@ import type { RecordDamage, StoreFiles, StoreNotes } from './store_files.ts';
 
 /** A start verifies this much of the newest tables; the scrub verifies all of them. */
 const checkedAtStartBytes = 32 << 20;
-/** Opening the engine turns up to two write buffers into tables. */
-const reopenBytes = 8 << 20;
+/** Opening a store needs this much beyond the tables for its log files: for manifests, table indexes and the first writes. */
+const reopenMarginBytes = 8 << 20;
 const incidentFile = 'damage.json';
 
 export class DiskStoreFiles implements StoreFiles {
@@ -185,8 +186,16 @@ export class DiskStoreFiles implements StoreFiles {
     await rename(rebuilt, this.#path);
   }
 
-  probeWrite(): Promise<void> {
-    return probeWrite(this.#path, reopenBytes);
+  /** The free space that opening the store needs. Databases recover one at a time, and each then deletes its log files. */
+  async reopenBytes(): Promise<number> {
+    let largest = 0;
+    for (const database of [this, ...(await this.#segments())])
+      largest = Math.max(largest, await logBytes(database.#path));
+    return largest + reopenMarginBytes;
+  }
+
+  async probeWrite(): Promise<void> {
+    await probeWrite(this.#path, await this.reopenBytes());
   }
 
   async space(): Promise<{ freeBytes: number; totalBytes: number }> {

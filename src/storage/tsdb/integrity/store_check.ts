@@ -1,10 +1,11 @@
 /** Looks for damage in an open store. It changes no data: what it finds is repaired when the store is opened next. */
 import { errorText } from '../../../lib/base/index.ts';
-import { isCorruption } from '../../disk/index.ts';
+import { hasCode, isCorruption } from '../../disk/index.ts';
 import type { BlockHeader } from '../block/block_header.ts';
 import type { BlockSet } from '../block/block_set.ts';
 import type { BlockSetDeps } from '../block/block_set_deps.ts';
 import { blockFileName } from '../block/stored/file_format.ts';
+import { storeErrorCodes } from '../errors.ts';
 import { kindRange, shardRange, storeKey, WalKeyKind } from '../wal/keys.ts';
 import { blockDamage } from './block_repair.ts';
 import type { RepairRequest } from './incident.ts';
@@ -30,10 +31,12 @@ export async function checkStore(
   const damaged: number[] = [];
   const blockFiles: string[] = [];
   let { rebuildReason } = found;
+  let readsKeys = true;
   for (const [i, shard] of shards.entries()) {
     try {
       const rest = (): Promise<void> => pause(0.5 + i / shards.length / 2);
-      const headers = await damagedBlocks(shard, blocks.get(shard), deps, rest);
+      if (readsKeys) readsKeys = await readKeys(shard, blocks.has(shard), { ...deps, files }, rest);
+      const headers = await damagedBlocks(blocks.get(shard), rest);
       if (headers.length > 0) damaged.push(shard);
       for (const header of headers)
         if (header.file !== undefined) blockFiles.push(blockFileName(shard, header));
@@ -58,18 +61,41 @@ async function flushDamagedLogs(files: StoreFiles, { engine, log }: BlockSetDeps
   await engine.compact({ from: storeKey('V'), to: storeKey('W') });
 }
 
-async function damagedBlocks(
+/** Resolves with false if the disk refuses writes, because the engines cannot open a finished WAL segment without one. */
+async function readKeys(
   shard: number,
+  isOpen: boolean,
+  { engine, log, files }: BlockSetDeps & { readonly files: StoreFiles },
+  pause: () => Promise<void>,
+): Promise<boolean> {
+  // A shard that failed to open has no list of blocks: all of its keys are read instead.
+  const ranges = isOpen
+    ? Object.values(WalKeyKind).map((kind) => kindRange(shard, kind))
+    : [shardRange(shard)];
+  try {
+    for (const range of ranges) for await (const _ of engine.blocks(range)) await pause();
+    return true;
+  } catch (error) {
+    if (isCorruption(error) || !hasCode(error, storeErrorCodes.open)) throw error;
+    if (
+      await files.probeWrite().then(
+        () => true,
+        () => false,
+      )
+    )
+      throw error;
+    log.warn(
+      { store: files.name, err: errorText(error) },
+      'The disk refuses writes; this scrub skips the WAL records',
+    );
+    return false;
+  }
+}
+
+async function damagedBlocks(
   blocks: BlockSet | undefined,
-  deps: BlockSetDeps,
   pause: () => Promise<void>,
 ): Promise<BlockHeader[]> {
-  // A shard that failed to open has no list of blocks: all of its keys are read instead.
-  const ranges =
-    blocks === undefined
-      ? [shardRange(shard)]
-      : Object.values(WalKeyKind).map((kind) => kindRange(shard, kind));
-  for (const range of ranges) for await (const _ of deps.engine.blocks(range)) await pause();
   if (blocks === undefined) return [];
   const damaged: BlockHeader[] = [];
   for (const header of blocks.blocks())

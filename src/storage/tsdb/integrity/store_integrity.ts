@@ -72,7 +72,7 @@ export class StoreIntegrity {
       if (segment === undefined) return this.#isChecked ? open() : this.#openMain(open);
       const isWritten = segment.writeBufferBytes !== undefined;
       if (isWritten && segment.number === this.#writtenSegment) return open();
-      await files.repairTables([], this.record);
+      if (segment.isVerified !== true) await files.repairTables([], this.record);
       const engine = await this.#checkAndOpen(files, open).catch(async (error: unknown) => {
         if (!isCorruption(error)) throw error;
         await files.rebuild(errorText(error), this.record);

@@ -18,6 +18,8 @@ const chunkUnitsMax = 1024;
 const remainderUnitsMin = 4;
 /** Free chunks looked at between two pauses of a trim. */
 const chunksPerStep = 8192;
+/** A trim walks the free chunks of all shards, so it waits until more than this share of the slabs is empty. */
+const emptyShareMax = 1 / 8;
 
 /** One ArrayBuffer, seen in every width: a chunk begins at a multiple of 8 bytes. */
 export class Slab {
@@ -66,7 +68,7 @@ export class ChunkSlab {
   /** The address of a chunk of `bytes`, rounded up to whole units. What it holds is left over from earlier users. */
   allocate(bytes: number): number {
     const units = Math.max(1, (bytes + unitBytes - 1) >>> 3);
-    assert(units <= chunkUnitsMax, `a run of ${bytes} bytes`);
+    assert(units <= chunkUnitsMax, 'a chunk is too long for a slab');
     const address = this.#reuse(units) || this.#cut(units);
     this.slabOf(address).live += units;
     this.#liveUnits += units;
@@ -81,16 +83,17 @@ export class ChunkSlab {
     this.#push(address, units);
   }
 
-  /** Gives slabs without live chunks back to the system; if there are any, it walks over the free chunks in steps. */
+  /** Gives slabs without live chunks back to the system; if there are enough, it walks over the free chunks in steps. */
   *trim(): Generator<void> {
     const current = this.#nextEnd === 0 ? -1 : (this.#nextEnd - 1) >>> unitsPerSlabBits;
     const closing = new Map<number, Slab>();
     for (const [index, slab] of this.#slabs.entries()) {
       if (slab?.live !== 0 || index === current) continue;
-      slab.isClosing = true;
       closing.set(index, slab);
     }
-    if (closing.size === 0) return;
+    const isBegun = [...closing.values()].some(({ isClosing }) => isClosing);
+    if (!isBegun && closing.size <= this.#slabCount * emptyShareMax) return;
+    for (const slab of closing.values()) slab.isClosing = true;
     let walked = 0;
     for (let units = 1; units <= chunkUnitsMax; units++) {
       for (let chunk = this.#nextUnseen(units); chunk !== 0; chunk = this.#nextUnseen(units))

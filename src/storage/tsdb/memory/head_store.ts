@@ -36,7 +36,7 @@ import { type EpochColumns, HeadReader } from './head_reader.ts';
 import { HeadSamples } from './head_samples.ts';
 import { HeadSnapshots } from './head_snapshot.ts';
 import { OutOfOrderIntake } from './out_of_order_intake.ts';
-import { SampleColumn } from './sample_column.ts';
+import { SampleColumn, type SampleView } from './sample_column.ts';
 import { pageMask, SeriesExtra, type SeriesPage, tailSamples } from './series_page.ts';
 import { Cell, cellBits } from './shard_table.ts';
 import { Verdict } from './verdict.ts';
@@ -219,7 +219,7 @@ export class HeadStore {
    * Appends the floats of a column from place `from` on, as long as each is newer than the one before, and returns the place
    * of the first that is not, or the column's count.
    */
-  appendColumn(ref: number, column: SampleColumn, from: number): number {
+  appendColumn(ref: number, column: SampleView, from: number): number {
     const { series, table } = this.#index;
     const slot = series.slotOf(ref);
     if (slot < 0) return from;

@@ -18,7 +18,7 @@ import { decodeValues, encodeValueWords } from '../codec/values.ts';
 import { ChunkReader, chunkHeaderBytes } from './chunk_reader.ts';
 import { ChunkSlab, unitOf } from './chunk_slab.ts';
 import { ChunkSnapshotReader, ChunkSnapshotWriter } from './chunk_snapshot.ts';
-import { SampleColumn } from './sample_column.ts';
+import { SampleColumn, type SampleView } from './sample_column.ts';
 import { type SeriesPage, tailSamples } from './series_page.ts';
 import { TimeColumns } from './time_columns.ts';
 
@@ -76,7 +76,7 @@ export class SampleChunks {
    * Adds the samples `[from, to)` of a column, which are newer than all others. What fills a chunk goes there as a
    * whole, and is compressed once.
    */
-  pushColumn(page: SeriesPage, i: number, column: SampleColumn, from: number, to: number): void {
+  pushColumn(page: SeriesPage, i: number, column: SampleView, from: number, to: number): void {
     for (let at = from; at < to; ) {
       const tailCount = page.tailCount[i] as number;
       const tailsMissing = joinedTails(page, i) + 1 - (page.shortTails[i] as number);
@@ -106,7 +106,7 @@ export class SampleChunks {
    * Makes a chunk of the tail and what is given of a column: a short one of so many `tails`, or, with 0, a full one
    * of the short chunks before, too.
    */
-  #store(page: SeriesPage, i: number, tails: number, more?: SampleColumn, from = 0, to = 0): void {
+  #store(page: SeriesPage, i: number, tails: number, more?: SampleView, from = 0, to = 0): void {
     const work = this.#work;
     const joins = tails === 0;
     const lastFull = page.lastFullChunk[i] as number;
@@ -246,7 +246,7 @@ export class SampleChunks {
     const at = unit * 8 + chunkHeaderBytes;
     const from = sink.bytes;
     // Most chunks are shorter than what a call of `set` with a view costs.
-    if (length > 256) slab.bytes.set(from.subarray(0, length), at);
+    if (length > 64) slab.bytes.set(from.subarray(0, length), at);
     else for (let k = 0; k < length; k++) slab.bytes[at + k] = from[k] as number;
     return address;
   }

@@ -1,6 +1,13 @@
 /** Times and values that a reader gathers, ascending in time; reused from series to series, growing to the longest. */
 import type { FloatHistogram } from '../../../lib/model/index.ts';
 
+/** The first `count` samples of columns that belong to the caller. */
+export interface SampleView {
+  readonly times: Float64Array;
+  readonly words: Uint32Array;
+  readonly count: number;
+}
+
 export class SampleColumn {
   times: Float64Array<ArrayBuffer> = new Float64Array(512);
   values: Float64Array<ArrayBuffer> = new Float64Array(512);
@@ -51,9 +58,16 @@ export class SampleColumn {
   }
 
   /** Adds the samples `[from, to)` of another column, without what it has beside times and values. */
-  append(other: SampleColumn, from: number, to: number): void {
+  append(other: SampleView, from: number, to: number): void {
     this.reserve(to - from);
-    for (let k = from; k < to; k++) this.push(other.times[k] as number, other.words, k * 2);
+    const { times, words } = this;
+    const { times: otherTimes, words: otherWords } = other;
+    for (let k = from, at = this.count; k < to; k++, at++) {
+      times[at] = otherTimes[k] as number;
+      words[at * 2] = otherWords[k * 2] as number;
+      words[at * 2 + 1] = otherWords[k * 2 + 1] as number;
+    }
+    this.count += to - from;
   }
 
   /** Keeps the samples with `fromMs <= t <= toMs` among those from `start` on, and all before it. */

@@ -39,7 +39,8 @@ export function packFrame(
   version: number = pageVersion,
 ): Uint8Array<ArrayBuffer> {
   assert(body.length <= bodyBytesMax, `a page of ${body.length} bytes is too large`);
-  const packed = zstdCompressSync(body);
+  // One output buffer, rather than several that are then joined.
+  const packed = zstdCompressSync(body, { chunkSize: body.length + constants.Z_MIN_CHUNK });
   const isPacked = packed.length < body.length * worthwhileRatio;
   const stored = isPacked ? packed : body;
   const page = new Uint8Array(headerBytes + stored.length);
@@ -51,6 +52,8 @@ export function packFrame(
   view.setUint32(bodyBytesAt, body.length, true);
   view.setUint32(seriesAt, series, true);
   page.set(stored, headerBytes);
+  // Node's compressor keeps its output until a full collection. A smaller output buffer is part of the shared pool.
+  if (body.length >= Buffer.poolSize / 2) (packed.buffer as ArrayBuffer).transfer(0);
   view.setUint32(checksumAt, checksumOf(page), true);
   return page;
 }

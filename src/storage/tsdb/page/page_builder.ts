@@ -34,6 +34,9 @@ interface BlockPlace {
 /** Stands for "none" among offsets of blocks, of which 0 is one. */
 const none = -1;
 
+/** Holds the body of a page of ordinary size until it is compressed. */
+const bodyScratch = new Uint8Array(256 * 1024);
+
 export class PageBuilder {
   readonly #shared: SharedTimes;
   readonly #encoder: TimesEncoder;
@@ -46,7 +49,7 @@ export class PageBuilder {
   readonly #startTimesAt: number[] = [];
   readonly #epochsAt: number[] = [];
   readonly #summariesAt: number[] = [];
-  readonly #blocks = new ByteWriter(64 * 1024);
+  readonly #blocks = new ByteWriter(4096);
   readonly #timesByChecksum = new Map<number, BlockPlace>();
   readonly #timesPages: number[] = [];
   #version = pageVersion;
@@ -78,13 +81,10 @@ export class PageBuilder {
   add(ordinal: number, block: Points, from: number, to: number): void {
     const samples = to - from;
     const { times, values, histograms, startTimes, epochs } = block;
-    assert(samples > 0 && samples <= seriesSamplesMax, `${samples} samples are none or too many for a page`);
-    assert(from >= 0 && to <= times.length && to <= values.length, `columns end before ${to}`);
+    assert(samples > 0 && samples <= seriesSamplesMax, 'a chunk has no samples, or too many for a page');
+    assert(from >= 0 && to <= times.length && to <= values.length, 'the columns end before the chunk');
     assert(this.count < pageSeriesMax, 'a page is full of series');
-    assert(
-      ordinal > (this.#ordinals.at(-1) ?? -1) && ordinal <= 0xffff_ffff,
-      `ordinal ${ordinal} is out of order`,
-    );
+    assert(ordinal > (this.#ordinals.at(-1) ?? -1) && ordinal <= 0xffff_ffff, 'an ordinal is out of order');
     this.#ordinals.push(ordinal);
     this.#samples.push(samples);
     this.#timesAt.push(this.#addTimes(times, from, to, true));
@@ -160,7 +160,8 @@ export class PageBuilder {
     const { count } = this;
     const tableAt = this.#directoryBytes;
     const blocksAt = tableAt + this.#timesPages.length * timesPageBytes;
-    const body = new Uint8Array(blocksAt + this.#blocks.length);
+    const length = blocksAt + this.#blocks.length;
+    const body = length <= bodyScratch.length ? bodyScratch.subarray(0, length) : new Uint8Array(length);
     const words = new Uint32Array(body.buffer, 0, blocksAt / 4);
     const offset = (at: number): number => (at === none ? 0 : at < sharedFlag ? blocksAt + at : at);
     words.set(this.#ordinals, Column.Ordinal * count);

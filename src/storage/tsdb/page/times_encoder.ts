@@ -16,7 +16,8 @@ export interface EncodedTimes {
 }
 
 interface Remembered extends EncodedTimes {
-  readonly times: Float64Array;
+  /** The bytes of the column before encoding. */
+  readonly times: Uint8Array;
 }
 
 export class TimesEncoder {
@@ -34,7 +35,7 @@ export class TimesEncoder {
     this.#writer.reset();
     encodeTimestamps(times, from, to, this.#writer);
     const bytes = this.#writer.finish();
-    const encoded = { bytes, checksum: crc32(bytes), times: times.slice(from, to) };
+    const encoded = { bytes, checksum: crc32(bytes), times: new Uint8Array(times.slice(from, to).buffer) };
     this.#bytes += encoded.times.byteLength + bytes.length;
     if (this.#bytes > rememberedBytesMax) {
       this.#remembered.clear();
@@ -45,8 +46,8 @@ export class TimesEncoder {
   }
 }
 
-function isEqual(known: Float64Array, times: Float64Array, from: number, to: number): boolean {
-  if (known.length !== to - from) return false;
-  for (let i = 0; i < known.length; i++) if (!Object.is(known[i], times[from + i])) return false;
-  return true;
+function isEqual(known: Uint8Array, times: Float64Array, from: number, to: number): boolean {
+  if (known.length !== (to - from) * 8) return false;
+  const bytes = new Uint8Array(times.buffer, times.byteOffset + from * 8, known.length);
+  return Buffer.compare(known, bytes) === 0;
 }

@@ -25,6 +25,8 @@ export class Segment {
   #closed: Promise<void> = Promise.resolve();
   #isEnded = false;
   #users = 0;
+  #engineUsers = 0;
+  #verifiedUntilMs = Number.NEGATIVE_INFINITY;
   #idle: Timer | undefined;
   #onUnused: (() => void) | undefined;
 
@@ -70,13 +72,10 @@ export class Segment {
   /** Keeps the segment on the disk until `leave`. */
   enter(): void {
     this.#users++;
-    this.#idle?.cancel();
   }
 
-  leave(idleMs: number = idleMsDefault): void {
-    if (--this.#users > 0 || this.#isEnded) return;
-    if (this.#onUnused !== undefined) this.#onUnused();
-    else if (this.#engine !== undefined) this.#idle = this.#clock.after(idleMs, () => this.#closeEngine());
+  leave(): void {
+    if (--this.#users === 0 && !this.#isEnded) this.#onUnused?.();
   }
 
   whenUnused(run: () => void): void {
@@ -84,14 +83,32 @@ export class Segment {
     else this.#onUnused = run;
   }
 
-  /** Valid between `enter` and `leave`. */
-  async engine(open: () => Promise<StoreEngine>): Promise<StoreEngine> {
+  get isOpen(): boolean {
+    return this.#engine !== undefined;
+  }
+
+  /** Keeps the database open until `release`, which must follow a rejection too. Both belong between `enter` and `leave`. */
+  async acquire(open: (isVerified: boolean) => Promise<StoreEngine>): Promise<StoreEngine> {
+    this.#engineUsers++;
+    this.#idle?.cancel();
     if (this.#isEnded) throw new StoreError(storeErrorCodes.closed, `WAL segment ${this.number} is closed`);
-    this.#engine ??= this.#closed.then(open).catch((error: unknown) => {
-      this.#engine = undefined;
-      throw error;
-    });
+    this.#engine ??= this.#closed
+      .then(() => open(this.#clock.monotonicMs() < this.#verifiedUntilMs))
+      .catch((error: unknown) => {
+        this.#engine = undefined;
+        throw error;
+      });
     return this.#engine;
+  }
+
+  /** The database closes once it has been unused for `idleMs`. */
+  release(idleMs: number = idleMsDefault): void {
+    if (--this.#engineUsers > 0 || !this.isOpen) return;
+    if (idleMs > 0) this.#idle = this.#clock.after(idleMs, () => this.#closeEngine());
+    else {
+      this.#verifiedUntilMs = this.#clock.monotonicMs() + idleMsDefault;
+      this.#closeEngine();
+    }
   }
 
   /** Reads that are under way fail. */

@@ -8,7 +8,7 @@ import { testedEngines } from '../testing/tested_engines.ts';
 import { TroubledDisk } from '../testing/troubled_engine.ts';
 import { flushedKey, kindRange, recordKey, shardRange, shardsFrom, WalKeyKind } from '../wal/keys.ts';
 import { entryKey } from './segment_entries.ts';
-import { type SegmentedDeps, SegmentedEngine } from './segmented_engine.ts';
+import { openSegmentsMax, type SegmentedDeps, SegmentedEngine } from './segmented_engine.ts';
 
 const open = (openEngine: OpenEngine, more: Partial<SegmentedDeps> = {}, path = ''): Promise<StoreEngine> =>
   SegmentedEngine.open(path, {
@@ -154,3 +154,28 @@ for (const { name, skip, withFolder } of testedEngines) {
       }),
   );
 }
+
+test('reads keep a limited number of segments open, and verify each only once', async () => {
+  const [disk, count] = [new MemoryDisk(), openSegmentsMax + 5];
+  const writer = await open(disk.openEngine);
+  for (let i = 0; i < count; i++) {
+    await writer.write([put(keyOf(0, i)), put(keyOf(1, i))], false);
+    await writer.clear(shardRange(1));
+  }
+  await writer.close();
+  const seen = { open: 0, mostOpen: 0, verified: 0, reopened: 0 };
+  const reader = await open(async (path, segment) => {
+    const engine = await disk.openEngine(path, segment);
+    if (segment === undefined) return engine;
+    seen[segment.isVerified === true ? 'reopened' : 'verified']++;
+    seen.mostOpen = Math.max(seen.mostOpen, ++seen.open);
+    return Object.assign(engine, { close: async () => void seen.open-- });
+  });
+  for (let pass = 0; pass < 2; pass++) assert.equal((await contents(reader)).trim().split(' ').length, count);
+  assert.deepEqual(seen, {
+    open: openSegmentsMax,
+    mostOpen: openSegmentsMax + 1,
+    verified: count,
+    reopened: 5,
+  });
+});

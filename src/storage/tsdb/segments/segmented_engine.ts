@@ -33,6 +33,11 @@ const buffersPerSegment = 3.5;
 const growth = { segmentsPerStep: 32, stepsMax: 8 } as const;
 /** Time for the engine to write the last table of a finished segment. */
 const finishMs = 1000;
+/**
+ * Beyond this many, a segment is closed after each read. A replay reads all segments in the same order for each shard, so
+ * closing the least recently used one instead would reopen every one of them.
+ */
+export const openSegmentsMax = 64;
 
 export interface SegmentedDeps {
   readonly openEngine: OpenEngine;
@@ -137,7 +142,7 @@ export class SegmentedEngine implements StoreEngine {
     const steps = Math.min(Math.ceil(this.#all.size / growth.segmentsPerStep), growth.stepsMax);
     const options = { number: segment.number, writeBufferBytes: steps * writeBufferBytesDefault };
     segment.enter();
-    const engine = await segment.engine(() => this.#deps.openEngine(this.#path, options));
+    const engine = await segment.acquire(() => this.#deps.openEngine(this.#path, options));
     this.#current = { segment, engine, bytesLeft: options.writeBufferBytes * buffersPerSegment };
     return this.#current;
   }
@@ -191,12 +196,17 @@ export class SegmentedEngine implements StoreEngine {
     let next = '';
     for (const { segment, from, to } of pieces) {
       if (next >= to) continue;
-      const engine = await segment.engine(() =>
-        this.#deps.openEngine(this.#path, { number: segment.number }),
-      );
-      for await (const rows of engine.blocks(rangeOf({ from: from > next ? from : next, to }), options)) {
-        next = `${keyText((rows.at(-1) as Entry)[0])}\0`;
-        yield rows;
+      try {
+        const engine = await segment.acquire((isVerified) =>
+          this.#deps.openEngine(this.#path, { number: segment.number, isVerified }),
+        );
+        for await (const rows of engine.blocks(rangeOf({ from: from > next ? from : next, to }), options)) {
+          next = `${keyText((rows.at(-1) as Entry)[0])}\0`;
+          yield rows;
+        }
+      } finally {
+        const openCount = [...this.#all].filter(({ isOpen }) => isOpen).length;
+        segment.release(openCount > openSegmentsMax ? 0 : undefined);
       }
     }
   }
@@ -291,7 +301,8 @@ export class SegmentedEngine implements StoreEngine {
       segment.keys = keys;
       if (segment === this.#current?.segment) {
         this.#current = undefined;
-        segment.leave(finishMs);
+        segment.release(finishMs);
+        segment.leave();
       }
       if (keys.all.length === 0) segment.whenUnused(() => this.#remove(segment));
     }

@@ -17,7 +17,6 @@ import { blockRangeMs } from '../block/limits.ts';
 import { StoreError, storeErrorCodes } from '../errors.ts';
 import { type ExemplarRing, ExemplarVerdict } from '../memory/exemplar_ring.ts';
 import type { HeadStore } from '../memory/head_store.ts';
-import { SampleColumn } from '../memory/sample_column.ts';
 import { Verdict } from '../memory/verdict.ts';
 import type { NewSeries, SampleParts } from '../wal/record.ts';
 import { admitsMetadata } from './metadata_limit.ts';
@@ -115,7 +114,6 @@ export class Admission {
   #refs = new Int32Array(1024);
   #histograms: (FloatHistogram | null)[] = [];
   #newSeries: NewSeries[] = [];
-  readonly #column = new SampleColumn();
   #count = 0;
   #newestMs = Number.NEGATIVE_INFINITY;
   /** The batch at hand. */
@@ -248,12 +246,9 @@ export class Admission {
     for (; end < series.length && series[end] === series[from]; end++)
       if ((times[end] as number) <= (times[end - 1] as number) || (times[end] as number) > rules.ceilingMs)
         break;
-    const column = this.#column;
-    column.clear();
-    column.reserve(end - from);
-    for (let i = from + 1; i < end; i++) column.push(times[i] as number, this.#batchWords, i * 2);
-    const to = from + 1 + this.#head.appendColumn(ref, column, 0);
-    for (let i = 0; i < to - from; i++) this.#ids[this.#count + i] = id;
+    const to = this.#head.appendColumn(ref, { times, words: this.#batchWords, count: end }, from + 1);
+    const ids = this.#ids;
+    for (let i = from, at = this.#count; i < to; i++) ids[at++] = id;
     this.#keepAll(batch, from, to);
     return to;
   }

@@ -86,7 +86,8 @@ export class MemoryFileTree implements FileTree {
     return this.contents(name).slice(offset, offset + length);
   }
 
-  async write(name: string, offset: number, bytes: Uint8Array): Promise<void> {
+  async write(name: string, offset: number, parts: readonly Uint8Array[]): Promise<void> {
+    const bytes = Buffer.concat(parts);
     if (offset === 0 && !this.#current.has(name)) this.#change(name, [[name, { bytes: new Uint8Array() }]]);
     const file = this.#file(name);
     const landed = this.isFull ? bytes.subarray(0, bytes.length >> 1) : bytes;
@@ -157,10 +158,11 @@ export function interceptedFiles(
     list: (folder) => files.list(folder),
     size: (name) => files.size(name),
     read: async (name, offset, length) => afterRead(await files.read(name, offset, length), name),
-    write: async (name, offset, bytes) => {
+    write: async (name, offset, parts) => {
+      const bytes = Buffer.concat(parts);
       const half = bytes.length >> 1;
-      await change(() => files.write(name, offset, bytes.subarray(0, half)));
-      await change(() => files.write(name, offset + half, bytes.subarray(half)));
+      await change(() => files.write(name, offset, [bytes.subarray(0, half)]));
+      await change(() => files.write(name, offset + half, [bytes.subarray(half)]));
     },
     rename: (from, to) => change(() => files.rename(from, to)),
     remove: (name) => change(() => files.remove(name)),

@@ -2,7 +2,7 @@
  * Columns of a record: series ids and times. A scrape has ids in runs and one time for all, and costs a few bytes here;
  * anything else is differences as varints (LEB128, signed ones zigzag-coded). docs/formats/wal-frame.md draws both.
  */
-import { assert, ByteFormatError, type ByteWriter } from '../../../lib/base/index.ts';
+import { AssertionError, ByteFormatError, type ByteWriter } from '../../../lib/base/index.ts';
 import { idMax } from './keys.ts';
 
 const idsAsRuns = 0;
@@ -92,7 +92,7 @@ export function writeIds(into: ByteWriter, ids: Uint32Array, count: number): voi
   let next = -1;
   for (let i = 0; i < count; i++) {
     const id = ids[i] as number;
-    assert(id !== 0, 'a sample of a series without an id');
+    if (id === 0) throw new AssertionError('a sample of a series without an id');
     if (id !== next) runs++;
     next = id + 1;
   }
@@ -129,7 +129,9 @@ function writeIdDeltas(into: ByteWriter, ids: Uint32Array, count: number): void 
   let next = 0;
   for (let i = 0; i < count; i++) {
     const id = ids[i] as number;
-    at = putVarsint(bytes, at, id - next);
+    // Another sample of the same series: -1, zigzag-coded.
+    if (id + 1 === next) bytes[at++] = 1;
+    else at = putVarsint(bytes, at, id - next);
     next = id + 1;
   }
   into.truncate(at);

@@ -17,6 +17,8 @@ export interface BlockContents {
   read(kind: BlockKind, numbers: readonly number[]): Promise<readonly (Uint8Array | undefined)[]>;
   /** The key that the chunk's checksum covers. */
   chunkKey(number: number): Uint8Array;
+  /** Removes its entries from the block cache. */
+  evict?(): void;
 }
 
 export interface WrittenBlock {
@@ -26,7 +28,7 @@ export interface WrittenBlock {
 
 /** Takes a new block, which is no part of a shard until its header is committed to the catalog. */
 export interface BlockSink {
-  /** Pages, pages of times and chunks each come in the order of their numbers. */
+  /** Pages, pages of times and chunks each come in the order of their numbers. The bytes must not change afterwards. */
   add(item: BlockItem): void;
   /** Writes the added items once there are enough. It may be repeated after a failure. */
   drain(): Promise<void>;

@@ -70,7 +70,7 @@ export class DeletionsFile {
     writer.u32(crc32(contents));
     const [{ files }, name] = [engine, deletionsFileName(shard)];
     await files.remove(`${name}.new`);
-    await files.write(`${name}.new`, 0, writer.finish());
+    await files.write(`${name}.new`, 0, [writer.finish()]);
     await files.rename(`${name}.new`, name);
     this.#newRecords = this.#newRecords.filter((record) => !live.has(record));
     await files.sync(`${shard}`);

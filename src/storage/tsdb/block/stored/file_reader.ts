@@ -53,6 +53,10 @@ export class FileContents implements BlockContents {
     }
   }
 
+  evict(): void {
+    this.#cache.delete(this.#cacheKey);
+  }
+
   async #readSpans(spans: readonly (Span | undefined)[]): Promise<(Uint8Array | undefined)[]> {
     const reads: Span[] = [];
     const places = spans.map((span) => {

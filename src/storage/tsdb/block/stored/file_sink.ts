@@ -1,5 +1,4 @@
 /** Writes a block file under its temporary name. It keeps no file open between writes. */
-import { ByteWriter } from '../../../../lib/base/index.ts';
 import type { FileTree } from '../../../disk/index.ts';
 import type { BlockHeader } from '../block_header.ts';
 import type { ByteCache } from '../byte_cache.ts';
@@ -26,7 +25,8 @@ export class FileSink implements BlockSink {
   readonly #cache: ByteCache;
   readonly #offsets: OffsetTable = [[], [], []];
   readonly #filter = new LabelFilterBuilder();
-  readonly #pending = new ByteWriter();
+  #pending: Uint8Array[] = [];
+  #addedBytes = 0;
   #writtenBytes = 0;
   #finished: BlockHeader | undefined;
 
@@ -43,13 +43,17 @@ export class FileSink implements BlockSink {
       throw damaged(`block file ${this.#name}`, `item ${item.number} is out of order`);
     if (item.kind === KeyKind.Index) this.#filter.addChunk(item.section, item.bytes);
     const value = storedValue(item, portableChunkKey);
-    const offset = this.#writtenBytes + this.#pending.length;
-    this.#offsets[list].push(offset, offset + value.length);
-    this.#pending.raw(value);
+    this.#offsets[list].push(this.#addedBytes, this.#addedBytes + value.length);
+    this.#append(value);
+  }
+
+  #append(bytes: Uint8Array): void {
+    this.#pending.push(bytes);
+    this.#addedBytes += bytes.length;
   }
 
   async drain(): Promise<void> {
-    if (this.#pending.length >= batchBytes) await this.#write();
+    if (this.#addedBytes - this.#writtenBytes >= batchBytes) await this.#write();
   }
 
   async finish(header: BlockHeader): Promise<WrittenBlock> {
@@ -67,14 +71,13 @@ export class FileSink implements BlockSink {
   #addTrailer(header: BlockHeader): BlockHeader {
     const labelFilter = this.#filter.finish();
     const trailer = encodeTrailer({ header, labelFilter, offsets: this.#offsets });
-    this.#pending.raw(trailer);
+    this.#append(trailer);
     return { ...header, file: { trailerBytes: trailer.length, labelFilter } };
   }
 
   async #write(): Promise<void> {
-    const { bytes, length } = this.#pending;
-    await this.#files.write(this.#name, this.#writtenBytes, bytes.subarray(0, length));
-    this.#writtenBytes += length;
-    this.#pending.reset();
+    await this.#files.write(this.#name, this.#writtenBytes, this.#pending);
+    this.#writtenBytes = this.#addedBytes;
+    this.#pending = [];
   }
 }

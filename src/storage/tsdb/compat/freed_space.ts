@@ -6,8 +6,8 @@ import type { BlockHeader } from '../block/block_header.ts';
 import { blockKeyRange, KeyKind } from '../block/keys.ts';
 import { compactedBlockRangeMs } from '../block/limits.ts';
 import type { KeyRange, StoreEngine } from '../engine.ts';
-import { joinedRanges } from '../joined_ranges.ts';
 import { kindRange, WalKeyKind } from '../wal/keys.ts';
+import { joinedRanges } from './joined_ranges.ts';
 
 /** A WAL range that takes less of the main database is not worth a compaction. */
 const walBytesMin = 32 << 10;

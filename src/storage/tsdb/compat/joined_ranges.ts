@@ -2,7 +2,7 @@
  * Which key ranges are compacted together. Whatever its range, a compaction first writes out what is in memory, and since that is of all
  * shards it rewrites the whole of LevelDB's first level: to take along what lies between two ranges is often less.
  */
-import type { KeyRange, StoreEngine } from './engine.ts';
+import type { KeyRange, StoreEngine } from '../engine.ts';
 
 /** About what the first level holds. */
 const gapBytesMax = 8 << 20;

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { KeyRange } from './engine.ts';
+import type { KeyRange } from '../engine.ts';
 import { joinedRanges } from './joined_ranges.ts';
 
 /** In a store that has a megabyte for each first byte of a key. */
