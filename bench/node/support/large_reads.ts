@@ -127,6 +127,8 @@ export const largeReads: Readonly<Record<string, Read>> = {
     query: `sum by (__name__, instance, path) (${everything})`,
   }),
   'excess: all series by lookup': get('/api/v1/series', { 'match[]': everything }),
+  'excess: all series by federation': get('/federate', { 'match[]': everything }),
+  'excess: all samples by remote read': remoteRead(everything, false),
   'excess: eight joins at once': async (loaded) =>
     (await Promise.all(Array.from({ length: 8 }, () => matched(loaded)))).every(Boolean),
   'bulk: export of a metric': command((output) => [
@@ -137,6 +139,7 @@ export const largeReads: Readonly<Record<string, Read>> = {
   ]),
   'bulk: backup': command((output) => ['backup', output]),
   'rule: alert on a join': rule({ alert: 'Never', expr: `${oneToOne} < 0` }),
+  'rule: alert on all series': rule({ alert: 'Never', expr: `sort(${everything}) < 0` }),
   // Last, because it adds series.
   'record: a series for each pair': rule({ record: 'ratio', expr: 'sum without (job) (a / b)' }),
 };

@@ -73,14 +73,25 @@ export class SortedPage<T> {
     this.#options = options;
   }
 
+  /** Whether `add` could keep the item that `key` stands for. This lets a source skip items without building them. */
+  admits<K>(key: K, compare: (key: K, item: T) => number): boolean {
+    const { after } = this.#options;
+    if (this.#last !== undefined && compare(key, this.#last) >= 0) return false;
+    return after === undefined || compare(key, after) > 0;
+  }
+
+  /** Whether the page is full, and has no room for this item or any later one. */
+  endsBefore(item: T): boolean {
+    return this.#last !== undefined && this.#compare(item, this.#last) > 0;
+  }
+
   /** Calls must not overlap. */
   *add(items: readonly T[]): Steps<void> {
-    const { after, charge } = this.#options;
+    const { charge } = this.#options;
     for (let i = 0; i < items.length; i++) {
       if (endsStep(i)) yield;
       const item = items[i] as T;
-      if (this.#last !== undefined && this.#compare(item, this.#last) >= 0) continue;
-      if (after !== undefined && this.#compare(item, after) <= 0) continue;
+      if (!this.admits(item, this.#compare)) continue;
       charge?.(this.#bytesOf(item));
       if (this.#unsorted.push(item) > Math.max(unsortedMin, this.#sorted.length)) yield* this.sorted();
     }

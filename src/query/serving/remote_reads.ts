@@ -20,6 +20,7 @@ import type {
   RemoteReadStart,
 } from '../../storage/shards/index.ts';
 import { type ClusterRead, selectInBatches } from '../distributed/index.ts';
+import { collectingAfter } from '../promql/index.ts';
 import { beginRead, type ReadDeps } from './cluster_reads.ts';
 import { federate } from './federation.ts';
 import { plainSamplesFor } from './plain_samples.ts';
@@ -60,7 +61,8 @@ export class RemoteReads {
     try {
       const request = decodeReadRequest(spec.body, spec.externalLabels);
       const read = beginRead(this.#deps, spec, selectDeadlineMs, session.abort.signal);
-      if (request.responseType === 'samples') return await this.#samples(request, spec, read);
+      if (request.responseType === 'samples')
+        return await collectingAfter(() => this.#samples(request, spec, read));
       session.frames = this.#frames(request, spec, read);
       isStreamed = true;
       return { type: 'chunks' };
@@ -75,7 +77,9 @@ export class RemoteReads {
   federate(id: number, spec: FederateSpec): Promise<FederateOutcome> {
     const abort = new AbortController();
     this.#sessions.set(id, { abort, frames: undefined });
-    return federate(spec, this.#deps, abort.signal).finally(() => this.#sessions.delete(id));
+    return collectingAfter(() => federate(spec, this.#deps, abort.signal)).finally(() =>
+      this.#sessions.delete(id),
+    );
   }
 
   /** The next part of a streamed answer. */

@@ -161,7 +161,7 @@ export class ShardsView implements LocalShards {
     for (const matchers of matcherSets(request)) {
       for (const at of this.#stores.keys()) {
         await this.#read(at, ({ labelSource }) =>
-          findSeries(labelSource, { ...request, matchers }, page, pace).then(() => []),
+          findSeries(labelSource, { ...request, matchers, page }, page, pace).then(() => []),
         );
         if (pace.due) await pace.pause();
       }

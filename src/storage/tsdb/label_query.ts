@@ -1,4 +1,5 @@
 /** A lookup of label names or values, and its result while the head and the blocks of many shards add to it. */
+import type { SortedPage } from '../../lib/base/index.ts';
 import { compareBytes, type Labels, labelTextBytes, type Matcher } from '../../lib/model/index.ts';
 import type { ChargeRead } from './sample_bytes.ts';
 
@@ -9,6 +10,8 @@ export interface SeriesQuery {
   readonly toMs: number;
   /** Of series: also those with a downsampled point next to the range, which a selection returns too. */
   readonly takesNeighbours?: boolean | undefined;
+  /** A result in label order. Series that it does not admit may be left out. */
+  readonly page?: Pick<SortedPage<Labels>, 'admits'> | undefined;
 }
 
 export interface LabelQuery extends SeriesQuery {

@@ -3,7 +3,7 @@
  * counts, names and values come from its dictionary and no series is looked at.
  */
 import { inSlices, type Pace, type SortedPage, sortInSteps } from '../../../lib/base/index.ts';
-import type { Labels, Matcher } from '../../../lib/model/index.ts';
+import { type Labels, type Matcher, metricNameLabel } from '../../../lib/model/index.ts';
 import type { FoundLabels, LabelQuery } from '../label_query.ts';
 import { type Block, selectionKey } from './block.ts';
 import type { LabelSpan } from './index_reader.ts';
@@ -27,7 +27,7 @@ const stepsAtOnce = 256;
 /** What a LabelSpan takes beside its characters. */
 const spanBytes = 120;
 
-/** The label sets in batches, in no order. A series comes once for each of its blocks. */
+/** The label sets in batches, block by block. A series comes once for each of its blocks. */
 async function* listSeries(listing: Listing): AsyncGenerator<Labels[]> {
   const { matchers, fromMs, toMs, pace } = listing;
   for (const { index, header } of listing.blocks) {
@@ -45,7 +45,18 @@ async function* listSeries(listing: Listing): AsyncGenerator<Labels[]> {
 }
 
 export async function addListedSeries(listing: Listing, found: SortedPage<Labels>): Promise<void> {
-  for await (const some of listSeries(listing)) await inSlices(found.add(some), listing.pace);
+  for (const block of listing.blocks) {
+    for await (const some of listSeries({ ...listing, blocks: [block] })) {
+      await inSlices(found.add(some), listing.pace);
+      const last = some.at(-1);
+      if (last !== undefined && found.endsBefore(last) && (await isInLabelOrderFrom(last, block))) break;
+    }
+  }
+}
+
+/** Blocks are sorted by metric name first. That is label order, except for unnamed series and labels that sort before the name. */
+async function isInLabelOrderFrom({ metricName }: Labels, { index }: Block): Promise<boolean> {
+  return metricName !== '' && (await index.labelNames()).every((name) => name >= metricNameLabel);
 }
 
 /** Selection keys start with a label name or a quote, so the two kinds never meet in the cache. */

@@ -20,7 +20,7 @@ import type { HeadIndex } from './head_index.ts';
 import { type HeadSamples, OutOfOrder } from './head_samples.ts';
 import { MatchCache } from './match_cache.ts';
 import { SampleColumn } from './sample_column.ts';
-import { compareLabels } from './series_order.ts';
+import { compareLabels, compareWithLabels } from './series_order.ts';
 import { pageMask, SeriesExtra } from './series_page.ts';
 import { Cell } from './shard_table.ts';
 
@@ -175,15 +175,16 @@ export class HeadReader {
   /** The label sets with a sample in the range, below the floor too, a few thousand at a time and in no order. */
   *series(
     shard: number,
-    { matchers, fromMs, toMs }: SeriesQuery,
+    { matchers, fromMs, toMs, page }: SeriesQuery,
     keptFromMs?: (labels: Labels) => number,
   ): Generator<Labels[], void> {
     const hasSample = (slot: number, firstMs: number): boolean =>
       firstMs <= toMs && this.#samples.hasSampleIn(slot, firstMs, toMs);
+    const compare = (slot: number, labels: Labels): number => compareWithLabels(this.#index, slot, labels);
     for (const slots of this.#index.matchInSteps(shard, matchers).steps) {
       const found: Labels[] = [];
       for (const slot of slots) {
-        if (!hasSample(slot, fromMs)) continue;
+        if (page?.admits(slot, compare) === false || !hasSample(slot, fromMs)) continue;
         const labels = this.#index.labels(slot);
         const keptMs = keptFromMs?.(labels) ?? fromMs;
         if (keptMs <= fromMs || hasSample(slot, keptMs)) found.push(labels);

@@ -4,7 +4,7 @@
  * them; a merge sort then orders each metric's series. (Bottom-up merge sort: Knuth, "The Art of Computer
  * Programming", 5.2.4, L.)
  */
-import { compareBytes, metricNameLabel } from '../../../lib/model/index.ts';
+import { compareBytes, type Labels, metricNameLabel } from '../../../lib/model/index.ts';
 import type { HeadIndex } from './head_index.ts';
 
 /** Series looked at, or compared, between two pauses. */
@@ -88,6 +88,20 @@ function* sortGroup(
     [from, into] = [into, from];
   }
   return Array.from(from);
+}
+
+/** As `Labels.compare`, without building the series' label set. */
+export function compareWithLabels(index: HeadIndex, slot: number, { flat }: Labels): number {
+  const { pairs } = index;
+  const { run, at, count } = index.labelRun(slot);
+  for (let k = 0; k < count && k * 2 < flat.length; k++) {
+    const pair = run[at + k] as number;
+    const order =
+      compareBytes(pairs.name(pair), flat[k * 2] as string) ||
+      compareBytes(pairs.value(pair), flat[k * 2 + 1] as string);
+    if (order !== 0) return order;
+  }
+  return count * 2 - flat.length;
 }
 
 /** As `Labels.compare`, without making label sets: most pairs of neighbours are the same number. */
