@@ -43,12 +43,12 @@ export class RosterBuilder {
     return this.#count;
   }
 
-  /** Starts anew. */
-  begin(expected: BatchRoster | undefined): void {
+  /** Starts anew. `likelyCount` saves growing a roster that is not expected. */
+  begin(expected: BatchRoster | undefined, likelyCount = 0): void {
     this.#expected = expected;
     this.#count = 0;
     this.#isAsExpected = expected !== undefined;
-    if (expected === undefined) this.#ids = new Int32Array(idCountMin);
+    if (expected === undefined) this.#ids = new Int32Array(Math.max(idCountMin, likelyCount));
   }
 
   /** Adds the first series of the expected roster. Nothing may be there yet. */
@@ -81,7 +81,9 @@ export class RosterBuilder {
     if (expected !== undefined) noteStoreRefs(expected, owner);
     const ids = this.#ids.slice(0, this.#count);
     this.#ids = noIds;
-    return { series: owner.labelSets(ids), ids, storeRefs: ids.map((id) => owner.storeRef(id)) };
+    const storeRefs = new Int32Array(ids.length);
+    for (let i = 0; i < ids.length; i++) storeRefs[i] = owner.storeRef(ids[i] as number);
+    return { series: owner.labelSets(ids), ids, storeRefs };
   }
 
   /** From `place` on the series are others than expected. */

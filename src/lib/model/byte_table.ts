@@ -4,6 +4,8 @@
  * from outside, so the hash has a seed that nobody there knows: nobody can prepare keys that all collide.
  */
 const slotCountMin = 64;
+/** Up to this length, copying in a loop is faster than creating a view. */
+const loopBytesMax = 48;
 
 /**
  * After FNV-1a from a seed, but in words of four bytes: the chain of multiplications is what a lookup waits for.
@@ -50,6 +52,11 @@ export class ByteTable {
   /** Of all keys together. */
   get keyBytes(): number {
     return this.#arenaUsed;
+  }
+
+  /** An estimate, with the average spare capacity. */
+  get heldBytes(): number {
+    return this.#arena.length + this.#size * 22;
   }
 
   /** Frees the memory that only lookups and additions need; they rebuild it on demand. Keys can still be compared. */
@@ -139,7 +146,9 @@ export class ByteTable {
     const id = this.#size++;
     if (id === this.#hashes.length) this.#growIds();
     if (this.#arenaUsed + end - start > this.#arena.length) this.#growArena(end - start);
-    this.#arena.set(body.subarray(start, end), this.#arenaUsed);
+    const arena = this.#arena;
+    if (end - start > loopBytesMax) arena.set(body.subarray(start, end), this.#arenaUsed);
+    else for (let from = start, to = this.#arenaUsed; from < end; ) arena[to++] = body[from++] as number;
     this.#arenaUsed += end - start;
     this.#offsets[id + 1] = this.#arenaUsed;
     this.#hashes[id] = hash;

@@ -79,7 +79,7 @@ export { sentMetadata, withOwnedMetadata } from './owned_metadata.ts';
 export { type AccessEntry, type RuleAuthor, type RuleOwner, tenantProblem } from './ownership.ts';
 export { type PartColumn, PartMemory } from './part_memory.ts';
 export { changedSince, type PastChangeList, PastChanges } from './past_changes.ts';
-export { PieceTable } from './piece_table.ts';
+export { type PieceEnd, PieceTable } from './piece_table.ts';
 export { quoteGo } from './quote.ts';
 export { AnchoredRegex } from './regex/anchored_regex.ts';
 export { re2 } from './regex/engine.ts';

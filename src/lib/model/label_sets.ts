@@ -2,7 +2,7 @@
  * Stores label sets in about 40 bytes each, where objects take 300. Series caches mostly need IDs, so labels are
  * decoded on demand.
  */
-import { ByteReader, ByteWriter } from '../base/index.ts';
+import { ByteWriter } from '../base/index.ts';
 import { ByteTable } from './byte_table.ts';
 import { Labels } from './labels.ts';
 
@@ -10,14 +10,26 @@ import { Labels } from './labels.ts';
 export interface LabelSets extends Iterable<Labels> {
   readonly length: number;
   at(place: number): Labels | undefined;
+  /** Sets with the same non-zero number have the same `job` and `instance`, so routing need not decode each of them. */
+  readonly targets?: Int32Array | undefined;
+  /** No later batch has this object, so nothing is worth caching by it. */
+  readonly isTransient?: boolean | undefined;
 }
 
 /** The label sets of a list of IDs, decoded on each access. */
 export class NumberedLabelSets implements LabelSets {
   readonly #numbers: Int32Array | Uint32Array;
   readonly #of: (number: number) => Labels;
+  readonly targets: Int32Array | undefined;
+  readonly isTransient: boolean | undefined;
 
-  constructor(numbers: Int32Array | Uint32Array, of: (number: number) => Labels) {
+  constructor(
+    numbers: Int32Array | Uint32Array,
+    of: (number: number) => Labels,
+    hints?: Pick<LabelSets, 'targets' | 'isTransient'>,
+  ) {
+    this.targets = hints?.targets;
+    this.isTransient = hints?.isTransient;
     this.#numbers = numbers;
     this.#of = of;
   }
@@ -38,6 +50,8 @@ export class NumberedLabelSets implements LabelSets {
 
 /** Calls are synchronous, so all tables of a thread share it. */
 const work = new ByteWriter(64);
+/** A string's header, and its entries in a list and a map. */
+const textOverheadBytes = 72;
 
 /** Gives label sets dense numbers, which they keep. */
 export class LabelSetTable {
@@ -46,6 +60,7 @@ export class LabelSetTable {
   readonly #texts: string[] = [];
   /** By text; only there while sets are added. */
   #numbers: Map<string, number> | undefined;
+  #textBytes = 0;
 
   /** `seed`: see ByteTable. */
   constructor(seed: number) {
@@ -56,27 +71,53 @@ export class LabelSetTable {
     return this.#sets.size;
   }
 
+  /** An estimate. */
+  get heldBytes(): number {
+    return this.#sets.heldBytes + this.#textBytes;
+  }
+
+  /** The number of a label set, or -1. */
+  find(labels: Labels): number {
+    return this.#encode(labels, false) ? this.#sets.find(work.bytes, 0, work.length) : -1;
+  }
+
   /** The number of a label set; that of a new one is the former size. */
   add(labels: Labels): number {
-    this.#numbers ??= new Map(this.#texts.map((text, number) => [text, number]));
-    work.reset();
-    for (const text of labels.flat) {
-      let number = this.#numbers.get(text);
-      if (number === undefined) {
-        number = this.#texts.push(text) - 1;
-        this.#numbers.set(text, number);
-      }
-      work.varint(number);
-    }
+    this.#encode(labels, true);
     const known = this.#sets.find(work.bytes, 0, work.length);
     return known >= 0 ? known : this.#sets.add(work.bytes, 0, work.length);
   }
 
+  /** Writes the key into `work`. False if a text has no number. */
+  #encode({ flat }: Labels, addsTexts: boolean): boolean {
+    this.#numbers ??= new Map(this.#texts.map((text, number) => [text, number]));
+    work.reset();
+    for (const text of flat) {
+      let number = this.#numbers.get(text);
+      if (number === undefined) {
+        if (!addsTexts) return false;
+        number = this.#texts.push(text) - 1;
+        this.#numbers.set(text, number);
+        this.#textBytes += textOverheadBytes + text.length;
+      }
+      work.varint(number);
+    }
+    return true;
+  }
+
   /** A new object each time. */
   get(number: number): Labels {
-    const reader = new ByteReader(this.#sets.key(number));
+    const sets = this.#sets;
+    const { bytes } = sets;
     const flat: string[] = [];
-    while (reader.remaining > 0) flat.push(this.#texts[reader.varint()] as string);
+    for (let at = sets.startOf(number), end = sets.startOf(number + 1); at < end; ) {
+      let text = 0;
+      for (let shift = 0, byte = 0x80; byte >= 0x80; shift += 7) {
+        byte = bytes[at++] as number;
+        text |= (byte & 0x7f) << shift;
+      }
+      flat.push(this.#texts[text] as string);
+    }
     return Labels.fromSortedFlat(flat);
   }
 

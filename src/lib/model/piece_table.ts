@@ -1,12 +1,14 @@
 /**
  * A table from byte strings to dense ids, as ByteTable, for long keys that repeat each other's parts: the series of an
- * exposition, which have most labels in common with others. Each piece of them is kept once, and a key is the numbers of
+ * exposition or a remote write, which have most labels in common with others. Each piece of them is kept once, and a key is the numbers of
  * its pieces: a tenth of the memory, while comparing costs the same.
  */
 import { ByteReader, ByteWriter } from '../base/index.ts';
 import { ByteTable } from './byte_table.ts';
 
-/** Keys are cut where labels begin. Any rule would do that depends on the key alone. */
+/** The end of the piece at `start`, in `(start, end]`. Any rule is correct that depends on the key alone. */
+export type PieceEnd = (body: Uint8Array, start: number, end: number) => number;
+
 const brace = 0x7b;
 const comma = 0x2c;
 /** Shorter pieces are not worth a number. */
@@ -17,12 +19,14 @@ const numbers = new ByteWriter(64);
 
 export class PieceTable {
   readonly #seed: number;
+  readonly #pieceEnd: PieceEnd;
   readonly #pieces: ByteTable;
   /** By the numbers of their pieces, as varints. */
   readonly #keys: ByteTable;
 
   /** `seed`: see ByteTable. */
-  constructor(seed: number) {
+  constructor(seed: number, pieceEnd: PieceEnd = textLabelEnd) {
+    this.#pieceEnd = pieceEnd;
     this.#seed = seed;
     this.#pieces = new ByteTable(seed);
     this.#keys = new ByteTable(seed);
@@ -30,6 +34,10 @@ export class PieceTable {
 
   get size(): number {
     return this.#keys.size;
+  }
+
+  get heldBytes(): number {
+    return this.#pieces.heldBytes + this.#keys.heldBytes;
   }
 
   /** See ByteTable. */
@@ -42,7 +50,7 @@ export class PieceTable {
   find(body: Uint8Array, start: number, end: number): number {
     numbers.reset();
     for (let at = start; at < end; ) {
-      const to = pieceEnd(body, at, end);
+      const to = this.#pieceEnd(body, at, end);
       const piece = this.#pieces.find(body, at, to);
       if (piece < 0) return -1;
       numbers.varint(piece);
@@ -55,7 +63,7 @@ export class PieceTable {
   add(body: Uint8Array, start: number, end: number): number {
     numbers.reset();
     for (let at = start; at < end; ) {
-      const to = pieceEnd(body, at, end);
+      const to = this.#pieceEnd(body, at, end);
       const known = this.#pieces.find(body, at, to);
       numbers.varint(known < 0 ? this.#pieces.add(body, at, to) : known);
       at = to;
@@ -84,7 +92,7 @@ export class PieceTable {
 
   /** A table of those keys for which `keep` holds, in the same order, with new dense ids. */
   retain(keep: (id: number) => boolean): PieceTable {
-    const kept = new PieceTable(this.#seed);
+    const kept = new PieceTable(this.#seed, this.#pieceEnd);
     const key = new ByteWriter();
     for (let id = 0; id < this.size; id++) {
       if (!keep(id)) continue;
@@ -102,7 +110,7 @@ export class PieceTable {
 }
 
 /** Behind the first comma or brace from which on there is enough on both sides. */
-function pieceEnd(body: Uint8Array, start: number, end: number): number {
+function textLabelEnd(body: Uint8Array, start: number, end: number): number {
   const last = end - pieceBytesMin;
   for (let at = start + pieceBytesMin; at <= last; at++) {
     const before = body[at - 1];

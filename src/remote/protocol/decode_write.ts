@@ -38,6 +38,16 @@ const seriesHistogram = 0x22;
 const labelName = 0x0a;
 const labelValue = 0x12;
 
+/** A label is a tag, a length and its bytes. One of over 16 KiB is cut elsewhere, which only costs memory. */
+function labelEnd(body: Uint8Array, start: number, end: number): number {
+  if (end - start < 3) return end;
+  const low = body[start + 1] as number;
+  return Math.min(
+    end,
+    start + (low < 0x80 ? 2 + low : 3 + (low & 0x7f) + ((body[start + 2] as number) << 7)),
+  );
+}
+
 export class RemoteWriteDecoder {
   readonly #options: RemoteWriteOptions;
   readonly #assembly: WriteAssembly;
@@ -50,7 +60,7 @@ export class RemoteWriteDecoder {
 
   constructor(options: RemoteWriteOptions) {
     this.#options = options;
-    this.#assembly = new WriteAssembly(options.hashSeed);
+    this.#assembly = new WriteAssembly(options.hashSeed, labelEnd, options.cacheBytes);
     this.#texts = new TextCache(options.hashSeed);
   }
 
@@ -63,7 +73,7 @@ export class RemoteWriteDecoder {
 
   /** The same for a request that is not compressed. */
   decodeRequest(bytes: Uint8Array): DecodedRemoteWrite {
-    if (this.#assembly.isFull(this.#options.cacheBytes?.())) this.#assembly.forget();
+    if (this.#assembly.isCacheObsolete) this.#assembly.forget();
     this.#assembly.begin();
     this.#reader = new ProtoReader(bytes);
     const reader = this.#reader;

@@ -39,6 +39,9 @@ const metadataType = 0x08;
 const metadataHelp = 0x18;
 const metadataUnit = 0x20;
 
+/** A label is two symbol numbers of four bytes. */
+const labelEnd = (_: Uint8Array, start: number, end: number): number => Math.min(start + 8, end);
+
 export interface RemoteWrite2Options extends RemoteWriteOptions {
   /** Stores a sample of value 0 at a series' created timestamp (created-timestamp-zero-ingestion). */
   readonly zeroSamples?: boolean;
@@ -64,7 +67,7 @@ export class RemoteWrite2Decoder {
 
   constructor(options: RemoteWrite2Options) {
     this.#options = options;
-    this.#assembly = new WriteAssembly(options.hashSeed);
+    this.#assembly = new WriteAssembly(options.hashSeed, labelEnd, options.cacheBytes);
     this.#symbols = new SymbolCache(options.hashSeed);
   }
 
@@ -77,7 +80,7 @@ export class RemoteWrite2Decoder {
 
   /** The same for a request that is not compressed. */
   decodeRequest(bytes: Uint8Array): DecodedRemoteWrite {
-    if (this.#assembly.isFull(this.#options.cacheBytes?.()) || this.#symbols.isFull) this.#forget();
+    if (this.#assembly.isCacheObsolete || this.#symbols.isFull) this.#forget();
     this.#assembly.begin();
     this.#symbols.beginRequest();
     this.#reader = new ProtoReader(bytes);
@@ -289,7 +292,7 @@ export class RemoteWrite2Decoder {
       this.#saidOf = longer;
     }
     if (this.#saidOf[series] === mark) return;
-    this.#saidOf[series] = mark;
+    if (this.#assembly.known.isCached(series)) this.#saidOf[series] = mark;
     const type = metricTypes[mark % typesMax] ?? 'unknown';
     const help = this.#symbols.text(Math.floor(mark / typesMax) % numbersMax);
     const unit = this.#symbols.text(Math.floor(mark / typesMax / numbersMax) - 1);

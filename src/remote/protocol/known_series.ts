@@ -1,13 +1,18 @@
 /**
  * A cache of series, keyed by the raw bytes of their labels, so that a repeated series costs one comparison (or one
  * hash and one comparison) and no string. Several encodings ("spellings") may mean the same label set.
+ *
+ * A full cache admits nothing new: senders repeat their series in a cycle, in which eviction would make every lookup a miss.
+ * Further series get numbers that are valid for one request.
  */
 import {
-  ByteTable,
   type LabelSets,
   LabelSetTable,
-  type Labels,
+  Labels,
+  LabelsIndex,
   NumberedLabelSets,
+  type PieceEnd,
+  PieceTable,
   type RosterOwner,
 } from '../../lib/model/index.ts';
 
@@ -17,9 +22,15 @@ const endedMs = 15 * 60_000;
 /** A smaller cache is not worth filling again. */
 const staleSizeMin = 20_000;
 const activeShareMin = 1 / 4;
+/** A full cache is replaced after this many misses for each of its series, so that it follows churn. */
+const missesPerSeriesMax = 32;
+/** The columns of a series, with their average spare capacity. */
+const columnBytes = 28;
+/** The series of all remembered requests. With more, a request would be forgotten before it is repeated. */
+export const rosterSeriesMax = 500_000;
 
 export class KnownSeries implements RosterOwner {
-  readonly #keys: ByteTable;
+  readonly #keys: PieceTable;
   /** Per spelling: its series. */
   #seriesOf: Int32Array = new Int32Array(columnSizeMin);
   readonly #labelSets: LabelSetTable;
@@ -27,34 +38,61 @@ export class KnownSeries implements RosterOwner {
   /** Per series: its place in the batch of the request noted beside it. */
   #place: Int32Array = new Int32Array(columnSizeMin);
   #placeRequest: Int32Array = new Int32Array(columnSizeMin);
+  /** Per series: see LabelSets.targets. */
+  #target: Int32Array = new Int32Array(columnSizeMin);
+  readonly #targets: LabelSetTable;
+  #lastTarget = { job: '', instance: '', number: 0 };
+  /** The series of the current request that are not cached. Defined once the cache is full. */
+  #uncached: LabelsIndex | undefined;
+  #misses = 0;
   #request = 0;
   /** The spelling found last. */
   #last = -1;
   /** The request at which the series in use were last counted, and its timestamp. */
   #counted = { request: 0, timeMs: Number.NEGATIVE_INFINITY };
   /** Most of the series have ended. */
-  isStale = false;
+  #isStale = false;
 
-  constructor(seed: number) {
-    this.#keys = new ByteTable(seed);
+  constructor(seed: number, labelEnd: PieceEnd) {
+    this.#keys = new PieceTable(seed, labelEnd);
     this.#labelSets = new LabelSetTable(seed);
+    this.#targets = new LabelSetTable(seed);
   }
 
-  /** Of series or of spellings, whichever there are more. */
-  get size(): number {
-    return Math.max(this.#keys.size, this.#labelSets.size);
+  get #heldBytes(): number {
+    const sets = this.#labelSets;
+    return this.#keys.heldBytes + sets.heldBytes + sets.size * columnBytes + this.#targets.heldBytes;
   }
 
-  get keyBytes(): number {
-    return this.#keys.keyBytes;
+  get isFull(): boolean {
+    return this.#uncached !== undefined;
   }
 
-  labels(series: number): Labels {
-    return this.#labelSets.get(series);
+  /** Whether to replace this cache with an empty one. The budget shrinks when more senders share it. */
+  isObsolete(budgetBytes: number): boolean {
+    return (
+      this.#isStale ||
+      this.#misses > this.#labelSets.size * missesPerSeriesMax ||
+      this.#heldBytes > budgetBytes * 1.25
+    );
+  }
+
+  /** Whether the number means the same series in later requests. */
+  isCached(series: number): boolean {
+    return series < this.#labelSets.size;
+  }
+
+  labels(series: number, uncached: LabelsIndex | undefined = this.#uncached): Labels {
+    const sets = this.#labelSets;
+    return series < sets.size ? sets.get(series) : (uncached?.keys[series - sets.size] as Labels);
   }
 
   labelSets(ids: Int32Array): LabelSets {
-    return new NumberedLabelSets(ids, (series) => this.labels(series));
+    const uncached = this.#uncached;
+    const targets = new Int32Array(ids.length);
+    for (let i = 0; i < ids.length; i++) targets[i] = this.#target[ids[i] as number] as number;
+    const isTransient = this.isFull || this.#labelSets.size > rosterSeriesMax;
+    return new NumberedLabelSets(ids, (series) => this.labels(series, uncached), { targets, isTransient });
   }
 
   storeRef(series: number): number {
@@ -62,10 +100,11 @@ export class KnownSeries implements RosterOwner {
   }
 
   setStoreRef(series: number, storeRef: number): void {
-    this.#storeRef[series] = storeRef;
+    if (this.isCached(series)) this.#storeRef[series] = storeRef;
   }
 
-  beginRequest(): void {
+  beginRequest(budgetBytes: number): void {
+    if (this.isFull || this.#heldBytes > budgetBytes) this.#uncached = new LabelsIndex();
     this.#request++;
   }
 
@@ -76,7 +115,7 @@ export class KnownSeries implements RosterOwner {
     let active = 0;
     for (let series = 0; series < size; series++)
       if ((this.#placeRequest[series] as number) >= this.#counted.request) active++;
-    this.isStale = size >= staleSizeMin && active < size * activeShareMin;
+    this.#isStale = size >= staleSizeMin && active < size * activeShareMin;
     this.#counted = { request: this.#request, timeMs };
   }
 
@@ -115,6 +154,7 @@ export class KnownSeries implements RosterOwner {
 
   /** Adds a spelling that is not there; returns its series. */
   add(body: Uint8Array, start: number, end: number, labels: Labels): number {
+    if (this.isFull) return this.intern(labels);
     const key = this.#keys.add(body, start, end);
     if (key === this.#seriesOf.length) this.#seriesOf = doubled(this.#seriesOf);
     const series = this.intern(labels);
@@ -126,15 +166,34 @@ export class KnownSeries implements RosterOwner {
   /** The series of these labels, under whatever spelling. */
   intern(labels: Labels): number {
     const before = this.#labelSets.size;
-    const series = this.#labelSets.add(labels);
+    let series = this.isFull ? this.#labelSets.find(labels) : this.#labelSets.add(labels);
+    if (this.#uncached !== undefined) {
+      this.#misses++;
+      if (series < 0) series = before + this.#uncached.add(labels);
+    }
     if (series < before) return series;
     if (series === this.#storeRef.length) {
       this.#storeRef = doubled(this.#storeRef);
+      this.#target = doubled(this.#target);
       this.#place = doubled(this.#place);
       this.#placeRequest = doubled(this.#placeRequest);
     }
     this.#storeRef[series] = -1;
+    if (!this.isFull) this.#target[series] = this.#targetOf(labels);
     return series;
+  }
+
+  #targetOf(labels: Labels): number {
+    const instance = labels.get('instance');
+    const job = labels.get('job');
+    if (instance === '') return 0;
+    if (instance !== this.#lastTarget.instance || job !== this.#lastTarget.job)
+      this.#lastTarget = {
+        job,
+        instance,
+        number: 1 + this.#targets.add(Labels.fromRecord({ instance, job })),
+      };
+    return this.#lastTarget.number;
   }
 }
 

@@ -18,12 +18,13 @@ import {
   metricNameLabel,
   notePrefix,
   noteStoreRefs,
+  type PieceEnd,
   RosterBuilder,
   type WriteBatch,
 } from '../../lib/model/index.ts';
 import { RemoteRequestError, remoteErrorCodes } from './errors.ts';
 import { knownFields } from './known_fields.ts';
-import { KnownSeries } from './known_series.ts';
+import { KnownSeries, rosterSeriesMax } from './known_series.ts';
 import type { ProtoReader } from './proto_reader.ts';
 import { readRemoteHistogram } from './read_histogram.ts';
 
@@ -31,13 +32,9 @@ import { readRemoteHistogram } from './read_histogram.ts';
 const requestSamplesMax = 4_000_000;
 /** Histograms, exemplars and metadata of one request together: each is an object, and two bytes may be one. */
 const requestObjectsMax = 500_000;
-/** The series cache is cleared beyond its budget, which is at least this. A series counts with its encoding and a fixed size. */
-const cacheBytesMin = 200 * 1024 * 1024;
 const cacheBytesMax = 2 ** 31;
-const seriesBytes = 150;
 /** The series of a request are remembered together. Senders whose requests never repeat fill this memory in vain. */
 const rostersMax = 256;
-const rosterSeriesMax = 500_000;
 /** Batches that are being stored at a time and whose columns are used again. */
 const lentBatchesMax = 8;
 
@@ -67,21 +64,14 @@ class SeriesMemory {
   readonly rosters: Map<number, BatchRoster> = new Map();
   #rosterSeries = 0;
 
-  constructor(seed: number) {
-    this.known = new KnownSeries(seed);
+  constructor(seed: number, labelEnd: PieceEnd) {
+    this.known = new KnownSeries(seed, labelEnd);
     this.roster = new RosterBuilder(this.known);
-  }
-
-  isFull(budgetBytes: number): boolean {
-    const { isStale, size, keyBytes } = this.known;
-    return (
-      isStale || size * seriesBytes + keyBytes > Math.min(Math.max(budgetBytes, cacheBytesMin), cacheBytesMax)
-    );
   }
 
   remember(roster: BatchRoster): void {
     const first = roster.ids[0];
-    if (first === undefined) return;
+    if (first === undefined || roster.series.isTransient === true) return;
     this.#forget(first);
     this.rosters.set(first, roster);
     this.#rosterSeries += roster.ids.length;
@@ -99,7 +89,9 @@ class SeriesMemory {
 
 export class WriteAssembly {
   readonly columns: BatchColumns = new BatchColumns(lentBatchesMax);
-  readonly #seed: number;
+  readonly #newMemory: () => SeriesMemory;
+  readonly #budgetBytes: () => number;
+  #lastSeriesCount = 0;
   /** The origin of the series of each batch that is in use. */
   readonly #origins = new WeakMap<
     WriteBatch,
@@ -115,29 +107,31 @@ export class WriteAssembly {
   #rejected = 0;
   #firstError: string | undefined;
 
-  constructor(seed: number) {
-    this.#seed = seed;
-    this.#memory = new SeriesMemory(seed);
+  /** `labelEnd` finds the labels in the protocol's encoding of a series. */
+  constructor(seed: number, labelEnd: PieceEnd, cacheBytes: () => number = () => cacheBytesMax) {
+    this.#newMemory = () => new SeriesMemory(seed, labelEnd);
+    this.#budgetBytes = () => Math.min(cacheBytes(), cacheBytesMax);
+    this.#memory = this.#newMemory();
   }
 
   get known(): KnownSeries {
     return this.#memory.known;
   }
 
-  /** The cache has reached its limit, or holds mostly series that have ended; see `forget`. */
-  isFull(budgetBytes = 0): boolean {
-    return this.#memory.isFull(budgetBytes);
+  /** Whether to call `forget` before the next batch. */
+  get isCacheObsolete(): boolean {
+    return this.known.isObsolete(this.#budgetBytes());
   }
 
   /** Forgets all series. */
   forget(): void {
-    this.#memory = new SeriesMemory(this.#seed);
+    this.#memory = this.#newMemory();
   }
 
   /** Starts a batch. */
   begin(): void {
     this.columns.begin();
-    this.#memory.known.beginRequest();
+    this.#memory.known.beginRequest(this.#budgetBytes());
     this.#memory.roster.begin(undefined);
     this.#exemplars = [];
     this.#metadata = [];
@@ -152,6 +146,7 @@ export class WriteAssembly {
     const memory = this.#memory;
     const roster = memory.roster.finish();
     memory.remember(roster);
+    this.#lastSeriesCount = roster.ids.length;
     const batch: WriteBatch = {
       series: roster.series,
       storeRefs: roster.storeRefs,
@@ -172,6 +167,7 @@ export class WriteAssembly {
   /** Called once the batch is stored or abandoned. `isHeld`: its columns may still be read. */
   settled(batch: WriteBatch, isHeld: boolean): void {
     const origin = this.#origins.get(batch);
+    this.#origins.delete(batch);
     if (origin !== undefined) noteStoreRefs(origin.roster, origin.memory.known);
     if (!isHeld) this.columns.release(batch);
   }
@@ -182,7 +178,7 @@ export class WriteAssembly {
     if (this.columns.count === firstSample && exemplars.length === 0) return;
     const { known, roster, rosters } = this.#memory;
     const next = roster.count;
-    if (next === 0) roster.begin(rosters.get(series));
+    if (next === 0) roster.begin(rosters.get(series), this.#lastSeriesCount);
     const place = known.placeIn(series, next);
     if (place === next) roster.add(series);
     this.columns.assign(firstSample, place);

@@ -77,6 +77,11 @@ export class BatchSplitter {
     if (memory !== undefined) this.#pool.give(memory);
   }
 
+  /** Call this last. A plan refers to its key, so only a full garbage collection would free it. */
+  end({ series }: WriteBatch): void {
+    if (series.isTransient === true) this.#plans.delete(series);
+  }
+
   #partsBy(batch: WriteBatch, plan: SplitPlan): readonly BatchPart[] {
     if (plan.only !== undefined)
       return withMetadata([{ shard: plan.only, batch }], batch.metadata, plan.shards);
@@ -145,46 +150,60 @@ function isSentNumber(storeRef: number): boolean {
 
 function* planOf({ series, storeRefs }: WriteBatch, table: ShardTable): Steps<SplitPlan> {
   const placer = new Placer(table);
-  const places = new Map<number, number[]>();
+  const { length } = series;
+  /** By shard, the starts and ends of its runs of adjacent series. */
+  const runs = new Map<number, number[]>();
   let away: Uint8Array | undefined;
-  let place = 0;
-  for (const labels of series) {
-    const shard = placer.shardOf(labels);
-    const known = places.get(shard);
-    if (known === undefined) places.set(shard, [place]);
-    else known.push(place);
-    if (known !== undefined && place === series.length - 1) {
-      places.delete(shard);
-      places.set(shard, known);
-    }
+  for (let from = 0, step = 0; from < length; step++) {
+    const shard = placer.shardOf(series.at(from) as Labels);
+    const to = placer.hasRule ? from + 1 : targetEnd(series, from);
+    const own = runs.get(shard) ?? [];
+    if (to === length) runs.delete(shard);
+    if (to === length || own.length === 0) runs.set(shard, own);
+    if (own.at(-1) === from) own[own.length - 1] = to;
+    else own.push(from, to);
     if (shard !== placer.home) {
-      away ??= new Uint8Array(series.length);
-      away[place] = 1;
+      away ??= new Uint8Array(length);
+      away[from] = 1;
     }
-    if (endsStep(place++)) yield;
+    from = to;
+    if (endsStep(step)) yield;
   }
   const ground = { shards: table.shards.length, placedSince: table.placement?.since ?? 0, away };
-  const [only] = places.keys();
-  if (only !== undefined && places.size === 1 && away === undefined) return { ...ground, only, ...undivided };
-  const partOf = new Uint32Array(series.length);
-  const placeIn = new Uint32Array(series.length);
+  const [only] = runs.keys();
+  if (only !== undefined && runs.size === 1 && away === undefined) return { ...ground, only, ...undivided };
+  const memory = new ArrayBuffer(length * 16);
+  const column = (index: number): Uint32Array => new Uint32Array(memory, index * length * 4, length);
+  const [partOf, placeIn, allPlaces] = [column(0), column(1), column(2)];
+  const allRefs = new Int32Array(memory, length * 12);
   const parts: PartPlan[] = [];
-  for (const [shard, own] of places) {
-    const ownPlaces = new Uint32Array(own);
-    const ownRefs = new Int32Array(own.length);
-    for (let at = 0; at < own.length; at++) {
-      const of = own[at] as number;
-      const storeRef = storeRefs?.[of] ?? -1;
-      partOf[of] = parts.length;
-      placeIn[of] = at;
-      // Another store's reference may mean another series.
-      ownRefs[at] = away?.[of] === 1 && !isSentNumber(storeRef) ? -1 : storeRef;
-      if (endsStep(at)) yield;
+  let end = 0;
+  for (const [shard, own] of runs) {
+    const begin = end;
+    for (let run = 0; run < own.length; run += 2) {
+      for (let of = own[run] as number, to = own[run + 1] as number; of < to; of++, end++) {
+        const storeRef = storeRefs?.[of] ?? -1;
+        partOf[of] = parts.length;
+        placeIn[of] = end - begin;
+        allPlaces[end] = of;
+        // Another store's reference may mean another series.
+        allRefs[end] = away?.[of] === 1 && !isSentNumber(storeRef) ? -1 : storeRef;
+      }
     }
-    const ownSeries = new NumberedLabelSets(ownPlaces, (of) => series.at(of) as Labels);
-    parts.push({ shard, series: ownSeries, storeRefs: ownRefs, places: ownPlaces });
+    const places = allPlaces.subarray(begin, end);
+    const ownSeries = new NumberedLabelSets(places, (of) => series.at(of) as Labels);
+    parts.push({ shard, series: ownSeries, storeRefs: allRefs.subarray(begin, end), places });
+    yield;
   }
   return { ...ground, only: undefined, partOf, placeIn, parts };
+}
+
+/** The end of the adjacent series that are known to have the same target as the one at `from`. */
+function targetEnd({ targets }: LabelSets, from: number): number {
+  let to = from + 1;
+  if (targets === undefined || targets[from] === 0) return to;
+  while (to < targets.length && targets[to] === targets[from]) to++;
+  return to;
 }
 
 const undivided = { parts: [], partOf: new Uint32Array(0), placeIn: new Uint32Array(0) };
@@ -201,6 +220,11 @@ export class Placer {
   constructor({ shards, placement }: ShardTable) {
     this.#shards = shards.length;
     this.#rules = new Map(placement?.jobs.map(({ job, labels }) => [job, labels]));
+  }
+
+  /** Whether the job of the last placed series has a placement rule. */
+  get hasRule(): boolean {
+    return this.#ofRule !== undefined;
   }
 
   shardOf(labels: Labels): number {

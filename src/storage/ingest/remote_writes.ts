@@ -25,7 +25,8 @@ const limitedMax = 20_000;
 /** Senders with other tenants or selectors need their own series cache. */
 const decodersMax = 128;
 /** Of the worker's memory, for all series caches. A sample whose series is not cached costs several times the CPU. */
-const cacheShare = 0.1;
+const cacheShare = 0.15;
+const cacheBytesMin = 200 * 1024 * 1024;
 
 type Decoder = Pick<RemoteWriteDecoder, 'decode' | 'settled'>;
 
@@ -41,7 +42,7 @@ export class RemoteWrites {
 
   /** `memoryBytes` is this worker's part of the node's memory limit. */
   constructor(router: Pick<Router, 'ingest'>, metrics: RemoteWriteMetrics, memoryBytes = 0) {
-    this.#cacheBytes = () => (memoryBytes * cacheShare) / this.#decoders.size;
+    this.#cacheBytes = () => Math.max(cacheBytesMin, (memoryBytes * cacheShare) / this.#decoders.size);
     this.#router = router;
     this.#metrics = metrics;
   }

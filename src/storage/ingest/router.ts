@@ -168,6 +168,7 @@ export class Router {
     if (parts.length === 1 && first !== undefined) {
       const outcome = await this.#ingestPart(first, options);
       this.#splitter.noteStoreRefs(batch);
+      this.#splitter.end(batch);
       return outcome;
     }
     const outcomes = await Promise.all(parts.map((part) => this.#ingestPart(part, options)));
@@ -230,9 +231,11 @@ export class Router {
     const sum = emptyOutcome();
     for (const outcome of outcomes) addOutcome(sum, outcome);
     if (sum.isHeld !== true) this.#splitter.release(parts);
-    if (outcomes.every(({ verdicts }) => verdicts === undefined)) return sum;
-    const byShard = new Map(parts.map(({ shard }, at) => [shard, outcomes[at]?.verdicts]));
-    sum.verdicts = this.#splitter.mergeVerdicts(batch, (shard) => byShard.get(shard));
+    if (outcomes.some(({ verdicts }) => verdicts !== undefined)) {
+      const byShard = new Map(parts.map(({ shard }, at) => [shard, outcomes[at]?.verdicts]));
+      sum.verdicts = this.#splitter.mergeVerdicts(batch, (shard) => byShard.get(shard));
+    }
+    this.#splitter.end(batch);
     return sum;
   }
 

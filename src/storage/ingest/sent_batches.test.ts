@@ -95,3 +95,16 @@ test('batches with all labels are read, too', () => {
     'a 1000 1000',
   ]);
 });
+
+test('the receiver ends a stream that keeps defining the same series under new IDs', () => {
+  const sent = new SentBatches(1, clock);
+  const received = new ReceivedBatches(clock);
+  const { storeRefs: _, ...batch } = steady(Array.from({ length: 1000 }, (_, i) => `m${i}`))(1000);
+  const send = (times: number): void => {
+    for (let i = 0; i < times; i++) received.read(shard, sent.encode(shard, batch).bytes);
+  };
+  send(70);
+  assert.throws(() => send(10), isUnknown);
+  sent.end(shard, 1);
+  send(2);
+});

@@ -26,6 +26,9 @@ const streamMs = 2 * 3_600_000;
 /** A sender that is silent this long has moved or is gone. */
 const quietMs = 10 * 60_000;
 const sweepMs = 60_000;
+/** The receiver ends a stream that has defined more IDs than this, to free those that are no longer used. */
+const idsPerSeriesMax = 8;
+const spareIds = 1 << 16;
 
 /** See RouteOptions. */
 interface Origin {
@@ -139,6 +142,8 @@ export class ReceivedBatches {
     stream.usedMs = nowMs;
     try {
       const { batch } = stream.batches.batchOf(reader.raw(reader.remaining));
+      const { idCount, seriesCount } = stream.batches;
+      if (idCount > spareIds + seriesCount * idsPerSeriesMax) this.#streams.delete(key);
       return {
         batch,
         isRepeated: (flags & repeatedFlag) !== 0,

@@ -9,7 +9,7 @@ import type { BatchMetadata, Labels, Matcher } from '../../../lib/model/index.ts
 import type { ExemplarRing } from '../memory/exemplar_ring.ts';
 import type { HeadStore } from '../memory/head_store.ts';
 import { Verdict } from '../memory/verdict.ts';
-import type { RecordSink, ReplayColumns } from '../wal/record.ts';
+import type { NewSeries, RecordSink, ReplayColumns } from '../wal/record.ts';
 import { IdTable } from './id_table.ts';
 import { setMetadata } from './observer.ts';
 import type { ReplayLot } from './replay_lot.ts';
@@ -28,7 +28,7 @@ export class HeadReplay implements RecordSink {
   readonly #numbers = new IdTable(unknown);
   readonly #refs: number[] = [];
   /** Of series that are not made yet, by number. */
-  readonly #unmade = new Map<number, { readonly id: number; readonly labels: Labels }>();
+  readonly #unmade: (NewSeries | undefined)[] = [];
   readonly #lot: ReplayLot;
   #lotEpoch = 0;
   /** A series that had start times needs one set for each sample from then on. */
@@ -67,7 +67,10 @@ export class HeadReplay implements RecordSink {
 
   /** Ids of series that have nothing unflushed. */
   unmadeIds(): number[] {
-    return Array.from(this.#unmade.values(), ({ id }) => id).concat(this.#emptied);
+    return this.#unmade
+      .filter((one) => one !== undefined)
+      .map(({ id }) => id)
+      .concat(this.#emptied);
   }
 
   /** To be called after the last record: moves the remaining samples to the head. */
@@ -86,14 +89,14 @@ export class HeadReplay implements RecordSink {
     if (this.#numbers.get(id) !== unknown) return;
     const number = this.#refs.push(unmade) - 1;
     this.#numbers.set(id, number);
-    this.#unmade.set(number, { id, labels });
+    this.#unmade.push({ id, labels });
   }
 
   samples(epoch: number, columns: ReplayColumns): void {
     this.#replayed += columns.count;
     if (columns.startTimes !== undefined) this.#hasStartTimes = true;
     const isPlain = columns.histograms === undefined && !this.#hasStartTimes;
-    if (!isPlain || epoch !== this.#lotEpoch || this.#lot.isFull) this.#drain();
+    if (!isPlain || epoch !== this.#lotEpoch || this.#lot.isFull(this.#refs.length)) this.#drain();
     if (isPlain) this.#gather(epoch, columns);
     else this.#head.restore(() => this.#append(epoch, columns));
   }
@@ -174,11 +177,11 @@ export class HeadReplay implements RecordSink {
   /** Negative when the series was never defined, or has no room. */
   #refOf(number: number): number {
     const ref = this.#refs[number] ?? unknown;
-    const unmadeOne = ref === unmade ? this.#unmade.get(number) : undefined;
+    const unmadeOne = ref === unmade ? this.#unmade[number] : undefined;
     if (unmadeOne === undefined) return ref;
     const made = this.#head.ref(this.#shard, unmadeOne.labels);
     if (made < 0) return made;
-    this.#unmade.delete(number);
+    this.#unmade[number] = undefined;
     this.#refs[number] = made;
     this.#head.setId(made, unmadeOne.id);
     return made;

@@ -4,8 +4,8 @@
  */
 import { SampleColumn } from '../memory/sample_column.ts';
 
-/** Some 20 bytes each. */
-const samplesMax = 1 << 16;
+/** A lot is full with so many samples for each series, within these bounds. A sample takes about 40 bytes. */
+const fullSamples = { perSeries: 16, min: 1 << 16, max: 500_000 } as const;
 const samplesMin = 1 << 12;
 
 export class ReplayLot {
@@ -22,8 +22,9 @@ export class ReplayLot {
     return this.#count;
   }
 
-  get isFull(): boolean {
-    return this.#count >= samplesMax;
+  isFull(seriesCount: number): boolean {
+    const { perSeries, min, max } = fullSamples;
+    return this.#count >= Math.min(Math.max(seriesCount * perSeries, min), max);
   }
 
   /** Makes room for `more` samples and for series with numbers below `seriesCount`. */
