@@ -28,6 +28,8 @@ function hashBytes(body: Uint8Array, start: number, end: number, seed: number): 
   return hash ^ (hash >>> 15);
 }
 
+const tagOf = (hash: number, mask: number): number => hash & ~mask & 0x7fffffff;
+
 const noSlots = new Int32Array(0);
 
 export class ByteTable {
@@ -38,6 +40,7 @@ export class ByteTable {
   /** Key i is `arena[offsets[i], offsets[i + 1])`. */
   #offsets = new Uint32Array(slotCountMin + 1);
   #hashes = new Int32Array(slotCountMin);
+  /** An id in the bits that index this array, and its hash in the others but the sign; -1 is free. */
   #slots = new Int32Array(slotCountMin).fill(-1);
   #size = 0;
 
@@ -83,10 +86,12 @@ export class ByteTable {
     if (this.#slots === noSlots) this.#wake();
     const hash = hashBytes(body, start, end, this.#seed);
     const mask = this.#slots.length - 1;
+const tag = tagOf(hash, mask);
     for (let slot = hash & mask; ; slot = (slot + 1) & mask) {
-      const id = this.#slots[slot] as number;
-      if (id < 0) return -1;
-      if (this.#hashes[id] === hash && this.matchEnd(id, body, start) === end) return id;
+const entry = this.#slots[slot] as number;
+if (entry < 0) return -1;
+const id = entry ^ tag;
+if (id <= mask && this.matchEnd(id, body, start) === end) return id;
     }
   }
 
@@ -178,7 +183,7 @@ export class ByteTable {
     const mask = this.#slots.length - 1;
     let slot = (this.#hashes[id] as number) & mask;
     while ((this.#slots[slot] as number) >= 0) slot = (slot + 1) & mask;
-    this.#slots[slot] = id;
+    this.#slots[slot] = id | tagOf(this.#hashes[id] as number, mask);
   }
 
   #rehash(slotCount: number): void {

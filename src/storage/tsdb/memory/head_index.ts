@@ -30,6 +30,7 @@ export class HeadIndex {
   readonly table: ShardTable;
   /** Called before a series is taken out. */
   onRemove: ((shard: number, slot: number) => void) | undefined;
+  /** The pairs of the last lookup, most of which the next one shares. */
   readonly #labelRun = new Uint32Array(labelsPerSeriesMax);
 
   constructor(symbols: SymbolTable, hashSeed: number, blockRangeMs: number) {
@@ -45,7 +46,7 @@ export class HeadIndex {
     const count = flat.length / 2;
     if (count > labelsPerSeriesMax) return -1;
     for (let k = 0; k < count; k++) {
-      const pair = this.pairs.find(flat[k * 2] as string, flat[k * 2 + 1] as string);
+      const pair = this.pairs.find(flat[k * 2] as string, flat[k * 2 + 1] as string, this.#labelRun[k]);
       if (pair < 0) return -1;
       this.#labelRun[k] = pair;
     }
@@ -59,7 +60,7 @@ export class HeadIndex {
     if (count > labelsPerSeriesMax) return -1;
     let acquired = 0;
     while (acquired < count) {
-      const pair = this.pairs.acquire(flat[acquired * 2] as string, flat[acquired * 2 + 1] as string);
+      const pair = this.pairs.acquire(flat[acquired * 2] as string, flat[acquired * 2 + 1] as string, this.#labelRun[acquired]);
       if (pair < 0) break;
       this.#labelRun[acquired++] = pair;
     }

@@ -46,8 +46,9 @@ export class PairTable {
     return this.#end;
   }
 
-  /** The pair, or -1. */
-  find(name: string, value: string): number {
+  /** The pair, or -1. `guess` is tried first, and may be any number that a pair has had. */
+  find(name: string, value: string, guess = -1): number {
+if (guess >= 0 && this.uses(guess) > 0 && this.value(guess) === value && this.name(guess) === name) return guess;
     const nameSymbol = this.symbols.find(name);
     if (nameSymbol === undefined) return -1;
     const valueSymbol = this.symbols.find(value);
@@ -55,8 +56,8 @@ export class PairTable {
   }
 
   /** The pair with one use more, made when it is new; -1 when the symbol table is full. */
-  acquire(name: string, value: string): number {
-    const known = this.find(name, value);
+  acquire(name: string, value: string, guess = -1): number {
+    const known = this.find(name, value, guess);
     if (known >= 0) {
       this.#uses[known] = (this.#uses[known] as number) + 1;
       return known;

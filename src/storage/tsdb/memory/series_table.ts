@@ -13,13 +13,15 @@ const slotBits = 22;
 const slotMask = slotsMax - 1;
 const generationMask = 0x1ff;
 const slotCountMin = 1024;
+const tagMask = -1 << (slotBits + 1);
+const slotIn = (entry: number): number => (entry & ~tagMask) - 1;
 
 export class SeriesTable {
   readonly labelRuns: LabelRuns = new LabelRuns();
   readonly pages: SeriesPage[] = [];
   readonly #seed: number;
-  /** Slot + 1; 0 is free. */
-  #slots = new Uint32Array(slotCountMin);
+  /** Slot + 1 below the upper bits of the hash, which spare most probes a cache miss in another series' page; 0 is free. */
+  #slots = new Int32Array(slotCountMin);
   #size = 0;
   #end = 0;
   /** A queue of slots + 1 through `labelsAt`, 0 when empty. */
@@ -71,8 +73,10 @@ export class SeriesTable {
     const hash = this.#hash(shard, pairs, count);
     const mask = this.#slots.length - 1;
     for (let at = hash & mask; ; at = (at + 1) & mask) {
-      const slot = (this.#slots[at] as number) - 1;
-      if (slot < 0) return -1;
+const entry = this.#slots[at] as number;
+if (entry === 0) return -1;
+if (((entry ^ hash) & tagMask) !== 0) continue;
+const slot = slotIn(entry);
       const page = this.page(slot);
       const i = slot & pageMask;
       if (page.hash[i] !== hash || page.shard[i] !== shard || page.labelCount[i] !== count) continue;
@@ -93,7 +97,7 @@ export class SeriesTable {
     page.labelCount[i] = count;
     this.#size++;
     if (this.#size * 3 > this.#slots.length * 2) this.#rehash(this.#slots.length * 2);
-    this.#place(slot);
+ else this.#place(slot);
     return slot;
   }
 
@@ -150,17 +154,17 @@ export class SeriesTable {
     const mask = this.#slots.length - 1;
     let at = this.#homeOf(slot);
     while (this.#slots[at] !== 0) at = (at + 1) & mask;
-    this.#slots[at] = slot + 1;
+    this.#slots[at] = (slot + 1) | ((this.page(slot).hash[slot & pageMask] as number) & tagMask);
   }
 
   /** Takes the slot out and moves later ones of its cluster up, so that no probe meets a gap (Knuth 6.4, R). */
   #unplace(slot: number): void {
     const mask = this.#slots.length - 1;
     let gap = this.#homeOf(slot);
-    while (this.#slots[gap] !== slot + 1) gap = (gap + 1) & mask;
+    while (slotIn(this.#slots[gap] as number) !== slot) gap = (gap + 1) & mask;
     for (let at = (gap + 1) & mask; this.#slots[at] !== 0; at = (at + 1) & mask) {
       const other = this.#slots[at] as number;
-      if (((at - this.#homeOf(other - 1)) & mask) < ((at - gap) & mask)) continue;
+      if (((at - this.#homeOf(slotIn(other))) & mask) < ((at - gap) & mask)) continue;
       this.#slots[gap] = other;
       gap = at;
     }
@@ -168,9 +172,8 @@ export class SeriesTable {
   }
 
   #rehash(slotCount: number): void {
-    const old = this.#slots;
-    this.#slots = new Uint32Array(slotCount);
-    for (const entry of old) if (entry !== 0) this.#place(entry - 1);
+    this.#slots = new Int32Array(slotCount);
+    for (let slot = 0; slot < this.#end; slot++) if (this.isLive(slot)) this.#place(slot);
   }
 }
 

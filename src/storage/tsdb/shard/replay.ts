@@ -108,7 +108,8 @@ export class HeadReplay implements RecordSink {
     const words = new Uint32Array(values.buffer, values.byteOffset, count * 2);
     for (let i = 0; i < count; i++) {
       const number = this.#numbers.get(ids[i] as number);
-      if (number === unknown) this.#skipped++;
+// Creating the series now lets its labels die young.
+      if (this.#refOf(number) < 0) this.#skipped++;
       else lot.add(number, times[i] as number, words, i * 2);
     }
   }
@@ -123,10 +124,6 @@ export class HeadReplay implements RecordSink {
     head.setEpoch(epoch);
     this.#lot.drain((number, column, from) => {
       const ref = this.#refOf(number);
-      if (ref < 0) {
-        this.#skipped += column.count - from;
-        return;
-      }
       for (let i = head.appendColumn(ref, column, from); i < column.count; ) {
         head.appendOutOfOrder(ref, column.times[i] as number, column.values, i, epoch);
         i = head.appendColumn(ref, column, i + 1);
