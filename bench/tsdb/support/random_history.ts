@@ -44,7 +44,7 @@ export async function writeHistory(
         ((endOf(ms) - startMs) / intervalMs) * own.length * bytesPerSample <= longBlockMax.bytes;
       const lengthMs = endOf(compactedLengthsMs.findLast(fits) ?? compactedBlockRangeMs) - startMs;
       const times = new Float64Array(lengthMs / intervalMs).map((_, i) => startMs + i * intervalMs);
-      const plan = { startMs, lengthMs, sequence, generation: 0, epoch: 1, skipsDigests: true };
+      const plan = { startMs, lengthMs, sequence, generation: 0, epoch: 1 };
       await storage.write(
         plan,
         (sink) => new BlockWriter(plan, sink, pace).write(seriesOf(own, times, pool)),

@@ -1,6 +1,6 @@
 /** Stores the frames that a ShardActor receives: records and blocks from the owner, or blocks handed off to the owner. */
 
-import { type Clock, CodedError, errorText, type Logger } from '../../lib/base/index.ts';
+import { type Clock, CodedError, errorText, type Logger, noteStreamed } from '../../lib/base/index.ts';
 import { decodeWriteBatch } from '../../lib/model/index.ts';
 import { runtimeErrorCodes } from '../../lib/runtime/index.ts';
 import type { ClusterView } from '../shards/index.ts';
@@ -165,8 +165,9 @@ export class FrameReceiver {
       if (block?.stream !== stream)
         return kind === 'windowEnd' && (await this.#store.hasBlock(bytes)) ? 'hasBlock' : 'noBlock';
       block.lastFrameMs = nowMs;
+      noteStreamed(bytes.length);
       if (kind === 'piece') return await block.intake.put(bytes).then(() => 'ok');
-      await block.intake.end();
+      await block.intake.end(bytes);
     } catch (error) {
       warnUnstored(this.#deps.log, shard, error);
       status = 'noBlock';

@@ -55,9 +55,9 @@ const formatVersion = 1;
 /** In a frame's kind: `lastDeletion` follows. */
 const deletionFlag = 0x80;
 
-/** Reused for most messages; larger ones get a buffer of their own. */
+/** Reused for most messages, including the pieces of blocks; larger ones get a buffer of their own. */
 const shared = new ByteWriter(1 << 14);
-const sharedBytesMax = 1 << 18;
+const sharedBytesMax = 1 << 19;
 
 const noBytes = new Uint8Array();
 

@@ -1,8 +1,8 @@
 /**
  * Sends a block unchanged to another node: its header, which the receiver may recognize, then the pieces, then the header
- * again. Each is a bulk request of its own, so that WAL records need not wait.
+ * again, with its digests. Each is a bulk request of its own, so that WAL records need not wait.
  */
-import { type Clock, delay, type Random } from '../../lib/base/index.ts';
+import { type Clock, delay, noteStreamed, type Random } from '../../lib/base/index.ts';
 import type { PeerChannel } from '../shards/index.ts';
 import type { BlockCopy } from '../tsdb/index.ts';
 import { decodeStatuses, encodeFrames, frameOf, type ReplicaFrame } from './frames.ts';
@@ -53,9 +53,10 @@ export async function sendBlock(copy: BlockCopy, route: BlockRoute, deps: BlockD
   for await (const bytes of copy.pieces()) {
     await route.budget(bytes.length);
     const delivery = await send('piece', bytes);
+    noteStreamed(bytes.length);
     if (delivery !== 'ok') return delivery;
   }
-  const ended = await send('windowEnd', copy.head);
+  const ended = await send('windowEnd', (await copy.headWithDigests?.()) ?? copy.head);
   return ended === 'hasBlock' ? 'ok' : ended;
 }
 

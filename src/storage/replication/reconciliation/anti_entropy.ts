@@ -20,7 +20,13 @@ import {
   missedDeletionError,
   type PeerChannel,
 } from '../../shards/index.ts';
-import { digestSliceMs, formatRange, sliceAt, type TimeRange } from '../../tsdb/index.ts';
+import {
+  compactedBlockRangeMs,
+  digestSliceMs,
+  formatRange,
+  sliceAt,
+  type TimeRange,
+} from '../../tsdb/index.ts';
 import { compareKind, decodeRequest, RemoteReplica, Responder } from './protocol.ts';
 import { Reconciliation, type ReconciliationDeps } from './reconciliation.ts';
 import { LocalReplica } from './replica.ts';
@@ -208,7 +214,10 @@ export class AntiEntropy {
     const nowMs = clock.nowMs();
     const add = (shard: number, newestMs: number, untilMs: number, independent?: string[]): void => {
       if (newestMs < 0) return;
-      const fromMs = Math.max(0, Math.floor(Math.min(newestMs, nowMs) - inFlightMs));
+      let fromMs = Math.max(0, Math.floor(Math.min(newestMs, nowMs) - inFlightMs));
+      // An idle shard has only blocks. Their stored digests cover a whole day, while a few minutes would have to be decoded.
+      if (independent === undefined && hosted.store(shard)?.stats().series === 0)
+        fromMs -= fromMs % compactedBlockRangeMs;
       this.#add('crash', shard, { fromMs, toMs: Math.ceil(Math.max(newestMs, untilMs)) }, independent);
     };
     // An owner may also lack what it sent to its replicas just before it crashed.

@@ -2,7 +2,8 @@
 
 import type { Pace } from '../../../lib/base/index.ts';
 import type { Block } from './block.ts';
-import { type BlockCopy, copyOfBlock, isHeadOf, readHead } from './block_copy.ts';
+import { type BlockCopy, copyOfBlock, isHeadOf, readHead, withDigests } from './block_copy.ts';
+import type { BlockDigests } from './block_digests.ts';
 import { type BlockHeader, compareBlocks } from './block_header.ts';
 import { mergedStream } from './compaction.ts';
 import { isDamage } from './errors.ts';
@@ -13,6 +14,7 @@ import { covers, type Tombstone } from './tombstone.ts';
 
 interface CopiedSet {
   readonly copies: BlockCopies;
+  readonly digests: BlockDigests;
   readonly deletions: readonly Tombstone[];
   hasDeletions(header: BlockHeader): boolean;
   countingDamage<T>(items: AsyncIterable<T>): AsyncGenerator<T>;
@@ -50,7 +52,14 @@ export class BlockCopies {
             yield { ...copy, lastDeletion };
         else {
           const copy = await copyOfBlock(block);
-          yield { ...copy, lastDeletion, pieces: () => set.countingDamage(copy.pieces()) };
+          yield {
+            ...copy,
+            lastDeletion,
+            pieces: () => set.countingDamage(copy.pieces()),
+            // Without them the receiver computes its own.
+            headWithDigests: async () =>
+              withDigests(copy.head, await set.digests.stored(block).catch(() => undefined)),
+          };
         }
         // What was deleted since is in the copy, so the block comes again.
         if (set.deletions.every((one) => deletions.includes(one) || !covers(one, header))) copied.add(header);

@@ -182,3 +182,21 @@ test('a page that is not what was written is not passed on', async () => {
     await assert.rejects(piecesOf(copy), { code: 'window_damaged' });
   });
 });
+
+test('a copied block keeps its digests, unless they arrive damaged', async () => {
+  const digestsOf = (set: BlockSet): Promise<unknown[]> =>
+    set.reading(...everything, ({ blocks }) => Promise.all(blocks.map((block) => set.digests.stored(block))));
+  const source = await openSet();
+  await source.flush({ startMs: 0, epoch: 1, series: [oneSeries({ __name__: 'up' }, [1, 1])] });
+  for (const flipped of [0, 1]) {
+    const target = await openSet();
+    for await (const copy of source.copies.except(new Set())) {
+      const intake = await target.receive(copy.head);
+      for await (const piece of copy.pieces()) await intake?.put(piece);
+      const end = (await copy.headWithDigests?.()) ?? assert.fail('no digests');
+      await intake?.end(end.map((byte, i) => (i === end.length - 5 ? byte ^ flipped : byte)));
+      assert.ok(await target.copies.has(end));
+    }
+    assert.deepEqual(await digestsOf(target), flipped ? [undefined] : await digestsOf(source));
+  }
+});

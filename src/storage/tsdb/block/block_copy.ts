@@ -4,6 +4,7 @@
  */
 import { crc32 } from 'node:zlib';
 import { ByteFormatError, ByteReader, ByteWriter } from '../../../lib/base/index.ts';
+import { type Digests, readDigests, writeDigests } from '../digest.ts';
 import type { Block } from './block.ts';
 import { type BlockHeader, decodeHeader, encodeHeader } from './block_header.ts';
 import { indexItems, itemsOf } from './block_items.ts';
@@ -26,6 +27,8 @@ export interface BlockCopy {
    * `window_unreadable`).
    */
   pieces(): AsyncIterable<Uint8Array>;
+  /** `head`, followed by the stored digests if there are any. They save the receiver from decoding the block. */
+  headWithDigests?(): Promise<Uint8Array>;
 }
 
 /** The block must be held by the caller until its pieces are read. */
@@ -37,8 +40,9 @@ export async function copyOfBlock(block: Block): Promise<BlockCopy> {
 
 /** Whether the head is that of the block. Throws as `checksumOf` does. */
 export async function isHeadOf(head: Uint8Array, block: Block): Promise<boolean> {
-  const { checksum } = readHead(head);
-  const isAlike = Buffer.compare(headOf(block.header, checksum), head) === 0;
+  const foreign = readHead(head);
+  const { checksum } = foreign;
+  const isAlike = Buffer.compare(headOf(block.header, checksum), headOf(foreign, checksum)) === 0;
   return isAlike && (await checksumOf(block)) === checksum;
 }
 
@@ -76,6 +80,24 @@ export function readHead(head: Uint8Array): BlockHeader {
     if (!(cause instanceof ByteFormatError)) throw cause;
     throw damaged('the header of a copied block', 'it can not be read', cause);
   }
+}
+
+export function withDigests(head: Uint8Array, digests: Digests | undefined): Uint8Array {
+  if (digests === undefined) return head;
+  const writer = new ByteWriter();
+  writer.raw(head);
+  writeDigests(writer, digests);
+  writer.u32(crc32(writer.finish()));
+  return writer.finish();
+}
+
+/** Undefined unless the bytes are this block's head with intact digests. */
+function digestsIn(bytes: Uint8Array, header: BlockHeader): Digests | undefined {
+  const head = headOf(header, header.checksum);
+  const digests = bytes.subarray(head.length, -4);
+  const isIntact =
+    digests.length > 0 && new ByteReader(bytes.subarray(-4)).u32() === crc32(digests, crc32(head));
+  return isIntact ? readDigests(new ByteReader(digests)) : undefined;
 }
 
 async function* piecesOf(block: Block): AsyncGenerator<Uint8Array> {
@@ -147,7 +169,7 @@ export class BlockIntake {
    * From now on the block is one of the shard's, also after a crash. Throws BlockError (`window_damaged`) when it is
    * not whole.
    */
-  async end(): Promise<void> {
+  async end(headWithDigests?: Uint8Array): Promise<void> {
     const { header } = this;
     const written = await this.#inTurn(() => {
       if (this.#isOver) throw mustBeSentAgain();
@@ -155,7 +177,7 @@ export class BlockIntake {
       if (!isWhole) throw damaged(`a copied block at ${header.startMs} ms`, 'some of it is missing');
       return this.#sink.finish(header);
     });
-    await this.#add(written);
+    await this.#add({ ...written, digests: headWithDigests && digestsIn(headWithDigests, header) });
     this.#isOver = true;
   }
 

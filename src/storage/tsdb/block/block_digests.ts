@@ -1,6 +1,6 @@
 /**
  * The digests of a block's samples. They are stored behind its header and read when needed. A block of an earlier release,
- * or one copied from another node, is decoded once to get them.
+ * or one that was imported or restored, is decoded once to get them.
  */
 
 import type { Pace } from '../../../lib/base/index.ts';

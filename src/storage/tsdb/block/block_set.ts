@@ -183,13 +183,13 @@ export class BlockSet {
     if (this.#pendingSweep !== undefined || this.#isUncertain) await this.#exclusively(async () => undefined);
     const generation = this.#generations.take(foreign.startMs);
     const planned = { ...foreign, generation, sequence: ++this.#sequence };
-    const end = async ({ header, contents }: WrittenBlock): Promise<void> => {
+    const end = async ({ header, contents, digests }: WrittenBlock): Promise<void> => {
       await before?.(header, await copyOfBlock(new Block(this.shard, header, { ...this.#deps, contents })));
       await this.#exclusively(async () => {
         // Everything was deleted meanwhile, or what had come of it swept away, or another one has come.
         if (this.#arriving !== intake) throw mustBeSentAgain();
         this.#arriving = undefined;
-        await this.#writing(() => this.storage.commit({ header }));
+        await this.#writing(() => this.storage.commit({ header, digests }));
         this.#blocks = [...this.#blocks, this.storage.open(header)];
         after?.(header);
       });

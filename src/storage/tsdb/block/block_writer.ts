@@ -89,9 +89,7 @@ export class BlockWriter {
    * Writes all series, which must come in the order of `compareMetricFirst` and lie within the block.
    * Gives undefined when there is no sample.
    */
-  async write(
-    series: SeriesSource,
-  ): Promise<(WrittenBlock & { readonly digests: Digests | undefined }) | undefined> {
+  async write(series: SeriesSource): Promise<WrittenBlock | undefined> {
     for await (const one of series) {
       if (one !== undefined && one.count > 0) await this.#add(one);
       const rest = this.#pace.pauseIfDue();

@@ -1,4 +1,5 @@
 /** A block's pages and index chunks, wherever they are kept: in a file, in memory, or in the engine as before release 0.4.0. */
+import type { Digests } from '../../digest.ts';
 import type { BlockHeader } from '../block_header.ts';
 import { frameChunk, type Section } from '../chunk_frame.ts';
 import { type BlockKind, blockKey, KeyKind } from '../keys.ts';
@@ -24,6 +25,7 @@ export interface BlockContents {
 export interface WrittenBlock {
   readonly header: BlockHeader;
   readonly contents: BlockContents;
+  readonly digests?: Digests | undefined;
 }
 
 /** Takes a new block, which is no part of a shard until its header is committed to the catalog. */
