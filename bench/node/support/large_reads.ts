@@ -123,6 +123,9 @@ export const largeReads: Readonly<Record<string, Read>> = {
   'remote: sampled read of a metric': remoteRead('a', false),
   'excess: all series by query': get('/api/v1/query', { query: everything }),
   'excess: all samples by query': get('/api/v1/query', { query: `${everything}[1h]` }),
+  'excess: as many samples as a worker may send': get('/api/v1/query', {
+    query: '{__name__=~"a|b|c|d"}[1h]',
+  }),
   'excess: a group for each series': get('/api/v1/query', {
     query: `sum by (__name__, instance, path) (${everything})`,
   }),

@@ -10,7 +10,7 @@ import {
   mergePartials,
   type PartialAggregate,
 } from '../promql/index.ts';
-import { errorResponse, okResponse, openResponse, type Unreadable } from './response.ts';
+import { errorResponse, okResponseInSteps, openResponse, type Unreadable } from './response.ts';
 import type { ShardRead } from './shard_reads.ts';
 
 type Pacing = Parameters<typeof mergePartials>[2];
@@ -37,7 +37,8 @@ export async function combineResponses(
     if (pacing.due) await pacing.pause();
   }
   if (merged === undefined) throw new RangeError('there is no answer to combine');
-  return okResponse(await inSlices(encodePartialInSteps(merged), pacing), unreadable, reads);
+  const encoded = await inSlices(encodePartialInSteps(merged), pacing);
+  return inSlices(okResponseInSteps(encoded, unreadable, reads), pacing);
 }
 
 function joined(a: Unreadable | undefined, b: Unreadable | undefined): Unreadable | undefined {

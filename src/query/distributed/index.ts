@@ -30,7 +30,7 @@ export type {
   UnreachableShards,
 } from './replicas.ts';
 export { decodeBatch, encodeBatch, isBatch } from './request_batches.ts';
-export { errorResponse, okResponse, openResponse, type Unreadable } from './response.ts';
+export { errorResponse, okResponse, okResponseInSteps, openResponse, type Unreadable } from './response.ts';
 export { type Selectors, scopedShards, scopedSources, withinScope } from './scoped_shards.ts';
 export { type ShardRead, ShardReads } from './shard_reads.ts';
 export type { RuleRound } from './shared_fragments.ts';

@@ -3,7 +3,7 @@
  * own error (too many samples, a bad expression) distinct from an unreachable node. If shards were left out or the
  * query is explained, a length-prefixed JSON text with those details precedes the payload.
  */
-import { CodedError, errorText } from '../../lib/base/index.ts';
+import { atOnce, CodedError, errorText, type Steps } from '../../lib/base/index.ts';
 import { QueryError, type QueryErrorType, SeriesApartError } from '../promql/index.ts';
 import { StaleTableError } from './errors.ts';
 import { type Misplaced, MisplacedSeriesError } from './placement_check.ts';
@@ -13,6 +13,7 @@ const okByte = 0;
 const errorByte = 1;
 const notesByte = 2;
 const notesHeaderBytes = 5;
+const bytesPerStep = 4 << 20;
 const seriesApart = 'series_apart';
 
 /** Shards that are here and could not be read, and why. */
@@ -40,24 +41,34 @@ export function okResponse(
   unreadable?: Unreadable,
   reads?: readonly ShardRead[],
 ): Uint8Array<ArrayBuffer> {
-  if (unreadable !== undefined || reads !== undefined) {
-    const gaps = unreadable ?? { shards: [], reason: '' };
-    return notesResponse(payload, reads === undefined ? gaps : { ...gaps, reads });
+  return atOnce(okResponseInSteps(payload, unreadable, reads));
+}
+
+export function* okResponseInSteps(
+  payload: Uint8Array,
+  unreadable?: Unreadable,
+  reads?: readonly ShardRead[],
+): Steps<Uint8Array<ArrayBuffer>> {
+  const header =
+    (unreadable ?? reads) === undefined
+      ? [okByte]
+      : notesHeader({ shards: [], reason: '', ...unreadable, ...(reads && { reads }) });
+  const response = new Uint8Array(header.length + payload.length);
+  response.set(header);
+  for (let at = 0; at < payload.length; at += bytesPerStep) {
+    if (at > 0) yield;
+    response.set(payload.subarray(at, at + bytesPerStep), header.length + at);
   }
-  const response = new Uint8Array(payload.length + 1);
-  response[0] = okByte;
-  response.set(payload, 1);
   return response;
 }
 
-function notesResponse(payload: Uint8Array, notes: WireNotes): Uint8Array<ArrayBuffer> {
+function notesHeader(notes: WireNotes): Uint8Array {
   const text = new TextEncoder().encode(JSON.stringify(notes));
-  const response = new Uint8Array(notesHeaderBytes + text.length + payload.length);
-  response[0] = notesByte;
-  new DataView(response.buffer).setUint32(1, text.length, true);
-  response.set(text, notesHeaderBytes);
-  response.set(payload, notesHeaderBytes + text.length);
-  return response;
+  const header = new Uint8Array(notesHeaderBytes + text.length);
+  header[0] = notesByte;
+  new DataView(header.buffer).setUint32(1, text.length, true);
+  header.set(text, notesHeaderBytes);
+  return header;
 }
 
 function wireOf(error: unknown): WireError {

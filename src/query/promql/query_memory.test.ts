@@ -4,6 +4,7 @@ import { systemClock } from '../../lib/base/index.ts';
 import { Labels } from '../../lib/model/index.ts';
 import { Engine } from './engine.ts';
 import { MemoryLimitError, NodeMemoryError } from './errors.ts';
+import { queryMemory } from './query_memory.ts';
 import { GivenStorage } from './testing/storage.ts';
 import type { EngineLimits } from './types.ts';
 
@@ -61,4 +62,14 @@ test('a node near its memory limit refuses heavy queries, but neither light ones
   await assert.rejects(run('x', {}, false), NodeMemoryError);
   await assert.doesNotReject(run('sum(x)', {}, false));
   await assert.doesNotReject(run('x', { isEssential: true }, false));
+});
+
+test('a query that has released much memory asks the node before it takes as much again', () => {
+  let hasRoom = true;
+  const charge = queryMemory(Number.POSITIVE_INFINITY, () => hasRoom);
+  charge(500e6);
+  charge(-500e6);
+  hasRoom = false;
+  charge(50e6);
+  assert.throws(() => charge(50e6), NodeMemoryError);
 });

@@ -8,6 +8,8 @@ export type Charge = (bytes: number) => void;
 
 /** A query below this size is light and always runs. A larger one asks the node each time it has grown by as much. */
 const grantBytes = 2 * 1024 * 1024;
+/** So much released memory, as of a batch, may be used again without asking. Other reads may have taken the rest. */
+const keptGrantBytes = 64 * 2 ** 20;
 
 const largeBytes = 96 * 2 ** 20;
 /** How many reads of this thread have grown beyond that. */
@@ -28,7 +30,10 @@ export function queryMemory(bytesMax: number, hasRoom: (moreBytes: number) => bo
   let granted = grantBytes;
   return (bytes) => {
     held += bytes;
-    if (bytes < 0) return;
+    if (bytes < 0) {
+      granted = Math.min(granted, held + keptGrantBytes);
+      return;
+    }
     if (held > bytesMax) throw new MemoryLimitError(bytesMax);
     if (held <= granted) return;
     if (!hasRoom(bytes + grantBytes)) throw new NodeMemoryError();

@@ -1,7 +1,7 @@
 /** Runs parts of queries over this worker's shards, for coordinators in other workers and nodes. */
 
 import { placementShard } from '../../cluster/index.ts';
-import { type Clock, CodedError, errorText, type Logger, Pace } from '../../lib/base/index.ts';
+import { type Clock, CodedError, errorText, inSlices, type Logger, Pace } from '../../lib/base/index.ts';
 import type { Labels } from '../../lib/model/index.ts';
 import type { ChannelRequest } from '../../lib/rpc/index.ts';
 import type { ClusterView, HostedShards } from '../../storage/shards/index.ts';
@@ -13,6 +13,7 @@ import {
   execute,
   isBatch,
   okResponse,
+  okResponseInSteps,
   ShardReads,
   StaleTableError,
 } from '../distributed/index.ts';
@@ -44,7 +45,7 @@ export class Executions {
     signal.addEventListener('abort', () => abort.abort(signal.reason));
     return isBatch(request.payload)
       ? this.#runBatch(request, deadlineMs, abort).catch(errorResponse)
-      : this.#runOne(request, deadlineMs, abort);
+      : collectingAfter(() => this.#runOne(request, deadlineMs, abort));
   }
 
   /** One part after the other. Only rules send batches, so they are urgent. */
@@ -99,10 +100,13 @@ export class Executions {
     };
     const { placedSince, table } = view;
     try {
-      const part = await collectingAfter(() => execute(payload, context, abort.signal));
+      const part = await execute(payload, context, abort.signal);
       // The shards were not read at one instant, so a series that moved to another shard may have been seen in both.
       if (view.placedSince !== placedSince) throw new StaleTableError(table.version, view.table.version);
-      return okResponse(part, own.unreadable, reads?.list);
+      return await inSlices(
+        okResponseInSteps(part, own.unreadable, reads?.list),
+        new Pace(clock, abort.signal),
+      );
     } catch (error) {
       if (!(error instanceof CodedError)) log.error({ err: errorText(error) }, 'an execution failed');
       return errorResponse(error);

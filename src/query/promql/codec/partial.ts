@@ -103,7 +103,7 @@ export function* encodePartialInSteps({
     if (writing !== undefined) yield* writing;
     if (endsSeriesStep(count++, steps)) yield;
   }
-  return writer.finish();
+  return writer.bytes.subarray(0, writer.length);
 }
 
 /**

@@ -71,7 +71,7 @@ export function* encodeSeriesInSteps(
     if (startTimes !== undefined) writeStartTimes(writer, startTimes, timestamps);
     if (one.summaries !== undefined) writer.column(one.summaries);
   }
-  return writer.finish();
+  return writer.bytes.subarray(0, writer.length);
 }
 
 /** Throws ByteFormatError on bytes that are no series of a known version. */

@@ -34,6 +34,7 @@ export async function evaluateSelector(
 ): Promise<VectorValue> {
   const series: StepSeries[] = [];
   const cells = new StepColumns(evaluator);
+  cells.expect(seriesOf(node, evaluator).length);
   await eachSelected(node, evaluator, output, cells, (one) => void series.push(cells.counted(one)));
   return { type: 'vector', series };
 }

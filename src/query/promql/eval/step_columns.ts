@@ -47,6 +47,14 @@ export class StepColumns implements ColumnSource {
     this.#steps = evaluator.grid.steps;
   }
 
+  /** Throws now if so many series would exceed the memory limit, so that a query does not fill its memory only to fail. */
+  expect(series: number): void {
+    const { charge } = this.#evaluator.context.columnMemory;
+    const bytes = series * (seriesObjectBytes + this.#steps * cellBytes);
+    charge(bytes);
+    charge(-bytes);
+  }
+
   /** Throws TooManySamplesError, as `next` does. */
   nextCovering({ present }: Coverage): StepCells {
     const cells = this.next();
