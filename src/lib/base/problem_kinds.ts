@@ -181,6 +181,26 @@ export const problemKinds = {
     title: 'Samples lost',
     remedy: 'Run "torchring restore" if you have a backup. This error ends when the directory is removed.',
   },
+  bucket_unavailable: {
+    title: 'Bucket unavailable',
+    remedy:
+      'Check the bucket, its credentials and the network. Blocks wait on local disks, and queries of older data are incomplete.',
+  },
+  bucket_refused: {
+    title: 'Bucket belongs to another cluster',
+    remedy:
+      'Give each cluster its own prefix. If the other cluster is lost, run "torchring cluster bucket adopt".',
+  },
+  bucket_not_configured: {
+    title: 'Bucket not configured',
+    remedy:
+      'Start every node with the same --storage.bucket.url. To stop using the bucket, run "torchring cluster bucket recall" first.',
+  },
+  bucket_object_damaged: {
+    title: 'Object missing or damaged',
+    remedy:
+      'Restore the object and run "torchring cluster verify". Otherwise run "torchring cluster bucket discard OBJECT" and restore a backup.',
+  },
 
   // Collecting and sending samples.
   discovery_failed: {

@@ -1,6 +1,7 @@
 export { BatchColumns } from './batch_columns.ts';
 export type { BatchExemplar, BatchMetadata } from './batch_extras.ts';
 export { type BatchRoster, noteStoreRefs, RosterBuilder, type RosterOwner } from './batch_roster.ts';
+export type { BucketAction, BucketOutcome, BucketReport } from './bucket_status.ts';
 export { ByteTable } from './byte_table.ts';
 export { type ColumnMemory, ColumnPool } from './column_pool.ts';
 export {

@@ -1,8 +1,10 @@
 // Every flag of `torchring node` in one table: name, value, default, help, and whether it does anything yet.
 // Names and defaults are Prometheus' own where Prometheus has the flag.
+
 import { formatDuration } from '../../lib/model/index.ts';
 import { agentFlags } from './agent_flags.ts';
 import { alertingFlags } from './alerting_flags.ts';
+import { bucketFlags } from './bucket_flags.ts';
 import { clusterFlags } from './cluster_flags.ts';
 import { configurationFlags } from './configuration_flags.ts';
 import type { FlagsOf } from './flag_spec.ts';
@@ -19,6 +21,7 @@ export const flagTable: FlagsOf<NodeFlags> = {
   ...configurationFlags,
   ...webFlags,
   ...storageFlags,
+  ...bucketFlags,
   ...agentFlags,
   ...queryFlags,
   ...scrapeFlags,

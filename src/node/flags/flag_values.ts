@@ -82,6 +82,8 @@ function withMode(
       '--storage.tsdb.retention.time cannot be used with --agent; use --storage.agent.retention.max-time',
     );
   }
+  if (effective.isAgent && flags.bucketUrl !== '')
+    throw new FlagError('--storage.bucket.url cannot be used with --agent');
   return effective;
 }
 

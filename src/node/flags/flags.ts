@@ -4,6 +4,7 @@
 import type { KubernetesFlags } from '../../collect/kubernetes/index.ts';
 import type { AgentFlags } from './agent_flags.ts';
 import type { AlertingFlags } from './alerting_flags.ts';
+import type { BucketFlags } from './bucket_flags.ts';
 import type { ClusterFlags } from './cluster_flags.ts';
 import type { ConfigurationFlags } from './configuration_flags.ts';
 import type { GeneralFlags } from './general_flags.ts';
@@ -17,6 +18,7 @@ export interface NodeFlags
   extends ConfigurationFlags,
     WebFlags,
     StorageFlags,
+    BucketFlags,
     AgentFlags,
     QueryFlags,
     ScrapeFlags,

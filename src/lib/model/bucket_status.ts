@@ -1,0 +1,38 @@
+/** What operators see of the bucket, and what they can do with it. */
+
+/** One worker's report. */
+export interface BucketReport {
+  /** Empty without `--storage.bucket.url`. */
+  readonly location: string;
+  /** `waiting`: the cluster has not claimed the bucket yet, or a member lacks the flag. */
+  readonly state: 'off' | 'waiting' | 'active' | 'recalling' | 'recalled';
+  /** These two cover the whole cluster. All other numbers are the worker's own. */
+  readonly bucketBytes: number;
+  readonly bucketBlocks: number;
+  /** Block files and WAL. */
+  readonly localBytes: number;
+  /** Blocks that are old enough for the bucket, and still local. */
+  readonly pendingBytes: number;
+  readonly cacheBytes: number;
+  readonly cacheHits: number;
+  readonly cacheMisses: number;
+  /** In the last 24 hours, or since the start. */
+  readonly requestsLastDay: number;
+}
+
+export type BucketAction =
+  /** Takes over the blocks of a lost cluster. Changes nothing unless confirmed. */
+  | { readonly type: 'adopt'; readonly isConfirmed: boolean }
+  /** Brings all blocks back to local disks, and keeps them there until `resume`. */
+  | { readonly type: 'recall' }
+  | { readonly type: 'resume' }
+  /** Gives up the block of a missing or damaged object. */
+  | { readonly type: 'discard'; readonly object: string };
+
+/** The blocks that an action applies to. Both times are 0 if there is none. */
+export interface BucketOutcome {
+  readonly blocks: number;
+  readonly bytes: number;
+  readonly minTimeMs: number;
+  readonly maxTimeMs: number;
+}
