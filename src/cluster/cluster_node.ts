@@ -3,6 +3,7 @@
  * shard table, calls to peers, and Raft proposals.
  */
 import { type Clock, type Logger, Problems, type Random, type Registry } from '../lib/base/index.ts';
+import type { PlacementRule } from '../lib/model/index.ts';
 import { type Calls, PeerClient } from '../lib/rpc/index.ts';
 import { type ClusterVersion, clusterVersions, oldestVersion } from './control/cluster_version.ts';
 import type { ControlCommand, EntrySpace } from './control/commands.ts';
@@ -30,7 +31,6 @@ import { QuorumRecovery } from './quorum_recovery.ts';
 import type { Group } from './raft/bootstrap_types.ts';
 import { defaultRaftOptions } from './raft/options.ts';
 import { RaftGroup, type RaftGroupHooks } from './raft_group.ts';
-import type { PlacementRule } from './ring/placement.ts';
 import type { ShardTable } from './ring/shard_table.ts';
 import type { ClusterStorage } from './storage/level_storage.ts';
 import { openClusterStorage } from './storage/recovery.ts';

@@ -1,3 +1,4 @@
+export { type PlacementRule, placementShard, unsettledMs } from '../lib/model/index.ts';
 export { ClockMonitor, type ClockReading } from './clocks/clock_monitor.ts';
 export type { ClusterDeps, ClusterNode } from './cluster_node.ts';
 export { holderOfEntry, spaceLimits, spaceLimitsAt } from './control/bounded_space.ts';
@@ -18,7 +19,6 @@ export { identityOf } from './protocol.ts';
 export type { RecoveryRequest } from './quorum_recovery.ts';
 export type { Group } from './raft/bootstrap_types.ts';
 export { generationOf } from './raft/generation.ts';
-export { type PlacementRule, placementShard, unsettledMs } from './ring/placement.ts';
 export {
   dataNodes,
   emptyTable,
@@ -27,6 +27,7 @@ export {
   sampleEpoch,
   singleEntry,
 } from './ring/shard_table.ts';
+export { shardsMax, splitCount, storedShard } from './ring/split.ts';
 export { readersOf } from './ring/sync_set.ts';
 export { startCluster } from './start_cluster.ts';
 export { VoteProposer } from './vote_proposer.ts';

@@ -4,11 +4,11 @@
  */
 
 import type { Clock, Logger } from '../lib/base/index.ts';
+import type { PlacementRule } from '../lib/model/index.ts';
 import type { ControlCommand } from './control/commands.ts';
 import type { ControlState } from './control/control_state.ts';
 import { castsVote } from './control/majority.ts';
 import { spreadRules, withSpreadRules } from './control/spread_rules.ts';
-import type { PlacementRule } from './ring/placement.ts';
 import { VoteProposer } from './vote_proposer.ts';
 
 interface Deps {

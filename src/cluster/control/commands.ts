@@ -3,6 +3,7 @@
  * version must stop rather than diverge.
  */
 import { ByteReader, ByteWriter } from '../../lib/base/index.ts';
+import type { PlacementRule } from '../../lib/model/index.ts';
 import { ClusterFormatError } from '../../lib/rpc/index.ts';
 import { type ShardEntry, type ShardTable, singleEntry } from '../ring/shard_table.ts';
 import { readList, readText, writeList, writeText } from './lists.ts';
@@ -15,7 +16,7 @@ import {
   settableStatuses,
   writeFacts,
 } from './members.ts';
-import { type PlacementReport, readReport, writeReport } from './placement_rules.ts';
+import { type PlacementReport, readReport, readRule, writeReport, writeRule } from './placement_rules.ts';
 
 /** What keyed entries are for. The position is the space's number in the log: append only, behind a cluster version. */
 export const entrySpaces = [
@@ -53,7 +54,20 @@ export interface ShardFence {
   readonly epoch: number;
 }
 
+/** Shards of one node. The command applies to all shards that they have become since. */
+export interface NodeShards {
+  readonly nodeId: string;
+  readonly shards: readonly number[];
+  /** The number of splits that the shard numbers reflect. Default 0. */
+  readonly splits?: number;
+}
+
 export type ControlCommand =
+  /**
+   * Doubles the shards if there are `from` of them. `rules` repeat a split that stored data has been through; the default
+   * is the rules in force. Requires cluster version 0.4.
+   */
+  | { readonly kind: 'split'; readonly from: number; readonly rules?: readonly PlacementRule[] }
   /** Applies all updates atomically, or none if the fence's shard has another epoch.  */
   | { readonly kind: 'updateEntries'; readonly updates: readonly EntryUpdate[]; readonly fence?: ShardFence }
   /** Applied only if it follows the current version. `members` are those that the table was computed for. */
@@ -66,7 +80,7 @@ export type ControlCommand =
       readonly nodeId: string;
     }
   /** The node has data of these shards that the table does not list: written without a quorum, or left by a crash. */
-  | { readonly kind: 'holderFound'; readonly shards: readonly number[]; readonly nodeId: string }
+  | ({ readonly kind: 'holderFound' } & NodeShards)
   /**
    * The node, a replica of these shards, joins or leaves their in-sync sets. No effect for a shard whose epoch
    * differs (one is given per shard), or on its owner. A join asserts that the node has every write acknowledged
@@ -89,7 +103,7 @@ export type ControlCommand =
   /** The node may have lost its latest writes. Harmless however late it is applied. */
   | { readonly kind: 'powerLost'; readonly nodeId: string }
   /** As `powerLost`, for these shards only. Requires cluster version 0.4. */
-  | { readonly kind: 'shardsDamaged'; readonly shards: readonly number[]; readonly nodeId: string }
+  | ({ readonly kind: 'shardsDamaged' } & NodeShards)
   /** No effect when it is refused; `refusalOf` gives the reason. */
   | { readonly kind: 'setMember'; readonly nodeId: string; readonly status: SettableStatus }
   | { readonly kind: 'recordNotification'; readonly entry: KeyedEntry }
@@ -127,6 +141,7 @@ const kinds = [
   'updateEntries',
   'raiseVersion',
   'shardsDamaged',
+  'split',
 ] as const;
 const shardsMax = 65_536;
 
@@ -149,6 +164,11 @@ export function encodeCommand(command: ControlCommand): Uint8Array {
     case 'holderFound':
       writer.text(command.nodeId);
       writeList(writer, command.shards, writeNumber);
+      if (command.splits) writer.varint(command.splits);
+      break;
+    case 'split':
+      writer.varint(command.from);
+      if (command.rules !== undefined) writeList(writer, command.rules, writeRule);
       break;
     case 'changeInSync':
       writer.text(command.nodeId);
@@ -221,8 +241,19 @@ function readBody(kind: ControlCommand['kind'], reader: ByteReader, version: num
     case 'shardsDamaged':
     case 'holderFound': {
       const nodeId = reader.text();
-      return { kind, nodeId, shards: readNumbers(reader) };
+      return {
+        kind,
+        nodeId,
+        shards: readNumbers(reader),
+        ...(reader.remaining > 0 && { splits: reader.varint() }),
+      };
     }
+    case 'split':
+      return {
+        kind,
+        from: reader.varint(),
+        ...(reader.remaining > 0 && { rules: readList(reader, readRule) }),
+      };
     case 'changeInSync': {
       const [nodeId, isInSync, version] = [reader.text(), readChoice(reader, [false, true]), reader.varint()];
       return { kind, nodeId, isInSync, version, shards: readNumbers(reader), epochs: readNumbers(reader) };

@@ -5,8 +5,10 @@
  */
 
 import { ByteReader, ByteWriter } from '../../lib/base/index.ts';
+import { descendantsOf, type Split } from '../../lib/model/index.ts';
 import { ClusterFormatError } from '../../lib/rpc/index.ts';
 import { dataNodes, type ShardEntry, type ShardTable } from '../ring/shard_table.ts';
+import { splitTable } from '../ring/split.ts';
 import { changeSync, withLastLeave, withoutDisk, withoutPower } from '../ring/sync_set.ts';
 import { BoundedSpace, type EntryChanges, spaceLimits } from './bounded_space.ts';
 import { clusterVersions, oldestVersion } from './cluster_version.ts';
@@ -15,6 +17,7 @@ import {
   type EntrySpace,
   entrySpaces,
   type KeyedEntry,
+  type NodeShards,
   readKeyed,
   readTable,
   readTableV1,
@@ -36,7 +39,7 @@ import {
   withFacts,
   writeFacts,
 } from './members.ts';
-import { PlacementAgreement } from './placement_rules.ts';
+import { PlacementAgreement, readRule, writeRule } from './placement_rules.ts';
 
 /** Each snapshot version appends one part to the previous one. Version 1 had tables and members as version 1 commands. */
 const placementVersion = 3;
@@ -45,6 +48,8 @@ const deletionVersion = 5;
 const spacesVersion = 6;
 /** With the cluster version. */
 const snapshotVersion = 7;
+/** Written only after a split, because release 0.3.0 cannot read it. */
+const splitsVersion = 8;
 /** Present in every snapshot version. */
 const firstSpaces = ['notification', 'silence'] as const;
 const laterSpaces = entrySpaces.slice(entrySpaces.indexOf('deletion') + 1);
@@ -113,10 +118,14 @@ export class ControlState {
         return this.#changeShards((entry) => withoutDisk(entry, command.nodeId));
       case 'powerLost':
         return this.#changeShards((entry) => withoutPower(entry, command.nodeId));
-      case 'shardsDamaged':
+      case 'shardsDamaged': {
+        const damaged = this.#presentShards(command);
         return this.#changeShards((entry, shard) =>
-          command.shards.includes(shard) ? withoutPower(entry, command.nodeId) : entry,
+          damaged.has(shard) ? withoutPower(entry, command.nodeId) : entry,
         );
+      }
+      case 'split':
+        return this.#split(command);
       case 'setMember':
         return this.#setMember(command.nodeId, command.status);
       case 'recordNotification':
@@ -175,14 +184,24 @@ export class ControlState {
     return this.#changeShards((each, i) => (i === shard ? { ...each, holders } : each));
   }
 
-  #holderFound({
-    shards: found,
-    nodeId,
-  }: Extract<ControlCommand, { kind: 'holderFound' }>): readonly ControlChange[] {
+  #split({ from, rules }: Extract<ControlCommand, { kind: 'split' }>): readonly ControlChange[] {
+    const table = this.table && splitTable(this.table, from, rules);
+    if (table === this.table || this.version < clusterVersions['0.4']) return [];
+    this.table = table;
+    return ['table'];
+  }
+
+  #presentShards({ shards, splits = 0 }: NodeShards): ReadonlySet<number> {
+    const later = this.table?.splits?.slice(splits) ?? [];
+    return new Set(shards.flatMap((shard) => descendantsOf(shard, later)));
+  }
+
+  #holderFound(command: NodeShards): readonly ControlChange[] {
+    const [{ nodeId }, found] = [command, this.#presentShards(command)];
     // Nobody waits for a forgotten node, so the next table would remove it again.
     if (this.members.some(({ id, status }) => id === nodeId && status === 'forgotten')) return [];
     return this.#changeShards((entry, shard, version) => {
-      if (!found.includes(shard) || entry.owner === '' || dataNodes(entry).includes(nodeId)) return entry;
+      if (!found.has(shard) || entry.owner === '' || dataNodes(entry).includes(nodeId)) return entry;
       // It was partitioned from the owner, and lacks what the owner stored.
       const inSync = entry.inSync.filter((id) => id !== nodeId);
       return withLastLeave(entry, { ...entry, inSync, holders: [...entry.holders, nodeId] }, version);
@@ -247,7 +266,8 @@ export class ControlState {
 
   snapshot(): Uint8Array {
     const writer = new ByteWriter();
-    writer.u8(snapshotVersion);
+    const splits = this.table?.splits;
+    writer.u8(splits === undefined ? snapshotVersion : splitsVersion);
     writer.u8(this.table === undefined ? 0 : 1);
     if (this.table !== undefined) writeTable(writer, this.table);
     writeList(writer, this.members, writeMember);
@@ -261,6 +281,7 @@ export class ControlState {
       this.#writeSpace(writer, space);
     });
     writer.varint(this.version);
+    if (splits !== undefined) writeList(writer, splits, writeSplit);
     return writer.finish();
   }
 
@@ -289,7 +310,7 @@ export class ControlState {
     try {
       const reader = new ByteReader(bytes);
       const version = reader.u8();
-      if (version < 1 || version > snapshotVersion) throw new Error(`version ${version} is not known`);
+      if (version < 1 || version > splitsVersion) throw new Error(`version ${version} is not known`);
       const readShards = version === 1 ? readTableV1 : readTable;
       this.table = reader.u8() === 1 ? readShards(reader) : undefined;
       this.members = readList(reader, version === 1 ? readMemberV1 : readMember);
@@ -306,6 +327,8 @@ export class ControlState {
       }
       this.#readLaterSpaces(reader, version);
       this.version = version >= snapshotVersion ? reader.varint() : oldestVersion;
+      if (this.table !== undefined && version >= splitsVersion)
+        this.table = { ...this.table, splits: readList(reader, readSplit) };
     } catch (cause) {
       const why = cause instanceof Error ? cause.message : String(cause);
       throw new ClusterFormatError(`cannot decode a Raft snapshot: ${why}`, { cause });
@@ -325,3 +348,13 @@ function readMember(reader: ByteReader): ControlMember {
 function readMemberV1(reader: ByteReader): ControlMember {
   return { ...factsOfId(reader.text()), status: 'active' };
 }
+
+function writeSplit(writer: ByteWriter, { from, rules }: Split): void {
+  writer.varint(from);
+  writeList(writer, rules, writeRule);
+}
+
+const readSplit = (reader: ByteReader): Split => ({
+  from: reader.varint(),
+  rules: readList(reader, readRule),
+});

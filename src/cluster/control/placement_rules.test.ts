@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type JobPlacement, type PlacementRule, unsettledMs } from '../ring/placement.ts';
+import { type JobPlacement, type PlacementRule, unsettledMs } from '../../lib/model/index.ts';
 import { emptyTable } from '../ring/shard_table.ts';
 import { computeTable } from '../ring/table.ts';
 import { ControlState } from './control_state.ts';

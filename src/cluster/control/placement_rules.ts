@@ -6,8 +6,13 @@
  */
 
 import type { ByteReader, ByteWriter } from '../../lib/base/index.ts';
-import { compareBytes } from '../../lib/model/index.ts';
-import { type JobPlacement, type Placement, type PlacementRule, unsettledMs } from '../ring/placement.ts';
+import {
+  compareBytes,
+  type JobPlacement,
+  type Placement,
+  type PlacementRule,
+  unsettledMs,
+} from '../../lib/model/index.ts';
 import { readList, readText, writeList, writeText } from './lists.ts';
 import { majorityVote } from './majority.ts';
 import type { ControlMember } from './members.ts';
@@ -144,12 +149,12 @@ function changedTo(before: JobPlacement | undefined, rule: PlacementRule): JobPl
   return before !== undefined && isSame ? before : { ...rule, mixedUntilMs: unsettledMs };
 }
 
-function writeRule(writer: ByteWriter, { job, labels }: PlacementRule): void {
+export function writeRule(writer: ByteWriter, { job, labels }: PlacementRule): void {
   writer.text(job);
   writeList(writer, labels, writeText);
 }
 
-const readRule = (reader: ByteReader): PlacementRule => ({
+export const readRule = (reader: ByteReader): PlacementRule => ({
   job: reader.text(),
   labels: readList(reader, readText),
 });

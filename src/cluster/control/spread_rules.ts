@@ -1,6 +1,7 @@
 /** The placement rules that the cluster has made for its large targets. They are entries of the policy's space. */
+
+import type { PlacementRule } from '../../lib/model/index.ts';
 import { compareBytes } from '../../lib/model/index.ts';
-import type { PlacementRule } from '../ring/placement.ts';
 import type { KeyedEntry } from './commands.ts';
 
 const keyPrefix = 'spread/';

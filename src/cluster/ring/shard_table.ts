@@ -1,5 +1,5 @@
 /** The shard table, which the Raft group commits. */
-import type { Placement } from './placement.ts';
+import type { Placement, Split } from '../../lib/model/index.ts';
 
 /**
  * Every acknowledged write of a shard is on each node of `inSync`, except for data still pending on `holders`.
@@ -34,6 +34,8 @@ export interface ShardTable {
   readonly shards: readonly ShardEntry[];
   /** Absent where no rules have ever been in force: then job and instance decide. */
   readonly placement?: Placement;
+  /** Oldest first; absent before the first. */
+  readonly splits?: readonly Split[];
 }
 
 /** Sample epochs per ownership: the last is the owner's, the others are for its stand-ins. */

@@ -81,6 +81,13 @@ export { type AccessEntry, type RuleAuthor, type RuleOwner, tenantProblem } from
 export { type PartColumn, PartMemory } from './part_memory.ts';
 export { changedSince, type PastChangeList, PastChanges } from './past_changes.ts';
 export { type PieceEnd, PieceTable } from './piece_table.ts';
+export {
+  type JobPlacement,
+  type Placement,
+  type PlacementRule,
+  placementShard,
+  unsettledMs,
+} from './placement.ts';
 export { quoteGo } from './quote.ts';
 export { AnchoredRegex } from './regex/anchored_regex.ts';
 export { re2 } from './regex/engine.ts';
@@ -94,6 +101,7 @@ export {
   scopeTest,
   scopeText,
 } from './series_scope.ts';
+export { descendantsOf, halfOf, type Share, type Split, shareOf } from './splits.ts';
 export {
   isStaleAt,
   isStaleNaN,

@@ -9,6 +9,7 @@ export type {
   ClusterState,
   ControlMessage,
   DeletionBounds,
+  SplitStatus,
   StoreAction,
   StreamListeners,
 } from './messages.ts';
@@ -29,6 +30,6 @@ export { type RetentionReport, retentionReport, unevenRetention } from './retent
 export type { ShardMessage } from './shard_messages.ts';
 export { actOnStores, repeatDeletions } from './store_actions.ts';
 export type { GuardedStore } from './store_damage.ts';
-export { type StoreLayout, storesOfWorker, workerOfShard } from './store_layout.ts';
+export { noteSplits, type StoreLayout, storesOfWorker, workerOfShard } from './store_layout.ts';
 export { isListed, tableValidMs } from './table_view.ts';
 export { WorkerConnections } from './worker_connections.ts';

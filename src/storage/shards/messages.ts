@@ -42,6 +42,23 @@ export interface ClusterState {
   readonly isProvisional?: boolean;
 }
 
+/** A worker's progress with a split, and the sizes that the next one has to handle. */
+export interface SplitStatus {
+  /** By the table that the worker uses. */
+  readonly shards: number;
+  /** The worker serves nothing until it has divided its stores. */
+  readonly isDividing: boolean;
+  /** Shards whose WAL has yet to be copied to their other half. */
+  readonly walCopies: number;
+  /** Blocks that compaction has yet to rewrite, counted once per half, and the halves' bytes in them. */
+  readonly sharedBlocks: number;
+  readonly sharedBytes: number;
+  readonly walBytes: number;
+  readonly blockBytes: number;
+  /** Blocks of an earlier release are still being moved into files. */
+  readonly isMigrating: boolean;
+}
+
 /** What a new deletion has to exceed on some shards. */
 export interface DeletionBounds {
   /** No matching sample is newer. At least the present time. */

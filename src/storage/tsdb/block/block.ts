@@ -4,7 +4,7 @@
  */
 
 import type { Pace } from '../../../lib/base/index.ts';
-import { lowerBound, type Matcher, type PartMemory } from '../../../lib/model/index.ts';
+import { lowerBound, type Matcher, type PartMemory, type Share } from '../../../lib/model/index.ts';
 import { PageFormatError } from '../codec/page_format_error.ts';
 import { openPage, type Page } from '../page/page.ts';
 import { openTimesPage, TimesColumns } from '../page/times_columns.ts';
@@ -75,11 +75,14 @@ export class Block {
   readonly header: BlockHeader;
   readonly index: IndexReader;
   readonly source: BlockSource;
+  /** Set if the block has series of other shards too. Reads leave those out; the header counts them. */
+  readonly share: Share | undefined;
 
   constructor(shard: number, header: BlockHeader, deps: BlockDeps) {
     this.header = header;
     this.source = new BlockSource(shard, header, deps);
-    this.index = new IndexReader(this.source);
+    this.index = new IndexReader(this.source, deps.share);
+    this.share = deps.share;
   }
 
   /** The first instant that is not the block's any more. */
@@ -88,7 +91,7 @@ export class Block {
   }
 
   get bytes(): number {
-    return storedBytes(this.header);
+    return Math.ceil(storedBytes(this.header) * (this.share?.fraction ?? 1));
   }
 
   /** Whether a sample may lie in the range, both ends included. */
@@ -177,6 +180,7 @@ export class Block {
         for (const series of await this.index
           .describe(ordinals, wanted.fromMs, wanted.toMs, pace)
           .catch(onError)) {
+          if (this.share?.owns(series.labels) === false) continue;
           const chunks = open.flatMap(({ decoder, number }) => this.#decode(decoder, number, series) ?? []);
           if (chunks.length > 0) yield joinedChunks(chunks, arena);
           const rest = pace.pauseIfDue();

@@ -47,7 +47,7 @@ export class BlockCopies {
         await spareIfUntouched(block, set.deletions, pace);
         const { deletions } = set;
         const { lastDeletion } = set.copies;
-        if (set.hasDeletions(header))
+        if (set.hasDeletions(header) || block.share !== undefined)
           for await (const copy of copiesOfSeries(header, mergedStream([block], deletions, pace), pace))
             yield { ...copy, lastDeletion };
         else {

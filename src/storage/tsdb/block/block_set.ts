@@ -77,6 +77,7 @@ export class BlockSet {
   private constructor(storage: BlockStorage, deps: BlockSetDeps, generations: Generations) {
     this.shard = storage.shard;
     this.storage = storage;
+    this.#sequence = storage.sequenceMin;
     this.#deps = deps;
     this.#generations = generations;
     this.#metrics = deps.metrics;
@@ -399,6 +400,7 @@ export class BlockSet {
     this.#changes++;
     const run = async (): Promise<T> => {
       try {
+        this.#deps.frozen?.throwIfAborted();
         await this.#ascertain();
         // Not at the start, where it would cost a read for each block in the engine.
         await this.#pendingSweep?.([...this.#retiring.keys()]);

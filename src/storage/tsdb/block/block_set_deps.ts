@@ -1,4 +1,5 @@
 import type { Clock, Logger } from '../../../lib/base/index.ts';
+import type { Split } from '../../../lib/model/index.ts';
 import type { StoreEngine } from '../engine.ts';
 import type { History } from '../retention/history.ts';
 import type { BlockHeader } from './block_header.ts';
@@ -20,6 +21,10 @@ export interface BlockSetDeps {
   readonly history?: History;
   /** Ends a compaction that is under way. */
   readonly closing?: AbortSignal;
+  /** The splits that the store has applied. */
+  readonly splits?: readonly Split[];
+  /** Aborted when a split has taken the blocks over. The set refuses changes from then on. */
+  readonly frozen?: AbortSignal;
   /** A replaced or expired block was deleted. */
   readonly onRetired?: (shard: number, header: BlockHeader) => void;
   /** A read of one of the shard's blocks failed. */

@@ -4,6 +4,7 @@
  */
 import { crc32 } from 'node:zlib';
 import { assert, ByteFormatError, errorText } from '../../../lib/base/index.ts';
+import type { Share } from '../../../lib/model/index.ts';
 import { PageFormatError } from '../codec/page_format_error.ts';
 import { type BlockHeader, type ChunkSection, sectionsOfChunks } from './block_header.ts';
 import type { ByteCache, Sized } from './byte_cache.ts';
@@ -13,6 +14,8 @@ import { type BlockKind, KeyKind, timesPagesFrom } from './keys.ts';
 import type { BlockContents } from './stored/contents.ts';
 
 export interface BlockDeps {
+  /** Set if the block was written before a split. */
+  readonly share?: Share | undefined;
   readonly contents: BlockContents;
   readonly cache: ByteCache;
 }

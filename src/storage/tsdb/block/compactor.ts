@@ -34,7 +34,7 @@ export class Compactor {
   ): Promise<Block[]> {
     if (tombstones.length === 0) this.appliesAllDeletions = false;
     const isBlocked = (block: Block): boolean => (this.#blockedUntilMs.get(block) ?? nowMs) > nowMs;
-    const dirty = new Set<Block>();
+    const dirty = new Set(blocks.filter(({ share }) => share !== undefined));
     if (tombstones.length > 0 || this.#history?.hasRules === true) {
       for (const block of blocks)
         if (!isBlocked(block) && (await this.#isDirty(block, tombstones, pace).catch(dirtyIfDamaged)))

@@ -4,7 +4,7 @@
  */
 
 import type { Pace } from '../../../lib/base/index.ts';
-import { compareBytes, Labels, type Matcher, MatchType } from '../../../lib/model/index.ts';
+import { compareBytes, Labels, type Matcher, MatchType, type Share } from '../../../lib/model/index.ts';
 import { presentTimes, type SeriesTimes } from './absent_days.ts';
 import { chunkOf, firstChunkOf } from './block_header.ts';
 import { type BlockSource, trusting } from './block_source.ts';
@@ -62,8 +62,10 @@ const literalsFirst = (a: Matcher, b: Matcher): number =>
 
 export class IndexReader {
   readonly #source: BlockSource;
+  readonly #share: Share | undefined;
 
-  constructor(source: BlockSource) {
+  constructor(source: BlockSource, share?: Share) {
+    this.#share = share;
     this.#source = source;
   }
 
@@ -104,7 +106,14 @@ export class IndexReader {
       if (!matcher.matches('')) continue;
       found = subtract(found, await this.#withPairs(await this.#refused(matcher, pace), pace));
     }
-    return found;
+    return this.#share === undefined ? found : this.#owned(found, this.#share, pace);
+  }
+
+  async #owned(ordinals: Ordinals, share: Share, pace: Pace): Promise<Ordinals> {
+    const owned: number[] = [];
+    for await (const some of this.describeInBatches(ordinals, -Infinity, Infinity, pace))
+      for (const { ordinal, labels } of some) if (share.owns(labels)) owned.push(ordinal);
+    return Uint32Array.from(owned);
   }
 
   /** Long lists are kept: the queries of a dashboard name different metrics, but the same job and instance. */

@@ -86,7 +86,12 @@ export async function listLabels(
     const { header, source } = block;
     if (tombstones.some((tombstone) => covers(tombstone, header))) {
       reading.push(() => addUndeleted(name, { ...listing, blocks: [block] }, found));
-    } else if (matchers.length === 0 && header.minTimeMs >= fromMs && header.maxTimeMs <= toMs) {
+    } else if (
+      matchers.length === 0 &&
+      block.share === undefined &&
+      header.minTimeMs >= fromMs &&
+      header.maxTimeMs <= toMs
+    ) {
       reading.push(() => addDictionary(name, block, listing.pace, found));
     } else {
       const known = source.known<readonly LabelSpan[]>(key);

@@ -3,6 +3,7 @@
 import type { Pace } from '../../../lib/base/index.ts';
 import type { Labels } from '../../../lib/model/index.ts';
 import type { Block } from './block.ts';
+import { storedBytes } from './block_header.ts';
 import type { SeriesInfo } from './index_reader.ts';
 import { type Ordinals, subtract } from './ordinals.ts';
 import { isInSet, type SeriesSet } from './tombstone.ts';
@@ -72,7 +73,7 @@ export async function usageOf(
   let bytes = 0;
   for (const block of blocks) {
     const { series, pageBytes } = block.header;
-    const sizes = new Float64Array(series).fill((block.bytes - pageBytes) / series);
+    const sizes = new Float64Array(series).fill((storedBytes(block.header) - pageBytes) / series);
     for (const { firstOrdinal, lastOrdinal, bytes: ofPage } of await block.index.pages())
       for (let i = firstOrdinal; i <= lastOrdinal; i++)
         sizes[i] = (sizes[i] as number) + ofPage / (lastOrdinal - firstOrdinal + 1);

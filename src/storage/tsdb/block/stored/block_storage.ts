@@ -3,6 +3,7 @@
  * catalog and then renamed, so every `.block` file is one that the catalog has accepted.
  */
 import { errorText } from '../../../../lib/base/index.ts';
+import { type Share, shareOf } from '../../../../lib/model/index.ts';
 import type { Digests } from '../../digest.ts';
 import { blocksPath, type Entry, entriesOf, type KeyOperation, type StoreEngine } from '../../engine.ts';
 import { shardRange } from '../../wal/keys.ts';
@@ -20,6 +21,9 @@ import type { Leftovers } from './file_catalog.ts';
 import { blockFileName, type FileId, parseFileName, temporaryFileName } from './file_format.ts';
 import { FileContents } from './file_reader.ts';
 import { FileSink } from './file_sink.ts';
+
+/** Each split starts a new range of sequences, so a file's name tells which splits it predates. */
+const sequencesPerSplit = 2 ** 32;
 
 /** A finished block that is yet to be committed. */
 interface NewBlock {
@@ -46,6 +50,15 @@ export class BlockStorage {
     this.#deps = deps;
   }
 
+  /** New blocks get sequences above this. */
+  get sequenceMin(): number {
+    return (this.#deps.splits?.length ?? 0) * sequencesPerSplit;
+  }
+
+  shareOf({ sequence }: BlockHeader): Share | undefined {
+    return shareOf(this.shard, this.#deps.splits?.slice(Math.floor(sequence / sequencesPerSplit)) ?? []);
+  }
+
   /** Reads nothing. Two instances of one block share no cache entries. */
   open(header: BlockHeader): Block {
     const { shard, engine } = this;
@@ -54,7 +67,7 @@ export class BlockStorage {
       header.file === undefined
         ? engineContents(shard, header, engine)
         : new FileContents(engine.files, blockFileName(shard, header), header, cache);
-    return new Block(shard, header, { contents, cache });
+    return new Block(shard, header, { contents, cache, share: this.shareOf(header) });
   }
 
   create(id: FileId): BlockSink {

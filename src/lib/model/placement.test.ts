@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { hashModulusMax, Labels, xxHash64 } from '../../lib/model/index.ts';
+import { hashModulusMax, Labels, xxHash64 } from './index.ts';
 import { placementKey, placementShard } from './placement.ts';
 
 test('series that differ only in name share a shard, and job and instance alone decide where instance is set', () => {

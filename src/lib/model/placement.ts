@@ -4,15 +4,9 @@
  * only in what functions drop always do. For targets too big for one shard, rules that the cluster has agreed on add
  * labels to the key of a job's series.
  */
-import { assert } from '../../lib/base/index.ts';
-import {
-  hashMod,
-  hashModulusMax,
-  type Labels,
-  metadataLabels,
-  senderLabel,
-  xxHash64Words,
-} from '../../lib/model/index.ts';
+import { assert } from '../base/index.ts';
+import { type Labels, metadataLabels, senderLabel } from './labels.ts';
+import { hashMod, hashModulusMax, xxHash64Words } from './xxhash64.ts';
 
 /** Series whose `job` is this one and that have an instance are placed by these labels, too. */
 export interface PlacementRule {

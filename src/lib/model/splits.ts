@@ -1,0 +1,43 @@
+/** How a split divides the series of a shard between its halves. See docs/design/split.md. */
+
+import type { Labels } from './labels.ts';
+import { type PlacementRule, placementShard } from './placement.ts';
+
+/** One doubling of the shards: shard `s` becomes the halves `s` and `s + from`. */
+export interface Split {
+  /** The number of shards before it. */
+  readonly from: number;
+  /** The placement rules when it was committed, so that a replica that divides its data later does so alike. */
+  readonly rules: readonly PlacementRule[];
+}
+
+/** A shard's part of data that was written before a split. */
+export interface Share {
+  owns(labels: Labels): boolean;
+  /** The expected fraction of the series. */
+  readonly fraction: number;
+}
+
+/** The half that gets a series of `parent`. A series that neither the job's rule nor its target explains stays. */
+export function halfOf(labels: Labels, parent: number, { from, rules }: Split): number {
+  const job = labels.get('job');
+  const byRule = placementShard(labels, 2 * from, rules.find((rule) => rule.job === job)?.labels);
+  if (byRule % from === parent) return byRule;
+  const byTarget = placementShard(labels, 2 * from);
+  return byTarget % from === parent ? byTarget : parent;
+}
+
+/** `later` are the splits since the data was written. Undefined if there is none. */
+export function shareOf(shard: number, later: readonly Split[]): Share | undefined {
+  if (later.length === 0) return undefined;
+  return {
+    owns: (labels) =>
+      later.every((split) => halfOf(labels, shard % split.from, split) === shard % (2 * split.from)),
+    fraction: 2 ** -later.length,
+  };
+}
+
+/** The shards that one has become through these splits, itself first. */
+export function descendantsOf(shard: number, later: readonly Split[]): number[] {
+  return later.reduce((shards, { from }) => [...shards, ...shards.map((one) => one + from)], [shard]);
+}
