@@ -42,9 +42,12 @@ export async function sendBlock(copy: BlockCopy, route: BlockRoute, deps: BlockD
     const responses = await deps.peers.replicate(node, [...prefix, frame], encodeFrames, { isBulk: true });
     return responses.map((response) => decodeStatuses(response).get(shard)).find(Boolean) ?? 'failed';
   };
-  const send = (kind: ReplicaFrame['kind'], bytes: Uint8Array): Promise<Delivery> =>
+  const send = (kind: ReplicaFrame['kind'], bytes: Uint8Array, retried = bytes): Promise<Delivery> =>
     retrying(
-      () => call(frameOf(target, kind, bytes, route.lastDeletion)).catch(() => 'failed'),
+      (attempt) =>
+        call(frameOf(target, kind, attempt === 1 ? bytes : retried, route.lastDeletion)).catch(
+          () => 'failed',
+        ),
       deps.clock,
       route.isOver,
     );
@@ -56,18 +59,19 @@ export async function sendBlock(copy: BlockCopy, route: BlockRoute, deps: BlockD
     noteStreamed(bytes.length);
     if (delivery !== 'ok') return delivery;
   }
-  const ended = await send('windowEnd', (await copy.headWithDigests?.()) ?? copy.head);
+  // Release 0.3.0 recognizes a repeated end only without digests.
+  const ended = await send('windowEnd', (await copy.headWithDigests?.()) ?? copy.head, copy.head);
   return ended === 'hasBlock' ? 'ok' : ended;
 }
 
 /** Repeats a frame that a busy receiver could not store in time, until `isOver`. */
 export async function retrying(
-  send: () => Promise<Delivery>,
+  send: (attempt: number) => Promise<Delivery>,
   clock: Clock,
   isOver: () => boolean,
 ): Promise<Delivery> {
   for (let attempt = 1; !isOver(); attempt++) {
-    const delivery = await send();
+    const delivery = await send(attempt);
     if ((delivery !== 'failed' && delivery !== 'unknownStream') || attempt === attemptsMax) return delivery;
     await delay(clock, retryMs * 2 ** (attempt - 1));
   }
