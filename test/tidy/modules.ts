@@ -41,6 +41,7 @@ export const moduleImports: Readonly<Record<string, readonly string[]>> = {
     'src/lib/tracing',
     'src/storage/tsdb',
   ],
+  'src/storage/objects': ['src/storage/disk', 'src/lib/http'],
   'src/storage/ingest': ['src/storage/shards'],
   'src/query/serving': ['src/storage/shards'],
   'src/storage/replication': ['src/storage/ingest'],
@@ -53,7 +54,7 @@ export const moduleImports: Readonly<Record<string, readonly string[]>> = {
     'src/bulk/transfer',
   ],
   'src/bulk/transfer': ['src/storage/ingest'],
-  'src/bulk/backup': ['src/lib/http', 'src/bulk/transfer'],
+  'src/bulk/backup': ['src/storage/objects', 'src/bulk/transfer'],
   'src/alerts/state': ['src/alerts/alertmanager', 'src/cluster', 'src/alerts/rules'],
   'src/alerts/replay': ['src/alerts/alertmanager', 'src/alerts/rules', 'src/query/serving'],
   'src/actors': [

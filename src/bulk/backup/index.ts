@@ -1,11 +1,11 @@
+export type { Bucket, S3Options } from '../../storage/objects/index.ts';
+export { openBucket } from '../../storage/objects/index.ts';
 export { mapAhead } from './concurrency.ts';
 export { createBackup } from './create.ts';
 export { deleteBackups, surplusBackups } from './delete.ts';
 export { blocksOf, type Manifest, totalOf } from './manifest.ts';
-export type { Bucket } from './object_store.ts';
-export { openBucket, openRepository } from './open.ts';
+export { openRepository } from './open.ts';
 export type { Reporter } from './reporter.ts';
 export type { Repository } from './repository.ts';
 export { type RestoreResult, restoreSamples, type SampleFilter, verifyBackup } from './restore.ts';
 export { restoreState, type StateCounts } from './restore_state.ts';
-export type { S3Options } from './s3_store.ts';

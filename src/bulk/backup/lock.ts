@@ -4,7 +4,7 @@
  */
 import { randomUUID } from 'node:crypto';
 import type { Clock, Timer } from '../../lib/base/index.ts';
-import type { ObjectStore, StoredObject } from './object_store.ts';
+import type { ObjectStore, StoredObject } from '../../storage/objects/index.ts';
 
 type LockKind = 'backup' | 'delete';
 

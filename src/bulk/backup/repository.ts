@@ -1,9 +1,9 @@
 /** The backups in one location. Blocks are named by their checksum, so backups share them and none is ever changed. */
 import { hash } from 'node:crypto';
 import { errorText } from '../../lib/base/index.ts';
+import { ArchivedError, type ObjectStore, type StoredObject } from '../../storage/objects/index.ts';
 import { mapAhead } from './concurrency.ts';
 import { type BlockEntry, clusterOf, decodeManifest, encodeManifest, type Manifest } from './manifest.ts';
-import { ArchivedError, type ObjectStore, type StoredObject } from './object_store.ts';
 
 const manifestKey = (name: string): string => `backups/${name}.json.gz`;
 const manifestPattern = /^backups\/(\d{8}T\d{9}Z-[0-9a-f]{8})\.json\.gz$/;

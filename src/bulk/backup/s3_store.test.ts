@@ -8,8 +8,8 @@ import { buffer } from 'node:stream/consumers';
 import { type TestContext, test } from 'node:test';
 import { systemClock } from '../../lib/base/index.ts';
 import { isolateAws } from '../../lib/base/testing/aws.ts';
+import { openS3Store, usesPathStyle } from '../../storage/objects/s3_store.ts';
 import { blockKey, DamagedBlockError, Repository } from './repository.ts';
-import { openS3Store, usesPathStyle } from './s3_store.ts';
 
 isolateAws();
 

@@ -21,4 +21,5 @@ export {
   syncDirectory,
   unlessMissing,
 } from './files.ts';
+export { readRange } from './open_files.ts';
 export type { KeySpan, TableDamage, TableInfo } from './table_file.ts';

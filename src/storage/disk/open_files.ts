@@ -65,7 +65,7 @@ function leave(file: OpenFile): void {
   if (--file.users === 0) file.descriptor.then(closeFile).catch(() => undefined);
 }
 
-async function readRange(descriptor: number, offset: number, length: number): Promise<Uint8Array> {
+export async function readRange(descriptor: number, offset: number, length: number): Promise<Uint8Array> {
   const bytes = new Uint8Array(length);
   for (let at = 0; at < length; ) {
     const { bytesRead } = await readFile(descriptor, bytes, at, length - at, offset + at);

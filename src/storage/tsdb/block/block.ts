@@ -6,6 +6,7 @@
 import type { Pace } from '../../../lib/base/index.ts';
 import { lowerBound, type Matcher, type PartMemory, type Share } from '../../../lib/model/index.ts';
 import { PageFormatError } from '../codec/page_format_error.ts';
+import type { Digests } from '../digest.ts';
 import { openPage, type Page } from '../page/page.ts';
 import { openTimesPage, TimesColumns } from '../page/times_columns.ts';
 import { type ChargeRead, sampleBytes } from '../sample_bytes.ts';
@@ -75,6 +76,8 @@ export class Block {
   readonly header: BlockHeader;
   readonly index: IndexReader;
   readonly source: BlockSource;
+  /** What the manifest records, so that it is known without a request. Undefined for a local block. */
+  inBucket: { readonly id: string; readonly stage: number; digests(): Digests | undefined } | undefined;
   /** Set if the block has series of other shards too. Reads leave those out; the header counts them. */
   readonly share: Share | undefined;
 

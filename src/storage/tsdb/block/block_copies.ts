@@ -18,9 +18,7 @@ interface CopiedSet {
   readonly deletions: readonly Tombstone[];
   hasDeletions(header: BlockHeader): boolean;
   countingDamage<T>(items: AsyncIterable<T>): AsyncGenerator<T>;
-  streaming<T>(
-    fromMs: number,
-    toMs: number,
+  streamingLocal<T>(
     read: (blocks: readonly Block[], tombstones: readonly Tombstone[], pace: Pace) => AsyncIterable<T>,
   ): AsyncGenerator<T>;
 }
@@ -28,6 +26,8 @@ interface CopiedSet {
 export class BlockCopies {
   /** The shard's; it changes in the same step as the tombstones. */
   lastDeletion = 0;
+  /** Blocks that are about to be dropped because the bucket has their samples. No sender may rely on them. */
+  leaving: readonly BlockHeader[] = [];
   readonly #set: CopiedSet;
 
   constructor(set: CopiedSet) {
@@ -73,7 +73,8 @@ export class BlockCopies {
     // In a cluster with release 0.3.0, the sender may not have applied the deletion yet.
     const mayLackDeletion = this.lastDeletion === 0 && epoch !== importedEpoch;
     const set = this.#set;
-    const mayBeSame = (header: BlockHeader): boolean => header.startMs === startMs;
+    const mayBeSame = (header: BlockHeader): boolean =>
+      header.startMs === startMs && !this.leaving.includes(header);
     const compared = this.#each(mayBeSame, async function* (block, pace) {
       await spareIfUntouched(block, set.deletions, pace);
       if (mayLackDeletion || !set.hasDeletions(block.header)) yield await isHeadOf(head, block);
@@ -91,7 +92,7 @@ export class BlockCopies {
     isWanted: (header: BlockHeader) => boolean,
     read: (block: Block, pace: Pace) => AsyncIterable<T>,
   ): AsyncGenerator<T> {
-    return this.#set.streaming(-Infinity, Infinity, async function* (blocks, _, pace) {
+    return this.#set.streamingLocal(async function* (blocks, _, pace) {
       for (const block of blocks.toSorted((a, b) => compareBlocks(a.header, b.header)))
         if (isWanted(block.header)) yield* read(block, pace);
     });

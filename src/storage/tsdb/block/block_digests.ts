@@ -36,7 +36,8 @@ export class BlockDigests {
   }
 
   /** A block that has just been compacted away has no header any more, but its pages are still there. */
-  async stored({ source, header }: Block): Promise<Digests | undefined> {
+  async stored({ source, header, inBucket }: Block): Promise<Digests | undefined> {
+    if (inBucket !== undefined) return inBucket.digests();
     const value = await this.#engine.get(headerKey(source.shard, header));
     return value && decodeEntryDigests(source.shard, header, value);
   }
@@ -45,6 +46,7 @@ export class BlockDigests {
     const digests: Digests = new Map();
     for await (const part of block.stream(pace))
       addBySlice(digests, { ...part, count: part.times.length }, digestUnitMs(block.header));
+    if (block.inBucket !== undefined) return digests;
     // Not awaited: the write may have to wait for a compaction.
     this.#rewriteHeader(block, headerPut(block.source.shard, block.header, digests)).then(
       () => this.#unstored.delete(block),

@@ -1,21 +1,20 @@
 /**
- * The blocks of one shard: flushing, reading, deletion, compaction, retention. Changes are serialized. Readers use
+ * The blocks of one shard: flushing, deletion, compaction, retention. Changes are serialized. Readers use
  * the blocks that existed when they began, whose files stay until they finish. A block appears and disappears with a
  * synced write of its header, so a crash leaves the state before or after a change.
  */
 
-import { assert, type Counter, errorText, type Pace, type SortedPage } from '../../../lib/base/index.ts';
-import type { Labels, Matcher, SeriesColumns } from '../../../lib/model/index.ts';
+import { assert, type Counter, errorText, type Pace } from '../../../lib/base/index.ts';
+import type { Matcher } from '../../../lib/model/index.ts';
 import type { Cardinality } from '../cardinality.ts';
 import type { KeyOperation } from '../engine.ts';
-import type { FoundLabels, LabelQuery, SeriesQuery } from '../label_query.ts';
-import { Stage } from '../retention/stage.ts';
 import { Block } from './block.ts';
 import { type Catalog, type Generations, openCatalog } from './block_catalog.ts';
 import { BlockCopies } from './block_copies.ts';
 import { BlockIntake, copyInto, copyOfBlock, mustBeSentAgain, readHead } from './block_copy.ts';
 import { BlockDigests } from './block_digests.ts';
 import { type BlockHeader, nameOfBlock } from './block_header.ts';
+import { BlockReads } from './block_reads.ts';
 import type { BlockSetDeps } from './block_set_deps.ts';
 import { type BlockStats, statsOf } from './block_stats.ts';
 import type { FlushRequest, ReceiveHooks, SpanPlan } from './block_types.ts';
@@ -25,13 +24,8 @@ import { epochOf, mergedStream } from './compaction.ts';
 import { Compactor } from './compactor.ts';
 import { isDamage } from './errors.ts';
 import { isSameBlock, tombstoneKey } from './keys.ts';
-import { addKnownLabels, addListedSeries, type Listing, listLabels } from './label_lists.ts';
 import { blockRangeMs, longestBlockMs } from './limits.ts';
 import { type BlockMetrics, SetGauges, timed } from './metrics.ts';
-import { isPastBlocks, neighbourReachMs, withNeighbours } from './neighbours.ts';
-import { storagePace } from './pace.ts';
-import { mayMatch, type Overlay, type ReadOptions, selectBlocks } from './select_blocks.ts';
-import { SharedFindings } from './shared_findings.ts';
 import { BlockStorage, type Fill } from './stored/block_storage.ts';
 import { headerRemoval } from './stored/catalog_entry.ts';
 import type { WrittenBlock } from './stored/contents.ts';
@@ -39,7 +33,7 @@ import type { FileId } from './stored/file_format.ts';
 import { covers, createTombstone, type Tombstone, tombstonePut } from './tombstone.ts';
 import { WaitingFlushes } from './waiting_flushes.ts';
 
-export class BlockSet {
+export class BlockSet extends BlockReads {
   readonly shard: number;
   readonly storage: BlockStorage;
   readonly digests: BlockDigests;
@@ -48,8 +42,6 @@ export class BlockSet {
   readonly #deps: BlockSetDeps;
   #blocks: readonly Block[] = [];
   #tombstones: readonly Tombstone[] = [];
-  /** Of the blocks that were read last. */
-  #lastRead = SharedFindings.none;
   #generations: Generations;
   /** The sequence of the last requested block: a deletion must also cover a block that still waits for its turn. */
   #sequence = 0;
@@ -67,14 +59,13 @@ export class BlockSet {
   #isUncertain = false;
   /** The block being received from another replica. */
   #arriving: BlockIntake | undefined;
-  /** The blocks of each streaming read. Their tombstones stay, even if compaction has replaced them. */
-  readonly #streamed = new Set<readonly Block[]>();
   readonly #flushes = new WaitingFlushes();
   readonly #retiring = new Map<BlockHeader, Promise<void>>();
   readonly #metrics: BlockMetrics | undefined;
   readonly #gauges: SetGauges;
 
   private constructor(storage: BlockStorage, deps: BlockSetDeps, generations: Generations) {
+    super(storage.shard, deps);
     this.shard = storage.shard;
     this.storage = storage;
     this.#sequence = storage.sequenceMin;
@@ -83,7 +74,7 @@ export class BlockSet {
     this.#metrics = deps.metrics;
     this.#gauges = new SetGauges(deps.metrics);
     this.copies = new BlockCopies(this);
-    this.compactor = new Compactor(deps.history);
+    this.compactor = new Compactor(deps.history, this.bucket);
     this.digests = new BlockDigests(deps.engine, (block, put) =>
       this.#exclusively(async () => {
         if (this.#shown.includes(block)) await this.#writing(() => deps.engine.write([put], false));
@@ -108,70 +99,6 @@ export class BlockSet {
     const span = { startMs, lengthMs: blockRangeMs, epoch, alongside, sequence: ++this.#sequence };
     const write = () => timed(this.#deps, 'flushSeconds', () => this.#write(span, [], () => series));
     return this.#flushes.add(write, (change) => this.#exclusively(change));
-  }
-
-  /** Whether a series that passes the matchers may have a sample in the range, both ends included. Reads nothing. */
-  mayMatch(matchers: readonly Matcher[], fromMs: number, toMs: number): boolean {
-    if (isPastBlocks(this.#blocks, fromMs)) return false;
-    const reachMs = neighbourReachMs(this.#blocks, fromMs, toMs);
-    return mayMatch(this.#within(fromMs - reachMs, toMs + reachMs), matchers);
-  }
-
-  /**
-   * Series sorted by labels with samples in [fromMs, toMs]. `overlays` have passed matchers and range already; they
-   * are merged as blocks written after all others, to which no deletion applies, and share their buffers with the
-   * result. Which blocks are read is decided before this returns its promise. Throws BlockError (`window_damaged`).
-   */
-  select(
-    matchers: readonly Matcher[],
-    fromMs: number,
-    toMs: number,
-    overlays: readonly Overlay[] = [],
-    { memory, charge, sampled, slice, pace, takesNeighbours = false }: ReadOptions = {},
-  ): Promise<SeriesColumns[]> {
-    const reachMs = takesNeighbours ? neighbourReachMs(this.#blocks, fromMs, toMs) : 0;
-    const wanted = { fromMs: fromMs - reachMs, toMs: toMs + reachMs, sampled, slice, memory, charge };
-    const found = this.reading(wanted.fromMs, wanted.toMs, (all, _, own) =>
-      selectBlocks(all, this.hiding(wanted.fromMs), { ...wanted, matchers, overlays }, pace ?? own),
-    );
-    return reachMs === 0 ? found : found.then((series) => withNeighbours(series, fromMs, toMs));
-  }
-
-  /** The deletions that compaction has not applied yet. */
-  get deletions(): readonly Tombstone[] {
-    return this.#tombstones;
-  }
-
-  /** What results from this time on leave out: the deletions, and what has expired by selector. */
-  hiding(fromMs: number): readonly Tombstone[] {
-    const expiries = this.#deps.history?.expiries(fromMs) ?? [];
-    return expiries.length === 0 ? this.#tombstones : [...this.#tombstones, ...expiries];
-  }
-
-  /** As `reading`, for a read that yields its results. */
-  async *streaming<T>(
-    fromMs: number,
-    toMs: number,
-    read: (blocks: readonly Block[], tombstones: readonly Tombstone[], pace: Pace) => AsyncIterable<T>,
-  ): AsyncGenerator<T> {
-    const blocks = this.#shown.filter((block) => block.overlaps(fromMs, toMs));
-    for (const { source } of blocks) source.enter();
-    this.#streamed.add(blocks);
-    try {
-      yield* this.countingDamage(read(blocks, this.#tombstones, this.#pace()));
-    } finally {
-      this.#streamed.delete(blocks);
-      for (const { source } of blocks) source.leave();
-    }
-  }
-
-  async *countingDamage<T>(items: AsyncIterable<T>): AsyncGenerator<T> {
-    try {
-      yield* items;
-    } catch (error) {
-      this.#countDamage(error);
-      throw error;
-    }
   }
 
   /**
@@ -216,39 +143,16 @@ export class BlockSet {
 
   /** Whether there is a block, or one that is being received or streamed, that the deletion applies to. */
   #isOfUse(tombstone: Tombstone): boolean {
-    const headers = [this.#blocks, ...this.#streamed].flat().map(({ header }) => header);
+    const headers = [this.#blocks, ...this.streamed].flat().map(({ header }) => header);
     if (this.#arriving !== undefined) headers.push(this.#arriving.header);
     return headers.some((header) => covers(tombstone, header));
-  }
-
-  /**
-   * Adds the label sets of series that have samples before and behind, or in, the range within one block. No page is
-   * read, so a series with a gap around the whole range is listed too.
-   */
-  addSeries(query: SeriesQuery, found: SortedPage<Labels>, pace: Pace = this.#pace()): Promise<void> {
-    const reachMs = query.takesNeighbours ? neighbourReachMs(this.#blocks, query.fromMs, query.toMs) : 0;
-    const wanted = { ...query, toMs: query.toMs + reachMs };
-    return this.#listing(wanted, pace, (listing) => addListedSeries(listing, found));
-  }
-
-  /** Adds the label names or values of those series. */
-  labels(query: LabelQuery, found: FoundLabels, pace: Pace = this.#pace()): Promise<void> {
-    return this.#listing(query, pace, (listing, all) => listLabels(query.name, listing, found, all));
-  }
-
-  /** As `labels`, if that needs no read. Returns whether it did. */
-  addKnownLabels(query: LabelQuery, found: FoundLabels): boolean {
-    const all = this.#within(query.fromMs, query.toMs);
-    const isHidden = (one: Tombstone): boolean => all.blocks.some(({ header }) => covers(one, header));
-    if (all.blocks.length === 0) return true;
-    return !this.hiding(query.fromMs).some(isHidden) && addKnownLabels(all, query, found);
   }
 
   /** The most frequent metrics, labels and pairs of the newest block; undefined when there is no block. */
   async cardinality(topMax: number): Promise<Cardinality | undefined> {
     const newest = [...this.#shown].sort((a, b) => b.header.maxTimeMs - a.header.maxTimeMs)[0];
     if (newest === undefined) return undefined;
-    return this.#holding([newest], (pace) => countCardinality(newest, topMax, pace));
+    return this.holding([newest], (pace) => countCardinality(newest, topMax, pace));
   }
 
   /**
@@ -279,14 +183,14 @@ export class BlockSet {
   compact(nowMs: number): Promise<boolean> {
     const sequence = ++this.#sequence;
     return this.#exclusively(async () => {
-      const group = await this.compactor.next(this.#shown, this.#tombstones, nowMs, this.#pace());
+      const group = await this.compactor.next(this.#shown, this.#tombstones, nowMs, this.pace());
       await this.#forgetTombstones();
       if (group.length === 0) return false;
       const isCleanup = group.some(({ header }) => this.hasDeletions(header));
       try {
         await timed(this.#deps, 'compactionSeconds', () => this.#join(group, sequence), isCleanup);
       } catch (error) {
-        this.#countDamage(error);
+        this.countDamage(error);
         if (isDamage(error)) this.compactor.noteUnreadable(group, nowMs);
         throw error;
       }
@@ -305,7 +209,7 @@ export class BlockSet {
         ...(await copyInto(sink, block, generation)),
         digests: await this.digests.stored(block),
       });
-      await this.#holding([block], () => this.#replace([block], { ...header, generation }, fill));
+      await this.holding([block], () => this.#replace([block], { ...header, generation }, fill));
     });
   }
 
@@ -314,6 +218,11 @@ export class BlockSet {
     if (this.#changes === 0 && !this.#isUncertain && this.oldestEndMs > floorMs) return Promise.resolve(0);
     const choose = (): Block[] => this.#blocks.filter(({ endMs }) => endMs <= floorMs);
     return this.#drop(choose, this.#metrics?.timeRetentions);
+  }
+
+  /** Drops those of the blocks that compaction has not replaced meanwhile; gives their bytes. */
+  drop(blocks: readonly Block[]): Promise<number> {
+    return this.#drop(() => this.#blocks.filter((block) => blocks.includes(block)));
   }
 
   /** Drops the blocks that end by `throughMs`, or else first; gives their bytes, 0 when there were none. */
@@ -348,6 +257,14 @@ export class BlockSet {
     return Math.min(Number.POSITIVE_INFINITY, ...this.#blocks.map(({ endMs }) => endMs));
   }
 
+  get deletions(): readonly Tombstone[] {
+    return this.#tombstones;
+  }
+
+  get local(): readonly Block[] {
+    return this.#shown;
+  }
+
   get #shown(): readonly Block[] {
     const through = this.#hiddenThrough;
     return through === 0 ? this.#blocks : this.#blocks.filter(({ header }) => header.sequence > through);
@@ -357,7 +274,7 @@ export class BlockSet {
     return this.#shown.reduce((sum, { bytes }) => sum + bytes, 0);
   }
 
-  /** The blocks, in no particular order. */
+  /** The local blocks, in no particular order. */
   blocks(): readonly BlockHeader[] {
     return this.#shown.map(({ header }) => header);
   }
@@ -437,7 +354,7 @@ export class BlockSet {
     const lengthMs = Math.max(...group.map(({ endMs }) => endMs)) - startMs;
     assert(lengthMs <= longestBlockMs, `a block of ${lengthMs} ms is too long`);
     const { history, closing } = this.#deps;
-    const stage = history?.stage ?? Stage.none;
+    const stage = this.compactor.stageFor(group);
     const [tombstones, flushes] = [this.#tombstones, this.#flushes];
     const span = { startMs, lengthMs, epoch: epochOf(group), sequence, alongside: [] };
     const isUncertain = (): boolean => this.#isUncertain;
@@ -458,7 +375,7 @@ export class BlockSet {
     series: (pace: Pace) => SeriesSource,
   ): Promise<BlockHeader | undefined> {
     const plan: FlushPlan = { ...span, generation: this.#generations.take(span.startMs) };
-    const pace = this.#pace();
+    const pace = this.pace();
     const fill: Fill = (sink) => new BlockWriter(plan, sink, pace).write(series(pace));
     const header = await this.#replace(replaced, plan, fill, alongside);
     if (header !== undefined) this.#metrics?.compactions.inc();
@@ -544,58 +461,7 @@ export class BlockSet {
     this.#unwritten = this.#unwritten.filter((tombstone) => !done.includes(tombstone));
   }
 
-  #countDamage(error: unknown): void {
-    if (!isDamage(error)) return;
-    this.#metrics?.damagedReads.inc();
-    this.#deps.onDamage?.(this.shard);
-  }
-
   #tell(): void {
     this.#gauges.tell(this.stats());
-  }
-
-  #pace(): Pace {
-    return storagePace(this.#deps.clock, this.#deps.breathe);
-  }
-
-  #within(fromMs: number, toMs: number): SharedFindings {
-    const all = this.#lastRead.within(this.#shown, fromMs, toMs);
-    // Queries of the head alone would displace it all the time.
-    if (all.blocks.length > 0) this.#lastRead = all;
-    return all;
-  }
-
-  /** Passes the blocks that overlap the range to `read`, and keeps their files until it is done. */
-  reading<T>(
-    fromMs: number,
-    toMs: number,
-    read: (all: SharedFindings, tombstones: readonly Tombstone[], pace: Pace) => Promise<T>,
-  ): Promise<T> {
-    const all = this.#within(fromMs, toMs);
-    const tombstones = this.#tombstones;
-    return this.#holding(all.blocks, (pace) => read(all, tombstones, pace));
-  }
-
-  #listing<T>(
-    { matchers, fromMs, toMs }: SeriesQuery,
-    pace: Pace,
-    list: (listing: Listing, all: SharedFindings) => Promise<T>,
-  ): Promise<T> {
-    return this.reading(fromMs, toMs, (all) =>
-      list({ blocks: all.blocks, tombstones: this.hiding(fromMs), matchers, fromMs, toMs, pace }, all),
-    );
-  }
-
-  async #holding<T>(blocks: readonly Block[], read: (pace: Pace) => Promise<T>): Promise<T> {
-    for (const { source } of blocks) source.enter();
-    try {
-      return await read(this.#pace());
-    } catch (error) {
-      this.#countDamage(error);
-      throw error;
-    } finally {
-      for (const { source } of blocks) source.leave();
-      if (this.#metrics !== undefined) this.#deps.cache.report(this.#metrics);
-    }
   }
 }

@@ -2,7 +2,9 @@
 
 import type { Pace } from '../../../lib/base/index.ts';
 import type { History } from '../retention/history.ts';
+import { Stage } from '../retention/stage.ts';
 import type { Block } from './block.ts';
+import type { BucketBlocks } from './bucket_blocks.ts';
 import { planCompaction } from './compaction_plan.ts';
 import { isDamage } from './errors.ts';
 import { compactedBlockRangeMs, isLong, longBlockChangeMin } from './limits.ts';
@@ -21,7 +23,12 @@ export class Compactor {
   /** By a tombstone's `spared`: the share of each block that it takes. */
   readonly #shares = new WeakMap<object, WeakMap<Block, number>>();
 
-  constructor(history: History | undefined) {
+  readonly #bucket: BucketBlocks;
+  /** Blocks that existed when no compaction was due. */
+  readonly settled: WeakSet<Block> = new WeakSet();
+
+  constructor(history: History | undefined, bucket: BucketBlocks) {
+    this.#bucket = bucket;
     this.#history = history;
   }
 
@@ -41,11 +48,20 @@ export class Compactor {
           dirty.add(block);
     }
     const heldMs = nowMs - blocks.reduce((oldest, { header }) => Math.min(oldest, header.startMs), nowMs);
-    return planCompaction(blocks, {
+    const group = planCompaction(blocks, {
       ...{ nowMs, isBlocked },
       isDirty: (block) => dirty.has(block),
       lengthMaxMs: (endMs) => this.#history?.lengthMaxMs(nowMs - endMs, heldMs) ?? compactedBlockRangeMs,
     });
+    if (group.length === 0) for (const block of blocks) this.settled.add(block);
+    return group;
+  }
+
+  /** Summaries of the local samples alone would hide those in the bucket, so the policy waits until both are merged. */
+  stageFor(group: readonly Block[]): Stage {
+    return group.some((block) => this.#bucket.mayOverlap(block))
+      ? Stage.none
+      : (this.#history?.stage ?? Stage.none);
   }
 
   noteUnreadable(group: readonly Block[], nowMs: number): void {
@@ -64,7 +80,7 @@ export class Compactor {
       deletions.length >= longBlockChangeMin.changes ||
       deletions.reduce((sum, share) => sum + share, 0) >= longBlockChangeMin.share;
     if (deletions.length > 0 && (!isLong(header) || this.appliesAllDeletions || isWorthwhile)) return true;
-    return (await this.#history?.stage.changes(block, pace)) === true;
+    return this.stageFor([block]).changes(block, pace);
   }
 
   async #shareOf(block: Block, tombstone: Tombstone, pace: Pace): Promise<number> {

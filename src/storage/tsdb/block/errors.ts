@@ -11,6 +11,8 @@ export const blockErrorCodes = {
   damaged: 'window_damaged',
   /** The engine failed to read a page or index chunk; another attempt may succeed. */
   unreadable: 'window_unreadable',
+  /** A block in the bucket cannot be read. This says nothing about the local disk. */
+  bucket: 'bucket_unreadable',
   /** More deletions wait for compaction than the bound allows; the sender should try again later. */
   tombstonesFull: 'window_tombstones_full',
   /** The deletion has no matchers, too many of them, or an empty range. */

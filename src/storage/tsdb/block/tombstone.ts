@@ -36,6 +36,8 @@ export interface Tombstone extends SeriesSet {
   readonly toMs: number;
   /** The sequence of the last block that it covers. */
   readonly throughSequence: number;
+  /** That of the first. The default, 0, leaves out the blocks in the bucket, whose sequences are negative. */
+  readonly fromSequence?: number;
   /** The headers of blocks whose index has shown that it takes nothing from them. */
   readonly spared: WeakSet<object>;
 }
@@ -102,14 +104,16 @@ export function decodeTombstone(number: number, payload: Uint8Array): Tombstone 
   }
 }
 
+export const coversSequence = ({ fromSequence = 0, throughSequence }: Tombstone, sequence: number): boolean =>
+  sequence >= fromSequence && sequence <= throughSequence;
+
 /** Whether the block may hold samples that the tombstone deletes. */
 export function covers(
   tombstone: Tombstone,
   block: Pick<BlockHeader, 'sequence' | 'minTimeMs' | 'maxTimeMs'>,
 ): boolean {
-  const isOlder = block.sequence <= tombstone.throughSequence;
   const overlaps = block.minTimeMs <= tombstone.toMs && block.maxTimeMs >= tombstone.fromMs;
-  return isOlder && overlaps && !tombstone.spared.has(block);
+  return coversSequence(tombstone, block.sequence) && overlaps && !tombstone.spared.has(block);
 }
 
 /** What the deletions leave of the part; undefined when nothing. */

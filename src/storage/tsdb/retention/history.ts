@@ -88,6 +88,11 @@ export class History {
     return this.#node.outOfOrderWindowMs;
   }
 
+  /** Without the policy; 0: no limit. */
+  get nodeRetentionMs(): number {
+    return this.#node.retentionMs;
+  }
+
   get hasRules(): boolean {
     return this.#lifetimes.length > 0 || this.stage !== Stage.none;
   }
@@ -147,6 +152,7 @@ export class History {
         number: 0,
         fromMs: -Infinity,
         toMs: nowMs - one.timeMs - 1,
+        fromSequence: -Infinity,
         throughSequence: Infinity,
       }));
   }

@@ -32,6 +32,11 @@ function hashOf(cuts: readonly (Cut & { readonly resolutionMs?: number })[]): nu
   return cuts.length === 0 ? 0 : crc32(texts.join()) || 1;
 }
 
+function hashWithin(cuts: readonly Cut[], { startMs, lengthMs }: Span): number {
+  const due = cuts.filter(({ beforeMs }) => beforeMs > startMs);
+  return hashOf(due.map((cut) => ({ ...cut, beforeMs: Math.min(cut.beforeMs, startMs + lengthMs) })));
+}
+
 export class Stage {
   static readonly none: Stage = new Stage([], []);
   /** Equal on replicas at the same stage. */
@@ -52,15 +57,20 @@ export class Stage {
   }
 
   /** The `downsampledAs` of a block that is written at this stage. */
-  markOf({ startMs, lengthMs }: Span): number {
-    const due = this.#downsampled.filter(({ beforeMs }) => beforeMs > startMs);
-    return hashOf(due.map((cut) => ({ ...cut, beforeMs: Math.min(cut.beforeMs, startMs + lengthMs) })));
+  markOf(span: Span): number {
+    return hashWithin(this.#downsampled, span);
+  }
+
+  /** Equal for all stages that leave the same samples of the span. */
+  idWithin(span: Span): number {
+    return hashWithin([...this.#expired, ...this.#downsampled], span);
   }
 
   /** Whether `applied` may change a series of the block. Reads its index. Throws BlockError. */
   async changes(block: Block, pace: Pace): Promise<boolean> {
     const { header } = block;
     if (header.minTimeMs >= this.beforeMs) return false;
+    if (block.inBucket !== undefined && block.inBucket.stage === this.idWithin(header)) return false;
     let isChanged = this.#isChanged.get(block);
     if (isChanged !== undefined) return isChanged;
     const isDownsampled = this.markOf(header) === (header.downsampledAs ?? 0);

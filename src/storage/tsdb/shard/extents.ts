@@ -3,7 +3,7 @@
 import { type BlockHeader, compareBlocks } from '../block/block_header.ts';
 import type { BlockSet } from '../block/block_set.ts';
 import { compactedBlockRangeMs } from '../block/limits.ts';
-import type { Tombstone } from '../block/tombstone.ts';
+import { coversSequence, type Tombstone } from '../block/tombstone.ts';
 import type { HeadStore } from '../memory/head_store.ts';
 
 /** A day of a block, or a part of the head. */
@@ -19,7 +19,7 @@ export interface Extent {
 export function extentsOf(shard: number, head: HeadStore, blocks: BlockSet): Extent[] {
   const hiding = blocks.hiding(Number.NEGATIVE_INFINITY);
   const stored = blocks
-    .blocks()
+    .allHeaders()
     .toSorted(compareBlocks)
     .flatMap((header) => blockExtents(header, hiding));
   const inOrder = { minTimeMs: head.minTimeMs(shard), maxTimeMs: head.maxTimeMs(shard) };
@@ -34,7 +34,7 @@ function blockExtents(header: BlockHeader, hiding: readonly Tombstone[]): Extent
   const { epoch, samples, pageBytes, checksum } = header;
   const ofBlock = [header.minTimeMs, header.maxTimeMs, epoch, samples, pageBytes, checksum].join('/');
   // Not `covers`, whose result changes when compaction first looks at the block.
-  const covering = hiding.filter((one) => header.sequence <= one.throughSequence);
+  const covering = hiding.filter((one) => coversSequence(one, header.sequence));
   const extents: Extent[] = [];
   for (let minTimeMs = header.minTimeMs; minTimeMs <= header.maxTimeMs; ) {
     const nextDayMs = (Math.floor(minTimeMs / compactedBlockRangeMs) + 1) * compactedBlockRangeMs;

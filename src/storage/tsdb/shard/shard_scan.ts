@@ -159,7 +159,9 @@ export class ShardScan {
   #readRange(range: TimeRange): TimeRange {
     if (!Number.isFinite(range.fromMs + range.toMs)) return range;
     const days = wholeDays(range);
-    return range.fromMs < this.#stage.beforeMs || hasSummaries(this.#blocks.blocks(), days) ? days : range;
+    return range.fromMs < this.#stage.beforeMs || hasSummaries(this.#blocks.allHeaders(), days)
+      ? days
+      : range;
   }
 
   #merge(

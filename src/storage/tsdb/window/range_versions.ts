@@ -57,7 +57,7 @@ export class RangeVersions {
       fromMs,
       endMs,
       sequence: this.#changes.sequence,
-      blocks: blocks.blocks().filter(({ minTimeMs, maxTimeMs, resolutionMs }) => {
+      blocks: blocks.allHeaders().filter(({ minTimeMs, maxTimeMs, resolutionMs }) => {
         const reachMs = resolutionMs === undefined ? 0 : resolutionMs + summarizedGapMsMax;
         return minTimeMs - reachMs < endMs && maxTimeMs + reachMs >= fromMs;
       }),
@@ -85,7 +85,7 @@ export class RangeVersions {
     const floorMs = this.#parts.head.floorMs(this.#shard);
     let blockEndMs = timeMs;
     let gapEndMs = floorMs > timeMs ? floorMs : Number.POSITIVE_INFINITY;
-    for (const { startMs, lengthMs } of this.#parts.blocks.blocks()) {
+    for (const { startMs, lengthMs } of this.#parts.blocks.allHeaders()) {
       if (startMs > timeMs) gapEndMs = Math.min(gapEndMs, startMs);
       else blockEndMs = Math.max(blockEndMs, startMs + lengthMs);
     }

@@ -13,15 +13,19 @@ export function headerKey(shard: number, header: BlockHeader): Uint8Array {
   return header.file === undefined ? blockKey(shard, KeyKind.Index, header, 0) : fileEntryKey(shard, header);
 }
 
-export function headerPut(shard: number, header: BlockHeader, digests?: Digests): KeyOperation {
-  const key = headerKey(shard, header);
+export function encodeEntry(header: BlockHeader, digests?: Digests): Uint8Array {
   const writer = new ByteWriter();
   if (header.file !== undefined) {
     writer.varint(header.file.trailerBytes);
     writer.block(header.file.labelFilter);
   }
   writer.raw(encodeHeader(header, digests));
-  return { type: 'put', key, value: frameChunk(key, Section.Header, writer.finish()) };
+  return writer.finish();
+}
+
+export function headerPut(shard: number, header: BlockHeader, digests?: Digests): KeyOperation {
+  const key = headerKey(shard, header);
+  return { type: 'put', key, value: frameChunk(key, Section.Header, encodeEntry(header, digests)) };
 }
 
 /** An empty entry marks a file as obsolete until it is gone. A file without any entry would be taken back into the catalog. */
@@ -55,7 +59,7 @@ export function decodeEntryDigests(
   return decodeHeaderDigests(header, header.file === undefined ? payload : splitEntry(payload).rest);
 }
 
-function splitEntry(payload: Uint8Array): { file: BlockHeader['file']; rest: Uint8Array } {
+export function splitEntry(payload: Uint8Array): { file: BlockHeader['file']; rest: Uint8Array } {
   const reader = new ByteReader(payload);
   const file = { trailerBytes: reader.varint(), labelFilter: reader.block().slice() };
   return { file, rest: reader.raw(reader.remaining) };

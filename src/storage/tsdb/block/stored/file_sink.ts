@@ -18,10 +18,12 @@ import { FileContents } from './file_reader.ts';
 /** Written and synced at a time, so that a sync of the WAL never waits for a whole block to reach the disk. */
 const batchBytes = 4 << 20;
 
+type SinkFiles = Pick<FileTree, 'write' | 'sync' | 'read' | 'remove'>;
+
 export class FileSink implements BlockSink {
   readonly #shard: number;
   readonly #name: string;
-  readonly #files: FileTree;
+  readonly #files: SinkFiles;
   readonly #cache: ByteCache;
   readonly #offsets: OffsetTable = [[], [], []];
   readonly #filter = new LabelFilterBuilder();
@@ -30,7 +32,7 @@ export class FileSink implements BlockSink {
   #writtenBytes = 0;
   #finished: BlockHeader | undefined;
 
-  constructor(shard: number, id: FileId, files: FileTree, cache: ByteCache) {
+  constructor(shard: number, id: FileId, files: SinkFiles, cache: ByteCache) {
     this.#shard = shard;
     this.#name = temporaryFileName(shard, id);
     this.#files = files;

@@ -2,10 +2,10 @@
 import { randomUUID } from 'node:crypto';
 import { mkdir, open, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
-import { unlessMissing } from '../../storage/disk/index.ts';
-import type { ObjectStore, StoredObject } from './object_store.ts';
+import { readRange, unlessMissing } from '../disk/index.ts';
+import type { Bucket, StoredObject } from './object_store.ts';
 
-export class DirectoryStore implements ObjectStore {
+export class DirectoryStore implements Bucket {
   readonly location: string;
 
   constructor(location: string) {
@@ -34,6 +34,11 @@ export class DirectoryStore implements ObjectStore {
 
   get(key: string): Promise<Uint8Array | undefined> {
     return unlessMissing(readFile(join(this.location, key)));
+  }
+
+  async getRange(key: string, offset: number, length: number): Promise<Uint8Array | undefined> {
+    const file = await unlessMissing(open(join(this.location, key)));
+    return file && readRange(file.fd, offset, length).finally(() => file.close());
   }
 
   async *list(folder: string): AsyncGenerator<StoredObject> {

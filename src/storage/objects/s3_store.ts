@@ -20,6 +20,8 @@ export interface S3Options {
   readonly region?: string | undefined;
   /** Address the bucket by host name also at another endpoint than Amazon's. */
   readonly isVirtualHosted?: boolean | undefined;
+  /** For a caller with its own retries and its own limit on concurrent requests. */
+  readonly isUnmanaged?: boolean | undefined;
 }
 
 /** The fields of the SDK's errors that are used here. */
@@ -66,7 +68,7 @@ export async function openS3Store(location: string, options: S3Options, clock: C
     if (endpoint) return signerFor('us-east-1');
     throw new Error('no AWS region is set; use --s3.region or AWS_REGION', { cause });
   });
-  const transport = await openS3Transport();
+  const transport = await openS3Transport(options.isUnmanaged ? 256 : 8);
   const client = new S3Client({
     ...(endpoint && { endpoint }),
     region,
@@ -81,7 +83,15 @@ export async function openS3Store(location: string, options: S3Options, clock: C
     responseChecksumValidation: 'WHEN_REQUIRED',
   });
   const prefix = folders.map((folder) => (folder === '' ? '' : `${folder}/`)).join('');
-  return new S3Store(location, { name, prefix, region, client, transport, clock });
+  return new S3Store(location, {
+    name,
+    prefix,
+    region,
+    client,
+    transport,
+    clock,
+    attempts: options.isUnmanaged ? 1 : attemptsMax,
+  });
 }
 
 interface Connection {
@@ -91,6 +101,7 @@ interface Connection {
   readonly region: string;
   readonly client: S3Client;
   readonly transport: S3Transport;
+  readonly attempts: number;
   readonly clock: Clock;
 }
 
@@ -190,7 +201,7 @@ class S3Store implements Bucket {
         if (failure.Code === 'InvalidObjectState')
           throw new ArchivedError(`${object} is in an archive storage class; restore it in S3 first`);
         // An endpoint that has never responded is more likely wrong than down.
-        if (attempt === attemptsMax || !this.#hasResponded || !isTransient(failure))
+        if (attempt === this.#bucket.attempts || !this.#hasResponded || !isTransient(failure))
           throw new Error(`cannot ${verb} ${object}: ${failureText(failure, region)}`);
       }
       await delay(clock, Math.min(100 * 2 ** attempt, pauseMsMax), this.#closed.signal);

@@ -12,7 +12,7 @@ import {
 
 const requestDeadlineMs = 600_000;
 const objectBytesMax = 512 << 20;
-const connectionLimits = { perOriginMax: 8, idleMs: 5_000, connectTimeoutMs: 10_000 };
+const connectionLimits = { idleMs: 5_000, connectTimeoutMs: 10_000 };
 
 /** There was no complete response. */
 export class TransportError extends Error {}
@@ -22,9 +22,9 @@ export interface S3Transport {
   close(): Promise<void>;
 }
 
-export async function openS3Transport(): Promise<S3Transport> {
+export async function openS3Transport(perOriginMax: number): Promise<S3Transport> {
   const config = { ...httpClient().initial(), proxyFromEnvironment: true, followRedirects: false };
-  const connections = await openDispatcher(config, connectionLimits);
+  const connections = await openDispatcher(config, { ...connectionLimits, perOriginMax });
   return {
     async handle({ method, protocol, hostname, port, path, query, headers: all, body }) {
       const origin = `${protocol}//${hostname}${port ? `:${port}` : ''}`;

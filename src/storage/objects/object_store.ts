@@ -1,4 +1,4 @@
-/** Where backups are kept: a directory or a bucket. Keys are relative paths with forward slashes. */
+/** Where backups and old blocks are kept: a directory or a bucket. Keys are relative paths with forward slashes. */
 
 export interface StoredObject {
   readonly key: string;
@@ -29,6 +29,6 @@ export interface ObjectStore {
 
 /** A store that also serves objects too large for memory. The folder '' lists everything. */
 export interface Bucket extends ObjectStore {
-  /** Exactly these bytes of the object, or undefined if there is no such object. */
+  /** These bytes of the object, or undefined if there is no such object. A truncated file gives fewer. */
   getRange(key: string, offset: number, length: number): Promise<Uint8Array | undefined>;
 }

@@ -1,0 +1,4 @@
+export { DirectoryStore } from './directory_store.ts';
+export { ArchivedError, type Bucket, type ObjectStore, type StoredObject } from './object_store.ts';
+export { openBucket } from './open.ts';
+export type { S3Options } from './s3_store.ts';
