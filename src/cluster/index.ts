@@ -2,6 +2,14 @@ export { type PlacementRule, placementShard, unsettledMs } from '../lib/model/in
 export { ClockMonitor, type ClockReading } from './clocks/clock_monitor.ts';
 export type { ClusterDeps, ClusterNode } from './cluster_node.ts';
 export { holderOfEntry, spaceLimits, spaceLimitsAt } from './control/bounded_space.ts';
+export {
+  type BucketChange,
+  type BucketClaim,
+  type BucketEntries,
+  type BucketPointer,
+  bucketEntries,
+  emptyPointer,
+} from './control/bucket_entries.ts';
 export { type ClusterVersion, clusterVersions, memberHasVersion } from './control/cluster_version.ts';
 export type { ControlCommand, EntrySpace, EntryUpdate, KeyedEntry, ShardFence } from './control/commands.ts';
 export { deletionKey, deletionNumber, lastDeletionNumber } from './control/deletion_entries.ts';

@@ -7,7 +7,13 @@ import type { MessagePort } from 'node:worker_threads';
 import type { ReplaySpec } from '../../alerts/replay/index.ts';
 import type { ScrapeConfig } from '../../collect/scrape/index.ts';
 import type { PushTakeover } from '../../collect/staleness/index.ts';
-import type { LabelsFlat, SeriesLimit, SeriesScope } from '../../lib/model/index.ts';
+import type {
+  BucketAction,
+  BucketOutcome,
+  LabelsFlat,
+  SeriesLimit,
+  SeriesScope,
+} from '../../lib/model/index.ts';
 import type { ReplyTo } from '../../lib/runtime/index.ts';
 import type { TracingConfig } from '../../lib/tracing/index.ts';
 import type { UnevenRetention } from '../../query/distributed/index.ts';
@@ -74,6 +80,7 @@ export type ReportKind =
   | 'targetMetadata'
   | 'cardinality'
   | 'problems'
+  | 'bucket'
   | 'retention'
   | 'scrub'
   | 'startScrub'
@@ -169,4 +176,5 @@ export type WorkerMessage =
       readonly action: StoreAction;
       readonly replyTo: ReplyTo<DeletionBounds | undefined>;
     }
+  | { readonly type: 'bucketAction'; readonly action: BucketAction; readonly replyTo: ReplyTo<BucketOutcome> }
   | { readonly type: 'metrics'; readonly replyTo: ReplyTo<readonly object[]> };

@@ -74,6 +74,7 @@ export class Reports {
         return this.#problems();
       case 'clock':
         return this.clockReading === undefined ? [] : [encoder.encode(JSON.stringify([this.clockReading()]))];
+      case 'bucket':
       case 'retention':
       case 'targets':
       case 'metadata':

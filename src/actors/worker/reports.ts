@@ -14,6 +14,7 @@ import {
   sentMetadata,
 } from '../../lib/model/index.ts';
 import { parseSelector } from '../../query/promql/index.ts';
+import type { WorkerBucket } from '../../storage/bucket/index.ts';
 import type { Router } from '../../storage/ingest/index.ts';
 import type { Moves, Repair } from '../../storage/replication/index.ts';
 import { type ClusterView, type HostedShards, retentionReport } from '../../storage/shards/index.ts';
@@ -23,6 +24,7 @@ import type { ReportFilter, ReportKind } from './messages.ts';
 import type { SeriesLimiter } from './series_limiter.ts';
 
 interface Sources {
+  readonly bucket: Pick<WorkerBucket, 'report'>;
   readonly limiter: Pick<SeriesLimiter, 'report' | 'groups'>;
   readonly router: Pick<Router, 'senders'>;
   readonly repair: Pick<Repair, 'scrubber'>;
@@ -52,6 +54,8 @@ export async function reportOf(
       return targetMetadata(sources, filter);
     case 'problems':
       return Problems.of(sources.registry).list();
+    case 'bucket':
+      return [sources.bucket.report()];
     case 'retention':
       return Promise.all(sources.hosted.directories.map(retentionReport));
     case 'scrub':

@@ -13,13 +13,16 @@ import type { ActorContext, ActorProps, ActorRef, Behavior, ReplyTo } from '../.
 import { settle } from '../../lib/runtime/index.ts';
 import type { Tracing } from '../../lib/tracing/index.ts';
 import type { Lookups, Queries, ResponseMessage } from '../../query/serving/index.ts';
+import type { WorkerBucket } from '../../storage/bucket/index.ts';
 import type { IngestOutcome, Router } from '../../storage/ingest/index.ts';
 import type { AntiEntropy, Handoff, Moves, Repair, Replication } from '../../storage/replication/index.ts';
 import type {
   ClusterState,
   ClusterView,
+  DeletionBounds,
   DeletionFence,
   HostedShards,
+  StoreAction,
   WorkerConnections,
 } from '../../storage/shards/index.ts';
 import { actOnStores, actorErrorCodes } from '../../storage/shards/index.ts';
@@ -45,6 +48,7 @@ export interface WorkerParts {
   readonly remoteStorage: RemoteStorage;
   readonly handOver: Handoff;
   readonly moves: Moves;
+  readonly bucket: WorkerBucket;
   readonly limiter: SeriesLimiter;
   readonly repair: Repair;
   readonly replication: Replication;
@@ -156,7 +160,10 @@ class WorkerBehavior implements Behavior<Message> {
         settle(this.#parts.remoteStorage.flush(), message.replyTo);
         break;
       case 'storeAction':
-        settle(actOnStores(this.#parts.hosted, this.#parts.view, message.action), message.replyTo);
+        settle(this.#actOnStores(message.action), message.replyTo);
+        break;
+      case 'bucketAction':
+        settle(this.#parts.bucket.act(message.action), message.replyTo);
         break;
       case 'metrics':
         settle(this.#parts.registry.getMetricsAsJSON(), message.replyTo);
@@ -269,6 +276,12 @@ class WorkerBehavior implements Behavior<Message> {
       throw new CodedError(actorErrorCodes.unavailable, 'the in-sync replica set is out of date');
     }
     await this.#parts.handOver.declareAll(version, timesShared);
+  }
+
+  async #actOnStores(action: StoreAction): Promise<DeletionBounds | undefined> {
+    const bounds = await actOnStores(this.#parts.hosted, this.#parts.view, action);
+    await this.#parts.bucket.complete(action);
+    return bounds;
   }
 
   async #drain(): Promise<void> {

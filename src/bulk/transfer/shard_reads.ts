@@ -55,6 +55,7 @@ export class ShardReads {
     const nowMs = Math.floor(pausing.clock.nowMs());
     switch (request.type) {
       case 'ranges':
+        await store.bucket.list.load();
         return encodeMessage({ ranges: rangesOf(store, this.#view.self, nowMs) });
       case 'usage':
         return encodeMessage(await usageOf(store, request, nowMs));

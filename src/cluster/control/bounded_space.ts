@@ -22,6 +22,8 @@ export const spaceLimits: Readonly<Record<EntrySpace, { entries: number; bytes?:
   audit: { entries: 10_000, bytes: 2 * mebibyte },
   // Never evicted: an entry that does not fit is not stored, and its proposer reports that.
   ruleGroup: { entries: 10_000, bytes: 16 * mebibyte },
+  // Never evicted: it has one entry for each shard and node.
+  bucket: { entries: 1_000_000 },
 };
 
 /** Before cluster version 0.4, these spaces have no room for a reserve. Log entries of that time are replayed with these limits. */

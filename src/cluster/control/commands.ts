@@ -2,10 +2,12 @@
  * The Raft group's commands, encoded as a version byte, a kind and the fields. A reader that meets an unknown kind or
  * version must stop rather than diverge.
  */
+
 import { ByteReader, ByteWriter } from '../../lib/base/index.ts';
 import type { PlacementRule } from '../../lib/model/index.ts';
 import { ClusterFormatError } from '../../lib/rpc/index.ts';
 import { type ShardEntry, type ShardTable, singleEntry } from '../ring/shard_table.ts';
+import type { BucketChange } from './bucket_entries.ts';
 import { readList, readText, writeList, writeText } from './lists.ts';
 import {
   factsOfId,
@@ -34,6 +36,7 @@ export const entrySpaces = [
   'audit',
   // From cluster version 0.4.
   'ruleGroup',
+  'bucket',
 ] as const;
 export type EntrySpace = (typeof entrySpaces)[number];
 
@@ -63,6 +66,8 @@ export interface NodeShards {
 }
 
 export type ControlCommand =
+  /** Requires cluster version 0.4. */
+  | { readonly kind: 'updateBucket'; readonly change: BucketChange }
   /**
    * Doubles the shards if there are `from` of them. `rules` repeat a split that stored data has been through; the default
    * is the rules in force. Requires cluster version 0.4.
@@ -142,6 +147,7 @@ const kinds = [
   'raiseVersion',
   'shardsDamaged',
   'split',
+  'updateBucket',
 ] as const;
 const shardsMax = 65_536;
 
@@ -200,6 +206,9 @@ export function encodeCommand(command: ControlCommand): Uint8Array {
       break;
     case 'updateEntries':
       writeUpdates(writer, command.updates, command.fence);
+      break;
+    case 'updateBucket':
+      writer.text(JSON.stringify(command.change));
       break;
     case 'expire':
       writer.varint(command.nowMs);
@@ -274,6 +283,8 @@ function readBody(kind: ControlCommand['kind'], reader: ByteReader, version: num
       return { kind, report: readReport(reader) };
     case 'updateEntries':
       return { kind, ...readUpdates(reader) };
+    case 'updateBucket':
+      return { kind, change: JSON.parse(reader.text()) };
     case 'expire':
       return { kind, nowMs: reader.varint() };
     case 'raiseVersion':

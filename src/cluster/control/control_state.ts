@@ -11,6 +11,7 @@ import { dataNodes, type ShardEntry, type ShardTable } from '../ring/shard_table
 import { splitTable } from '../ring/split.ts';
 import { changeSync, withLastLeave, withoutDisk, withoutPower } from '../ring/sync_set.ts';
 import { BoundedSpace, type EntryChanges, spaceLimits } from './bounded_space.ts';
+import { applyBucketChange, type BucketChange, splitBucketPointers } from './bucket_entries.ts';
 import { clusterVersions, oldestVersion } from './cluster_version.ts';
 import {
   type ControlCommand,
@@ -39,7 +40,7 @@ import {
   withFacts,
   writeFacts,
 } from './members.ts';
-import { PlacementAgreement, readRule, writeRule } from './placement_rules.ts';
+import { PlacementAgreement, readRule, withMixedJobs, writeRule } from './placement_rules.ts';
 
 /** Each snapshot version appends one part to the previous one. Version 1 had tables and members as version 1 commands. */
 const placementVersion = 3;
@@ -124,6 +125,8 @@ export class ControlState {
           damaged.has(shard) ? withoutPower(entry, command.nodeId) : entry,
         );
       }
+      case 'updateBucket':
+        return this.#updateBucket(command.change);
       case 'split':
         return this.#split(command);
       case 'setMember':
@@ -188,7 +191,17 @@ export class ControlState {
     const table = this.table && splitTable(this.table, from, rules);
     if (table === this.table || this.version < clusterVersions['0.4']) return [];
     this.table = table;
+    splitBucketPointers(this.#spaces.bucket);
     return ['table'];
+  }
+
+  #updateBucket(change: BucketChange): readonly ControlChange[] {
+    const { table } = this;
+    if (table === undefined || !applyBucketChange(this.#spaces.bucket, table, change)) return [];
+    if (change.type !== 'claim' || !change.mixedJobs?.length) return ['bucket'];
+    const version = table.version + 1;
+    this.table = { ...table, version, placement: withMixedJobs(table.placement, change.mixedJobs, version) };
+    return ['bucket', 'table'];
   }
 
   #presentShards({ shards, splits = 0 }: NodeShards): ReadonlySet<number> {

@@ -143,6 +143,18 @@ export class PlacementAgreement {
   }
 }
 
+/** As if the rules of these jobs had just changed, in the table of that version. */
+export function withMixedJobs(
+  placement: Placement | undefined,
+  mixed: readonly string[],
+  version: number,
+): Placement {
+  const jobs = new Map(placement?.jobs.map((one) => [one.job, one]));
+  for (const job of mixed)
+    jobs.set(job, { job, labels: jobs.get(job)?.labels ?? [], mixedUntilMs: unsettledMs });
+  return { since: version, jobs: [...jobs.values()].sort((a, b) => compareBytes(a.job, b.job)) };
+}
+
 function changedTo(before: JobPlacement | undefined, rule: PlacementRule): JobPlacement {
   const { labels = [] } = before ?? {};
   const isSame = labels.length === rule.labels.length && labels.every((name, i) => name === rule.labels[i]);

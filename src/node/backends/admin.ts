@@ -2,12 +2,14 @@
  * The admin endpoints for the whole cluster. Every worker of every node performs the operation, or the response names
  * the nodes where it failed.
  */
+
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import type { LocalWorkers } from '../../actors/index.ts';
 import { requestDeadlineMs, shardOfRequest } from '../../bulk/transfer/index.ts';
 import { type ClusterNode, dataNodes } from '../../cluster/index.ts';
 import { CodedError, errorText, type Random } from '../../lib/base/index.ts';
+import type { BucketAction, BucketOutcome } from '../../lib/model/index.ts';
 import { workerOfShard } from '../../storage/shards/index.ts';
 import { copyIdentity } from '../storage/data_directory.ts';
 import { type Action03, type Deps03, deleteSeries03 } from './compat/delete_series_0_3.ts';
@@ -64,6 +66,13 @@ export class Admin {
       cluster,
       attempt: (action) => this.#attempt(action),
     });
+  }
+
+  /** Rejects with CodedError: `bad_data` if the action is refused. */
+  async bucket(action: BucketAction): Promise<BucketOutcome> {
+    return this.#workers
+      .next()
+      .ask((replyTo) => ({ type: 'bucketAction', action, replyTo }), adminDeadlineMs);
   }
 
   cleanTombstones(): Promise<void> {

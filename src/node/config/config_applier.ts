@@ -2,6 +2,7 @@
  * Distributes a loaded configuration and every cluster change: scrape settings and the shard table to each worker,
  * targets to discovery, groups to the rules, routes to alerting. A worker that starts later gets everything at once.
  */
+
 import type {
   AlertService,
   DiscoveryManager,
@@ -23,7 +24,7 @@ import type { QueryLog } from '../../query/usage/index.ts';
 import { readRights, ruleOwners } from '../../server/access/index.ts';
 import type { PolicyAgreement } from '../../storage/limits/index.ts';
 import type { Deletions03 } from '../../storage/replication/index.ts';
-import type { DeletionList } from '../../storage/shards/index.ts';
+import type { BucketState, DeletionList } from '../../storage/shards/index.ts';
 import type { ParsedNodeFlags } from '../flags/flags.ts';
 import { clusterState, type KnownCluster } from '../peers/cluster_state.ts';
 import { longestKeptMs, storageSettings } from '../storage/storage_settings.ts';
@@ -42,6 +43,7 @@ interface Parts {
   readonly cluster: KnownCluster & Pick<ClusterNode, 'table' | 'subscribe' | 'setPlacementRules'>;
   readonly policy: Pick<PolicyAgreement, 'configure'>;
   /** Workers get no shard table until this node has applied the unnumbered deletions that it missed. */
+  readonly bucketState?: () => BucketState;
   readonly deletions03: Pick<Deletions03, 'isBehind'>;
   readonly deletions: () => DeletionList;
   readonly workers: Pick<LocalWorkers, 'running'>;
@@ -247,7 +249,7 @@ export class ConfigApplier {
     const { cluster, rules } = this.#parts;
     return cluster.subscribe({
       onEntries: (space) => {
-        if (space === 'policy') this.tellWorkers();
+        if (space === 'policy' || space === 'bucket') this.tellWorkers();
       },
       onTable: (table) => {
         rules.setTable(table);
@@ -268,7 +270,10 @@ export class ConfigApplier {
   #tellCluster(worker: ActorRef<WorkerMessage>): void {
     const { cluster, deletions03, log } = this.#parts;
     const known = deletions03.isBehind ? undefined : cluster.table();
-    const state = clusterState(cluster, known ?? emptyTable(this.#flags.clusterShards));
+    const state = {
+      ...clusterState(cluster, known ?? emptyTable(this.#flags.clusterShards)),
+      bucket: this.#parts.bucketState?.(),
+    };
     const deletions = this.#parts.deletions();
     const isTold = this.#toldDeletion.get(worker) === deletions.last;
     this.#toldDeletion.set(worker, deletions.last);

@@ -1,5 +1,6 @@
 import { parseByteSize } from '../../lib/config/index.ts';
 import { parseDuration } from '../../lib/model/index.ts';
+import type { BucketSettings } from '../../storage/bucket/index.ts';
 import { identity, parseSwitch } from './flag_parsers.ts';
 import type { FlagsOf } from './flag_spec.ts';
 
@@ -82,3 +83,18 @@ export const bucketFlags: FlagsOf<BucketFlags> = {
     parse: parseSwitch,
   },
 };
+
+export function bucketSettings(flags: BucketFlags): BucketSettings | undefined {
+  if (flags.bucketUrl === '') return undefined;
+  return {
+    location: flags.bucketUrl,
+    s3: {
+      endpoint: flags.bucketS3Endpoint || undefined,
+      region: flags.bucketS3Region || undefined,
+      isVirtualHosted: flags.bucketS3VirtualHosted || undefined,
+    },
+    afterMs: flags.bucketAfterMs,
+    cacheBytes: flags.bucketCacheBytes,
+    deleteDelayMs: flags.bucketDeleteDelayMs,
+  };
+}

@@ -1,7 +1,9 @@
 /** Wires the control thread's part in storage: replication traffic, deletions and the admin operations. */
+
 import { controlName, controlProps } from '../../actors/index.ts';
+import { bucketActorName, bucketProps, bucketState } from '../../storage/bucket/index.ts';
 import { Deletions03 } from '../../storage/replication/index.ts';
-import type { DeletionList } from '../../storage/shards/index.ts';
+import type { BucketState, DeletionList } from '../../storage/shards/index.ts';
 import { Admin } from '../backends/admin.ts';
 import { SeriesDeletion } from '../backends/series_deletion.ts';
 import { actOnStores } from '../backends/store_actions.ts';
@@ -17,6 +19,7 @@ const ignoredText = 'Ignored a deletion from another node: --web.enable-admin-ap
 export interface StorageServices {
   /** What the workers have to apply. */
   readonly deletions: () => DeletionList;
+  readonly bucketState: () => BucketState;
   readonly deletions03: Deletions03;
   readonly seriesDeletion: SeriesDeletion;
   readonly admin: Admin;
@@ -27,6 +30,7 @@ export function wireStorage(context: ClusterContext, onChange: () => void): Stor
   const { cluster, system, workers, moves, clock, random, log } = context;
   const { dataPath, layout, storage } = context.settings;
   system.spawn(controlProps(workers, new ClusterPeers(cluster, layout), moves), controlName);
+  system.spawn(bucketProps(cluster), bucketActorName);
   // A node that nobody configured as a cluster member must not let its cluster port bypass the admin flag.
   const isAdminAllowed = context.flags.webEnableAdminApi || context.flags.hasClusterFlags;
   const deletions03 = new Deletions03({
@@ -52,11 +56,13 @@ export function wireStorage(context: ClusterContext, onChange: () => void): Stor
   let ignored = 0;
   const deletions = (): DeletionList => {
     const { list } = seriesDeletion.log;
-    if (isAdminAllowed) return list;
+    // Blocks in the bucket may still lack a deletion that this node made while it had the flag.
+    if (isAdminAllowed || (context.flags.bucketUrl !== '' && cluster.controlMembers().length === 1))
+      return list;
     if (list.last > ignored && cluster.controlMembers().length > 1)
       log.warn({ ...list.entries.at(-1) }, ignoredText);
     ignored = list.last;
     return { ...list, entries: [] };
   };
-  return { deletions, deletions03, seriesDeletion, admin };
+  return { deletions, bucketState: () => bucketState(cluster), deletions03, seriesDeletion, admin };
 }

@@ -38,6 +38,7 @@ import {
   Queries,
   RemoteReplicas,
 } from '../../query/serving/index.ts';
+import { type BucketAccess, type BucketSettings, WorkerBucket } from '../../storage/bucket/index.ts';
 import { ReceivedWrites, Router, type SelectFromCluster } from '../../storage/ingest/index.ts';
 import {
   AntiEntropy,
@@ -79,6 +80,7 @@ export interface WorkerSettings {
   readonly dataPath: string;
   readonly layout: StoreLayout;
   readonly storage: StoreSettings;
+  readonly bucket?: BucketSettings | undefined;
   readonly fsync: FsyncPolicy;
   /** New samples are refused below this much free disk space; 0 or absent selects the default. */
   readonly minFreeBytes?: number;
@@ -109,6 +111,7 @@ export interface WorkerDeps {
   readonly onRepairNeeded?: () => void;
   /** Replaces the stream listener and its connections. */
   readonly openListener?: typeof OpenListener;
+  readonly bucketAccess?: BucketAccess;
   /** In place of MessagePorts. */
   readonly openPorts?: OpenPorts;
   /** In place of connections to targets. */
@@ -143,6 +146,7 @@ export async function startWorker(
   const tracer = new Tracing({ nodeId, version, log, registry });
   const shared = { control, clock, random, log, registry, tracer };
   const view = new ClusterView(nodeId, layout.shards, clock);
+  const bucket = await WorkerBucket.open(index, settings, { ...deps, ...shared, view, hosted, thread });
   const connections = new WorkerConnections(view, {
     ...{ ...deps, ...shared, index, layout, listener: settings.listener },
     serve: (request, context) => requests.serve(request, context),
@@ -161,12 +165,10 @@ export async function startWorker(
   const shareBlock = blockSharer(view, hosted, handOver);
   const resendNotes = (times: Float64Array) => remoteStorage.resendNotes(times);
   const antiEntropy = new AntiEntropy({ ...shared, view, hosted, router, peers, shareBlock, resendNotes });
-  const repairParts = { view, hosted, antiEntropy, disk };
   const cache = createQueryCache((settings.queryCacheBytes ?? 0) / layout.workers, { clock, registry });
   const parts = {
-    ...{ connections, replication, antiEntropy },
-    repair: startRepair(index, settings, { ...deps, ...shared, ...repairParts }),
-    moves,
+    ...{ connections, replication, antiEntropy, moves, bucket },
+    repair: startRepair(index, settings, { ...deps, ...shared, view, hosted, antiEntropy, disk, bucket }),
     ...{ view, hosted, router, handOver, deletionFence: new DeletionFence(view, hosted, clock) },
     ...startScraping({ ...deps, ...shared, system, view, hosted, router, replicasFor, engine }, settings),
     queries: new Queries(engine, replicasFor, { clock, cache }),
@@ -185,7 +187,7 @@ export async function startWorker(
   const stoppable = [remoteStorage, parts.repair, connections, handOver, router, replication, antiEntropy];
   const upkeep = maintainLabelCache(settings, shared);
   return async () => {
-    for (const part of [...stoppable, upkeep]) part.stop();
+    for (const part of [...stoppable, upkeep, bucket]) part.stop();
     await system.shutdown(shutdownDeadlineMs);
     await Promise.all([hosted.close(), sendLastSpans(tracer, clock)]);
   };
@@ -267,7 +269,10 @@ function startRemoteStorage(parts: Parts, { layout: { workers }, version }: Work
     workers,
     version,
   });
-  parts.hosted.onOpened = () => remoteStorage.reconcile();
+  parts.hosted.onOpened = (shard) => {
+    parts.bucket.attach(shard);
+    remoteStorage.reconcile();
+  };
   return remoteStorage;
 }
 

@@ -4,6 +4,7 @@ import { identityOf } from '../../cluster/index.ts';
 import { ClusterOptionError, type ClusterTlsFiles } from '../../lib/rpc/index.ts';
 import { hostAndPort } from '../../server/web/index.ts';
 import type { LoadedConfig } from '../config/load_config.ts';
+import { bucketSettings } from '../flags/bucket_flags.ts';
 import { portsInRange, seedAddresses } from '../flags/cluster_flags.ts';
 import { engineFeatures } from '../flags/features.ts';
 import type { ParsedNodeFlags } from '../flags/flags.ts';
@@ -50,6 +51,7 @@ export function workerSettings(flags: ParsedNodeFlags, { prometheus, policy }: L
     dataPath: flags.storagePath,
     layout: { shards, stores, workers: Math.min(workers, stores) },
     storage: storageSettings(prometheus.storage, flags, policy),
+    bucket: bucketSettings(flags),
     fsync: flags.storageFsync,
     minFreeBytes: flags.storageMinFreeBytes,
     engine: flags.storageEngine,

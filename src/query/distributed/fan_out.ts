@@ -14,7 +14,7 @@ import {
   wrappedStorage,
 } from '../promql/index.ts';
 import { ReplicaUnreachableError, StaleTableError } from './errors.ts';
-import { Gaps, lostSamplesReason } from './missing.ts';
+import { bucketReason, Gaps, lostSamplesReason } from './missing.ts';
 import type { NodeCalls } from './node_calls.ts';
 import { withAssumedRules } from './payload.ts';
 import { narrowed, pinnedShards } from './pinned.ts';
@@ -286,6 +286,7 @@ export class Attempt {
   #addUnreadable({ nodeId }: ShardsAt, { shards, reason }: Unreadable): void {
     // Lost samples do not come back, so rules must not wait for them.
     if (reason.startsWith(lostSamplesReason)) this.#gaps.add({ nodeId, shards }, reason, true);
+    else if (reason.startsWith(bucketReason)) this.#gaps.add({ nodeId, shards }, reason, false);
     else this.#gaps.add({ nodeId, shards }, `cannot read its disk (${reason})`, false);
   }
 }

@@ -12,7 +12,7 @@ export { jsonList } from './json_list.ts';
 export type { LocalShards } from './local_shards.ts';
 export { findSeries, findStrings, type LookupResult, selectSeries } from './lookup.ts';
 export { joinRepeated, sortAndJoin } from './merge.ts';
-export { formatShards, lostSamplesReason } from './missing.ts';
+export { bucketReason, formatShards, lostSamplesReason } from './missing.ts';
 export { type ClusterRead, selectInBatches, seriesPages } from './ordered_batches.ts';
 export type { LookupRequest } from './payload.ts';
 export { ExecuteKind, encodeSelect, matcherSets, withScope } from './payload.ts';

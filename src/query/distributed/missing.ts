@@ -17,6 +17,9 @@ export function formatShards(shards: Iterable<number>): string {
 /** How the reason of an unreadable shard begins when the shard lost part of its past and is otherwise served. */
 export const lostSamplesReason = 'lost samples to disk damage';
 
+/** How the reason begins when a shard's blocks in the bucket cannot be read. */
+export const bucketReason = 'cannot read the bucket';
+
 const frozenWarning =
   'incomplete answer: this node has no quorum; samples stored by other nodes may be missing';
 
@@ -62,7 +65,8 @@ export class Gaps {
       .map(([nodeId, { reason, shards }]) => {
         const noun = shards.size === 1 ? 'shard' : 'shards';
         if (reason.startsWith(lostSamplesReason)) return `incomplete answer: node ${nodeId} ${reason}`;
-        return `incomplete answer: node ${nodeId} ${reason}; its data for ${noun} ${formatShards(shards)} is missing`;
+        const data = reason.startsWith(bucketReason) ? 'older data' : 'its data';
+        return `incomplete answer: node ${nodeId} ${reason}; ${data} for ${noun} ${formatShards(shards)} is missing`;
       });
     return this.#isFrozen ? [frozenWarning, ...ofNodes] : ofNodes;
   }

@@ -191,7 +191,7 @@ class ShardActor implements Behavior<ReplicaMessage>, RunningReplica {
       case 'frames':
         return this.#receiver.take(change.frames);
       case 'addBlock':
-        return this.#addBlock({ ...change.copy, lastDeletion: this.#lastDeletion });
+        return this.#addBlock({ lastDeletion: this.#lastDeletion, ...change.copy });
       case 'shareBlock':
         return this.#passOn(change.copy, false);
       case 'saveNotes':

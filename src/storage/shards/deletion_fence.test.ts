@@ -19,7 +19,7 @@ function worker(holders: string[] = []) {
   };
   const fence = new DeletionFence(
     view as never,
-    { hosted: [0], change: () => applied.promise as never },
+    { opening: new Map(), hosted: [0], change: () => applied.promise as never },
     clock,
   );
   const reads: number[] = [];

@@ -1,4 +1,4 @@
-/** Delays a worker's reads until its shards have applied the deletions that the reader knows. */
+/** Delays a worker's reads until its shards are open and have applied the deletions that the reader knows. */
 import { type Clock, delay } from '../../lib/base/index.ts';
 import type { ClusterView } from './cluster_view.ts';
 import { missedDeletionError } from './errors.ts';
@@ -8,12 +8,12 @@ const waitMaxMs = 1_000;
 
 export class DeletionFence {
   readonly #view: ClusterView;
-  readonly #hosted: Pick<HostedShards, 'hosted' | 'change'>;
+  readonly #hosted: Pick<HostedShards, 'hosted' | 'change' | 'opening'>;
   readonly #clock: Clock;
   #last = 0;
   #applying: Promise<void> | undefined;
 
-  constructor(view: ClusterView, hosted: Pick<HostedShards, 'hosted' | 'change'>, clock: Clock) {
+  constructor(view: ClusterView, hosted: Pick<HostedShards, 'hosted' | 'change' | 'opening'>, clock: Clock) {
     this.#clock = clock;
     this.#view = view;
     this.#hosted = hosted;
@@ -41,6 +41,9 @@ export class DeletionFence {
         if (this.#last === last) this.#applying = undefined;
       });
     }
-    return this.#applying?.then(read) ?? read();
+    const { opening } = this.#hosted;
+    if (opening.size === 0) return this.#applying?.then(read) ?? read();
+    const opened = Promise.race([Promise.all(opening.values()), delay(this.#clock, waitMaxMs)]);
+    return Promise.all([this.#applying, opened]).then(read);
   }
 }

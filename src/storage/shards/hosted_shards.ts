@@ -99,6 +99,8 @@ export class HostedShards {
   readonly #groups: ShardGroups;
   /** Of the whole cluster, as the control thread last reported it. */
   unevenRetention: readonly UnevenRetention[] = [];
+  /** The shards that `openForReads` is opening. */
+  readonly opening: Map<number, Promise<unknown>> = new Map();
   /** Called when a shard was opened, before it takes anything. */
   onOpened: (shard: number) => void = () => undefined;
 
@@ -235,6 +237,16 @@ export class HostedShards {
     this.#unopened.delete(shard);
     this.#unopenedCount.set(this.#unopened.size);
     this.onOpened(shard);
+  }
+
+  /** For a shard whose data is all in the bucket. Until it is open, it counts as unreadable rather than empty. */
+  openForReads(shard: number): void {
+    if (this.opening.has(shard)) return;
+    this.#unopened.set(shard, 'the shard is being opened');
+    this.opening.set(
+      shard,
+      this.#openAll([shard]).then(() => this.opening.delete(shard)),
+    );
   }
 
   store(shard: number): ShardReader | undefined {

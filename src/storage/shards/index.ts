@@ -6,6 +6,7 @@ export { HostedShards } from './hosted_shards.ts';
 export { KeyPlacement } from './key_placement.ts';
 export { type Deletion, type DeletionList, rangesOf } from './known_deletions.ts';
 export type {
+  BucketState,
   ClusterState,
   ControlMessage,
   DeletionBounds,

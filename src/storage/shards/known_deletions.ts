@@ -35,11 +35,14 @@ export class KnownDeletions {
     this.#entries = entries;
   }
 
+  entriesAfter(lastDeletion: number): DeletionList['entries'] {
+    return this.#entries.slice(this.#entries.findLastIndex(({ number }) => number <= lastDeletion) + 1);
+  }
+
   /** What the deletions after that number remove. */
   after(lastDeletion: number): readonly DeletedRange[] {
     if (lastDeletion >= this.last) return none;
-    const from = this.#entries.findLastIndex(({ number }) => number <= lastDeletion) + 1;
-    return this.#entries.slice(from).flatMap((entry) => {
+    return this.entriesAfter(lastDeletion).flatMap((entry) => {
       const ranges = this.#parsed.get(entry.number) ?? rangesOf(entry);
       this.#parsed.set(entry.number, ranges);
       return ranges;

@@ -1,7 +1,7 @@
 /** What a worker is told about the cluster, and what it requests from the control thread. */
-import type { MessagePort } from 'node:worker_threads';
 
-import type { ShardTable } from '../../cluster/index.ts';
+import type { MessagePort } from 'node:worker_threads';
+import type { BucketEntries, ShardTable } from '../../cluster/index.ts';
 import type { HistoryInForce } from '../../lib/model/index.ts';
 import type { ReplyTo } from '../../lib/runtime/index.ts';
 import type { Policy } from '../policy/index.ts';
@@ -11,6 +11,14 @@ import type { Deletion, DeletionList } from './known_deletions.ts';
 export interface StreamListeners {
   readonly host: string;
   readonly ports: readonly number[];
+}
+
+export interface BucketState extends BucketEntries {
+  /** Those that have or may get data. */
+  readonly members: readonly string[];
+  /** Of the Raft group. */
+  readonly generation: number;
+  readonly lastDeletion: number;
 }
 
 /** The shard table and the members, as the control thread knows them. */
@@ -36,6 +44,8 @@ export interface ClusterState {
   readonly history?: HistoryInForce | undefined;
   /** No older than the table. Absent: unchanged. */
   readonly deletions?: DeletionList;
+  /** No older than the table. */
+  readonly bucket?: BucketState | undefined;
   /** There is no quorum. */
   readonly isFrozen?: boolean;
   /** The table was made locally, without a quorum. */

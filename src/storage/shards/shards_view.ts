@@ -16,6 +16,7 @@ import {
   findLabels,
   findSeries,
   headReadMax,
+  isBucketError,
   type ShardReader,
   type ShardSlice,
   type TimeRange,
@@ -28,6 +29,7 @@ const unreadableCodes: readonly string[] = [
   'window_unreadable',
   'store_failed',
   'store_open',
+  'bucket_unreadable',
 ];
 
 /** Fewer series than this are read in one turn, so that they reflect the same instant. */
@@ -89,8 +91,20 @@ export class ShardsView implements LocalShards {
       slice: this.#slice,
       takesNeighbours: true,
     };
-    const select = (store: ShardReader): SeriesColumns[] | Promise<SeriesColumns[]> =>
-      store.select(matchers, fromMs, toMs, options);
+    const select = (store: ShardReader): SeriesColumns[] | Promise<SeriesColumns[]> => {
+      const found = store.select(matchers, fromMs, toMs, options);
+      if (Array.isArray(found)) return found;
+      return found.catch(async (error: unknown) => {
+        const localFromMs = this.#withoutBucket(store, error);
+        return localFromMs > toMs
+          ? []
+          : store.select(matchers, Math.max(fromMs, localFromMs), toMs, {
+              ...options,
+              fold: undefined,
+              takesNeighbours: false,
+            });
+      });
+    };
     const read: typeof select =
       readShard === undefined ? select : (store) => readShard(store.shard, () => select(store));
     const found: SeriesColumns[] = [];
@@ -219,6 +233,13 @@ export class ShardsView implements LocalShards {
     if (incarnation === this.#incarnations[at]) return true;
     this.#unread.set(shard, 'the replica was removed during the query');
     return false;
+  }
+
+  /** Reports that the bucket failed, and returns the time from which the shard can be read without it. Rethrows other errors. */
+  #withoutBucket(store: ShardReader, error: unknown): number {
+    if (!isBucketError(error)) throw error;
+    this.#leaveOut(store, error);
+    return store.bucket.list.range.toMs + 1;
   }
 
   /** Rethrows anything but a disk error. */

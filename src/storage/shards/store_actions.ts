@@ -1,4 +1,5 @@
 /** What the admin endpoints have every worker do: delete series, give the space of deletions back, copy the stores. */
+import { isBucketError } from '../tsdb/index.ts';
 import type { ClusterView } from './cluster_view.ts';
 import { missedDeletionError } from './errors.ts';
 import type { HostedShards } from './hosted_shards.ts';
@@ -71,7 +72,11 @@ export async function repeatDeletions(
     const deletions = [...unnumbered.flatMap(rangesOf), ...(mayBeUndone ? view.deletions.after(0) : [])];
     for (const store of own.flatMap((shard) => (shards.has(shard) && hosted.store(shard)) || [])) {
       for (const { matchers, fromMs, toMs } of deletions) {
-        if ((await store.series(matchers, fromMs, toMs, 1)).length === 0) continue;
+        // The repair must not wait for the bucket.
+        const found = await store
+          .series(matchers, fromMs, toMs, 1)
+          .catch((error: unknown) => (isBucketError(error) ? undefined : Promise.reject(error)));
+        if (found?.length === 0) continue;
         await hosted.change(store.shard, { type: 'delete', matchers, fromMs, toMs });
         // Until it is rewritten, a block counts as equal to the replica's and is not copied.
         await hosted.change(store.shard, { type: 'compact' });

@@ -1,4 +1,7 @@
+export type { Block } from './block/block.ts';
 export type { BlockCopy, BlockIntake } from './block/block_copy.ts';
+export type { BucketBlock } from './block/bucket_blocks.ts';
+export { BlockError, blockErrorCodes, isBucketError } from './block/errors.ts';
 export { blockRangeMs, compactedBlockRangeMs } from './block/limits.ts';
 export { compareMetricFirst } from './block/order.ts';
 export {
@@ -42,6 +45,7 @@ export { StoreIntegrity } from './integrity/store_integrity.ts';
 export type { LabelQuery } from './label_query.ts';
 export { FoundLabels } from './label_query.ts';
 export { type ClusterHistory, type Lifetime, lifetimesOf } from './retention/history.ts';
+export { Stage } from './retention/stage.ts';
 export type { ActiveSeriesRequest } from './shard/active_series.ts';
 export { futureToleranceMs, lagMaxMs } from './shard/admission.ts';
 export type { DeletedRange } from './shard/deletions.ts';

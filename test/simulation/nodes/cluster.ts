@@ -3,6 +3,7 @@
 import type { NodeRole, ShardEntry, ShardTable } from '../../../src/cluster/index.ts';
 import { delay } from '../../../src/lib/base/index.ts';
 import type { Labels } from '../../../src/lib/model/index.ts';
+import { VirtualBucket } from './bucket.ts';
 import type { VirtualConfig } from './config.ts';
 import { VirtualNetwork } from './network.ts';
 import { type NodeParts, type NodeShape, VirtualNode } from './node.ts';
@@ -24,6 +25,8 @@ export interface ClusterShape extends NodeShape {
   readonly scrapeIntervalMs?: number;
   /** Default: drawn from the seed. */
   readonly pace?: Pace;
+  /** The bucket's contents, to share them with another cluster. */
+  readonly objects?: Map<string, Uint8Array>;
 }
 
 const untilMs = 300_000;
@@ -34,6 +37,7 @@ const comparedMs = 25 * 60_000;
 export class VirtualCluster {
   readonly world: World;
   readonly network: VirtualNetwork;
+  readonly bucket: VirtualBucket;
   readonly targets: VirtualTargets;
   readonly nodes: VirtualNode[] = [];
   /** What was done, what the nodes said, and how the table changed. */
@@ -54,6 +58,7 @@ export class VirtualCluster {
     this.shape = shape;
     const world = new World(shape.seed, shape.pace);
     this.world = world;
+    this.bucket = new VirtualBucket(world, shape.objects);
     this.network = new VirtualNetwork(world);
     this.targets = new VirtualTargets(shape.targets ?? 0, shape.scrapeIntervalMs ?? scrapeIntervalMs, {
       isConnected: () => this.connectedForMs > scrapeIntervalMs,
@@ -70,6 +75,7 @@ export class VirtualCluster {
       transports,
       lines,
       targets: this.targets,
+      bucket: this.bucket,
       log,
       onTable: (table) => this.#saw(table),
     };

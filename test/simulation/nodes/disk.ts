@@ -2,9 +2,10 @@
 
 import type { ClusterStorage, Note } from '../../../src/cluster/storage/level_storage.ts';
 import { delay } from '../../../src/lib/base/index.ts';
+import type { FileTree } from '../../../src/storage/disk/index.ts';
 import type { Loss, OpenEngine, StoreEngine } from '../../../src/storage/tsdb/index.ts';
 import { MemoryDisk } from '../../../src/storage/tsdb/testing/memory_engine.ts';
-import { interceptedFiles } from '../../../src/storage/tsdb/testing/memory_file_tree.ts';
+import { interceptedFiles, MemoryFileTree } from '../../../src/storage/tsdb/testing/memory_file_tree.ts';
 import { MemoryStoreFiles } from '../../../src/storage/tsdb/testing/memory_store_files.ts';
 import { SimDisk } from '../sim_disk.ts';
 import { never, type VirtualProcess, type World } from './world.ts';
@@ -13,6 +14,7 @@ export class VirtualDisk {
   readonly #world: World;
   readonly #stores = new Map<string, MemoryDisk>();
   readonly #files = new Map<string, MemoryStoreFiles>();
+  readonly bucketFiles: MemoryFileTree = new MemoryFileTree();
   #control = new SimDisk(false);
   readonly #notes = new Set<Note>();
   /** Until then, on the monotonic clock, no write to a store ends. */
@@ -26,6 +28,7 @@ export class VirtualDisk {
 
   cutPower(): void {
     this.hasLostPower = true;
+    this.bucketFiles.cutPower(() => this.#world.random.below(2) === 0);
     for (const store of this.#stores.values()) store.cutPower(() => this.#world.random.below(2) === 0);
     // The commit mark is never synced.
     for (const files of this.#files.values())
@@ -39,6 +42,7 @@ export class VirtualDisk {
   }
 
   setFull(isFull: boolean): void {
+    this.bucketFiles.isFull = isFull;
     for (const files of this.#files.values()) files.isFull = isFull;
     for (const store of this.#stores.values()) store.files.isFull = isFull;
   }
@@ -88,6 +92,12 @@ export class VirtualDisk {
     const files = this.#files.get(path) ?? new MemoryStoreFiles();
     this.#files.set(path, files);
     return files;
+  }
+
+  bucketFilesOf(process: VirtualProcess): FileTree {
+    return interceptedFiles(this.bucketFiles, () =>
+      this.#write(process, () => undefined, this.stalledUntilMs),
+    );
   }
 
   /** The engine for a process' stores. Operations of a process that has ended are not executed. */

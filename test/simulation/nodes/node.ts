@@ -2,6 +2,7 @@
  * A node of the virtual cluster. It runs the product's wiring (src/node/wiring); the simulator supplies time, randomness,
  * threads, sockets and the disk.
  */
+
 import { type LocalWorkers, type WorkerMessage, workerName } from '../../../src/actors/index.ts';
 import { type ClusterNode, startCluster } from '../../../src/cluster/cluster_node.ts';
 import { type ClusterOptions, emptyTable, identityOf, type ShardTable } from '../../../src/cluster/index.ts';
@@ -22,12 +23,14 @@ import {
 import { ChannelClient, type OpenPorts } from '../../../src/lib/rpc/index.ts';
 import { type ActorSystem, connectThread } from '../../../src/lib/runtime/index.ts';
 import { transferBackend } from '../../../src/node/backends/transfer_backend.ts';
+import { bucketSettings } from '../../../src/node/flags/bucket_flags.ts';
 import type { WorkerSettings } from '../../../src/node/index.ts';
 import { clusterState } from '../../../src/node/peers/cluster_state.ts';
 import { remoteBackend } from '../../../src/node/wiring/backends.ts';
 import { createContext } from '../../../src/node/wiring/context.ts';
 import { type NodeServices, startServices } from '../../../src/node/wiring/services.ts';
 import { startWorker } from '../../../src/node/worker/start_worker.ts';
+import { bucketReason } from '../../../src/query/distributed/index.ts';
 import { ExecuteKind, encodeSelect } from '../../../src/query/distributed/payload.ts';
 import { openResponse } from '../../../src/query/distributed/response.ts';
 import { decodeSeries, type EvaluationRange } from '../../../src/query/promql/index.ts';
@@ -35,6 +38,7 @@ import type { RemoteBackend } from '../../../src/server/api/index.ts';
 import type { IngestOutcome } from '../../../src/storage/ingest/ingest_outcome.ts';
 import type { ApiResponse } from '../../peers/compare.ts';
 import type { Series } from '../../replication/client.ts';
+import type { VirtualBucket } from './bucket.ts';
 import { loadVirtualConfig, type VirtualConfig, virtualFlags } from './config.ts';
 import { VirtualDisk } from './disk.ts';
 import { virtualPorts } from './ports.ts';
@@ -64,6 +68,7 @@ export interface NodeParts {
   readonly world: World;
   readonly transports: VirtualTransports;
   readonly lines: VirtualStreams;
+  readonly bucket: VirtualBucket;
   readonly targets: VirtualTargets;
   readonly log: (line: string) => void;
   /** Called with each committed table that the node uses. */
@@ -81,6 +86,8 @@ interface Metric {
   readonly values: readonly { readonly value: number }[];
 }
 
+/** How long a check waits for an outage of the bucket to end. */
+const bucketWaitMs = 90_000;
 const askMs = 20_000;
 
 export class VirtualNode {
@@ -200,9 +207,14 @@ export class VirtualNode {
       index,
       connectThread(system, here, `worker-${index}`).remoteRef<WorkerMessage>(`/${workerName}`),
     );
-    return startWorker(index, this.#settings, there, {
+    const bucket = bucketSettings(virtualFlags(this.#options, this.#config));
+    return startWorker(index, { ...this.#settings, bucket }, there, {
       ...deps,
       openEngine: this.disk.engineOf(host.process),
+      bucketAccess: {
+        objects: this.#parts.bucket.clientOf(this.id, host.process),
+        files: this.disk.bucketFilesOf(host.process),
+      },
       storeFiles: (path) => this.disk.filesOf(path),
       // The product restarts one worker; a virtual process can only end as a whole.
       onRepairNeeded: () => {
@@ -358,7 +370,7 @@ export class VirtualNode {
   }
 
   /** Everything in its own replica of a shard up to then, stale markers included. */
-  copyOf(shard: number, toMs: number): Promise<readonly SeriesColumns[]> {
+  copyOf(shard: number, toMs: number, waitedMs = 0): Promise<readonly SeriesColumns[]> {
     return this.#serve(async ({ workers, process }) => {
       const envelope = { tableVersion: Number.MAX_SAFE_INTEGER, deadlineMs: askMs };
       const payload = encodeSelect(envelope, { matchers: [], fromMs: 0, toMs }, 0);
@@ -369,7 +381,14 @@ export class VirtualNode {
       });
       const request = { kind: ExecuteKind.Select, shards: [shard], payload, deadlineMs: askMs };
       const responses = await client.request(request).finally(() => client.retire());
-      return responses.flatMap((answer) => decodeSeries(openResponse(answer).payload));
+      const opened = responses.map((response) => openResponse(response));
+      if (
+        waitedMs > bucketWaitMs ||
+        !opened.some(({ unreadable }) => unreadable?.reason.startsWith(bucketReason))
+      )
+        return opened.flatMap((one) => decodeSeries(one.payload));
+      await delay(process, 1_000);
+      return this.copyOf(shard, toMs, waitedMs + 1_000);
     });
   }
 }

@@ -24,6 +24,8 @@ export interface ScrubDeps {
   readonly hosted: HostedShards;
   readonly antiEntropy: Pick<AntiEntropy, 'reconciliation'>;
   readonly checkStore: (store: GuardedStore, scope: CheckScope) => Promise<void>;
+  /** Yields what is wrong with the objects in the bucket. */
+  readonly bucket: { verify(pause: () => Promise<void>): AsyncIterable<string> };
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Logger;
@@ -31,6 +33,8 @@ export interface ScrubDeps {
 
 export class Scrub {
   readonly isRequested: boolean;
+  /** Set when the operator asks for the pass. */
+  readsBucket = false;
   /** From 0 to 1. */
   progress = 0;
   comparedShards = 0;
@@ -56,6 +60,9 @@ export class Scrub {
       const pause = (done: number): Promise<void> => this.#pause((i + done) / stores.length / 2);
       await checkStore(store, { shards: shuffle([...store.shards], random), pause });
     }
+    // A daily download of the whole bucket would cost too much.
+    for await (const finding of this.readsBucket ? this.#deps.bucket.verify(() => this.#pause(0.5)) : [])
+      if (this.findings.length < findingsMax) this.findings.push(finding);
     const owned = shuffle(
       stores.flatMap(({ shards }) => shards).filter((shard) => view.owns(shard)),
       random,

@@ -57,7 +57,7 @@ export class Scrubber {
       .filter(({ request }) => request);
     if (repaired.length > 0) this.#nextSuspicionMs = deps.clock.monotonicMs() + suspicionIntervalMs;
     if (!repaired.some(({ request }) => request?.resumesVerification)) return;
-    const { findings } = this.#start(true);
+    const { findings } = Object.assign(this.#start(true), { readsBucket: true });
     for (const { files, assessed } of repaired)
       findings.push(
         assessed === undefined
@@ -79,7 +79,7 @@ export class Scrubber {
 
   /** Starts a pass at full speed, unless one is running. */
   verify(): ScrubStatus {
-    if (!this.#isVerifying) this.#start(true);
+    if (!this.#isVerifying || this.#scrub?.readsBucket !== true) this.#start(true).readsBucket = true;
     return this.status();
   }
 

@@ -1,4 +1,5 @@
 /** A shard's blocks in the bucket, as reads see them. src/storage/bucket supplies the list. See docs/design/bucket.md. */
+import { shareOf } from '../../../lib/model/index.ts';
 import { Block } from './block.ts';
 import { decodeHeader, decodeHeaderDigests } from './block_header.ts';
 import type { BlockSetDeps } from './block_set_deps.ts';
@@ -71,7 +72,8 @@ export class BucketBlocks {
       block.inBucket = {
         id: one.id,
         stage: one.stage,
-        digests: () => decodeHeaderDigests(block.header, entryOf(one).rest),
+        digests: () =>
+          block.share === undefined ? decodeHeaderDigests(block.header, entryOf(one).rest) : undefined,
       };
       for (const range of one.deleted)
         covered.set(range, (covered.get(range) ?? new Set<Block>()).add(block));
@@ -114,7 +116,7 @@ export class BucketBlocks {
   }
 
   #open(listed: BucketBlock): Block {
-    const { cache } = this.#deps;
+    const { cache, splits = [] } = this.#deps;
     const { file, rest } = entryOf(listed);
     const header = {
       ...decodeHeader(listed.startMs, 0, rest),
@@ -127,7 +129,11 @@ export class BucketBlocks {
       header,
       cache,
     );
-    return new Block(this.#shard, header, { contents, cache });
+    const share = shareOf(
+      this.#shard,
+      splits.filter(({ from }) => from >= listed.shards),
+    );
+    return new Block(this.#shard, header, { contents, cache, share });
   }
 }
 

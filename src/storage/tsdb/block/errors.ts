@@ -13,6 +13,8 @@ export const blockErrorCodes = {
   unreadable: 'window_unreadable',
   /** A block in the bucket cannot be read. This says nothing about the local disk. */
   bucket: 'bucket_unreadable',
+  /** A block has left its shard since it was chosen; the work is to be planned again. */
+  replaced: 'block_replaced',
   /** More deletions wait for compaction than the bound allows; the sender should try again later. */
   tombstonesFull: 'window_tombstones_full',
   /** The deletion has no matchers, too many of them, or an empty range. */
@@ -37,3 +39,6 @@ export function isDamage(error: unknown): boolean {
 export function isMismatch(error: unknown): boolean {
   return error instanceof BlockError && error.code === blockErrorCodes.damaged;
 }
+
+export const isBucketError = (error: unknown): boolean =>
+  error instanceof BlockError && error.code === blockErrorCodes.bucket;

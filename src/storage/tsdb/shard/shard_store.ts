@@ -17,6 +17,7 @@ import type { ExportedBatch } from './export.ts';
 import type { Extent } from './extents.ts';
 import type { ShardObserver } from './observer.ts';
 import type { SeriesReads } from './series_reads.ts';
+import type { ShardBucket } from './shard_bucket.ts';
 import type { LabelSource } from './shard_labels.ts';
 import type { SelectOptions } from './shard_queries.ts';
 import type { ShardScan } from './shard_scan.ts';
@@ -112,6 +113,7 @@ export interface ShardStore {
   /** Digests and series of a time range, for comparing replicas. */
   readonly scan: Pick<ShardScan, 'digests' | 'series' | 'copies' | 'usage' | 'hasSeries'>;
   readonly bySeries: SeriesReads;
+  readonly bucket: ShardBucket;
   /** Set on the owner while remote write is configured. */
   observer: ShardObserver | undefined;
   /**

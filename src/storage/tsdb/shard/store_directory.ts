@@ -137,6 +137,7 @@ export interface StoreDirectory {
   follow(cluster: ClusterHistory): void;
   readonly migration: Pick<BlockMigration, 'allow' | 'progress'>;
   readonly stage: Pick<Stage, 'id' | 'beforeMs'>;
+  readonly history: Pick<History, 'retentionMs' | 'nodeRetentionMs'>;
   /** Flushes, compacts and deletes what is due in all open shards, one after another. See `ShardStore.maintain`. */
   maintain(appliesAllDeletions?: boolean): Promise<void>;
   /** Oldest and newest of the samples in memory; Infinity and -Infinity when there are none. */
@@ -304,6 +305,10 @@ class EngineStoreDirectory implements StoreDirectory {
 
   follow(cluster: ClusterHistory): void {
     this.#rules.follow(cluster);
+  }
+
+  get history(): History {
+    return this.#rules;
   }
 
   get stage(): Stage {

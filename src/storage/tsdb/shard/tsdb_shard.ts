@@ -44,6 +44,7 @@ import { HeadReplay } from './replay.ts';
 import type { ReplayLot } from './replay_lot.ts';
 import { copyOf, definitionRecords, repeatedRecord } from './replica_records.ts';
 import { SeriesReads } from './series_reads.ts';
+import { ShardBucket } from './shard_bucket.ts';
 import { ShardCounts } from './shard_counts.ts';
 import type { LabelSource } from './shard_labels.ts';
 import { keptFromMs, labelSourceOf, type SelectOptions, seriesOfShard } from './shard_queries.ts';
@@ -92,6 +93,7 @@ export class TsdbShard implements ShardStore {
   readonly scan: ShardScan;
   readonly slicer: ShardSlicer;
   readonly bySeries: SeriesReads;
+  readonly bucket: ShardBucket;
   observer: ShardObserver | undefined;
   /** The last round of maintenance ended before compaction was done. */
   isCompactionDue = false;
@@ -121,6 +123,7 @@ export class TsdbShard implements ShardStore {
     this.#deps = deps;
     this.scan = new ShardScan(shard, deps);
     this.slicer = new ShardSlicer(shard, deps);
+    this.bucket = new ShardBucket(deps);
     this.bySeries = new SeriesReads(shard, deps);
     this.#counts = new ShardCounts(deps.metrics);
     this.#time = new ShardTime(shard, deps, deps.clock.nowMs());
@@ -336,10 +339,11 @@ export class TsdbShard implements ShardStore {
     return receiveBlock(this.#deps, head, passOn, {
       raiseFloor: (floorMs) => this.#changeHead(() => this.#raiseFloor(floorMs)),
       requestMaintenance: () => void this.#deps.requestMaintenance(this),
-      onStored: ({ minTimeMs, maxTimeMs, epoch }) => {
+      onStored: (header) => {
         // A replica that has all records still lacks this block.
         this.#unloggedThrough = this.#deps.log.lastSequence + 1;
-        if (epoch !== importedEpoch) this.observer?.blockReceived(minTimeMs, maxTimeMs);
+        if (header.epoch !== importedEpoch && !this.bucket.isRecalled(header))
+          this.observer?.blockReceived(header.minTimeMs, header.maxTimeMs);
       },
     });
   }

@@ -1,5 +1,7 @@
 /** What a history may use besides floats from single senders, and the configuration for it. */
+
 import type { Random } from '../../../../src/lib/base/index.ts';
+import { bucketFlags } from '../bucket.ts';
 import type { VirtualConfig } from '../config.ts';
 
 export const allFeatures = [
@@ -18,6 +20,7 @@ export const allFeatures = [
   'deletion',
   'import',
   'restore',
+  'bucket',
 ] as const;
 export type Feature = (typeof allFeatures)[number];
 
@@ -32,7 +35,10 @@ export const retentionMs: number = 3 * dayMs;
 /** Some seeds get few features, because one feature can hide the faults of another. */
 export function drawFeatures(random: Random): Feature[] {
   const share = 0.2 + 0.5 * random.next();
-  return allFeatures.filter(() => random.next() < share);
+  // The bucket takes no number of its own, so that known seeds keep their injuries.
+  return allFeatures.filter((one) =>
+    one === 'bucket' ? Math.floor(share * 1e6) % 4 === 0 : random.next() < share,
+  );
 }
 
 /** `graceMs` is given once retention and downsampling are to apply. */
@@ -57,7 +63,11 @@ export function policyOf(features: readonly Feature[], graceMs?: number): string
 }
 
 export const configOf = (features: readonly Feature[]): VirtualConfig => ({
-  flags: { 'web.enable-admin-api': 'true', 'enable-feature': 'otlp-deltatocumulative' },
+  flags: {
+    'web.enable-admin-api': 'true',
+    'enable-feature': 'otlp-deltatocumulative',
+    ...(features.includes('bucket') && bucketFlags),
+  },
   policy: policyOf(features),
   outOfOrderWindow: features.includes('outOfOrder') ? '30m' : '0',
 });

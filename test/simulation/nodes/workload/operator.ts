@@ -1,6 +1,8 @@
 /** An operator who imports, backs up, deletes and restores series, spreads a job, and expires and downsamples history. */
+
 import { errorText } from '../../../../src/lib/base/index.ts';
 import { policyInForce } from '../../../../src/storage/limits/index.ts';
+import { useBucket } from './bucket_use.ts';
 import { type Backup, Bulk } from './bulk.ts';
 import { type Clients, spreadJob } from './clients.ts';
 import { dayMs, hourMs, minuteMs, policyOf, retentionMs } from './features.ts';
@@ -40,7 +42,7 @@ export class Operator {
     const add = (kind: string, traits: Traits): void => {
       for (let i = 0; i < 2; i++) this.#imported.push(clients.newSeries(kind, clients.drawTenant(), traits));
     };
-    if (clients.has('import') || this.hasHistoryPolicy) add('imported', {});
+    if (clients.has('bucket') || clients.has('import') || this.hasHistoryPolicy) add('imported', {});
     if (clients.has('retention')) add('expiring', { expiry: this.#expiry });
     if (clients.has('downsampling')) add('coarse', { resolutionMs: hourMs });
     const hoursMs = this.#eveningsMs.flatMap((fromMs) => [0, 1, 2].map((hour) => fromMs + hour * hourMs));
@@ -69,6 +71,7 @@ export class Operator {
           [world.oneOf(this.#eveningsMs) + world.random.below(12) * hourMs],
         ),
       );
+    if (clients.has('bucket')) useBucket(clients);
     if (clients.has('deletion')) clients.repeat(12_000, () => this.#delete());
     if (clients.has('spreading')) clients.repeat(20_000, () => this.#toggleSpreading());
   }

@@ -1,0 +1,166 @@
+/** The entries of the `bucket` space: which manifest each shard has. See docs/design/bucket.md. */
+import type { ShardTable } from '../ring/shard_table.ts';
+
+/** The cluster's hold on a bucket. */
+export interface BucketClaim {
+  /** Grows by one with each change of this record. */
+  readonly revision: number;
+  /** These two are repeated in the bucket. The number tells the locations of one cluster apart. */
+  readonly number: number;
+  readonly generation: number;
+  readonly location: string;
+  readonly isRecalling: boolean;
+}
+
+export interface BucketPointer {
+  readonly revision: number;
+  /** Empty if the shard never had one. */
+  readonly manifest: string;
+  readonly blocks: number;
+  readonly bytes: number;
+  /** A read outside this range needs none of the blocks. */
+  readonly fromMs: number;
+  readonly toMs: number;
+}
+
+/** The settings of a node that has a bucket. */
+export interface BucketNode {
+  /** 0: no limit. */
+  readonly retentionMs: number;
+  readonly afterMs: number;
+}
+
+export interface BucketEntries {
+  readonly claim: BucketClaim | undefined;
+  /** By shard. Empty without a claim. */
+  readonly pointers: readonly BucketPointer[];
+  readonly nodes: ReadonlyMap<string, BucketNode>;
+  /** The sum of the pointers' revisions that the last garbage collection went by. */
+  readonly swept: number;
+}
+
+export type BucketChange =
+  /** No effect unless it is the shard's next revision, in that epoch. */
+  | {
+      readonly type: 'pointer';
+      readonly shard: number;
+      readonly epoch: number;
+      readonly pointer: BucketPointer;
+    }
+  /**
+   * No effect unless it is the claim's next revision. Every shard's revision grows, which voids the work in flight.
+   * `pointers` replace those of all shards. The series of `mixedJobs` may then be in any shard.
+   */
+  | {
+      readonly type: 'claim';
+      readonly claim: BucketClaim;
+      readonly pointers?: readonly BucketPointer[];
+      readonly mixedJobs?: readonly string[];
+    }
+  | { readonly type: 'node'; readonly nodeId: string; readonly node: BucketNode | undefined }
+  | { readonly type: 'swept'; readonly swept: number };
+
+interface Entry {
+  readonly key: string;
+  readonly payload: Uint8Array;
+  readonly expiresAtMs: number;
+}
+
+interface Space {
+  get(key: string): Entry | undefined;
+  put(entry: Entry): void;
+  delete(key: string): void;
+}
+
+export const emptyPointer: BucketPointer = {
+  revision: 0,
+  manifest: '',
+  blocks: 0,
+  bytes: 0,
+  fromMs: 0,
+  toMs: 0,
+};
+
+const decoded = new WeakMap<Entry, unknown>();
+
+function decode<T>(entry: Entry | undefined): T | undefined {
+  if (entry === undefined) return undefined;
+  if (!decoded.has(entry)) decoded.set(entry, JSON.parse(new TextDecoder().decode(entry.payload)));
+  return decoded.get(entry) as T;
+}
+
+function put(space: Space, key: string, value: unknown): void {
+  space.put({
+    key,
+    payload: new TextEncoder().encode(JSON.stringify(value)),
+    expiresAtMs: Number.MAX_SAFE_INTEGER,
+  });
+}
+
+function pointersIn(space: Pick<Space, 'get'>): BucketPointer[] {
+  const pointers: BucketPointer[] = [];
+  for (;;) {
+    const pointer = decode<BucketPointer>(space.get(`shard/${pointers.length}`));
+    if (pointer === undefined) return pointers;
+    pointers.push(pointer);
+  }
+}
+
+/** `nodes` has only the given members. */
+export function bucketEntries(space: Pick<Space, 'get'>, members: readonly string[]): BucketEntries {
+  const nodes = new Map<string, BucketNode>();
+  for (const id of members) {
+    const node = decode<BucketNode>(space.get(`node/${id}`));
+    if (node !== undefined) nodes.set(id, node);
+  }
+  return {
+    claim: decode(space.get('claim')),
+    pointers: pointersIn(space),
+    nodes,
+    swept: decode<number>(space.get('swept')) ?? 0,
+  };
+}
+
+/** Returns whether the change took effect. */
+export function applyBucketChange(space: Space, table: ShardTable, change: BucketChange): boolean {
+  switch (change.type) {
+    case 'pointer': {
+      const { shard, epoch, pointer } = change;
+      const isNext = decode<BucketPointer>(space.get(`shard/${shard}`))?.revision === pointer.revision - 1;
+      if (!isNext || table.shards[shard]?.epoch !== epoch) return false;
+      put(space, `shard/${shard}`, pointer);
+      return true;
+    }
+    case 'claim':
+      return applyClaim(space, table, change);
+    case 'node':
+      if (change.node === undefined) space.delete(`node/${change.nodeId}`);
+      else put(space, `node/${change.nodeId}`, change.node);
+      return true;
+    case 'swept':
+      put(space, 'swept', change.swept);
+      return true;
+  }
+}
+
+function applyClaim(
+  space: Space,
+  table: ShardTable,
+  change: Extract<BucketChange, { type: 'claim' }>,
+): boolean {
+  const before = pointersIn(space);
+  const { claim, pointers = before.map((one) => ({ ...one, revision: one.revision + 1 })) } = change;
+  const isNext = (decode<BucketClaim>(space.get('claim'))?.revision ?? 0) === claim.revision - 1;
+  const areNewer = pointers.every(({ revision }, shard) => revision > (before[shard]?.revision ?? 0));
+  if (!isNext || !areNewer || pointers.length !== table.shards.length) return false;
+  put(space, 'claim', claim);
+  for (const [shard, pointer] of pointers.entries()) put(space, `shard/${shard}`, pointer);
+  return true;
+}
+
+/** Both halves of each shard go on with its manifest. */
+export function splitBucketPointers(space: Space): void {
+  const pointers = pointersIn(space);
+  for (const [shard, pointer] of [...pointers, ...pointers].entries())
+    put(space, `shard/${shard}`, { ...pointer, bytes: Math.ceil(pointer.bytes / 2) });
+}

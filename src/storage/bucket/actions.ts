@@ -1,0 +1,67 @@
+/** The operator's commands. Any worker can run them, because each ends in one conditional commit. */
+import type { BucketPointer } from '../../cluster/index.ts';
+import { CodedError, errorText } from '../../lib/base/index.ts';
+import type { BucketAction, BucketOutcome } from '../../lib/model/index.ts';
+import type { BucketState } from '../shards/index.ts';
+import { refusal } from './bucket_objects.ts';
+import { isClaimed } from './bucket_state.ts';
+import { type ManifestEntry, parseName, spanOf } from './manifest.ts';
+import type { BucketParts } from './parts.ts';
+import { Revision } from './revision.ts';
+import { adoptBucket } from './takeover.ts';
+
+type Amount = Omit<BucketPointer, 'revision' | 'manifest'>;
+
+/** Rejects with CodedError: `bad_data` if the action is refused, and otherwise `unavailable`. */
+export async function actOnBucket(parts: BucketParts, action: BucketAction): Promise<BucketOutcome> {
+  try {
+    const amounts = (await run(parts, action)).filter(({ blocks }) => blocks > 0);
+    const { fromMs, toMs } = spanOf(amounts);
+    const sum = (field: 'blocks' | 'bytes'): number => amounts.reduce((total, one) => total + one[field], 0);
+    return { blocks: sum('blocks'), bytes: sum('bytes'), minTimeMs: fromMs, maxTimeMs: toMs };
+  } catch (cause) {
+    const isRefused = cause instanceof CodedError && cause.code === 'bucket_refused';
+    throw new CodedError(isRefused ? 'bad_data' : 'unavailable', errorText(cause), { cause });
+  }
+}
+
+async function run(parts: BucketParts, action: BucketAction): Promise<readonly Amount[]> {
+  const { settings, view, raft } = parts;
+  if (settings.location === '') throw refusal('--storage.bucket.url is not set on this node');
+  if (view.table.version === 0) throw new Error('the cluster has no shard table yet');
+  if (!view.hasVersion('0.4')) throw refusal('a bucket needs release 0.4.0 on all nodes');
+  if (action.type === 'adopt') return adoptBucket(parts, action.isConfirmed);
+  const state = await raft.sync();
+  if (state.claim === undefined || !isClaimed(state))
+    throw new Error('the cluster has not claimed the bucket; see "torchring cluster status"');
+  if (action.type === 'discard') return [await discard(parts, state, action.object)];
+  const isRecalling = action.type === 'recall';
+  if (state.claim.isRecalling === isRecalling) return state.pointers;
+  const after = await raft.change({
+    type: 'claim',
+    claim: { ...state.claim, revision: state.claim.revision + 1, isRecalling },
+  });
+  if (after.claim?.isRecalling !== isRecalling)
+    throw new Error('another command changed the bucket; try again');
+  return after.pointers;
+}
+
+/** Several shards have the block if it predates a split. */
+async function discard(parts: BucketParts, state: BucketState, object: string): Promise<Amount> {
+  const { objects } = parts;
+  const parsed = parseName(object);
+  let found: ManifestEntry | undefined;
+  for (const [shard, { manifest, blocks }] of state.pointers.entries()) {
+    if (parsed === undefined || shard % parsed.shards !== parsed.shard || blocks === 0) continue;
+    const revision = new Revision(parts, state, shard);
+    const { entries } = await objects.readManifest(manifest);
+    const entry = entries.find(({ id }) => id === parsed.name);
+    if (entry === undefined) continue;
+    if ((await objects.faultOf(entry)) === undefined) throw refusal(`${object} is intact`);
+    if ((await revision.commit(entries.filter((one) => one !== entry))) === undefined)
+      throw new Error(`shard ${shard} has changed meanwhile; try again`);
+    found = entry;
+  }
+  if (found === undefined) throw refusal(`no block of this cluster is stored in ${object}`);
+  return { ...found, blocks: 1 };
+}

@@ -1,0 +1,222 @@
+/** Reads and writes block files, manifests and the claim. No byte is used or relied on before it has been verified. */
+
+import { crc32 } from 'node:zlib';
+import type { BucketClaim } from '../../cluster/index.ts';
+import { CodedError } from '../../lib/base/index.ts';
+import { BlockError, blockErrorCodes } from '../tsdb/index.ts';
+import { type BucketClient, bucketError } from './client.ts';
+import {
+  claimKey,
+  decodeManifest,
+  encodeManifest,
+  type Manifest,
+  manifestKey,
+  partBytes,
+  partKey,
+  rangeBytes,
+  type StoredFile,
+} from './manifest.ts';
+import type { RangeCache } from './range_cache.ts';
+
+/** The contents of `cluster.json`. */
+export interface StoredClaim extends Pick<BucketClaim, 'number' | 'generation'> {
+  readonly clusterId: string;
+}
+
+export const refusal = (why: string): CodedError => new CodedError('bucket_refused', why);
+
+export class DamagedObjectError extends BlockError {
+  readonly fault: string;
+
+  constructor(fault: string) {
+    super(blockErrorCodes.bucket, bucketError(fault).message);
+    this.fault = fault;
+  }
+}
+
+export class BucketObjects {
+  readonly client: BucketClient;
+  /** What is wrong with a block or manifest, by its name. */
+  readonly damaged: Map<string, string> = new Map();
+  readonly #cache: RangeCache;
+
+  constructor(client: BucketClient, cache: RangeCache) {
+    this.client = client;
+    this.#cache = cache;
+  }
+
+  /** Through the cache. All methods throw BlockError (`bucket_unreadable`). */
+  async read(file: StoredFile, offset: number, length: number): Promise<Uint8Array> {
+    const bytes = new Uint8Array(length);
+    const copy = async (start: number): Promise<void> => {
+      const number = start / rangeBytes;
+      const name = `${file.id}.${number}.${Math.min(rangeBytes, file.bytes - start)}`;
+      const range = await this.#cache.get(name, file.checksums[number] as number, () =>
+        this.fetchRange(file, number),
+      );
+      bytes.set(
+        range.subarray(Math.max(0, offset - start), offset + length - start),
+        Math.max(0, start - offset),
+      );
+    };
+    const copies: Promise<void>[] = [];
+    for (let start = offset - (offset % rangeBytes); start < offset + length; start += rangeBytes)
+      copies.push(copy(start));
+    await Promise.all(copies);
+    return bytes;
+  }
+
+  fetchRange(file: StoredFile, number: number): Promise<Uint8Array> {
+    const start = number * rangeBytes;
+    const [key, length] = [partKey(file.id, start), Math.min(rangeBytes, file.bytes - start)];
+    return this.#verified(
+      file.id,
+      key,
+      () => this.client.getRange(key, start % partBytes, length),
+      (bytes) => (crc32(bytes) === file.checksums[number] ? bytes : undefined),
+    );
+  }
+
+  /** Reads all of a block file, or the manifest of that name, and resolves with what is wrong with it. */
+  async faultOf(object: StoredFile | string): Promise<string | undefined> {
+    try {
+      await (typeof object === 'string' ? this.readManifest(object) : this.#verify(object));
+      return undefined;
+    } catch (error) {
+      if (error instanceof DamagedObjectError) return error.fault;
+      throw error;
+    }
+  }
+
+  async #verify(file: StoredFile): Promise<void> {
+    for (let start = 0; start < file.bytes; start += partBytes) {
+      const key = partKey(file.id, start);
+      const expected = file.checksums.slice(start / rangeBytes, (start + partBytes) / rangeBytes).join();
+      await this.#verified(
+        file.id,
+        key,
+        () => this.client.get(key, 'bulk'),
+        (bytes) => checksumsOf(bytes).join() === expected || undefined,
+      );
+    }
+    this.damaged.delete(file.id);
+  }
+
+  /** Stores the bytes that `fill` appends. After a failure it tries to delete them. */
+  async upload<T>(
+    id: string,
+    fill: (append: (pieces: readonly Uint8Array[]) => Promise<void>) => Promise<T>,
+  ): Promise<readonly [StoredFile, T]> {
+    const file = { id, bytes: 0, checksums: [] as number[] };
+    let pending: Uint8Array = new Uint8Array();
+    const putPart = async (): Promise<void> => {
+      const [key, part] = [partKey(id, file.bytes), pending.subarray(0, partBytes)];
+      pending = pending.subarray(part.length);
+      file.bytes += part.length;
+      file.checksums.push(...checksumsOf(part));
+      await this.#put(key, part);
+    };
+    try {
+      const result = await fill(async (pieces) => {
+        pending = Buffer.concat([pending, ...pieces]);
+        while (pending.length >= partBytes) await putPart();
+      });
+      if (pending.length > 0) await putPart();
+      return [file, result];
+    } catch (error) {
+      await this.#abandon(file).catch(() => undefined);
+      throw error;
+    }
+  }
+
+  async #abandon({ id, bytes }: StoredFile): Promise<void> {
+    for (let start = 0; start < bytes; start += partBytes) await this.client.delete(partKey(id, start));
+  }
+
+  async readManifest(name: string): Promise<Manifest> {
+    const key = manifestKey(name);
+    const manifest = await this.#verified(
+      name,
+      key,
+      () => this.client.get(key),
+      (bytes) => {
+        const decoded = decodeManifest(bytes);
+        return decoded?.name === name ? decoded : undefined;
+      },
+    );
+    this.damaged.delete(name);
+    return manifest;
+  }
+
+  async writeManifest(manifest: Manifest): Promise<void> {
+    await this.#put(manifestKey(manifest.name), encodeManifest(manifest));
+    this.damaged.delete(manifest.name);
+  }
+
+  /** Undefined if there is none. One that cannot be parsed belongs to no cluster. */
+  async readClaim(): Promise<StoredClaim | undefined> {
+    const bytes = await this.client.get(claimKey);
+    const unknown = { clusterId: 'unknown', generation: 0, number: 0 };
+    try {
+      return bytes && { ...unknown, ...JSON.parse(new TextDecoder().decode(bytes)) };
+    } catch {
+      return unknown;
+    }
+  }
+
+  writeClaim({ clusterId, generation, number }: StoredClaim): Promise<void> {
+    return this.#put(
+      claimKey,
+      new TextEncoder().encode(`${JSON.stringify({ clusterId, generation, number })}\n`),
+    );
+  }
+
+  /** Throws CodedError `bucket_refused` if the bucket has another claim. */
+  async assertClaim(own: StoredClaim): Promise<void> {
+    const stored = await this.requireClaim();
+    const { location } = this.client;
+    if (stored.clusterId !== own.clusterId)
+      throw refusal(`${location} belongs to the cluster with ID ${stored.clusterId}`);
+    if (stored.generation !== own.generation || stored.number !== own.number)
+      throw refusal(`${location} is not the bucket that this cluster claimed last`);
+  }
+
+  async requireClaim(): Promise<StoredClaim> {
+    const stored = await this.readClaim();
+    if (stored !== undefined) return stored;
+    this.client.outage = `${this.client.location} has no ${claimKey}; check that it is mounted and the same on all nodes`;
+    throw bucketError(this.client.outage);
+  }
+
+  async #put(key: string, bytes: Uint8Array): Promise<void> {
+    await this.client.put(key, bytes);
+    const stored = await this.client.get(key, 'bulk');
+    if (stored === undefined || Buffer.compare(stored, bytes) !== 0)
+      throw bucketError(`${key} differs from what was uploaded`);
+  }
+
+  /** An object counts as damaged only if two reads say so, in a bucket that is not empty. */
+  async #verified<T>(
+    name: string,
+    key: string,
+    read: () => Promise<Uint8Array | undefined>,
+    parse: (bytes: Uint8Array) => T | undefined,
+  ): Promise<T> {
+    for (let isLast = false; ; isLast = true) {
+      const bytes = await read();
+      const parsed = bytes && parse(bytes);
+      if (parsed !== undefined) return parsed;
+      if (isLast) {
+        const fault = `${key} is ${bytes === undefined ? 'missing or archived' : 'damaged'}`;
+        this.damaged.set(name, fault);
+        throw new DamagedObjectError(fault);
+      }
+      await this.requireClaim();
+    }
+  }
+}
+
+const checksumsOf = (bytes: Uint8Array): number[] =>
+  Array.from({ length: Math.ceil(bytes.length / rangeBytes) }, (_, i) =>
+    crc32(bytes.subarray(i * rangeBytes, (i + 1) * rangeBytes)),
+  );

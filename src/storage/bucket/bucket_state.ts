@@ -1,0 +1,79 @@
+/** What the Raft group knows of the bucket: the control thread's actor that serves it, and what workers derive from it. */
+import {
+  type BucketChange,
+  bucketEntries,
+  type ClusterNode,
+  type ControlCommand,
+  generationOf,
+  lastDeletionNumber,
+} from '../../cluster/index.ts';
+import { CodedError } from '../../lib/base/index.ts';
+import { type ActorProps, type ActorRef, type ReplyTo, settle } from '../../lib/runtime/index.ts';
+import type { BucketState } from '../shards/index.ts';
+
+export const bucketActorName = 'bucket';
+const raftDeadlineMs = 10_000;
+
+/** Responds with a state that reflects the command, and all that was committed before the message. */
+export interface BucketMessage {
+  readonly type: 'sync';
+  readonly command: ControlCommand | undefined;
+  readonly replyTo: ReplyTo<BucketState>;
+}
+
+export function bucketState(cluster: Pick<ClusterNode, 'keyed' | 'controlMembers' | 'term'>): BucketState {
+  const members = cluster
+    .controlMembers()
+    .filter(({ role, status }) => role === 'node' && (status === 'active' || status === 'draining'))
+    .map(({ id }) => id);
+  return {
+    ...bucketEntries(cluster.keyed('bucket'), members),
+    members,
+    generation: generationOf(cluster.term()),
+    lastDeletion: lastDeletionNumber(cluster.keyed('deletion')),
+  };
+}
+
+export function bucketProps(cluster: ClusterNode): ActorProps<BucketMessage> {
+  const sync = async (command: ControlCommand | undefined): Promise<BucketState> => {
+    if (command !== undefined) await cluster.propose(command, raftDeadlineMs);
+    else if (!(await cluster.catchUp(raftDeadlineMs)))
+      throw new CodedError('unavailable', 'the cluster has no quorum');
+    return bucketState(cluster);
+  };
+  return {
+    kind: bucketActorName,
+    create: () => ({ receive: ({ command, replyTo }) => settle(sync(command), replyTo) }),
+  };
+}
+
+/** A worker's side. A change may have had no effect: the returned state tells. */
+export class BucketRaft {
+  readonly #actor: ActorRef<BucketMessage>;
+
+  constructor(actor: ActorRef<BucketMessage>) {
+    this.#actor = actor;
+  }
+
+  sync(command?: ControlCommand): Promise<BucketState> {
+    return this.#actor.ask((replyTo) => ({ type: 'sync', command, replyTo }), 2 * raftDeadlineMs);
+  }
+
+  change(change: BucketChange): Promise<BucketState> {
+    return this.sync({ kind: 'updateBucket', change });
+  }
+}
+
+/** False after `cluster recover`, until the pointers that it may have lost are restored from the bucket. */
+export const isClaimed = ({ claim, generation }: BucketState): boolean => claim?.generation === generation;
+
+export const hasBlocks = ({ pointers }: BucketState): boolean => pointers.some(({ blocks }) => blocks > 0);
+
+/** Whether every member with data has a bucket, and so has made its retention known. */
+export const isUnanimous = ({ members, nodes }: BucketState): boolean => members.every((id) => nodes.has(id));
+
+/** The longest of `ownMs` and the members' retention times; 0: no limit. The bucket has the only copy. */
+export function longestRetentionMs({ nodes }: BucketState, ownMs: number): number {
+  const all = [ownMs, ...Array.from(nodes.values(), ({ retentionMs }) => retentionMs)];
+  return all.includes(0) ? 0 : Math.max(...all);
+}

@@ -1,0 +1,3 @@
+export { bucketActorName, bucketProps, bucketState } from './bucket_state.ts';
+export type { BucketSettings } from './parts.ts';
+export { type BucketAccess, WorkerBucket } from './worker_bucket.ts';

@@ -1,0 +1,130 @@
+/** Ranges of objects on the local disk; the least recently used go first. A failing disk only causes misses. */
+import { crc32 } from 'node:zlib';
+import type { FileTree } from '../disk/index.ts';
+
+/** A query reads a range several times in a row: the trailer, the index, and then pages. */
+const recentBytesMax = 16 << 20;
+/** Ranges that arrive faster than the disk takes them are not cached. */
+const unwrittenBytesMax = 64 << 20;
+const diskBlockBytes = 4096;
+
+/** A file is named `ID.NUMBER.LENGTH`, so that a start need not look at it. */
+const lengthOf = (name: string): number => Number(name.split('.')[2]) || 0;
+const spaceOf = (name: string): number => Math.ceil(lengthOf(name) / diskBlockBytes) * diskBlockBytes;
+
+export class RangeCache {
+  bytes = 0;
+  hits = 0;
+  misses = 0;
+  readonly #files: FileTree;
+  readonly #folder: string;
+  readonly #bytesMax: number;
+  readonly #stored = new Set<string>();
+  readonly #recent = new Map<string, Uint8Array>();
+  readonly #reading = new Map<string, Promise<Uint8Array>>();
+  #recentBytes = 0;
+  #unwrittenBytes = 0;
+  #changes: Promise<void> = Promise.resolve();
+
+  constructor(files: FileTree, folder: string, bytesMax: number) {
+    this.#files = files;
+    this.#folder = folder;
+    this.#bytesMax = bytesMax;
+  }
+
+  async open(): Promise<void> {
+    for (const name of await this.#files.list(this.#folder).catch(() => [])) this.#list(name);
+    this.#change(() => this.#makeRoom(0));
+  }
+
+  /** `fetch` has to verify the checksum itself. The result must not be changed. */
+  async get(name: string, checksum: number, fetch: () => Promise<Uint8Array>): Promise<Uint8Array> {
+    const known = this.#recent.get(name) ?? this.#reading.get(name);
+    if (known !== undefined) return known;
+    const reading = this.#read(name, checksum, fetch);
+    this.#reading.set(name, reading);
+    try {
+      return this.#remember(name, await reading);
+    } finally {
+      this.#reading.delete(name);
+    }
+  }
+
+  /** Removes the ranges of these blocks, which may hold deleted samples. */
+  forget(ids: ReadonlySet<string>): void {
+    if (ids.size === 0) return;
+    this.#change(async () => {
+      for (const name of this.#stored)
+        if (ids.has(name.slice(0, name.indexOf('.')))) await this.#remove(name);
+    });
+  }
+
+  /** Resolves when the disk has taken the changes so far. */
+  settled(): Promise<void> {
+    return this.#changes;
+  }
+
+  async #read(name: string, checksum: number, fetch: () => Promise<Uint8Array>): Promise<Uint8Array> {
+    if (this.#stored.delete(name)) {
+      this.#stored.add(name);
+      const bytes = await this.#files
+        .read(`${this.#folder}/${name}`, 0, lengthOf(name))
+        .catch(() => undefined);
+      if (bytes !== undefined && crc32(bytes) === checksum) {
+        this.hits++;
+        return bytes;
+      }
+      this.#change(() => this.#remove(name));
+    }
+    this.misses++;
+    const bytes = await fetch();
+    this.#store(name, bytes);
+    return bytes;
+  }
+
+  #remember(name: string, bytes: Uint8Array): Uint8Array {
+    this.#recent.set(name, bytes);
+    this.#recentBytes += bytes.length;
+    for (const [oldest, { length }] of this.#recent) {
+      if (this.#recentBytes <= recentBytesMax) break;
+      this.#recent.delete(oldest);
+      this.#recentBytes -= length;
+    }
+    return bytes;
+  }
+
+  #store(name: string, bytes: Uint8Array): void {
+    if (spaceOf(name) > this.#bytesMax || this.#unwrittenBytes > unwrittenBytesMax) return;
+    this.#unwrittenBytes += bytes.length;
+    this.#change(async () => {
+      this.#unwrittenBytes -= bytes.length;
+      if (this.#stored.has(name)) return;
+      await this.#makeRoom(spaceOf(name));
+      await this.#files.write(`${this.#folder}/${name}`, 0, [bytes]).then(
+        () => this.#list(name),
+        () => this.#remove(name),
+      );
+    });
+  }
+
+  #list(name: string): void {
+    this.#stored.add(name);
+    this.bytes += spaceOf(name);
+  }
+
+  async #makeRoom(bytes: number): Promise<void> {
+    for (const name of this.#stored) {
+      if (this.bytes + bytes <= this.#bytesMax) return;
+      await this.#remove(name);
+    }
+  }
+
+  async #remove(name: string): Promise<void> {
+    await this.#files.remove(`${this.#folder}/${name}`);
+    if (this.#stored.delete(name)) this.bytes -= spaceOf(name);
+  }
+
+  #change(change: () => Promise<void>): void {
+    this.#changes = this.#changes.then(change).catch(() => undefined);
+  }
+}

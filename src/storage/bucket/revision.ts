@@ -1,0 +1,79 @@
+/** One change of a shard's manifest, from the state that it is based on to its commit. */
+import type { BucketClaim, BucketPointer } from '../../cluster/index.ts';
+import type { BucketState } from '../shards/index.ts';
+import { longestRetentionMs } from './bucket_state.ts';
+import { type Manifest, type ManifestEntry, newName, type Origin, pointerTo } from './manifest.ts';
+import type { BucketParts } from './parts.ts';
+
+/** How long the cluster keeps blocks in the bucket; 0: no limit. */
+export const keptMs = ({ hosted }: BucketParts, state: BucketState): number =>
+  longestRetentionMs(state, hosted.directories[0]?.history.retentionMs ?? 0);
+
+export function newManifest(
+  parts: BucketParts,
+  state: BucketState,
+  origin: Origin,
+  entries: readonly ManifestEntry[],
+): Manifest {
+  const { clusterId, table } = parts.view;
+  return {
+    name: newName(origin, parts.random),
+    clusterId,
+    splits: table.splits?.filter(({ from }) => from < origin.shards) ?? [],
+    placedJobs: table.placement?.jobs.map(({ job }) => job) ?? [],
+    retentionMs: keptMs(parts, state),
+    entries,
+  };
+}
+
+export class Revision {
+  readonly origin: Origin;
+  readonly #parts: BucketParts;
+  readonly #state: BucketState;
+  readonly #epoch: number;
+  #begun: Promise<void> | undefined;
+
+  /** To be created before anything is read, so that a later move or split voids the commit. The state must have a claim. */
+  constructor(parts: BucketParts, state: BucketState, shard: number) {
+    const { shards } = parts.view.table;
+    this.#parts = parts;
+    this.#state = state;
+    this.#epoch = shards[shard]?.epoch ?? -1;
+    this.origin = {
+      shard,
+      shards: shards.length,
+      revision: (state.pointers[shard] as BucketPointer).revision + 1,
+    };
+  }
+
+  /** Precedes every write, so that none goes to another cluster's bucket or an unmounted directory. */
+  begin(): Promise<void> {
+    this.#begun ??= this.#assertClaim();
+    return this.#begun;
+  }
+
+  /** Undefined if the shard has changed meanwhile. After a rejection, the commit may still take effect. */
+  async commit(entries: readonly ManifestEntry[]): Promise<Manifest | undefined> {
+    const { objects, raft } = this.#parts;
+    const { shard, shards } = this.origin;
+    const manifest = newManifest(this.#parts, this.#state, this.origin, entries);
+    await this.begin();
+    await objects.writeManifest(manifest);
+    // A takeover writes its claim and then lists the manifests: either it finds this one, or it is noticed here.
+    await this.#assertClaim();
+    const { pointers } = await raft.change({
+      type: 'pointer',
+      shard,
+      epoch: this.#epoch,
+      pointer: pointerTo(manifest, shards),
+    });
+    return pointers[shard]?.manifest === manifest.name ? manifest : undefined;
+  }
+
+  #assertClaim(): Promise<void> {
+    return this.#parts.objects.assertClaim({
+      ...(this.#state.claim as BucketClaim),
+      clusterId: this.#parts.view.clusterId,
+    });
+  }
+}

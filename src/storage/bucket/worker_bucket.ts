@@ -1,0 +1,366 @@
+/** A shard worker's use of the bucket. Nothing else in the worker waits for it, except reads of old samples. */
+import { join } from 'node:path';
+import { Counter, errorText, Gauge, type Problem, Problems, type Registry } from '../../lib/base/index.ts';
+import type { BucketAction, BucketOutcome, BucketReport } from '../../lib/model/index.ts';
+import type { ThreadLink } from '../../lib/runtime/index.ts';
+import { DiskFileTree, type FileTree } from '../disk/index.ts';
+import { type Bucket, DirectoryStore, openBucket } from '../objects/index.ts';
+import type { BucketState, StoreAction, StoreLayout } from '../shards/index.ts';
+import { formatRange, type ShardReader } from '../tsdb/index.ts';
+import { actOnBucket } from './actions.ts';
+import { BucketObjects } from './bucket_objects.ts';
+import {
+  type BucketMessage,
+  BucketRaft,
+  bucketActorName,
+  hasBlocks,
+  isClaimed,
+  isUnanimous,
+} from './bucket_state.ts';
+import { BucketClient } from './client.ts';
+import { claimKey } from './manifest.ts';
+import type { BucketParts, BucketSettings } from './parts.ts';
+import { RangeCache } from './range_cache.ts';
+import { ShardManifests } from './shard_manifests.ts';
+import { ShardMover } from './shard_mover.ts';
+import { Sweeper } from './sweeper.ts';
+import { claimBucket, needsClaim } from './takeover.ts';
+import { Tasks } from './tasks.ts';
+
+/** In the data directory. */
+const folder = 'bucket';
+const shardsAtOnce = 2;
+const noBucket: BucketSettings = { location: '', s3: {}, afterMs: 0, cacheBytes: 0, deleteDelayMs: 0 };
+
+interface Options {
+  readonly bucket?: BucketSettings | undefined;
+  readonly dataPath: string;
+  readonly layout: StoreLayout;
+}
+
+/** In place of the location and the local folder. */
+export interface BucketAccess {
+  readonly objects: Bucket;
+  readonly files: FileTree;
+}
+
+interface Deps extends Omit<BucketParts, 'settings' | 'objects' | 'raft'> {
+  readonly thread: Pick<ThreadLink, 'remoteRef'>;
+  readonly registry: Registry;
+  readonly bucketAccess?: BucketAccess;
+}
+
+export class WorkerBucket {
+  readonly #parts: BucketParts;
+  readonly #files: FileTree;
+  readonly #cache: RangeCache;
+  readonly #manifests: ShardManifests;
+  readonly #sweeper: Sweeper;
+  readonly #tasks: Tasks;
+  readonly #movers = new WeakMap<ShardReader, ShardMover>();
+  readonly #isFirst: boolean;
+  #isStarted = false;
+  #claimRevision: number | undefined;
+
+  private constructor(index: number, { bucket: settings = noBucket, dataPath, layout }: Options, deps: Deps) {
+    const { clock, log, registry, bucketAccess } = deps;
+    const { location, s3 } = settings;
+    const open = async (): Promise<Bucket> =>
+      bucketAccess?.objects ??
+      (await openBucket(location, location.startsWith('s3:') ? { ...s3, isUnmanaged: true } : s3, clock)) ??
+      new DirectoryStore(location);
+    this.#isFirst = index === 0;
+    this.#files = bucketAccess?.files ?? new DiskFileTree(join(dataPath, folder));
+    this.#cache = new RangeCache(this.#files, `cache-${index}`, settings.cacheBytes / layout.workers);
+    const objects = new BucketObjects(new BucketClient(location, open, clock, registry), this.#cache);
+    this.#parts = {
+      ...deps,
+      settings,
+      objects,
+      raft: new BucketRaft(deps.thread.remoteRef<BucketMessage>(`/${bucketActorName}`)),
+    };
+    this.#manifests = new ShardManifests(this.#parts, this.#files, this.#cache);
+    this.#sweeper = new Sweeper(this.#parts);
+    this.#tasks = new Tasks(clock, log);
+    Problems.of(registry).watch(() => this.#problems());
+    if (location !== '') this.#registerMetrics(registry);
+  }
+
+  /** Reads only the local disk. */
+  static async open(index: number, options: Options, deps: Deps): Promise<WorkerBucket> {
+    const bucket = new WorkerBucket(index, options, deps);
+    await Promise.all([bucket.#cache.open(), bucket.#manifests.open()]);
+    // The caches of workers that the node no longer has.
+    for (const name of index === 0 ? await bucket.#files.list('') : [])
+      if (Number(name.replace('cache-', '')) >= options.layout.workers)
+        await new RangeCache(bucket.#files, name, 0).open();
+    deps.view.onUpdate(() => bucket.#follow());
+    return bucket;
+  }
+
+  /** To be called when a shard was opened, before it is read. */
+  attach(shard: number): void {
+    this.#manifests.follow(shard);
+  }
+
+  #follow(): void {
+    const { view, settings } = this.#parts;
+    this.#manifests.followAll();
+    const { claim, nodes } = view.state.bucket ?? {};
+    if (claim?.revision !== this.#claimRevision) this.#tasks.reset();
+    this.#claimRevision = claim?.revision;
+    if (this.#isStarted || (settings.location === '' && nodes?.has(view.self) !== true)) return;
+    this.#isStarted = true;
+    const tasks = this.#tasks;
+    if (this.#isFirst)
+      tasks.repeat(() => tasks.attempt('announce the bucket settings', () => this.#announce()));
+    if (settings.location === '') return;
+    tasks.repeat(() => this.#probe());
+    tasks.repeat(() => tasks.attempt('claim or clean up the bucket', () => this.#keep()));
+    tasks.repeat(() => this.#moveAll());
+  }
+
+  /** Undefined while nothing can be committed. */
+  get #state(): BucketState | undefined {
+    const { view } = this.#parts;
+    return view.table.version > 0 && view.hasQuorum && view.hasVersion('0.4') && view.clusterId !== ''
+      ? view.state.bucket
+      : undefined;
+  }
+
+  async #announce(): Promise<void> {
+    const { view, hosted, settings, raft } = this.#parts;
+    const state = this.#state;
+    if (state?.members.includes(view.self) !== true) return;
+    const retentionMs = hosted.directories[0]?.history.nodeRetentionMs ?? 0;
+    const node = settings.location === '' ? undefined : { retentionMs, afterMs: settings.afterMs };
+    if (JSON.stringify(node) !== JSON.stringify(state.nodes.get(view.self)))
+      await raft.change({ type: 'node', nodeId: view.self, node });
+  }
+
+  async #probe(): Promise<boolean> {
+    const {
+      objects: { client },
+      view,
+      log,
+    } = this.#parts;
+    if (client.outage === undefined) return false;
+    const state = view.state.bucket;
+    await client.probe(
+      claimKey,
+      state !== undefined && (hasBlocks(state) || state.claim?.location === client.location),
+    );
+    if (client.outage !== undefined) return false;
+    log.info({ location: client.location }, 'The bucket is available again');
+    this.#tasks.reset();
+    return false;
+  }
+
+  /** The owner of shard 0 does the work for the whole bucket. */
+  async #keep(): Promise<void> {
+    const { view, hosted } = this.#parts;
+    const state = this.#state;
+    if (state === undefined || !view.owns(0) || !hosted.isMine(0)) return;
+    await (needsClaim(this.#parts, state) ? claimBucket(this.#parts) : this.#sweeper.step(state));
+  }
+
+  async #moveAll(): Promise<boolean> {
+    const waiting = this.#parts.hosted.hosted.values();
+    let hasMore = false;
+    const moveSome = async (): Promise<void> => {
+      for (const shard of waiting)
+        if (await this.#tasks.attempt(`move blocks of shard ${shard}`, () => this.#move(shard)))
+          hasMore = true;
+    };
+    await Promise.all(Array.from({ length: shardsAtOnce }, moveSome));
+    return hasMore;
+  }
+
+  async #move(shard: number): Promise<boolean> {
+    const store = this.#parts.hosted.store(shard);
+    if (store === undefined || !this.#manifests.isReplica(shard)) return false;
+    await this.#manifests.fetch(shard);
+    await this.#manifests.save(shard);
+    return this.#moverOf(store).step();
+  }
+
+  #moverOf(store: ShardReader): ShardMover {
+    const mover = this.#movers.get(store) ?? new ShardMover(this.#parts, this.#manifests, store);
+    this.#movers.set(store, mover);
+    return mover;
+  }
+
+  get #stores(): ShardReader[] {
+    const { hosted } = this.#parts;
+    return hosted.hosted.flatMap((shard) => hosted.store(shard) ?? []);
+  }
+
+  act(action: BucketAction): Promise<BucketOutcome> {
+    return actOnBucket(this.#parts, action);
+  }
+
+  /** The bucket's part in an action that the stores have carried out. */
+  async complete(action: StoreAction): Promise<void> {
+    if (action.type === 'snapshot') await this.#manifests.linkInto(join(action.path, folder));
+    if (action.type === 'cleanTombstones')
+      for (const store of this.#stores) this.#moverOf(store).appliesAllDeletions = true;
+  }
+
+  /** Reads every object of the owned shards, and those that this worker found damaged. Yields what is wrong. */
+  async *verify(pause: () => Promise<void>): AsyncGenerator<string> {
+    try {
+      for (const { shard } of this.#stores)
+        if (this.#manifests.isReplica(shard)) yield* this.#verifyShard(shard, pause);
+    } catch (error) {
+      await pause();
+      yield `the bucket was not verified: ${errorText(error)}`;
+    }
+  }
+
+  async *#verifyShard(shard: number, pause: () => Promise<void>): AsyncGenerator<string> {
+    const { objects, view } = this.#parts;
+    const { manifest: name, blocks } = this.#manifests.pointerOf(shard);
+    if (blocks === 0) return;
+    const fault = await objects.faultOf(name);
+    if (fault === undefined) await this.#manifests.fetch(shard);
+    else if (this.#manifests.pointerOf(shard).manifest === name) {
+      const copy = this.#manifests.manifestOf(shard);
+      if (copy !== undefined) await objects.writeManifest(copy);
+      yield `shard ${shard}: ${fault} in the bucket${copy === undefined ? '' : '; restored it from the local copy'}`;
+    }
+    for (const entry of this.#manifests.entriesOf(shard) ?? []) {
+      await pause();
+      const found =
+        view.owns(shard) || objects.damaged.has(entry.id) ? await objects.faultOf(entry) : undefined;
+      if (found !== undefined && this.#manifests.uses(entry.id))
+        yield `shard ${shard}: ${found} in the bucket (${formatRange([entry])})`;
+    }
+  }
+
+  report(): BucketReport {
+    const { settings, view, objects } = this.#parts;
+    const { pointers = [], claim } = view.state.bucket ?? {};
+    const isMoving = settings.location !== '' && claim?.isRecalling !== true;
+    const due = this.#stores.flatMap(({ shard, bucket }) =>
+      isMoving && this.#manifests.isReplica(shard) ? bucket.olderThan(settings.afterMs) : [],
+    );
+    return {
+      location: settings.location,
+      state: this.#phase(),
+      bucketBytes: sum(pointers, ({ bytes }) => bytes),
+      bucketBlocks: sum(pointers, ({ blocks }) => blocks),
+      localBytes: sum(
+        this.#stores.map((store) => store.stats()),
+        ({ walBytes, blocksBytes }) => walBytes + blocksBytes,
+      ),
+      pendingBytes: sum(due, ({ bytes }) => bytes),
+      cacheBytes: this.#cache.bytes,
+      cacheHits: this.#cache.hits,
+      cacheMisses: this.#cache.misses,
+      requestsLastDay: objects.client.requestsLastDay,
+    };
+  }
+
+  #phase(): BucketReport['state'] {
+    const state = this.#parts.view.state.bucket;
+    if (this.#parts.settings.location === '') return 'off';
+    if (state === undefined || !isClaimed(state)) return 'waiting';
+    if (state.claim?.isRecalling) return hasBlocks(state) ? 'recalling' : 'recalled';
+    return isUnanimous(state) ? 'active' : 'waiting';
+  }
+
+  #problems(): Problem[] {
+    const {
+      settings,
+      objects: { client, damaged },
+    } = this.#parts;
+    if (settings.location === '') return this.#problemsWithoutBucket();
+    for (const name of damaged.keys()) if (!this.#manifests.uses(name)) damaged.delete(name);
+    const ofObjects = Array.from(
+      damaged.values(),
+      (fault): Problem => ({
+        code: 'bucket_object_damaged',
+        severity: 'error',
+        message: `${fault} in ${settings.location}`,
+      }),
+    );
+    if (client.outage === undefined) return [...ofObjects, ...this.#tasks.problems()];
+    return [
+      ...ofObjects,
+      {
+        code: 'bucket_unavailable',
+        severity: 'warning',
+        message: `Failed to read the bucket: ${client.outage}`,
+      },
+    ];
+  }
+
+  #problemsWithoutBucket(): Problem[] {
+    const { view, hosted } = this.#parts;
+    const [state, code] = [view.state.bucket, 'bucket_not_configured' as const];
+    if (
+      (state !== undefined && hasBlocks(state)) ||
+      hosted.hosted.some((shard) => this.#manifests.pointerOf(shard).blocks > 0)
+    )
+      return [
+        {
+          code,
+          severity: 'error',
+          message:
+            'Old blocks are in a bucket, but this node has no --storage.bucket.url, so queries of them are incomplete',
+        },
+      ];
+    if (state === undefined || state.nodes.size === 0 || state.claim?.isRecalling) return [];
+    return [
+      {
+        code,
+        severity: 'warning',
+        message: 'No block moves to the bucket, because this node has no --storage.bucket.url',
+      },
+    ];
+  }
+
+  #registerMetrics(registry: Registry): void {
+    const { view, hosted } = this.#parts;
+    const add = (name: string, help: string, value: () => number): void => {
+      const collect = (): void => {
+        metric.reset();
+        metric.inc(value());
+      };
+      const options = { name, help, registers: [registry], collect };
+      const metric: Counter | Gauge = name.endsWith('_total') ? new Counter(options) : new Gauge(options);
+    };
+    const owned = (field: 'bytes' | 'blocks'): number =>
+      sum(
+        view.state.bucket?.pointers.filter((_, shard) => view.owns(shard) && hosted.isMine(shard)) ?? [],
+        (one) => one[field],
+      );
+    add('torchring_bucket_bytes', 'Size of the owned shards in the bucket.', () => owned('bytes'));
+    add('torchring_bucket_blocks', 'Blocks of the owned shards in the bucket.', () => owned('blocks'));
+    add(
+      'torchring_bucket_pending_bytes',
+      'Size of the local blocks that are old enough for the bucket.',
+      () => this.report().pendingBytes,
+    );
+    add('torchring_bucket_cache_bytes', 'Disk space of the bucket cache.', () => this.#cache.bytes);
+    add(
+      'torchring_bucket_cache_hits_total',
+      'Ranges of objects that were read from the bucket cache.',
+      () => this.#cache.hits,
+    );
+    add(
+      'torchring_bucket_cache_misses_total',
+      'Ranges of objects that had to be fetched.',
+      () => this.#cache.misses,
+    );
+  }
+
+  stop(): void {
+    this.#tasks.stop();
+    this.#parts.objects.client.close();
+    this.#files.release();
+  }
+}
+
+const sum = <T>(all: readonly T[], amount: (one: T) => number): number =>
+  all.reduce((total, one) => total + amount(one), 0);

@@ -1,0 +1,215 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { BucketScene, samplesPerDay as day, flags } from './bucket_scene.ts';
+import type { VirtualNode } from './node.ts';
+
+const uncached = { ...flags, 'storage.bucket.cache-size': '0' };
+
+test('blocks move once for all replicas, and a start, an idle cluster and a new disk need none of them', () =>
+  BucketScene.run({ nodes: 3 }, async (scene) => {
+    const { cluster } = scene;
+    await scene.import([60, 5]);
+    await scene.untilMoved();
+    await scene.expect(2 * day);
+    await scene.untilSwept();
+    assert.equal(cluster.bucket.keys('blocks').length, 4);
+    const requests: string[] = [];
+    cluster.bucket.onRequest = (_node, operation, key) => requests.push(`${operation} ${key.split('/')[0]}`);
+    const owner = cluster.node(cluster.table.shards[0]?.owner ?? '');
+    await scene.restart(flags, owner);
+    await cluster.pause(10_000);
+    assert.equal(requests.length, 0);
+    owner.loseDisk();
+    await scene.restart(flags, owner);
+    await cluster.pause(5_000);
+    assert.deepEqual(new Set(requests), new Set(['get manifests']));
+    await scene.expect(2 * day);
+  }));
+
+test('while the bucket is down, blocks wait, recent queries work and others warn', () =>
+  BucketScene.run({ flags: uncached }, async (scene) => {
+    const { bucket } = scene.cluster;
+    await scene.import([60]);
+    await scene.untilMoved();
+    bucket.state = 'hung';
+    await scene.restart(uncached);
+    await scene.import([5]);
+    assert.deepEqual(await scene.count('10d'), [day, '']);
+    const [count, warning] = await scene.count();
+    assert.equal(count, day);
+    assert.match(warning, /^incomplete answer: node node-1 cannot read the bucket/);
+    assert.deepEqual(await scene.problems(), ['bucket_unavailable']);
+    bucket.state = 'up';
+    await scene.untilMoved();
+    await scene.expect(2 * day);
+    await scene.untilProblems();
+  }));
+
+test('a node without the flag warns, until the blocks are recalled', () =>
+  BucketScene.run({}, async (scene) => {
+    await scene.import([60, 5]);
+    await scene.untilMoved();
+    await scene.restart({});
+    assert.match((await scene.count())[1], /--storage.bucket.url is not set/);
+    assert.deepEqual(await scene.problems(), ['bucket_not_configured']);
+    await scene.restart();
+    await scene.act({ type: 'recall' });
+    await scene.untilSwept();
+    assert.deepEqual(scene.cluster.bucket.keys('blocks'), []);
+    await scene.restart({});
+    await scene.expect(2 * day);
+    await scene.untilProblems();
+  }));
+
+test('late samples, deletion, downsampling and retention change the objects', () =>
+  BucketScene.run({ nodes: 2 }, async (scene) => {
+    const { cluster } = scene;
+    const bytes = async (): Promise<number> => {
+      await scene.untilSwept();
+      return (await scene.report()).bucketBytes;
+    };
+    await scene.import([60, 5]);
+    await scene.untilMoved();
+    await scene.import([60], 3);
+    await scene.untilMoved();
+    await scene.expect(3 * day);
+    const before = await bytes();
+    assert.equal(cluster.bucket.keys('blocks').length, 4);
+    await scene.node.use(({ admin }) => admin.deleteSeries(['{id=~"s[0-3]"}'], 0, Infinity));
+    await scene.expect(1.5 * day);
+    assert.ok((await bytes()) < before);
+    await scene.import([5]);
+    await scene.untilMoved();
+    await scene.expect(2 * day);
+
+    await cluster.reload({
+      policy: '{grace_period: 1ms, downsampling: [{match: \'{id="s7"}\', after: 2d, resolution: 1h}]}',
+    });
+    const points = async (): Promise<number> =>
+      (await scene.node.query('{id="s7"}[400d]', cluster.world.clock.nowMs()))?.[0]?.values.length ?? 18;
+    await cluster.until('the series is downsampled', async () => (await points()) <= 6);
+    await scene.expect(2 * day);
+
+    for (const node of cluster.nodes) {
+      await cluster.pause(65_000);
+      await scene.expect(2 * day);
+      await node.reload({ retentionTime: '30d' });
+    }
+    await cluster.until('the old objects are deleted', () => cluster.bucket.keys('blocks').length === 2);
+    await scene.expect(day);
+  }));
+
+test('verify finds missing and damaged objects, and an emptied location is no damage', () =>
+  BucketScene.run({ flags: uncached }, async (scene) => {
+    const { bucket } = scene.cluster;
+    await scene.import([60, 5]);
+    await scene.untilMoved();
+    const saved = new Map(bucket.objects);
+    bucket.objects.clear();
+    assert.match((await scene.count())[1], /has no cluster.json/);
+    assert.deepEqual(await scene.problems(), ['bucket_unavailable']);
+    for (const [key, bytes] of saved) bucket.objects.set(key, bytes);
+    await scene.untilProblems();
+    assert.equal(await scene.verify(), '');
+    const [missing = '', damaged = '', intact = ''] = bucket.keys('blocks');
+    bucket.objects.delete(missing);
+    bucket.objects.get(damaged)?.reverse();
+    const findings = await scene.verify();
+    assert.ok(
+      findings.includes(`${missing} is missing`) && findings.includes(`${damaged} is damaged`),
+      findings,
+    );
+    assert.match((await scene.count())[1], /^incomplete answer/);
+    assert.deepEqual(await scene.problems(), ['bucket_object_damaged']);
+    await assert.rejects(scene.act({ type: 'discard', object: intact }), /is intact/);
+    for (const object of [missing, damaged]) await scene.act({ type: 'discard', object });
+    await scene.expect(day);
+    await scene.untilProblems();
+  }));
+
+test('another cluster is refused, and can adopt the bucket with its splits and deletions', async () => {
+  const objects = new Map<string, Uint8Array>();
+  await BucketScene.run({ objects }, async (scene) => {
+    await scene.import([60, 7, 6, 5]);
+    await scene.untilMoved();
+    await scene.node.use(({ admin }) => admin.deleteSeries(['{id=~"s[0-3]"}'], 0, Infinity));
+    await scene.cluster.pause(5_000);
+    scene.cluster.bucket.onRequest = (_node, operation, key) => {
+      if (operation === 'put' && key.startsWith('manifests')) scene.cluster.bucket.state = 'down';
+    };
+    await scene.node.use(({ cluster }) => cluster.propose({ kind: 'split', from: 2 }));
+    await scene.untilProblems('bucket_unavailable');
+  });
+  const adopt = { type: 'adopt', isConfirmed: true } as const;
+  await BucketScene.run({ objects, seed: 2, shards: 3 }, (scene) =>
+    assert.rejects(scene.act(adopt), /--cluster.shards=2/),
+  );
+  await BucketScene.run({ objects, seed: 4, retentionTime: '15d' }, async (scene) => {
+    const before = new Map(objects);
+    await scene.import([3]);
+    await scene.untilProblems('bucket_refused');
+    await assert.rejects(scene.act(adopt), /would delete them after 15d/);
+    await scene.cluster.reload({ retentionTime: '0' });
+    assert.ok((await scene.act({ ...adopt, isConfirmed: false })).blocks > 0);
+    assert.deepEqual(objects, before);
+    await scene.act(adopt);
+    await scene.expect(3 * day);
+    await scene.compact();
+    await scene.untilMoved();
+    await scene.untilSwept();
+    await scene.expect(3 * day);
+    await scene.untilProblems();
+  });
+});
+
+test('cluster recover restores the pointers that the surviving Raft log lacks', () =>
+  BucketScene.run({ nodes: 3, shards: 1 }, async (scene) => {
+    const { cluster } = scene;
+    await scene.import([60]);
+    await scene.untilMoved();
+    const gone = cluster.table.shards[0]?.inSync ?? [];
+    const survivor = cluster.nodes.find(({ id }) => !gone.includes(id)) as VirtualNode;
+    survivor.kill();
+    await scene.import([5]);
+    await scene.untilMoved();
+    await scene.untilSwept();
+    for (const id of gone) cluster.node(id).kill();
+    await survivor.start();
+    await cluster.until('the quorum is recovered', () =>
+      survivor
+        .use(({ recovery }) => recovery.run(gone, true))
+        .then(
+          () => true,
+          () => false,
+        ),
+    );
+    await scene.expect(2 * day);
+  }));
+
+for (const injury of ['cutPower', 'pause'] as const)
+  test(`history survives "${injury}" after each request of a rewrite`, () =>
+    BucketScene.run({ nodes: 3, shards: 1 }, async (scene) => {
+      const { cluster } = scene;
+      await scene.import([5], 0);
+      await scene.untilMoved();
+      // The upload and its check, the manifest and its check, the claim, and the other replica's two reads.
+      for (let step = 1; step <= 7; step++) {
+        let [requests, victim] = [0, ''];
+        cluster.bucket.onRequest = (nodeId, operation) => {
+          if ((requests === 0 && operation !== 'put') || ++requests !== step) return;
+          victim = nodeId;
+          cluster.node(victim)[injury]();
+        };
+        await scene.import([5], step);
+        await cluster.until('the step is reached', () => victim !== '');
+        await cluster.until('another node owns the shard', () => cluster.table.shards[0]?.owner !== victim);
+        await cluster.pause(step % 2 === 0 ? 0 : 3_000);
+        await cluster.node(victim)[injury === 'pause' ? 'resume' : 'start']();
+        await cluster.whole();
+        await scene.compact();
+        await scene.untilMoved();
+        await scene.expect((step + 1) * day);
+      }
+      await scene.untilSwept();
+      assert.equal(cluster.bucket.keys('blocks').length, 1);
+    }));
