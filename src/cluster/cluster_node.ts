@@ -17,6 +17,7 @@ import { defaultGossipOptions } from './gossip/options.ts';
 import { isLiving, type Member } from './gossip/types.ts';
 import { nodeHandlers, type UpperHandlers } from './handlers.ts';
 import type { ClusterHooks, KeyedEntries } from './hooks.ts';
+import { KnownSplits } from './known_splits.ts';
 import { startListener } from './listener.ts';
 import { Membership } from './membership.ts';
 import { type ClusterMetrics, clusterMetrics } from './metrics.ts';
@@ -80,6 +81,7 @@ export class ClusterNode {
   /** The control thread's problems. */
   readonly problems: Problems;
   readonly diskState: DiskState;
+  readonly splits: KnownSplits;
   readonly #options: ClusterOptions;
   readonly #deps: ClusterDeps;
   readonly #metrics: ClusterMetrics;
@@ -113,7 +115,9 @@ export class ClusterNode {
       },
       propose: (command) => this.propose(command),
     });
+    this.splits = new KnownSplits(this, deps, () => this.#provisional.tableChanged());
     this.#provisional = new ProvisionalMode({
+      splits: () => this.splits.all,
       ...{ selfId: this.nodeId, clock: deps.clock, log: deps.log },
       pool: () => this.#started().pool,
       members: () => this.members(),
@@ -271,11 +275,6 @@ export class ClusterNode {
     return this.propose({ kind: 'holderDone', shard, epoch, nodeId });
   }
 
-  /** Records that a node has data of shards that the table does not list. Rejects with ProposalError. */
-  holderFound(shards: readonly number[], nodeId: string): Promise<void> {
-    return this.propose({ kind: 'holderFound', shards, nodeId });
-  }
-
   /**
    * Adds a replica to the in-sync sets of these shards, or removes it. `epochs` and `version` are from the caller's
    * table. Resolves when the command is applied here; the table then shows for which shards it had an effect. After a
@@ -393,6 +392,7 @@ export class ClusterNode {
     this.#stopped = true;
     this.#setLeads(false);
     this.#expiry.stop();
+    this.splits.stop();
     this.diskState.stop();
     this.#provisional.stop();
     this.#placement.stop();
@@ -573,7 +573,7 @@ export class ClusterNode {
     if (table === undefined) return;
     if (table.shards.length !== this.#options.shards) {
       const fields = { cluster: table.shards.length, option: this.#options.shards };
-      this.#deps.log.debug(fields, 'Ignoring --cluster.shards: the number of shards was fixed at bootstrap');
+      this.#deps.log.debug(fields, 'Ignoring --cluster.shards: it counts at bootstrap only');
     }
     this.#subscribers.notify((hooks) => hooks.onTable?.(table));
     this.#placement.check();

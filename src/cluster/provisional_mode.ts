@@ -3,6 +3,7 @@
  * provisional table, until the committed one applies again.
  */
 import type { Clock, Logger } from '../lib/base/index.ts';
+import type { Split } from '../lib/model/index.ts';
 import type { Calls } from '../lib/rpc/index.ts';
 import type { EntrySpace } from './control/commands.ts';
 import type { ControlState } from './control/control_state.ts';
@@ -11,6 +12,7 @@ import type { Member } from './gossip/types.ts';
 import { PartitionSide } from './partition_side.ts';
 import { provisionalTable } from './ring/provisional.ts';
 import type { ShardTable } from './ring/shard_table.ts';
+import { doubled } from './ring/split.ts';
 import { TakeOverTimer } from './take_over.ts';
 
 /**
@@ -38,6 +40,8 @@ interface Deps {
   /** The state by this node's log, committed or not. Undefined if it must not be used. */
   readonly loggedState: () => ControlState | undefined;
   readonly onTable: () => void;
+  /** Committed splits, of which this node's table may lack some. */
+  readonly splits: () => readonly Split[];
 }
 
 export class ProvisionalMode {
@@ -82,7 +86,8 @@ export class ProvisionalMode {
     const logged = this.#logged?.table;
     // The version of a logged table must be lower than that of any table that is published later.
     const known = committed ?? (logged === undefined ? undefined : { ...logged, version: 1 });
-    if (known !== undefined) this.#table ??= provisionalTable(known, this.#side);
+    if (known !== undefined)
+      this.#table ??= provisionalTable(this.#deps.splits().reduce(doubled, known), this.#side);
     return this.#table;
   }
 
@@ -95,10 +100,14 @@ export class ProvisionalMode {
     const isOther = side.join() !== this.#side.join();
     this.#side = side;
     this.plan();
-    if (this.#isActive && isOther) {
-      this.#table = undefined;
-      this.#deps.onTable();
-    }
+    if (isOther) this.tableChanged();
+  }
+
+  /** Call when an input of the provisional table has changed. */
+  tableChanged(): void {
+    if (!this.#isActive) return;
+    this.#table = undefined;
+    this.#deps.onTable();
   }
 
   /** Call when the quorum is lost or restored. */

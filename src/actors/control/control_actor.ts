@@ -3,6 +3,7 @@
  * Mailbox: 8192 messages, since every worker sends here.
  */
 
+import type { Split } from '../../lib/model/index.ts';
 import { type Pipe, portPipe, splice } from '../../lib/rpc/index.ts';
 import type { ActorProps, Behavior } from '../../lib/runtime/index.ts';
 import { settle } from '../../lib/runtime/index.ts';
@@ -22,7 +23,9 @@ export interface Peers {
   /** Persists that this node stores data for an owner without a quorum. */
   noteUnlisted(): Promise<void>;
   /** Reports to the Raft group that a node has shard data that the table does not list. Rejects unless committed. */
-  foundData(shards: readonly number[]): Promise<void>;
+  foundData(shards: readonly number[], splits: number): Promise<void>;
+  /** Makes the shard table follow splits that this node's stores have applied. */
+  storedSplits(splits: readonly Split[]): void;
   /** Asks the Raft group to add a replica to the in-sync set, or to remove it. Rejects unless committed. */
   changeInSync(change: SyncChange): Promise<void>;
   /** Announces the port on which the worker with these stores accepts worker streams. */
@@ -58,7 +61,10 @@ class ControlBehavior implements Behavior<ControlMessage> {
         settle(this.#peers.noteUnlisted(), message.replyTo);
         break;
       case 'foundData':
-        settle(this.#peers.foundData(message.shards), message.replyTo);
+        settle(this.#peers.foundData(message.shards, message.splits), message.replyTo);
+        break;
+      case 'storedSplits':
+        this.#peers.storedSplits(message.splits);
         break;
       case 'changeInSync':
         settle(this.#peers.changeInSync(message), message.replyTo);

@@ -16,7 +16,7 @@ export function diskProps(cluster: Cluster): ActorProps<DiskMessage> {
   const refusingWorkers = new Set<number>();
   const receive = (message: DiskMessage): void => {
     if (message.type === 'dataLost') {
-      settle(reportLoss(cluster, message.shards), message.replyTo);
+      settle(reportLoss(cluster, message.shards, message.splits), message.replyTo);
       return;
     }
     if (message.isWritable) refusingWorkers.delete(message.worker);
@@ -28,10 +28,12 @@ export function diskProps(cluster: Cluster): ActorProps<DiskMessage> {
 }
 
 /** To the cluster, damage is the same as a power loss: the node has valid samples, but perhaps not all of them. */
-async function reportLoss(cluster: Cluster, shards: readonly number[]): Promise<number> {
+async function reportLoss(cluster: Cluster, shards: readonly number[], splits: number): Promise<number> {
   const { nodeId } = cluster;
   await cluster.propose(
-    cluster.hasVersion('0.4') ? { kind: 'shardsDamaged', nodeId, shards } : { kind: 'powerLost', nodeId },
+    cluster.hasVersion('0.4')
+      ? { kind: 'shardsDamaged', nodeId, shards, splits }
+      : { kind: 'powerLost', nodeId },
   );
   const table = cluster.table();
   if (table === undefined || cluster.isProvisional)

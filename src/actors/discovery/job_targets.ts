@@ -2,7 +2,7 @@
  * The discovered targets of one job and their shards. It keeps no relabeled labels, only references into the discovered
  * groups, and relabels only the targets that an update has changed.
  */
-import { placementShard } from '../../cluster/index.ts';
+import { placementShard, shardsMax } from '../../cluster/index.ts';
 import {
   populateDiscoveredLabels,
   populateTarget,
@@ -18,7 +18,9 @@ export interface PlacedTarget {
   /** Unique on this node. */
   readonly id: number;
   /** `noShard` for an invalid target. */
-  readonly shard: number;
+  shard: number;
+  /** Its shard after the most splits that are possible, so that a split needs no relabeling. */
+  readonly finestShard: number;
   /** Equal for duplicates. Only computed for `target_limit`. */
   identity: bigint | undefined;
   group: GroupMessage;
@@ -39,6 +41,9 @@ export interface Placing {
 }
 
 const noShard = -1;
+/** The same for all numbers of shards that splits lead to. */
+export const finestCount = (shards: number): number =>
+  2 * shards > shardsMax ? shards : finestCount(2 * shards);
 const allDropped: readonly PlacedTarget[] = [];
 
 /** The targets of groups that are gone, by group labels and own labels. Null stands for a dropped target. */
@@ -51,6 +56,7 @@ export class JobTargets {
   /** The number of targets with each identity. */
   readonly #identities = new Map<bigint, number>();
   #placing: Placing | undefined;
+  #shards = 1;
   #relabeler = new Relabeler([]);
 
   /** Not empty if the job has more targets than its `target_limit`: all of them then fail. */
@@ -63,6 +69,16 @@ export class JobTargets {
 
   *targets(): Generator<PlacedTarget> {
     for (const targets of this.#groups.values()) yield* targets;
+  }
+
+  /** Renumbers the targets' shards after a split, also those of an update that is under way. */
+  setShards(shards: number): void {
+    this.#shards = shards;
+    for (const target of this.targets()) this.#renumber(target);
+  }
+
+  #renumber(target: PlacedTarget): void {
+    if (target.shard !== noShard) target.shard = target.finestShard % this.#shards;
   }
 
   /** The targets that relabeling has dropped. Call a function to get the discovered labels. */
@@ -80,7 +96,10 @@ export class JobTargets {
 
   /** Yields where the caller may pause. The set of targets changes in the last step only. */
   *update(groups: readonly GroupMessage[], placing: Placing): Generator<void, TargetChanges> {
-    const isReplaced = placing.config !== this.#placing?.config || placing.shards !== this.#placing.shards;
+    const isReplaced =
+      placing.config !== this.#placing?.config ||
+      finestCount(placing.shards) !== finestCount(this.#placing.shards);
+    this.#shards = placing.shards;
     const { relabelConfigs, metricNameValidationScheme } = placing.config;
     if (isReplaced) this.#relabeler = new Relabeler(relabelConfigs, metricNameValidationScheme);
     this.#placing = placing;
@@ -158,15 +177,16 @@ export class JobTargets {
     const outcome = populateTarget(discoveredLabels({ group, index }), config, this.#relabeler);
     if (outcome.kind === 'dropped') return null;
     if (outcome.kind === 'invalid') changes.invalid.push(outcome.error.message);
-    const shard = outcome.kind === 'target' ? placementShard(outcome.publicLabels, shards) : noShard;
+    const shard =
+      outcome.kind === 'target' ? placementShard(outcome.publicLabels, finestCount(shards)) : noShard;
     const identity = outcome.kind === 'target' && config.targetLimit > 0 ? outcome.labels.hash() : undefined;
-    if (before?.shard === shard) {
+    if (before?.finestShard === shard) {
       this.#count(before, -1);
       before.identity = identity;
       this.#count(before, 1);
       return before;
     }
-    const target = { id: nextId(), shard, identity, group, index };
+    const target = { id: nextId(), shard, finestShard: shard, identity, group, index };
     changes.added.push(target);
     return target;
   }
@@ -185,6 +205,7 @@ export class JobTargets {
       for (const target of targets) target.group = group;
       this.#groups.set(group, targets);
     }
+    for (const target of added) this.#renumber(target);
     for (const target of added) this.#count(target, 1);
     for (const target of removed) this.#count(target, -1);
   }

@@ -10,7 +10,7 @@ import type { ActorRef } from '../../lib/runtime/index.ts';
 import { workerOfShard } from '../../storage/shards/index.ts';
 import type { LocalWorkers } from '../control/local_workers.ts';
 import type { GroupMessage, TargetsSync, WorkerMessage } from '../worker/messages.ts';
-import { JobTargets, type PlacedTarget, type TargetChanges } from './job_targets.ts';
+import { finestCount, JobTargets, type PlacedTarget, type TargetChanges } from './job_targets.ts';
 import { WorkerFeed } from './worker_feed.ts';
 
 interface Deps {
@@ -107,14 +107,20 @@ export class TargetAssigner {
     if (owned.length === before.length && owned.every((isOwned, shard) => isOwned === before[shard])) return;
     this.#owned = owned;
     for (const job of this.#jobs.values()) {
-      for (const target of job.targets.targets()) {
-        const isOwned = owned[target.shard] === true;
-        if (target.group.isLocal || isOwned === (before[target.shard] === true)) continue;
-        if (isOwned) this.#feedOf(target)?.add(job.name, target);
-        else this.#feedOf(target)?.remove(job.name, target);
+      const feedsOf = (isOwned: readonly boolean[]): (WorkerFeed | undefined)[] =>
+        Array.from(job.targets.targets(), (target) =>
+          target.group.isLocal === true || isOwned[target.shard] === true ? this.#feedOf(target) : undefined,
+        );
+      const former = feedsOf(before);
+      job.targets.setShards(owned.length);
+      const present = feedsOf(owned);
+      for (const [i, target] of [...job.targets.targets()].entries()) {
+        if (former[i] === present[i]) continue;
+        former[i]?.remove(job.name, target);
+        present[i]?.add(job.name, target);
       }
       // The first table may have another number of shards than this node was started with.
-      if (owned.length !== before.length) this.#update(job);
+      if (finestCount(owned.length) !== finestCount(before.length)) this.#update(job);
     }
     for (const feed of this.#feeds) feed.sync();
   }

@@ -62,6 +62,8 @@ export interface RuleGroupsDeps {
 
 /** The configuration that a group's actor runs with, or is about to. */
 interface Slot {
+  /** The shard that places the group. A split changes it. */
+  shard: number;
   group: PlacedGroup;
   options: RuleGroupOptions;
   /** One for each rule. */
@@ -84,7 +86,7 @@ export class RuleGroups {
   readonly #running = new Map<string, Running>();
   #configured = new Map<string, PlacedGroup>();
   #byFamily = new Map<string, PlacedGroup[]>();
-  #shared: (Omit<Slot, 'group'> & { readonly text: string }) | undefined;
+  #shared: (Pick<Slot, 'options'> & { readonly text: string }) | undefined;
   #authority: RuleAuthority = { epochs: [], hasQuorum: false, mayActAlone: false, hasOtherMembers: false };
   #hasOpenGaps: StepInputs['hasOpenGaps'] = () => true;
   /** On the monotonic clock. A node is configured once it has joined its cluster. */
@@ -131,6 +133,7 @@ export class RuleGroups {
     for (const [name, { slot, actor }] of this.#running) {
       const key = this.#configured.get(name)?.key;
       if (key === slot.group.key && keys.has(key)) {
+        slot.shard = keys.get(key) ?? slot.shard;
         if (resends !== this.#resends) actor.tell({ type: 'resend' });
         continue;
       }
@@ -172,19 +175,19 @@ export class RuleGroups {
 
   #start(group: PlacedGroup, shard: number): void {
     if (this.#shared === undefined) return;
-    const slot = { ...this.#shared, group };
-    const props = ruleGroupProps(() => this.#actorDeps(slot, shard));
+    const slot = { ...this.#shared, group, shard };
+    const props = ruleGroupProps(() => this.#actorDeps(slot));
     // A predecessor of the same name may still be stopping.
     const actor = this.#deps.system.spawn(props, `rule-group-${++this.#started}-${group.config.name}`);
     actor.onStopped(() => replaceLeases(slot, []));
     this.#running.set(nameOf(group), { slot, actor });
   }
 
-  #actorDeps(slot: Slot, shard: number): RuleGroupActorDeps {
+  #actorDeps(slot: Slot): RuleGroupActorDeps {
     const { sources, clock, log } = this.#deps;
     const namesakes = (): PlacedGroup[] => this.#byFamily.get(familyOf(slot.group.config)) ?? [];
     const keys = (): RuleStateKeys => new RuleStateKeys(slot.group, namesakes);
-    const shared = new ReplicatedRuleState(shard, keys, this.#stateDeps());
+    const shared = new ReplicatedRuleState(() => slot.shard, keys, this.#stateDeps());
     const deps: Omit<RuleGroupDeps, 'query' | 'append'> = {
       ...{ shared, clock, log, metrics: this.#metrics },
       stepInputs: {
@@ -197,7 +200,13 @@ export class RuleGroups {
     const makeGroup = (): RuleGroup => {
       const { group, options } = slot;
       const leases = ruleWriters(outputOf(group.config, options)).map((writer) =>
-        this.#deps.staleness.open({ id: writer.id, shard, describe: () => writer }),
+        this.#deps.staleness.open({
+          id: writer.id,
+          get shard() {
+            return slot.shard;
+          },
+          describe: () => writer,
+        }),
       );
       replaceLeases(slot, leases);
       const onStored: RuleGroupDeps['onStored'] = (index, timeMs) => leases[index]?.wrote(timeMs);

@@ -58,7 +58,8 @@ const textSeedMax = 2 ** 32;
 
 interface RunningTarget {
   target: Target;
-  readonly shard: number;
+  /** A split changes it. */
+  readonly shard: () => number;
   readonly lease: WriterLease;
   /** Created for the first scrape, so that a takeover or reload of many targets does not stall the worker. */
   loop?: ScrapeLoop;
@@ -116,6 +117,7 @@ export class ScrapeManager {
     this.#seed = xxHash64([deps.clusterName]);
     this.#texts = new TextCache(deps.random.below(textSeedMax));
     deps.staleness.hasAllTargets = (job, shard) =>
+      !view.isSplitting &&
       this.#sync?.shards.includes(shard) === true &&
       (this.#jobs.has(job) ? !this.#sync.incompleteJobs.includes(job) : !deps.staleness.isConfigPartial);
   }
@@ -244,7 +246,8 @@ export class ScrapeManager {
   /** Call after the view has changed. */
   followTable(): void {
     const { table, self } = this.#view;
-    const before = this.#owners;
+    // The new half of a split shard had its parent's owner.
+    const before = table.shards.map((_, shard) => this.#owners[shard % this.#owners.length]);
     this.#owners = table.shards.map(({ owner }) => owner);
     const changed = [...this.#owners.keys()].filter(
       (shard) => this.#view.owns(shard) !== (before[shard] === self),
@@ -288,7 +291,8 @@ export class ScrapeManager {
         running.actor.onStopped(() => this.#stopped(job, key, running));
         if (known === undefined) this.#catchUp(running);
       }
-      if (known !== undefined) this.#stop(known, !isWanted && !this.#view.owns(known.shard));
+      if (known !== undefined)
+        this.#stop(known, !isWanted && (this.#view.isSplitting || !this.#view.owns(known.shard())));
     }
     this.#metrics.poolTargets.set({ scrape_job: job.name }, job.running.size);
   }
@@ -298,7 +302,8 @@ export class ScrapeManager {
     return (isLocal || this.#view.owns(shard)) && this.#hosted.isMine(shard);
   }
 
-  #catchUp({ target, shard, offsetMs, actor }: RunningTarget): void {
+  #catchUp({ target, offsetMs, actor }: RunningTarget): void {
+    const shard = this.#router.shardOf(target.publicLabels);
     const formerOwner = this.#formerOwners.get(shard) ?? '';
     if (formerOwner === '' || !this.#view.owns(shard)) return;
     const isFormerOwnerUp = this.#view.isLive(formerOwner);
@@ -316,7 +321,8 @@ export class ScrapeManager {
   #start({ pool, refusal }: AssignedTargets, target: Target, isLocal: boolean): RunningTarget {
     const { clock, system, staleness } = this.#deps;
     const { config } = pool;
-    const shard = this.#router.shardOf(target.publicLabels);
+    const { publicLabels } = target;
+    const shard = (): number => this.#router.shardOf(publicLabels);
     const loop = (): ScrapeLoop => (running.loop ??= this.#createLoop(pool, running.target, onNewSeries));
     const { lease, onNewSeries } = openTargetWriter(staleness, {
       target,
@@ -331,7 +337,7 @@ export class ScrapeManager {
       router: this.#router,
       clock,
       intervalMs: target.intervalMs,
-      epoch: this.#view.sampleEpoch(shard),
+      epoch: this.#view.sampleEpoch(shard()),
       hasMoved: () => running.hasMoved,
       isStopping: () => this.#drain.isDraining,
     };

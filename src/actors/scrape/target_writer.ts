@@ -14,7 +14,7 @@ import type { Labels } from '../../lib/model/index.ts';
 interface ScrapedTarget {
   readonly target: Pick<Target, 'publicLabels' | 'intervalMs'>;
   readonly config: ScrapeConfig;
-  readonly shard: number;
+  readonly shard: () => number;
   readonly isLocal: boolean;
   readonly loop: () => ScrapeLoop;
 }
@@ -33,7 +33,11 @@ export function openTargetWriter(staleness: Staleness, scraped: ScrapedTarget): 
   const canChangeLabels = config.honorLabels || config.metricRelabelConfigs.length > 0;
   const learned = canChangeLabels ? new TargetSelector(publicLabels) : undefined;
   const lease = staleness.open({
-    ...{ id, shard, isLocal },
+    id,
+    isLocal,
+    get shard() {
+      return shard();
+    },
     describe: () => ({
       ...{ kind: 'target', id, job: config.jobName, intervalMs },
       selector: learned?.selector ?? selectorOf(publicLabels),

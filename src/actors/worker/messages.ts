@@ -86,6 +86,7 @@ export type ReportKind =
   | 'startScrub'
   | 'senders'
   | 'largeTargets'
+  | 'split'
   | 'seriesQuotas'
   | 'seriesGroups'
   | 'moves';

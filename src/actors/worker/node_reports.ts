@@ -27,6 +27,7 @@ export type NodeReport =
   | 'queries'
   | 'callers'
   | 'cancelQuery'
+  | 'committedSplits'
   | 'metricUse'
   | 'shadow'
   | 'usage';
@@ -86,6 +87,7 @@ export class Reports {
       case 'largeTargets':
       case 'seriesQuotas':
       case 'seriesGroups':
+      case 'split':
       case 'moves':
         // The report would silently lack the data of a restarting worker.
         if (!this.#workers.isComplete)

@@ -28,7 +28,7 @@ function serverOf(
 }
 
 test('what an owner stores without a quorum does not count for a sender that has one', async () => {
-  const view = { self: 'a', isProvisional: false };
+  const view = { isAt: () => true, awaitSplits: async () => undefined, self: 'a', isProvisional: false };
   let appends = 0;
   const append = async () => {
     appends++;

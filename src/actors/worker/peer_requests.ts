@@ -21,12 +21,13 @@ import {
   type HostedShards,
   type PeerChannel,
 } from '../../storage/shards/index.ts';
+import { splitError } from '../../storage/tsdb/index.ts';
 
 /** Smaller partial aggregates are not worth decoding and encoding once more. */
 const combinedBytesMin = 64 << 10;
 
 interface Parts {
-  readonly view: Pick<ClusterView, 'self' | 'isProvisional'>;
+  readonly view: Pick<ClusterView, 'self' | 'isProvisional' | 'isAt' | 'awaitSplits'>;
   readonly hosted: Pick<HostedShards, 'isMine'>;
   readonly deletionFence: Pick<DeletionFence, 'pass'>;
   readonly peers: Pick<PeerChannel, 'toOwnWorkers'>;
@@ -58,7 +59,10 @@ export class PeerRequests {
 
   /** A request with shards of other workers is divided among them. */
   async #route(request: ChannelRequest, context: RequestContext): Promise<readonly Uint8Array[]> {
-    const { hosted, peers, clock } = this.#parts;
+    const { view, hosted, peers, clock } = this.#parts;
+    const { splits = 0 } = request;
+    if (!view.isAt(splits)) await view.awaitSplits(splits, context.signal);
+    if (!view.isAt(splits)) throw splitError();
     if (request.shards.every((shard) => hosted.isMine(shard))) return [await this.#handle(request, context)];
     const responses = await peers.toOwnWorkers(request, context.signal);
     const bytes = responses.reduce((sum, { length }) => sum + length, 0);

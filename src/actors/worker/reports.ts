@@ -17,7 +17,12 @@ import { parseSelector } from '../../query/promql/index.ts';
 import type { WorkerBucket } from '../../storage/bucket/index.ts';
 import type { Router } from '../../storage/ingest/index.ts';
 import type { Moves, Repair } from '../../storage/replication/index.ts';
-import { type ClusterView, type HostedShards, retentionReport } from '../../storage/shards/index.ts';
+import {
+  type ClusterView,
+  type HostedShards,
+  retentionReport,
+  type ShardSplitter,
+} from '../../storage/shards/index.ts';
 import type { ScrapeManager } from '../scrape/scrape_manager.ts';
 import { largeTargets } from './large_targets.ts';
 import type { ReportFilter, ReportKind } from './messages.ts';
@@ -25,6 +30,7 @@ import type { SeriesLimiter } from './series_limiter.ts';
 
 interface Sources {
   readonly bucket: Pick<WorkerBucket, 'report'>;
+  readonly splitter: Pick<ShardSplitter, 'status'>;
   readonly limiter: Pick<SeriesLimiter, 'report' | 'groups'>;
   readonly router: Pick<Router, 'senders'>;
   readonly repair: Pick<Repair, 'scrubber'>;
@@ -70,6 +76,8 @@ export async function reportOf(
       return sources.limiter.groups();
     case 'largeTargets':
       return largeTargets(sources);
+    case 'split':
+      return [sources.splitter.status()];
     case 'moves':
       return sources.moves.report();
     case 'cardinality':

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';
+import { emptyTable } from '../../cluster/index.ts';
 import { silentLogger } from '../../lib/base/index.ts';
 import { Labels } from '../../lib/model/index.ts';
 import { VirtualClock } from '../../lib/runtime/testing/index.ts';
@@ -18,9 +19,9 @@ function setUp() {
     shard.beforeVisit = () => undefined;
     for (let i = 0; i < shard.series; i++) visit(series);
   };
-  const view = { owns: () => true, awaitsHandoff: () => false };
+  const view = { table: emptyTable(1), owns: () => true, awaitsHandoff: () => false };
   const deps = { quotas, hosted: { eachActiveSeries, ownOf: () => [0] }, view, clock, log: silentLogger };
-  const limiter = new SeriesLimiter(0, { nodeId: 'a', layout: { shards: 1 } }, deps);
+  const limiter = new SeriesLimiter(0, { nodeId: 'a' }, deps);
   const activeAfter = async (ms: number): Promise<number | undefined> => {
     clock.advance(ms);
     limiter.update([{ match: [], per: [], maxSeries: 1_000_000 }]);

@@ -31,7 +31,7 @@ export type Grants = Readonly<Record<string, readonly Grant[]>>;
 interface Deps {
   readonly quotas: SeriesQuotas;
   readonly hosted: Pick<HostedShards, 'eachActiveSeries' | 'ownOf'>;
-  readonly view: Pick<ClusterView, 'owns' | 'awaitsHandoff'>;
+  readonly view: Pick<ClusterView, 'owns' | 'awaitsHandoff' | 'table'>;
   readonly clock: Clock;
   readonly log: Logger;
 }
@@ -39,7 +39,7 @@ interface Deps {
 export class SeriesLimiter {
   readonly #deps: Deps;
   readonly #name: string;
-  readonly #shards: readonly number[];
+  #shards: readonly number[] = [];
   #limits: readonly SeriesLimit[] = [];
   /** What the quotas should count, and what they have counted. */
   #wanted = { limits: '[]', owned: [] as number[], complete: [] as number[] };
@@ -48,9 +48,9 @@ export class SeriesLimiter {
   #isCounting = false;
   #dueMs = 0;
 
-  constructor(index: number, { nodeId, layout }: { nodeId: string; layout: { shards: number } }, deps: Deps) {
+  constructor(index: number, { nodeId }: { nodeId: string }, deps: Deps) {
     this.#name = `${nodeId}/${index}/${deps.clock.nowMs()}`;
-    this.#shards = Array.from({ length: layout.shards }, (_, shard) => shard);
+
     this.#deps = deps;
   }
 
@@ -60,6 +60,7 @@ export class SeriesLimiter {
     if (fullGroups !== undefined) quotas.fullGroups = new Set(fullGroups);
     if (limits.length === 0 && this.#limits.length === 0) return;
     this.#limits = limits;
+    if (this.#shards.length !== view.table.shards.length) this.#shards = [...view.table.shards.keys()];
     const owned = hosted.ownOf(this.#shards).filter((shard) => view.owns(shard));
     quotas.share = owned.length / this.#shards.length;
     const complete = owned.filter((shard) => !view.awaitsHandoff(shard, handoffWaitMs));

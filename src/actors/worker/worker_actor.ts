@@ -16,16 +16,7 @@ import type { Lookups, Queries, ResponseMessage } from '../../query/serving/inde
 import type { WorkerBucket } from '../../storage/bucket/index.ts';
 import type { IngestOutcome, Router } from '../../storage/ingest/index.ts';
 import type { AntiEntropy, Handoff, Moves, Repair, Replication } from '../../storage/replication/index.ts';
-import type {
-  ClusterState,
-  ClusterView,
-  DeletionBounds,
-  DeletionFence,
-  HostedShards,
-  StoreAction,
-  WorkerConnections,
-} from '../../storage/shards/index.ts';
-import { actOnStores, actorErrorCodes } from '../../storage/shards/index.ts';
+import { type ClusterState, type ClusterView, type DeletionBounds, type DeletionFence, type HostedShards, type StoreAction, type WorkerConnections, actOnStores, actorErrorCodes, type ShardSplitter } from '../../storage/shards/index.ts';
 import { type QueryMessage, queryProps } from '../query/query_actor.ts';
 import type { RuleGroups } from '../rules/rule_groups.ts';
 import type { ScrapeManager } from '../scrape/scrape_manager.ts';
@@ -42,6 +33,7 @@ export interface WorkerParts {
   readonly view: ClusterView;
   readonly hosted: HostedShards;
   readonly deletionFence: DeletionFence;
+  readonly splitter: ShardSplitter;
   readonly router: Router;
   readonly connections: WorkerConnections;
   readonly remote: RemoteHandler;
@@ -91,7 +83,9 @@ class WorkerBehavior implements Behavior<Message> {
   receive(message: Message, context: ActorContext<Message>): void {
     switch (message.type) {
       case 'cluster':
-        this.#parts.repair.losses.onCluster(message.state, (state) => this.#followCluster(state));
+        this.#parts.splitter.onCluster(message.state, (matching) =>
+          this.#parts.repair.losses.onCluster(matching, (state) => this.#followCluster(state)),
+        );
         break;
       case 'declare':
         settle(this.#declare(message), message.replyTo);

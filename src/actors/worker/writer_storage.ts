@@ -29,8 +29,11 @@ export const writerNotes = (store: ShardReader): BatchMetadata[] =>
 
 export function createStaleness(parts: StalenessParts): Staleness {
   const staleness = new Staleness(writerLists(parts), { ...parts, ...markerAccess(parts) });
+  let { splits } = parts.view;
   let handoffs = new Map<number, number>();
   parts.view.onUpdate(() => {
+    if (parts.view.splits !== splits) staleness.review();
+    splits = parts.view.splits;
     const before = handoffs;
     handoffs = new Map();
     for (const [shard, { holders }] of parts.view.table.shards.entries())
@@ -42,9 +45,10 @@ export function createStaleness(parts: StalenessParts): Staleness {
 }
 
 function writerLists({ view, hosted, router }: StalenessParts): WriterLists {
-  const owns = (shard: number): boolean => view.owns(shard) && hosted.isMine(shard);
+  const owns = (shard: number): boolean => view.owns(shard) && hosted.isMine(shard) && !view.isSplitting;
   return {
     owns,
+    shardOfTarget: (labels) => router.shardOf(labels),
     shards: () => hosted.hosted.filter(owns),
     // Release 0.2.0 stored removed notes with the empty text.
     get: (shard, id) =>

@@ -67,7 +67,7 @@ function fromSaved({ holder: _, ...saved }: SavedAlert): Alert {
 
 export class ReplicatedRuleState implements SharedGroupState {
   readonly #deps: RuleStateDeps;
-  readonly #shard: number;
+  readonly #shard: () => number;
   readonly #currentKeys: () => RuleStateKeys;
   #keys: RuleStateKeys | undefined;
   /** The key prefix of each rule's entries. */
@@ -83,23 +83,23 @@ export class ReplicatedRuleState implements SharedGroupState {
   #hasWarned = false;
 
   /** `keys` returns the keys of the group as it is configured now. */
-  constructor(shard: number, keys: () => RuleStateKeys, deps: RuleStateDeps) {
+  constructor(shard: () => number, keys: () => RuleStateKeys, deps: RuleStateDeps) {
     this.#deps = deps;
     this.#shard = shard;
     this.#currentKeys = keys;
   }
 
   get fence(): ShardFence {
-    return { shard: this.#shard, epoch: this.#epoch ?? 0 };
+    return { shard: this.#shard(), epoch: this.#epoch ?? 0 };
   }
 
   get isSuspended(): boolean {
     const { epochs, hasQuorum, mayActAlone } = this.#deps.authority();
-    return epochs[this.#shard] === null || !(hasQuorum || mayActAlone);
+    return epochs[this.#shard()] === null || !(hasQuorum || mayActAlone);
   }
 
   get mustTakeOver(): boolean {
-    return !this.isSuspended && this.#deps.authority().epochs[this.#shard] !== this.#epoch;
+    return !this.isSuspended && this.#deps.authority().epochs[this.#shard()] !== this.#epoch;
   }
 
   get lifetimeMinMs(): number {
@@ -118,7 +118,7 @@ export class ReplicatedRuleState implements SharedGroupState {
   }
 
   async takeOver(): Promise<void> {
-    const epoch = this.#deps.authority().epochs[this.#shard] ?? 0;
+    const epoch = this.#deps.authority().epochs[this.#shard()] ?? 0;
     const keys = this.#keys;
     assert(keys !== undefined, 'alerting invariant violated: the rules are attached before a takeover');
     const stored = Map.groupBy(await this.#deps.load(keys.namespaces), ({ key }) => prefixOf(key));

@@ -5,6 +5,7 @@ import { type Pausing, PortableBlock } from '../../storage/tsdb/index.ts';
 import { shardFinder } from './blocks.ts';
 import type { ClusterApi } from './cluster_api.ts';
 import type { ClusterState, StateItem } from './cluster_state.ts';
+import { halvesOf, joinRanges, joinSeries, joinUsage, type ShardAt } from './halves.ts';
 import {
   type ClusterInfo,
   decodeMessage,
@@ -13,6 +14,7 @@ import {
   type Request,
   type Responses,
   type Selection,
+  type SplitResponse,
   type StoredRange,
 } from './protocol.ts';
 import { SeriesWriter, type WriterOptions } from './series_writer.ts';
@@ -27,15 +29,26 @@ async function call<R extends Request>(
   return decodeMessage(await api.call({ method: 'POST', path, headers, body: encodeMessage(request, body) }));
 }
 
-/** Every method rejects with a message for the user, after it has retried what may pass. */
+const isSplit = (header: object): header is SplitResponse => 'splitInto' in header;
+
+/** A selection with the last series that was read of it. `shards` defaults to `info.shards`. */
+type Cursor = Selection & { readonly shards?: number; readonly after?: readonly string[] | undefined };
+
+/**
+ * Every method rejects with a message for the user, after it has retried what may pass. Shards keep the meaning that they
+ * had when the client was opened: after a split, both halves are read.
+ */
 export class TransferClient {
   readonly #api: ClusterApi;
   readonly #pausing: Pausing;
   #info: ClusterInfo;
+  /** The cluster's, as far as writes have found out. */
+  #presentShards: number;
   #shardOf: (labels: Labels) => number;
 
   private constructor(api: ClusterApi, info: ClusterInfo) {
     this.#api = api;
+    this.#presentShards = info.shards;
     this.#pausing = { clock: api.clock, breathe: () => nextTurn(api.clock) };
     this.#info = info;
     this.#shardOf = shardFinder(info.shards, info.placement);
@@ -51,19 +64,24 @@ export class TransferClient {
   }
 
   shardOf(labels: Labels): number {
-    return this.#shardOf(labels);
+    return this.#shardOf(labels) % this.#info.shards;
   }
 
   writer({ isCheckOnly = false, ...options }: WriterOptions = {}): SeriesWriter {
     const mode = isCheckOnly ? 'check' : 'ifMissing';
     const send = async (shard: number, block: Uint8Array): Promise<Responses['write']> => {
       const placedSince = this.#info.placement?.since ?? 0;
-      const { header } = await call(this.#api, { type: 'write', shard, mode, placedSince }, block);
-      if (header.isMisplaced) await this.#refreshPlacement();
-      return header;
+      const { header } = await call(
+        this.#api,
+        { type: 'write', shard, shards: this.#presentShards, mode, placedSince },
+        block,
+      );
+      const counts = isSplit(header) ? { added: 0, present: 0, conflicting: 0, isMisplaced: true } : header;
+      if (counts.isMisplaced) await this.#refreshPlacement();
+      return counts;
     };
     return new SeriesWriter(
-      { ...this.#info, shardOf: (labels) => this.shardOf(labels), send },
+      { ...this.#info, shardOf: (labels) => this.#shardOf(labels), send },
       this.#pausing,
       options,
     );
@@ -71,29 +89,68 @@ export class TransferClient {
 
   async #refreshPlacement(): Promise<void> {
     const { header: info } = await call(this.#api, { type: 'info' });
-    if ((info.placement?.since ?? 0) <= (this.#info.placement?.since ?? 0)) return;
-    this.#info = info;
+    if (
+      (info.placement?.since ?? 0) <= (this.#info.placement?.since ?? 0) &&
+      info.shards <= this.#presentShards
+    )
+      return;
+    this.#presentShards = info.shards;
+    this.#info = { ...info, shards: this.#info.shards };
     this.#shardOf = shardFinder(info.shards, info.placement);
   }
 
   /** The time ranges in which the shard may have samples: ascending, disjoint and within one UTC day each. */
   async ranges(shard: number): Promise<readonly StoredRange[]> {
-    return (await call(this.#api, { type: 'ranges', shard })).header.ranges;
+    const responses = await this.#ofHalves(shard, (at) => call(this.#api, { type: 'ranges', ...at }));
+    return joinRanges(responses.flatMap(({ ranges }) => ranges));
+  }
+
+  /** The response of the shard, or those of the shards that it has become. */
+  async #ofHalves<T extends object>(
+    shard: number,
+    request: (at: ShardAt) => Promise<Message<T>>,
+    shards: number = this.#info.shards,
+  ): Promise<T[]> {
+    const { header } = await request({ shard, shards });
+    if (!isSplit(header)) return [header];
+    const halves = halvesOf({ shard, shards }).map((half) =>
+      this.#ofHalves(half.shard, request, half.shards),
+    );
+    return (await Promise.all(halves)).flat();
   }
 
   /** The selected samples, which must lie within one UTC day, as portable blocks. */
-  async *blocks(selection: Selection): AsyncGenerator<Uint8Array> {
-    let after: readonly string[] | undefined;
+  async *blocks(selection: Cursor): AsyncGenerator<Uint8Array> {
+    for await (const page of this.#pages(selection)) {
+      if (Array.isArray(page)) for (const half of page) yield* this.blocks(half);
+      else yield page;
+    }
+  }
+
+  /** After a split, it ends with what is left to read of each half. */
+  async *#pages({
+    after,
+    shards = this.#info.shards,
+    ...selection
+  }: Cursor): AsyncGenerator<Uint8Array | [Cursor, Cursor]> {
     do {
-      const { header, body } = await call(this.#api, { ...selection, type: 'read', after });
+      const { header, body } = await call(this.#api, { ...selection, type: 'read', shards, after });
+      if (isSplit(header)) {
+        const [a, b] = halvesOf({ shard: selection.shard, shards });
+        return yield [
+          { ...selection, ...a, after },
+          { ...selection, ...b, after },
+        ];
+      }
       if (body.length > 0) yield body;
       after = header.next;
     } while (after !== undefined);
   }
 
   /** The same as series, each once, by metric name and then by labels. */
-  async *read(selection: Selection): AsyncGenerator<SeriesColumns> {
-    for await (const bytes of this.blocks(selection)) yield* this.decode(bytes);
+  async *read(selection: Cursor): AsyncGenerator<SeriesColumns> {
+    for await (const page of this.#pages(selection))
+      yield* Array.isArray(page) ? joinSeries(this.read(page[0]), this.read(page[1])) : this.decode(page);
   }
 
   decode(block: Uint8Array): AsyncGenerator<SeriesColumns> {
@@ -107,7 +164,10 @@ export class TransferClient {
       const [fromMs, toMs] = [Math.max(range.fromMs, selection.fromMs), Math.min(range.toMs, selection.toMs)];
       if (fromMs > toMs) continue;
       const request = { ...selection, type: 'count', fromMs, toMs, replica: range.replica } as const;
-      samples += (await call(this.#api, request)).header.samples;
+      for (const counted of await this.#ofHalves(selection.shard, (at) =>
+        call(this.#api, { ...request, ...at }),
+      ))
+        samples += counted.samples;
     }
     return { samples };
   }
@@ -116,7 +176,9 @@ export class TransferClient {
   async usage(shard: number, rules: HistoryRules): Promise<Responses['usage']> {
     const { nodeRetentionMs } = this.#info;
     if (nodeRetentionMs === undefined) throw new Error('the cluster must run release 0.3.0 or later');
-    return (await call(this.#api, { type: 'usage', shard, rules, nodeRetentionMs })).header;
+    return (
+      await this.#ofHalves(shard, (at) => call(this.#api, { type: 'usage', ...at, rules, nodeRetentionMs }))
+    ).reduce(joinUsage);
   }
 
   /** Calls another endpoint of the cluster, with the same retries. */

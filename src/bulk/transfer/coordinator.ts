@@ -12,6 +12,7 @@ import {
   isForCluster,
   type Responses,
   type ShardRequest,
+  splitResponse,
   unavailable,
 } from './protocol.ts';
 
@@ -31,6 +32,8 @@ export async function coordinateTransfer(bytes: Uint8Array, deps: CoordinatorDep
   if (table === undefined || table.version === 0) throw unavailable('the node has no shard table yet');
   const { header: request, body } = decodeRequest(bytes, table.shards.length);
   if (isForCluster(request)) return encodeMessage(await respondForCluster(request, table, deps));
+  const split = splitResponse(request, table);
+  if (split !== undefined) return split;
   const { owner, inSync } = table.shards[request.shard] as ShardEntry;
   if (owner === '') throw unavailable(`shard ${request.shard} has no owner`);
   const others = inSync.filter((node) => node !== owner);

@@ -52,7 +52,15 @@ export interface StoredRange extends TimeRange {
   readonly replica: string;
 }
 
-export type ShardRequest =
+/** `shards` is the number of shards that the client assumes. Clients before release 0.4.0 do not send it. */
+export type ShardRequest = { readonly shards?: number } & ShardOperation;
+
+/** The response to any request for a shard when the cluster has been split since. */
+export interface SplitResponse {
+  readonly splitInto: number;
+}
+
+type ShardOperation =
   | { readonly type: 'ranges'; readonly shard: number }
   | ({ readonly type: 'count' } & Selection)
   /** What the rules would remove from the shard, or downsample. */
@@ -160,7 +168,11 @@ export function decodeRequest(bytes: Uint8Array, shards: number): Message<Reques
   const { header, body } = message;
   if (header !== null && isForCluster(header)) return { header, body };
   if (header === null || !hasValidFields(header)) throw badRequest('invalid transfer request');
-  if (!Number.isInteger(header.shard) || header.shard < 0 || header.shard >= shards)
+  if (
+    !Number.isInteger(header.shard) ||
+    header.shard < 0 ||
+    header.shard >= Math.max(shards, header.shards ?? 0)
+  )
     throw badRequest(`invalid shard ${header.shard}: the cluster has ${shards} shards`);
   return { header, body };
 }
@@ -196,3 +208,25 @@ function hasValidFields(request: ShardRequest): boolean {
 /** Throws as `decodeMessage` does. */
 export const transferRequestType = (bytes: Uint8Array): Request['type'] =>
   decodeMessage<Request>(bytes).header.type;
+
+/** Undefined if the request's shard means the same in this table. Throws CodedError. */
+export function splitResponse(
+  { shards }: ShardRequest,
+  table: ShardTable,
+): Uint8Array<ArrayBuffer> | undefined {
+  const splitInto = table.shards.length;
+  if (shards === undefined && table.splits !== undefined)
+    throw badRequest("the cluster's shards have been split; use a client of release 0.4.0 or later");
+  if (shards === undefined || shards === splitInto) return undefined;
+  if (shards > splitInto) throw unavailable('the node has not split its shards yet');
+  return encodeMessage({ splitInto } satisfies SplitResponse);
+}
+
+/** For a worker, whose table may differ from the called node's. */
+export function assertSameShards(
+  request: ShardRequest,
+  { table, isSplitting }: { readonly table: ShardTable; readonly isSplitting: boolean },
+): void {
+  if (isSplitting || splitResponse(request, table) !== undefined)
+    throw unavailable('the shards are being split');
+}

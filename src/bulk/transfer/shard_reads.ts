@@ -15,6 +15,7 @@ import {
 } from '../../storage/tsdb/index.ts';
 import { decodedBlockBytes, decodedBytes, spanAt } from './blocks.ts';
 import {
+  assertSameShards,
   badRequest,
   type EntryUsage,
   encodeMessage,
@@ -43,10 +44,12 @@ export class ShardReads {
   async respond(request: ReadRequest, pausing: Pausing): Promise<Uint8Array<ArrayBuffer>> {
     const { shard } = request;
     const range = request.type === 'ranges' || request.type === 'usage' ? allTime : request;
+    assertSameShards(request, this.#view);
     const epoch = this.#assertComplete(shard, range);
     const { store } = await this.#hosted.host(shard);
     await this.#hosted.change(shard, { type: 'barrier' });
     const response = await this.#read(store, request, pausing);
+    assertSameShards(request, this.#view);
     if (this.#assertComplete(shard, range) !== epoch) throw unavailable(`shard ${shard} has moved`);
     return response;
   }

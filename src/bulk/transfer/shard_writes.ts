@@ -12,7 +12,7 @@ import {
   PortableBlock,
 } from '../../storage/tsdb/index.ts';
 import { shardFinder } from './blocks.ts';
-import { badRequest, type Responses, type ShardRequest, unavailable } from './protocol.ts';
+import { assertSameShards, badRequest, type Responses, type ShardRequest, unavailable } from './protocol.ts';
 import { compareWithStored } from './stored_series.ts';
 
 type WriteRequest = Extract<ShardRequest, { type: 'write' }>;
@@ -48,6 +48,7 @@ export class ShardWrites {
     const { placedSince } = view;
     if (request.placedSince > placedSince) throw unavailable('the placement rules have not arrived yet');
     const assertReady = (): void => {
+      assertSameShards(request, view);
       if (!view.hasQuorum) throw unavailable('the cluster has no quorum');
       if (view.placedSince !== placedSince) throw unavailable('the placement rules have changed');
       if (mode !== 'check' && !view.owns(shard)) throw notOwnerError(shard, view.self);

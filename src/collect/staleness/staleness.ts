@@ -17,6 +17,8 @@ import { decodeWriter, type TargetWriter, type Writer } from './writer.ts';
 export interface WriterLists {
   /** Whether this node owns the shard and this worker hosts it. */
   owns(shard: number): boolean;
+  /** The shard of the target that has these labels. */
+  shardOfTarget(labels: Labels): number;
   /** The owned shards that have data. */
   shards(): readonly number[];
   get(shard: number, id: string): string | undefined;
@@ -27,6 +29,7 @@ export interface WriterLists {
 
 export interface WriterSpec {
   readonly id: string;
+  /** A split changes it. */
   readonly shard: number;
   readonly describe: () => Writer;
   /** For a target that this node scrapes whichever node owns the shard. It is not listed. */
@@ -135,9 +138,20 @@ export class Staleness {
       if (this.#running.has(id) || this.#ending.has(id)) continue;
       const writer = decodeWriter(text);
       if (writer?.id !== id) continue;
+      if (!this.#belongsTo(writer, shard)) {
+        this.#lists.set(shard, id, '').catch(() => undefined);
+        continue;
+      }
       const isKnown = writer.kind === 'rule' ? !this.isConfigPartial : this.hasAllTargets(writer.job, shard);
       if (isKnown) this.#end(writer, shard, false);
     }
+  }
+
+  /** Both halves of a split shard inherit its list, but only one can tell whether a target has ended. */
+  #belongsTo(writer: Writer, shard: number): boolean {
+    return (
+      writer.kind === 'rule' || this.#lists.shardOfTarget(Labels.fromSortedFlat(writer.heartbeat)) === shard
+    );
   }
 
   /** Samples that another node wrote to these shards have arrived, as after a network partition. */
@@ -248,7 +262,8 @@ export class Staleness {
   #end(writer: Writer, shard: number, isLocal: boolean): void {
     const { id } = writer;
     const isEnded = (): boolean =>
-      (isLocal || this.#lists.owns(shard)) && !(writer.kind === 'rule' && this.#rules?.has(writer) !== false);
+      (isLocal || (this.#lists.owns(shard) && this.#belongsTo(writer, shard))) &&
+      !(writer.kind === 'rule' && this.#rules?.has(writer) !== false);
     if (this.#stop.signal.aborted || this.#ending.has(id) || !isEnded()) return;
     const ending = new AbortController();
     this.#ending.set(id, ending);

@@ -164,6 +164,11 @@ export const problemKinds = {
     title: 'Replica damaged',
     remedy: 'Keep the other nodes running until the repair is complete.',
   },
+  split_stalled: {
+    title: 'Shard split stalled',
+    remedy:
+      "Free space on the node's disk or repair it, and restore the quorum if it is lost. The split then continues by itself.",
+  },
   storage_migrating: {
     title: 'Storage migration in progress',
     remedy: 'No action is needed unless attempts fail. The node works normally, and may be restarted.',

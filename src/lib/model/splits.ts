@@ -39,5 +39,5 @@ export function shareOf(shard: number, later: readonly Split[]): Share | undefin
 
 /** The shards that one has become through these splits, itself first. */
 export function descendantsOf(shard: number, later: readonly Split[]): number[] {
-  return later.reduce((shards, { from }) => [...shards, ...shards.map((one) => one + from)], [shard]);
+  return later.reduce((shards, { from }) => shards.flatMap((one) => [one, one + from]), [shard]);
 }

@@ -7,7 +7,7 @@ import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import type { LocalWorkers } from '../../actors/index.ts';
 import { requestDeadlineMs, shardOfRequest } from '../../bulk/transfer/index.ts';
-import { type ClusterNode, dataNodes } from '../../cluster/index.ts';
+import { type ClusterNode, dataNodes, shardsMax } from '../../cluster/index.ts';
 import { CodedError, errorText, type Random } from '../../lib/base/index.ts';
 import type { BucketAction, BucketOutcome } from '../../lib/model/index.ts';
 import { workerOfShard } from '../../storage/shards/index.ts';
@@ -121,7 +121,7 @@ export class Admin {
     assertAdminAllowed(this.#deps.isAdminAllowed);
     const { layout } = this.#workers;
     return this.#workers
-      .get(workerOfShard(shardOfRequest(payload, layout.shards), layout))
+      .get(workerOfShard(shardOfRequest(payload, shardsMax), layout))
       .ask<Uint8Array>((replyTo) => ({ type: 'transfer', payload, replyTo }), requestDeadlineMs);
   }
 

@@ -1,6 +1,7 @@
 /** The cluster as the control actor uses it. */
 import type { Peers, SyncChange } from '../../actors/index.ts';
 import type { ClusterNode } from '../../cluster/index.ts';
+import type { Split } from '../../lib/model/index.ts';
 import { type Pipe, requestKinds } from '../../lib/rpc/index.ts';
 import type { StoreLayout } from '../../storage/shards/index.ts';
 
@@ -32,9 +33,12 @@ export class ClusterPeers implements Peers {
     return this.#cluster.noteShared();
   }
 
-  foundData(shards: readonly number[]): Promise<void> {
-    const nodeId = this.self;
-    return this.#cluster.holderFound(shards, nodeId);
+  foundData(shards: readonly number[], splits: number): Promise<void> {
+    return this.#cluster.propose({ kind: 'holderFound', nodeId: this.self, shards, splits });
+  }
+
+  storedSplits(splits: readonly Split[]): void {
+    this.#cluster.splits.learn(splits);
   }
 
   changeInSync({ nodeId, isInSync, shards, epochs, version }: SyncChange): Promise<void> {

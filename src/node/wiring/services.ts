@@ -26,6 +26,7 @@ import { wirePolicy } from './policy.ts';
 import { wirePushgateway } from './pushgateway.ts';
 import { wireQueries } from './queries.ts';
 import { wireShadow } from './shadow.ts';
+import { exchangeSplits, followSplits } from './splits.ts';
 import { wireStatus } from './status.ts';
 import { type StorageServices, wireStorage } from './storage.ts';
 
@@ -55,6 +56,7 @@ export function startServices(node: Omit<ClusterContext, 'link' | 'onStop'>): No
   // Storage may report that it has caught up before the applier exists.
   let tellWorkers = (): void => undefined;
 
+  followSplits(context);
   const table = new PresentTable(cluster, clock);
   const queries = wireQueries(context, table);
   const discovery = wireDiscovery(context);
@@ -69,6 +71,7 @@ export function startServices(node: Omit<ClusterContext, 'link' | 'onStop'>): No
   context.onStop(cluster.subscribe({ onMembers: onMemberDeath((nodeId) => context.link.nodeLost(nodeId)) }));
   cluster.handle(peerHandlers({ ...context, ...services }));
   wireMonitors(context, reports);
+  exchangeSplits(context, reports);
   const applier = new ConfigApplier(
     { ...context, ...services, policy: wirePolicy(context, reports) },
     context.flags,

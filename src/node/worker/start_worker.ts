@@ -49,12 +49,13 @@ import {
   Replication,
   startRepair,
 } from '../../storage/replication/index.ts';
-import type { ControlMessage } from '../../storage/shards/index.ts';
 import {
   ClusterView,
+  type ControlMessage,
   DeletionFence,
   HostedShards,
   PeerChannel,
+  ShardSplitter,
   type StoreLayout,
   WorkerConnections,
 } from '../../storage/shards/index.ts';
@@ -168,6 +169,7 @@ export async function startWorker(
   const cache = createQueryCache((settings.queryCacheBytes ?? 0) / layout.workers, { clock, registry });
   const parts = {
     ...{ connections, replication, antiEntropy, moves, bucket },
+splitter: new ShardSplitter({ ...shared, view, hosted, replication }),
     repair: startRepair(index, settings, { ...deps, ...shared, view, hosted, antiEntropy, disk, bucket }),
     ...{ view, hosted, router, handOver, deletionFence: new DeletionFence(view, hosted, clock) },
     ...startScraping({ ...deps, ...shared, system, view, hosted, router, replicasFor, engine }, settings),
@@ -187,7 +189,7 @@ export async function startWorker(
   const stoppable = [remoteStorage, parts.repair, connections, handOver, router, replication, antiEntropy];
   const upkeep = maintainLabelCache(settings, shared);
   return async () => {
-    for (const part of [...stoppable, upkeep, bucket]) part.stop();
+    for (const part of [...stoppable, upkeep, bucket, parts.splitter]) part.stop();
     await system.shutdown(shutdownDeadlineMs);
     await Promise.all([hosted.close(), sendLastSpans(tracer, clock)]);
   };

@@ -1,6 +1,6 @@
 /** Runs parts of queries over this worker's shards, for coordinators in other workers and nodes. */
 
-import { placementShard } from '../../cluster/index.ts';
+import { storedShard } from '../../cluster/index.ts';
 import { type Clock, CodedError, errorText, inSlices, type Logger, Pace } from '../../lib/base/index.ts';
 import type { Labels } from '../../lib/model/index.ts';
 import type { ChannelRequest } from '../../lib/rpc/index.ts';
@@ -19,7 +19,7 @@ import {
 } from '../distributed/index.ts';
 import { collectingAfter, type Engine, QueryTimeoutError, type Storage } from '../promql/index.ts';
 
-type ShardsRequest = Pick<ChannelRequest, 'shards' | 'payload'>;
+type ShardsRequest = Pick<ChannelRequest, 'shards' | 'payload' | 'splits'>;
 
 const tooLong = (): QueryTimeoutError => new QueryTimeoutError('expression evaluation');
 
@@ -50,7 +50,7 @@ export class Executions {
 
   /** One part after the other. Only rules send batches, so they are urgent. */
   async #runBatch(
-    { shards, payload }: ShardsRequest,
+    { shards, payload, splits = 0 }: ShardsRequest,
     deadlineMs: number,
     abort: AbortController,
   ): Promise<Uint8Array<ArrayBuffer>> {
@@ -63,13 +63,13 @@ export class Executions {
       const leftMs = endMs - clock.monotonicMs();
       if (leftMs <= 0) abort.abort(tooLong());
       abort.signal.throwIfAborted();
-      responses.push(await this.#runOne({ shards, payload: part }, leftMs, abort));
+      responses.push(await this.#runOne({ shards, splits, payload: part }, leftMs, abort));
     }
     return okResponse(encodeBatch(responses));
   }
 
   async #runOne(
-    { shards, payload }: ShardsRequest,
+    { shards, payload, splits = 0 }: ShardsRequest,
     deadlineMs: number,
     abort: AbortController,
   ): Promise<Uint8Array<ArrayBuffer>> {
@@ -77,6 +77,7 @@ export class Executions {
     const own = hosted.view(shards);
     const stop = (): void => abort.abort(tooLong());
     let reads: ShardReads | undefined;
+    let askedVersion = 0;
     let timer = clock.after(deadlineMs, stop);
     const context = {
       engine,
@@ -86,12 +87,17 @@ export class Executions {
         timer = clock.after(askedMs, stop);
       },
       shards: own,
-      shardOf: (series: Labels, labels: readonly string[]) =>
-        placementShard(series, view.table.shards.length, labels),
+      shardOf: (series: Labels, labels: readonly string[]) => {
+        // All shards must check by the same rules, which a newer table may have changed.
+        if (splits > 0 && askedVersion > view.table.version)
+          throw new StaleTableError(askedVersion, view.table.version);
+        return storedShard(view.table, series, labels);
+      },
       checkTable: (version: number): void => {
         // Without a table, this worker cannot tell whether its data is complete.
         if (view.table.version === 0) throw noTableError();
         view.checkFresh(version, shards);
+        askedVersion = version;
       },
       watchedShards: (storage: Storage): Storage => {
         reads = new ShardReads(clock);
@@ -102,12 +108,15 @@ export class Executions {
     try {
       const part = await execute(payload, context, abort.signal);
       // The shards were not read at one instant, so a series that moved to another shard may have been seen in both.
-      if (view.placedSince !== placedSince) throw new StaleTableError(table.version, view.table.version);
+      if (view.placedSince !== placedSince || !view.isAt(splits))
+        throw new StaleTableError(table.version, view.table.version);
       return await inSlices(
         okResponseInSteps(part, own.unreadable, reads?.list),
         new Pace(clock, abort.signal),
       );
     } catch (error) {
+      // The engine wraps the errors of its storage.
+      if (!view.isAt(splits)) return errorResponse(new StaleTableError(table.version, view.table.version));
       if (!(error instanceof CodedError)) log.error({ err: errorText(error) }, 'an execution failed');
       return errorResponse(error);
     } finally {

@@ -1,11 +1,11 @@
 /** A query's access to the shards of the whole cluster: directly for this worker's own, over the peer channel for the rest. */
 
-import { adoptedMs, placementShard } from '../../cluster/index.ts';
+import { adoptedMs, placementShard, storedShard } from '../../cluster/index.ts';
 import { assert, type Clock } from '../../lib/base/index.ts';
 import { compileScope, Labels, type Matcher } from '../../lib/model/index.ts';
 import type { ClusterView, HostedShards, PeerChannel } from '../../storage/shards/index.ts';
 import { noTableError } from '../../storage/shards/index.ts';
-import type { UnevenRetention } from '../distributed/index.ts';
+import { isSplitError } from '../../storage/tsdb/index.ts';
 import {
   type Assignment,
   ExecuteKind,
@@ -17,7 +17,9 @@ import {
   type Selectors,
   type SeriesPlacement,
   type ShardsAt,
+  StaleTableError,
   scopedShards,
+  type UnevenRetention,
   withinScope,
   withScope,
 } from '../distributed/index.ts';
@@ -160,13 +162,15 @@ export class RemoteReplicas implements Replicas {
   }
 
   placement(): SeriesPlacement {
-    const { placement, shards } = this.#view.table;
+    const { table, splits, awaitedSplits } = this.#view;
+    const { placement } = table;
     const mixed = placement?.jobs.filter(({ mixedUntilMs }) => mixedUntilMs > 0) ?? [];
     return {
-      since: placement?.since ?? 0,
+      // A split changes it when it begins and when it ends.
+      since: (placement?.since ?? 0) + splits + awaitedSplits,
       mixed: mixed.map((one) => ({ ...one, changedMs: adoptedMs(one) })),
       shardOf: this.#view.hasVersion('0.4')
-        ? (series, labels) => placementShard(series, shards.length, labels)
+        ? (series, labels) => storedShard(table, series, labels)
         : undefined,
       rules: placement?.jobs ?? [],
     };
@@ -190,7 +194,9 @@ export class RemoteReplicas implements Replicas {
       isReplaceable: this.#view.hasReplicas(nodeId, shards, noNodes),
       traceparent: this.#query.traceparent,
     };
-    const responses = await peers.execute(execution, { signal });
+    const responses = await peers.execute(execution, { signal }).catch((error: unknown) => {
+      throw isSplitError(error) ? new StaleTableError(0, 0) : error;
+    });
     const isLittle = (this.#isNear && kind !== ExecuteKind.Batch) || kind === ExecuteKind.PastChanges;
     if (isLittle && at.nodeId !== this.#view.self)
       this.#view.notePace(at.nodeId, clock.monotonicMs() - startMs);
@@ -202,6 +208,7 @@ export class RemoteReplicas implements Replicas {
   }
 
   newerTable(version: number, signal: AbortSignal): Promise<void> {
+    if (this.#view.isSplitting) return this.#view.awaitSplits(0, signal);
     return this.#view.table.version > version ? Promise.resolve() : this.#view.changed(newerTableMs, signal);
   }
 }

@@ -16,6 +16,8 @@ export interface FileTree {
   /** Offset 0 creates the file and its folder. The bytes are synced, but the file's name is not. */
   write(name: string, offset: number, parts: readonly Uint8Array[]): Promise<void>;
   rename(from: string, to: string): Promise<void>;
+  /** Gives a file a second name, by a hard link or else a copy. The name is not synced. */
+  link(from: string, to: string): Promise<void>;
   /** A missing file is no error. */
   remove(name: string): Promise<void>;
   /** Makes the folder's creations, renames and removals durable. */
@@ -65,6 +67,11 @@ export class DiskFileTree implements FileTree {
   async rename(from: string, to: string): Promise<void> {
     await rename(this.#path(from), this.#path(to));
     this.#open.close(this.#path(from));
+  }
+
+  async link(from: string, to: string): Promise<void> {
+    await mkdir(dirname(this.#path(to)), { recursive: true });
+    await linkOrCopy(this.#path(from), this.#path(to));
   }
 
   async remove(name: string): Promise<void> {

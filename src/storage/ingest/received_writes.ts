@@ -4,7 +4,7 @@ import { type Clock, CodedError } from '../../lib/base/index.ts';
 import type { ShardBatch } from '../../lib/rpc/index.ts';
 import type { ClusterView, HostedShards } from '../shards/index.ts';
 import { actorErrorCodes, decompressSamples, notOwnerError } from '../shards/index.ts';
-import type { AppendOutcome } from '../tsdb/index.ts';
+import { type AppendOutcome, splitError } from '../tsdb/index.ts';
 import type { Router } from './router.ts';
 import { ReceivedBatches } from './sent_batches.ts';
 
@@ -42,7 +42,9 @@ export class ReceivedWrites {
       );
     }
     const received = this.#received.read(shard, decompressSamples(one.batch));
+    const { splits } = view;
     const hosted = await this.#hosted.host(shard);
+    if (!view.isAt(splits)) throw splitError();
     // Opening a shard takes a while, and the handoff would miss what a former owner accepted now.
     if (!view.owns(shard)) throw notOwnerError(shard, view.self);
     // Ordinary writes count under the ownership that holds now; handed-over data under the one it was written in.

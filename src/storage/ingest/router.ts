@@ -20,7 +20,7 @@ import {
 import { type Labels, type WriteBatch, WriteBatchBuilder } from '../../lib/model/index.ts';
 import type { ClusterView, HostedShards, PeerChannel } from '../shards/index.ts';
 import { actorErrorCodes, compressSamples, notOwnerError } from '../shards/index.ts';
-import { type AppendOptions, type AppendOutcome, hasDeltas } from '../tsdb/index.ts';
+import { type AppendOptions, type AppendOutcome, hasDeltas, splitError } from '../tsdb/index.ts';
 import { type BatchPart, BatchSplitter, noVerdict, Placer } from './batch_split.ts';
 import { EarlierTotals } from './earlier_totals.ts';
 import type { IngestOutcome } from './ingest_outcome.ts';
@@ -40,6 +40,8 @@ const retryPauseMs = 200;
 
 /** The result of the attempts to write one part. */
 interface Attempts {
+  /** The number of splits under which the shard was chosen. */
+  readonly splits: number;
   /** No attempt starts after this, on the monotonic clock. */
   readonly untilMs: number;
   /** A shard of this worker may still read the batch. */
@@ -51,6 +53,8 @@ interface Attempts {
 type PartOutcome = AppendOutcome & Pick<IngestOutcome, 'verdicts'>;
 
 export interface RouteOptions {
+  /** An earlier attempt may have stored some of the samples. */
+  readonly isRepeated?: boolean;
   /** Handed-over data: merged at any age under its own epoch. */
   readonly handOverEpoch?: number;
   /** With `handOverEpoch`, see AppendOptions. With `hasSenders`, an owner has held the samples, and `lastDeletion` applies. */
@@ -177,7 +181,7 @@ export class Router {
 
   async #ingestLong(batch: WriteBatch, options: RouteOptions): Promise<IngestOutcome> {
     const pace = new Pace(this.#clock, new AbortController().signal, true);
-    const { table, placedSince } = this.#view;
+    const { table, placedSince, splits } = this.#view;
     const parts = await inSlices(this.#splitter.splitInSteps(batch, table), pace);
     // Each piece waits for the one before.
     const inTurn = { ...options, mayWait: false };
@@ -185,22 +189,26 @@ export class Router {
     const ingest = (piece: BatchPart): Promise<IngestOutcome> =>
       parts[0]?.batch === batch && this.#view.placedSince !== placedSince
         ? this.#ingest(piece.batch, inTurn)
-        : this.#ingestPart(piece, inTurn);
+        : this.#ingestPart(piece, inTurn, splits);
     const outcomes = await ingestParts(parts, this.#cutter, ingest, pace);
     return this.#joined(batch, parts, outcomes);
   }
 
-  async #ingestPart({ shard, batch }: BatchPart, options: RouteOptions): Promise<IngestOutcome> {
+  async #ingestPart(
+    { shard, batch }: BatchPart,
+    options: RouteOptions,
+    splits = this.#view.splits,
+  ): Promise<IngestOutcome> {
     const outcome = emptyOutcome();
-    const attempts = this.#newAttempts();
+    const attempts = this.#newAttempts(options, splits);
     try {
       const appended = await this.#write(shard, batch, options, attempts);
       addOutcome(outcome, appended);
       if (appended.verdicts !== undefined) outcome.verdicts = appended.verdicts;
     } catch (error) {
-      if (this.#isMisplaced(shard, batch))
+      if (splits !== this.#view.splits || this.#isMisplaced(shard, batch))
         return {
-          ...(await this.#ingest(withoutStoreRefs(batch), options)),
+          ...(await this.#ingest(withoutStoreRefs(batch), { ...options, isRepeated: true })),
           ...(attempts.isHeld && { isHeld: true }),
         };
       outcome.verdicts = new Uint8Array(batch.refs.length).fill(noVerdict);
@@ -239,13 +247,18 @@ export class Router {
     return sum;
   }
 
-  /** Rejects with `shard_unavailable` after the deadline, or with the store's error. */
+  /** Rejects with `shard_unavailable` after the deadline, with `shard_split` after a split, or with the store's error. */
   write(shard: number, batch: WriteBatch, options: RouteOptions = {}): Promise<AppendOutcome> {
-    return this.#write(shard, batch, options, this.#newAttempts());
+    return this.#write(shard, batch, options, this.#newAttempts(options, this.#view.splits));
   }
 
-  #newAttempts(): Attempts {
-    return { untilMs: this.#clock.monotonicMs() + routeDeadlineMs, isHeld: false, mayBeStored: false };
+  #newAttempts({ isRepeated = false }: RouteOptions, splits: number): Attempts {
+    return {
+      splits,
+      untilMs: this.#clock.monotonicMs() + routeDeadlineMs,
+      isHeld: false,
+      mayBeStored: isRepeated,
+    };
   }
 
   async #write(
@@ -258,12 +271,14 @@ export class Router {
     for (;;) {
       let reason: string;
       try {
+        if (!this.#view.isAt(attempts.splits)) throw splitError();
         if (this.#view.owns(shard) && this.#hosted.isMine(shard)) {
           return await this.#writeHere(shard, batch, options, attempts);
         }
         return await this.#writeRemote(shard, batch, options, attempts);
       } catch (error) {
-        if (!isPassing(error) || this.#isMisplaced(shard, batch)) throw error;
+        if (!isPassing(error) || attempts.splits !== this.#view.splits || this.#isMisplaced(shard, batch))
+          throw error;
         // The next attempt includes the series' labels.
         if (!wasUnknown && isUnknownStream(error)) {
           wasUnknown = true;
@@ -286,6 +301,7 @@ export class Router {
     attempts: Attempts,
   ): Promise<PartOutcome> {
     const hosted = await this.#hosted.host(shard);
+    if (!this.#view.isAt(attempts.splits)) throw splitError();
     // Opening a shard takes a while, and the handoff would miss what a former owner accepted now.
     if (!this.#view.owns(shard)) throw notOwnerError(shard, this.#view.self);
     const epoch = options.handOverEpoch ?? this.#view.sampleEpoch(shard);
@@ -364,7 +380,9 @@ export class Router {
   async withReplicas<T>(shard: number, isPromised: boolean, append: () => Promise<T>): Promise<T> {
     if (isPromised) this.#view.requireReplicas(shard, this.#minInSync);
     const epoch = this.#view.table.shards[shard]?.epoch;
+    const { splits } = this.#view;
     const outcome = await append();
+    if (!this.#view.isAt(splits)) throw splitError();
     if (!this.#view.owns(shard) || this.#view.table.shards[shard]?.epoch !== epoch)
       throw notOwnerError(shard, this.#view.self);
     if (isPromised) this.#view.requireReplicas(shard, this.#minInSync);

@@ -44,6 +44,7 @@ export class FollowedShards {
   }
 
   async #takeAll(shard: number, frames: ReplicaFrame[]): Promise<FrameStatus> {
+    const { splits } = this.#view;
     const deletion = frames.reduce((max, { lastDeletion = 0 }) => Math.max(max, lastDeletion), 0);
     // Applied later, the deletion would remove samples that were written after it.
     if (deletion > this.#view.deletions.last && !(await this.#view.learnsOfDeletion(deletion)))
@@ -59,15 +60,16 @@ export class FollowedShards {
     const lane = `${shard} ${isHandoff || frames.every(({ kind }) => blockKinds.has(kind))}`;
     if (this.#clogged.has(lane)) return 'failed';
     try {
-      return await this.#inTime(lane, this.#store(shard, frames));
+      return await this.#inTime(lane, this.#store(shard, frames, splits));
     } catch (error) {
       warnUnstored(this.#deps.log, shard, error);
       return 'failed';
     }
   }
 
-  async #store(shard: number, frames: ReplicaFrame[]): Promise<FrameStatus> {
+  async #store(shard: number, frames: ReplicaFrame[], splits: number): Promise<FrameStatus> {
     await this.#hosted.host(shard);
+    if (!this.#view.isAt(splits)) return 'failed';
     const actor = this.#deps.replication.actors.get(shard);
     return (
       actor?.ask<FrameStatus>((replyTo) => ({ type: 'frames', frames, replyTo }), storeDeadlineMs) ?? 'failed'

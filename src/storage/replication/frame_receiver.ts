@@ -9,6 +9,7 @@ import {
   type AppendOutcome,
   type BlockCopy,
   type BlockIntake,
+  isSplitError,
   type PassOn,
   ReplicaBatches,
   type ShardStore,
@@ -36,7 +37,7 @@ export function warnUnstored(log: Logger, shard: number, error: unknown): void {
   // The store has logged that its disk refuses writes.
   if (code === 'store_failed') return;
   // The node is stopping, or the shard has left it.
-  if (code === runtimeErrorCodes.stopped) return;
+  if (code === runtimeErrorCodes.stopped || isSplitError(error)) return;
   log.warn({ shard, err: errorText(error) }, 'Failed to store replicated samples');
 }
 

@@ -18,7 +18,7 @@ import type { ActorRef, ReplyTo } from '../../lib/runtime/index.ts';
 import type { Router } from '../ingest/index.ts';
 import type { ClusterView, ControlMessage, HostedShards } from '../shards/index.ts';
 import { actorErrorCodes, isListed } from '../shards/index.ts';
-import type { BlockCopy, ExportedBatch, ShardReader } from '../tsdb/index.ts';
+import { type BlockCopy, type ExportedBatch, type ShardReader, splitError } from '../tsdb/index.ts';
 import { assertDeletable } from './invariants.ts';
 import type { Moves } from './moves.ts';
 import { type BlockDeps, sendBlock } from './sent_blocks.ts';
@@ -156,7 +156,7 @@ export class Handoff {
 
   async #round(): Promise<void> {
     // There is no Raft leader to report to.
-    if (this.#view.isProvisional) return;
+    if (this.#view.isProvisional || this.#view.isSplitting) return;
     await this.#declare();
     const isDue = (shard: number): boolean =>
       this.#isHolder(shard) && this.#hasLiveOwner(shard) && !this.#isGiven(shard);
@@ -181,7 +181,8 @@ export class Handoff {
    * everything now.
    */
   async #declare(): Promise<boolean> {
-    const { table } = this.#view;
+    const { table, splits, isSplitting } = this.#view;
+    if (isSplitting) return false;
     const unlisted = this.#hosted.hosted.filter((shard) => {
       const entry = table.shards[shard];
       if (entry === undefined || this.#isAccountedFor(entry)) return false;
@@ -191,6 +192,7 @@ export class Handoff {
     if (shards.length === 0) return unlisted.length === 0;
     const isTold = await this.#tell('Found local data that the shard table does not list', (replyTo) => ({
       type: 'foundData',
+      splits,
       shards,
       replyTo,
     }));
@@ -227,6 +229,7 @@ export class Handoff {
     // The table may have changed since the shards were listed.
     if (this.#view.owns(shard)) return;
     this.#giving.add(shard);
+    const { splits } = this.#view;
     const owner = this.#view.table.shards[shard]?.owner ?? '';
     this.#deps.moves.begin(shard, owner);
     try {
@@ -235,11 +238,14 @@ export class Handoff {
       const lastDeletion = this.#view.deletions.appliedTo(store);
       const notes = store === undefined ? [] : (this.#deps.notesOf?.(store) ?? []);
       for await (const part of store?.copy(samplesPerBatch) ?? []) {
+        if (!this.#view.isAt(splits)) return;
         if ('head' in part) await this.handOffBlock(shard, part);
         else await this.#giveBatch(shard, owner, part, lastDeletion);
         // A new owner needs all of it; the table change has started another round.
         if (this.#epochOf(shard) !== epoch) return;
       }
+      // A retired store may have ended its copy early.
+      if (!this.#view.isAt(splits)) return;
       // Notes follow the samples that they refer to.
       if (notes.length > 0)
         await this.#giveBatch(shard, owner, {
@@ -248,7 +254,7 @@ export class Handoff {
           epoch: 0,
         });
     } catch (error) {
-      if (this.#isStopped || this.#epochOf(shard) !== epoch) return;
+      if (this.#isStopped || this.#epochOf(shard) !== epoch || !this.#view.isAt(splits)) return;
       this.#deps.log.warn({ shard, err: errorText(error) }, 'Handoff failed; retrying');
       this.#lookAgainLater();
       return;
@@ -258,7 +264,9 @@ export class Handoff {
 
   async #giveBatch(shard: number, owner: string, batch: ExportedBatch, lastDeletion = 0): Promise<void> {
     const samples = batch.refs.length;
+    const { splits } = this.#view;
     await this.#deps.moves.leave(shard, owner, samples);
+    if (!this.#view.isAt(splits)) throw splitError();
     const { limited } = await this.#router.write(shard, batch, { handOverEpoch: batch.epoch, lastDeletion });
     if (limited > 0) throw unavailable(`${owner} has no room for ${limited} samples now`);
     this.#samples.inc(samples);
@@ -267,7 +275,9 @@ export class Handoff {
   /** Resolves when the owner and its in-sync replicas have the block. Usually they have an identical one already. */
   async handOffBlock(shard: number, copy: BlockCopy): Promise<void> {
     const { owner = '', epoch = 0 } = this.#view.table.shards[shard] ?? {};
-    const isOver = (): boolean => this.#isStopped || this.#epochOf(shard) !== epoch;
+    const { splits } = this.#view;
+    const isOver = (): boolean =>
+      this.#isStopped || !this.#view.isAt(splits) || this.#epochOf(shard) !== epoch;
     const budget = (bytes: number): Promise<void> => this.#deps.moves.leave(shard, owner, 0, bytes);
     const route = { node: owner, shard, epoch, placedSince: this.#view.placedSince, isOver, budget };
     const lastDeletion = this.#view.deletions.appliedTo(copy);
@@ -329,6 +339,7 @@ export class Handoff {
   }
 
   #isDisposable(shard: number): boolean {
+    if (this.#view.isSplitting) return false;
     // A shard whose replicas have all lost their disks has no owner for a moment.
     return this.#isGiven(shard) && !this.#isRead(shard) && this.#view.table.shards[shard]?.owner !== '';
   }

@@ -26,6 +26,8 @@ import { type BlockDeps, sendBlock } from './sent_blocks.ts';
 
 /** A replica that rejoins right after a timeout is overloaded rather than down, so its timeout doubles. */
 const timeoutMs = { first: 2_000, max: 8_000, resetAfter: 5 * 60_000 } as const;
+/** Replicas divide their stores at different speeds, and one that is removed meanwhile needs a full copy. */
+const afterSplitMs = 30_000;
 const proposalDeadlineMs = 10_000;
 /** Most shards are small, and each takes several round trips. */
 const catchUpsAtOnce = 8;
@@ -40,6 +42,8 @@ export interface PeerDeps extends BlockDeps {
   readonly moves: Pick<Moves, 'begin' | 'leave'>;
   readonly log: Logger;
   readonly catchUps: Counter;
+  /** When this worker last split its shards, on the monotonic clock. */
+  readonly splitAtMs?: number;
 }
 
 export type Followed = RunningReplica & { readonly follower: Follower };
@@ -117,7 +121,8 @@ export class ReplicaPeer {
   }
 
   #isLate(followed: readonly Followed[], nowMs: number): boolean {
-    const limitMs = nowMs - this.#timeout.setAtMs > timeoutMs.resetAfter ? timeoutMs.first : this.#timeout.ms;
+    const usualMs = nowMs - this.#timeout.setAtMs > timeoutMs.resetAfter ? timeoutMs.first : this.#timeout.ms;
+    const limitMs = nowMs - (this.#deps.splitAtMs ?? -Infinity) < afterSplitMs ? timeoutMs.max : usualMs;
     const isLate = followed.some(({ state, follower }) => {
       const sinceMs = follower.records.find(({ write }) => write !== undefined)?.write?.sinceMs ?? nowMs;
       return nowMs - sinceMs > limitMs && (isInSync(state, follower) || follower.joining !== undefined);

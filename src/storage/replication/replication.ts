@@ -16,7 +16,7 @@ const samplePositionsMs = 10_000;
 type Shards = Pick<HostedShards, 'startActors' | 'store' | 'isMine' | 'host'>;
 
 interface Deps extends Omit<PeerDeps, 'view' | 'catchUps'> {
-  readonly system: Pick<ActorSystem, 'spawn'>;
+  readonly system: Pick<ActorSystem, 'spawn' | 'kill'>;
   readonly registry: Registry;
 }
 
@@ -36,6 +36,7 @@ export class Replication {
   #tickTimer: Timer | undefined;
   #sampleTimer: Timer | undefined;
   #isStopped = false;
+  #splitAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(view: ClusterView, hosted: Shards, deps: Deps) {
     this.#view = view;
@@ -93,6 +94,15 @@ export class Replication {
     this.#tickLater();
   }
 
+  /** For a split, once the stores are retired. Queued frames would otherwise arrive under the new number of splits. */
+  async stopActors(): Promise<void> {
+    await Promise.all([...this.actors.values()].map((actor) => this.#deps.system.kill(actor)));
+    this.actors.clear();
+    for (const { link } of this.#peers.values()) link.close();
+    this.#peers.clear();
+    this.#splitAtMs = this.#deps.clock.monotonicMs();
+  }
+
   /** Whether every actor has seen the current table, and no follower that it lists as in sync lacks anything. */
   get isInSyncSetAccurate(): boolean {
     const current = [...this.#running].filter(({ state }) => state.cluster === this.#view.state);
@@ -111,7 +121,12 @@ export class Replication {
   #peer(node: string): ReplicaPeer {
     let peer = this.#peers.get(node);
     if (peer === undefined) {
-      peer = new ReplicaPeer(node, { ...this.#deps, view: this.#view, catchUps: this.#catchUps });
+      peer = new ReplicaPeer(node, {
+        ...this.#deps,
+        view: this.#view,
+        catchUps: this.#catchUps,
+        splitAtMs: this.#splitAtMs,
+      });
       if (this.#isStopped) peer.link.close();
       this.#peers.set(node, peer);
       this.#tickLater();

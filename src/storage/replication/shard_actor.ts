@@ -217,7 +217,8 @@ class ShardActor implements Behavior<ReplicaMessage>, RunningReplica {
   /** Comes before every message and record, so that none is handled under an older table than the worker's. */
   #followCluster(): void {
     const cluster = this.#deps.view.state;
-    if (cluster === this.state.cluster) return;
+    // The halves of a split shard start before their table arrives.
+    if (cluster === this.state.cluster || this.#store.splits > this.#deps.view.splits) return;
     const inheritedEpoch = this.#deps.inheritedEpochs.get(this.state.shard);
     this.#dispatch({ type: 'cluster', cluster, inheritedEpoch });
     // Without followers the store need not copy its records.

@@ -9,8 +9,10 @@ import {
   emptyTable,
   type ShardTable,
   sampleEpoch,
+  splitCount,
 } from '../../cluster/index.ts';
 import { type Clock, CodedError, type Timer } from '../../lib/base/index.ts';
+import { descendantsOf } from '../../lib/model/index.ts';
 import { type Assignment, type NodeSet, StaleTableError } from '../../query/distributed/index.ts';
 import { emptyPolicy, type Policy } from '../policy/index.ts';
 import { actorErrorCodes } from './errors.ts';
@@ -24,8 +26,12 @@ const pastTablesMax = 64;
 /** A node that does not answer is either found dead within this, or asked again. */
 const avoidMs = 10_000;
 const deletionWaitMs = 1_000;
+/** How long a request waits for news of a split, and for this worker to divide its stores. */
+const splitWaitMs = { unknown: 2_000, dividing: 10_000 } as const;
 
 export class ClusterView {
+  /** Set when the worker begins to divide its stores. */
+  awaitedSplits = 0;
   readonly #clock: Clock;
   readonly #past = new Map<number, ShardTable>();
   readonly #waiting = new Set<() => void>();
@@ -71,6 +77,33 @@ export class ClusterView {
     while (this.#deletions.last < number && this.#clock.monotonicMs() < endMs)
       await this.changed(Math.ceil(endMs - this.#clock.monotonicMs()));
     return this.#deletions.last >= number;
+  }
+
+  /** The number of splits in the table. Whatever names a shard is valid only under the same number. */
+  get splits(): number {
+    return splitCount(this.table);
+  }
+
+  /** The stores no longer match the table. */
+  get isSplitting(): boolean {
+    return this.awaitedSplits > this.splits;
+  }
+
+  /** Whether a shard that was chosen under that number of splits means the same in the table and the stores. */
+  isAt(splits: number): boolean {
+    return splits === this.splits && !this.isSplitting;
+  }
+
+  /** Resolves when the table and the stores have at least that many splits. Rejects with `shard_unavailable` if that takes long. */
+  async awaitSplits(splits = 0, signal?: AbortSignal): Promise<void> {
+    const startMs = this.#clock.monotonicMs();
+    while (this.isSplitting || this.splits < splits) {
+      const leftMs =
+        startMs + splitWaitMs[this.isSplitting ? 'dividing' : 'unknown'] - this.#clock.monotonicMs();
+      if (leftMs <= 0 || (this.table.version === 0 && !this.isSplitting))
+        throw new CodedError(actorErrorCodes.unavailable, `${this.self} has not split its shards yet`);
+      await this.changed(Math.ceil(leftMs), signal);
+    }
   }
 
   get self(): string {
@@ -216,6 +249,9 @@ export class ClusterView {
   /** A provisional `before` table says nothing about what other nodes have. */
   #noteReleased(before: ClusterState, after: ShardTable): void {
     const { self, table, isProvisional } = before;
+    const later = after.splits?.slice(splitCount(table)) ?? [];
+    for (const shard of [...this.#released])
+      for (const half of descendantsOf(shard, later)) this.#released.add(half);
     for (const [shard, entry] of after.shards.entries()) {
       if (isListed(entry, self)) this.#released.delete(shard);
       else if (isProvisional !== true && table.shards[shard]?.inSync.includes(self) === true)
@@ -273,6 +309,7 @@ export class ClusterView {
    * replica, or the placement rules changed. A caller with a newer table is trusted.
    */
   checkFresh(version: number, shards: readonly number[]): void {
+    if (this.isSplitting) throw new StaleTableError(version, this.table.version);
     if (version >= this.table.version) return;
     if (version < this.placedSince) throw new StaleTableError(version, this.table.version);
     const asked = this.#newestUpTo(version);

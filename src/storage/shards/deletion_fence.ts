@@ -11,6 +11,8 @@ export class DeletionFence {
   readonly #hosted: Pick<HostedShards, 'hosted' | 'change' | 'opening'>;
   readonly #clock: Clock;
   #last = 0;
+  /** A split ends the actors, with the deletions that they were applying. */
+  #splits = 0;
   #applying: Promise<void> | undefined;
 
   constructor(view: ClusterView, hosted: Pick<HostedShards, 'hosted' | 'change' | 'opening'>, clock: Clock) {
@@ -21,6 +23,7 @@ export class DeletionFence {
 
   /** Rejects if this worker does not learn of `lastDeletion`. A shard whose disk refuses a deletion applies it in memory. */
   pass<T>(read: () => Promise<T>, lastDeletion = 0): Promise<T> {
+    if (this.#view.isSplitting) return this.#view.awaitSplits().then(() => this.pass(read, lastDeletion));
     const { last } = this.#view.deletions;
     if (lastDeletion > last)
       return this.#view
@@ -28,7 +31,8 @@ export class DeletionFence {
         .then((isKnown) =>
           isKnown ? this.pass(read) : Promise.reject(missedDeletionError(this.#view.self)),
         );
-    if (last !== this.#last) {
+    if (last !== this.#last || (last > 0 && this.#view.splits !== this.#splits)) {
+      this.#splits = this.#view.splits;
       this.#last = last;
       const hosted = this.#hosted;
       const applied = hosted.hosted.map((shard) => hosted.change(shard, { type: 'awaitDeletions' }));
@@ -37,9 +41,10 @@ export class DeletionFence {
       const { isUnlisted, table, self } = this.#view;
       if (!isUnlisted && !table.shards.some(({ holders }) => holders.includes(self)))
         ends.push(delay(this.#clock, waitMaxMs));
-      this.#applying = Promise.race(ends).then(() => {
-        if (this.#last === last) this.#applying = undefined;
+      const applying = Promise.race(ends).then(() => {
+        if (this.#applying === applying) this.#applying = undefined;
       });
+      this.#applying = applying;
     }
     const { opening } = this.#hosted;
     if (opening.size === 0) return this.#applying?.then(read) ?? read();

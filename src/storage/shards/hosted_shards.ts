@@ -13,7 +13,7 @@ import {
   Problems,
   type Registry,
 } from '../../lib/base/index.ts';
-import { type Matcher, PastChanges } from '../../lib/model/index.ts';
+import { type Matcher, PastChanges, type Split } from '../../lib/model/index.ts';
 import type { ActorRef } from '../../lib/runtime/index.ts';
 import type { UnevenRetention } from '../../query/distributed/index.ts';
 import type { PartsPlan } from '../../query/promql/index.ts';
@@ -33,6 +33,7 @@ import {
   type StoreFiles,
   StoreIntegrity,
   type StoreSettings,
+  splitError,
   type TimeRange,
 } from '../tsdb/index.ts';
 import { StoreDeletions03 } from './compat/store_deletions_0_3.ts';
@@ -42,7 +43,7 @@ import { ShardGroups, seriesCounter } from './shard_groups.ts';
 import type { ShardChange, ShardMessage } from './shard_messages.ts';
 import { ShardsView } from './shards_view.ts';
 import { StoreDamage } from './store_damage.ts';
-import { type StoreLayout, storeOfShard, storesOfWorker, workerOfShard } from './store_layout.ts';
+import { noteSplits, type StoreLayout, storeOfShard, storesOfWorker, workerOfShard } from './store_layout.ts';
 
 export interface HostedShardsOptions {
   readonly dataPath: string;
@@ -90,6 +91,10 @@ export class HostedShards {
   readonly #stores = new Map<number, ShardStore>();
   readonly #shards = new Map<number, HostedShard>();
   #startActor: StartActor | undefined;
+  #splits: readonly Split[] = [];
+  #isDividing = false;
+  /** The cluster's, once it is known. */
+  shardCount: number;
   /** Shards with data here that can't be read, and why. */
   readonly #unopened = new Map<number, string>();
   readonly #unopenedCount: Gauge;
@@ -106,6 +111,7 @@ export class HostedShards {
 
   private constructor(options: HostedShardsOptions, deps: Deps) {
     this.#options = options;
+    this.shardCount = options.layout.shards;
     this.#deps = deps;
     this.damage = new StoreDamage(deps.clock);
     this.deletions03 = new StoreDeletions03(this.damage.stores, deps.clock);
@@ -131,6 +137,7 @@ export class HostedShards {
     const hosted = new HostedShards(options, deps);
     const stores = storesOfWorker(options.workerIndex, options.layout);
     const shards = await Promise.all(stores.map((store) => hosted.#openStore(store)));
+    hosted.#noteSplits();
     await hosted.#openAll(shards.flat());
     await hosted.damage.assess((shard) => hosted.store(shard));
     for (const directory of hosted.directories) await directory.confirmTime();
@@ -164,8 +171,18 @@ export class HostedShards {
       throw error;
     });
     this.#directories.set(store, directory);
-    const shards = [...Array(layout.shards).keys()].filter((shard) => storeOfShard(shard, layout) === store);
-    if (integrity !== undefined) this.damage.stores.push({ directory, integrity, shards });
+    const shards = (): number[] =>
+      [...Array(this.shardCount).keys()].filter((shard) => storeOfShard(shard, layout) === store);
+    const { walCopies } = directory.splitter.record;
+    if (integrity !== undefined)
+      this.damage.stores.push({
+        directory,
+        integrity,
+        walCopies,
+        get shards() {
+          return shards();
+        },
+      });
     return withData;
   }
 
@@ -187,6 +204,52 @@ export class HostedShards {
       { shard, err: errorText(error) },
       'Failed to open a shard; continuing without it and retrying',
     );
+  }
+
+  /** The splits that any store has applied. */
+  get splits(): readonly Split[] {
+    return this.#splits;
+  }
+
+  /** Whether a split is unfinished. A crash can leave some stores behind the others. */
+  get isDividing(): boolean {
+    return (
+      this.#isDividing ||
+      this.directories.some(({ splitter }) => splitter.record.splits.length < this.#splits.length)
+    );
+  }
+
+  #noteSplits(): void {
+    for (const { splitter } of this.directories)
+      if (splitter.record.splits.length > this.#splits.length) this.#splits = splitter.record.splits;
+    noteSplits(this.#options.layout, this.#splits);
+    this.shardCount = Math.max(this.shardCount, 2 * (this.#splits.at(-1)?.from ?? 0));
+  }
+
+  /** Applies the splits that the stores lack, and replaces the shards and their actors. Has to be repeated after a rejection. */
+  async split(splits: readonly Split[], stopActors: () => Promise<void>): Promise<void> {
+    this.#isDividing = true;
+    const divide = async (directory: StoreDirectory): Promise<ShardStore[]> => {
+      for (const split of splits.slice(directory.splitter.record.splits.length)) {
+        await this.damage.divide(directory, split.from);
+        await directory.splitter.split(split);
+      }
+      // A half that is not hosted could hold data unnoticed.
+      return Promise.all(
+        Object.keys(directory.splitter.record.firstIds).map((shard) => directory.openShard(Number(shard))),
+      );
+    };
+    const divided = this.directories.map(divide);
+    await Promise.allSettled(divided);
+    const halves = (await Promise.all(divided)).flat();
+    // Only now: a store that is not retired would acknowledge writes without its actor's replicas.
+    await stopActors();
+    const stores = new Set([...this.#stores.values(), ...halves].filter(({ isRetired }) => !isRetired));
+    this.#noteSplits();
+    for (const map of [this.#stores, this.#shards]) map.clear();
+    this.#isDividing = false;
+    for (const store of stores) this.#add(store);
+    for (const { splitter } of this.directories) void splitter.copyWals();
   }
 
   get directories(): StoreDirectory[] {
@@ -231,7 +294,12 @@ export class HostedShards {
     const directory = this.#directories.get(storeOfShard(shard, this.#options.layout));
     if (directory === undefined) throw new RangeError(`shard ${shard} belongs to another worker`);
     const store = await directory.openShard(shard);
-    if (this.#stores.has(shard)) return;
+    if (this.#isDividing || store.isRetired) throw splitError();
+    if (!this.#stores.has(shard)) this.#add(store);
+  }
+
+  #add(store: ShardStore): void {
+    const { shard } = store;
     this.#stores.set(shard, store);
     if (this.#startActor !== undefined) this.#shards.set(shard, { store, actor: this.#startActor(store) });
     this.#unopened.delete(shard);
@@ -297,10 +365,12 @@ export class HostedShards {
 
   /** Copies every store to a folder below `path` that has the name it has here. Rejects with StoreError. */
   async copyTo(path: string): Promise<void> {
-    for (const store of this.#directories.keys()) {
+    const splits = this.#splits;
+    for (const [store, { splitter }] of this.#directories) {
       const shards = this.hosted.filter((shard) => storeOfShard(shard, this.#options.layout) === store);
       const stores = shards.flatMap((shard) => this.#stores.get(shard) ?? []);
-      await copyStore(join(path, storeFolder(store)), stores, this.#options.openEngine);
+      await copyStore(join(path, storeFolder(store)), stores, this.#options.openEngine, splitter.record);
+      if (this.#isDividing || this.#splits !== splits) throw splitError();
     }
   }
 

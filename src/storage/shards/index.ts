@@ -29,6 +29,7 @@ export type {
 } from './remote_messages.ts';
 export { type RetentionReport, retentionReport, unevenRetention } from './retention_reports.ts';
 export type { ShardMessage } from './shard_messages.ts';
+export { ShardSplitter } from './shard_splitter.ts';
 export { actOnStores, repeatDeletions } from './store_actions.ts';
 export type { GuardedStore } from './store_damage.ts';
 export { noteSplits, type StoreLayout, storesOfWorker, workerOfShard } from './store_layout.ts';

@@ -2,7 +2,7 @@
 
 import type { MessagePort } from 'node:worker_threads';
 import type { BucketEntries, ShardTable } from '../../cluster/index.ts';
-import type { HistoryInForce } from '../../lib/model/index.ts';
+import { type HistoryInForce, type Split } from '../../lib/model/index.ts';
 import type { ReplyTo } from '../../lib/runtime/index.ts';
 import type { Policy } from '../policy/index.ts';
 import type { Deletion, DeletionList } from './known_deletions.ts';
@@ -97,6 +97,8 @@ export type ControlMessage =
       readonly port: MessagePort;
       readonly replyTo: ReplyTo<void>;
     }
+  /** The worker's stores have applied these splits, of which its last table lacked some. */
+  | { readonly type: 'storedSplits'; readonly splits: readonly Split[] }
   /** Resolves if that node's control thread responds. */
   | { readonly type: 'ping'; readonly nodeId: string; readonly replyTo: ReplyTo<unknown> }
   /** Resolves once the node has persisted that it stores data for an owner without a quorum. */
@@ -104,6 +106,8 @@ export type ControlMessage =
   /** There is data of these shards here that the table doesn't know of. */
   | {
       readonly type: 'foundData';
+      /** The number of splits that `shards` reflect. */
+      readonly splits: number;
       readonly shards: readonly number[];
       readonly replyTo: ReplyTo<void>;
     }

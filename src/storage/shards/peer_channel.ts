@@ -64,6 +64,7 @@ export class PeerChannel {
     { signal }: { readonly signal?: AbortSignal } = {},
   ): Promise<Responses> {
     const { kind, shards, traceparent } = request;
+    const { splits } = this.#view;
     const attributes = {
       'torchring.node': nodeId,
       'torchring.part': kind,
@@ -71,10 +72,10 @@ export class PeerChannel {
     };
     const span = this.#tracer.beginPart(`ask ${nodeId}`, 'client', traceparent, attributes);
     return traced(span, () => {
-      if (nodeId === this.#view.self) return this.toOwnWorkers(request, signal);
+      if (nodeId === this.#view.self) return this.toOwnWorkers({ ...request, splits }, signal);
       const client = this.#connections.toAny(nodeId, shards);
       return client.request(
-        { ...request, lastDeletion: this.#view.deletions.last, traceparent: span?.traceparent },
+        { ...request, splits, lastDeletion: this.#view.deletions.last, traceparent: span?.traceparent },
         signal,
       );
     });
@@ -96,7 +97,7 @@ export class PeerChannel {
     payload: Uint8Array,
     isUrgent: boolean,
   ): ChannelRequest {
-    const { hasQuorum, isProvisional } = this.#view;
-    return { kind, shards, payload, deadlineMs: storeDeadlineMs, isUrgent, hasQuorum, isProvisional };
+    const { hasQuorum, isProvisional, splits } = this.#view;
+    return { kind, shards, payload, deadlineMs: storeDeadlineMs, isUrgent, hasQuorum, isProvisional, splits };
   }
 }

@@ -7,6 +7,7 @@ import {
   type LookupRequest,
   lostSamplesReason,
   matcherSets,
+  StaleTableError,
   sortAndJoin,
   type Unreadable,
 } from '../../query/distributed/index.ts';
@@ -230,6 +231,7 @@ export class ShardsView implements LocalShards {
   /** Reports the shard as unreadable if its replica was removed. */
   #isKept(at: number): boolean {
     const { shard, incarnation } = this.#stores[at] as ShardReader;
+    assertCurrent(this.#stores[at]);
     if (incarnation === this.#incarnations[at]) return true;
     this.#unread.set(shard, 'the replica was removed during the query');
     return false;
@@ -244,8 +246,14 @@ export class ShardsView implements LocalShards {
 
   /** Rethrows anything but a disk error. */
   #leaveOut(store: Pick<ShardReader, 'shard'>, error: unknown): never[] {
+    assertCurrent(this.#stores.find(({ shard }) => shard === store.shard));
     if (!(error instanceof CodedError) || !unreadableCodes.includes(error.code)) throw error;
     this.#unread.set(store.shard, errorText(error));
     return [];
   }
+}
+
+/** A read that overlaps a split may have missed one half, so the query has to be planned again. */
+function assertCurrent(store: ShardReader | undefined): void {
+  if (store?.isRetired === true) throw new StaleTableError(0, 0);
 }

@@ -12,6 +12,7 @@ export async function actOnStores(
   view: ClusterView,
   action: StoreAction,
 ): Promise<DeletionBounds | undefined> {
+  if (view.isSplitting) await view.awaitSplits();
   if (action.type === 'prepareDeletion') return prepareDeletion(hosted, action.deletion, action.nowMs);
   if (action.type === 'awaitDeletion') await awaitDeletion(hosted, view, action.number);
   else if (action.type === 'delete') await hosted.deletions03.run(action, () => deleteHere(hosted, action));

@@ -18,6 +18,8 @@ export interface GuardedStore {
   readonly integrity: StoreIntegrity;
   /** All shards that can live in the store. */
   readonly shards: readonly number[];
+  /** Those that were unfinished when the store was opened. */
+  readonly walCopies?: StoreDirectory['splitter']['record']['walCopies'];
 }
 
 export class StoreDamage {
@@ -34,13 +36,26 @@ export class StoreDamage {
   /** To be called once the shards are open. */
   async assess(storeOf: (shard: number) => ShardReader | undefined): Promise<void> {
     const nowMs = this.#clock.nowMs();
-    for (const { directory, integrity, shards } of this.stores) {
+    for (const { directory, integrity, shards, walCopies } of this.stores) {
       if (integrity.unassessed === undefined && integrity.request === undefined) continue;
       const oldest = shards.map((shard) => storeOf(shard)?.stats().minTimeMs ?? Number.POSITIVE_INFINITY);
       const oldestMs = oldest.some(Number.isFinite) ? Math.min(...oldest) : 0;
       const { minMs } = directory.headTimes();
       const oldestInHeadMs = Number.isFinite(minMs) ? minMs : nowMs - headSpanMs;
-      await integrity.assess(shards, { oldestMs, oldestInHeadMs, nowMs });
+      await integrity.assess(shards, { oldestMs, oldestInHeadMs, nowMs }, walCopies);
+    }
+    this.refresh();
+  }
+
+  /** Extends the store's losses to the halves that a split of `from` shards is about to create. */
+  async divide(directory: StoreDirectory, from: number): Promise<void> {
+    const integrity = this.stores.find((store) => store.directory === directory)?.integrity;
+    for (const incident of integrity?.incidents ?? []) {
+      if (incident.losses === undefined) continue;
+      const known = new Set(incident.losses.map(({ shard }) => shard));
+      const ofParents = incident.losses.filter(({ shard }) => shard < from && !known.has(shard + from));
+      incident.losses.push(...ofParents.map((loss) => ({ ...loss, shard: loss.shard + from })));
+      await integrity?.save(incident);
     }
     this.refresh();
   }

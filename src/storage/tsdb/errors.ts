@@ -20,9 +20,17 @@ export const storeErrorCodes = {
   open: 'store_open',
   /** The batch contradicts itself (reference without series, time that is not an integer). */
   badBatch: 'bad_batch',
+  /** A split has replaced the shard by its halves; the caller has to choose the shard again. */
+  split: 'shard_split',
 } as const;
 
 /** Whether a write failed, or was not tried because one failed before. */
 export function isDiskTrouble(error: unknown): boolean {
   return error instanceof StoreError && error.code === storeErrorCodes.failed;
 }
+
+export const splitError = (): StoreError =>
+  new StoreError(storeErrorCodes.split, 'the shards are being split');
+
+export const isSplitError = (error: unknown): boolean =>
+  error instanceof CodedError && error.code === storeErrorCodes.split;

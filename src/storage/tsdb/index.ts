@@ -35,7 +35,7 @@ export type {
   StoreEngine,
 } from './engine.ts';
 export { assertEngineLoads, type EngineName, engineNamed, engineNames } from './engines.ts';
-export { FatalStoreError, StoreError, storeErrorCodes } from './errors.ts';
+export { FatalStoreError, isSplitError, StoreError, splitError, storeErrorCodes } from './errors.ts';
 export type { FsyncPolicy } from './group_commit.ts';
 export { DiskStoreFiles } from './integrity/disk_store_files.ts';
 export { formatRange, type Incident, type Loss, type TimeRange } from './integrity/incident.ts';

@@ -130,6 +130,17 @@ export class VirtualCluster {
     return node;
   }
 
+  /** Doubles the shards through any node that can, whatever state the cluster is in. */
+  async splitShards(): Promise<void> {
+    const from = this.table.shards.length;
+    this.note(`====== split ${from} shards`);
+    await this.until('the split is committed', async () => {
+      const proposed = this.world.oneOf(this.nodes).cluster?.propose({ kind: 'split', from });
+      await Promise.race([proposed?.catch(() => undefined), this.pause(1_000)]);
+      return this.table.shards.length > from;
+    });
+  }
+
   /** Changes the files of all nodes, also of those that are down or join later. */
   async reload(changes: VirtualConfig): Promise<void> {
     this.#reloaded = { ...this.#reloaded, ...changes };

@@ -43,6 +43,7 @@ export interface HistoryResult {
 
 const queryPauseMsMax = 3_000;
 const agreeMs = 10_000;
+const splitShardsMax = 16;
 
 export function drawHistory(seed: number, rounds = 1): HistoryOptions {
   const random = seededRandom(~seed);
@@ -171,12 +172,13 @@ class History {
     const { world } = cluster;
     const startMs = world.clock.nowMs();
     const victims = shuffle([...cluster.nodes], world.random);
-    await Promise.all(
-      injuries.map(async (injury, i) => {
+    await Promise.all([
+      ...injuries.map(async (injury, i) => {
         await cluster.pause(world.between(0, i === 0 ? 500 : 10_000));
         await hurt(cluster, victims[i] as VirtualNode, injury);
       }),
-    );
+      this.#clients.has('splits') && this.#split(),
+    ]);
     const repairedMs = world.clock.nowMs();
     await cluster.until('all targets are scraped', () => cluster.targets.areScrapedSince(repairedMs));
     await this.#clients.settle();
@@ -189,6 +191,21 @@ class History {
     // A wrong clock shifts the timestamps, and a full disk refuses scrapes.
     const mayLose: readonly Injury[] = [...clockFaults, ...diskFaults];
     if (!injuries.some((injury) => mayLose.includes(injury))) await this.#checkStored(startMs);
+  }
+
+  /** Just before the first injury, so that it interrupts the division, or while the injuries last. */
+  async #split(): Promise<void> {
+    const cluster = this.#cluster;
+    const { world } = cluster;
+    for (
+      let left = world.oneOf([1, 1, 2]);
+      left > 0 && cluster.table.shards.length < splitShardsMax;
+      left--
+    ) {
+      await cluster.pause(world.between(0, world.oneOf([300, 3_000, 15_000])));
+      await cluster.splitShards();
+      this.#clients.count('splits');
+    }
   }
 
   /** One injury costs a target two scrapes at most. */

@@ -372,6 +372,7 @@ export class VirtualNode {
   /** Everything in its own replica of a shard up to then, stale markers included. */
   copyOf(shard: number, toMs: number, waitedMs = 0): Promise<readonly SeriesColumns[]> {
     return this.#serve(async ({ workers, process }) => {
+      const splits = this.cluster?.table()?.splits?.length ?? 0;
       const envelope = { tableVersion: Number.MAX_SAFE_INTEGER, deadlineMs: askMs };
       const payload = encodeSelect(envelope, { matchers: [], fromMs: 0, toMs }, 0);
       const client = new ChannelClient(workers.pipeTo(shard), {
@@ -379,7 +380,7 @@ export class VirtualNode {
         clock: process,
         isLocal: true,
       });
-      const request = { kind: ExecuteKind.Select, shards: [shard], payload, deadlineMs: askMs };
+      const request = { kind: ExecuteKind.Select, shards: [shard], payload, splits, deadlineMs: askMs };
       const responses = await client.request(request).finally(() => client.retire());
       const opened = responses.map((response) => openResponse(response));
       if (

@@ -40,11 +40,21 @@ export interface ChannelRequest {
   readonly isProvisional?: boolean;
   /** Of a read: the number of the last deletion that the sender knows. The receiver applies it first. */
   readonly lastDeletion?: number;
+  /** The number of splits that `shards` reflect. Default 0. */
+  readonly splits?: number;
   /** The sender's span, as in W3C Trace Context. */
   readonly traceparent?: string | undefined;
 }
 
-const flags = { urgent: 1, replaceable: 2, quorum: 4, provisional: 8, zstd: 16, deletion: 32 } as const;
+const flags = {
+  urgent: 1,
+  replaceable: 2,
+  quorum: 4,
+  provisional: 8,
+  zstd: 16,
+  deletion: 32,
+  splits: 64,
+} as const;
 
 const scratch = new ByteWriter();
 
@@ -57,6 +67,7 @@ export function encodeHeader(request: ChannelRequest, wantsZstd: boolean): Uint8
       (request.hasQuorum ? flags.quorum : 0) |
       (request.isProvisional ? flags.provisional : 0) |
       (request.lastDeletion ? flags.deletion : 0) |
+      (request.splits ? flags.splits : 0) |
       (wantsZstd ? flags.zstd : 0),
   );
   scratch.text(request.kind);
@@ -65,6 +76,7 @@ export function encodeHeader(request: ChannelRequest, wantsZstd: boolean): Uint8
   scratch.varint(request.shards.length);
   for (const shard of request.shards) scratch.varint(shard);
   if (request.lastDeletion) scratch.varint(request.lastDeletion);
+  if (request.splits) scratch.varint(request.splits);
   return scratch.bytes.subarray(0, scratch.length);
 }
 
@@ -92,6 +104,7 @@ export function decodeRequest(
     hasQuorum: (bits & flags.quorum) !== 0,
     isProvisional: (bits & flags.provisional) !== 0,
     ...((bits & flags.deletion) !== 0 && { lastDeletion: reader.varint() }),
+    ...((bits & flags.splits) !== 0 && { splits: reader.varint() }),
     wantsZstd: (bits & flags.zstd) !== 0,
   };
 }

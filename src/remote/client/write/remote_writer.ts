@@ -81,7 +81,12 @@ export class RemoteWriter {
   reconcile(unstored?: ReadonlyMap<ShardReader, Notes>): void {
     const { view, hosted } = this.#deps;
     for (const [store, { epoch }] of this.#observed) {
-      if (this.#queues.length > 0 && view.owns(store.shard) && view.sampleEpoch(store.shard) === epoch)
+      if (
+        this.#queues.length > 0 &&
+        !store.isRetired &&
+        view.owns(store.shard) &&
+        view.sampleEpoch(store.shard) === epoch
+      )
         continue;
       store.observer = undefined;
       this.#observed.delete(store);
@@ -90,7 +95,7 @@ export class RemoteWriter {
     if (this.#queues.length === 0) return;
     for (const shard of hosted.hosted) {
       const store = hosted.store(shard);
-      if (store === undefined || !view.owns(shard)) continue;
+      if (store === undefined || store.isRetired || !view.owns(shard)) continue;
       const ownership = this.#observed.get(store) ?? this.#newOwnership(shard);
       this.#observed.set(store, ownership);
       for (const queue of this.#queues) {

@@ -93,7 +93,7 @@ export class Senders {
   }
 
   #termOf(shard: number): string {
-    return `${this.#view.sampleEpoch(shard)} ${this.#view.placedSince}`;
+    return `${this.#view.sampleEpoch(shard)} ${this.#view.placedSince} ${this.#view.splits}`;
   }
 
   /** Forgets the shard's choices. An append in progress may still hold samples, or fail to store held ones. */

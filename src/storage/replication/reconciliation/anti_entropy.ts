@@ -12,7 +12,7 @@ import {
   type Random,
   type Registry,
 } from '../../../lib/base/index.ts';
-import { type BatchMetadata, WriteBatchBuilder } from '../../../lib/model/index.ts';
+import { type BatchMetadata, descendantsOf, WriteBatchBuilder } from '../../../lib/model/index.ts';
 import {
   compressSamples,
   type HostedShards,
@@ -58,7 +58,7 @@ interface Job {
 
 export interface AntiEntropyDeps
   extends Pick<ReconciliationDeps, 'view' | 'router' | 'shareBlock' | 'clock'> {
-  readonly hosted: ReconciliationDeps['hosted'] & Pick<HostedShards, 'hosted' | 'isMine'>;
+  readonly hosted: ReconciliationDeps['hosted'] & Pick<HostedShards, 'hosted' | 'isMine' | 'splits'>;
   readonly peers: Pick<PeerChannel, 'execute'>;
   /** The notes that make remote write send samples with these timestamps. */
   readonly resendNotes?: (times: Float64Array) => readonly BatchMetadata[];
@@ -77,12 +77,15 @@ export class AntiEntropy {
   readonly #replayedMs: Map<number, number>;
   /** By shard, of the last committed table. */
   #epochs: readonly number[] | undefined;
+  /** The number of splits that the shards of the jobs and of `#replayedMs` reflect. */
+  #splits: number;
   /** By owned shard, where the next quarter-hourly range begins. */
   readonly #nextFromMs = new Map<number, number>();
 
   /** To be created after the WAL replay and before the first table. */
   constructor(deps: AntiEntropyDeps) {
     this.#deps = deps;
+    this.#splits = deps.hosted.splits.length;
     this.#responder = new Responder(deps.clock);
     this.#replayedMs = new Map(deps.hosted.hosted.map((shard) => [shard, this.#newestMs(shard)]));
     const counter = (name: string, help: string): Counter =>
@@ -163,6 +166,7 @@ export class AntiEntropy {
       [...this.#jobs].filter(({ dueMs }) => dueMs <= clock.monotonicMs()),
       ({ trigger }) => trigger,
     );
+    this.#followSplits();
     this.#addAfterCrash();
     this.#addPeriodic();
     for (const job of [
@@ -207,6 +211,19 @@ export class AntiEntropy {
     if (same.length >= jobsPerShardMax) this.#jobs.delete(same[0] as Job);
     const reconciliation = this.reconciliation(shard, range, trigger === 'crash');
     this.#jobs.add({ trigger, reconciliation, range, independent, attempts: 0, dueMs: 0 });
+  }
+
+  /** What was still to be compared for a shard is compared for each of its halves. */
+  #followSplits(): void {
+    const later = this.#deps.view.table.splits?.slice(this.#splits) ?? [];
+    if (later.length === 0) return;
+    this.#splits += later.length;
+    for (const { trigger, reconciliation, range, independent } of [...this.#jobs])
+      for (const half of descendantsOf(reconciliation.shard, later).slice(1))
+        this.#add(trigger, half, range, independent);
+    for (const times of [this.#replayedMs, this.#nextFromMs])
+      for (const [shard, timeMs] of [...times])
+        for (const half of descendantsOf(shard, later)) times.set(half, timeMs);
   }
 
   #addAfterCrash(): void {

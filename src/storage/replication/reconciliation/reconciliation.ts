@@ -74,7 +74,7 @@ export class Reconciliation {
   #isSettled(epoch: number): boolean {
     const { view } = this.#deps;
     const entry = view.table.shards[this.shard];
-    if (entry?.epoch !== epoch || !view.hasQuorum || view.isUnlisted) return false;
+    if (entry?.epoch !== epoch || !view.hasQuorum || view.isUnlisted || view.isSplitting) return false;
     const isLive = (node: string): boolean => view.isLive(node);
     return entry.inSync.includes(view.self) && entry.inSync.every(isLive) && !entry.holders.some(isLive);
   }

@@ -9,6 +9,7 @@ import {
   type Digests,
   digestSliceMs,
   type StoredSeries,
+  splitError,
   type TimeRange,
 } from '../../tsdb/index.ts';
 
@@ -129,6 +130,7 @@ export class LocalReplica implements Replica {
     let blocks = 0;
     for await (const copy of copies ?? []) {
       this.assertNotDeleting();
+      if (store?.isRetired === true) throw splitError();
       await this.#deps.shareBlock(this.#shard, { lastDeletion, ...copy });
       blocks++;
     }

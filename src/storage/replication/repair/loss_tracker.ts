@@ -102,11 +102,12 @@ export class LossTracker {
   async #report(): Promise<void> {
     const { disk, clock, log, signal } = this.#deps;
     const shards = [...shardsOf(this.#hosted.damage.losses.filter(({ state }) => state === 'detected'))];
+    const splits = this.#hosted.splits.length;
     let version: number | undefined;
     while (!this.#isReported) {
       try {
         version ??= await disk.ask<number>(
-          (replyTo) => ({ type: 'dataLost', shards, replyTo }),
+          (replyTo) => ({ type: 'dataLost', shards, splits, replyTo }),
           reportDeadlineMs,
         );
         const state = this.#latest;

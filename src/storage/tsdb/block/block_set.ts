@@ -289,6 +289,10 @@ export class BlockSet extends BlockReads {
     this.#gauges.withdraw();
   }
 
+  changesSettled(): Promise<unknown> {
+    return this.#changing;
+  }
+
   /** Resolves when no change and no clean-up is under way any more; readers must have left. */
   async settle(): Promise<void> {
     await this.#changing;

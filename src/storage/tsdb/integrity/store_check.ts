@@ -36,7 +36,13 @@ export async function checkStore(
     try {
       const rest = (): Promise<void> => pause(0.5 + i / shards.length / 2);
       if (readsKeys) readsKeys = await readKeys(shard, blocks.has(shard), { ...deps, files }, rest);
-      const headers = await damagedBlocks(blocks.get(shard), rest);
+      let set: BlockSet | undefined;
+      let headers: BlockHeader[];
+      // The files of a set that a split has replaced may be gone.
+      do {
+        set = blocks.get(shard);
+        headers = await damagedBlocks(set, rest);
+      } while (set !== blocks.get(shard));
       if (headers.length > 0) damaged.push(shard);
       for (const header of headers)
         if (header.file !== undefined) blockFiles.push(blockFileName(shard, header));

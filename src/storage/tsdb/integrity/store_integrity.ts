@@ -9,6 +9,7 @@ import { compactTime, type DamagedLog, isCorruption } from '../../disk/index.ts'
 import { entriesOf, type KeyRange, type OpenEngine, type StoreEngine } from '../engine.ts';
 import { tsdbMetrics } from '../metrics.ts';
 import { reusedMetrics } from '../reused_metrics.ts';
+import type { WalCopy } from '../split/split_record.ts';
 import { shardsFrom } from '../wal/keys.ts';
 import { CountedEngine } from './counted_engine.ts';
 import { allKeys, formatRange, type Incident, type Loss, type RepairRequest } from './incident.ts';
@@ -196,7 +197,11 @@ export class StoreIntegrity {
   }
 
   /** Ends the opening: turns the findings into time ranges. `shards` are all that can live in the store. */
-  async assess(shards: readonly number[], span: StoreSpan): Promise<void> {
+  async assess(
+    shards: readonly number[],
+    span: StoreSpan,
+    walCopies: readonly WalCopy[] = [],
+  ): Promise<void> {
     const incident = this.unassessed;
     if (incident !== undefined) {
       const losses = shards.flatMap((shard) =>
@@ -204,6 +209,11 @@ export class StoreIntegrity {
           (range): Loss => ({ shard, ...range, state: 'detected' }),
         ),
       );
+      // A WAL that was copied after the damage lacks the same records.
+      for (const { parent, child } of walCopies)
+        losses.push(
+          ...losses.filter(({ shard }) => shard === parent).map((loss) => ({ ...loss, shard: child })),
+        );
       this.suspects.delete('files');
       incident.losses = losses;
       this.#assessed = incident;

@@ -32,7 +32,7 @@ export const ExemplarVerdict = {
 export type ExemplarVerdict = (typeof ExemplarVerdict)[keyof typeof ExemplarVerdict];
 
 interface Series {
-  readonly shard: number;
+  shard: number;
   readonly key: string;
   readonly labels: Labels;
   oldest: Entry | undefined;
@@ -121,6 +121,17 @@ export class ExemplarRing {
     const gone = Math.max(0, inOrder.length - this.#entriesMax);
     for (const entry of inOrder.slice(0, gone)) this.#unlink(entry);
     this.#refill(inOrder.slice(gone));
+  }
+
+  /** Moves the series of `parent` that `isMoved` selects to `child`. */
+  divide(parent: number, child: number, isMoved: (labels: Labels) => boolean): void {
+    const kept = this.#shards.get(parent);
+    for (const [key, series] of kept ?? []) {
+      if (!isMoved(series.labels)) continue;
+      kept?.delete(key);
+      series.shard = child;
+      this.#shards.set(child, (this.#shards.get(child) ?? new Map()).set(key, series));
+    }
   }
 
   dropShard(shard: number): void {

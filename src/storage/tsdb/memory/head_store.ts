@@ -28,6 +28,7 @@ import type { NewSeries } from '../wal/definitions.ts';
 import { headCardinality } from './head_cardinality.ts';
 import { HeadChurn } from './head_churn.ts';
 import type { HeadCut } from './head_cut.ts';
+import { HeadDivision } from './head_division.ts';
 import { exportSeries, type HeadExport, scanSeries, seriesSince } from './head_export.ts';
 import { HeadFlush } from './head_flush.ts';
 import { HeadIndex } from './head_index.ts';
@@ -93,6 +94,7 @@ const zeroWords = new Uint32Array(2);
 export class HeadStore {
   readonly snapshots: HeadSnapshots;
   readonly churn: HeadChurn;
+  readonly division: HeadDivision;
   readonly reader: HeadReader;
   readonly matches: HeadReader['matches'];
   readonly #options: HeadOptions;
@@ -117,6 +119,7 @@ export class HeadStore {
     this.reader = new HeadReader(this.#index, this.#samples);
     this.#flushing = new HeadFlush(this.#index, this.#samples);
     this.matches = this.reader.matches;
+    this.division = new HeadDivision(this.#index, this.#samples);
     this.churn = new HeadChurn(this.#index);
     this.snapshots = new HeadSnapshots(this.#index, this.#samples);
   }

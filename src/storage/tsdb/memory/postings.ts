@@ -47,6 +47,11 @@ export class SlotList {
     if (isNext) this.#sorted++;
   }
 
+  /** The keys of some slots have changed. */
+  forgetOrder(): void {
+    this.#sorted = 0;
+  }
+
   /** All slots, in no order. */
   copy(): Uint32Array {
     return this.#slots.slice(0, this.#count);
@@ -209,6 +214,11 @@ export class Postings {
   remove(pair: number, shard: number, isGone: (slot: number) => boolean): number {
     const fromKey = shard * slotsMax;
     return this.#lists[pair]?.remove(fromKey, fromKey + slotsMax, this.#keyOf, isGone) ?? 0;
+  }
+
+  /** Series have changed their shard. Each list is sorted again at its next read. */
+  forgetOrder(): void {
+    for (const list of this.#lists) list?.forgetOrder();
   }
 
   /** Forgets a pair that no series carries any more. */

@@ -73,10 +73,10 @@ export class SeriesTable {
     const hash = this.#hash(shard, pairs, count);
     const mask = this.#slots.length - 1;
     for (let at = hash & mask; ; at = (at + 1) & mask) {
-const entry = this.#slots[at] as number;
-if (entry === 0) return -1;
-if (((entry ^ hash) & tagMask) !== 0) continue;
-const slot = slotIn(entry);
+      const entry = this.#slots[at] as number;
+      if (entry === 0) return -1;
+      if (((entry ^ hash) & tagMask) !== 0) continue;
+      const slot = slotIn(entry);
       const page = this.page(slot);
       const i = slot & pageMask;
       if (page.hash[i] !== hash || page.shard[i] !== shard || page.labelCount[i] !== count) continue;
@@ -97,8 +97,17 @@ const slot = slotIn(entry);
     page.labelCount[i] = count;
     this.#size++;
     if (this.#size * 3 > this.#slots.length * 2) this.#rehash(this.#slots.length * 2);
- else this.#place(slot);
+    else this.#place(slot);
     return slot;
+  }
+
+  /** Gives a series to another shard. Its reference stays valid. */
+  move(slot: number, shard: number, pairs: Uint32Array): void {
+    const page = this.page(slot);
+    this.#unplace(slot);
+    page.shard[slot & pageMask] = shard;
+    page.hash[slot & pageMask] = this.#hash(shard, pairs, pairs.length);
+    this.#place(slot);
   }
 
   /** Takes a series out: nobody finds it, and its references are void. Its slot and its labels stay until `free`. */

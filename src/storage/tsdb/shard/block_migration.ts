@@ -6,6 +6,7 @@ import { type Clock, errorText, type Logger } from '../../../lib/base/index.ts';
 import { type BlockHeader, compareBlocks, storedBytes } from '../block/block_header.ts';
 import type { BlockSet } from '../block/block_set.ts';
 import { isDamage } from '../block/errors.ts';
+import { isSplitError } from '../errors.ts';
 import type { GroupCommit } from '../group_commit.ts';
 import type { StoreFormat } from './store_format.ts';
 
@@ -67,7 +68,7 @@ export class BlockMigration {
       if (this.#isAllowed) await this.#upgradeFormat();
       if (format.hasBlockFiles) await this.#moveBlocks();
     } catch (error) {
-      if (!closing.aborted) this.#noteFailure(error);
+      if (!closing.aborted && !isSplitError(error)) this.#noteFailure(error);
     }
   }
 

@@ -21,7 +21,7 @@ export function extentsOf(shard: number, head: HeadStore, blocks: BlockSet): Ext
   const stored = blocks
     .allHeaders()
     .toSorted(compareBlocks)
-    .flatMap((header) => blockExtents(header, hiding));
+    .flatMap((header) => blockExtents(header, hiding, blocks.storage.shareOf(header)?.fraction));
   const inOrder = { minTimeMs: head.minTimeMs(shard), maxTimeMs: head.maxTimeMs(shard) };
   const inMemory = [inOrder, head.timesBelowFloor(shard)].flatMap(({ minTimeMs, maxTimeMs }) =>
     headExtents(shard, head, minTimeMs, maxTimeMs),
@@ -30,9 +30,11 @@ export function extentsOf(shard: number, head: HeadStore, blocks: BlockSet): Ext
 }
 
 /** By day, so that a deletion changes the content of its own days only. */
-function blockExtents(header: BlockHeader, hiding: readonly Tombstone[]): Extent[] {
+function blockExtents(header: BlockHeader, hiding: readonly Tombstone[], fraction = 1): Extent[] {
   const { epoch, samples, pageBytes, checksum } = header;
-  const ofBlock = [header.minTimeMs, header.maxTimeMs, epoch, samples, pageBytes, checksum].join('/');
+  const ofBlock = [header.minTimeMs, header.maxTimeMs, epoch, samples * fraction, pageBytes, checksum].join(
+    '/',
+  );
   // Not `covers`, whose result changes when compaction first looks at the block.
   const covering = hiding.filter((one) => coversSequence(one, header.sequence));
   const extents: Extent[] = [];

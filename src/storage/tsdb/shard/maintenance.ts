@@ -1,6 +1,6 @@
 /** Runs one kind of maintenance on a store's shards one at a time, in request order, which bounds its memory. */
 import { errorText, type Logger } from '../../../lib/base/index.ts';
-import { isDiskTrouble } from '../errors.ts';
+import { isDiskTrouble, isSplitError } from '../errors.ts';
 
 export class Maintenance<Maintained extends { readonly shard: number }> {
   readonly #work: (shard: Maintained) => Promise<void>;
@@ -40,7 +40,7 @@ export class Maintenance<Maintained extends { readonly shard: number }> {
       await this.#work(shard);
     } catch (error) {
       // Disk trouble was already logged where it began.
-      if (isDiskTrouble(error) || this.#isStopped) return;
+      if (isDiskTrouble(error) || isSplitError(error) || this.#isStopped) return;
       this.#log.error({ shard: shard.shard, err: errorText(error) }, 'Shard maintenance failed; retrying');
     }
   }

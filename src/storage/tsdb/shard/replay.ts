@@ -20,6 +20,8 @@ const unmade = -2;
 const unknown = -1;
 
 export class HeadReplay implements RecordSink {
+  /** Selects the series that a split has given to another shard. They are left out. */
+  isForeign: ((id: number, labels: Labels) => boolean) | undefined;
   readonly #shard: number;
   readonly #head: HeadStore;
   readonly #exemplars: ExemplarRing;
@@ -87,7 +89,7 @@ export class HeadReplay implements RecordSink {
 
   define(id: number, labels: Labels): void {
     if (this.#numbers.get(id) !== unknown) return;
-    const number = this.#refs.push(unmade) - 1;
+    const number = this.#refs.push(this.isForeign?.(id, labels) === true ? unknown : unmade) - 1;
     this.#numbers.set(id, number);
     this.#unmade.push({ id, labels });
   }
@@ -108,7 +110,7 @@ export class HeadReplay implements RecordSink {
     const words = new Uint32Array(values.buffer, values.byteOffset, count * 2);
     for (let i = 0; i < count; i++) {
       const number = this.#numbers.get(ids[i] as number);
-// Creating the series now lets its labels die young.
+      // Creating the series now lets its labels die young.
       if (this.#refOf(number) < 0) this.#skipped++;
       else lot.add(number, times[i] as number, words, i * 2);
     }

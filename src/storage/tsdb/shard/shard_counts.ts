@@ -11,6 +11,11 @@ export class ShardCounts {
     this.#metrics = metrics;
   }
 
+  /** Takes over series that a split shard has counted. */
+  inherit(count: number): void {
+    this.#series = count;
+  }
+
   /** The shard has so many series in memory now. */
   series(count: number): void {
     const added = count - this.#series;

@@ -109,6 +109,10 @@ export type ShardReader = Omit<
 export interface ShardStore {
   /** Counts the times that everything was deleted. */
   readonly incarnation: number;
+  /** The number of splits that `shard` reflects. */
+  readonly splits: number;
+  /** A split is replacing this object. It refuses changes, and a read that ends from now on must be discarded. */
+  readonly isRetired: boolean;
   readonly shard: number;
   /** Digests and series of a time range, for comparing replicas. */
   readonly scan: Pick<ShardScan, 'digests' | 'series' | 'copies' | 'usage' | 'hasSeries'>;

@@ -3,6 +3,7 @@
  * endpoint makes. Each shard is copied as it is at its first step, while writes go on. Block files are hard links.
  */
 import type { KeyOperation, OpenEngine } from '../engine.ts';
+import { type SplitRecord, writeSplitRecord } from '../split/split_record.ts';
 import type { ShardStore } from './shard_store.ts';
 import { StoreFormat } from './store_format.ts';
 
@@ -14,6 +15,7 @@ export async function copyStore(
   path: string,
   shards: readonly Pick<ShardStore, 'snapshot'>[],
   openEngine: OpenEngine,
+  splits?: SplitRecord,
 ): Promise<void> {
   const engine = await openEngine(path);
   try {
@@ -30,6 +32,8 @@ export async function copyStore(
       }
       await engine.write(batch, true);
     }
+    // Each shard's snapshot has waited for its WAL copy.
+    if (splits?.splits.length) await writeSplitRecord(engine, { ...splits, walCopies: [] });
     await StoreFormat.open(engine, path, true);
   } finally {
     await engine.close();

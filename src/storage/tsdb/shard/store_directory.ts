@@ -27,7 +27,7 @@ import { enforceSize } from '../block/size_retention.ts';
 import type { Cardinality } from '../cardinality.ts';
 import { FreedSpace } from '../compat/freed_space.ts';
 import type { OpenEngine } from '../engine.ts';
-import { isDiskTrouble, StoreError, storeErrorCodes } from '../errors.ts';
+import { isDiskTrouble, isSplitError, StoreError, splitError, storeErrorCodes } from '../errors.ts';
 import { type FsyncPolicy, GroupCommit } from '../group_commit.ts';
 import { openBlocks } from '../integrity/block_repair.ts';
 import type { RepairRequest } from '../integrity/incident.ts';
@@ -43,6 +43,9 @@ import { type ClusterHistory, History, type NodeRetention } from '../retention/h
 import type { Stage } from '../retention/stage.ts';
 import { StoreTime } from '../retention/store_time.ts';
 import { SegmentedEngine } from '../segments/segmented_engine.ts';
+import type { SplitRecord } from '../split/split_record.ts';
+import { recoverSplitRecord } from '../split/store_lineage.ts';
+import { StoreSplitter } from '../split/store_splitter.ts';
 import { shardOfKey, shardsFrom } from '../wal/keys.ts';
 import { type WalMetrics, walMetrics } from '../wal/metrics.ts';
 import { ShardWal } from '../wal/shard_wal.ts';
@@ -136,6 +139,7 @@ export interface StoreDirectory {
   configure(settings: StoreSettings): void;
   follow(cluster: ClusterHistory): void;
   readonly migration: Pick<BlockMigration, 'allow' | 'progress'>;
+  readonly splitter: Pick<StoreSplitter, 'record' | 'split' | 'copyWals' | 'sharedBytes'>;
   readonly stage: Pick<Stage, 'id' | 'beforeMs'>;
   readonly history: Pick<History, 'retentionMs' | 'nodeRetentionMs'>;
   /** Flushes, compacts and deletes what is due in all open shards, one after another. See `ShardStore.maintain`. */
@@ -169,7 +173,7 @@ export async function openStoreDirectory(path: string, options: StoreOptions): P
   );
   try {
     format = await StoreFormat.open(engine, path, options.awaitsUpgrade === true);
-    return new EngineStoreDirectory(path, engine, format, options);
+    return new EngineStoreDirectory(path, engine, format, await recoverSplitRecord(engine), options);
   } catch (error) {
     await engine.close();
     throw error;
@@ -178,6 +182,7 @@ export async function openStoreDirectory(path: string, options: StoreOptions): P
 
 class EngineStoreDirectory implements StoreDirectory {
   readonly migration: BlockMigration;
+  readonly splitter: StoreSplitter;
   readonly #engine: ReopenableEngine;
   readonly #options: StoreOptions;
   readonly #clock: Clock;
@@ -214,7 +219,13 @@ class EngineStoreDirectory implements StoreDirectory {
   });
   #closed: Promise<void> | undefined;
 
-  constructor(path: string, engine: ReopenableEngine, format: StoreFormat, options: StoreOptions) {
+  constructor(
+    path: string,
+    engine: ReopenableEngine,
+    format: StoreFormat,
+    splits: SplitRecord,
+    options: StoreOptions,
+  ) {
     const { fsync, log, registry } = options;
     this.#engine = engine;
     this.#options = options;
@@ -264,6 +275,7 @@ class EngineStoreDirectory implements StoreDirectory {
       ...{ format, clock, log, sets: this.#blocks, commit: this.#commit, closing: this.#closing.signal },
       reclaimSpace: () => this.#reclaimSpace(),
     });
+    this.splitter = this.#createSplitter(splits, format);
     this.#snapshotPace = new SnapshotPace(
       clock,
       options.snapshotSamplesMin === undefined ? () => this.#headSamples() : undefined,
@@ -272,7 +284,17 @@ class EngineStoreDirectory implements StoreDirectory {
     this.#flushes = new Maintenance((shard) => shard.flushIfDue(clock.nowMs()), log);
   }
 
+  #createSplitter(record: SplitRecord, format: StoreFormat): StoreSplitter {
+    return new StoreSplitter(record, {
+      ...{ format, blockDeps: this.#blockDeps, closing: this.#closing.signal, commit: this.#commit },
+      ...{ head: this.#head, exemplars: this.#exemplars, shards: this.#shards, blocks: this.#blocks },
+      openAll: async () => Promise.all((await this.listShards()).map((shard) => this.openShard(shard))),
+      createShard: (blocks) => this.#createShard(blocks),
+    });
+  }
+
   openShard(shard: number): Promise<ShardStore> {
+    if (this.splitter.isDividing) return Promise.reject(splitError());
     if (this.#closed !== undefined) {
       return Promise.reject(new StoreError(storeErrorCodes.closed, 'the store is closed'));
     }
@@ -379,13 +401,15 @@ class EngineStoreDirectory implements StoreDirectory {
   }
 
   async maintain(appliesAllDeletions = false): Promise<void> {
+    void this.splitter.copyWals();
     this.#advanceHistory();
     for (const { compactor } of this.#blocks.values()) compactor.appliesAllDeletions ||= appliesAllDeletions;
     const untilMs = this.#clock.monotonicMs() + backlogMs;
     let due = await this.#openShards();
     do {
       for (const shard of due) await this.#maintenance.request(shard);
-      due = this.#closed === undefined ? due.filter(({ isCompactionDue }) => isCompactionDue) : [];
+      due =
+        this.#closed === undefined ? due.filter((shard) => shard.isCompactionDue && !shard.isRetired) : [];
     } while (due.length > 0 && (appliesAllDeletions || this.#clock.monotonicMs() < untilMs));
     if (this.#retentionBytes > 0 && this.#blocks.size > 0)
       await this.#enforceSize(this.#retentionBytes * this.sizeWeight);
@@ -423,7 +447,8 @@ class EngineStoreDirectory implements StoreDirectory {
         return freed;
       });
     } catch (error) {
-      this.#options.log.error({ err: errorText(error) }, 'Enforcing the retention size failed');
+      if (!isSplitError(error))
+        this.#options.log.error({ err: errorText(error) }, 'Enforcing the retention size failed');
     }
   }
 
@@ -477,12 +502,14 @@ class EngineStoreDirectory implements StoreDirectory {
   async #close(): Promise<void> {
     const stopped = Promise.all([this.#maintenance.stop(), this.#flushes.stop()]);
     this.#closing.abort(new StoreError(storeErrorCodes.closed, 'the store is closing'));
+    await this.splitter.settled();
     const shards = await this.#openShards();
     await stopped;
     await this.#saveTime();
     try {
       await this.#commit.close();
     } finally {
+      await this.splitter.lineage.settled();
       for (const shard of shards) await shard.close();
       for (const blocks of this.#blocks.values()) await blocks.settle();
       await this.#engine.close();
@@ -499,10 +526,8 @@ class EngineStoreDirectory implements StoreDirectory {
     }
   }
 
-  async #openAndReplay(shard: number): Promise<TsdbShard> {
-    const startedMs = this.#clock.monotonicMs();
-    const { integrity } = this.#options;
-    const blocks = await openBlocks(shard, this.#blockDeps, integrity);
+  #createShard(blocks: BlockSet): TsdbShard {
+    const [{ shard }, { integrity }] = [blocks, this.#options];
     const windows = new ShardWindows(shard, {
       ...this.#blockDeps,
       head: this.#head,
@@ -513,7 +538,8 @@ class EngineStoreDirectory implements StoreDirectory {
       this.#pastChanges.note(oldestMs, nowMs);
       windows.versions.noteChange(oldestMs, nowMs);
     };
-    const store = new TsdbShard(shard, {
+    return new TsdbShard(shard, {
+      splits: this.splitter.record.splits.length,
       engine: this.#engine,
       commit: this.#commit,
       head: this.#head,
@@ -522,6 +548,7 @@ class EngineStoreDirectory implements StoreDirectory {
       log: new ShardWal(shard, {
         commit: this.#commit,
         metrics: this.#walMetrics,
+        lineage: this.splitter.lineage.ofShard(shard),
         log: this.#options.log,
         onDamage:
           integrity && ((cause, removed) => integrity.recordWalDamage(shard, cause, this.#engine, removed)),
@@ -543,6 +570,12 @@ class EngineStoreDirectory implements StoreDirectory {
       },
       onTruncated: (one) => this.#freed.noteWal(one),
     });
+  }
+
+  async #openAndReplay(shard: number): Promise<TsdbShard> {
+    const startedMs = this.#clock.monotonicMs();
+    const blocks = await openBlocks(shard, this.splitter.blockDeps, this.#options.integrity);
+    const store = this.#createShard(blocks);
     try {
       await this.#replay(store);
       await this.#enforceRetention(store);

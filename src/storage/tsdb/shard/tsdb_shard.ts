@@ -21,6 +21,7 @@ import { blockRangeMs, importedEpoch, isLong } from '../block/limits.ts';
 import { storagePace } from '../block/pace.ts';
 import type { Cardinality } from '../cardinality.ts';
 import type { Entry, StoreEngine } from '../engine.ts';
+import { splitError } from '../errors.ts';
 import type { GroupCommit } from '../group_commit.ts';
 import type { ExemplarRing } from '../memory/exemplar_ring.ts';
 import type { TsdbMetrics } from '../metrics.ts';
@@ -65,6 +66,7 @@ import type { AppendOutcome } from './verdicts.ts';
 
 export interface ShardDeps extends ShardTimeDeps {
   readonly engine: StoreEngine;
+  readonly splits: number;
   readonly commit: GroupCommit;
   readonly exemplars: ExemplarRing;
   readonly admission: Admission;
@@ -90,6 +92,8 @@ const compactionsMax = 4;
 
 export class TsdbShard implements ShardStore {
   readonly shard: number;
+  readonly splits: number;
+  isRetired = false;
   readonly scan: ShardScan;
   readonly slicer: ShardSlicer;
   readonly bySeries: SeriesReads;
@@ -121,6 +125,7 @@ export class TsdbShard implements ShardStore {
   constructor(shard: number, deps: ShardDeps) {
     this.shard = shard;
     this.#deps = deps;
+    this.splits = deps.splits;
     this.scan = new ShardScan(shard, deps);
     this.slicer = new ShardSlicer(shard, deps);
     this.bucket = new ShardBucket(deps);
@@ -145,11 +150,35 @@ export class TsdbShard implements ShardStore {
   async #replay(lot: ReplayLot): Promise<void> {
     const { head, log, exemplars, engine } = this.#deps;
     const replay = new HeadReplay(this.shard, head, exemplars, this.#metadata, lot);
+    replay.isForeign = log.lineage?.isForeign;
     await log.replay(engine, replay, (flushed) => head.cut(this.shard, flushed.floorMs));
     replay.finish();
     this.#deps.blocks.copies.lastDeletion = log.replayedDeletion;
     this.#gone = replay.unmadeIds();
     this.#deps.snapshotter.note(replay.replayed);
+  }
+
+  /** Ends all changes, for a split. Resolves with the WAL once it has everything. May be called again after a rejection. */
+  async retire(): Promise<ShardWal> {
+    this.isRetired = true;
+    await Promise.all([this.#changes, this.#headChanges].map((changes) => changes.refuse(splitError())));
+    if (this.#isEraseDue) await this.#erase();
+    await this.#deps.log.settleDefinitions();
+    return this.#deps.log;
+  }
+
+  /** In place of `replay`, for a half of the retired `parent`, once the head is divided. */
+  continueFrom(parent: TsdbShard): void {
+    const { head, log, blocks, snapshotter } = this.#deps;
+    log.continueFrom(parent.#deps.log);
+    blocks.copies.lastDeletion = parent.lastDeletion;
+    for (const [metric, one] of parent.#metadata) this.#metadata.set(metric, one);
+    this.#isCutOpen = parent.#isCutOpen;
+    this.#time.deltasAtMs = parent.#time.deltasAtMs;
+    // Earlier records have samples of both halves.
+    this.#unloggedThrough = log.lastSequence;
+    this.#counts.inherit(head.stats(this.shard).series);
+    snapshotter.note(head.stats(this.shard).samples);
   }
 
   async append(whole: WriteBatch, options: AppendOptions): Promise<AppendOutcome> {
@@ -165,6 +194,7 @@ export class TsdbShard implements ShardStore {
       await this.#deps.requestMaintenance(this);
       commit.assertReady();
     }
+    if (this.isRetired) throw splitError();
     options.precondition?.();
     const sent = withoutRanges(whole, options.missedDeletions?.());
     const isReplica = options.isReplica === true;
@@ -301,6 +331,7 @@ export class TsdbShard implements ShardStore {
 
   applyDeletions(ranges: readonly DeletedRange[], lastDeletion?: number): Promise<void> {
     const { head, log } = this.#deps;
+    if (this.isRetired) return Promise.reject(splitError());
     const own = { shard: this.shard, bySeries: this.bySeries, write: this.#write.bind(this) };
     const apply = (): Promise<void> => {
       this.#unloggedThrough = Math.max(this.#unloggedThrough, log.lastSequence);
@@ -336,6 +367,7 @@ export class TsdbShard implements ShardStore {
   }
 
   receiveBlock(head: Uint8Array, passOn?: PassOn): Promise<BlockIntake | undefined> {
+    if (this.isRetired) return Promise.reject(splitError());
     return receiveBlock(this.#deps, head, passOn, {
       raiseFloor: (floorMs) => this.#changeHead(() => this.#raiseFloor(floorMs)),
       requestMaintenance: () => void this.#deps.requestMaintenance(this),
@@ -366,6 +398,7 @@ export class TsdbShard implements ShardStore {
 
   async *snapshot(path: string): AsyncIterable<Entry> {
     if (this.#isEraseDue) await this.#erase();
+    await this.#deps.log.lineage?.copied();
     await this.#deps.log.settled();
     yield* this.#deps.blocks.storage.snapshot(path);
   }
@@ -373,6 +406,7 @@ export class TsdbShard implements ShardStore {
   async deleteAll(): Promise<void> {
     const { commit, log, blocks } = this.#deps;
     commit.assertReady();
+    if (this.isRetired) throw splitError();
     this.incarnation++;
     blocks.copies.lastDeletion = 0;
     this.#deps.pastChanges.note(0, this.#deps.clock.nowMs());
@@ -400,6 +434,7 @@ export class TsdbShard implements ShardStore {
   async #eraseOnce(): Promise<void> {
     const { log, blocks } = this.#deps;
     await blocks.dropAll((removals) => log.writeDeleted(removals));
+    await log.lineage?.copied();
     try {
       await log.sweep();
     } finally {

@@ -105,6 +105,10 @@ export class MemoryFileTree implements FileTree {
     ]);
   }
 
+  async link(from: string, to: string): Promise<void> {
+    this.#change(to, [[to, this.#file(from)]]);
+  }
+
   async remove(name: string): Promise<void> {
     this.#change(name, [[name, undefined]]);
   }
@@ -165,6 +169,7 @@ export function interceptedFiles(
       await change(() => files.write(name, offset + half, [bytes.subarray(half)]));
     },
     rename: (from, to) => change(() => files.rename(from, to)),
+    link: (from, to) => change(() => files.link(from, to)),
     remove: (name) => change(() => files.remove(name)),
     sync: (folder) => change(() => files.sync(folder)),
     linkInto: (path, names) => files.linkInto(path, names),

@@ -45,6 +45,8 @@ export interface ReplayDeps {
   readonly log: Logger;
   /** Whether a head snapshot may stand for the records before it. */
   readonly usesSnapshot: boolean;
+  /** A series with a lower ID may have gone to another shard in a split, with its definition. */
+  readonly firstId: number;
 }
 
 /** Where the WAL is to be cut, and why. */
@@ -334,7 +336,7 @@ export class WalReplay {
       const timeMs = times[i] as number;
       if (timeMs < flushedBeforeMs) continue;
       if (!this.#known.has(ids[i] as number)) {
-        this.#lost.add(timeMs);
+        if ((ids[i] as number) >= this.#deps.firstId) this.#lost.add(timeMs);
         continue;
       }
       if (kept !== i) moveSample(columns, i, kept);

@@ -6,7 +6,7 @@
  * of the calls.
  */
 import type { ByteWriter, Logger } from '../../../lib/base/index.ts';
-import type { BatchMetadata } from '../../../lib/model/index.ts';
+import type { BatchMetadata, Labels } from '../../../lib/model/index.ts';
 import type { Entry, KeyOperation, KeyRange, StoreEngine } from '../engine.ts';
 import { isDiskTrouble } from '../errors.ts';
 import type { GroupCommit, WriteOptions } from '../group_commit.ts';
@@ -52,7 +52,18 @@ export interface RecordOptions extends WriteOptions {
   readonly onDeletion?: (record: Entry) => void;
 }
 
+/** What a WAL has to know of the splits that its shard has been through. */
+export interface WalLineage {
+  /** Series with a lower ID were defined before the last split. */
+  readonly firstId: number;
+  /** Whether a series has gone to another shard. */
+  isForeign(id: number, labels: Labels): boolean;
+  /** Defined while the other half is being copied from this WAL, or this WAL from it. Rejects if the disk refuses. */
+  copied(): Promise<void> | undefined;
+}
+
 export interface ShardWalDeps {
+  readonly lineage?: WalLineage | undefined;
   readonly commit: GroupCommit;
   readonly metrics: WalMetrics;
   readonly log: Logger;
@@ -68,6 +79,7 @@ export class ShardWal {
   readonly #onDamage: ShardWalDeps['onDamage'];
   readonly #blocks = new RecordGroups();
   readonly snapshot: HeadSnapshotStore;
+  readonly lineage: WalLineage | undefined;
   /** Records that may still be on the disk, for the next time that some go. */
   #leftBehind: readonly RecordGroup[] = [];
   #state: WalState = initialState;
@@ -98,6 +110,7 @@ export class ShardWal {
     this.#metrics = deps.metrics;
     this.#log = deps.log;
     this.#onDamage = deps.onDamage;
+    this.lineage = deps.lineage;
     this.#takeFrame = (bytes) => deps.commit.frames.take(bytes);
     this.snapshot = new HeadSnapshotStore(shard, deps.commit);
   }
@@ -153,7 +166,9 @@ export class ShardWal {
   async replay(engine: StoreEngine, sink: RecordSink, begin?: (flushed: Flushed) => void): Promise<void> {
     const usesSnapshot = !this.#isSnapshotDamaged;
     const deps = { shard: this.#shard, engine, sink, metrics: this.#metrics, log: this.#log, usesSnapshot };
-    const replay = new WalReplay(deps, this.#blocks);
+    const firstId = this.lineage?.firstId ?? 0;
+    const replay = new WalReplay({ ...deps, firstId }, this.#blocks);
+    await this.lineage?.copied();
     try {
       await replay.run(begin);
     } catch (error) {
@@ -162,7 +177,8 @@ export class ShardWal {
     }
     this.snapshot.found(replay.snapshot);
     this.#leftBehind = replay.leftBehind;
-    this.#state = replay.state;
+    // A deleted shard would start its IDs again, and they would pass for those from before the split.
+    this.#state = { ...replay.state, nextId: Math.max(replay.state.nextId, firstId) };
     this.replayedDeletion = replay.lastDeletion;
     this.#lastSequence = replay.lastSequence;
     this.#keyEpoch = replay.keyEpoch;
@@ -176,6 +192,26 @@ export class ShardWal {
     if (this.#isSnapshotDamaged) await unlessInTrouble(this.snapshot.clear());
     if (replay.cut !== undefined) await this.#cut(replay.cut);
     await this.#reportDamage(replay);
+  }
+
+  /** In place of `replay`, for a half of a split shard: continues the parent's WAL, without its head snapshot. */
+  continueFrom(parent: ShardWal): void {
+    this.#blocks.restore(parent.#blocks.closed());
+    this.#leftBehind = parent.#leftBehind;
+    this.#state = parent.#state;
+    this.#lastSequence = parent.#lastSequence;
+    this.#keyEpoch = parent.#keyEpoch;
+    this.#firstGroup = parent.#firstGroup;
+    this.#nextGroup = parent.#nextGroup;
+    this.#definitionCount = parent.#definitionCount;
+    this.#deadDefinitions = (parent.#deadDefinitions + parent.#definitionCount) >>> 1;
+    this.#metadata = new Map(parent.#metadata);
+    this.#countBytes();
+  }
+
+  /** As `settled`, and writes the definitions that replay has made up. */
+  settleDefinitions(): Promise<void> {
+    return this.#writeDefining([]);
   }
 
   /** What has been reported is removed or marked, so that the next start does not report it again. */
@@ -266,8 +302,10 @@ export class ShardWal {
   ): Promise<void> {
     this.#commit.assertReady();
     const incarnation = this.#incarnation;
+    const copied = this.lineage?.copied();
     // Everything may have been deleted meanwhile: nothing more is written then.
     const write = async (operations: readonly KeyOperation[]): Promise<boolean> => {
+      if (copied !== undefined) await copied;
       if (incarnation !== this.#incarnation) return false;
       await this.#writeDefining(operations);
       return incarnation === this.#incarnation;

@@ -21,6 +21,7 @@ export const allFeatures = [
   'import',
   'restore',
   'bucket',
+  'splits',
 ] as const;
 export type Feature = (typeof allFeatures)[number];
 

@@ -1,0 +1,63 @@
+/**
+ * Splits that were committed, but that this node's Raft log lacks: it has no quorum, or the group was recovered from an
+ * older log. Stored data cannot be joined again, so the table has to follow.
+ */
+
+import { type Clock, errorText, type Logger, type Timer } from '../lib/base/index.ts';
+import type { Split } from '../lib/model/index.ts';
+import type { ControlCommand } from './control/commands.ts';
+import type { ShardTable } from './ring/shard_table.ts';
+
+const retryMs = 1_000;
+
+interface Cluster {
+  readonly isProvisional: boolean;
+  table(): ShardTable | undefined;
+  hasVersion(version: '0.4'): boolean;
+  propose(command: ControlCommand): Promise<void>;
+}
+
+export class KnownSplits {
+  readonly #cluster: Cluster;
+  readonly #deps: { readonly clock: Clock; readonly log: Logger };
+  readonly #onNews: () => void;
+  #all: readonly Split[] = [];
+  #timer: Timer | undefined;
+  #isStopped = false;
+
+  constructor(cluster: Cluster, deps: { readonly clock: Clock; readonly log: Logger }, onNews: () => void) {
+    this.#cluster = cluster;
+    this.#deps = deps;
+    this.#onNews = onNews;
+  }
+
+  get all(): readonly Split[] {
+    return this.#all;
+  }
+
+  /** `splits` are all that a store or another node has applied. */
+  learn(splits: readonly Split[]): void {
+    if (splits.length > this.#all.length) {
+      this.#all = splits;
+      this.#onNews();
+    }
+    if (this.#timer === undefined) this.#repeatMissing();
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#timer?.cancel();
+  }
+
+  #repeatMissing(): void {
+    const [cluster, { clock, log }] = [this.#cluster, this.#deps];
+    const missing = this.#all.find(({ from }) => from === cluster.table()?.shards.length);
+    this.#timer = undefined;
+    if (missing === undefined || cluster.isProvisional || this.#isStopped) return;
+    this.#timer = clock.after(retryMs, () => this.#repeatMissing());
+    if (!cluster.hasVersion('0.4')) return;
+    cluster
+      .propose({ kind: 'split', ...missing })
+      .catch((error: unknown) => log.debug({ err: errorText(error) }, 'Failed to repeat a split; retrying'));
+  }
+}

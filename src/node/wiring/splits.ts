@@ -1,0 +1,35 @@
+/** Wires the control thread's part in a split of the shards. */
+
+import type { Reports } from '../../actors/index.ts';
+import { isLiving } from '../../cluster/index.ts';
+import type { Timer } from '../../lib/base/index.ts';
+import type { Split } from '../../lib/model/index.ts';
+import { noteSplits } from '../../storage/shards/index.ts';
+import type { ClusterContext } from './context.ts';
+
+const pollMs = 2_000;
+
+/** Must subscribe first, because the other subscribers look up the workers of the table's shards. */
+export function followSplits({ cluster, workers, onStop }: ClusterContext): void {
+  onStop(cluster.subscribe({ onTable: ({ splits }) => noteSplits(workers.layout, splits) }));
+}
+
+/** Nodes without a quorum can only work together under the same splits, so they fetch them from each other. */
+export function exchangeSplits({ cluster, clock, onStop }: ClusterContext, reports: Reports): void {
+  let timer: Timer | undefined;
+  const poll = (): void => {
+    timer?.cancel();
+    if (!cluster.isFrozen) return;
+    timer = clock.after(pollMs, poll);
+    for (const { state, meta } of cluster.members()) {
+      if (!isLiving(state) || meta.id === cluster.nodeId || !cluster.hasVersion('0.4')) continue;
+      reports.ofNode(meta.id, 'committedSplits').then(
+        ([splits]) => cluster.splits.learn(splits as Split[]),
+        () => undefined,
+      );
+    }
+  };
+  reports.provide('committedSplits', async () => cluster.table()?.splits ?? []);
+  onStop(() => timer?.cancel());
+  onStop(cluster.subscribe({ onFrozen: poll }));
+}

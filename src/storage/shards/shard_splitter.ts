@@ -1,0 +1,103 @@
+/** Keeps a worker's stores and its shard table at the same number of splits. See docs/design/split.md. */
+
+import type { Registry } from 'prom-client';
+import { emptyTable, splitCount } from '../../cluster/index.ts';
+import { type Clock, delay, errorText, type Logger, Problems } from '../../lib/base/index.ts';
+import type { Split } from '../../lib/model/index.ts';
+import type { ActorRef } from '../../lib/runtime/index.ts';
+import type { ClusterView } from './cluster_view.ts';
+import type { HostedShards } from './hosted_shards.ts';
+import type { ClusterState, ControlMessage, SplitStatus } from './messages.ts';
+
+const retryMs = 1_000;
+const stalled = 'split_stalled';
+
+interface Deps {
+  readonly view: ClusterView;
+  readonly hosted: HostedShards;
+  readonly replication: { stopActors(): Promise<void> };
+  readonly control: ActorRef<ControlMessage>;
+  readonly clock: Clock;
+  readonly log: Logger;
+  readonly registry: Registry;
+}
+
+export class ShardSplitter {
+  readonly #deps: Deps;
+  /** Offers the newest state again. */
+  #resume: () => void = () => undefined;
+  #isRunning = false;
+  #isStopped = false;
+
+  constructor(deps: Deps) {
+    this.#deps = deps;
+  }
+
+  /** Passes each state on to `follow`, but withholds its table unless the stores have applied exactly its splits. */
+  onCluster(state: ClusterState, follow: (state: ClusterState) => void): void {
+    const { view, hosted, control, registry } = this.#deps;
+    const { table } = state;
+    this.#resume = () => this.onCluster(state, follow);
+    const isBehind = splitCount(table) < hosted.splits.length;
+    const splits = isBehind ? hosted.splits : (table.splits ?? []);
+    if (!this.#isRunning && (hosted.isDividing || splits.length > hosted.splits.length))
+      void this.#divide(splits);
+    if (table.version > 0 && isBehind) {
+      control.tell({ type: 'storedSplits', splits });
+      const message = `The stored data is split into ${2 * (splits.at(-1)?.from ?? 0)} shards, but the shard table has ${table.shards.length}; waiting for the cluster to repeat the split`;
+      Problems.of(registry).report({ code: stalled, severity: 'error', message });
+    }
+    if (this.#isRunning || isBehind) {
+      follow({ ...state, table: emptyTable(view.table.shards.length) });
+      return;
+    }
+    if (table.version > 0) hosted.shardCount = table.shards.length;
+    Problems.of(registry).clear(stalled);
+    follow(state);
+  }
+
+  status(): SplitStatus {
+    const { view, hosted } = this.#deps;
+    const { directories } = hosted;
+    const stats = hosted.hosted.flatMap((shard) => hosted.store(shard)?.stats() ?? []);
+    const shared = directories.flatMap(({ splitter }) => splitter.sharedBytes());
+    return {
+      shards: view.table.shards.length,
+      isDividing: view.isSplitting,
+      walCopies: sum(directories.map(({ splitter }) => splitter.record.walCopies.length)),
+      sharedBlocks: shared.length,
+      sharedBytes: sum(shared),
+      walBytes: sum(stats.map(({ walBytes }) => walBytes)),
+      blockBytes: sum(stats.map(({ blocksBytes }) => blocksBytes)),
+      isMigrating: directories.some(({ migration }) => migration.progress.blocksLeft > 0),
+    };
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+  }
+
+  async #divide(splits: readonly Split[]): Promise<void> {
+    const { view, hosted, replication, clock, log, registry } = this.#deps;
+    const [startMs, shards] = [clock.monotonicMs(), 2 * (splits.at(-1)?.from ?? 0)];
+    this.#isRunning = true;
+    view.awaitedSplits = splits.length;
+    for (let attempt = 1; ; attempt++) {
+      const err = await hosted.split(splits, () => replication.stopActors()).catch(errorText);
+      if (this.#isStopped) return;
+      if (err === undefined) break;
+      if (attempt === 1) log.error({ shards, err }, 'Failed to split the stored shards; retrying');
+      const message = `A worker cannot split its shards, and serves no writes or queries until it has: ${err}`;
+      Problems.of(registry).report({ code: stalled, severity: 'error', message });
+      await delay(clock, retryMs);
+    }
+    log.info(
+      { shards, seconds: Math.round(clock.monotonicMs() - startMs) / 1000 },
+      'Split the stored shards',
+    );
+    this.#isRunning = false;
+    this.#resume();
+  }
+}
+
+const sum = (numbers: readonly number[]): number => numbers.reduce((total, one) => total + one, 0);
