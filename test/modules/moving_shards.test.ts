@@ -103,6 +103,7 @@ class Cluster {
 }
 
 class Member implements Peers {
+  storedSplits = (): void => undefined;
   readonly self: string;
   readonly #cluster: Cluster;
   readonly workers = new LocalWorkers(layout);

@@ -24,6 +24,7 @@ const nowMs = Math.floor(systemClock.nowMs() / 1000) * 1000;
 
 /** Two workers with real stores and listeners. Their control thread counts the packets that it relays. */
 class Node implements Peers {
+  storedSplits = (): void => undefined;
   readonly self: string;
   readonly workers = new LocalWorkers(layout);
   readonly ports = [0, 0];

@@ -38,6 +38,7 @@ class World {
     const node: Staleness = new Staleness(
       {
         owns,
+        shardOfTarget: () => 0,
         shards: () => (owns() ? [0] : []),
         get: (_, id) => this.list.get(id),
         entries: () => [...this.list],

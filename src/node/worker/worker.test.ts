@@ -36,6 +36,7 @@ const limits = { samplesMax: 1000, timeoutMs: 5_000, lookbackMs: 300_000 };
 
 /** One worker over real stores in this thread, with a real link and a control thread's actors beside it. */
 class Node implements Peers {
+  storedSplits = (): void => undefined;
   readonly self = 'a';
   readonly workers = new LocalWorkers(layout);
   readonly #system: ActorSystem;

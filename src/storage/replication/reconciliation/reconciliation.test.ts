@@ -123,6 +123,7 @@ class Pair {
       hosted: {
         hosted: [0],
         isMine: () => true,
+        splits: [],
         stageOf: () => node.directory.stage,
         store: () => node.store,
         retainedFromMs: async () => node.retainedFromMs,

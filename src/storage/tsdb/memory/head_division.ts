@@ -32,7 +32,7 @@ export class HeadDivision {
     const halves: Halves = { kept: [], moved: [] };
     // Adjacent series mostly have one target, which decides unless its job has a rule.
     let target = { job: -1, instance: -1, slots: halves.kept };
-    yield* index.sweep(shard);
+    for (const _ of index.sweep(shard)) yield;
     for (const [k, slot] of index.table.open(shard).slots.copy().entries()) {
       const job = index.pairOf(slot, 'job');
       const instance = index.pairOf(slot, 'instance');

@@ -1,4 +1,6 @@
 /** Reads the cluster in every way, and compares the results with the model. */
+
+import { placementShard } from '../../../../src/cluster/index.ts';
 import { isStaleAt, Labels, MatchType, type SeriesColumns } from '../../../../src/lib/model/index.ts';
 import type { VirtualNode } from '../node.ts';
 import type { Clients } from './clients.ts';
@@ -130,9 +132,16 @@ export async function checkReplicas(clients: Clients): Promise<void> {
   const { shards } = cluster.table;
   for (let replica = 0; replica < cluster.shape.copies; replica++) {
     const ids = shards.map(({ inSync }) => inSync[replica] as string);
-    const stored = (
-      await Promise.all(ids.map((id, shard) => cluster.node(id).copyOf(shard, world.clock.nowMs())))
-    ).flat();
+    const byShard = await Promise.all(
+      ids.map((id, shard) => cluster.node(id).copyOf(shard, world.clock.nowMs())),
+    );
+    for (const [shard, series] of byShard.entries())
+      for (const { labels } of series) {
+        const isSpread = cluster.table.placement?.jobs.some(({ job }) => job === labels.get('job')) === true;
+        if (!isSpread && placementShard(labels, shards.length) !== shard)
+          cluster.fault(`S${shard} of ${ids[shard]} has ${labels}`);
+      }
+    const stored = byShard.flat();
     cluster.targets.checkStored(stored.filter(({ labels }) => labels.get('__name__') !== metricName));
     checkStored(clients, `the replicas on ${ids.join('').replaceAll('node-', '')}`, stored, read);
   }
