@@ -16,7 +16,18 @@ import type { Lookups, Queries, ResponseMessage } from '../../query/serving/inde
 import type { WorkerBucket } from '../../storage/bucket/index.ts';
 import type { IngestOutcome, Router } from '../../storage/ingest/index.ts';
 import type { AntiEntropy, Handoff, Moves, Repair, Replication } from '../../storage/replication/index.ts';
-import { type ClusterState, type ClusterView, type DeletionBounds, type DeletionFence, type HostedShards, type StoreAction, type WorkerConnections, actOnStores, actorErrorCodes, type ShardSplitter } from '../../storage/shards/index.ts';
+import {
+  actOnStores,
+  actorErrorCodes,
+  type ClusterState,
+  type ClusterView,
+  type DeletionBounds,
+  type DeletionFence,
+  type HostedShards,
+  type ShardSplitter,
+  type StoreAction,
+  type WorkerConnections,
+} from '../../storage/shards/index.ts';
 import { type QueryMessage, queryProps } from '../query/query_actor.ts';
 import type { RuleGroups } from '../rules/rule_groups.ts';
 import type { ScrapeManager } from '../scrape/scrape_manager.ts';

@@ -169,7 +169,7 @@ export async function startWorker(
   const cache = createQueryCache((settings.queryCacheBytes ?? 0) / layout.workers, { clock, registry });
   const parts = {
     ...{ connections, replication, antiEntropy, moves, bucket },
-splitter: new ShardSplitter({ ...shared, view, hosted, replication }),
+    splitter: new ShardSplitter({ ...shared, view, hosted, replication }),
     repair: startRepair(index, settings, { ...deps, ...shared, view, hosted, antiEntropy, disk, bucket }),
     ...{ view, hosted, router, handOver, deletionFence: new DeletionFence(view, hosted, clock) },
     ...startScraping({ ...deps, ...shared, system, view, hosted, router, replicasFor, engine }, settings),

@@ -2,7 +2,7 @@
 
 import type { MessagePort } from 'node:worker_threads';
 import type { BucketEntries, ShardTable } from '../../cluster/index.ts';
-import { type HistoryInForce, type Split } from '../../lib/model/index.ts';
+import type { HistoryInForce, Split } from '../../lib/model/index.ts';
 import type { ReplyTo } from '../../lib/runtime/index.ts';
 import type { Policy } from '../policy/index.ts';
 import type { Deletion, DeletionList } from './known_deletions.ts';

@@ -11,9 +11,7 @@ import {
   type Clock,
   errorText,
   Gate,
-  type Logger,
   nextTurn,
-  type Registry,
   systemClock,
   systemRandom,
 } from '../../../lib/base/index.ts';
@@ -26,20 +24,18 @@ import { storagePace } from '../block/pace.ts';
 import { enforceSize } from '../block/size_retention.ts';
 import type { Cardinality } from '../cardinality.ts';
 import { FreedSpace } from '../compat/freed_space.ts';
-import type { OpenEngine } from '../engine.ts';
 import { isDiskTrouble, isSplitError, StoreError, splitError, storeErrorCodes } from '../errors.ts';
-import { type FsyncPolicy, GroupCommit } from '../group_commit.ts';
+import { GroupCommit } from '../group_commit.ts';
 import { openBlocks } from '../integrity/block_repair.ts';
 import type { RepairRequest } from '../integrity/incident.ts';
 import { type CheckScope, checkStore } from '../integrity/store_check.ts';
-import type { StoreIntegrity } from '../integrity/store_integrity.ts';
 import { openLevelEngine } from '../level_engine.ts';
 import { exemplarMetrics } from '../memory/exemplar_metrics.ts';
 import { ExemplarRing } from '../memory/exemplar_ring.ts';
 import { HeadStore } from '../memory/head_store.ts';
 import { type TsdbMetrics, tsdbMetrics } from '../metrics.ts';
 import { ReopenableEngine } from '../reopenable_engine.ts';
-import { type ClusterHistory, History, type NodeRetention } from '../retention/history.ts';
+import { type ClusterHistory, History } from '../retention/history.ts';
 import type { Stage } from '../retention/stage.ts';
 import { StoreTime } from '../retention/store_time.ts';
 import { SegmentedEngine } from '../segments/segmented_engine.ts';
@@ -55,12 +51,13 @@ import { Admission } from './admission.ts';
 import { BlockMigration } from './block_migration.ts';
 import { Maintenance } from './maintenance.ts';
 import { ReplayLot } from './replay_lot.ts';
-import type { SeriesQuotas } from './series_quotas.ts';
-import type { SeriesReserve } from './series_reserve.ts';
 import type { ShardStore } from './shard_store.ts';
 import { HeadSnapshotter, SnapshotPace } from './snapshotter.ts';
 import { StoreFormat, shardsWithFiles } from './store_format.ts';
+import type { StoreOptions, StoreSettings } from './store_options.ts';
 import { TsdbShard } from './tsdb_shard.ts';
+
+export type { StoreOptions, StoreSettings };
 
 /** WALs read at once: they keep the disk busy, and each gathers its samples in 3 MB. */
 const replaysMax = 4;
@@ -69,43 +66,6 @@ const cacheBytesDefault: number = 64 << 20;
 /** Samples of all shards that wait in memory because they came out of order. */
 const outOfOrderSamplesMax = 4_000_000;
 const symbolLimits = { symbolsMax: 2 ** 26, bytesMax: 2 ** 31 } as const;
-
-/** What may change while the store is open. */
-export interface StoreSettings extends NodeRetention {
-  /** 0: no limit. */
-  readonly retentionMs: number;
-  /** While blocks and WAL together exceed this, the oldest blocks are deleted; 0: no limit. */
-  readonly retentionBytes: number;
-  /** How late a sample may come behind newer ones of its series; 0: never. */
-  readonly outOfOrderWindowMs: number;
-  /** Exemplars in memory, all shards together. */
-  readonly exemplarsMax: number;
-}
-
-export interface StoreOptions extends Partial<StoreSettings> {
-  readonly retentionMs: number;
-  readonly fsync: FsyncPolicy;
-  readonly log: Logger;
-  readonly registry: Registry;
-  readonly clock?: Clock;
-  /** Keeps a store readable by release 0.3.0 until `migration.allow` is called. */
-  readonly awaitsUpgrade?: boolean;
-  readonly openEngine?: OpenEngine;
-  /** Without it, damaged data is left in place and only kept out of results. */
-  readonly integrity?: StoreIntegrity;
-  /** Of pages and indexes that were read lately. */
-  readonly cacheBytes?: number;
-  /** A shard with fewer samples than these that are in its WAL alone needs no new head snapshot. Applies to a small store too. */
-  readonly snapshotSamplesMin?: number;
-  /** Whether jumps of the clock need confirmation before data is deleted or flushed. Requires `confirmTime`. */
-  readonly distrustsClock?: boolean;
-  /** Shared by the stores of a worker. Without it, no new series is refused for lack of memory. */
-  readonly reserve?: SeriesReserve | undefined;
-  /** Decides on new series that the policy limits. */
-  readonly quotas?: SeriesQuotas | undefined;
-  /** Told what is written late, or deleted. */
-  readonly pastChanges?: PastChanges;
-}
 
 /** A store works this long on a backlog of compactions, before the other stores of its worker get their turn. */
 const backlogMs = 20_000;

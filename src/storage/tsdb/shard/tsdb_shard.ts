@@ -5,33 +5,21 @@
  * Reads take the head and the list of blocks in one synchronous step.
  */
 
-import { assert, type ByteWriter, type Clock, delay, type Pace } from '../../../lib/base/index.ts';
-import type {
-  BatchMetadata,
-  Labels,
-  Matcher,
-  PastChanges,
-  SeriesColumns,
-  WriteBatch,
-} from '../../../lib/model/index.ts';
+import { assert, delay, type Pace } from '../../../lib/base/index.ts';
+import type { BatchMetadata, Labels, Matcher, SeriesColumns, WriteBatch } from '../../../lib/model/index.ts';
 import type { BlockCopy, BlockIntake } from '../block/block_copy.ts';
 import type { BlockHeader } from '../block/block_header.ts';
-import type { BlockSet } from '../block/block_set.ts';
 import { blockRangeMs, importedEpoch, isLong } from '../block/limits.ts';
 import { storagePace } from '../block/pace.ts';
 import type { Cardinality } from '../cardinality.ts';
-import type { Entry, StoreEngine } from '../engine.ts';
+import type { Entry } from '../engine.ts';
 import { splitError } from '../errors.ts';
-import type { GroupCommit } from '../group_commit.ts';
-import type { ExemplarRing } from '../memory/exemplar_ring.ts';
-import type { TsdbMetrics } from '../metrics.ts';
 import { DamagedSnapshotError } from '../wal/head_snapshot_store.ts';
 import { encodeSamples } from '../wal/record.ts';
 import type { RecordPage } from '../wal/record_pages.ts';
 import type { RecordOptions, ShardWal } from '../wal/shard_wal.ts';
 import type { Flushed } from '../wal/state.ts';
-import type { ShardWindows } from '../window/shard_windows.ts';
-import { type Admission, assertEpoch, oldestOf } from './admission.ts';
+import { assertEpoch, oldestOf } from './admission.ts';
 import { dropped, flushCut } from './block_flush.ts';
 import { Changes } from './changes.ts';
 import { assertRoomForTombstones, type DeletedRange, deleteRanges, withoutRanges } from './deletions.ts';
@@ -47,6 +35,7 @@ import { copyOf, definitionRecords, repeatedRecord } from './replica_records.ts'
 import { SeriesReads } from './series_reads.ts';
 import { ShardBucket } from './shard_bucket.ts';
 import { ShardCounts } from './shard_counts.ts';
+import type { ShardDeps } from './shard_deps.ts';
 import type { LabelSource } from './shard_labels.ts';
 import { keptFromMs, labelSourceOf, type SelectOptions, seriesOfShard } from './shard_queries.ts';
 import { ShardScan } from './shard_scan.ts';
@@ -60,32 +49,8 @@ import type {
   ShardStats,
   ShardStore,
 } from './shard_store.ts';
-import { ShardTime, type ShardTimeDeps } from './shard_time.ts';
-import type { HeadSnapshotter } from './snapshotter.ts';
+import { ShardTime } from './shard_time.ts';
 import type { AppendOutcome } from './verdicts.ts';
-
-export interface ShardDeps extends ShardTimeDeps {
-  readonly engine: StoreEngine;
-  readonly splits: number;
-  readonly commit: GroupCommit;
-  readonly exemplars: ExemplarRing;
-  readonly admission: Admission;
-  readonly log: ShardWal;
-  /** Where records are put together, one after the other: shared by the shards of a store, as it grows to the largest. */
-  readonly payload: ByteWriter;
-  readonly blocks: BlockSet;
-  readonly metrics: TsdbMetrics;
-  readonly pastChanges: Pick<PastChanges, 'note'>;
-  readonly windows: ShardWindows;
-  readonly clock: Clock;
-  readonly breathe: () => Promise<void>;
-  /** The shard's own. */
-  readonly snapshotter: HeadSnapshotter;
-  /** Asks for `maintain` soon, because something is due. Resolves after the flush, which waits for no compaction. */
-  readonly requestMaintenance: (shard: TsdbShard) => Promise<void>;
-  /** Records of the shard's WAL were deleted. */
-  readonly onTruncated: (shard: number) => void;
-}
 
 /** Compactions of one shard in one round of maintenance. */
 const compactionsMax = 4;
@@ -101,7 +66,7 @@ export class TsdbShard implements ShardStore {
   observer: ShardObserver | undefined;
   /** The last round of maintenance ended before compaction was done. */
   isCompactionDue = false;
-  readonly #deps: ShardDeps;
+  readonly #deps: ShardDeps<TsdbShard>;
   readonly #metadata = new Map<string, BatchMetadata>();
   readonly #counts: ShardCounts;
   #replicate: Replicate | undefined;
@@ -122,7 +87,7 @@ export class TsdbShard implements ShardStore {
   /** The steps of those changes that read or shrink the head. A deletion waits for these, but not for a compaction. */
   readonly #headChanges = new Changes();
 
-  constructor(shard: number, deps: ShardDeps) {
+  constructor(shard: number, deps: ShardDeps<TsdbShard>) {
     this.shard = shard;
     this.#deps = deps;
     this.splits = deps.splits;
