@@ -38,8 +38,8 @@ const slow = [
   'src/lib/runtime/threads/threads.test.ts',
   'src/storage/shards/downsampling.test.ts',
   'src/storage/tsdb/{engines,full_disk}.test.ts',
-  'src/storage/tsdb/shard/*',
-  'test/simulation/nodes/{bucket,label_cache,large_cluster,large_rule,lost_disks,partition,retention,series_limits,staleness}.test.ts',
+  'src/storage/tsdb/{shard,split}/*',
+  'test/simulation/nodes/{bucket,label_cache,large_cluster,large_rule,lost_disks,partition,retention,series_limits,split,staleness}.test.ts',
 ];
 
 /** One file for each group of src/, and one for the UI. `test/scenario/processes.test.ts` covers the node as a whole. */

@@ -6,6 +6,7 @@ import type { RemoteReader, RemoteStorageSettings, RemoteWriter } from '../../re
 import type { ClusterView, HostedShards } from '../../storage/shards/index.ts';
 import type { ShardReader } from '../../storage/tsdb/index.ts';
 import type { ScrapeManager } from '../scrape/scrape_manager.ts';
+import { storedMetadata } from './stored_metadata.ts';
 
 interface Deps {
   readonly view: ClusterView;
@@ -81,11 +82,10 @@ export class RemoteStorage {
     for (const { families } of scrapes.metadata())
       for (const { family: metric, type, help, unit } of families)
         if (!all.has(metric)) all.set(metric, { metric, type, help, unit });
-    for (const shard of hosted.hosted)
-      for (const stored of hosted.store(shard)?.metadata().values() ?? []) {
-        const entry = sentMetadata(stored)?.entry;
-        if (entry !== undefined && !all.has(entry.metric)) all.set(entry.metric, entry);
-      }
+    for (const stored of storedMetadata(hosted)) {
+      const entry = sentMetadata(stored)?.entry;
+      if (entry !== undefined && !all.has(entry.metric)) all.set(entry.metric, entry);
+    }
     return all;
   }
 }

@@ -27,6 +27,7 @@ import type { ScrapeManager } from '../scrape/scrape_manager.ts';
 import { largeTargets } from './large_targets.ts';
 import type { ReportFilter, ReportKind } from './messages.ts';
 import type { SeriesLimiter } from './series_limiter.ts';
+import { storedMetadata } from './stored_metadata.ts';
 
 interface Sources {
   readonly bucket: Pick<WorkerBucket, 'report'>;
@@ -132,12 +133,9 @@ function metadata({ scrapes, hosted }: Sources, filter: ReportFilter): Entry[] {
     for (const { family: metric, type, help, unit } of families) add({ metric, type, help, unit });
   }
   const mayRead = ownerTest(filter.scope);
-  for (const shard of hosted.hosted) {
-    for (const stored of hosted.store(shard)?.metadata().values() ?? []) {
-      const sent = sentMetadata(stored);
-      if (sent !== undefined && mayRead(sent.owner))
-        add({ ...sent.entry, type: sent.entry.type || 'unknown' });
-    }
+  for (const stored of storedMetadata(hosted)) {
+    const sent = sentMetadata(stored);
+    if (sent !== undefined && mayRead(sent.owner)) add({ ...sent.entry, type: sent.entry.type || 'unknown' });
   }
   const metrics = [...byMetric.keys()].sort().slice(0, filter.limit ?? byMetric.size);
   return metrics.flatMap((metric) => [...(byMetric.get(metric)?.values() ?? [])]);

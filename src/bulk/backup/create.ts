@@ -2,7 +2,8 @@
 import { hash } from 'node:crypto';
 import { type Clock, delay, errorText } from '../../lib/base/index.ts';
 import { PortableBlock } from '../../storage/tsdb/index.ts';
-import type { StoredRange, TransferClient } from '../transfer/index.ts';
+import type { TransferClient } from '../transfer/index.ts';
+import { carriedRanges, type ShardRange } from './carried_ranges.ts';
 import { mapAhead } from './concurrency.ts';
 import { Lock, lockExpiryMs } from './lock.ts';
 import {
@@ -29,8 +30,6 @@ export interface BackupResult {
   /** Time ranges that were read from the cluster. */
   readonly rangesRead: number;
 }
-
-type ShardRange = StoredRange & { readonly shard: number };
 
 const lockPollMs = 5_000;
 const lockWaitMs: number = 3 * lockExpiryMs;
@@ -75,17 +74,33 @@ async function copyCluster(
   const { clusterId, shards, nowMs: startedMs } = client.info;
   const name = backupName(startedMs, clusterId);
   const sizes = isFull ? new Map<string, number>() : await repository.readableBlockSizes();
-  const earlier = (await earlierRanges(repository, name, reporter)).filter(
+  const last = await lastManifest(repository, name, reporter);
+  const shardsOf = (range: RangeEntry): number => range.shards ?? last?.shards ?? shards;
+  const earlier = (last?.ranges ?? []).filter(
     ({ fingerprint, blocks }) => !isFull && fingerprint && blocks.every((block) => isStored(block, sizes)),
   );
-  const unchanged = new Map(earlier.map((range) => [keyOf(range), range]));
+  const unchanged = new Map(
+    earlier.filter((range) => shardsOf(range) === shards).map((range) => [keyOf(range), range]),
+  );
   const rangesOf = async (shard: number): Promise<ShardRange[]> =>
     (await client.ranges(shard)).map((range) => ({ ...range, shard }));
   const stored: ShardRange[] = [];
   for await (const ofShard of mapAhead(Array(shards).keys(), rangesOf)) stored.push(...ofShard);
   const ranges = stored.flatMap((range) => unchanged.get(keyOf(range)) ?? []);
+  const left = new Set(stored.filter((range) => !unchanged.has(keyOf(range))));
+  const unsplit = earlier
+    .filter((range) => shardsOf(range) < shards)
+    .map((range) => ({ ...range, shards: shardsOf(range) }));
+  let [done, rangesRead] = [0, 0];
+  for await (const { entry, halves, wasRead } of carriedRanges(client, unsplit, stored)) {
+    reporter.progress(++done, unsplit.length + left.size);
+    if (wasRead) rangesRead++;
+    if (entry === undefined) continue;
+    ranges.push(entry);
+    for (const half of halves) left.delete(half);
+  }
   // By time, so that concurrent requests go to different shards, and thus to different nodes.
-  const changed = stored.filter((range) => !unchanged.has(keyOf(range))).sort((a, b) => a.fromMs - b.fromMs);
+  const changed = [...left].sort((a, b) => a.fromMs - b.fromMs);
   const uploaded: BlockEntry[] = [];
   const copy = async ({ replica, ...range }: ShardRange): Promise<RangeEntry> => {
     const blocks: BlockEntry[] = [];
@@ -99,27 +114,27 @@ async function copyCluster(
     }
     return { ...range, blocks };
   };
-  let rangesRead = 0;
+  rangesRead += changed.length;
   for await (const range of mapAhead(changed, copy)) {
     ranges.push(range);
-    reporter.progress(++rangesRead, changed.length);
+    reporter.progress(++done, unsplit.length + changed.length);
   }
   ranges.sort((a, b) => a.fromMs - b.fromMs || a.shard - b.shard);
   const manifest = { name, clusterId, startedMs, shards, ...(await client.state()), ranges };
   return { manifest, uploaded, rangesRead };
 }
 
-/** The ranges of the same cluster's newest backup. */
-async function earlierRanges(
+/** The same cluster's newest backup. */
+async function lastManifest(
   repository: Repository,
   name: string,
   reporter: Reporter,
-): Promise<readonly RangeEntry[]> {
+): Promise<Manifest | undefined> {
   const last = (await repository.names()).findLast((other) => clusterOf(other) === clusterOf(name));
   try {
-    return last === undefined ? [] : (await repository.manifest(last)).ranges;
+    return last === undefined ? undefined : await repository.manifest(last);
   } catch (error) {
     reporter.warn(`Reading all samples again: ${errorText(error)}`);
-    return [];
+    return undefined;
   }
 }

@@ -14,6 +14,8 @@ export interface BlockEntry {
 
 export interface RangeEntry {
   readonly shard: number;
+  /** The number of shards, if the blocks date from before a split. Default: the manifest's. */
+  readonly shards?: number;
   readonly fromMs: number;
   /** Inclusive. */
   readonly toMs: number;

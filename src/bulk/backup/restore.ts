@@ -76,7 +76,10 @@ export async function restoreSamples(
     if (bytes === undefined) damagedBlocks++;
     else if (anyOf.length === 0 && range.fromMs >= fromMs && range.toMs <= toMs) {
       given += samples;
-      await writer.addBlock(bytes, manifest.shards === client.info.shards ? range.shard : undefined);
+      await writer.addBlock(
+        bytes,
+        (range.shards ?? manifest.shards) === client.info.shards ? range.shard : undefined,
+      );
     } else {
       for await (const series of client.decode(bytes)) {
         const { labels, timestamps } = series;

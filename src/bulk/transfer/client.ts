@@ -1,7 +1,7 @@
 /** The client of bulk transfer, which import, export, backup and restore share. docs/design/transfer.md has the rules. */
 import { nextTurn } from '../../lib/base/index.ts';
 import type { HistoryRules, Labels, SeriesColumns } from '../../lib/model/index.ts';
-import { type Pausing, PortableBlock } from '../../storage/tsdb/index.ts';
+import { encodeBlock, type Pausing, PortableBlock } from '../../storage/tsdb/index.ts';
 import { shardFinder } from './blocks.ts';
 import type { ClusterApi } from './cluster_api.ts';
 import type { ClusterState, StateItem } from './cluster_state.ts';
@@ -16,6 +16,7 @@ import {
   type Selection,
   type SplitResponse,
   type StoredRange,
+  type TimeRange,
 } from './protocol.ts';
 import { SeriesWriter, type WriterOptions } from './series_writer.ts';
 
@@ -155,6 +156,11 @@ export class TransferClient {
 
   decode(block: Uint8Array): AsyncGenerator<SeriesColumns> {
     return new PortableBlock(block).series(this.#pausing);
+  }
+
+  /** As a replica encodes one of its `ranges`. Undefined without samples. */
+  encode({ fromMs, toMs }: TimeRange, series: AsyncIterable<SeriesColumns>): Promise<Uint8Array | undefined> {
+    return encodeBlock({ startMs: fromMs, lengthMs: toMs + 1 - fromMs }, series, this.#pausing);
   }
 
   /** Counts the samples on a replica, in a range of any length. */

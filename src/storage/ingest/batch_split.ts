@@ -311,6 +311,9 @@ function columnsOf(
   return { refs, timestamps, values, histograms, startTimes };
 }
 
+export const metadataShard = ({ metric }: BatchMetadata, shards: number): number =>
+  hashMod(xxHash64Words([metricNameLabel, metric]), shards);
+
 function withMetadata(
   parts: readonly BatchPart[],
   metadata: readonly BatchMetadata[] | undefined,
@@ -319,7 +322,7 @@ function withMetadata(
   if (metadata === undefined) return parts;
   const byShard = new Map<number, BatchMetadata[]>();
   for (const one of metadata) {
-    const shard = hashMod(xxHash64Words([metricNameLabel, one.metric]), shards);
+    const shard = metadataShard(one, shards);
     const sameShard = byShard.get(shard);
     if (sameShard === undefined) byShard.set(shard, [one]);
     else sameShard.push(one);

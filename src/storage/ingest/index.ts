@@ -1,3 +1,4 @@
+export { metadataShard } from './batch_split.ts';
 export { emptyOutcome, type IngestOutcome } from './ingest_outcome.ts';
 export { shortSamplesMax } from './long_batch.ts';
 export { otlpOutcome } from './otlp_outcome.ts';

@@ -32,6 +32,8 @@ const splitWaitMs = { unknown: 2_000, dividing: 10_000 } as const;
 export class ClusterView {
   /** Set when the worker begins to divide its stores. */
   awaitedSplits = 0;
+  /** The last attempt to divide them has failed, so requests do not wait for the next. */
+  isSplitStalled = false;
   readonly #clock: Clock;
   readonly #past = new Map<number, ShardTable>();
   readonly #waiting = new Set<() => void>();
@@ -100,7 +102,7 @@ export class ClusterView {
     while (this.isSplitting || this.splits < splits) {
       const leftMs =
         startMs + splitWaitMs[this.isSplitting ? 'dividing' : 'unknown'] - this.#clock.monotonicMs();
-      if (leftMs <= 0 || (this.table.version === 0 && !this.isSplitting))
+      if (leftMs <= 0 || this.isSplitStalled || (this.table.version === 0 && !this.isSplitting))
         throw new CodedError(actorErrorCodes.unavailable, `${this.self} has not split its shards yet`);
       await this.changed(Math.ceil(leftMs), signal);
     }
@@ -254,7 +256,10 @@ export class ClusterView {
       for (const half of descendantsOf(shard, later)) this.#released.add(half);
     for (const [shard, entry] of after.shards.entries()) {
       if (isListed(entry, self)) this.#released.delete(shard);
-      else if (isProvisional !== true && table.shards[shard]?.inSync.includes(self) === true)
+      else if (
+        isProvisional !== true &&
+        table.shards[shard % table.shards.length]?.inSync.includes(self) === true
+      )
         this.#released.add(shard);
     }
   }

@@ -252,6 +252,10 @@ export class HostedShards {
     for (const { splitter } of this.directories) void splitter.copyWals();
   }
 
+  get unopenedCount(): number {
+    return this.#unopened.size;
+  }
+
   get directories(): StoreDirectory[] {
     return [...this.#directories.values()];
   }

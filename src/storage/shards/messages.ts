@@ -65,6 +65,8 @@ export interface SplitStatus {
   readonly sharedBytes: number;
   readonly walBytes: number;
   readonly blockBytes: number;
+  /** A store cannot be divided while one of its shards fails to open. */
+  readonly unopenedShards?: number;
   /** Blocks of an earlier release are still being moved into files. */
   readonly isMigrating: boolean;
 }

@@ -69,6 +69,7 @@ export class ShardSplitter {
       sharedBytes: sum(shared),
       walBytes: sum(stats.map(({ walBytes }) => walBytes)),
       blockBytes: sum(stats.map(({ blocksBytes }) => blocksBytes)),
+      unopenedShards: hosted.unopenedCount,
       isMigrating: directories.some(({ migration }) => migration.progress.blocksLeft > 0),
     };
   }
@@ -85,6 +86,7 @@ export class ShardSplitter {
     for (let attempt = 1; ; attempt++) {
       const err = await hosted.split(splits, () => replication.stopActors()).catch(errorText);
       if (this.#isStopped) return;
+      view.isSplitStalled = err !== undefined;
       if (err === undefined) break;
       if (attempt === 1) log.error({ shards, err }, 'Failed to split the stored shards; retrying');
       const message = `A worker cannot split its shards, and serves no writes or queries until it has: ${err}`;

@@ -365,7 +365,7 @@ class EngineStoreDirectory implements StoreDirectory {
     this.#advanceHistory();
     for (const { compactor } of this.#blocks.values()) compactor.appliesAllDeletions ||= appliesAllDeletions;
     const untilMs = this.#clock.monotonicMs() + backlogMs;
-    let due = await this.#openShards();
+    let due = this.splitter.inFamilies(await this.#openShards());
     do {
       for (const shard of due) await this.#maintenance.request(shard);
       due =

@@ -77,6 +77,12 @@ export class StoreSplitter {
     );
   }
 
+  /** Puts halves next to each other, because a shared file is freed only when all of them have rewritten it. */
+  inFamilies(shards: TsdbShard[]): TsdbShard[] {
+    const from = this.record.splits[0]?.from;
+    return from === undefined ? shards : shards.sort((a, b) => (a.shard % from) - (b.shard % from));
+  }
+
   /** Applies the store's next split. After a rejection the shards may stay retired until a later call succeeds. */
   split(split: Split): Promise<void> {
     this.#splitting = this.#split(split);
@@ -104,11 +110,7 @@ export class StoreSplitter {
 
   async #split(split: Split): Promise<void> {
     const { head, exemplars, shards, blocks, blockDeps, createShard } = this.#store;
-    const { parents, wals } = await this.#retire();
-    assert(
-      parents.every(({ shard }) => shard < split.from),
-      'split invariant violated: a store applies the splits in order',
-    );
+    const { parents, wals } = await this.#retire(split);
     const next = this.#generationAfter([...this.record.splits, split]);
     const divideHead = await inSlices(
       head.division.plan(split),
@@ -132,13 +134,20 @@ export class StoreSplitter {
     }
   }
 
-  async #retire(): Promise<{ parents: TsdbShard[]; wals: Map<number, ShardWal> }> {
+  async #retire({ from }: Split): Promise<{ parents: TsdbShard[]; wals: Map<number, ShardWal> }> {
     const { format, commit, shards, blocks, closing, openAll } = this.#store;
     closing.throwIfAborted();
     await format.upgrade((operations) => commit.write(operations, { sync: true }));
     await this.lineage.copyWals();
     if (!this.isDividing) await openAll();
     this.#generation.retired.abort(splitError());
+    // A shard may have been opened for its blocks in the bucket, ahead of the split that creates it.
+    for (const early of (await Promise.all(shards.values())).filter(({ shard }) => shard >= from)) {
+      assert(early.stats().samples === 0, 'split invariant violated: a store applies the splits in order');
+      await early.retire();
+      await early.close();
+      for (const map of [shards, blocks]) map.delete(early.shard);
+    }
     const parents = await Promise.all(shards.values());
     const wals = new Map(
       await Promise.all(parents.map(async (parent) => [parent.shard, await parent.retire()] as const)),

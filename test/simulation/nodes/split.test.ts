@@ -1,0 +1,203 @@
+/** What has to carry over a split of the shards. The model's histories combine splits with random faults. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { fromBinary } from '@bufbuild/protobuf';
+import { WriteRequestSchema } from '../../../proto/gen/prometheus/remote_pb.ts';
+import { createBackup, restoreSamples } from '../../../src/bulk/backup/index.ts';
+import { Repository } from '../../../src/bulk/backup/repository.ts';
+import { ClusterApi, type NodeConnection, TransferClient } from '../../../src/bulk/transfer/index.ts';
+import { snappyUncompress } from '../../../src/lib/base/index.ts';
+import { Endpoint } from '../../../src/remote/client/endpoint.ts';
+// Workers import it lazily, and loading files takes real time.
+import '../../../src/remote/client/index.ts';
+import { dayMs, sampledSeries } from '../../../src/storage/tsdb/testing/history_store.ts';
+import { hurt } from './injuries.ts';
+import type { VirtualNode } from './node.ts';
+import { RulesScene } from './rules_scene.ts';
+
+const pace = { lateMs: 20, copyMs: 0, diskMs: 20 };
+const instances = Array.from({ length: 8 }, (_, i) => `i${i}`);
+
+async function writeAll(scene: RulesScene): Promise<void> {
+  await Promise.all(instances.map((instance) => scene.write({ __name__: 'm', job: 'j', instance }, 1)));
+  await scene.cluster.pause(10);
+}
+
+async function assertWrites({ cluster }: RulesScene, rounds: number): Promise<void> {
+  await cluster.whole();
+  await cluster.pause(3_000);
+  for (const node of cluster.nodes) {
+    const [sum] = (await node.query('sum(count_over_time(m[1h]))', cluster.world.clock.nowMs())) ?? [];
+    assert.equal(
+      sum?.values[0]?.[1],
+      `${rounds * instances.length}`,
+      `${node.id}\n${cluster.trace.slice(-30).join('\n')}`,
+    );
+  }
+}
+
+test('alerts, scrapes and a remote write backlog go on through a split and the moves after it', (context) => {
+  const received = new Set<string>();
+  let isUp = false;
+  context.mock.method(Endpoint.prototype, 'post', async (body: Uint8Array) => {
+    if (!isUp) throw new Error('connection refused');
+    for (const { labels, samples } of fromBinary(WriteRequestSchema, snappyUncompress(body, 1 << 28))
+      .timeseries)
+      for (const { timestamp } of samples)
+        received.add(`${labels.find(({ name }) => name === 'instance')?.value} ${timestamp}`);
+    return { status: 204, headers: {} };
+  });
+  const groups = ['A', 'B', 'C', 'D'].map((name) => ({
+    ...{ name, interval: '2s' },
+    rules: [
+      { alert: `Firing${name}`, expr: 'count(up) == 8', for: '4s' },
+      { alert: `Wrong${name}`, expr: 'count(up) != 8' },
+    ],
+  }));
+  return RulesScene.run({ nodes: 2, shards: 3, workers: 2, targets: 8, pace }, async (scene) => {
+    const { cluster } = scene;
+    await cluster.pause(10_000);
+    const sections = {
+      ...cluster.targets.configSections,
+      remote_write: [{ url: 'http://127.0.0.1:1/write' }],
+    };
+    await cluster.reload({ sections, rules: JSON.stringify({ groups }) });
+    await cluster.pause(15_000);
+    const [fromMs, activeAt] = [scene.nowMs - 10_000, await scene.query('ALERTS_FOR_STATE')];
+    await cluster.splitShards();
+    await hurt(cluster, scene.node, 'join');
+    await cluster.whole();
+    const toMs = scene.nowMs;
+    isUp = true;
+    await cluster.pause(35_000);
+    assert.deepEqual(
+      await scene.query('max_over_time(ALERTS_FOR_STATE[5m])'),
+      activeAt?.map((one) => one.replace('ALERTS_FOR_STATE ', '')),
+    );
+    assert.equal(scene.sent.length, groups.length);
+    const series = (await scene.node.query(`up[${toMs - fromMs}ms]`, toMs)) ?? [];
+    assert.equal(series.length, 8);
+    for (const { metric, values } of series)
+      for (const [i, [seconds]] of values.entries()) {
+        assert.ok(received.has(`${metric['instance']} ${Math.round(seconds * 1000)}`));
+        assert.ok(seconds - (values[i - 1]?.[0] ?? seconds) < 7.5, 'a scrape was missed');
+      }
+    assert.deepEqual(
+      cluster.trace.filter((line) => /shards are being split|Failed to split/.test(line)),
+      [],
+    );
+  });
+});
+
+test('a node that is cut off during two splits keeps what it acknowledges under the old number', () =>
+  RulesScene.run({ nodes: 3, shards: 2, pace }, async (scene) => {
+    const { cluster, node } = scene;
+    await writeAll(scene);
+    cluster.network.cut(node.id);
+    for (let i = 0; i < 2; i++) await cluster.splitShards();
+    await cluster.until('it works alone', () => node.cluster?.isProvisional === true);
+    await writeAll(scene);
+    assert.equal(node.cluster?.table()?.shards.length, 2);
+    cluster.network.mend(node.id);
+    await assertWrites(scene, 2);
+  }));
+
+test('a group that is recovered from a log without the split repeats it when a split node returns', () =>
+  RulesScene.run({ nodes: 3, shards: 2, pace }, async (scene) => {
+    const { cluster, node } = scene;
+    const others = cluster.nodes.slice(1);
+    await writeAll(scene);
+    node.kill();
+    await cluster.splitShards();
+    await writeAll(scene);
+    for (const other of others) other.kill();
+    await node.start();
+    await cluster.pause(10_000);
+    await node.use(({ recovery }) =>
+      recovery.run(
+        others.map(({ id }) => id),
+        true,
+      ),
+    );
+    await writeAll(scene);
+    assert.equal(node.cluster?.table()?.shards.length, 2);
+    await Promise.all(others.map((other) => other.start()));
+    await cluster.until('the split is repeated', () => node.cluster?.table()?.shards.length === 4);
+    await assertWrites(scene, 3);
+  }));
+
+test('nodes without a quorum work together although only one of them has seen the split', () =>
+  RulesScene.run({ nodes: 5, shards: 4, pace }, async (scene) => {
+    const { cluster, node } = scene;
+    const lost = cluster.nodes.slice(2);
+    node.kill();
+    await cluster.splitShards();
+    await writeAll(scene);
+    await cluster.node('node-2').cluster?.stepDown();
+    for (const one of lost) one.kill();
+    await node.start();
+    await cluster.until('it has the split', () => node.cluster?.table()?.shards.length === 8);
+    await writeAll(scene);
+    await Promise.all(lost.map((one) => one.start()));
+    await assertWrites(scene, 2);
+  }));
+
+function connect(scene: RulesScene, node: VirtualNode): Promise<TransferClient> {
+  const send: NodeConnection['send'] = ({ body = new Uint8Array() }) =>
+    node.transfer(body.slice()).then(
+      (bytes) => ({ status: 200, body: bytes }),
+      (error: unknown) => ({ status: 503, body: Buffer.from(`${error}`) }),
+    );
+  return TransferClient.open(
+    new ClusterApi([{ send, close: async () => undefined }], { clock: scene.cluster.world.clock }),
+  );
+}
+
+test('a backup after a split uploads only what has changed', () =>
+  RulesScene.run({ shards: 2, pace, flags: { 'web.enable-admin-api': 'true' } }, async (scene) => {
+    const { cluster, node } = scene;
+    const { clock } = cluster.world;
+    const objects = new Map<string, Uint8Array>();
+    const repository = new Repository({
+      location: 'memory',
+      get: async (key) => objects.get(key),
+      put: async (key, bytes) => void objects.set(key, bytes),
+      delete: async (key) => void objects.delete(key),
+      async *list(folder) {
+        for (const [key, { length }] of objects)
+          if (key.startsWith(folder)) yield { key, bytes: length, modifiedMs: clock.nowMs() };
+      },
+      close: async () => undefined,
+    });
+    const reporter = { progress: () => undefined, warn: assert.fail };
+    const backUp = async () => {
+      await cluster.pause(2_000);
+      return createBackup(await connect(scene, node), repository, { isFull: false, reporter, clock });
+    };
+    const fromMs = (Math.floor(scene.nowMs / dayMs) - 4) * dayMs;
+    const early = await connect(scene, node);
+    const writer = early.writer();
+    const add = (instance: string, days: number) =>
+      writer.add(
+        sampledSeries(
+          { __name__: 'm', job: 'j', instance },
+          fromMs,
+          fromMs + days * dayMs,
+          dayMs / 4,
+          (timeMs) => timeMs % 7,
+        ),
+      );
+    for (const instance of instances) await add(instance, 2);
+    await writer.flush();
+    assert.equal((await backUp()).uploaded.length, 4);
+    await cluster.splitShards();
+    assert.deepEqual((await backUp()).uploaded, []);
+    assert.equal((await backUp()).rangesRead, 0);
+    await add('late', 1);
+    await writer.flush();
+    const { manifest, uploaded } = await backUp();
+    assert.ok(uploaded.length >= 1 && uploaded.length <= 2);
+    await node.use(({ admin }) => admin.deleteSeries(['m'], 0, scene.nowMs));
+    await restoreSamples(early, repository, manifest, { anyOf: [], fromMs: 0, toMs: scene.nowMs }, reporter);
+    assert.deepEqual(await scene.query('sum(count_over_time(m[9d]))'), ['68']);
+  }));
