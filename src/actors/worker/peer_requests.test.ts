@@ -17,6 +17,7 @@ function serverOf(
 ): (request: Partial<ChannelRequest>) => Promise<readonly Uint8Array[]> {
   const hosted = { isMine: (shard: number) => shard % 2 === 0 };
   const requests = new PeerRequests({
+    view: { isAt: () => true },
     deletionFence: { pass: (read) => read() },
     hosted,
     clock: systemClock,
