@@ -4,13 +4,15 @@
  * holds a worker for a second or takes the node over the limit.
  *
  * TORCHRING_BENCH_SERIES, _SAMPLES and _WORKERS change the size. TORCHRING_BENCH_DATA keeps the node's directory, so that
- * the next run only reads. TORCHRING_BENCH_ROWS is a regular expression that chooses the reads, and `Prometheus`.
+ * the next run only reads. TORCHRING_CLUSTER_SHARDS=1 puts all series into one shard.
+ * TORCHRING_BENCH_ROWS is a regular expression that chooses the reads, and `Prometheus`.
  */
 import { existsSync } from 'node:fs';
 import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { errorText } from '../../src/lib/base/index.ts';
 import { freePorts, peersDirectory } from '../../src/lib/base/testing/peer.ts';
 import { Server } from '../../test/harness/child.ts';
 import type { TestNode } from '../../test/harness/node.ts';
@@ -94,15 +96,17 @@ async function* measure(name: string, read: Read, loaded: Loaded, holdsFile: str
       waitMs = Math.max(waitMs, performance.now() - sentMs);
     }
   };
-  const reading = read(loaded).finally(() => {
-    isOver = true;
-  });
-  const [isServed] = await Promise.all([reading, watchMemory(), watchWaits()]);
+  const reading = read(loaded)
+    .catch(errorText)
+    .finally(() => {
+      isOver = true;
+    });
+  const [outcome] = await Promise.all([reading, watchMemory(), watchWaits()]);
   const holds = (await readFile(holdsFile, 'utf8')).split('\n').map((line) => line.split(' ').map(Number));
   const longest = (column: number): number =>
     Math.round(holds.reduce((most, hold) => Math.max(most, hold[column] ?? 0), 0));
   yield {
-    figure: isServed ? name : `${name} (refused)`,
+    figure: outcome === false ? `${name} (refused)` : name,
     value: (performance.now() - beganMs) / 1000,
     unit: 's',
   };
@@ -112,6 +116,7 @@ async function* measure(name: string, read: Read, loaded: Loaded, holdsFile: str
   yield { figure: '  longest hold in thread CPU time', value: longest(1), unit: 'ms', max: 1000 };
   yield { figure: '  slowest trivial query', value: Math.round(waitMs), unit: 'ms' };
   yield { figure: '  peak memory', value: Math.round(peakBytes / mebibyte), unit: 'MiB', max: limitMiB };
+  if (typeof outcome === 'string') yield { figure: `  failed: ${outcome}`, value: 1, unit: 'reads', max: 0 };
 }
 
 async function nodeIn(root: string, holdsFile?: string): Promise<TestNode> {

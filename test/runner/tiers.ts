@@ -29,6 +29,7 @@ const slow = [
   'src/lib/config/config.test.ts',
   'src/collect/discovery/group_list.test.ts',
   'src/lib/model/regex/anchored_regex.test.ts',
+  'src/storage/ingest/series_cache.test.ts',
   'src/storage/limits/allowances.test.ts',
   'src/node/storage/storage_engine.test.ts',
   'src/query/promql/distribute/*',
