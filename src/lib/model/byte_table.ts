@@ -86,12 +86,12 @@ export class ByteTable {
     if (this.#slots === noSlots) this.#wake();
     const hash = hashBytes(body, start, end, this.#seed);
     const mask = this.#slots.length - 1;
-const tag = tagOf(hash, mask);
+    const tag = tagOf(hash, mask);
     for (let slot = hash & mask; ; slot = (slot + 1) & mask) {
-const entry = this.#slots[slot] as number;
-if (entry < 0) return -1;
-const id = entry ^ tag;
-if (id <= mask && this.matchEnd(id, body, start) === end) return id;
+      const entry = this.#slots[slot] as number;
+      if (entry < 0) return -1;
+      const id = entry ^ tag;
+      if (id <= mask && this.matchEnd(id, body, start) === end) return id;
     }
   }
 

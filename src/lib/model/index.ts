@@ -134,7 +134,13 @@ export {
   TimestampError,
 } from './timestamps.ts';
 export { unescapeGo } from './unquote.ts';
-export { deltaStartTime, notePrefix, type WriteBatch, WriteBatchBuilder } from './write_batch.ts';
+export {
+  deltaStartTime,
+  notePrefix,
+  uncachedStoreRef,
+  type WriteBatch,
+  WriteBatchBuilder,
+} from './write_batch.ts';
 export {
   decodeWriteBatch,
   encodeWriteBatch,

@@ -15,6 +15,9 @@ export const deltaStartTime: number = Number.MIN_SAFE_INTEGER;
 /** Metadata under a name with this prefix is a shard's internal state, such as a remote write position. */
 export const notePrefix = '\0';
 
+/** In `storeRefs`, an unknown reference that the sender will not remember. */
+export const uncachedStoreRef: number = -(2 ** 31);
+
 export interface WriteBatch {
   readonly series: LabelSets;
   /** Index into `series`, one per sample. */

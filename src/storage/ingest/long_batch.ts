@@ -13,6 +13,7 @@ import {
   type LabelSets,
   type Labels,
   NumberedLabelSets,
+  uncachedStoreRef,
   type WriteBatch,
 } from '../../lib/model/index.ts';
 import { type BatchPart, noVerdict } from './batch_split.ts';
@@ -114,7 +115,9 @@ function cutAt({ refs, storeRefs }: WriteBatch, from: number, seriesEnd: number)
 }
 
 function costOf(storeRefs: Int32Array | undefined, ref: number): number {
-  return storeRefs === undefined || storeRefs[ref] === -1 ? newSeriesCost : 1;
+  return storeRefs === undefined || storeRefs[ref] === -1 || storeRefs[ref] === uncachedStoreRef
+    ? newSeriesCost
+    : 1;
 }
 
 function firstPieceCost({ refs, storeRefs }: WriteBatch): number {

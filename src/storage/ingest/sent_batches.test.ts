@@ -1,7 +1,13 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { CodedError } from '../../lib/base/index.ts';
-import { encodeWriteBatch, Labels, type WriteBatch, WriteBatchBuilder } from '../../lib/model/index.ts';
+import {
+  encodeWriteBatch,
+  Labels,
+  uncachedStoreRef,
+  type WriteBatch,
+  WriteBatchBuilder,
+} from '../../lib/model/index.ts';
 import { VirtualClock } from '../../lib/runtime/testing/index.ts';
 import { ReceivedBatches, SentBatches } from './sent_batches.ts';
 
@@ -94,6 +100,19 @@ test('batches with all labels are read, too', () => {
   assert.deepEqual(samplesOf(new ReceivedBatches(clock).read(shard, encodeWriteBatch(batch)).batch), [
     'a 1000 1000',
   ]);
+});
+
+test('an uncached series beside cached ones takes no lasting number', () => {
+  const sent = new SentBatches(1, clock);
+  const received = new ReceivedBatches(clock);
+  const batch = steady(['a', 'b', 'c'])(1000);
+  batch.storeRefs?.set([uncachedStoreRef], 1);
+  for (let i = 0; i < 2; i++)
+    assert.deepEqual(
+      samplesOf(received.read(shard, sent.encode(shard, batch).bytes).batch),
+      samplesOf(batch),
+    );
+  assert.deepEqual(batch.storeRefs, Int32Array.of(-2, uncachedStoreRef, -3));
 });
 
 test('the receiver ends a stream that keeps defining the same series under new IDs', () => {

@@ -23,9 +23,9 @@ function senderWith(cacheBytes: number): (ids: readonly number[]) => { batch: Wr
     for (const id of ids) builder.add(labelsOf(id), 1000, id);
     const { batch } = decoder.decode(encodeRemoteWrite(builder.finish()));
     const storeRefs = batch.storeRefs as Int32Array;
-    const known = ids.filter((_, at) => storeRefs[at] !== -1);
+    const known = ids.filter((_, at) => (storeRefs[at] as number) >= 0);
     assert.deepEqual(
-      [...storeRefs].filter((ref) => ref !== -1),
+      [...storeRefs].filter((ref) => ref >= 0),
       known,
     );
     storeRefs.set(ids);

@@ -26,6 +26,9 @@ import {
 /** What a step of the result holds: the sample's value, or its time or start time in seconds. */
 export type SelectorOutput = 'values' | 'timestamps' | 'startTimes';
 
+const isPlain = ({ histograms, summaries }: SeriesColumns): boolean =>
+  (histograms ?? summaries) === undefined;
+
 /** Series without any value are left out. `anchored` says nothing about an instant and changes nothing. */
 export async function evaluateSelector(
   node: VectorSelector,
@@ -34,7 +37,9 @@ export async function evaluateSelector(
 ): Promise<VectorValue> {
   const series: StepSeries[] = [];
   const cells = new StepColumns(evaluator);
-  cells.expect(seriesOf(node, evaluator).length);
+  // Other series take a column only if they have a value at some step.
+  if (output === 'values' && node.extension !== 'smoothed')
+    cells.expect(seriesOf(node, evaluator).reduce((count, one) => count + Number(isPlain(one)), 0));
   await eachSelected(node, evaluator, output, cells, (one) => void series.push(cells.counted(one)));
   return { type: 'vector', series };
 }
@@ -71,7 +76,7 @@ async function eachSelected(
   for (const columns of seriesOf(node, evaluator)) {
     if (output === 'values' && node.extension === 'smoothed')
       smoothSeries(columns, lookup, node, context, takeStepped);
-    else if (output === 'values' && columns.histograms === undefined && columns.summaries === undefined)
+    else if (output === 'values' && isPlain(columns))
       stepFloats(columns, windows.of(columns.timestamps), cells, takeStepped);
     else if (output === 'values') stepMixed(columns, lookup, takeStepped);
     else stepTimes(columns, lookup, output, takeStepped);

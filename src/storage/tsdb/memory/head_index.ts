@@ -60,7 +60,11 @@ export class HeadIndex {
     if (count > labelsPerSeriesMax) return -1;
     let acquired = 0;
     while (acquired < count) {
-      const pair = this.pairs.acquire(flat[acquired * 2] as string, flat[acquired * 2 + 1] as string, this.#labelRun[acquired]);
+      const pair = this.pairs.acquire(
+        flat[acquired * 2] as string,
+        flat[acquired * 2 + 1] as string,
+        this.#labelRun[acquired],
+      );
       if (pair < 0) break;
       this.#labelRun[acquired++] = pair;
     }

@@ -48,7 +48,8 @@ export class PairTable {
 
   /** The pair, or -1. `guess` is tried first, and may be any number that a pair has had. */
   find(name: string, value: string, guess = -1): number {
-if (guess >= 0 && this.uses(guess) > 0 && this.value(guess) === value && this.name(guess) === name) return guess;
+    if (guess >= 0 && this.uses(guess) > 0 && this.value(guess) === value && this.name(guess) === name)
+      return guess;
     const nameSymbol = this.symbols.find(name);
     if (nameSymbol === undefined) return -1;
     const valueSymbol = this.symbols.find(value);

@@ -4,7 +4,7 @@
  * are kept in WriteBatch.storeRefs, since a series is either stored here or sent away.
  */
 import type { ByteWriter } from '../../../lib/base/index.ts';
-import type { Labels, WriteBatch } from '../../../lib/model/index.ts';
+import { type Labels, uncachedStoreRef, type WriteBatch } from '../../../lib/model/index.ts';
 import { encodeSamples, type NewSeries } from '../wal/record.ts';
 import { assertConsistent } from './admission.ts';
 
@@ -35,9 +35,13 @@ export class SentRecords {
     const { series, refs, timestamps, values, histograms, startTimes, metadata, storeRefs } = batch;
     const newSeries: NewSeries[] = [];
     const isKept = storeRefs !== undefined && this.#last + series.length <= keptMax;
-    const numberOf = isKept
-      ? (place: number): number => this.#keptNumber(batch, storeRefs, place, stream, newSeries)
-      : this.#passingNumbers(batch, newSeries);
+    let passing: ((place: number) => number) | undefined;
+    const numberOf = (place: number): number => {
+      if (isKept && storeRefs[place] !== uncachedStoreRef)
+        return this.#keptNumber(batch, storeRefs, place, stream, newSeries);
+      passing ??= this.#passingNumbers(batch, newSeries);
+      return passing(place);
+    };
     const count = refs.length;
     if (count > this.#ids.length) this.#ids = new Uint32Array(count * 2);
     for (let i = 0; i < count; i++) this.#ids[i] = numberOf(refs[i] as number);
@@ -87,11 +91,16 @@ export class SentRecords {
     return number;
   }
 
-  /** Defines all series of a batch whose sender keeps nothing. */
+  /** Numbers for one batch, for series whose sender does not remember them. */
   #passingNumbers({ series }: WriteBatch, newSeries: NewSeries[]): (place: number) => number {
     if (this.#lastPassing + series.length > numberMax) this.#lastPassing = keptMax;
     const first = this.#lastPassing + 1;
-    for (const labels of series) newSeries.push({ id: ++this.#lastPassing, labels });
-    return (place) => first + place;
+    this.#lastPassing += series.length;
+    const isDefined = new Uint8Array(series.length);
+    return (place) => {
+      if (isDefined[place] === 0) newSeries.push({ id: first + place, labels: series.at(place) as Labels });
+      isDefined[place] = 1;
+      return first + place;
+    };
   }
 }
