@@ -37,7 +37,7 @@ groups:
       - alert: TorchringError
         # Codes that have an alert of their own are left out, here and in TorchringWarning.
         expr: |
-          max by (job, instance, code) (torchring_node_problem{severity="error", code!="notifications_failing"})
+          max by (job, instance, code) (torchring_node_problem{severity="error", code!~"notifications_failing|bucket_unavailable"})
           or max by (job, member, code) (torchring_cluster_problem{severity="error", code!~"node_down|no_leader|no_quorum"})
         for: 2m
         labels: { severity: critical }
@@ -47,7 +47,7 @@ groups:
           runbook: docs/troubleshoot/alerts.md#the-status-shows-a-problem
       - alert: TorchringWarning
         expr: |
-          max by (job, code) (torchring_node_problem{severity="warning", code!~"reload_failed|rules_failing"})
+          max by (job, code) (torchring_node_problem{severity="warning", code!~"reload_failed|rules_failing|bucket_unavailable"})
           or max by (job, code) (torchring_cluster_problem{severity="warning", code!="shards_under_replicated"})
         for: 15m
         labels: { severity: warning }
@@ -91,6 +91,22 @@ groups:
         annotations:
           summary: Node {{ $labels.instance }} failed to write a block.
           runbook: docs/troubleshoot/disks.md#compaction-fails
+      - alert: TorchringBucketUnavailable
+        # Not critical: scrapes, notifications and recent queries do not need the bucket.
+        expr: count by (job) (max by (job, instance) (torchring_node_problem{code="bucket_unavailable"}))
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "Torchring nodes that cannot use the bucket: {{ $value }}. Queries of old data are incomplete."
+          runbook: docs/troubleshoot/bucket.md#the-bucket-is-unavailable
+      - alert: TorchringBucketBacklog
+        # The first upload of a long history may take days, but its backlog shrinks.
+        expr: torchring_bucket_pending_bytes >= (torchring_bucket_pending_bytes offset 1h > 0)
+        for: 6h
+        labels: { severity: warning }
+        annotations:
+          summary: Old blocks on node {{ $labels.instance }} are not moving to the bucket.
+          runbook: docs/troubleshoot/bucket.md#blocks-do-not-move
       - alert: TorchringSamplesRefused
         expr: |
           sum by (job) (rate(torchring_remote_write_refused_samples_total[5m])) > 0

@@ -257,3 +257,39 @@ tests:
             exp_annotations:
               summary: "Notifications through email failed."
               runbook: docs/troubleshoot/alerts.md#notifications-fail
+
+  - name: one warning for a lasting outage of the bucket
+    input_series:
+      - series: torchring_node_problem{job="torchring", instance="a", code="bucket_unavailable", severity="error"}
+        values: 1x20
+      - series: torchring_node_problem{job="torchring", instance="b", code="bucket_unavailable", severity="warning"}
+        values: 1x20
+    alert_rule_test:
+      - { eval_time: 9m, alertname: TorchringBucketUnavailable }
+      - { eval_time: 20m, alertname: TorchringError }
+      - { eval_time: 20m, alertname: TorchringWarning }
+      - eval_time: 10m
+        alertname: TorchringBucketUnavailable
+        exp_alerts:
+          - exp_labels: { job: torchring, severity: warning }
+            exp_annotations:
+              summary: "Torchring nodes that cannot use the bucket: 2. Queries of old data are incomplete."
+              runbook: docs/troubleshoot/bucket.md#the-bucket-is-unavailable
+
+  - name: a backlog of uploads that stays, but not one that shrinks
+    input_series:
+      - series: torchring_bucket_pending_bytes{job="torchring", instance="a"}
+        values: 1000x420
+      - series: torchring_bucket_pending_bytes{job="torchring", instance="b"}
+        values: 1000-1x420
+      - series: torchring_bucket_pending_bytes{job="torchring", instance="c"}
+        values: 0x420
+    alert_rule_test:
+      - { eval_time: 6h, alertname: TorchringBucketBacklog }
+      - eval_time: 7h
+        alertname: TorchringBucketBacklog
+        exp_alerts:
+          - exp_labels: { job: torchring, instance: a, severity: warning }
+            exp_annotations:
+              summary: Old blocks on node a are not moving to the bucket.
+              runbook: docs/troubleshoot/bucket.md#blocks-do-not-move

@@ -35,7 +35,7 @@ export function statusText(view: ClusterView, nowMs: number): string {
   ].join('\n');
 }
 
-function problemLines({ severity, scope, nodes, reason, code, remedy }: StatusProblem): string[] {
+export function problemLines({ severity, scope, nodes, reason, code, remedy }: StatusProblem): string[] {
   const reporters = scope === 'node' ? ` (${nodes.join(', ')})` : '';
   // A reason may quote the response of another server, which must not control the terminal.
   return [`  ${severity}${reporters}: ${reason.replace(/\p{Cc}+/gu, ' ')} [${code}]`, `    ${remedy}`];

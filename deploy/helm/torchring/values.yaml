@@ -19,6 +19,17 @@ storage:
   size: 20Gi
   className: ""
 
+# Moves old blocks to object storage; raise `retention` too. See docs/operate/bucket.md.
+bucket:
+  # s3://BUCKET/PREFIX, or a directory from extraVolumeMounts that all pods share.
+  url: ""
+  after: 7d
+  # Taken from each pod's volume.
+  cacheSize: 2GB
+  s3: { endpoint: "", region: "", virtualHosted: false }
+  # A Secret with the keys AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. For an IAM role, use serviceAccount.annotations.
+  existingSecret: ""
+
 resources:
   requests: { cpu: 250m, memory: 1Gi }
   limits: { memory: 2Gi }

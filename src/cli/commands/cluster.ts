@@ -5,6 +5,7 @@ import { runCluster } from '../cluster_command.ts';
 import type { Cli } from '../command.ts';
 import { httpConfigOption, type QueriedNodeValues, queriedNode, urlOption } from '../options.ts';
 import { runVerify } from '../verify_command.ts';
+import { registerBucket } from './cluster_bucket.ts';
 import { registerDrill } from './cluster_drill.ts';
 import { registerRecover } from './cluster_recover.ts';
 import { registerReload } from './cluster_reload.ts';
@@ -49,6 +50,7 @@ export function register(program: Command, cli: Cli): void {
   }
   registerReload(cluster, cli);
   registerRecover(cluster, cli);
+  registerBucket(cluster, cli);
   registerDrill(cluster, cli);
   cluster
     .command('verify')

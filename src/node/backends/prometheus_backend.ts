@@ -13,7 +13,7 @@ import type { AlertmanagerEndpoints } from '../../alerts/external/index.ts';
 import type { RuleGroupView } from '../../alerts/rules/index.ts';
 import type { ClusterNode } from '../../cluster/index.ts';
 import { type Clock, CodedError } from '../../lib/base/index.ts';
-import type { SeriesScope } from '../../lib/model/index.ts';
+import type { BucketReport, SeriesScope } from '../../lib/model/index.ts';
 import { parseSelector } from '../../query/promql/language.ts';
 import type { LookupSpec, QueryLimits, QuerySpec } from '../../query/serving/index.ts';
 import type {
@@ -41,6 +41,7 @@ import type { ConfigStatus } from '../own_metrics.ts';
 import type { ClusterRecovery } from '../peers/cluster_recovery.ts';
 import { unreachableInfos } from '../peers/unreachable_nodes.ts';
 import { buildInfo } from '../version.ts';
+import { bucketStatus } from './bucket_status.ts';
 import { type ChangingCluster, changeCluster } from './cluster_changes.ts';
 import { globalUrl } from './global_url.ts';
 import { distinctGroups, missingGroups, rulesPage } from './rules_page.ts';
@@ -390,6 +391,11 @@ export class NodeBackend implements PrometheusBackend {
 
   async cluster(): Promise<ClusterView> {
     return this.#parts.status.view();
+  }
+
+  async bucketStatus(signal: AbortSignal): Promise<Reply> {
+    const { items, warnings } = await this.#parts.reports.everywhere('bucket', signal);
+    return responseOf(bucketStatus(items as BucketReport[]), warnings);
   }
 
   verifyCluster(start: boolean): Promise<readonly NodeVerification[]> {

@@ -3,7 +3,7 @@
  * threads, shards or other nodes. Times are milliseconds since the epoch, and label matchers are selector strings.
  */
 import type { Problem } from '../../lib/base/index.ts';
-import type { SeriesScope } from '../../lib/model/index.ts';
+import type { BucketAction, BucketOutcome, SeriesScope } from '../../lib/model/index.ts';
 import type { Permit } from './access.ts';
 import type { RemoteBackend } from './remote_backend.ts';
 
@@ -104,6 +104,8 @@ export interface AdminBackend {
   cleanTombstones(): Promise<void>;
   /** Resolves with the name of the snapshot. */
   snapshot(): Promise<string>;
+  /** Also rejects with `bad_data`, if the state of the bucket or the cluster forbids the action. */
+  bucket(action: BucketAction): Promise<BucketOutcome>;
 }
 
 export interface ClusterMemberView {
@@ -278,6 +280,8 @@ export interface PrometheusBackend {
   changeCluster(action: ClusterAction, nodeId: string): Promise<void>;
   /** The progress of each node's scrub. `start` first starts one at full speed wherever none is running. */
   verifyCluster(start: boolean): Promise<readonly NodeVerification[]>;
+  /** A BucketReport, summed over the nodes that are up. */
+  bucketStatus(signal: AbortSignal): Promise<Reply>;
   reloadCluster(): Promise<readonly ReloadResult[]>;
   /**
    * Forms a new Raft group after the quorum is lost for good, or only plans it. `gone` are members that will not

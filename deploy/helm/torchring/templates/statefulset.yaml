@@ -64,6 +64,15 @@ spec:
             - --cluster.worker-ports={{ add $ports.cluster 1 }}-{{ add $ports.cluster 8 }}
             - --cluster.replication-factor={{ .Values.replicationFactor }}
             - --cluster.secret-file=/etc/torchring/cluster/secret
+            {{- if (.Values.bucket).url }}
+            {{- with .Values.bucket }}
+            {{- range $flag, $value := dict "url" .url "after" .after "cache-size" .cacheSize "s3.endpoint" (.s3).endpoint "s3.region" (.s3).region "s3.virtual-hosted" (.s3).virtualHosted }}
+            {{- if $value }}
+            - {{ printf "--storage.bucket.%s=%v" $flag $value | quote }}
+            {{- end }}
+            {{- end }}
+            {{- end }}
+            {{- end }}
             {{- if .Values.policy }}
             - --policy.file=/etc/torchring/config/policy.yml
             {{- end }}
@@ -108,6 +117,9 @@ spec:
             {{- end }}
           envFrom:
             - configMapRef: {name: {{ $name }}-bootstrap}
+            {{- with (.Values.bucket).existingSecret }}
+            - secretRef: {name: {{ quote . }}}
+            {{- end }}
           env:
             - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             - {name: POD_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}

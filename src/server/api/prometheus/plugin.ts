@@ -12,6 +12,7 @@ import { sendError } from '../respond.ts';
 import type { RulesBackend } from '../rules_backend.ts';
 import { type AdminOptions, registerAdminRoutes } from './admin_routes.ts';
 import { refuseServerRoutes } from './agent_mode.ts';
+import { registerBucketRoutes } from './bucket_routes.ts';
 import { registerClusterReloadRoute } from './cluster_reload_route.ts';
 import { registerClusterRoutes } from './cluster_routes.ts';
 import { type DashboardBackend, registerDashboardRoutes } from './dashboard_routes.ts';
@@ -128,6 +129,7 @@ export const prometheusApi: FastifyPluginAsync<PrometheusApiOptions> = async (ap
           );
         if (rules !== undefined) registerReplayRoutes(readable, rules, clock);
         registerAdminRoutes(readable, backend, options);
+        registerBucketRoutes(readable, backend, options);
         registerClusterRoutes(readable, backend);
         registerClusterReloadRoute(readable, backend, options.isLifecycleEnabled);
         registerNotificationRoutes(readable, backend);

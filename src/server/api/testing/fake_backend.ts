@@ -104,6 +104,10 @@ function fakeBackend(overrides: Partial<PrometheusBackend> = {}): Fake {
       },
       cleanTombstones: async () => {},
       snapshot: async () => 'snap',
+      bucket: async (action) => {
+        calls.push({ method: 'bucket', args: [action] });
+        return { blocks: 0, bytes: 0, minTimeMs: 0, maxTimeMs: 0 };
+      },
     },
     targets: (filter, signal) => ask('targets', [filter], signal),
     scrapePoolsIn: async () => [],
@@ -149,6 +153,7 @@ function fakeBackend(overrides: Partial<PrometheusBackend> = {}): Fake {
       verdict: { state: 'ok', summary: 'all is well', problems: [] },
     }),
     reloadCluster: async () => [],
+    bucketStatus: async () => ({ data: Buffer.from('{}'), warnings: [], infos: [] }),
     verifyCluster: async () => [],
     recoverCluster: async (gone) => ({
       source: 'a',

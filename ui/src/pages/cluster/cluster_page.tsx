@@ -9,6 +9,7 @@ import { Card, PageHeader, ShowMore } from '../../components/layout.tsx';
 import { nodeColor } from '../../lib/colors.ts';
 import { formatBytes, plural } from '../../lib/format.ts';
 import { formatDuration } from '../../lib/time.ts';
+import { BucketCard } from './bucket_card.tsx';
 import { currentMembers, isUp, toneOf } from './health.ts';
 import { type Route, routesOf } from './moves.ts';
 import { NodeCard } from './node_card.tsx';
@@ -87,6 +88,7 @@ function Overview({ cluster, isCurrent }: { cluster: Cluster; isCurrent: boolean
           </Empty>
         )}
       </Card>
+      <BucketCard verdict={cluster.verdict} />
       {spread.length > 0 && (
         <Card title="Spread jobs" aside="By placement_labels, or because a target is large">
           <DataTable label="Spread jobs" rows={spread} columns={placementColumns} maxHeight={320} />

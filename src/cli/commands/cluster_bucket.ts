@@ -1,0 +1,57 @@
+/** The subcommands and options of `torchring cluster bucket`. */
+import type { Command } from 'commander';
+import { errorText, systemClock } from '../../lib/base/index.ts';
+import { ApiClient } from '../api_client.ts';
+import type { BucketCommand } from '../bucket_command.ts';
+import type { Cli } from '../command.ts';
+import { httpConfigOption, type QueriedNodeValues, queriedNode, urlOption } from '../options.ts';
+
+interface BucketValues extends QueriedNodeValues {
+  readonly json?: boolean;
+  readonly yes?: boolean;
+  readonly wait?: boolean;
+}
+
+export function registerBucket(cluster: Command, cli: Cli): void {
+  const parent = cluster.command('bucket').description('Inspect and manage the bucket that holds old blocks');
+  const add = (name: string, description: string): Command =>
+    parent
+      .command(name)
+      .description(description)
+      .option(...urlOption)
+      .option(...httpConfigOption)
+      .option('--json', 'Print the API response as JSON.');
+  const run = async (values: BucketValues, work: (bucket: BucketCommand) => Promise<void>): Promise<void> => {
+    const { BucketCommand } = await import('../bucket_command.ts');
+    let client: ApiClient | undefined;
+    try {
+      client = await ApiClient.open(queriedNode(values));
+      await work(new BucketCommand(client, cli, systemClock, values.json === true));
+    } catch (error) {
+      cli.error(`torchring: ${errorText(error)}\n`);
+      cli.setExitCode(1);
+    } finally {
+      await client?.close();
+    }
+  };
+  add(
+    'status',
+    'Show the bytes in the bucket and on local disks, the cache hit rate and the requests',
+  ).action((values: BucketValues) => run(values, (bucket) => bucket.status()));
+  add('adopt', 'Take over the blocks of a cluster that is lost; without --yes, only show them')
+    .option('--yes', 'Adopt the blocks.')
+    .action((values: BucketValues) => run(values, (bucket) => bucket.adopt(values.yes === true)));
+  add('recall', 'Move all blocks back to local disks, and stop uploading')
+    .option('--no-wait', 'Return once the recall has started.')
+    .action((values: BucketValues) => run(values, (bucket) => bucket.recall(values.wait === true)));
+  add('resume', 'Move old blocks to the bucket again, during or after a recall').action(
+    (values: BucketValues) => run(values, (bucket) => bucket.resume()),
+  );
+  add('discard', 'Give up the samples of a block whose object is missing or damaged')
+    .argument('<object>', 'the object that "torchring cluster verify" names')
+    .option('--yes', 'Confirm that the samples will be lost.')
+    .action((object: string, values: BucketValues, command: Command) => {
+      if (values.yes !== true) command.error("discarding deletes the block's samples; confirm with --yes");
+      return run(values, (bucket) => bucket.discard(object));
+    });
+}
