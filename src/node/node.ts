@@ -34,6 +34,7 @@ import { clusterOptions } from './wiring/cluster_options.ts';
 import { createContext, type NodeContext } from './wiring/context.ts';
 import { HttpServer } from './wiring/http.ts';
 import { type NodeServices, startServices } from './wiring/services.ts';
+import { NodeStores } from './wiring/stores.ts';
 import type { EarlyWorkers } from './worker/early_workers.ts';
 import type { WorkerData } from './worker/worker_entry.ts';
 import { workerSettings } from './worker/worker_settings.ts';
@@ -51,6 +52,7 @@ export interface NodeDeps {
 export class TorchringNode {
   readonly #context: NodeContext;
   readonly #power: PowerMark;
+  readonly #stores: NodeStores;
   readonly #reloader: ConfigReloader;
   readonly #notifications: Notifications;
   readonly #web: WebSettings;
@@ -77,6 +79,7 @@ export class TorchringNode {
     const settings = workerSettings(flags, initial);
     this.#context = createContext({ flags, settings, clock, random, log, registry });
     this.#power = new PowerMark(flags.storagePath, flags.storageFsync);
+    this.#stores = new NodeStores(this.#context);
     this.#reloader = new ConfigReloader({
       source,
       apply: async (config) => {
@@ -189,6 +192,7 @@ export class TorchringNode {
       web: this.#web,
       moves: new MoveBudget({ bytesPerSecond: flags.clusterMaxMoveRate, clock, registry }),
     });
+    this.#stores.recordLoad(this.#services);
     const { link, applier, reports } = this.#services;
     const usage = new UsageHistory(this.#context, flags.storagePath);
     this.#usage = usage;
@@ -224,6 +228,7 @@ export class TorchringNode {
 
   async #startThreads(early: EarlyWorkers): Promise<void> {
     const { flags, settings, clock, log } = this.#context;
+    await this.#stores.arrange();
     this.#threads = workerThreads(
       {
         settings,
@@ -284,7 +289,7 @@ export class TorchringNode {
     this.#spreader?.stop();
     this.#agreement?.stop();
     this.#usage?.stop();
-    await this.#http.close();
+    await Promise.all([this.#stores.stop(), this.#http.close()]);
     await this.#useCounts.save();
     await this.#operator?.stop();
     await this.#services?.stop();

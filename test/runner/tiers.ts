@@ -31,7 +31,7 @@ const slow = [
   'src/lib/model/regex/anchored_regex.test.ts',
   'src/storage/ingest/series_cache.test.ts',
   'src/storage/limits/allowances.test.ts',
-  'src/node/storage/storage_engine.test.ts',
+  'src/node/storage/{storage_engine,store_mover}.test.ts',
   'src/query/promql/distribute/*',
   'src/query/distributed/cache/range_cache.test.ts',
   'src/remote/client/write/{position,requests}.test.ts',

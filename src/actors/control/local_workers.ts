@@ -11,7 +11,7 @@ const acceptDeadlineMs = 60_000;
 
 export class LocalWorkers {
   readonly #layout: StoreLayout;
-  readonly #refs: (ActorRef<WorkerMessage> | undefined)[];
+  #refs: (ActorRef<WorkerMessage> | undefined)[];
   readonly #openPorts: OpenPorts;
   #turn = 0;
 
@@ -23,6 +23,12 @@ export class LocalWorkers {
 
   get layout(): StoreLayout {
     return this.#layout;
+  }
+
+  /** Only before the workers start. The layout object is shared with the node's settings, so it changes in place. */
+  setLayout(layout: StoreLayout): void {
+    Object.assign(this.#layout, layout);
+    this.#refs = Array.from({ length: layout.workers }, () => undefined);
   }
 
   /** A worker has started or restarted, or is down. */

@@ -79,6 +79,7 @@ export type ReportKind =
   | 'metadata'
   | 'targetMetadata'
   | 'cardinality'
+  | 'shardSizes'
   | 'problems'
   | 'bucket'
   | 'retention'
@@ -90,6 +91,15 @@ export type ReportKind =
   | 'seriesQuotas'
   | 'seriesGroups'
   | 'moves';
+
+/** An item of the `shardSizes` report. */
+export interface ShardSize {
+  readonly shard: number;
+  /** In the head. */
+  readonly series: number;
+  /** Of local blocks. */
+  readonly bytes: number;
+}
 
 /** Filters a report. Each kind of report uses the fields that apply to it. */
 export interface ReportFilter {

@@ -81,6 +81,7 @@ export class Reports {
       case 'metadata':
       case 'targetMetadata':
       case 'cardinality':
+      case 'shardSizes':
       case 'scrub':
       case 'startScrub':
       case 'senders':

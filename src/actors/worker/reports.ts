@@ -25,7 +25,7 @@ import {
 } from '../../storage/shards/index.ts';
 import type { ScrapeManager } from '../scrape/scrape_manager.ts';
 import { largeTargets } from './large_targets.ts';
-import type { ReportFilter, ReportKind } from './messages.ts';
+import type { ReportFilter, ReportKind, ShardSize } from './messages.ts';
 import type { SeriesLimiter } from './series_limiter.ts';
 import { storedMetadata } from './stored_metadata.ts';
 
@@ -59,6 +59,8 @@ export async function reportOf(
       return metadata(sources, filter);
     case 'targetMetadata':
       return targetMetadata(sources, filter);
+    case 'shardSizes':
+      return shardSizes(sources.hosted);
     case 'problems':
       return Problems.of(sources.registry).list();
     case 'bucket':
@@ -84,6 +86,13 @@ export async function reportOf(
     case 'cardinality':
       return cardinality(sources, filter.limit ?? 0);
   }
+}
+
+function shardSizes(hosted: HostedShards): ShardSize[] {
+  return hosted.hosted.map((shard) => {
+    const stats = hosted.store(shard)?.stats();
+    return { shard, series: stats?.series ?? 0, bytes: stats?.blocksBytes ?? 0 };
+  });
 }
 
 interface Entry {

@@ -38,7 +38,7 @@ export interface MemberMeta {
   readonly lacksState?: boolean;
   /** It keeps the cluster version from rising to that of this release. */
   readonly holdsVersion?: boolean;
-  /** For each store, the port on which its worker accepts worker streams; empty if it accepts none. */
+  /** The worker with shard `s` accepts worker streams on the port at `s % length`. Empty if none does. */
   readonly streamPorts: readonly number[];
 }
 

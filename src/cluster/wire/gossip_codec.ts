@@ -20,9 +20,9 @@ import {
 } from '../gossip/types.ts';
 import { isNodeId } from '../node_id.ts';
 import { isRaftId, nodeOf } from '../raft/raft_id.ts';
+import { shardsMax } from '../ring/split.ts';
 
 const textLengthMax = 512;
-const storesMax = 1_024;
 const holdVersion = 'hold-version';
 const portMax = 65_535;
 /** Bounds every 64-bit field: exact in a double, with room for refutations above a claimed incarnation. */
@@ -147,8 +147,8 @@ function metaFromWire(wire: WireMeta): MemberMeta {
   const role = nodeRoles[wire.role];
   if (role === undefined) throw new ClusterFormatError(`a node of role ${wire.role}`);
   const { voter, expect, protocolMin, protocolMax, hasUnlistedData, streamPorts } = wire;
-  if (streamPorts.length > storesMax || streamPorts.some((port) => port > portMax))
-    throw new ClusterFormatError(`worker stream ports for ${streamPorts.length} stores`);
+  if (streamPorts.length > shardsMax || streamPorts.some((port) => port > portMax))
+    throw new ClusterFormatError(`an invalid list of ${streamPorts.length} worker stream ports`);
   const addresses = { advertiseAddress, httpAddress, alertmanagerAddress };
   const numbers = { startedAtMs: whole(wire.startedAtMs), expect };
   const protocol = { protocolMin, protocolMax };

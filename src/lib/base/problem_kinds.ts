@@ -49,7 +49,16 @@ export const problemKinds = {
   too_few_shards: {
     title: 'Too few shards',
     remedy:
-      'Move to a new cluster with a higher --cluster.shards, by the steps under "More shards" in docs/troubleshoot/status.md. Until then, adding nodes helps little.',
+      'Double the shards with "torchring cluster split". Until then, adding nodes or cores helps little.',
+  },
+  shards_too_large: {
+    title: 'Shards too large',
+    remedy: 'Double the shards with "torchring cluster split".',
+  },
+  workers_unbalanced: {
+    title: 'Shards unevenly spread over workers',
+    remedy:
+      'Restart the node when convenient, one node at a time. If the last attempt failed, fix its cause first.',
   },
 
   // Membership.

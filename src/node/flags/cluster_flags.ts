@@ -142,7 +142,7 @@ export const clusterFlags: FlagsOf<ClusterFlags> = {
   clusterShards: {
     name: 'cluster.shards',
     group: 'Cluster',
-    help: 'Number of shards; fixed at bootstrap and equal on all nodes.',
+    help: 'Number of shards of a new cluster. Ignored after bootstrap; "torchring cluster split" doubles them.',
     value: 'n',
     initial: 128,
     parse: wholeNumber(1, shardsMax),

@@ -3,7 +3,7 @@ import type { Peers, SyncChange } from '../../actors/index.ts';
 import type { ClusterNode } from '../../cluster/index.ts';
 import type { Split } from '../../lib/model/index.ts';
 import { type Pipe, requestKinds } from '../../lib/rpc/index.ts';
-import type { StoreLayout } from '../../storage/shards/index.ts';
+import { type StoreLayout, storeCycle } from '../../storage/shards/index.ts';
 
 const pingDeadlineMs = 1_000;
 
@@ -11,9 +11,12 @@ export class ClusterPeers implements Peers {
   readonly #cluster: ClusterNode;
   /** By store; 0 until the worker that has it listens. */
   readonly #streamPorts: number[];
+  readonly #layout: StoreLayout;
+  #announced = '';
 
-  constructor(cluster: ClusterNode, { stores }: StoreLayout) {
-    this.#streamPorts = Array.from({ length: stores }, () => 0);
+  constructor(cluster: ClusterNode, layout: StoreLayout) {
+    this.#streamPorts = Array.from({ length: layout.stores }, () => 0);
+    this.#layout = layout;
     this.#cluster = cluster;
   }
 
@@ -45,11 +48,19 @@ export class ClusterPeers implements Peers {
     return this.#cluster.changeInSync(nodeId, isInSync, shards, epochs, version);
   }
 
-  /** Ports are announced together, because each announcement is gossiped to all members. */
   listenerOpened(stores: readonly number[], port: number): Promise<void> {
     for (const store of stores) this.#streamPorts[store] = port;
-    if (!this.#streamPorts.includes(0)) this.#cluster.setStreamPorts([...this.#streamPorts]);
+    this.announcePorts();
     return Promise.resolve();
+  }
+
+  /** Waits until all workers listen, because each announcement is gossiped to all members. A split may change the list. */
+  announcePorts(): void {
+    if (this.#streamPorts.includes(0)) return;
+    const ports = storeCycle(this.#layout).map((store) => this.#streamPorts[store] ?? 0);
+    if (ports.join() === this.#announced) return;
+    this.#announced = ports.join();
+    this.#cluster.setStreamPorts(ports);
   }
 
   async handedOver(shards: readonly number[], epochs: readonly number[]): Promise<void> {

@@ -20,18 +20,17 @@ test('a restarted node is the same member', () => {
   withFolder((path) => {
     const bootstrapped = openDataDirectory({ ...settings, path });
     assert.match(bootstrapped.nodeId, /^node-[0-9a-f]{8}$/);
-    assert.deepEqual(openDataDirectory({ ...settings, path, stores: 8 }), bootstrapped);
+    assert.deepEqual(openDataDirectory({ ...settings, path, stores: 8, shards: 64 }), bootstrapped);
   });
 });
 
-test('a directory of another cluster, number of shards or node is refused', () => {
+test('a directory of another cluster, node or engine is refused', () => {
   withFolder((path) => {
     openDataDirectory({ ...settings, path, nodeId: 'a' });
     assert.throws(
       () => openDataDirectory({ ...settings, path, clusterName: 'd' }),
       /--cluster.name c, not d/,
     );
-    assert.throws(() => openDataDirectory({ ...settings, path, shards: 64 }), /--cluster.shards 128, not 64/);
     assert.throws(() => openDataDirectory({ ...settings, path, nodeId: 'b' }), /--node.id a, not b/);
     assert.throws(
       () => openDataDirectory({ ...settings, path, engine: 'rocksdb' }),

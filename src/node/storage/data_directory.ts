@@ -1,14 +1,17 @@
 /**
- * A node's data directory records its identity and shard layout, written once at bootstrap. A restarted node is the
- * same member; a directory of another cluster, or with another number of shards, is refused rather than misread.
+ * A node's data directory records its identity, and which store holds which shard. A restarted node is the same member;
+ * a directory of another node or cluster is refused rather than misread.
  */
 import { randomBytes } from 'node:crypto';
 import { copyFileSync, existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { CodedError, errorText } from '../../lib/base/index.ts';
+import { syncDirectorySync } from '../../storage/disk/index.ts';
+import type { StoreLayout } from '../../storage/shards/index.ts';
 import type { EngineName } from '../../storage/tsdb/index.ts';
 
-const formatVersion = 1;
+/** Release 0.3.0 refuses version 2, in which it would look for shards in the wrong stores. */
+const formatVersions = { plain: 1, withMap: 2 } as const;
 export const identityFile = 'node.json';
 /** Marks a directory that was made in agent mode. Only there may an agent delete samples. */
 export const agentFile = 'agent';
@@ -19,9 +22,14 @@ export interface NodeIdentity {
   readonly formatVersion: number;
   readonly nodeId: string;
   readonly clusterName: string;
+  /** Before any split. A cluster that bootstraps from this directory begins with as many. */
   readonly shards: number;
   readonly stores: number;
   readonly engine: EngineName;
+  /** See `StoreLayout.storeOf`. */
+  readonly storeOf?: readonly number[];
+  /** Set from the beginning of a move until its leftovers are deleted: the number of stores that it may have written to. */
+  readonly movingToStores?: number;
 }
 
 export interface BootstrapSettings {
@@ -57,11 +65,18 @@ function readIdentity(file: string): NodeIdentity | undefined {
 }
 
 function checkSame(identity: NodeIdentity, settings: BootstrapSettings, file: string): void {
-  if (identity.formatVersion !== formatVersion) {
+  if (!Object.values<number>(formatVersions).includes(identity.formatVersion)) {
     throw dataError(
-      `${file} has format version ${identity.formatVersion}, this program knows ${formatVersion}`,
+      `${file} has format version ${identity.formatVersion}, this program knows ${formatVersions.withMap}`,
     );
   }
+  const { storeOf, stores } = identity;
+  const isStore = (store: number): boolean => Number.isInteger(store) && store >= 0 && store < stores;
+  if (
+    identity.formatVersion === formatVersions.withMap &&
+    !(Array.isArray(storeOf) && storeOf.length > 0 && storeOf.every(isStore))
+  )
+    throw dataError(`${file} is damaged: storeOf is not a list of its ${stores} stores`);
   const expectSame = (what: string, found: string | number, wanted: string | number): void => {
     if (found !== wanted) {
       throw dataError(
@@ -70,7 +85,6 @@ function checkSame(identity: NodeIdentity, settings: BootstrapSettings, file: st
     }
   };
   expectSame('--cluster.name', identity.clusterName, settings.clusterName);
-  expectSame('--cluster.shards', identity.shards, settings.shards);
   expectSame('--storage.engine', identity.engine, settings.engine);
   if (settings.nodeId !== '') expectSame('--node.id', identity.nodeId, settings.nodeId);
 }
@@ -93,7 +107,7 @@ export function openDataDirectory(settings: BootstrapSettings): NodeIdentity {
     return known;
   }
   const identity: NodeIdentity = {
-    formatVersion,
+    formatVersion: formatVersions.plain,
     nodeId: settings.nodeId === '' ? `node-${randomBytes(4).toString('hex')}` : settings.nodeId,
     clusterName: settings.clusterName,
     shards: settings.shards,
@@ -103,13 +117,43 @@ export function openDataDirectory(settings: BootstrapSettings): NodeIdentity {
   try {
     makeDirectory(settings.path);
     if (settings.isAgent === true) writeFileSync(join(settings.path, agentFile), '', { flush: true });
-    // A crash in between must leave either no identity or a whole one.
-    writeFileSync(`${file}.new`, `${JSON.stringify(identity, null, 2)}\n`, { flush: true });
-    renameSync(`${file}.new`, file);
+    writeIdentity(settings.path, identity);
   } catch (error) {
     throw dataError(`cannot use ${settings.path} as data directory: ${errorText(error)}`, error);
   }
   return identity;
+}
+
+/** Of a directory that was opened. Throws CodedError `data_directory`. */
+export function currentIdentity(path: string): NodeIdentity {
+  const identity = readIdentity(join(path, identityFile));
+  if (identity === undefined) throw dataError(`${join(path, identityFile)} is missing`);
+  return identity;
+}
+
+/** Durable when it returns. After a crash or an error, the file has either the old identity or the new one. */
+export function writeIdentity(path: string, identity: NodeIdentity): void {
+  const file = join(path, identityFile);
+  const formatVersion = identity.storeOf === undefined ? formatVersions.plain : formatVersions.withMap;
+  writeFileSync(`${file}.new`, `${JSON.stringify({ ...identity, formatVersion }, null, 2)}\n`, {
+    flush: true,
+  });
+  renameSync(`${file}.new`, file);
+  syncDirectorySync(path);
+}
+
+/** A worker needs a store, so the layout may have fewer workers than given. */
+export function layoutOf(
+  { shards, stores, storeOf, movingToStores }: NodeIdentity,
+  workers: number,
+): StoreLayout {
+  return {
+    shards,
+    stores,
+    storeOf,
+    workers: Math.min(workers, stores),
+    hasLeftovers: movingToStores !== undefined,
+  };
 }
 
 /** Makes a snapshot directory startable as a node. Must be written last. */

@@ -3,9 +3,10 @@
  * unsynced data is lost with the power, and the stores cannot tell. So while a node may have unsynced writes, its
  * data directory records the machine's boot ID.
  */
-import { closeSync, existsSync, fsyncSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { uptime } from 'node:os';
 import { join } from 'node:path';
+import { syncDirectorySync } from '../../storage/disk/index.ts';
 import type { FsyncPolicy } from '../../storage/tsdb/index.ts';
 
 const fileName = 'unsynced';
@@ -43,14 +44,7 @@ export class PowerMark {
     if (existsSync(this.#file) && !this.hasLostPower()) return;
     if (this.#fsync === 'always') rmSync(this.#file, { force: true });
     else writeFileSync(this.#file, thisBoot(), { flush: true });
-    // Windows cannot open directories, and syncs a file's name with the file.
-    if (process.platform === 'win32') return;
-    const directory = openSync(this.#directory, 'r');
-    try {
-      fsyncSync(directory);
-    } finally {
-      closeSync(directory);
-    }
+    syncDirectorySync(this.#directory);
   }
 
   /** The stores are closed, which syncs them unless that is left to the system. */

@@ -10,13 +10,13 @@ import { engineFeatures } from '../flags/features.ts';
 import type { ParsedNodeFlags } from '../flags/flags.ts';
 import { defaultBudgets, memoryLimitBytes } from '../memory_budgets.ts';
 import { readSecret } from '../peers/cluster_secret.ts';
-import { openDataDirectory } from '../storage/data_directory.ts';
+import { layoutOf, openDataDirectory } from '../storage/data_directory.ts';
 import { storageSettings } from '../storage/storage_settings.ts';
 import { version } from '../version.ts';
 import { workerCount } from './early_workers.ts';
 import type { WorkerSettings } from './start_worker.ts';
 
-/** The minimum number of stores in a new data directory, so that a worker can be added on a larger machine. */
+/** The minimum number of stores in a new data directory. Each has its own head, which holds four million series. */
 const storesMin = 2;
 
 /** Undefined: nodes talk without TLS. */
@@ -43,13 +43,13 @@ export function workerSettings(flags: ParsedNodeFlags, { prometheus, policy }: L
     engine: flags.storageEngine,
     isAgent: flags.isAgent,
   });
-  const { nodeId, clusterName, shards, stores } = identity;
+  const { nodeId, clusterName, stores } = identity;
   return {
     nodeId,
     clusterName,
     version,
     dataPath: flags.storagePath,
-    layout: { shards, stores, workers: Math.min(workers, stores) },
+    layout: layoutOf(identity, workers),
     storage: storageSettings(prometheus.storage, flags, policy),
     bucket: bucketSettings(flags),
     fsync: flags.storageFsync,
@@ -73,6 +73,12 @@ export function workerSettings(flags: ParsedNodeFlags, { prometheus, policy }: L
     },
     features: engineFeatures(flags.enableFeatures),
   };
+}
+
+/** The workers that the node should have stores for. More cores must not make its --cluster.worker-ports too few. */
+export function workersWanted(flags: ParsedNodeFlags): number {
+  const workers = workerCount(flags.workers, flags.clusterRole);
+  return Math.min(workers, portsInRange(flags.clusterWorkerPorts).length || workers);
 }
 
 function workerPorts(range: string, workers: number): readonly number[] {

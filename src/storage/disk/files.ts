@@ -1,5 +1,6 @@
 /** File operations that repairs rely on. */
 import { randomBytes } from 'node:crypto';
+import { closeSync, fsyncSync, openSync } from 'node:fs';
 import { copyFile, link, mkdir, open, readdir, rename, rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 
@@ -30,6 +31,17 @@ export async function syncDirectory(path: string): Promise<void> {
   if (process.platform === 'win32') return;
   const directory = await open(path);
   await directory.sync().finally(() => directory.close());
+}
+
+export function syncDirectorySync(path: string): void {
+  // Windows cannot open directories, and syncs a file's name with the file.
+  if (process.platform === 'win32') return;
+  const directory = openSync(path, 'r');
+  try {
+    fsyncSync(directory);
+  } finally {
+    closeSync(directory);
+  }
 }
 
 /** Copies a file that is never changed in place: as a hard link, which takes no space, where the file system has them. */

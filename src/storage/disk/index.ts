@@ -19,6 +19,7 @@ export {
   quarantineRoot,
   replaceFile,
   syncDirectory,
+  syncDirectorySync,
   unlessMissing,
 } from './files.ts';
 export { readRange } from './open_files.ts';

@@ -43,7 +43,7 @@ import { ShardGroups, seriesCounter } from './shard_groups.ts';
 import type { ShardChange, ShardMessage } from './shard_messages.ts';
 import { ShardsView } from './shards_view.ts';
 import { StoreDamage } from './store_damage.ts';
-import { noteSplits, type StoreLayout, storeOfShard, storesOfWorker, workerOfShard } from './store_layout.ts';
+import { noteSplits, type StoreLayout, storeFolder, storeOfShard, storesOfWorker, workerOfShard } from './store_layout.ts';
 
 export interface HostedShardsOptions {
   readonly dataPath: string;
@@ -159,6 +159,7 @@ export class HostedShards {
       ...shareOf(storage, layout),
       distrustsClock: true,
       awaitsUpgrade: true,
+      isLeftover: (shard) => layout.hasLeftovers === true && storeOfShard(shard, layout) !== store,
       reserve: this.#options.reserve,
       quotas: this.#options.quotas,
       pastChanges: this.#pastChanges,
@@ -170,6 +171,8 @@ export class HostedShards {
       await directory.close();
       throw error;
     });
+    // Stores differ in size, so an equal share of the size limit would delete history before `shareSizeLimit`.
+    directory.sizeWeight = layout.stores;
     this.#directories.set(store, directory);
     const shards = (): number[] =>
       [...Array(this.shardCount).keys()].filter((shard) => storeOfShard(shard, layout) === store);
@@ -429,8 +432,6 @@ export class HostedShards {
     for (const directory of this.#directories.values()) await directory.close();
   }
 }
-
-const storeFolder = (store: number): string => `store-${store}`;
 
 /** Limits of the node as those of one store. */
 function shareOf(settings: StoreSettings, { stores }: StoreLayout): StoreSettings {

@@ -32,6 +32,14 @@ export type { ShardMessage } from './shard_messages.ts';
 export { ShardSplitter } from './shard_splitter.ts';
 export { actOnStores, repeatDeletions } from './store_actions.ts';
 export type { GuardedStore } from './store_damage.ts';
-export { noteSplits, type StoreLayout, storesOfWorker, workerOfShard } from './store_layout.ts';
+export {
+  noteSplits,
+  type StoreLayout,
+  storeCycle,
+  storeFolder,
+  storeOfShard,
+  storesOfWorker,
+  workerOfShard,
+} from './store_layout.ts';
 export { isListed, tableValidMs } from './table_view.ts';
 export { WorkerConnections } from './worker_connections.ts';

@@ -106,8 +106,11 @@ export class WorkerConnections {
   /** The channel to a worker that has one of the shards. The workers of this node choose different ones. */
   toAny(nodeId: string, shards: readonly number[]): ChannelClient {
     const { index } = this.#deps;
-    const stores = this.#portsOf(nodeId).length;
-    const counterpart = shards.find((shard) => shard % stores === index % stores);
+    const ports = this.#portsOf(nodeId);
+    const workers = [...new Set(ports)];
+    const counterpart = shards.find(
+      (shard) => ports.length > 0 && ports[shard % ports.length] === workers[index % workers.length],
+    );
     return this.to(nodeId, counterpart ?? shards[index % shards.length] ?? 0);
   }
 
@@ -140,7 +143,7 @@ export class WorkerConnections {
     this.#listener?.close();
   }
 
-  /** By store. Empty until all workers of the node listen. */
+  /** The port for shard `s` is at `s % length`. Empty until all workers of the node listen. */
   #portsOf(nodeId: string): readonly number[] {
     return this.#view.listenersOf(nodeId)?.ports ?? [];
   }

@@ -53,6 +53,7 @@ export { hasDeltas, totalIdleMsMax } from './shard/delta_totals.ts';
 export type { ExportedBatch } from './shard/export.ts';
 export { IdTable } from './shard/id_table.ts';
 export type { ShardObserver } from './shard/observer.ts';
+export { OfflineStore, type OfflineStoreDeps } from './shard/offline_store.ts';
 export { ReplicaBatches } from './shard/replica_batches.ts';
 export { SentRecords } from './shard/sent_records.ts';
 export {

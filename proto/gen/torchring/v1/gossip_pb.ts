@@ -117,7 +117,7 @@ export type MemberMeta = Message<"torchring.v1.MemberMeta"> & {
   hasUnlistedData: boolean;
 
   /**
-   * For each store of the node: where the worker that has it takes lines of other workers. Empty: at none.
+   * The worker with shard s accepts worker streams on the port at s mod length. Empty if none does.
    *
    * @generated from field: repeated uint32 stream_ports = 18;
    */

@@ -42,7 +42,7 @@ export class StoreTime {
   /** A record that is missing or unreadable is replaced in `start`. */
   async load(engine: StoreEngine): Promise<void> {
     try {
-      const state = JSON.parse(new TextDecoder().decode(await engine.get(storeKey('T')))) as State;
+      const state = await readState(engine);
       if (isValid(state.deletion) && isValid(state.flush)) this.#state = state;
       this.#rules.confirmedLongestMs = state.longestMs ?? 0;
     } catch {
@@ -64,7 +64,7 @@ export class StoreTime {
     const state = this.#advanced();
     if (state === undefined) return [];
     state.longestMs = this.#rules.confirmedLongestMs ?? 0;
-    return [{ type: 'put', key: storeKey('T'), value: new TextEncoder().encode(JSON.stringify(state)) }];
+    return [statePut(state)];
   }
 
   /** The latest time for which there is evidence. */
@@ -125,6 +125,31 @@ export class StoreTime {
     advanceConfirmed(state.flush, wallMs, elapsedMs, flushWaitMaxMs);
     return state;
   }
+}
+
+/** A store that receives a shard must know what retention has deleted from it, and what it must still keep. */
+export async function inheritStoreTime(from: StoreEngine, to: StoreEngine): Promise<void> {
+  const [source, own] = await Promise.all(
+    [from, to].map((engine) => readState(engine).catch(() => undefined)),
+  );
+  if (source === undefined) return;
+  const state = own ?? source;
+  for (const field of ['expiredBeforeMs', 'longestMs'] as const) {
+    const value = source[field];
+    if (value !== undefined) state[field] = Math.max(value, state[field] ?? value);
+  }
+  if (source.early !== undefined && source.early.beforeMs > (state.early?.beforeMs ?? 0))
+    state.early = source.early;
+  await to.write([statePut(state)], false);
+}
+
+/** Rejects if the record is missing or unreadable. */
+async function readState(engine: StoreEngine): Promise<State> {
+  return JSON.parse(new TextDecoder().decode(await engine.get(storeKey('T')))) as State;
+}
+
+function statePut(state: State): KeyOperation {
+  return { type: 'put', key: storeKey('T'), value: new TextEncoder().encode(JSON.stringify(state)) };
 }
 
 function isValid({ confirmedMs, candidateMs, waitedMs }: ConfirmedTime): boolean {

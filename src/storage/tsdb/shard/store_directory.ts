@@ -42,7 +42,6 @@ import { SegmentedEngine } from '../segments/segmented_engine.ts';
 import type { SplitRecord } from '../split/split_record.ts';
 import { recoverSplitRecord } from '../split/store_lineage.ts';
 import { StoreSplitter } from '../split/store_splitter.ts';
-import { shardOfKey, shardsFrom } from '../wal/keys.ts';
 import { type WalMetrics, walMetrics } from '../wal/metrics.ts';
 import { ShardWal } from '../wal/shard_wal.ts';
 import { ShardWindows } from '../window/shard_windows.ts';
@@ -53,7 +52,7 @@ import { Maintenance } from './maintenance.ts';
 import { ReplayLot } from './replay_lot.ts';
 import type { ShardStore } from './shard_store.ts';
 import { HeadSnapshotter, SnapshotPace } from './snapshotter.ts';
-import { StoreFormat, shardsWithFiles } from './store_format.ts';
+import { listShards, StoreFormat } from './store_format.ts';
 import type { StoreOptions, StoreSettings } from './store_options.ts';
 import { TsdbShard } from './tsdb_shard.ts';
 
@@ -268,14 +267,7 @@ class EngineStoreDirectory implements StoreDirectory {
   }
 
   async listShards(): Promise<number[]> {
-    const shards = new Set(await shardsWithFiles(this.#engine));
-    let key = await this.#engine.firstKey(shardsFrom(0));
-    while (key !== undefined) {
-      const shard = shardOfKey(key);
-      shards.add(shard);
-      key = await this.#engine.firstKey(shardsFrom(shard + 1));
-    }
-    return [...shards].sort((a, b) => a - b);
+    return (await listShards(this.#engine)).filter((shard) => !this.#options.isLeftover?.(shard));
   }
 
   configure(settings: StoreSettings): void {

@@ -2,7 +2,7 @@
 import { errorText } from '../../../lib/base/index.ts';
 import type { KeyOperation, StoreEngine } from '../engine.ts';
 import { StoreError, storeErrorCodes } from '../errors.ts';
-import { shardMax, storeKey } from '../wal/keys.ts';
+import { shardMax, shardOfKey, shardsFrom, storeKey } from '../wal/keys.ts';
 
 /** Blocks and the WAL are in the main database. */
 const previousVersion = 2;
@@ -54,7 +54,19 @@ export class StoreFormat {
   }
 }
 
-export async function shardsWithFiles({ files }: StoreEngine): Promise<number[]> {
+/** The shards that have a key or a file, ascending. */
+export async function listShards(engine: StoreEngine): Promise<number[]> {
+  const shards = new Set(await shardsWithFiles(engine));
+  let key = await engine.firstKey(shardsFrom(0));
+  while (key !== undefined) {
+    const shard = shardOfKey(key);
+    shards.add(shard);
+    key = await engine.firstKey(shardsFrom(shard + 1));
+  }
+  return [...shards].sort((a, b) => a - b);
+}
+
+async function shardsWithFiles({ files }: StoreEngine): Promise<number[]> {
   const shards: number[] = [];
   for (const folder of await files.list('')) {
     if (!/^\d+$/.test(folder) || Number(folder) > shardMax) continue;

@@ -29,6 +29,8 @@ export interface StoreOptions extends Partial<StoreSettings> {
   readonly clock?: Clock;
   /** Keeps a store readable by release 0.3.0 until `migration.allow` is called. */
   readonly awaitsUpgrade?: boolean;
+  /** Whether the shard belongs to another store, so that what this one has of it must be ignored. */
+  readonly isLeftover?: (shard: number) => boolean;
   readonly openEngine?: OpenEngine;
   /** Without it, damaged data is left in place and only kept out of results. */
   readonly integrity?: StoreIntegrity;

@@ -1,0 +1,117 @@
+/** Records the shards' load for the next start, and reports when a restart or a split would spread it better. */
+import type { Reports, ShardSize } from '../../actors/index.ts';
+import { type ClusterNode, shardsMax } from '../../cluster/index.ts';
+import { type Clock, errorText, type Logger, type Problem, type Timer } from '../../lib/base/index.ts';
+import type { StoreLayout } from '../../storage/shards/index.ts';
+import { currentIdentity, writeIdentity } from './data_directory.ts';
+import { writeShardLoad } from './shard_load.ts';
+import { planStores } from './store_plan.ts';
+
+const intervalMs = 60_000;
+/** A worker with fewer series needs no relief that would justify a restart. */
+const busySeriesMin = 500_000;
+/** Beyond these, shards spread unevenly and take long to move. */
+const shardSizeMax = { series: 500_000, bytes: 200e9 } as const;
+
+interface Deps {
+  readonly dataPath: string;
+  readonly layout: StoreLayout;
+  /** May exceed the running workers. */
+  readonly workersWanted: number;
+  /** Of the move at this start. */
+  readonly failure: string | undefined;
+  readonly cluster: Pick<ClusterNode, 'table' | 'hasVersion' | 'subscribe' | 'problems'>;
+  readonly reports: Pick<Reports, 'here'>;
+  readonly clock: Clock;
+  readonly log: Logger;
+}
+
+export class LoadRecorder {
+  readonly #deps: Deps;
+  readonly #unsubscribe: () => void;
+  #timer: Timer | undefined;
+  #problems: Problem[] = [];
+  #recording: Promise<void> = Promise.resolve();
+
+  constructor(deps: Deps) {
+    const { cluster } = deps;
+    this.#deps = deps;
+    cluster.problems.watch(() => this.#problems);
+    let known: number | undefined;
+    const follow = (): void => {
+      // Release 0.3.0 must find the directory as it left it.
+      const count = cluster.hasVersion('0.4') ? cluster.table()?.shards.length : undefined;
+      if (count !== known) this.#recordRegularly();
+      known = count;
+    };
+    this.#unsubscribe = cluster.subscribe({ onTable: follow, onMembers: follow });
+  }
+
+  /** Records once more, so call it before the workers stop. */
+  stop(): Promise<void> {
+    this.#unsubscribe();
+    if (this.#timer !== undefined) this.#recordRegularly();
+    this.#timer?.cancel();
+    return this.#recording;
+  }
+
+  #recordRegularly(): void {
+    const { clock, log } = this.#deps;
+    this.#timer?.cancel();
+    this.#timer = clock.after(intervalMs, () => this.#recordRegularly());
+    this.#recording = this.#recording
+      .then(() => this.#record())
+      .catch((error: unknown) =>
+        log.debug({ err: errorText(error) }, 'Failed to record the load of the shards'),
+      );
+  }
+
+  async #record(): Promise<void> {
+    const { cluster, reports, dataPath } = this.#deps;
+    const table = cluster.table();
+    if (table === undefined) return;
+    // A node that joined may have been started with another --cluster.shards.
+    const shards = table.splits?.[0]?.from ?? table.shards.length;
+    const identity = currentIdentity(dataPath);
+    if (identity.shards !== shards) writeIdentity(dataPath, { ...identity, shards });
+    const sizes = (await reports.here('shardSizes')) as readonly ShardSize[];
+    const byShard = new Map(sizes.map(({ shard, series }) => [shard, series]));
+    const series = table.shards.map((_, shard) => byShard.get(shard) ?? 0);
+    this.#problems = [...unbalancedWorkers(this.#deps, series), ...largeShards(sizes, series.length)];
+    await writeShardLoad(dataPath, series);
+  }
+}
+
+export function unbalancedWorkers(
+  { layout, workersWanted, failure }: Pick<Deps, 'layout' | 'workersWanted' | 'failure'>,
+  series: readonly number[],
+): Problem[] {
+  const warning = (text: string): Problem[] => {
+    const message = failure === undefined ? text : `${text}. The attempt at this start failed: ${failure}`;
+    return [{ code: 'workers_unbalanced', severity: 'warning', message }];
+  };
+  if (layout.hasLeftovers === true) return warning('A restart would delete unused copies of shards');
+  const plan = planStores(layout, workersWanted, series);
+  if (plan === undefined) return [];
+  const {
+    workersUsed: [used, usable],
+    busiest: [now, then],
+  } = plan;
+  if (usable > used)
+    return warning(`A restart would spread the shards over ${usable} workers instead of ${used}`);
+  return now < busySeriesMin
+    ? []
+    : warning(`A restart would reduce the busiest worker from ${now} series to ${then}`);
+}
+
+/** Goes by the majority, because a split does not divide the one large target that may fill a single shard. */
+export function largeShards(sizes: readonly ShardSize[], shardCount: number): Problem[] {
+  const used = sizes.filter(({ series, bytes }) => series + bytes > 0);
+  const large = used.filter(
+    ({ series, bytes }) => series > shardSizeMax.series || bytes > shardSizeMax.bytes,
+  );
+  if (2 * large.length <= used.length || 2 * shardCount > shardsMax) return [];
+  if (large.length === 1 && shardCount > 2) return [];
+  const message = `Most shards have over ${shardSizeMax.series} active series or ${shardSizeMax.bytes / 1e9} GB, so they spread unevenly and move slowly`;
+  return [{ code: 'shards_too_large', severity: 'warning', message }];
+}

@@ -1,0 +1,58 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import fc from 'fast-check';
+import { storeCycle, storeOfShard } from '../../storage/shards/index.ts';
+import { planStores } from './store_plan.ts';
+
+const two = { shards: 8, stores: 2, workers: 2 };
+const even = (series: number): number[] => Array.from({ length: 8 }, () => series);
+
+test('an ordinary restart moves nothing', () => {
+  assert.equal(planStores(two, 2, even(200_000)), undefined);
+  assert.equal(planStores(two, 2, even(200_000).with(0, 400_000)), undefined, 'a small share');
+  assert.equal(planStores(two, 2, [900, 1, 900, 1, 900, 1, 900, 1]), undefined, 'few series');
+  assert.equal(planStores(two, 1, [1e6, 0, 1e6, 0]), undefined, 'one worker');
+  assert.equal(planStores(two, 4, []), undefined, 'no recorded load');
+});
+
+test('more workers get equal parts with the fewest moves, even without load', () => {
+  for (const series of [0, 1000]) {
+    const plan = planStores(two, 4, even(series));
+    assert.deepEqual(plan?.moves.map(({ to }) => to).sort(), [2, 2, 3, 3]);
+  }
+});
+
+test('shards go to workers by load', () => {
+  assert.deepEqual(planStores(two, 2, [4e5, 1e4, 4e5, 1e4, 1e4, 1e4, 1e4, 1e4])?.busiest, [820_000, 430_000]);
+});
+
+test('the halves of split shards go to idle workers', () => {
+  const layout = { shards: 2, unsplitShards: 2, stores: 4, workers: 4 };
+  assert.deepEqual(planStores(layout, 4, [5, 5, 5, 5])?.workersUsed, [2, 4]);
+});
+
+test('no store is filled beyond what its head can replay', () => {
+  const series = Array.from({ length: 12 }, () => 750_000);
+  assert.equal(planStores({ shards: 12, stores: 3, workers: 2 }, 2, series), undefined);
+});
+
+test('a plan never adds to the busiest worker, and peers can find every shard', () => {
+  const count = fc.integer({ min: 1, max: 6 });
+  const loads = fc.array(fc.oneof(fc.constant(0), fc.nat(150_000)), { minLength: 1, maxLength: 20 });
+  fc.assert(
+    fc.property(count, count, loads, (stores, workers, series) => {
+      const before = { shards: series.length, unsplitShards: series.length, stores, workers };
+      const plan = planStores(before, workers, series);
+      const storeOf = plan && [...plan.storeOf];
+      for (const { shard, from, to } of plan?.moves ?? []) {
+        assert.equal(storeOfShard(shard, before), from);
+        storeOf?.splice(shard, 1, to);
+      }
+      if (plan !== undefined) assert.ok(plan.busiest[1] <= plan.busiest[0]);
+      const after = plan === undefined ? before : { ...before, storeOf, stores: Math.max(stores, workers) };
+      const cycle = storeCycle(after);
+      for (let shard = 0; shard < 4 * series.length; shard++)
+        assert.equal(cycle[shard % cycle.length], storeOfShard(shard % series.length, after));
+    }),
+  );
+});

@@ -1,0 +1,93 @@
+/** Decides which shards move to another store at a start. Pure. See docs/design/stores.md. */
+import { type StoreLayout, storeOfShard } from '../../storage/shards/index.ts';
+
+/** Unless it puts an idle worker to use, a plan must relieve the busiest worker by both of these. */
+const gainMin = { share: 0.2, series: 50_000 } as const;
+/** Leaves room below a head's capacity, because the recorded load may be out of date. */
+const storeSeriesMax = 3_000_000;
+
+export interface StoreMove {
+  readonly shard: number;
+  readonly from: number;
+  readonly to: number;
+}
+
+export interface StorePlan {
+  /** By shard, before the moves. */
+  readonly storeOf: readonly number[];
+  /** The most useful first. Each shard moves at most once. */
+  readonly moves: readonly StoreMove[];
+  /** The workers that have shards, before and after the moves. */
+  readonly workersUsed: readonly [number, number];
+  /** The series of the busiest worker, before and after the moves. */
+  readonly busiest: readonly [number, number];
+}
+
+/** `series` has an entry for each shard of the cluster. Undefined if moving is not worth the longer start. */
+export function planStores(
+  layout: StoreLayout,
+  workers: number,
+  series: readonly number[],
+): StorePlan | undefined {
+  if (workers < 2) return undefined;
+  const storeOf = series.map((_, shard) => storeOfShard(shard, layout));
+  const draft: Draft = { storeOf: [...storeOf], stores: Math.max(layout.stores, workers), workers, series };
+  const shards = [...series.keys()];
+  const moves = [
+    ...balance(draft, series, new Set(shards.filter((shard) => series[shard] !== 0))),
+    // These have no load yet, but the ring may bring them to this node at any time.
+    ...balance(
+      draft,
+      series.map(() => 1),
+      new Set(shards.filter((shard) => series[shard] === 0)),
+    ),
+  ];
+  const used = (map: readonly number[]): number => new Set(map.map((store) => store % workers)).size;
+  const peak = (map: readonly number[]): number => Math.max(...totals(map, series, workers));
+  const workersUsed = [used(storeOf), used(draft.storeOf)] as const;
+  const busiest = [peak(storeOf), peak(draft.storeOf)] as const;
+  const relieves = busiest[0] - busiest[1] >= Math.max(gainMin.series, gainMin.share * busiest[0]);
+  return relieves || workersUsed[1] > workersUsed[0] ? { storeOf, moves, workersUsed, busiest } : undefined;
+}
+
+interface Draft {
+  readonly storeOf: number[];
+  readonly stores: number;
+  readonly workers: number;
+  readonly series: readonly number[];
+}
+
+/** Repeatedly gives the lightest worker the shard that lowers the variance of the workers' weights the most. */
+function balance(draft: Draft, weights: readonly number[], movable: Set<number>): StoreMove[] {
+  const { storeOf, stores, workers, series } = draft;
+  const moves: StoreMove[] = [];
+  for (;;) {
+    const ofWorker = totals(storeOf, weights, workers);
+    const least = Math.min(...ofWorker);
+    const candidates = totals(storeOf, weights, stores).map((weight, store) =>
+      ofWorker[store % workers] === least ? weight : Number.POSITIVE_INFINITY,
+    );
+    const to = candidates.indexOf(Math.min(...candidates));
+    const room = storeSeriesMax - (totals(storeOf, series, stores)[to] ?? 0);
+    let best: StoreMove | undefined;
+    let bestGain = 0;
+    for (const shard of movable) {
+      const [from, weight] = [storeOf[shard] ?? 0, weights[shard] ?? 0];
+      const gain = weight * ((ofWorker[from % workers] ?? 0) - least - weight);
+      if (gain > bestGain && (series[shard] ?? 0) <= room) [best, bestGain] = [{ shard, from, to }, gain];
+    }
+    if (best === undefined) return moves;
+    moves.push(best);
+    movable.delete(best.shard);
+    storeOf[best.shard] = to;
+  }
+}
+
+/** The weight of each store, or of each worker, for `count` of them. */
+function totals(storeOf: readonly number[], weights: readonly number[], count: number): number[] {
+  const sums = Array.from({ length: count }, () => 0);
+  storeOf.forEach((store, shard) => {
+    sums[store % count] = (sums[store % count] ?? 0) + (weights[shard] ?? 0);
+  });
+  return sums;
+}

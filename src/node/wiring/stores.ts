@@ -1,0 +1,53 @@
+/** Wires the arrangement of shards in stores: the moves at a start, and the record of the load that guides them. */
+import { arrangeStores } from '../storage/arrange_stores.ts';
+import { writeIdentity } from '../storage/data_directory.ts';
+import { LoadRecorder } from '../storage/load_recorder.ts';
+import { workersWanted } from '../worker/worker_settings.ts';
+import type { NodeContext } from './context.ts';
+import type { NodeServices } from './services.ts';
+
+/** Twice the default below which a node refuses samples. */
+const spareBytes = 512 << 20;
+
+export class NodeStores {
+  readonly #context: NodeContext;
+  readonly #stopping = new AbortController();
+  #arranging: Promise<unknown> | undefined;
+  #failure: string | undefined;
+  #recorder: LoadRecorder | undefined;
+
+  constructor(context: NodeContext) {
+    this.#context = context;
+  }
+
+  /** Settles the layout, so it precedes the workers and the services. Rejects if the node is stopped meanwhile. */
+  async arrange(): Promise<void> {
+    const { flags, workers, clock, log } = this.#context;
+    const { signal } = this.#stopping;
+    const arranging = arrangeStores(workersWanted(flags), {
+      ...{ clock, log, signal, writeIdentity },
+      dataPath: flags.storagePath,
+      freeBytesMin: flags.storageMinFreeBytes + spareBytes,
+      engine: flags.storageEngine,
+    });
+    this.#arranging = arranging;
+    const { layout, failure } = await arranging;
+    signal.throwIfAborted();
+    workers.setLayout(layout);
+    this.#failure = failure;
+  }
+
+  recordLoad({ cluster, reports }: NodeServices): void {
+    const { flags, settings, clock, log } = this.#context;
+    this.#recorder = new LoadRecorder({
+      ...{ ...settings, cluster, reports, clock, log },
+      workersWanted: workersWanted(flags),
+      failure: this.#failure,
+    });
+  }
+
+  async stop(): Promise<void> {
+    this.#stopping.abort(new Error('the node is stopping'));
+    await Promise.allSettled([this.#arranging, this.#recorder?.stop()]);
+  }
+}
