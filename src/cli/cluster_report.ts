@@ -87,7 +87,7 @@ function sentText(moves: readonly MovementView[]): string {
   return `${megabytes(done)} of ${megabytes(total)} MB`;
 }
 
-const megabytes = (bytes: number): string => (bytes / 1e6).toFixed(bytes < 1e7 ? 1 : 0);
+export const megabytes = (bytes: number): string => (bytes / 1e6).toFixed(bytes < 1e7 ? 1 : 0);
 
 /** The estimated time until all of these transfers end. */
 export function timeLeft(moves: readonly MovementView[]): string {
@@ -95,7 +95,7 @@ export function timeLeft(moves: readonly MovementView[]): string {
   return seconds.length === 0 ? '-' : formatDuration(Math.max(1, ...seconds) * 1000);
 }
 
-function table(head: readonly string[], rows: readonly (readonly string[])[]): string {
+export function table(head: readonly string[], rows: readonly (readonly string[])[]): string {
   const widths = head.map((title, column) =>
     Math.max(title.length, ...rows.map((row) => row[column]?.length ?? 0)),
   );

@@ -192,7 +192,7 @@ export class TorchringNode {
       web: this.#web,
       moves: new MoveBudget({ bytesPerSecond: flags.clusterMaxMoveRate, clock, registry }),
     });
-    this.#stores.recordLoad(this.#services);
+    this.#stores.watch(this.#services);
     const { link, applier, reports } = this.#services;
     const usage = new UsageHistory(this.#context, flags.storagePath);
     this.#usage = usage;

@@ -26,7 +26,7 @@ export class Writer {
     return true;
   }
 
-  async writeEveryShard(url: string): Promise<void> {
+  async writeEveryShard(url: string, shardCount = 128): Promise<void> {
     await Promise.all(
       Array.from({ length: senders }, (_, sender) =>
         eventually('a write', async () => (await this.#write(url, sender)) || undefined),
@@ -36,7 +36,7 @@ export class Writer {
     type Stats = { nodes: { shards: { shard: number; series: number }[] }[] };
     const { data } = (await response.json()) as { data: { stats: Stats } };
     const filled = data.stats.nodes.flatMap(({ shards }) => shards).filter(({ series }) => series > 0);
-    assert.equal(new Set(filled.map(({ shard }) => shard)).size, 128, 'shards with data');
+    assert.equal(new Set(filled.map(({ shard }) => shard)).size, shardCount, 'shards with data');
   }
 
   async keepWriting(url: string, signal: AbortSignal): Promise<void> {

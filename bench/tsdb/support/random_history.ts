@@ -16,7 +16,6 @@ import { BlockStorage } from '../../../src/storage/tsdb/block/stored/block_stora
 import { compareMetricFirst, engineNamed } from '../../../src/storage/tsdb/index.ts';
 import { intervalMs, labelsOf } from './random_sender.ts';
 
-const shards = 128;
 const bytesPerSample = 7;
 /** Far more than a page holds, so compression finds no repetition. */
 const poolValues = 1 << 21;
@@ -27,6 +26,7 @@ export async function writeHistory(
   series: number,
   fromMs: number,
   toMs: number,
+  shards = 128,
 ): Promise<void> {
   const stores = (await readdir(directory)).filter((name) => /^store-\d+$/.test(name)).length;
   const random = seededRandom(2);

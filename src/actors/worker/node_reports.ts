@@ -25,6 +25,7 @@ export type NodeReport =
   | 'clock'
   | 'rules'
   | 'queries'
+  | 'splitCapacity'
   | 'callers'
   | 'cancelQuery'
   | 'committedSplits'

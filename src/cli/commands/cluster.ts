@@ -9,6 +9,7 @@ import { registerBucket } from './cluster_bucket.ts';
 import { registerDrill } from './cluster_drill.ts';
 import { registerRecover } from './cluster_recover.ts';
 import { registerReload } from './cluster_reload.ts';
+import { registerSplit } from './cluster_split.ts';
 
 const clusterViews = {
   status: 'Show problems, nodes and shard transfers; exits with 3 if there is a problem',
@@ -48,6 +49,7 @@ export function register(program: Command, cli: Cli): void {
         );
       });
   }
+  registerSplit(cluster, cli);
   registerReload(cluster, cli);
   registerRecover(cluster, cli);
   registerBucket(cluster, cli);

@@ -1,6 +1,8 @@
 /** The faults of `torchring local --drill`. One at a time: the cluster recovers before the next. */
 import { delay, systemClock } from '../../lib/base/index.ts';
+import { ApiClient } from '../api_client.ts';
 import { requestRecovery } from '../commands/cluster_recover.ts';
+import { runSplit } from '../split_command.ts';
 import type { DrillCluster } from './drill_cluster.ts';
 import type { LocalNode } from './layout.ts';
 import { clusterViewOf } from './wait.ts';
@@ -8,6 +10,7 @@ import { clusterViewOf } from './wait.ts';
 /** Long enough for the others to declare a node dead and take over its shards. */
 const downMs = 10_000;
 const calmMs = 2_000;
+const splitAttempts = 60;
 
 interface Scene {
   readonly cluster: DrillCluster;
@@ -19,7 +22,7 @@ interface Scene {
   readonly signal: AbortSignal;
 }
 
-export const allFaults = ['kill', 'pause', 'add', 'restart', 'wipe', 'recover'] as const;
+export const allFaults = ['kill', 'pause', 'split', 'add', 'restart', 'wipe', 'recover'] as const;
 export type Fault = (typeof allFaults)[number];
 
 const injectors: Readonly<Record<Fault, (scene: Scene) => Promise<void>>> = {
@@ -35,6 +38,19 @@ const injectors: Readonly<Record<Fault, (scene: Scene) => Promise<void>>> = {
     cluster.signal(follower, 'SIGSTOP');
     await wait().finally(() => cluster.signal(follower, 'SIGCONT'));
     tell(`> Resumed ${follower.id}`);
+  },
+  async split({ follower, tell, signal }) {
+    tell(`> Running "torchring cluster split --yes" at ${follower.id}`);
+    const client = await ApiClient.open({ url: `http://127.0.0.1:${follower.httpPort}` });
+    const deps = { client, signal, clock: systemClock, out: () => undefined, error: () => undefined };
+    try {
+      // The handoffs after an earlier fault may outlast the catch-up.
+      for (let left = splitAttempts; left > 0 && (await runSplit({}, deps)) !== 0; left--)
+        await delay(systemClock, calmMs, signal);
+      await runSplit({ yes: true }, deps);
+    } finally {
+      await client.close();
+    }
   },
   async add({ cluster, tell }) {
     tell(`> Adding ${cluster.add().id}`);

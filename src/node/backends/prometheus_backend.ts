@@ -32,6 +32,7 @@ import type {
   Reply,
   RulesFilter,
   SelectorsRequest,
+  SplitView,
   TargetMetadataFilter,
   TargetsFilter,
 } from '../../server/api/index.ts';
@@ -43,6 +44,7 @@ import { unreachableInfos } from '../peers/unreachable_nodes.ts';
 import { buildInfo } from '../version.ts';
 import { bucketStatus } from './bucket_status.ts';
 import { type ChangingCluster, changeCluster } from './cluster_changes.ts';
+import { planSplit, type SplittingCluster, startSplit } from './cluster_split.ts';
 import { globalUrl } from './global_url.ts';
 import { distinctGroups, missingGroups, rulesPage } from './rules_page.ts';
 import { groupsIn, withLabelsIn } from './scoped_views.ts';
@@ -61,7 +63,7 @@ const scopedCardinalityMs = 2 * 3_600_000;
 
 /** Available once the node has joined its cluster. */
 export interface ClusterParts {
-  readonly cluster: KnownCluster & ChangingCluster & Pick<ClusterNode, 'member'>;
+  readonly cluster: KnownCluster & ChangingCluster & SplittingCluster & Pick<ClusterNode, 'member'>;
   readonly status: Pick<ClusterStatus, 'view'>;
   readonly recovery: Pick<ClusterRecovery, 'run'>;
   readonly queries: QueryService;
@@ -404,6 +406,14 @@ export class NodeBackend implements PrometheusBackend {
 
   recoverCluster(gone: readonly string[], isConfirmed: boolean): Promise<RecoveryView> {
     return this.#parts.recovery.run(gone, isConfirmed);
+  }
+
+  planSplit(): Promise<SplitView> {
+    return planSplit(this.#parts);
+  }
+
+  startSplit(shards: number): Promise<void> {
+    return startSplit(this.#parts, shards);
   }
 
   changeCluster(action: ClusterAction, nodeId: string): Promise<void> {

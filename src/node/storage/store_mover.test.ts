@@ -144,30 +144,35 @@ function failingFrom(first: number, error: Error): Partial<MoverDeps> {
   };
 }
 
-for (const [fault, error] of [
-  ['a crash', new Error('killed')],
-  ['a full disk', diskError('ENOSPC')],
-] as const) {
-  test(`${fault} at any write loses nothing, and later starts finish the move`, () =>
-    withFolder(async (root) => {
-      const [original, path] = [join(root, 'original'), join(root, 'data')];
-      const expected = await fill(original);
-      let step = 0;
-      for (; ; step++) {
-        rmSync(path, { recursive: true, force: true });
-        cpSync(original, path, { recursive: true });
-        const { layout, failure } = await arrangeStores(3, depsOf(path, failingFrom(step, error)));
-        if (failure === undefined) break;
-        assert.deepEqual(await read(path, layout), expected, `with the leftovers of step ${step}`);
-        const cleaned = await arrangeStores(3, depsOf(path));
-        if (layout.hasLeftovers) assert.deepEqual(cleaned.layout, { ...layout, hasLeftovers: false });
-        const finished = await arrangeStores(3, depsOf(path));
-        assert.deepEqual(await shardsByStore(path), [[4], [0], [2]], `step ${step}`);
-        assert.deepEqual(await read(path, finished.layout), expected, `step ${step}`);
-      }
-      assert.ok(step > 30, `${step} writes`);
-    }));
-}
+test('a crash or a full disk at any write loses nothing, and later starts finish the move', () =>
+  withFolder(async (root) => {
+    const [original, path] = [join(root, 'original'), join(root, 'data')];
+    const expected = await fill(original);
+    let step = 0;
+    for (; ; step++) {
+      rmSync(path, { recursive: true, force: true });
+      cpSync(original, path, { recursive: true });
+      const { layout, failure } = await arrangeStores(
+        3,
+        depsOf(path, failingFrom(step, new Error('killed'))),
+      );
+      if (failure === undefined) break;
+      assert.deepEqual(await read(path, layout), expected, `with the leftovers of step ${step}`);
+      const full = await arrangeStores(3, depsOf(path, failingFrom(0, diskError('ENOSPC'))));
+      assert.deepEqual(full.layout, layout);
+      assert.equal(
+        existsSync(join(path, 'store-2')),
+        layout.stores === 3,
+        'an unused store is deleted to make room',
+      );
+      const cleaned = await arrangeStores(3, depsOf(path));
+      if (layout.hasLeftovers) assert.deepEqual(cleaned.layout, { ...layout, hasLeftovers: false });
+      const finished = await arrangeStores(3, depsOf(path));
+      assert.deepEqual(await shardsByStore(path), [[4], [0], [2]], `step ${step}`);
+      assert.deepEqual(await read(path, finished.layout), expected, `step ${step}`);
+    }
+    assert.ok(step > 30, `${step} writes`);
+  }));
 
 async function assertRefused(path: string, reason: RegExp, changes: Partial<MoverDeps> = {}): Promise<void> {
   const before = readFileSync(join(path, 'node.json'), 'utf8');
@@ -201,12 +206,12 @@ test('nothing moves without space, beside another process, by an outdated load, 
 test('damage that a move finds stays with its shards, and is reported', () =>
   withFolder(async (path) => {
     await fill(path);
-    const [table = ''] = globSync(`${path}/store-0/wal/*/*.ldb`);
-    writeFileSync(table, readFileSync(table).fill(7, 10, 30));
+    for (const table of globSync(`${path}/store-0/wal/*/*.ldb`))
+      writeFileSync(table, readFileSync(table).fill(7, 10, 30));
     const { layout, failure = '' } = await arrangeStores(3, depsOf(path));
     assert.match(failure, /store-0 (awaits a repair|has damage)/);
     assert.equal(layout.stores, 2);
-    assert.ok((await read(path, layout)).includes('lost 0'));
+    assert.match((await read(path, layout)).join(), /lost 0/);
   }));
 
 test('a slow move commits what it has copied, and the next start goes on', () =>

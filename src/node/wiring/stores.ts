@@ -1,4 +1,8 @@
-/** Wires the arrangement of shards in stores: the moves at a start, and the record of the load that guides them. */
+/** Wires the arrangement of shards in stores: the moves at a start, and the reports of load and capacity. */
+import { statfs } from 'node:fs/promises';
+import { diskReserveBytes } from '../../storage/replication/index.ts';
+import { type SplitStatus, workerOfShard } from '../../storage/shards/index.ts';
+import type { SplitCapacity } from '../backends/cluster_split.ts';
 import { arrangeStores } from '../storage/arrange_stores.ts';
 import { writeIdentity } from '../storage/data_directory.ts';
 import { LoadRecorder } from '../storage/load_recorder.ts';
@@ -37,13 +41,29 @@ export class NodeStores {
     this.#failure = failure;
   }
 
-  recordLoad({ cluster, reports }: NodeServices): void {
+  watch(services: NodeServices): void {
+    const { cluster, reports } = services;
+    reports.provide('splitCapacity', () => this.#splitCapacity(services));
     const { flags, settings, clock, log } = this.#context;
     this.#recorder = new LoadRecorder({
       ...{ ...settings, cluster, reports, clock, log },
       workersWanted: workersWanted(flags),
       failure: this.#failure,
     });
+  }
+
+  async #splitCapacity({ cluster, reports }: NodeServices): Promise<SplitCapacity> {
+    const { flags, settings } = this.#context;
+    const { bavail, blocks, bsize } = await statfs(flags.storagePath);
+    const used = new Set(cluster.table()?.shards.map((_, shard) => workerOfShard(shard, settings.layout)));
+    return {
+      workers: (await reports.here('split')) as readonly SplitStatus[],
+      freeBytes: Math.max(
+        0,
+        Math.floor(bavail * bsize - diskReserveBytes(flags.storageMinFreeBytes, blocks * bsize)),
+      ),
+      idleWorkers: workersWanted(flags) - used.size,
+    };
   }
 
   async stop(): Promise<void> {

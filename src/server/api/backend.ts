@@ -2,10 +2,12 @@
  * What the HTTP APIs need from a node. `src/node` implements it over actors; the plugins here know nothing of
  * threads, shards or other nodes. Times are milliseconds since the epoch, and label matchers are selector strings.
  */
+
 import type { Problem } from '../../lib/base/index.ts';
 import type { BucketAction, BucketOutcome, SeriesScope } from '../../lib/model/index.ts';
 import type { Permit } from './access.ts';
 import type { RemoteBackend } from './remote_backend.ts';
+import type { SplitView } from './split_view.ts';
 
 /** The JSON text of a result, made by a worker. `warnings` name the data that it lacks. */
 export interface Reply {
@@ -288,6 +290,9 @@ export interface PrometheusBackend {
    * return. Rejects as `changeCluster` does.
    */
   recoverCluster(gone: readonly string[], isConfirmed: boolean): Promise<RecoveryView>;
+  planSplit(): Promise<SplitView>;
+  /** Doubles the shards, unless the cluster already has this many. Rejects as `changeCluster` does. */
+  startSplit(shards: number): Promise<void>;
   /** The exposition of this node's own metrics, all threads summed. */
   metrics(): Promise<{ readonly contentType: string; readonly body: string }>;
   healthy(): boolean;

@@ -51,3 +51,4 @@ export { limitRequests } from './request_pool.ts';
 export { sendData } from './respond.ts';
 export type { RulesBackend } from './rules_backend.ts';
 export { httpServerOptions } from './server_options.ts';
+export type { NodeSplitView, SplitView } from './split_view.ts';

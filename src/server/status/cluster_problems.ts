@@ -1,5 +1,6 @@
 /** The problems that follow from the member list and the shard table. Every node derives them for itself. Pure. */
 
+import { shardsMax } from '../../cluster/index.ts';
 import type { Problem } from '../../lib/base/index.ts';
 import { formatDuration } from '../../lib/model/index.ts';
 import type { ClusterMemberView, ClusterState } from '../../server/api/index.ts';
@@ -141,9 +142,8 @@ function tooFewShards({ view: { members, shards }, workers }: ClusterFacts): Pro
   const nodes = members.filter((one) => isUp(one) && one.role === 'node' && one.status === 'active').length;
   const total = nodes * workers.count;
   // With enough shards, idle workers belong to new nodes that are still receiving theirs.
-  if (shards.length >= total) return [];
+  if (shards.length >= total || 2 * shards.length > shardsMax) return [];
   const idle = total - new Set(shards.map(({ owner, shard }) => `${owner}/${workers.ofShard(shard)}`)).size;
-  if (2 * idle <= total) return [];
   const message = `The cluster has outgrown its ${shardCount(shards.length)}: ${idle} of its ${total} workers own none, so they scrape nothing`;
   return [{ code: 'too_few_shards', severity: 'warning', message }];
 }

@@ -54,6 +54,8 @@ function changesOf(before: ClusterView, now: ClusterView): string[] {
       ...(status === old.status ? [] : [`${id} is ${status}`]),
     ];
   });
+  if (now.shards.length > before.shards.length)
+    changes.push(`The cluster has split into ${now.shards.length} shards`);
   if (now.leader === before.leader) return changes;
   return [...changes, now.leader === null ? `${now.self} sees no leader` : `${now.leader} is the leader`];
 }

@@ -28,6 +28,21 @@ export function registerClusterRoutes(app: FastifyInstance, backend: PrometheusB
     const plan = await backend.recoverCluster(params.all('gone'), isConfirmed);
     return sendData(reply, { recovered: isConfirmed, ...plan });
   });
+  app.get('/cluster/split', needs.fullViewer, async (_request, reply) =>
+    sendData(reply, await backend.planSplit()),
+  );
+  app.post('/cluster/split', needs.admin('split'), async (request, reply) => {
+    const params = Params.of(request);
+    params.checkForm();
+    const shards = params.text('shards') ?? '';
+    if (!/^[1-9]\d*$/.test(shards))
+      throw new ApiError(
+        'bad_data',
+        'invalid parameter "shards": must be the number of shards after the split',
+      );
+    await backend.startSplit(Number(shards));
+    return reply.code(204).send();
+  });
   for (const action of clusterActions) {
     app.route({
       ...needs.admin(action),

@@ -155,6 +155,8 @@ function fakeBackend(overrides: Partial<PrometheusBackend> = {}): Fake {
     reloadCluster: async () => [],
     bucketStatus: async () => ({ data: Buffer.from('{}'), warnings: [], infos: [] }),
     verifyCluster: async () => [],
+    planSplit: async () => ({ shards: 1, transfers: 0, obstacles: [], nodes: [] }),
+    startSplit: async () => undefined,
     recoverCluster: async (gone) => ({
       source: 'a',
       emptied: [],

@@ -11,6 +11,10 @@ const reserveShareMax = 0.2;
 const resumeFactor = 1.5;
 const tellDeadlineMs = 5_000;
 
+/** New samples are refused below this much free space. */
+export const diskReserveBytes = (minFreeBytes: number, totalBytes: number): number =>
+  minFreeBytes || Math.min(reserveBytesMax, totalBytes * reserveShareMax);
+
 interface Deps {
   readonly disk: ActorRef<DiskMessage>;
   readonly workerIndex: number;
@@ -64,7 +68,7 @@ export class DiskWatch {
     const { log, minFreeBytes } = this.#deps;
     const { files } = store.integrity;
     const { freeBytes, totalBytes } = await files.space();
-    const reserve = minFreeBytes || Math.min(reserveBytesMax, totalBytes * reserveShareMax);
+    const reserve = diskReserveBytes(minFreeBytes, totalBytes);
     const fields = { store: files.name, freeBytes };
     if (freeBytes < reserve && !this.#low.has(store)) {
       this.#low.add(store);

@@ -1,0 +1,39 @@
+/** The options of `torchring cluster split`. */
+import { type Command, InvalidArgumentError } from 'commander';
+import { errorText, systemClock } from '../../lib/base/index.ts';
+import { ApiClient } from '../api_client.ts';
+import type { Cli } from '../command.ts';
+import { httpConfigOption, type QueriedNodeValues, queriedNode, urlOption } from '../options.ts';
+import { runSplit, type SplitArguments } from '../split_command.ts';
+
+function shardCount(text: string): number {
+  if (!/^[1-9]\d*$/.test(text)) throw new InvalidArgumentError('It must be a positive whole number.');
+  return Number(text);
+}
+
+export function registerSplit(cluster: Command, cli: Cli): void {
+  cluster
+    .command('split')
+    .description('Double the number of shards; without --yes, only show the plan')
+    .option(...urlOption)
+    .option(...httpConfigOption)
+    .option('--yes', 'Carry out the plan, and wait until the split is complete.')
+    .option(
+      '--to <shards>',
+      'The number of shards afterwards, so that the command is safe to repeat.',
+      shardCount,
+    )
+    .option('--json', 'Print the API response as JSON.')
+    .action(async (values: QueriedNodeValues & SplitArguments) => {
+      let client: ApiClient | undefined;
+      try {
+        client = await ApiClient.open(queriedNode(values));
+        cli.setExitCode(await runSplit(values, { ...cli, client, clock: systemClock }));
+      } catch (error) {
+        cli.error(`torchring: ${errorText(error)}\n`);
+        cli.setExitCode(1);
+      } finally {
+        await client?.close();
+      }
+    });
+}
