@@ -1,4 +1,4 @@
-/** The steps under "More shards" in docs/troubleshoot/status.md. */
+/** A move to a new cluster with another number of shards, by shadow mode, backup and restore. */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { writeFileSync } from 'node:fs';

@@ -110,7 +110,7 @@ test('the reason for a lost quorum names the voters that are down, and who notif
   assert.deepEqual(found({ controlGroup: null }), ['error awaiting_bootstrap']);
 });
 
-test('a cluster has outgrown its shards when most workers own none', () => {
+test('a cluster has outgrown its shards when its workers outnumber them', () => {
   const problemsOf = (nodes: number, shardCount: number, owners = nodes) => {
     const members = Array.from({ length: nodes }, (_, index) => member(`n${index}`));
     const shards = Array.from({ length: shardCount }, (_, index) => {
@@ -121,8 +121,9 @@ test('a cluster has outgrown its shards when most workers own none', () => {
   };
   const [problem] = problemsOf(50, 128);
   assert.match(problem?.reason ?? '', /outgrown its 128 shards: 272 of its 400 workers own none/);
-  assert.match(problem?.remedy ?? '', /higher --cluster\.shards.*"More shards"/);
-  assert.deepEqual(problemsOf(20, 128), []);
+  assert.match(problem?.remedy ?? '', /torchring cluster split/);
+  assert.equal(problemsOf(17, 128).length, 1);
+  assert.deepEqual(problemsOf(16, 128), []);
   assert.deepEqual(problemsOf(50, 1024), []);
   assert.deepEqual(problemsOf(5, 128, 1), [], 'four nodes have just joined');
 });

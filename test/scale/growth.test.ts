@@ -1,0 +1,104 @@
+/** The steps of docs/operate/grow.md, with real nodes. */
+import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { promisify } from 'node:util';
+import { currentProgram, type TestNode } from '../harness/node.ts';
+import { TestNodes } from '../harness/nodes.ts';
+import { Writer } from '../integration/writer.ts';
+import { bitsOf, connect, differing, hourMs, readAll, someSeries, writeAll } from '../transfer/samples.ts';
+
+const split = ({ url }: TestNode, ...words: string[]) =>
+  promisify(execFile)(process.execPath, [currentProgram, 'cluster', 'split', `--url=${url}`, ...words]);
+
+const identityOf = ({ data }: TestNode) =>
+  JSON.parse(readFileSync(join(data, 'node.json'), 'utf8')) as {
+    formatVersion: number;
+    shards: number;
+    stores: number;
+    storeOf?: number[];
+  };
+
+const storesInUse = ({ data }: TestNode): number =>
+  new Set(
+    readdirSync(data, { recursive: true }).flatMap(
+      (name) => /^(store-\d+)\/.*\.block$/.exec(`${name}`)?.[1] ?? [],
+    ),
+  ).size;
+
+async function restart(nodes: TestNodes, node: TestNode, ...flags: string[]): Promise<TestNode> {
+  await node.stop();
+  return nodes.add({ name: node.id, flags: ['--web.enable-admin-api', ...flags] }, node.ports).restart();
+}
+
+test('a node splits, uses more workers after a restart, and is joined by one with other flags', async (context) => {
+  const nodes = new TestNodes(context);
+  let node = await nodes.start({ name: 'node-1', flags: ['--cluster.shards=2', '--web.enable-admin-api'] });
+  await node.ready();
+  const shape = {
+    targets: 60,
+    metrics: 2,
+    fromMs: Date.now() - 9 * hourMs,
+    toMs: Date.now() - 8 * hourMs,
+    stepMs: 60_000,
+  };
+  await writeAll(await connect(context, [node]), someSeries(shape));
+  const writer = new Writer();
+  await writer.writeEveryShard(node.url, 2);
+  const assertComplete = async (at: TestNode): Promise<void> => {
+    await writer.assertComplete(at.url);
+    const read = await bitsOf(readAll(await connect(context, [at])));
+    assert.deepEqual(differing(read, await bitsOf(someSeries(shape))), []);
+  };
+
+  node = await restart(nodes, node, '--workers=3');
+  const plan = await split(node);
+  context.diagnostic(plan.stdout);
+  assert.match(
+    plan.stdout,
+    /Would split 2 shards into 4.*restart one at a time: node-1\nNothing was changed/s,
+  );
+  await assert.rejects(split(node, '--yes', '--to=8'), /--to must be 4/);
+  assert.equal((await node.post('/api/v1/cluster/split')).status, 400);
+  assert.equal((await node.post('/api/v1/cluster/split?shards=8')).status, 400);
+  const done = await split(node, '--yes');
+  context.diagnostic(done.stderr + done.stdout);
+  assert.match(done.stdout, /The cluster has 4 shards/);
+  assert.match((await split(node, '--yes', '--to=4')).stdout, /The cluster has 4 shards/);
+  await node.waitFor('a restart is recommended', () => node.hasProblem('workers_unbalanced'));
+  await writer.writeEveryShard(node.url, 4);
+
+  node = await restart(nodes, node, '--workers=3');
+  assert.equal(storesInUse(node), 3, node.logTail());
+  await assertComplete(node);
+  assert.equal(await node.hasProblem('workers_unbalanced'), false);
+
+  await split(node, '--yes');
+  await writer.writeEveryShard(node.url, 8);
+  await node.kill();
+  await node.restart();
+  await assertComplete(node);
+
+  const flags = ['--workers=3', '--web.enable-admin-api', `--cluster.join=${node.clusterAddress}`];
+  const joiner = await nodes.start({ name: 'node-2', flags });
+  await joiner.ready();
+  await joiner.replicated(2);
+  assert.deepEqual([identityOf(joiner).shards, storesInUse(joiner)], [2, 3]);
+  await writer.writeEveryShard(joiner.url, 8);
+  await joiner.stop();
+  await assert.rejects(split(node, '--yes'), /cannot split now: .*node-2/);
+  await assertComplete(await joiner.restart());
+});
+
+test('under --cluster.hold-version the directory stays readable for 0.3.0, and a split is refused', async (context) => {
+  const nodes = new TestNodes(context);
+  let node = await nodes.start({ name: 'node-1', flags: ['--cluster.shards=4', '--cluster.hold-version'] });
+  await node.ready();
+  const before = identityOf(node);
+  node = await restart(nodes, node, '--workers=3', '--cluster.hold-version');
+  await assert.rejects(split(node), { code: 3, stdout: /cluster version is below 0\.4/ });
+  await node.stop();
+  assert.deepEqual(identityOf(node), { ...before, formatVersion: 1, stores: 2 });
+});
