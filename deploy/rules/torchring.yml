@@ -47,7 +47,7 @@ groups:
           runbook: docs/troubleshoot/alerts.md#the-status-shows-a-problem
       - alert: TorchringWarning
         expr: |
-          max by (job, code) (torchring_node_problem{severity="warning", code!~"reload_failed|rules_failing|bucket_unavailable"})
+          max by (job, code) (torchring_node_problem{severity="warning", code!~"reload_failed|rules_failing|bucket_unavailable|split_in_progress"})
           or max by (job, code) (torchring_cluster_problem{severity="warning", code!="shards_under_replicated"})
         for: 15m
         labels: { severity: warning }

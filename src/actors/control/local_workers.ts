@@ -1,10 +1,11 @@
 /** The shard workers of this node as the control thread addresses them: by shard, in turn, or all. */
 import type { MessagePort } from 'node:worker_threads';
+import type { ShardTable } from '../../cluster/index.ts';
 import { CodedError } from '../../lib/base/index.ts';
 import { hashMod, xxHash64Words } from '../../lib/model/index.ts';
 import { codedError, type OpenPorts, openMessagePorts, type Pipe, portPipe } from '../../lib/rpc/index.ts';
 import type { ActorRef } from '../../lib/runtime/index.ts';
-import { actorErrorCodes, type StoreLayout, workerOfShard } from '../../storage/shards/index.ts';
+import { actorErrorCodes, noteSplits, type StoreLayout, workerOfShard } from '../../storage/shards/index.ts';
 import type { WorkerMessage } from '../worker/messages.ts';
 
 const acceptDeadlineMs = 60_000;
@@ -14,6 +15,8 @@ export class LocalWorkers {
   #refs: (ActorRef<WorkerMessage> | undefined)[];
   readonly #openPorts: OpenPorts;
   #turn = 0;
+  /** Called once, before any worker has a table. It may set the layout's `storeOf`. */
+  onFirstTable: ((table: ShardTable) => void) | undefined;
 
   constructor(layout: StoreLayout, openPorts: OpenPorts = openMessagePorts) {
     this.#openPorts = openPorts;
@@ -29,6 +32,13 @@ export class LocalWorkers {
   setLayout(layout: StoreLayout): void {
     Object.assign(this.#layout, layout);
     this.#refs = Array.from({ length: layout.workers }, () => undefined);
+  }
+
+  /** To be called before the table's shards are looked up, and before a worker gets it. */
+  noteTable(table: ShardTable): void {
+    this.onFirstTable?.(table);
+    this.onFirstTable = undefined;
+    noteSplits(this.#layout, table.splits);
   }
 
   /** A worker has started or restarted, or is down. */

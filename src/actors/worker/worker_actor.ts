@@ -94,6 +94,7 @@ class WorkerBehavior implements Behavior<Message> {
   receive(message: Message, context: ActorContext<Message>): void {
     switch (message.type) {
       case 'cluster':
+        this.#parts.hosted.adoptStoreMap(message.state.storeOf);
         this.#parts.splitter.onCluster(message.state, (matching) =>
           this.#parts.repair.losses.onCluster(matching, (state) => this.#followCluster(state)),
         );

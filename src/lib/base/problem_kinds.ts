@@ -173,6 +173,10 @@ export const problemKinds = {
     title: 'Replica damaged',
     remedy: 'Keep the other nodes running until the repair is complete.',
   },
+  split_in_progress: {
+    title: 'Shard split in progress',
+    remedy: 'No action is needed. The node works normally, and may be restarted.',
+  },
   split_stalled: {
     title: 'Shard split stalled',
     remedy:

@@ -46,7 +46,7 @@ interface Parts {
   readonly bucketState?: () => BucketState;
   readonly deletions03: Pick<Deletions03, 'isBehind'>;
   readonly deletions: () => DeletionList;
-  readonly workers: Pick<LocalWorkers, 'running'>;
+  readonly workers: Pick<LocalWorkers, 'running' | 'layout' | 'noteTable'>;
   readonly ruleCatalog: Pick<RuleCatalog, 'configure'>;
   readonly rules: Pick<RuleManager, 'setTable' | 'tellWorkers'>;
   readonly alerts: Pick<AlertService, 'configure'>;
@@ -268,9 +268,11 @@ export class ConfigApplier {
   }
 
   #tellCluster(worker: ActorRef<WorkerMessage>): void {
-    const { cluster, deletions03, log } = this.#parts;
+    const { cluster, workers, deletions03, log } = this.#parts;
     const known = deletions03.isBehind ? undefined : cluster.table();
+    if (known !== undefined) workers.noteTable(known);
     const state = {
+      storeOf: workers.layout.storeOf,
       ...clusterState(cluster, known ?? emptyTable(this.#flags.clusterShards)),
       bucket: this.#parts.bucketState?.(),
     };

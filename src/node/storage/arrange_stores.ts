@@ -1,7 +1,9 @@
 /** The step of a start that fits the stores to the workers. An ordinary restart reads two small files and opens no store. */
-import { errorText } from '../../lib/base/index.ts';
+import { readdirSync } from 'node:fs';
+import type { ShardTable } from '../../cluster/index.ts';
+import { errorText, type Logger } from '../../lib/base/index.ts';
 import type { StoreLayout } from '../../storage/shards/index.ts';
-import { currentIdentity, layoutOf } from './data_directory.ts';
+import { currentIdentity, layoutOf, writeIdentity } from './data_directory.ts';
 import { readShardLoad } from './shard_load.ts';
 import type { MoverDeps } from './store_mover.ts';
 import { planStores } from './store_plan.ts';
@@ -41,4 +43,31 @@ export async function arrangeStores(workers: number, deps: MoverDeps): Promise<A
     failed('Failed to delete unused copies of shards; the next start tries again'),
   );
   return { layout: layoutOf(currentIdentity(dataPath), workers), failure };
+}
+
+export const hasStores = (dataPath: string): boolean =>
+  readdirSync(dataPath).some((name) => name.startsWith('store-'));
+
+/** Empty stores need not keep the halves of a split shard together, which could leave workers idle. Returns the map in force. */
+export function spreadOverNewStores(
+  dataPath: string,
+  table: ShardTable,
+  log: Logger,
+): StoreLayout['storeOf'] {
+  const shards = table.splits?.[0]?.from;
+  if (shards === undefined) return undefined;
+  const identity = currentIdentity(dataPath);
+  try {
+    writeIdentity(dataPath, {
+      ...identity,
+      shards,
+      storeOf: table.shards.map((_, shard) => shard % identity.stores),
+    });
+  } catch (error) {
+    log.warn(
+      { err: errorText(error) },
+      'Failed to spread the shards over all stores; the next start tries again',
+    );
+  }
+  return currentIdentity(dataPath).storeOf;
 }

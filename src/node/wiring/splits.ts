@@ -4,14 +4,13 @@ import type { Reports } from '../../actors/index.ts';
 import { isLiving } from '../../cluster/index.ts';
 import type { Timer } from '../../lib/base/index.ts';
 import type { Split } from '../../lib/model/index.ts';
-import { noteSplits } from '../../storage/shards/index.ts';
 import type { ClusterContext } from './context.ts';
 
 const pollMs = 2_000;
 
 /** Must subscribe first, because the other subscribers look up the workers of the table's shards. */
 export function followSplits({ cluster, workers, onStop }: ClusterContext): void {
-  onStop(cluster.subscribe({ onTable: ({ splits }) => noteSplits(workers.layout, splits) }));
+  onStop(cluster.subscribe({ onTable: (table) => workers.noteTable(table) }));
 }
 
 /** Nodes without a quorum can only work together under the same splits, so they fetch them from each other. */

@@ -29,7 +29,9 @@ export interface StorageServices {
 export function wireStorage(context: ClusterContext, onChange: () => void): StorageServices {
   const { cluster, system, workers, moves, clock, random, log } = context;
   const { dataPath, layout, storage } = context.settings;
-  system.spawn(controlProps(workers, new ClusterPeers(cluster, layout), moves), controlName);
+  const peers = new ClusterPeers(cluster, layout);
+  context.onStop(cluster.subscribe({ onTable: () => peers.announcePorts() }));
+  system.spawn(controlProps(workers, peers, moves), controlName);
   system.spawn(bucketProps(cluster), bucketActorName);
   // A node that nobody configured as a cluster member must not let its cluster port bypass the admin flag.
   const isAdminAllowed = context.flags.webEnableAdminApi || context.flags.hasClusterFlags;

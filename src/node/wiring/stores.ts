@@ -3,7 +3,7 @@ import { statfs } from 'node:fs/promises';
 import { diskReserveBytes } from '../../storage/replication/index.ts';
 import { type SplitStatus, workerOfShard } from '../../storage/shards/index.ts';
 import type { SplitCapacity } from '../backends/cluster_split.ts';
-import { arrangeStores } from '../storage/arrange_stores.ts';
+import { arrangeStores, hasStores, spreadOverNewStores } from '../storage/arrange_stores.ts';
 import { writeIdentity } from '../storage/data_directory.ts';
 import { LoadRecorder } from '../storage/load_recorder.ts';
 import { workersWanted } from '../worker/worker_settings.ts';
@@ -39,6 +39,10 @@ export class NodeStores {
     signal.throwIfAborted();
     workers.setLayout(layout);
     this.#failure = failure;
+    if (layout.storeOf === undefined && !hasStores(flags.storagePath))
+      workers.onFirstTable = (table) => {
+        workers.layout.storeOf = spreadOverNewStores(flags.storagePath, table, log);
+      };
   }
 
   watch(services: NodeServices): void {

@@ -97,7 +97,7 @@ function auditRequest(
   // Anyone can send requests without a credential, so their refusals are not recorded.
   if (action === undefined || status === 401) return;
   const params = Params.of(request);
-  const given = ['id', 'match[]', 'start', 'end', 'gone', 'object'].flatMap((key) =>
+  const given = ['id', 'match[]', 'start', 'end', 'gone', 'object', 'shards'].flatMap((key) =>
     params.all(key).map((value) => `${key}=${value}`),
   );
   given.push(

@@ -42,8 +42,16 @@ import { migrationProblems } from './migration_problem.ts';
 import { ShardGroups, seriesCounter } from './shard_groups.ts';
 import type { ShardChange, ShardMessage } from './shard_messages.ts';
 import { ShardsView } from './shards_view.ts';
+import { splitProblems } from './split_problem.ts';
 import { StoreDamage } from './store_damage.ts';
-import { noteSplits, type StoreLayout, storeFolder, storeOfShard, storesOfWorker, workerOfShard } from './store_layout.ts';
+import {
+  noteSplits,
+  type StoreLayout,
+  storeFolder,
+  storeOfShard,
+  storesOfWorker,
+  workerOfShard,
+} from './store_layout.ts';
 
 export interface HostedShardsOptions {
   readonly dataPath: string;
@@ -124,7 +132,7 @@ export class HostedShards {
     registerHeadMetrics(deps.registry, () => this.#directories.values());
     Problems.of(deps.registry).watch(() =>
       [...this.#directories].flatMap(([store, directory]) =>
-        migrationProblems(storeFolder(store), directory),
+        [migrationProblems, splitProblems].flatMap((problemsOf) => problemsOf(storeFolder(store), directory)),
       ),
     );
   }
@@ -272,6 +280,11 @@ export class HostedShards {
   /** How far the policy has removed and downsampled the shard's samples. */
   stageOf(shard: number): StoreDirectory['stage'] {
     return this.#directories.get(storeOfShard(shard, this.#options.layout))?.stage ?? { id: 0, beforeMs: 0 };
+  }
+
+  /** A new node gets its map with its first table, before it stores anything. */
+  adoptStoreMap(storeOf: StoreLayout['storeOf']): void {
+    this.#options.layout.storeOf ??= storeOf;
   }
 
   isMine(shard: number): boolean {

@@ -23,6 +23,8 @@ export interface BucketState extends BucketEntries {
 
 /** The shard table and the members, as the control thread knows them. */
 export interface ClusterState {
+  /** See `StoreLayout.storeOf`. */
+  readonly storeOf?: readonly number[] | undefined;
   readonly self: string;
   /** Empty until the node has joined a cluster. */
   readonly clusterId?: string;
