@@ -66,7 +66,7 @@ export async function listShards(engine: StoreEngine): Promise<number[]> {
   return [...shards].sort((a, b) => a - b);
 }
 
-async function shardsWithFiles({ files }: StoreEngine): Promise<number[]> {
+export async function shardsWithFiles({ files }: StoreEngine): Promise<number[]> {
   const shards: number[] = [];
   for (const folder of await files.list('')) {
     if (!/^\d+$/.test(folder) || Number(folder) > shardMax) continue;
