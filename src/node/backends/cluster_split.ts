@@ -8,6 +8,8 @@ import type { SplitStatus } from '../../storage/shards/index.ts';
 /** The `splitCapacity` report of a node. */
 export interface SplitCapacity extends Pick<NodeSplitView, 'freeBytes' | 'idleWorkers'> {
   readonly workers: readonly SplitStatus[];
+  /** Without hard links, a worker would copy all its blocks while it serves nothing. */
+  readonly linkError?: string | undefined;
 }
 
 export type SplittingCluster = Pick<ClusterNode, 'hasVersion' | 'propose' | 'members' | 'hasUnlistedData'>;
@@ -82,8 +84,12 @@ export async function startSplit(parts: SplitParts, shards: number): Promise<voi
   });
 }
 
-function summed(node: string, shards: number, { workers, ...capacity }: SplitCapacity): NodeSplitView {
-  const sum = (field: Exclude<keyof SplitStatus, `is${string}`>): number =>
+function summed(
+  node: string,
+  shards: number,
+  { workers, freeBytes, idleWorkers }: SplitCapacity,
+): NodeSplitView {
+  const sum = (field: 'walCopies' | 'sharedBlocks' | 'sharedBytes' | 'walBytes' | 'blockBytes'): number =>
     Math.ceil(workers.reduce((total, worker) => total + worker[field], 0));
   const left = {
     walCopies: sum('walCopies'),
@@ -98,17 +104,22 @@ function summed(node: string, shards: number, { workers, ...capacity }: SplitCap
     state,
     ...left,
     neededBytes: sum('walBytes') + Math.ceil(sum('blockBytes') / 2),
-    ...capacity,
+    freeBytes,
+    idleWorkers,
   };
 }
 
 function obstaclesOf(
   { node, state, neededBytes, freeBytes }: NodeSplitView,
-  { workers }: SplitCapacity,
+  { workers, linkError }: SplitCapacity,
 ): string[] {
   if (state === 'dividing' || state === 'copying') return [`${node} is still applying the last split`];
   if (workers.some(({ isMigrating }) => isMigrating))
     return [`${node} has not finished its storage migration`];
+  if (workers.some(({ unopenedShards = 0 }) => unopenedShards > 0))
+    return [`${node} has shards that it cannot open; see its log`];
+  if (linkError !== undefined)
+    return [`${node} cannot create hard links in its data directory: ${linkError}`];
   if (freeBytes >= neededBytes) return [];
   return [`${node} needs ${Math.ceil((neededBytes - freeBytes) / 1e6)} MB more free disk space`];
 }

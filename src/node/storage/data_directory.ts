@@ -3,7 +3,16 @@
  * a directory of another node or cluster is refused rather than misread.
  */
 import { randomBytes } from 'node:crypto';
-import { copyFileSync, existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import {
+  copyFileSync,
+  existsSync,
+  linkSync,
+  mkdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { dirname, join } from 'node:path';
 import { CodedError, errorText } from '../../lib/base/index.ts';
 import { syncDirectorySync } from '../../storage/disk/index.ts';
@@ -162,5 +171,18 @@ export function copyIdentity(from: string, to: string): void {
     copyFileSync(join(from, identityFile), join(to, identityFile));
   } catch (error) {
     throw dataError(`cannot write ${identityFile} to ${to}: ${errorText(error)}`, error);
+  }
+}
+
+/** Undefined if the directory's file system takes a hard link. */
+export function hardLinkError(path: string): string | undefined {
+  const probe = join(path, 'link-probe');
+  try {
+    rmSync(probe, { force: true });
+    linkSync(join(path, identityFile), probe);
+    rmSync(probe);
+    return undefined;
+  } catch (error) {
+    return errorText(error);
   }
 }

@@ -4,7 +4,7 @@ import { diskReserveBytes } from '../../storage/replication/index.ts';
 import { type SplitStatus, workerOfShard } from '../../storage/shards/index.ts';
 import type { SplitCapacity } from '../backends/cluster_split.ts';
 import { arrangeStores, hasStores, spreadOverNewStores } from '../storage/arrange_stores.ts';
-import { writeIdentity } from '../storage/data_directory.ts';
+import { hardLinkError, writeIdentity } from '../storage/data_directory.ts';
 import { LoadRecorder } from '../storage/load_recorder.ts';
 import { workersWanted } from '../worker/worker_settings.ts';
 import type { NodeContext } from './context.ts';
@@ -18,6 +18,7 @@ export class NodeStores {
   readonly #stopping = new AbortController();
   #arranging: Promise<unknown> | undefined;
   #failure: string | undefined;
+  #hasHardLinks = false;
   #recorder: LoadRecorder | undefined;
 
   constructor(context: NodeContext) {
@@ -59,6 +60,8 @@ export class NodeStores {
   async #splitCapacity({ cluster, reports }: NodeServices): Promise<SplitCapacity> {
     const { flags, settings } = this.#context;
     const { bavail, blocks, bsize } = await statfs(flags.storagePath);
+    const linkError = this.#hasHardLinks ? undefined : hardLinkError(flags.storagePath);
+    this.#hasHardLinks = linkError === undefined;
     const used = new Set(cluster.table()?.shards.map((_, shard) => workerOfShard(shard, settings.layout)));
     return {
       workers: (await reports.here('split')) as readonly SplitStatus[],
@@ -66,6 +69,7 @@ export class NodeStores {
         0,
         Math.floor(bavail * bsize - diskReserveBytes(flags.storageMinFreeBytes, blocks * bsize)),
       ),
+      linkError,
       idleWorkers: workersWanted(flags) - used.size,
     };
   }

@@ -119,7 +119,7 @@ export class HostedShards {
 
   private constructor(options: HostedShardsOptions, deps: Deps) {
     this.#options = options;
-    this.shardCount = options.layout.shards;
+    this.shardCount = Math.max(options.layout.shards, options.layout.storeOf?.length ?? 0);
     this.#deps = deps;
     this.damage = new StoreDamage(deps.clock);
     this.deletions03 = new StoreDeletions03(this.damage.stores, deps.clock);
@@ -246,9 +246,14 @@ export class HostedShards {
         await directory.splitter.split(split);
       }
       // A half that is not hosted could hold data unnoticed.
-      return Promise.all(
-        Object.keys(directory.splitter.record.firstIds).map((shard) => directory.openShard(Number(shard))),
-      );
+      const own = Object.keys(directory.splitter.record.firstIds)
+        .map(Number)
+        .filter(
+          (shard) =>
+            !this.#options.layout.hasLeftovers ||
+            this.#directories.get(storeOfShard(shard, this.#options.layout)) === directory,
+        );
+      return Promise.all(own.map((shard) => directory.openShard(shard)));
     };
     const divided = this.directories.map(divide);
     await Promise.allSettled(divided);

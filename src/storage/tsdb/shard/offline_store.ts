@@ -52,8 +52,10 @@ export class OfflineStore {
     return new OfflineStore(path, engine, integrity);
   }
 
-  shards(): Promise<number[]> {
-    return listShards(this.#engine);
+  /** Also those that only the split record names. */
+  async shards(): Promise<number[]> {
+    const { firstIds } = await readSplitRecord(this.#engine);
+    return [...new Set([...(await listShards(this.#engine)), ...Object.keys(firstIds).map(Number)])];
   }
 
   /** Rejects while a split is incomplete, because one shard then depends on the data of another. */
@@ -121,6 +123,7 @@ export class OfflineStore {
     await engine.clear(kindRange(shard, WalKeyKind.Record));
     await engine.clear(shardRange(shard));
     await engine.write([syncMarker], true);
+    await this.#setFirstIds(shard, undefined);
   }
 
   async #setFirstIds(shard: number, ids: readonly number[] | undefined): Promise<void> {
