@@ -55,7 +55,6 @@ test('a node splits, uses more workers after a restart, and is joined by one wit
 
   node = await restart(nodes, node, '--workers=3');
   const plan = await split(node);
-  context.diagnostic(plan.stdout);
   assert.match(
     plan.stdout,
     /Would split 2 shards into 4.*restart one at a time: node-1\nNothing was changed/s,
@@ -64,7 +63,6 @@ test('a node splits, uses more workers after a restart, and is joined by one wit
   assert.equal((await node.post('/api/v1/cluster/split')).status, 400);
   assert.equal((await node.post('/api/v1/cluster/split?shards=8')).status, 400);
   const done = await split(node, '--yes');
-  context.diagnostic(done.stderr + done.stdout);
   assert.match(done.stdout, /The cluster has 4 shards/);
   assert.match((await split(node, '--yes', '--to=4')).stdout, /The cluster has 4 shards/);
   await node.waitFor('a restart is recommended', () => node.hasProblem('workers_unbalanced'));

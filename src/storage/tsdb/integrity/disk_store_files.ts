@@ -107,6 +107,7 @@ export class DiskStoreFiles implements StoreFiles {
   async checkTables(
     pause: (done: number) => Promise<void>,
     record: RecordDamage,
+    scope: 'all' | 'main' = 'all',
   ): Promise<Omit<RepairRequest, 'shards'>> {
     const listed = await this.#listTables();
     if (typeof listed === 'string') return { tables: [], rebuildReason: listed };
@@ -116,7 +117,7 @@ export class DiskStoreFiles implements StoreFiles {
         tables.push(this.#prefix + table.name);
       await pause((i + 1) / listed.length);
     }
-    for (const segment of await this.#segments()) {
+    for (const segment of scope === 'all' ? await this.#segments() : []) {
       // A segment may be removed meanwhile. One with a damaged manifest is rebuilt when it is next opened.
       const found = await unlessMissing(segment.checkTables(() => pause(1), record));
       tables.push(...(found?.tables ?? []));

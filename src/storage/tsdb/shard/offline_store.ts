@@ -4,7 +4,6 @@ import { kindRange as blockKindRange, KeyKind } from '../block/keys.ts';
 import { blocksPath, type Entry, type KeyOperation, type OpenEngine, type StoreEngine } from '../engine.ts';
 import { type EngineName, engineNamed } from '../engines.ts';
 import { DiskStoreFiles } from '../integrity/disk_store_files.ts';
-import type { StoreFiles } from '../integrity/store_files.ts';
 import { StoreIntegrity } from '../integrity/store_integrity.ts';
 import { inheritStoreTime } from '../retention/store_time.ts';
 import { SegmentedEngine } from '../segments/segmented_engine.ts';
@@ -26,13 +25,13 @@ export interface OfflineStoreDeps {
 }
 
 export class OfflineStore {
-  readonly files: StoreFiles;
+  readonly files: DiskStoreFiles;
   readonly #path: string;
   readonly #engine: StoreEngine;
   readonly #integrity: StoreIntegrity;
 
-  private constructor(path: string, engine: StoreEngine, integrity: StoreIntegrity) {
-    this.files = integrity.files;
+  private constructor(path: string, engine: StoreEngine, files: DiskStoreFiles, integrity: StoreIntegrity) {
+    this.files = files;
     this.#path = path;
     this.#engine = engine;
     this.#integrity = integrity;
@@ -49,7 +48,7 @@ export class OfflineStore {
       writesSegments: () => true,
       onMissing: (number) => integrity.record(`WAL segment ${number} is missing`, [{ kind: 'tail' }]),
     });
-    return new OfflineStore(path, engine, integrity);
+    return new OfflineStore(path, engine, files, integrity);
   }
 
   /** Also those that only the split record names. */
@@ -81,9 +80,9 @@ export class OfflineStore {
       throw new Error(`${this.files.name} has damage that is not repaired`);
   }
 
-  /** LevelDB reads a damaged table without an error, and a copy would hide that keys are missing. */
+  /** LevelDB reads a damaged table without an error, so a copy would hide the loss. Segments are verified when they open. */
   async verifyTables(pause: () => Promise<void>): Promise<void> {
-    const found = await this.files.checkTables(pause, this.#integrity.record);
+    const found = await this.files.checkTables(pause, this.#integrity.record, 'main');
     if (found.tables.length === 0 && found.rebuildReason === undefined) return;
     await this.files.writeNote('repair', { ...found, shards: [] });
     throw new Error(`${this.files.name} awaits a repair`);
