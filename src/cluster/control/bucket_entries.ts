@@ -27,6 +27,7 @@ export interface BucketPointer {
 export interface BucketNode {
   /** 0: no limit. */
   readonly retentionMs: number;
+  readonly hasSizeLimit: boolean;
   readonly afterMs: number;
 }
 

@@ -214,6 +214,11 @@ export const problemKinds = {
     remedy:
       'Start every node with the same --storage.bucket.url. To stop using the bucket, run "torchring cluster bucket recall" first.',
   },
+  bucket_blocks_dropped: {
+    title: 'Blocks deleted before their move',
+    remedy:
+      'Raise or remove --storage.tsdb.retention.size, or lower --storage.bucket.after. This error ends when the node restarts.',
+  },
   bucket_object_damaged: {
     title: 'Object missing or damaged',
     remedy:

@@ -37,6 +37,7 @@ async function run(parts: BucketParts, action: BucketAction): Promise<readonly A
   if (action.type === 'discard') return [await discard(parts, state, action.object)];
   const isRecalling = action.type === 'recall';
   if (state.claim.isRecalling === isRecalling) return state.pointers;
+  if (isRecalling) assertRoomForRecall(state);
   const after = await raft.change({
     type: 'claim',
     claim: { ...state.claim, revision: state.claim.revision + 1, isRecalling },
@@ -44,6 +45,18 @@ async function run(parts: BucketParts, action: BucketAction): Promise<readonly A
   if (after.claim?.isRecalling !== isRecalling)
     throw new Error('another command changed the bucket; try again');
   return after.pointers;
+}
+
+function assertRoomForRecall({ nodes }: BucketState): void {
+  const limited = [...nodes].flatMap(([id, { hasSizeLimit }]) => (hasSizeLimit ? [id] : []));
+  if (limited.length > 0)
+    throw refusal(
+      `the retention size of ${limited.join(', ')} would delete recalled blocks; remove that limit first`,
+    );
+  if (new Set(Array.from(nodes.values(), ({ retentionMs }) => retentionMs)).size > 1)
+    throw refusal(
+      'the nodes have different retention times, so some would delete recalled blocks; make them equal first',
+    );
 }
 
 /** Several shards have the block if it predates a split. */

@@ -107,6 +107,11 @@ export class BucketClient {
     }
   }
 
+  /** Loads the client, so that the first query need not. Makes no request. */
+  prepare(): void {
+    this.#opened().catch(() => undefined);
+  }
+
   close(): void {
     this.#isClosed = true;
     for (const abort of this.#running) abort.abort(new Error('the node is stopping'));

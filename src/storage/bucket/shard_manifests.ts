@@ -4,7 +4,7 @@
  */
 import { type BucketPointer, emptyPointer } from '../../cluster/index.ts';
 import type { FileTree } from '../disk/index.ts';
-import { type Deletion, isListed, rangesOf } from '../shards/index.ts';
+import { type BucketState, type Deletion, isListed, rangesOf } from '../shards/index.ts';
 import type { BucketBlock, DeletedRange, ShardReader } from '../tsdb/index.ts';
 import { isClaimed } from './bucket_state.ts';
 import { bucketError } from './client.ts';
@@ -87,7 +87,7 @@ export class ShardManifests {
     else store.bucket.show(this.#blocksOf(entries));
     if (doubt === undefined) return;
     const afterMs = Math.min(...Array.from(view.state.bucket?.nodes.values() ?? [], (node) => node.afterMs));
-    store.bucket.expect({ fromMs: 0, toMs: clock.nowMs() - afterMs }, load);
+    store.bucket.expect({ fromMs: -Infinity, toMs: clock.nowMs() - afterMs }, load);
   }
 
   /** Local blocks were dropped under the saved manifest, so an older pointer of a restarted node does not count. */
@@ -121,6 +121,15 @@ export class ShardManifests {
   isCurrent(shard: number): boolean {
     const isCommitted = this.pointerOf(shard) === this.#parts.view.state.bucket?.pointers[shard];
     return isCommitted && this.#doubtOf(shard) === undefined && this.entriesOf(shard) !== undefined;
+  }
+
+  /** Whether this node has seen a later commit of the shard than `state` has. */
+  isAheadOf({ pointers }: BucketState, shard: number): boolean {
+    const known = this.#known.get(shard);
+    return (
+      known?.clusterId === this.#parts.view.clusterId &&
+      revisionOf(known.name) > (pointers[shard]?.revision ?? Infinity)
+    );
   }
 
   /** Whether a shard of this worker needs the block or manifest of that name. */

@@ -36,10 +36,13 @@ export const needsClaim = ({ settings }: BucketParts, state: BucketState): boole
   !isClaimed(state) || (state.claim?.location !== settings.location && !hasBlocks(state));
 
 /** Throws CodedError `bucket_refused` unless the bucket is unused or this cluster's. */
-export async function claimBucket(parts: BucketParts): Promise<void> {
+export async function claimBucket(
+  parts: BucketParts,
+  isNeeded: (state: BucketState) => boolean,
+): Promise<void> {
   const { objects, raft, view, settings } = parts;
   const state = await raft.sync();
-  if (!needsClaim(parts, state)) return;
+  if (!isNeeded(state)) return;
   const wasUsed = hasBlocks(state) || state.claim?.location === settings.location;
   const stored = await (wasUsed ? objects.requireClaim() : objects.readClaim());
   if (stored === undefined) {

@@ -1,4 +1,5 @@
 /** A shard worker's use of the bucket. Nothing else in the worker waits for it, except reads of old samples. */
+
 import { join } from 'node:path';
 import { Counter, errorText, Gauge, type Problem, Problems, type Registry } from '../../lib/base/index.ts';
 import type { BucketAction, BucketOutcome, BucketReport } from '../../lib/model/index.ts';
@@ -21,6 +22,7 @@ import { BucketClient } from './client.ts';
 import { claimKey } from './manifest.ts';
 import type { BucketParts, BucketSettings } from './parts.ts';
 import { RangeCache } from './range_cache.ts';
+import { readingAhead } from './read_ahead.ts';
 import { ShardManifests } from './shard_manifests.ts';
 import { ShardMover } from './shard_mover.ts';
 import { Sweeper } from './sweeper.ts';
@@ -58,6 +60,7 @@ export class WorkerBucket {
   readonly #sweeper: Sweeper;
   readonly #tasks: Tasks;
   readonly #movers = new WeakMap<ShardReader, ShardMover>();
+  readonly #readAhead: ReturnType<typeof readingAhead>;
   readonly #isFirst: boolean;
   #isStarted = false;
   #claimRevision: number | undefined;
@@ -80,9 +83,10 @@ export class WorkerBucket {
       raft: new BucketRaft(deps.thread.remoteRef<BucketMessage>(`/${bucketActorName}`)),
     };
     this.#manifests = new ShardManifests(this.#parts, this.#files, this.#cache);
+    this.#readAhead = readingAhead(this.#parts, this.#cache);
     this.#sweeper = new Sweeper(this.#parts);
     this.#tasks = new Tasks(clock, log);
-    Problems.of(registry).watch(() => this.#problems());
+    Problems.of(registry).watch(() => [...this.#problems(), ...this.#sizeProblems()]);
     if (location !== '') this.#registerMetrics(registry);
   }
 
@@ -94,12 +98,15 @@ export class WorkerBucket {
     for (const name of index === 0 ? await bucket.#files.list('') : [])
       if (Number(name.replace('cache-', '')) >= options.layout.workers)
         await new RangeCache(bucket.#files, name, 0).open();
+    for (const shard of deps.hosted.hosted) bucket.attach(shard);
     deps.view.onUpdate(() => bucket.#follow());
     return bucket;
   }
 
   /** To be called when a shard was opened, before it is read. */
   attach(shard: number): void {
+    const list = this.#parts.hosted.store(shard)?.bucket.list;
+    if (list !== undefined) list.onSelect = (selection) => this.#readAhead(shard, selection);
     this.#manifests.follow(shard);
   }
 
@@ -115,6 +122,7 @@ export class WorkerBucket {
     if (this.#isFirst)
       tasks.repeat(() => tasks.attempt('announce the bucket settings', () => this.#announce()));
     if (settings.location === '') return;
+    this.#parts.objects.client.prepare();
     tasks.repeat(() => this.#probe());
     tasks.repeat(() => tasks.attempt('claim or clean up the bucket', () => this.#keep()));
     tasks.repeat(() => this.#moveAll());
@@ -132,8 +140,9 @@ export class WorkerBucket {
     const { view, hosted, settings, raft } = this.#parts;
     const state = this.#state;
     if (state?.members.includes(view.self) !== true) return;
-    const retentionMs = hosted.directories[0]?.history.nodeRetentionMs ?? 0;
-    const node = settings.location === '' ? undefined : { retentionMs, afterMs: settings.afterMs };
+    const { nodeRetentionMs: retentionMs = 0, hasSizeLimit = false } = hosted.directories[0]?.history ?? {};
+    const node =
+      settings.location === '' ? undefined : { retentionMs, hasSizeLimit, afterMs: settings.afterMs };
     if (JSON.stringify(node) !== JSON.stringify(state.nodes.get(view.self)))
       await raft.change({ type: 'node', nodeId: view.self, node });
   }
@@ -161,7 +170,8 @@ export class WorkerBucket {
     const { view, hosted } = this.#parts;
     const state = this.#state;
     if (state === undefined || !view.owns(0) || !hosted.isMine(0)) return;
-    await (needsClaim(this.#parts, state) ? claimBucket(this.#parts) : this.#sweeper.step(state));
+    const isNeeded = (one: BucketState): boolean => needsClaim(this.#parts, one);
+    await (isNeeded(state) ? claimBucket(this.#parts, isNeeded) : this.#sweeper.step(state));
   }
 
   async #moveAll(): Promise<boolean> {
@@ -181,6 +191,13 @@ export class WorkerBucket {
     if (store === undefined || !this.#manifests.isReplica(shard)) return false;
     await this.#manifests.fetch(shard);
     await this.#manifests.save(shard);
+    // A node without peers keeps what is readable of a damaged Raft log, and may thus lose commits without a recovery.
+    const isLost = (state: BucketState | undefined): boolean =>
+      state !== undefined &&
+      isClaimed(state) &&
+      state.members.length === 1 &&
+      this.#manifests.isAheadOf(state, shard);
+    if (isLost(this.#state)) await claimBucket(this.#parts, isLost);
     return this.#moverOf(store).step();
   }
 
@@ -293,6 +310,13 @@ export class WorkerBucket {
         message: `Failed to read the bucket: ${client.outage}`,
       },
     ];
+  }
+
+  #sizeProblems(): Problem[] {
+    const endMs = Math.max(...this.#parts.hosted.directories.map(({ history }) => history.droppedForSizeMs));
+    if (endMs <= 0 || !['waiting', 'active', 'recalling'].includes(this.#phase())) return [];
+    const message = `The retention size has deleted local blocks from before ${new Date(endMs).toISOString()}, which the bucket may lack`;
+    return [{ code: 'bucket_blocks_dropped', severity: 'error', message }];
   }
 
   #problemsWithoutBucket(): Problem[] {

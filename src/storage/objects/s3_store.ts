@@ -20,7 +20,7 @@ export interface S3Options {
   readonly region?: string | undefined;
   /** Address the bucket by host name also at another endpoint than Amazon's. */
   readonly isVirtualHosted?: boolean | undefined;
-  /** For a caller with its own retries and its own limit on concurrent requests. */
+  /** For a caller that retries, limits concurrent requests and detects truncated objects by itself. */
   readonly isUnmanaged?: boolean | undefined;
 }
 
@@ -90,7 +90,7 @@ export async function openS3Store(location: string, options: S3Options, clock: C
     client,
     transport,
     clock,
-    attempts: options.isUnmanaged ? 1 : attemptsMax,
+    isUnmanaged: options.isUnmanaged === true,
   });
 }
 
@@ -101,7 +101,7 @@ interface Connection {
   readonly region: string;
   readonly client: S3Client;
   readonly transport: S3Transport;
-  readonly attempts: number;
+  readonly isUnmanaged: boolean;
   readonly clock: Clock;
 }
 
@@ -132,9 +132,14 @@ class S3Store implements Bucket {
   getRange(key: string, offset: number, length: number): Promise<Uint8Array | undefined> {
     const input = { ...this.#object(key), Range: `bytes=${offset}-${offset + length - 1}` };
     return this.#request('download', key, async (client) => {
-      const object = await client.send(new GetObjectCommand(input)).catch(unlessMissing);
-      const bytes = await object?.Body?.transformToByteArray();
-      if (bytes === undefined || bytes.length === length) return bytes;
+      const { isUnmanaged } = this.#bucket;
+      const bytes = await client.send(new GetObjectCommand(input)).then(
+        ({ Body }) => Body?.transformToByteArray(),
+        (failure: S3Failure) =>
+          isUnmanaged && failure.Code === 'InvalidRange' ? new Uint8Array() : unlessMissing(failure),
+      );
+      if (bytes === undefined || bytes.length === length || (isUnmanaged && bytes.length < length))
+        return bytes;
       throw new Error(`the server sent ${bytes.length} bytes for the range ${input.Range}`);
     });
   }
@@ -201,7 +206,12 @@ class S3Store implements Bucket {
         if (failure.Code === 'InvalidObjectState')
           throw new ArchivedError(`${object} is in an archive storage class; restore it in S3 first`);
         // An endpoint that has never responded is more likely wrong than down.
-        if (attempt === this.#bucket.attempts || !this.#hasResponded || !isTransient(failure))
+        if (
+          this.#bucket.isUnmanaged ||
+          attempt === attemptsMax ||
+          !this.#hasResponded ||
+          !isTransient(failure)
+        )
           throw new Error(`cannot ${verb} ${object}: ${failureText(failure, region)}`);
       }
       await delay(clock, Math.min(100 * 2 ** attempt, pauseMsMax), this.#closed.signal);

@@ -101,7 +101,13 @@ export class LocalReplica implements Replica {
 
   async #digests(range: TimeRange, unitMs: number): Promise<SliceDigests> {
     const { hosted } = this.#deps;
-    const fromMs = Math.max(range.fromMs, comparableFromMs(await hosted.retainedFromMs(this.#shard)));
+    const retainedMs = comparableFromMs(await hosted.retainedFromMs(this.#shard));
+    // A part of a day has no stored digest, and would be downloaded at every scrub.
+    const isInBucket = retainedMs <= (hosted.store(this.#shard)?.bucket.list.range.toMs ?? -1);
+    const fromMs = Math.max(
+      range.fromMs,
+      isInBucket ? Math.ceil(retainedMs / compactedBlockRangeMs) * compactedBlockRangeMs : retainedMs,
+    );
     const store = fromMs > range.toMs ? undefined : hosted.store(this.#shard);
     const { id, beforeMs } = hosted.stageOf(this.#shard);
     const digests = (await store?.scan.digests({ fromMs, toMs: range.toMs }, unitMs)) ?? new Map();

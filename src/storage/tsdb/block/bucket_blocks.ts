@@ -1,14 +1,17 @@
 /** A shard's blocks in the bucket, as reads see them. src/storage/bucket supplies the list. See docs/design/bucket.md. */
+
 import { shareOf } from '../../../lib/model/index.ts';
 import { Block } from './block.ts';
 import { decodeHeader, decodeHeaderDigests } from './block_header.ts';
 import type { BlockSetDeps } from './block_set_deps.ts';
+import { KeyKind } from './keys.ts';
+import { blocksAtOnceMax } from './limits.ts';
 import { neighbourReachMs } from './neighbours.ts';
 import { splitEntry } from './stored/catalog_entry.ts';
 import { FileContents } from './stored/file_reader.ts';
 import { createTombstone, type Tombstone } from './tombstone.ts';
 
-type Deleted = Pick<Tombstone, 'matchers' | 'fromMs' | 'toMs'>;
+type Selection = Pick<Tombstone, 'matchers' | 'fromMs' | 'toMs'>;
 type Range = Pick<Tombstone, 'fromMs' | 'toMs'>;
 
 export interface BucketBlock {
@@ -23,7 +26,7 @@ export interface BucketBlock {
   /** `Stage.idWithin` of the last stage that is known to leave it unchanged. */
   readonly stage: number;
   /** Deletions that it has yet to be rewritten for. */
-  readonly deleted: readonly Deleted[];
+  readonly deleted: readonly Selection[];
   /** Throws BlockError (`bucket_unreadable`). */
   read(offset: number, length: number): Promise<Uint8Array>;
 }
@@ -36,6 +39,9 @@ export class BucketBlocks {
   tombstones: readonly Tombstone[] = [];
   /** A read outside this range does not need the bucket. */
   range: Range = { fromMs: Infinity, toMs: -Infinity };
+  minTimeMs: number = Number.POSITIVE_INFINITY;
+  /** Called before samples are selected from these blocks. */
+  onSelect: ((selection: Selection) => void) | undefined;
   readonly #shard: number;
   readonly #deps: BlockSetDeps;
   #load: (() => Promise<void>) | undefined;
@@ -52,6 +58,7 @@ export class BucketBlocks {
       fromMs: Math.min(range.fromMs, this.range.fromMs),
       toMs: Math.max(range.toMs, this.range.toMs),
     };
+    if (Number.isFinite(range.fromMs)) this.minTimeMs = Math.min(this.minTimeMs, range.fromMs);
     this.#load = load;
   }
 
@@ -66,7 +73,7 @@ export class BucketBlocks {
 
   show(listed: readonly BucketBlock[]): void {
     const known = new Map(this.blocks.map((block) => [block.inBucket?.id, block]));
-    const covered = new Map<Deleted, Set<Block>>();
+    const covered = new Map<Selection, Set<Block>>();
     this.blocks = listed.map((one) => {
       const block = known.get(one.id) ?? this.#open(one);
       block.inBucket = {
@@ -93,8 +100,17 @@ export class BucketBlocks {
       fromMs: Math.min(...this.blocks.map(({ header }) => header.minTimeMs)),
       toMs: Math.max(...this.blocks.map((block) => block.header.maxTimeMs + reachMsOf(block))),
     };
+    this.minTimeMs = this.range.fromMs;
     this.#load = undefined;
     this.#joined = undefined;
+  }
+
+  /** Fetches the beginning of each index that the selection will need. The read that follows reports a failure. */
+  readAhead({ matchers, fromMs, toMs }: Selection): void {
+    for (const block of this.blocks
+      .filter((one) => one.overlaps(fromMs, toMs) && one.index.mayHave(matchers))
+      .slice(0, 2 * blocksAtOnceMax))
+      block.source.contents.read(KeyKind.Index, [1]).catch(() => undefined);
   }
 
   /** The same array until either list changes. */

@@ -68,6 +68,8 @@ export class History {
   stage: Stage = Stage.none;
   /** The longest retention of the last rules that were known to be current. It outlives a restart. */
   confirmedLongestMs = 0;
+  /** The end of the last block that the size limit has dropped since the start. */
+  droppedForSizeMs = 0;
   readonly #deps: Deps;
   #node: NodeRetention;
   #cluster: ClusterHistory = { rules: undefined, hasQuorum: false, allowsLongBlocks: false };
@@ -91,6 +93,10 @@ export class History {
   /** Without the policy; 0: no limit. */
   get nodeRetentionMs(): number {
     return this.#node.retentionMs;
+  }
+
+  get hasSizeLimit(): boolean {
+    return this.#node.retentionBytes > 0;
   }
 
   get hasRules(): boolean {

@@ -44,7 +44,7 @@ interface Deps {
 type Append = (bytes: readonly Uint8Array[]) => Promise<void>;
 
 export class ShardBucket {
-  readonly list: Pick<BucketBlocks, 'blocks' | 'range' | 'load' | 'overlapping'>;
+  readonly list: Pick<BucketBlocks, 'blocks' | 'range' | 'load' | 'overlapping' | 'onSelect' | 'readAhead'>;
   readonly history: Pick<History, 'stage' | 'retentionMs' | 'nodeRetentionMs' | 'hiddenAgeMs'>;
   readonly #deps: Deps;
   readonly #set: BlockSet;

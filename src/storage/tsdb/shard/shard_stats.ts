@@ -10,7 +10,7 @@ export function statsOfShard(shard: number, { head, blocks }: ShardParts, walByt
   return {
     series,
     samples: samples + flushed.samples,
-    minTimeMs: Math.min(headMinTimeMs, flushed.minTimeMs, blocks.bucket.range.fromMs),
+    minTimeMs: Math.min(headMinTimeMs, flushed.minTimeMs, blocks.bucket.minTimeMs),
     headMinTimeMs,
     maxTimeMs: Math.max(head.maxTimeMs(shard), outOfOrder.maxTimeMs, flushed.maxTimeMs),
     walBytes,

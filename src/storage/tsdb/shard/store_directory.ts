@@ -100,7 +100,7 @@ export interface StoreDirectory {
   readonly migration: Pick<BlockMigration, 'allow' | 'progress'>;
   readonly splitter: Pick<StoreSplitter, 'record' | 'split' | 'copyWals' | 'sharedBytes'>;
   readonly stage: Pick<Stage, 'id' | 'beforeMs'>;
-  readonly history: Pick<History, 'retentionMs' | 'nodeRetentionMs'>;
+  readonly history: Pick<History, 'retentionMs' | 'nodeRetentionMs' | 'hasSizeLimit' | 'droppedForSizeMs'>;
   /** Flushes, compacts and deletes what is due in all open shards, one after another. See `ShardStore.maintain`. */
   maintain(appliesAllDeletions?: boolean): Promise<void>;
   /** Oldest and newest of the samples in memory; Infinity and -Infinity when there are none. */
@@ -395,6 +395,7 @@ class EngineStoreDirectory implements StoreDirectory {
         const freed = await set.dropOldest(endMs);
         if (freed === 0) return 0;
         this.#time?.noteExpiredEarly(endMs, this.#retentionBytes);
+        this.#rules.droppedForSizeMs = endMs;
         this.#pastChanges.note(0, this.#clock.nowMs());
         return freed;
       });
