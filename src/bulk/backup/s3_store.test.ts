@@ -8,8 +8,11 @@ import { buffer } from 'node:stream/consumers';
 import { type TestContext, test } from 'node:test';
 import { systemClock } from '../../lib/base/index.ts';
 import { isolateAws } from '../../lib/base/testing/aws.ts';
-import { openS3Store, usesPathStyle } from '../../storage/objects/s3_store.ts';
+import { openBucket, usesPathStyle } from '../../storage/objects/index.ts';
 import { blockKey, DamagedBlockError, Repository } from './repository.ts';
+
+const openS3Store = async (...args: Parameters<typeof openBucket>) =>
+  (await openBucket(...args)) ?? assert.fail();
 
 isolateAws();
 

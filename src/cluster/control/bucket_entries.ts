@@ -28,6 +28,8 @@ export interface BucketNode {
   /** 0: no limit. */
   readonly retentionMs: number;
   readonly hasSizeLimit: boolean;
+  /** Only during a recall, which it pauses. */
+  readonly isDiskLow: boolean;
   readonly afterMs: number;
 }
 

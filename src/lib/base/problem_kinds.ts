@@ -219,6 +219,10 @@ export const problemKinds = {
     remedy:
       'Raise or remove --storage.tsdb.retention.size, or lower --storage.bucket.after. This error ends when the node restarts.',
   },
+  bucket_recall_paused: {
+    title: 'Recall paused',
+    remedy: 'Add disk space and remove any retention size, or run "torchring cluster bucket resume".',
+  },
   bucket_object_damaged: {
     title: 'Object missing or damaged',
     remedy:

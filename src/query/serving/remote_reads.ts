@@ -136,7 +136,11 @@ export class RemoteReads {
     const { matchers, fromMs, toMs } = query;
     if (fromMs > toMs) return;
     for await (const { series, isIncomplete } of selectInBatches(read, { anyOf: [matchers], fromMs, toMs })) {
-      if (isIncomplete) throw new CodedError('incomplete', 'a node that holds some of the data is down');
+      if (isIncomplete)
+        throw new CodedError(
+          'incomplete',
+          'a node that holds some of the data is down, or cannot read its disk or the bucket',
+        );
       yield plainSeries(series, query);
     }
   }

@@ -4,7 +4,7 @@ import { mkdtemp, readdir, rm, truncate } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { Registry, systemClock } from '../../lib/base/index.ts';
+import { Registry, silentLogger, systemClock, systemRandom } from '../../lib/base/index.ts';
 import { DiskFileTree } from '../disk/index.ts';
 import { DirectoryStore } from '../objects/index.ts';
 import { BucketObjects } from './bucket_objects.ts';
@@ -12,6 +12,7 @@ import { BucketClient } from './client.ts';
 import { partBytes, rangeBytes } from './manifest.ts';
 import { RangeCache } from './range_cache.ts';
 
+const deps = { clock: systemClock, random: systemRandom(), log: silentLogger, view: { clusterId: 'c' } };
 const id = '0-1-1-000000000000';
 
 async function setUp(t: TestContext, length: number) {
@@ -25,13 +26,14 @@ async function setUp(t: TestContext, length: number) {
   });
   const start = async () => {
     await cache?.settled();
-    cache = new RangeCache(files, 'cache', 2 * rangeBytes);
+    cache = new RangeCache(files, 'cache', 2 * rangeBytes, systemClock);
     await cache.open();
     return {
       cache,
       objects: new BucketObjects(
-        new BucketClient(root, async () => store, systemClock, new Registry()),
+        new BucketClient(root, async () => store, { ...deps, registry: new Registry() }),
         cache,
+        deps,
       ),
     };
   };

@@ -2,7 +2,7 @@
 
 import { crc32 } from 'node:zlib';
 import type { BucketClaim } from '../../cluster/index.ts';
-import { CodedError } from '../../lib/base/index.ts';
+import { type Clock, CodedError, errorText, type Problem } from '../../lib/base/index.ts';
 import { BlockError, blockErrorCodes } from '../tsdb/index.ts';
 import { type BucketClient, bucketError } from './client.ts';
 import {
@@ -23,6 +23,13 @@ export interface StoredClaim extends Pick<BucketClaim, 'number' | 'generation'> 
   readonly clusterId: string;
 }
 
+interface Deps {
+  readonly clock: Clock;
+  readonly view: { readonly clusterId: string };
+}
+
+const blockedMs = 300_000;
+
 export const refusal = (why: string): CodedError => new CodedError('bucket_refused', why);
 
 export class DamagedObjectError extends BlockError {
@@ -38,9 +45,14 @@ export class BucketObjects {
   readonly client: BucketClient;
   /** What is wrong with a block or manifest, by its name. */
   readonly damaged: Map<string, string> = new Map();
+  /** Objects that could not be read although the bucket responds, by name. That is no damage. */
+  readonly failing: Map<string, { readonly problem: Problem; readonly atMs: number }> = new Map();
+  readonly #abandoned = new Set<string>();
+  readonly #deps: Deps;
   readonly #cache: RangeCache;
 
-  constructor(client: BucketClient, cache: RangeCache) {
+  constructor(client: BucketClient, cache: RangeCache, deps: Deps) {
+    this.#deps = deps;
     this.client = client;
     this.#cache = cache;
   }
@@ -110,6 +122,7 @@ export class BucketObjects {
     const file = { id, bytes: 0, checksums: [] as number[] };
     let pending: Uint8Array = new Uint8Array();
     const putPart = async (): Promise<void> => {
+      await this.#deleteAbandoned();
       const [key, part] = [partKey(id, file.bytes), pending.subarray(0, partBytes)];
       pending = pending.subarray(part.length);
       file.bytes += part.length;
@@ -124,13 +137,26 @@ export class BucketObjects {
       if (pending.length > 0) await putPart();
       return [file, result];
     } catch (error) {
-      await this.#abandon(file).catch(() => undefined);
+      for (let start = 0; start < file.bytes; start += partBytes) this.#abandoned.add(partKey(id, start));
+      await this.#deleteAbandoned().catch(() => undefined);
       throw error;
     }
   }
 
-  async #abandon({ id, bytes }: StoredFile): Promise<void> {
-    for (let start = 0; start < bytes; start += partBytes) await this.client.delete(partKey(id, start));
+  /** The sweep spares these until the shard commits, so an upload that keeps failing would fill the bucket. */
+  async #deleteAbandoned(): Promise<void> {
+    for (const key of this.#abandoned) {
+      await this.client.delete(key);
+      this.#abandoned.delete(key);
+    }
+  }
+
+  /** Whether background work should leave the block alone for now. */
+  isBlocked(id: string): boolean {
+    return (
+      this.damaged.has(id) ||
+      this.#deps.clock.monotonicMs() < (this.failing.get(id)?.atMs ?? -Infinity) + blockedMs
+    );
   }
 
   async readManifest(name: string): Promise<Manifest> {
@@ -184,8 +210,9 @@ export class BucketObjects {
   async requireClaim(): Promise<StoredClaim> {
     const stored = await this.readClaim();
     if (stored !== undefined) return stored;
-    this.client.outage = `${this.client.location} has no ${claimKey}; check that it is mounted and the same on all nodes`;
-    throw bucketError(this.client.outage);
+    const reason = `${this.client.location} has no ${claimKey}; check that it is mounted and the same on all nodes`;
+    this.client.beginOutage(reason);
+    throw bucketError(reason);
   }
 
   async #put(key: string, bytes: Uint8Array): Promise<void> {
@@ -195,7 +222,7 @@ export class BucketObjects {
       throw bucketError(`${key} differs from what was uploaded`);
   }
 
-  /** An object counts as damaged only if two reads say so, in a bucket that is not empty. */
+  /** An object counts as damaged only if two reads say so, in a bucket that has this cluster's claim. */
   async #verified<T>(
     name: string,
     key: string,
@@ -203,7 +230,12 @@ export class BucketObjects {
     parse: (bytes: Uint8Array) => T | undefined,
   ): Promise<T> {
     for (let isLast = false; ; isLast = true) {
-      const bytes = await read();
+      const bytes = await read().catch((error: unknown) => {
+        if (this.client.outage === undefined)
+          this.#noteFailure(name, 'bucket_unavailable', `Failed to read ${key}: ${errorText(error)}`);
+        throw error;
+      });
+      this.failing.delete(name);
       const parsed = bytes && parse(bytes);
       if (parsed !== undefined) return parsed;
       if (isLast) {
@@ -211,8 +243,19 @@ export class BucketObjects {
         this.damaged.set(name, fault);
         throw new DamagedObjectError(fault);
       }
-      await this.requireClaim();
+      const { clusterId } = await this.requireClaim();
+      if (clusterId === this.#deps.view.clusterId) continue;
+      const reason = `${this.client.location} belongs to the cluster with ID ${clusterId}`;
+      this.#noteFailure(name, 'bucket_refused', reason);
+      throw bucketError(`${key} is missing or damaged, and ${reason}`);
     }
+  }
+
+  #noteFailure(name: string, code: Problem['code'], message: string): void {
+    this.failing.set(name, {
+      problem: { code, severity: code === 'bucket_refused' ? 'error' : 'warning', message },
+      atMs: this.#deps.clock.monotonicMs(),
+    });
   }
 }
 

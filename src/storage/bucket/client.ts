@@ -1,8 +1,20 @@
 /** A worker's requests to the bucket: bounded in number and time, retried and counted. */
-import { type Clock, Counter, delay, errorText, Gate, type Registry } from '../../lib/base/index.ts';
+
+import {
+  type Clock,
+  Counter,
+  delay,
+  errorText,
+  Gate,
+  type Logger,
+  type Random,
+  type Registry,
+  type Timer,
+} from '../../lib/base/index.ts';
 import { bucketReason } from '../../query/distributed/index.ts';
 import { ArchivedError, type Bucket } from '../objects/index.ts';
 import { BlockError, blockErrorCodes } from '../tsdb/index.ts';
+import { claimKey } from './manifest.ts';
 
 export const bucketError = (reason: string): BlockError =>
   new BlockError(blockErrorCodes.bucket, `${bucketReason} (${reason})`);
@@ -10,16 +22,23 @@ export const bucketError = (reason: string): BlockError =>
 type Operation = 'get' | 'put' | 'list' | 'delete';
 
 /** `query` is for the small reads that a query waits for. */
-const deadlinesMs = { query: 10_000, queue: 60_000, bulk: 120_000, list: 1_800_000 } as const;
-const attemptsMax = 7;
+const deadlinesMs = { probe: 3_000, query: 10_000, queue: 60_000, bulk: 120_000, list: 1_800_000 } as const;
+const attemptsMax = { failed: 8, timedOut: 3, probe: 2 } as const;
 const firstPauseMs = 25;
 /** A request to a directory occupies a thread of the pool that the local disk needs too. */
 const requestsMax = { s3: 64, directory: 4 } as const;
 const hourMs = 3_600_000;
 
+interface Deps {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly log: Logger;
+  readonly registry: Registry;
+}
+
 export class BucketClient {
   readonly location: string;
-  /** Why a read failed. Until `probe` succeeds, requests fail at once, so that queries do not pile up. */
+  /** Why the bucket as a whole is down or too slow. Until `probe` succeeds, requests fail at once, so that queries do not pile up. */
   outage: string | undefined;
   readonly #open: () => Promise<Bucket>;
   readonly #clock: Clock;
@@ -29,8 +48,15 @@ export class BucketClient {
   readonly #running = new Set<AbortController>();
   #bucket: Promise<Bucket> | undefined;
   #isClosed = false;
+  readonly #random: Random;
+  readonly #log: Logger;
+  #probing: Promise<void> | undefined;
+  /** A probe of a hung directory is not repeated, since each would keep a thread. */
+  #directoryProbe: Promise<Uint8Array | undefined> | undefined;
 
-  constructor(location: string, open: () => Promise<Bucket>, clock: Clock, registry: Registry) {
+  constructor(location: string, open: () => Promise<Bucket>, { clock, random, log, registry }: Deps) {
+    this.#random = random;
+    this.#log = log;
     this.location = location;
     this.#open = open;
     this.#clock = clock;
@@ -67,21 +93,21 @@ export class BucketClient {
 
   /** Undefined for a missing or archived object. All methods throw BlockError (`bucket_unreadable`). */
   get(key: string, purpose: 'query' | 'bulk' = 'query'): Promise<Uint8Array | undefined> {
-    return this.#request('get', deadlinesMs[purpose], (bucket) => bucket.get(key).catch(unlessArchived));
+    return this.#request('get', purpose, (bucket) => bucket.get(key).catch(unlessArchived));
   }
 
   getRange(key: string, offset: number, length: number): Promise<Uint8Array | undefined> {
-    return this.#request('get', deadlinesMs.query, (bucket) =>
+    return this.#request('get', 'query', (bucket) =>
       bucket.getRange(key, offset, length).catch(unlessArchived),
     );
   }
 
   async put(key: string, bytes: Uint8Array): Promise<void> {
-    await this.#request('put', deadlinesMs.bulk, (bucket) => bucket.put(key, bytes).then(() => bytes));
+    await this.#request('put', 'bulk', (bucket) => bucket.put(key, bytes).then(() => bytes));
   }
 
   list(folder: string): Promise<string[]> {
-    return this.#request('list', deadlinesMs.list, async (bucket) => {
+    return this.#request('list', 'list', async (bucket) => {
       const keys: string[] = [];
       for await (const { key } of bucket.list(folder)) keys.push(key);
       return keys;
@@ -89,22 +115,42 @@ export class BucketClient {
   }
 
   delete(key: string): Promise<void> {
-    return this.#request('delete', deadlinesMs.bulk, (bucket) => bucket.delete(key));
+    return this.#request('delete', 'bulk', (bucket) => bucket.delete(key));
   }
 
-  /** Ends an outage if the bucket responds, and has the object if it `isRequired`. */
-  async probe(key: string, isRequired: boolean): Promise<void> {
-    try {
-      const found = await this.#attempt(
-        'get',
-        deadlinesMs.query,
-        (bucket) => bucket.get(key),
-        new AbortController(),
-      );
-      if (found !== undefined || !isRequired) this.outage = undefined;
-    } catch (error) {
-      this.outage = reasonOf(error);
+  /** Reads the claim, which begins or ends an outage. If the claim `isRequired`, its absence does not end one. */
+  probe(isRequired: boolean): Promise<void> {
+    this.#probing ??= this.#probe(isRequired).finally(() => {
+      this.#probing = undefined;
+    });
+    return this.#probing;
+  }
+
+  async #probe(isRequired: boolean): Promise<void> {
+    const send = (bucket: Bucket): Promise<Uint8Array | undefined> => {
+      if (this.#isS3) return bucket.get(claimKey);
+      this.#directoryProbe ??= bucket.get(claimKey).finally(() => {
+        this.#directoryProbe = undefined;
+      });
+      return this.#directoryProbe;
+    };
+    for (let attempt = 1; !this.#isClosed; attempt++) {
+      try {
+        const found = await this.#attempt('get', 'probe', send, new AbortController());
+        if (found !== undefined || !isRequired) this.outage = undefined;
+        return;
+      } catch (error) {
+        if (attempt === attemptsMax.probe || this.outage !== undefined)
+          return this.beginOutage(reasonOf(error));
+      }
     }
+  }
+
+  beginOutage(reason: string): void {
+    if (this.outage === undefined)
+      this.#log.warn({ err: reason }, 'The bucket is unavailable; queries of old samples are incomplete');
+    this.outage = reason;
+    for (const abort of this.#running) abort.abort(new Error(reason));
   }
 
   /** Loads the client, so that the first query need not. Makes no request. */
@@ -120,35 +166,31 @@ export class BucketClient {
 
   async #request<T>(
     operation: Operation,
-    deadlineMs: number,
+    purpose: keyof typeof deadlinesMs,
     send: (bucket: Bucket) => Promise<T>,
   ): Promise<T> {
     if (this.location === '') throw bucketError('--storage.bucket.url is not set');
-    const abort = new AbortController();
-    for (let attempt = 1; ; attempt++) {
+    for (let attempt = 1, timeouts = 0; ; attempt++) {
       if (this.#isClosed || this.outage !== undefined)
         throw bucketError(this.outage ?? 'the node is stopping');
+      const abort = new AbortController();
       try {
-        return await this.#attempt(operation, deadlineMs, send, abort);
+        return await this.#attempt(operation, purpose, send, abort);
       } catch (error) {
-        if (attempt === attemptsMax || abort.signal.aborted) throw this.#failed(operation, error);
+        if (abort.signal.aborted) timeouts++;
+        if (attempt === attemptsMax.failed || timeouts === attemptsMax.timedOut) {
+          // One bad object, or a bucket that refuses writes, must not fail the other queries.
+          await this.probe(true);
+          throw bucketError(reasonOf(error));
+        }
       }
-      await delay(this.#clock, firstPauseMs * 2 ** (attempt - 1));
+      await delay(this.#clock, firstPauseMs * 2 ** (attempt - 1) * (0.5 + this.#random.next()));
     }
-  }
-
-  /** A bucket that only refuses writes still serves queries. */
-  #failed(operation: Operation, error: unknown): BlockError {
-    if (operation === 'get' && this.outage === undefined) {
-      this.outage = reasonOf(error);
-      for (const abort of this.#running) abort.abort(error);
-    }
-    return bucketError(reasonOf(error));
   }
 
   async #attempt<T>(
     operation: Operation,
-    deadlineMs: number,
+    purpose: keyof typeof deadlinesMs,
     send: (bucket: Bucket) => Promise<T>,
     abort: AbortController,
   ): Promise<T> {
@@ -158,19 +200,22 @@ export class BucketClient {
         abort.abort(new Error(`${this.location} did not respond within ${ms / 1000} s`)),
       );
     let timer = limit(deadlinesMs.queue);
+    let slow: Timer | undefined;
     this.#running.add(abort);
     try {
       // Loading the S3 client takes seconds on a busy machine.
       const bucket = await untilAborted(this.#opened(), signal);
-      await this.#gate.enter(signal);
+      if (purpose !== 'probe') await this.#gate.enter(signal);
       timer.cancel();
-      timer = limit(deadlineMs);
+      timer = limit(deadlinesMs[purpose]);
+      if (purpose === 'query') slow = this.#clock.after(deadlinesMs.probe, () => void this.probe(true));
       this.#counters.requests.inc({ operation });
       this.#countRequests(1);
       const sent = send(bucket);
       const response = untilAborted(sent, signal);
       // A call to a hung file system keeps its thread beyond the deadline.
-      void (this.#isS3 ? response : sent).catch(() => undefined).then(() => this.#gate.leave());
+      if (purpose !== 'probe')
+        void (this.#isS3 ? response : sent).catch(() => undefined).then(() => this.#gate.leave());
       const result = await response;
       if (result instanceof Uint8Array) this.#counters.bytes.inc({ operation }, result.length);
       return result;
@@ -179,6 +224,7 @@ export class BucketClient {
       throw error;
     } finally {
       timer.cancel();
+      slow?.cancel();
       this.#running.delete(abort);
     }
   }

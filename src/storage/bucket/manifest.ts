@@ -26,10 +26,12 @@ export interface Origin {
 
 /** No name is used twice, so deleting an object never races with writing it again. */
 export function newName({ shard, shards, revision }: Origin, random: Random): string {
-  return `${shard}-${shards}-${revision}-${random
-    .below(2 ** 48)
-    .toString(16)
-    .padStart(12, '0')}`;
+  const digits = (): string =>
+    random
+      .below(2 ** 24)
+      .toString(16)
+      .padStart(6, '0');
+  return `${shard}-${shards}-${revision}-${digits()}${digits()}`;
 }
 
 /** Takes a name or a key. Undefined for an object that is not ours. */

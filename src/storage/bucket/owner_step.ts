@@ -69,10 +69,10 @@ export class OwnerStep {
       : after;
   }
 
-  readonly #isDamaged = ({ inBucket }: Block): boolean => this.#parts.objects.damaged.has(inBucket?.id ?? '');
+  readonly #isBlocked = ({ inBucket }: Block): boolean => this.#parts.objects.isBlocked(inBucket?.id ?? '');
 
   get #readable(): [Block, ManifestEntry][] {
-    return [...this.#entries].filter(([block]) => !this.#isDamaged(block));
+    return [...this.#entries].filter(([block]) => !this.#isBlocked(block));
   }
 
   #expire(): void {
@@ -108,8 +108,12 @@ export class OwnerStep {
     const all = [...this.#entries.keys(), ...local];
     const group = bucket.plan(all, this.#parts.settings.afterMs, {
       isDirty: (block) => dirty.has(block),
-      isBlocked: this.#isDamaged,
+      isBlocked: this.#isBlocked,
     });
+    // Rewriting years of history must not keep new blocks on the local disk.
+    const apart = local.filter((block) => !dirty.has(block) && bucket.list.overlapping(block).length === 0);
+    if (apart.length > 0 && !group.some((block) => local.includes(block)))
+      return this.#forSome(apart, (block) => this.#write([block], this.#stage));
     if (group.length > 0) return this.#write(group, this.#stage);
     // The policy is applied only to all blocks of a time range together.
     await this.#forSome(local, (block) => this.#write([block], dirty.has(block) ? Stage.none : this.#stage));
@@ -166,8 +170,13 @@ export class OwnerStep {
     });
   }
 
-  #recall(): Promise<void> {
+  async #recall(): Promise<void> {
     const { shard, bucket } = this.#store;
+    const { replicas = [] } = this.#parts.view.table.shards[shard] ?? {};
+    if (
+      replicas.some((id) => this.#state.nodes.get(id)?.isDiskLow || this.#state.nodes.get(id)?.hasSizeLimit)
+    )
+      return;
     return this.#forSome(
       this.#readable.map(([block]) => block),
       async (block) => {

@@ -1,11 +1,15 @@
 /** Ranges of objects on the local disk; the least recently used go first. A failing disk only causes misses. */
+
 import { crc32 } from 'node:zlib';
+import type { Clock } from '../../lib/base/index.ts';
 import type { FileTree } from '../disk/index.ts';
 
 /** A query reads a range several times in a row: the trailer, the index, and then pages. */
 const recentBytesMax = 16 << 20;
 /** Ranges that arrive faster than the disk takes them are not cached. */
 const unwrittenBytesMax = 64 << 20;
+/** Reads of a range within this time count as one hit or miss. */
+const sameUseMs = 1_000;
 const diskBlockBytes = 4096;
 
 /** A file is named `ID.NUMBER.LENGTH`, so that a start need not look at it. */
@@ -17,16 +21,18 @@ export class RangeCache {
   hits = 0;
   misses = 0;
   readonly #files: FileTree;
+  readonly #clock: Clock;
   readonly #folder: string;
   readonly #bytesMax: number;
   readonly #stored = new Set<string>();
-  readonly #recent = new Map<string, Uint8Array>();
+  readonly #recent = new Map<string, { readonly bytes: Uint8Array; usedMs: number }>();
   readonly #reading = new Map<string, Promise<Uint8Array>>();
   #recentBytes = 0;
   #unwrittenBytes = 0;
   #changes: Promise<void> = Promise.resolve();
 
-  constructor(files: FileTree, folder: string, bytesMax: number) {
+  constructor(files: FileTree, folder: string, bytesMax: number, clock: Clock) {
+    this.#clock = clock;
     this.#files = files;
     this.#folder = folder;
     this.#bytesMax = bytesMax;
@@ -39,7 +45,12 @@ export class RangeCache {
 
   /** `fetch` has to verify the checksum itself. The result must not be changed. */
   async get(name: string, checksum: number, fetch: () => Promise<Uint8Array>): Promise<Uint8Array> {
-    const known = this.#recent.get(name) ?? this.#reading.get(name);
+    const [recent, nowMs] = [this.#recent.get(name), this.#clock.monotonicMs()];
+    if (recent !== undefined && nowMs > recent.usedMs + sameUseMs) {
+      this.hits++;
+      recent.usedMs = nowMs;
+    }
+    const known = recent?.bytes ?? this.#reading.get(name);
     if (known !== undefined) return known;
     const reading = this.#read(name, checksum, fetch);
     this.#reading.set(name, reading);
@@ -83,12 +94,12 @@ export class RangeCache {
   }
 
   #remember(name: string, bytes: Uint8Array): Uint8Array {
-    this.#recent.set(name, bytes);
+    this.#recent.set(name, { bytes, usedMs: this.#clock.monotonicMs() });
     this.#recentBytes += bytes.length;
-    for (const [oldest, { length }] of this.#recent) {
+    for (const [oldest, entry] of this.#recent) {
       if (this.#recentBytes <= recentBytesMax) break;
       this.#recent.delete(oldest);
-      this.#recentBytes -= length;
+      this.#recentBytes -= entry.bytes.length;
     }
     return bytes;
   }

@@ -1,9 +1,11 @@
 /** One change of a shard's manifest, from the state that it is based on to its commit. */
+
 import type { BucketClaim, BucketPointer } from '../../cluster/index.ts';
 import type { BucketState } from '../shards/index.ts';
 import { longestRetentionMs } from './bucket_state.ts';
 import { type Manifest, type ManifestEntry, newName, type Origin, pointerTo } from './manifest.ts';
 import type { BucketParts } from './parts.ts';
+import { assertNotRolledBackAtStart } from './rollback.ts';
 
 /** How long the cluster keeps blocks in the bucket; 0: no limit. */
 export const keptMs = ({ hosted }: BucketParts, state: BucketState): number =>
@@ -48,7 +50,7 @@ export class Revision {
 
   /** Precedes every write, so that none goes to another cluster's bucket or an unmounted directory. */
   begin(): Promise<void> {
-    this.#begun ??= this.#assertClaim();
+    this.#begun ??= this.#assertClaim().then(() => assertNotRolledBackAtStart(this.#parts));
     return this.#begun;
   }
 

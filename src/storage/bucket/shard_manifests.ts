@@ -5,7 +5,7 @@
 import { type BucketPointer, emptyPointer } from '../../cluster/index.ts';
 import type { FileTree } from '../disk/index.ts';
 import { type BucketState, type Deletion, isListed, rangesOf } from '../shards/index.ts';
-import type { BucketBlock, DeletedRange, ShardReader } from '../tsdb/index.ts';
+import { type BucketBlock, type DeletedRange, movedBeforeMs, type ShardReader } from '../tsdb/index.ts';
 import { isClaimed } from './bucket_state.ts';
 import { bucketError } from './client.ts';
 import {
@@ -87,7 +87,7 @@ export class ShardManifests {
     else store.bucket.show(this.#blocksOf(entries));
     if (doubt === undefined) return;
     const afterMs = Math.min(...Array.from(view.state.bucket?.nodes.values() ?? [], (node) => node.afterMs));
-    store.bucket.expect({ fromMs: -Infinity, toMs: clock.nowMs() - afterMs }, load);
+    store.bucket.expect({ fromMs: -Infinity, toMs: movedBeforeMs(clock.nowMs(), afterMs) - 1 }, load);
   }
 
   /** Local blocks were dropped under the saved manifest, so an older pointer of a restarted node does not count. */

@@ -86,7 +86,7 @@ export class ShardMover {
     const { bucket } = this.#store;
     const ids = bucket.list.overlapping(block).map(({ inBucket }) => inBucket?.id ?? '');
     const key = [...ids, bucket.history.stage.idWithin(block.header), view.deletions.last].join();
-    if (ids.length === 0 || this.#needed.get(block) === key || ids.some((id) => objects.damaged.has(id)))
+    if (ids.length === 0 || this.#needed.get(block) === key || ids.some((id) => objects.isBlocked(id)))
       return false;
     if (!(await bucket.isRedundant(block))) {
       this.#needed.set(block, key);

@@ -2,10 +2,12 @@
  * Deletes the objects that no manifest names. It goes by the pointers of one moment, and waits only for the queries that began
  * before it: an object whose revision has been passed can never be committed, however slow its writer is.
  */
+
 import type { BucketClaim } from '../../cluster/index.ts';
 import type { BucketState } from '../shards/index.ts';
 import { parseName } from './manifest.ts';
 import type { BucketParts } from './parts.ts';
+import { assertNotRolledBack } from './rollback.ts';
 
 const deletesAtOnce = 8;
 
@@ -49,6 +51,7 @@ export class Sweeper {
 
   async #sweep({ pointers, claim }: BucketState): Promise<void> {
     const { objects, view, log } = this.#parts;
+    await assertNotRolledBack(this.#parts);
     const used = new Set(pointers.flatMap(({ manifest }) => manifest || []));
     for (const name of [...used])
       for (const { id } of (await objects.readManifest(name)).entries) used.add(id);

@@ -3,6 +3,7 @@
  * lost cluster. A manifest is written on top of a committed one, so those of a shard's highest revision have all its samples,
  * whichever of them was committed.
  */
+
 import { type BucketPointer, emptyPointer } from '../../cluster/index.ts';
 import { CodedError } from '../../lib/base/index.ts';
 import { formatDuration, type Split } from '../../lib/model/index.ts';
@@ -20,6 +21,7 @@ import {
 } from './manifest.ts';
 import type { BucketParts } from './parts.ts';
 import { keptMs, newManifest } from './revision.ts';
+import { isRolledBack, manifestsIn } from './rollback.ts';
 
 interface Found {
   /** The longest history of splits, the cluster's or the bucket's. */
@@ -69,8 +71,10 @@ export async function adoptBucket(
     stored?.clusterId === view.clusterId &&
     stored.number === state.claim?.number &&
     stored.generation === state.generation;
-  if (isOwn && isClaimed(state)) throw refusal(`${settings.location} already belongs to this cluster`);
+  if (isOwn && isClaimed(state) && !(await isRolledBack(parts)))
+    throw refusal(`${settings.location} already belongs to this cluster`);
   const { manifests } = await findManifests(parts, state);
+  await assertNoneLacksManifest(parts, manifests);
   const retentionMs = keptMs(parts, state);
   const longer = manifests
     .flat()
@@ -86,6 +90,19 @@ export async function adoptBucket(
   return manifests.map((some) =>
     pointerTo({ name: '', entries: mergedEntries(parts, state, some) }, manifests.length),
   );
+}
+
+/** Such a shard would be adopted as empty, and its blocks deleted as garbage. */
+async function assertNoneLacksManifest(
+  { objects }: BucketParts,
+  manifests: Found['manifests'],
+): Promise<void> {
+  if (manifests.every(({ length }) => length > 0)) return;
+  for (const { shard } of (await objects.client.list('blocks')).flatMap((key) => parseName(key) ?? []))
+    if (!manifests[shard]?.length)
+      throw refusal(
+        `shard ${shard} has blocks but no manifest; restore manifests/${shard}-*, or move blocks/${shard}-* away to adopt the rest`,
+      );
 }
 
 async function takeOver(parts: BucketParts, before: BucketState): Promise<readonly BucketPointer[]> {
@@ -142,10 +159,7 @@ async function takeOver(parts: BucketParts, before: BucketState): Promise<readon
 async function findManifests(parts: BucketParts, state: BucketState): Promise<Found> {
   const { objects, view, settings } = parts;
   const { table } = view;
-  const listed = (await objects.client.list('manifests')).flatMap((key) => {
-    const parsed = parseName(key);
-    return parsed !== undefined && key === manifestKey(parsed.name) ? [parsed] : [];
-  });
+  const listed = manifestsIn(await objects.client.list('manifests'));
   const count = listed.reduce((most, { shards }) => Math.max(most, shards), table.shards.length);
   const read = new Map<string, Manifest>();
   const manifests: Manifest[][] = [];

@@ -1,13 +1,13 @@
 /** A shard worker's use of the bucket. Nothing else in the worker waits for it, except reads of old samples. */
 
 import { join } from 'node:path';
-import { Counter, errorText, Gauge, type Problem, Problems, type Registry } from '../../lib/base/index.ts';
+import { Counter, Gauge, type Problem, Problems, type Registry } from '../../lib/base/index.ts';
 import type { BucketAction, BucketOutcome, BucketReport } from '../../lib/model/index.ts';
 import type { ThreadLink } from '../../lib/runtime/index.ts';
 import { DiskFileTree, type FileTree } from '../disk/index.ts';
 import { type Bucket, DirectoryStore, openBucket } from '../objects/index.ts';
 import type { BucketState, StoreAction, StoreLayout } from '../shards/index.ts';
-import { formatRange, type ShardReader } from '../tsdb/index.ts';
+import type { ShardReader } from '../tsdb/index.ts';
 import { actOnBucket } from './actions.ts';
 import { BucketObjects } from './bucket_objects.ts';
 import {
@@ -19,23 +19,28 @@ import {
   isUnanimous,
 } from './bucket_state.ts';
 import { BucketClient } from './client.ts';
-import { claimKey } from './manifest.ts';
 import type { BucketParts, BucketSettings } from './parts.ts';
 import { RangeCache } from './range_cache.ts';
 import { readingAhead } from './read_ahead.ts';
+import { keptMs } from './revision.ts';
 import { ShardManifests } from './shard_manifests.ts';
 import { ShardMover } from './shard_mover.ts';
 import { Sweeper } from './sweeper.ts';
 import { claimBucket, needsClaim } from './takeover.ts';
 import { Tasks } from './tasks.ts';
+import { verifyObjects } from './verification.ts';
 
 /** In the data directory. */
 const folder = 'bucket';
+const recallReserve = { bytes: 4 * 2 ** 30, share: 0.3 } as const;
+/** How long a failed read of one object is reported, unless another succeeds. */
+const failureShownMs = 30 * 60_000;
 const shardsAtOnce = 2;
 const noBucket: BucketSettings = { location: '', s3: {}, afterMs: 0, cacheBytes: 0, deleteDelayMs: 0 };
 
 interface Options {
   readonly bucket?: BucketSettings | undefined;
+  readonly minFreeBytes?: number;
   readonly dataPath: string;
   readonly layout: StoreLayout;
 }
@@ -61,21 +66,27 @@ export class WorkerBucket {
   readonly #tasks: Tasks;
   readonly #movers = new WeakMap<ShardReader, ShardMover>();
   readonly #readAhead: ReturnType<typeof readingAhead>;
+  readonly #minFreeBytes: number;
   readonly #isFirst: boolean;
   #isStarted = false;
   #claimRevision: number | undefined;
 
-  private constructor(index: number, { bucket: settings = noBucket, dataPath, layout }: Options, deps: Deps) {
+  private constructor(
+    index: number,
+    { bucket: settings = noBucket, dataPath, layout, minFreeBytes = 0 }: Options,
+    deps: Deps,
+  ) {
     const { clock, log, registry, bucketAccess } = deps;
     const { location, s3 } = settings;
     const open = async (): Promise<Bucket> =>
       bucketAccess?.objects ??
       (await openBucket(location, location.startsWith('s3:') ? { ...s3, isUnmanaged: true } : s3, clock)) ??
       new DirectoryStore(location);
+    this.#minFreeBytes = minFreeBytes;
     this.#isFirst = index === 0;
     this.#files = bucketAccess?.files ?? new DiskFileTree(join(dataPath, folder));
-    this.#cache = new RangeCache(this.#files, `cache-${index}`, settings.cacheBytes / layout.workers);
-    const objects = new BucketObjects(new BucketClient(location, open, clock, registry), this.#cache);
+    this.#cache = new RangeCache(this.#files, `cache-${index}`, settings.cacheBytes / layout.workers, clock);
+    const objects = new BucketObjects(new BucketClient(location, open, deps), this.#cache, deps);
     this.#parts = {
       ...deps,
       settings,
@@ -86,7 +97,11 @@ export class WorkerBucket {
     this.#readAhead = readingAhead(this.#parts, this.#cache);
     this.#sweeper = new Sweeper(this.#parts);
     this.#tasks = new Tasks(clock, log);
-    Problems.of(registry).watch(() => [...this.#problems(), ...this.#sizeProblems()]);
+    Problems.of(registry).watch(() => [
+      ...this.#problems(),
+      ...this.#sizeProblems(),
+      ...this.#settingProblems(),
+    ]);
     if (location !== '') this.#registerMetrics(registry);
   }
 
@@ -97,7 +112,7 @@ export class WorkerBucket {
     // The caches of workers that the node no longer has.
     for (const name of index === 0 ? await bucket.#files.list('') : [])
       if (Number(name.replace('cache-', '')) >= options.layout.workers)
-        await new RangeCache(bucket.#files, name, 0).open();
+        await new RangeCache(bucket.#files, name, 0, deps.clock).open();
     for (const shard of deps.hosted.hosted) bucket.attach(shard);
     deps.view.onUpdate(() => bucket.#follow());
     return bucket;
@@ -141,10 +156,23 @@ export class WorkerBucket {
     const state = this.#state;
     if (state?.members.includes(view.self) !== true) return;
     const { nodeRetentionMs: retentionMs = 0, hasSizeLimit = false } = hosted.directories[0]?.history ?? {};
+    const isDiskLow = this.#phase() === 'recalling' && (await this.#isDiskLow());
     const node =
-      settings.location === '' ? undefined : { retentionMs, hasSizeLimit, afterMs: settings.afterMs };
+      settings.location === ''
+        ? undefined
+        : { retentionMs, hasSizeLimit, isDiskLow, afterMs: settings.afterMs };
     if (JSON.stringify(node) !== JSON.stringify(state.nodes.get(view.self)))
       await raft.change({ type: 'node', nodeId: view.self, node });
+  }
+
+  /** A recall must stop well before the node refuses new samples. */
+  async #isDiskLow(): Promise<boolean> {
+    const space = await this.#parts.hosted.damage.stores[0]?.integrity.files.space();
+    return (
+      space !== undefined &&
+      space.freeBytes <
+        this.#minFreeBytes + Math.min(recallReserve.bytes, space.totalBytes * recallReserve.share)
+    );
   }
 
   async #probe(): Promise<boolean> {
@@ -156,7 +184,6 @@ export class WorkerBucket {
     if (client.outage === undefined) return false;
     const state = view.state.bucket;
     await client.probe(
-      claimKey,
       state !== undefined && (hasBlocks(state) || state.claim?.location === client.location),
     );
     if (client.outage !== undefined) return false;
@@ -223,35 +250,8 @@ export class WorkerBucket {
       for (const store of this.#stores) this.#moverOf(store).appliesAllDeletions = true;
   }
 
-  /** Reads every object of the owned shards, and those that this worker found damaged. Yields what is wrong. */
-  async *verify(pause: () => Promise<void>): AsyncGenerator<string> {
-    try {
-      for (const { shard } of this.#stores)
-        if (this.#manifests.isReplica(shard)) yield* this.#verifyShard(shard, pause);
-    } catch (error) {
-      await pause();
-      yield `the bucket was not verified: ${errorText(error)}`;
-    }
-  }
-
-  async *#verifyShard(shard: number, pause: () => Promise<void>): AsyncGenerator<string> {
-    const { objects, view } = this.#parts;
-    const { manifest: name, blocks } = this.#manifests.pointerOf(shard);
-    if (blocks === 0) return;
-    const fault = await objects.faultOf(name);
-    if (fault === undefined) await this.#manifests.fetch(shard);
-    else if (this.#manifests.pointerOf(shard).manifest === name) {
-      const copy = this.#manifests.manifestOf(shard);
-      if (copy !== undefined) await objects.writeManifest(copy);
-      yield `shard ${shard}: ${fault} in the bucket${copy === undefined ? '' : '; restored it from the local copy'}`;
-    }
-    for (const entry of this.#manifests.entriesOf(shard) ?? []) {
-      await pause();
-      const found =
-        view.owns(shard) || objects.damaged.has(entry.id) ? await objects.faultOf(entry) : undefined;
-      if (found !== undefined && this.#manifests.uses(entry.id))
-        yield `shard ${shard}: ${found} in the bucket (${formatRange([entry])})`;
-    }
+  verify(pause: (done: number) => Promise<void>): AsyncIterable<string> {
+    return verifyObjects(this.#parts, this.#manifests, pause);
   }
 
   report(): BucketReport {
@@ -289,10 +289,13 @@ export class WorkerBucket {
   #problems(): Problem[] {
     const {
       settings,
-      objects: { client, damaged },
+      objects: { client, damaged, failing },
+      clock,
     } = this.#parts;
     if (settings.location === '') return this.#problemsWithoutBucket();
     for (const name of damaged.keys()) if (!this.#manifests.uses(name)) damaged.delete(name);
+    for (const [name, { atMs }] of failing)
+      if (clock.monotonicMs() > atMs + failureShownMs || !this.#manifests.uses(name)) failing.delete(name);
     const ofObjects = Array.from(
       damaged.values(),
       (fault): Problem => ({
@@ -301,7 +304,12 @@ export class WorkerBucket {
         message: `${fault} in ${settings.location}`,
       }),
     );
-    if (client.outage === undefined) return [...ofObjects, ...this.#tasks.problems()];
+    if (client.outage === undefined)
+      return [
+        ...ofObjects,
+        ...this.#tasks.problems(),
+        ...Array.from(failing.values(), ({ problem }) => problem),
+      ];
     return [
       ...ofObjects,
       {
@@ -310,6 +318,21 @@ export class WorkerBucket {
         message: `Failed to read the bucket: ${client.outage}`,
       },
     ];
+  }
+
+  #settingProblems(): Problem[] {
+    const { view, settings } = this.#parts;
+    const state = view.state.bucket;
+    const own = state?.nodes.get(view.self);
+    if (state === undefined || own === undefined) return [];
+    if (this.#phase() === 'recalling' && (own.isDiskLow || own.hasSizeLimit)) {
+      const message = `The recall of blocks waits, because this node has ${own.isDiskLow ? 'little free disk space' : 'a retention size'}`;
+      return [{ code: 'bucket_recall_paused', severity: 'warning', message }];
+    }
+    if (settings.afterMs < (keptMs(this.#parts, state) || Infinity)) return [];
+    const message =
+      'No block moves to the bucket, because the retention time is not longer than --storage.bucket.after';
+    return [{ code: 'setting_without_effect', severity: 'warning', message }];
   }
 
   #sizeProblems(): Problem[] {

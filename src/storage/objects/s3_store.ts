@@ -1,4 +1,5 @@
 /** Objects in a bucket of Amazon S3 or a compatible server, with the default AWS credential chain. Loaded on first use. */
+
 import { hash } from 'node:crypto';
 import {
   DeleteObjectCommand,
@@ -12,6 +13,7 @@ import { type Clock, delay, errorText } from '../../lib/base/index.ts';
 import { sigv4 } from '../../lib/config/index.ts';
 import { AwsCredentialsError, type AwsSigner, createAwsSigner } from '../../lib/http/index.ts';
 import { ArchivedError, type Bucket, type StoredObject } from './object_store.ts';
+import { usesPathStyle } from './s3_addressing.ts';
 import { openS3Transport, type S3Transport, TransportError } from './s3_transport.ts';
 
 export interface S3Options {
@@ -44,15 +46,6 @@ const transientCodes: readonly unknown[] = [
   'BadDigest',
 ];
 
-/** Amazon's own endpoints take the bucket in the host name. */
-export function usesPathStyle(endpoint: string | undefined, isVirtualHosted = false): boolean {
-  if (!endpoint) return false;
-  const url = URL.parse(endpoint);
-  if (url === null || !/^https?:$/.test(url.protocol))
-    throw new Error(`the S3 endpoint ${endpoint} is not an http:// or https:// URL`);
-  return !isVirtualHosted && !/^s3[.-].*amazonaws\.com(\.cn)?$/.test(url.hostname);
-}
-
 /** `location` is `s3://BUCKET` or `s3://BUCKET/PREFIX`. */
 export async function openS3Store(location: string, options: S3Options, clock: Clock): Promise<Bucket> {
   const [name = '', ...folders] = location.slice('s3://'.length).split('/');
@@ -68,7 +61,11 @@ export async function openS3Store(location: string, options: S3Options, clock: C
     if (endpoint) return signerFor('us-east-1');
     throw new Error('no AWS region is set; use --s3.region or AWS_REGION', { cause });
   });
-  const transport = await openS3Transport(options.isUnmanaged ? 256 : 8);
+  const transport = await openS3Transport(
+    options.isUnmanaged
+      ? { perOriginMax: 256, deadlineMs: 120_000 }
+      : { perOriginMax: 8, deadlineMs: 600_000 },
+  );
   const client = new S3Client({
     ...(endpoint && { endpoint }),
     region,

@@ -10,7 +10,6 @@ import {
   send,
 } from '../../lib/http/index.ts';
 
-const requestDeadlineMs = 600_000;
 const objectBytesMax = 512 << 20;
 const connectionLimits = { idleMs: 5_000, connectTimeoutMs: 10_000 };
 
@@ -22,7 +21,10 @@ export interface S3Transport {
   close(): Promise<void>;
 }
 
-export async function openS3Transport(perOriginMax: number): Promise<S3Transport> {
+export async function openS3Transport({
+  perOriginMax,
+  deadlineMs,
+}: Readonly<Record<'perOriginMax' | 'deadlineMs', number>>): Promise<S3Transport> {
   const config = { ...httpClient().initial(), proxyFromEnvironment: true, followRedirects: false };
   const connections = await openDispatcher(config, { ...connectionLimits, perOriginMax });
   return {
@@ -38,7 +40,7 @@ export async function openS3Transport(perOriginMax: number): Promise<S3Transport
         url: `${origin}${path}${search && `?${search}`}`,
         headers,
         ...(body !== undefined && { body }),
-        signal: AbortSignal.timeout(requestDeadlineMs),
+        signal: AbortSignal.timeout(deadlineMs),
         receive: () => received.take,
       };
       const reply = await send(request, config, connections).catch((cause: unknown) => {

@@ -66,6 +66,7 @@ export {
 } from './shard/series_quotas.ts';
 export type { DeletionCursor } from './shard/series_reads.ts';
 export { SeriesReserve } from './shard/series_reserve.ts';
+export { movedBeforeMs } from './shard/shard_bucket.ts';
 export { findLabels, findSeries } from './shard/shard_labels.ts';
 export { headReadMax } from './shard/shard_queries.ts';
 export type { StoredSeries } from './shard/shard_scan.ts';

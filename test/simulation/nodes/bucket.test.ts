@@ -213,3 +213,45 @@ for (const injury of ['cutPower', 'pause'] as const)
       await scene.untilSwept();
       assert.equal(cluster.bucket.keys('blocks').length, 1);
     }));
+
+test('one object that keeps failing stops neither other queries nor uploads', () =>
+  BucketScene.run({ flags: uncached, shards: 1 }, async (scene) => {
+    const { bucket } = scene.cluster;
+    await scene.import([60]);
+    await scene.untilMoved();
+    [bucket.forbiddenKey] = bucket.keys('blocks');
+    await scene.import([60, 5], 3);
+    await scene.untilMoved();
+    assert.match((await scene.count())[1], /HTTP 503/);
+    assert.deepEqual(await scene.count('10d'), [day, '']);
+    assert.deepEqual(await scene.problems(), ['bucket_unavailable']);
+    bucket.forbiddenKey = undefined;
+    await scene.expect(3 * day);
+  }));
+
+test('a cluster whose state is older than the bucket changes nothing until it adopts it', async () => {
+  // The same seed gives the same cluster ID, as restored disks would.
+  const later = new Map<string, Uint8Array>();
+  await BucketScene.run({ objects: later }, async (scene) => {
+    for (const ago of [90, 60, 30]) {
+      await scene.import([ago]);
+      await scene.untilMoved();
+    }
+    await scene.untilSwept();
+  });
+  await BucketScene.run({}, async (scene) => {
+    const { objects } = scene.cluster.bucket;
+    await scene.import([90]);
+    await scene.untilMoved();
+    objects.clear();
+    for (const [key, bytes] of later) objects.set(key, bytes);
+    await scene.restart();
+    await scene.import([5]);
+    await scene.cluster.pause(40_000);
+    assert.deepEqual(await scene.problems(), ['bucket_refused']);
+    assert.deepEqual(objects, later);
+    await scene.act({ type: 'adopt', isConfirmed: true });
+    await scene.untilMoved();
+    await scene.expect(4 * day);
+  });
+});

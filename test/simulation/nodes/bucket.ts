@@ -12,7 +12,8 @@ export const bucketFlags = {
 export class VirtualBucket {
   readonly objects: Map<string, Uint8Array>;
   state: 'up' | 'flaky' | 'down' | 'hung' = 'up';
-  requests = 0;
+  /** Every request for it fails. */
+  forbiddenKey: string | undefined;
   /** Called when a request has taken effect, before its response. */
   onRequest: ((nodeId: string, operation: string, key: string) => void) | undefined;
   readonly #world: World;
@@ -30,9 +31,8 @@ export class VirtualBucket {
     const { objects } = this;
     const request = async <T>(operation: string, key: string, run: () => T): Promise<T> => {
       await delay(process, 0);
-      this.requests++;
       await delay(this.#world.clock, this.#world.between(1, 30));
-      const isLost = this.#fails();
+      const isLost = this.#fails() || key === this.forbiddenKey;
       const result = isLost ? undefined : run();
       if (!isLost) this.onRequest?.(nodeId, operation, key);
       await delay(process, this.state === 'hung' ? 30_000 : this.#world.between(1, 30));

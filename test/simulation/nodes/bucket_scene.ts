@@ -72,7 +72,7 @@ export class BucketScene {
   }
 
   async problems(): Promise<string[]> {
-    const { problems } = await this.node.use(({ status }) => status.view());
+    const { problems = [] } = await this.node.use(({ status }) => status.view());
     return [...new Set(problems.map(({ code }) => code).filter((code) => code.startsWith('bucket')))];
   }
 

@@ -25,7 +25,7 @@ export interface ScrubDeps {
   readonly antiEntropy: Pick<AntiEntropy, 'reconciliation'>;
   readonly checkStore: (store: GuardedStore, scope: CheckScope) => Promise<void>;
   /** Yields what is wrong with the objects in the bucket. */
-  readonly bucket: { verify(pause: () => Promise<void>): AsyncIterable<string> };
+  readonly bucket: { verify(pause: (done: number) => Promise<void>): AsyncIterable<string> };
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Logger;
@@ -61,7 +61,9 @@ export class Scrub {
       await checkStore(store, { shards: shuffle([...store.shards], random), pause });
     }
     // A daily download of the whole bucket would cost too much.
-    for await (const finding of this.readsBucket ? this.#deps.bucket.verify(() => this.#pause(0.5)) : [])
+    for await (const finding of this.readsBucket
+      ? this.#deps.bucket.verify((done) => this.#pause(0.5 + done * 0.4))
+      : [])
       if (this.findings.length < findingsMax) this.findings.push(finding);
     const owned = shuffle(
       stores.flatMap(({ shards }) => shards).filter((shard) => view.owns(shard)),

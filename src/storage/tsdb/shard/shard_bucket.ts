@@ -43,6 +43,11 @@ interface Deps {
 
 type Append = (bytes: readonly Uint8Array[]) => Promise<void>;
 
+/** Only whole days move, once their last block has been flushed. */
+export function movedBeforeMs(nowMs: number, ageMs: number): number {
+  return Math.floor((nowMs - Math.max(ageMs, blockRangeMs)) / compactedBlockRangeMs) * compactedBlockRangeMs;
+}
+
 export class ShardBucket {
   readonly list: Pick<BucketBlocks, 'blocks' | 'range' | 'load' | 'overlapping' | 'onSelect' | 'readAhead'>;
   readonly history: Pick<History, 'stage' | 'retentionMs' | 'nodeRetentionMs' | 'hiddenAgeMs'>;
@@ -59,18 +64,25 @@ export class ShardBucket {
 
   /** See `BucketBlocks.expect`. */
   expect(range: TimeRange, load: () => Promise<void>): void {
+    // An adoption or a recovery may bring samples that cached results lack.
+    if (this.list.blocks.length === 0 || range.fromMs === -Infinity) this.#noteChange(range.fromMs);
     this.#set.bucket.expect(range, load);
-    this.#noteChange();
   }
 
   show(listed: readonly BucketBlock[]): void {
-    this.#noteChange();
-    this.#set.bucket.show(listed);
-    this.#noteChange();
+    const { bucket } = this.#set;
+    const before = new Set(bucket.blocks);
+    bucket.show(listed);
+    const added = bucket.blocks.filter((block) => !before.delete(block));
+    this.#noteChange(
+      Math.min(
+        ...[...added, ...before].map(({ header }) => header.startMs),
+        ...bucket.tombstones.map(({ fromMs }) => fromMs),
+      ),
+    );
   }
 
-  #noteChange(): void {
-    const { fromMs } = this.list.range;
+  #noteChange(fromMs: number): void {
     if (fromMs < Infinity) this.#deps.pastChanges.note(fromMs, this.#deps.clock.nowMs());
   }
 
@@ -86,8 +98,7 @@ export class ShardBucket {
   }
 
   #dayBefore(ageMs: number): number {
-    const timeMs = (this.#deps.time?.confirmedMs ?? this.#deps.clock.nowMs()) - Math.max(ageMs, blockRangeMs);
-    return timeMs - (timeMs % compactedBlockRangeMs);
+    return movedBeforeMs(this.#deps.time?.confirmedMs ?? this.#deps.clock.nowMs(), ageMs);
   }
 
   /** Whether local compaction is done with the block. */

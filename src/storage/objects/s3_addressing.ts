@@ -1,0 +1,8 @@
+/** Amazon's own endpoints take the bucket in the host name. */
+export function usesPathStyle(endpoint: string | undefined, isVirtualHosted = false): boolean {
+  if (!endpoint) return false;
+  const url = URL.parse(endpoint);
+  if (url === null || !/^https?:$/.test(url.protocol))
+    throw new Error(`the S3 endpoint ${endpoint} is not an http:// or https:// URL`);
+  return !isVirtualHosted && !/^s3[.-].*amazonaws\.com(\.cn)?$/.test(url.hostname);
+}
