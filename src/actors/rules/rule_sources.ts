@@ -3,12 +3,13 @@
 import {
   type BatchQueryFunc,
   type Confinement,
+  PartialDataError,
   type PlannedRead,
   type QueryResponse,
   ResultsRefusedError,
   type RuleGroupDeps,
 } from '../../alerts/rules/index.ts';
-import { type Clock, CodedError, Gate, type Logger, type Registry } from '../../lib/base/index.ts';
+import { type Clock, CodedError, errorText, Gate, type Logger, type Registry } from '../../lib/base/index.ts';
 import { isSubscope, type WriteBatch } from '../../lib/model/index.ts';
 import type { ActorRef } from '../../lib/runtime/index.ts';
 import type { Tracer } from '../../lib/tracing/index.ts';
@@ -159,6 +160,9 @@ export class RuleSources {
       const isTableOld = !(await this.#table.isCurrent());
       signal.throwIfAborted();
       return await whenServing(() => execute({ ...spec, isTableOld }));
+    } catch (error) {
+      // Alerts hold their state for as long as a split keeps this worker from reading.
+      throw this.#deps.view.isSplitting && !signal.aborted ? new PartialDataError([errorText(error)]) : error;
     } finally {
       gate.leave(spec.holder);
     }

@@ -10,7 +10,10 @@ const confirmDeadlineMs = 10_000;
 const arrivalMsMax = 1_000;
 
 interface Deps {
-  readonly view: Pick<ClusterView, 'table' | 'changed' | 'isOnlyMember' | 'hasQuorum'>;
+  readonly view: Pick<
+    ClusterView,
+    'table' | 'changed' | 'isOnlyMember' | 'hasQuorum' | 'isSplitting' | 'awaitSplits'
+  >;
   readonly support: ActorRef<RuleSupportMessage>;
   readonly clock: Clock;
 }
@@ -38,6 +41,7 @@ export class TableCheck {
     while (view.table.version < confirmed.version) {
       if (clock.monotonicMs() >= endMs) return false;
       await view.changed(arrivalMsMax);
+      if (view.isSplitting) await view.awaitSplits().catch(() => undefined);
     }
     this.#knownMs = Math.max(this.#knownMs, startMs - confirmed.ageMs);
     return true;

@@ -46,6 +46,10 @@ export function createStaleness(parts: StalenessParts): Staleness {
 
 function writerLists({ view, hosted, router }: StalenessParts): WriterLists {
   const owns = (shard: number): boolean => view.owns(shard) && hosted.isMine(shard) && !view.isSplitting;
+  const write = async (shard: number, ids: readonly string[], help: string): Promise<void> => {
+    const metadata = ids.map((id) => ({ metric: writerPrefix + id, type: '', unit: '', help }));
+    await router.write(shard, { ...new WriteBatchBuilder().finish(), metadata }, { mayWait: true });
+  };
   return {
     owns,
     shardOfTarget: (labels) => router.shardOf(labels),
@@ -61,10 +65,8 @@ function writerLists({ view, hosted, router }: StalenessParts): WriterLists {
       const notes = store === undefined ? [] : writerNotes(store);
       return notes.map(({ metric, help }) => [metric.slice(writerPrefix.length), help]);
     },
-    set: async (shard, id, help) => {
-      const metadata = [{ metric: writerPrefix + id, type: '', unit: '', help }];
-      await router.write(shard, { ...new WriteBatchBuilder().finish(), metadata }, { mayWait: true });
-    },
+    set: (shard, id, help) => write(shard, [id], help),
+    remove: (shard, ids) => write(shard, ids, ''),
   };
 }
 

@@ -33,7 +33,7 @@ export function carriedRanges(
       return { entry: undefined, halves, wasRead: false };
     const fingerprint = hash('sha256', halves.map((half) => half.fingerprint).join(), 'base64url');
     const wasRead = fingerprint !== range.fingerprint;
-    const isSame = !wasRead || (await hasSameBlocks(client, range, halves[0]?.replica));
+    const isSame = !wasRead || (await hasSameBlocks(client, range));
     return { entry: isSame ? { ...range, fingerprint } : undefined, halves, wasRead };
   });
 }
@@ -42,9 +42,8 @@ export function carriedRanges(
 async function hasSameBlocks(
   client: TransferClient,
   { shard, shards, fromMs, toMs, blocks }: EarlierRange,
-  replica: string | undefined,
 ): Promise<boolean> {
-  const all = client.read({ shard, shards, fromMs, toMs, replica });
+  const all = client.read({ shard, shards, fromMs, toMs });
   async function* take(samples: number): AsyncGenerator<SeriesColumns> {
     for (let left = samples; left > 0; ) {
       const { done, value } = await all.next();

@@ -45,6 +45,7 @@ export class TransferClient {
   #info: ClusterInfo;
   /** The cluster's, as far as writes have found out. */
   #presentShards: number;
+  readonly #replicas = new Map<string, string | undefined>();
   #shardOf: (labels: Labels) => number;
 
   private constructor(api: ClusterApi, info: ClusterInfo) {
@@ -138,14 +139,28 @@ export class TransferClient {
       const { header, body } = await call(this.#api, { ...selection, type: 'read', shards, after });
       if (isSplit(header)) {
         const [a, b] = halvesOf({ shard: selection.shard, shards });
-        return yield [
-          { ...selection, ...a, after },
-          { ...selection, ...b, after },
-        ];
+        return yield (await Promise.all(
+          [a, b].map(async (half) => ({
+            ...selection,
+            ...half,
+            after,
+            replica: await this.#replicaOf(half),
+          })),
+        )) as [Cursor, Cursor];
       }
       if (body.length > 0) yield body;
       after = header.next;
     } while (after !== undefined);
+  }
+
+  /** The halves of a shard may have different replicas. Undefined selects the owner. */
+  async #replicaOf(at: ShardAt): Promise<string | undefined> {
+    const key = `${at.shard} ${at.shards}`;
+    if (!this.#replicas.has(key)) {
+      const { header } = await call(this.#api, { type: 'ranges', ...at });
+      this.#replicas.set(key, isSplit(header) ? undefined : header.ranges[0]?.replica);
+    }
+    return this.#replicas.get(key);
   }
 
   /** The same as series, each once, by metric name and then by labels. */

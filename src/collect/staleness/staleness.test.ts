@@ -42,7 +42,10 @@ class World {
         shards: () => (owns() ? [0] : []),
         get: (_, id) => this.list.get(id),
         entries: () => [...this.list],
-        set: async (_, id, text) => void (text === '' ? this.list.delete(id) : this.list.set(id, text)),
+        set: async (_, id, text) => void this.list.set(id, text),
+        remove: async (_, ids) => {
+          for (const id of ids) this.list.delete(id);
+        },
       },
       {
         ...{ clock, log: silentLogger, lookbackMs: 300_000 },

@@ -23,7 +23,7 @@ export interface WriterLists {
   shards(): readonly number[];
   get(shard: number, id: string): string | undefined;
   entries(shard: number): Iterable<readonly [id: string, text: string]>;
-  /** The empty text removes the writer. */
+  remove(shard: number, ids: readonly string[]): Promise<void>;
   set(shard: number, id: string, text: string): Promise<void>;
 }
 
@@ -134,17 +134,19 @@ export class Staleness {
   }
 
   #review(shard: number): void {
+    const foreign: string[] = [];
     for (const [id, text] of this.#lists.entries(shard)) {
       if (this.#running.has(id) || this.#ending.has(id)) continue;
       const writer = decodeWriter(text);
       if (writer?.id !== id) continue;
       if (!this.#belongsTo(writer, shard)) {
-        this.#lists.set(shard, id, '').catch(() => undefined);
+        foreign.push(id);
         continue;
       }
       const isKnown = writer.kind === 'rule' ? !this.isConfigPartial : this.hasAllTargets(writer.job, shard);
       if (isKnown) this.#end(writer, shard, false);
     }
+    if (foreign.length > 0) this.#lists.remove(shard, foreign).catch(() => undefined);
   }
 
   /** Both halves of a split shard inherit its list, but only one can tell whether a target has ended. */
@@ -269,7 +271,7 @@ export class Staleness {
     this.#ending.set(id, ending);
     const end = async (): Promise<void> => {
       await this.#markAbandoned(writer, isEnded, ending.signal);
-      if (!ending.signal.aborted && !isLocal && isEnded()) await this.#lists.set(shard, id, '');
+      if (!ending.signal.aborted && !isLocal && isEnded()) await this.#lists.remove(shard, [id]);
     };
     // After a failure the writer is still listed, and the next review finds it.
     end()

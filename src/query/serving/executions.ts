@@ -89,7 +89,7 @@ export class Executions {
       shards: own,
       shardOf: (series: Labels, labels: readonly string[]) => {
         // All shards must check by the same rules, which a newer table may have changed.
-        if (splits > 0 && askedVersion > view.table.version)
+        if (splits > 0 && labels.length === 0 && askedVersion > view.table.version && view.hasQuorum)
           throw new StaleTableError(askedVersion, view.table.version);
         return storedShard(view.table, series, labels);
       },
@@ -116,7 +116,8 @@ export class Executions {
       );
     } catch (error) {
       // The engine wraps the errors of its storage.
-      if (!view.isAt(splits)) return errorResponse(new StaleTableError(table.version, view.table.version));
+      if (!view.isAt(splits) || (error as Error).cause instanceof StaleTableError)
+        return errorResponse(new StaleTableError(table.version, view.table.version));
       if (!(error instanceof CodedError)) log.error({ err: errorText(error) }, 'an execution failed');
       return errorResponse(error);
     } finally {

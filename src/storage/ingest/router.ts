@@ -241,7 +241,9 @@ export class Router {
     if (sum.isHeld !== true) this.#splitter.release(parts);
     if (outcomes.some(({ verdicts }) => verdicts !== undefined)) {
       const byShard = new Map(parts.map(({ shard }, at) => [shard, outcomes[at]?.verdicts]));
-      sum.verdicts = this.#splitter.mergeVerdicts(batch, (shard) => byShard.get(shard));
+      // Routing an undivided batch again replaces its plan.
+      const whole = parts[0]?.batch.series === batch.series ? outcomes[0]?.verdicts : undefined;
+      sum.verdicts = whole ?? this.#splitter.mergeVerdicts(batch, (shard) => byShard.get(shard));
     }
     this.#splitter.end(batch);
     return sum;

@@ -8,6 +8,7 @@ import { Repository } from '../../../src/bulk/backup/repository.ts';
 import { ClusterApi, type NodeConnection, TransferClient } from '../../../src/bulk/transfer/index.ts';
 import { snappyUncompress } from '../../../src/lib/base/index.ts';
 import { Endpoint } from '../../../src/remote/client/endpoint.ts';
+import { StoreSplitter } from '../../../src/storage/tsdb/split/store_splitter.ts';
 // Workers import it lazily, and loading files takes real time.
 import '../../../src/remote/client/index.ts';
 import { dayMs, sampledSeries } from '../../../src/storage/tsdb/testing/history_store.ts';
@@ -139,6 +140,36 @@ test('nodes without a quorum work together although only one of them has seen th
     await cluster.until('it has the split', () => node.cluster?.table()?.shards.length === 8);
     await writeAll(scene);
     await Promise.all(lost.map((one) => one.start()));
+    await assertWrites(scene, 2);
+  }));
+
+test('a node that cannot divide its stores reports that and gives up its shards until it can', (context) =>
+  RulesScene.run({ nodes: 3, shards: 3, pace }, async (scene) => {
+    const { cluster } = scene;
+    await writeAll(scene);
+    const { split } = StoreSplitter.prototype;
+    let broken: StoreSplitter | undefined;
+    context.mock.method(
+      StoreSplitter.prototype,
+      'split',
+      function (this: StoreSplitter, ...args: Parameters<typeof split>) {
+        broken ??= this;
+        return broken === this ? Promise.reject(new Error('EMLINK')) : split.apply(this, args);
+      },
+    );
+    await cluster.splitShards();
+    await cluster.until(
+      'two nodes own all shards',
+      () => new Set(cluster.table.shards.map(({ owner }) => owner)).size === 2,
+    );
+    const problems = await scene.node.use(({ reports }) =>
+      reports.everywhere('problems', new AbortController().signal),
+    );
+    assert.match(JSON.stringify(problems), /split_stalled.*EMLINK/);
+    const healthy = cluster.node(cluster.table.shards[0]?.owner ?? '');
+    assert.equal((await healthy.query('m', scene.nowMs))?.length, instances.length);
+    context.mock.restoreAll();
+    await writeAll(scene);
     await assertWrites(scene, 2);
   }));
 

@@ -18,6 +18,7 @@ export const diskReserveBytes = (minFreeBytes: number, totalBytes: number): numb
 interface Deps {
   readonly disk: ActorRef<DiskMessage>;
   readonly workerIndex: number;
+  readonly view: { readonly isSplitStalled: boolean };
   /** 0 selects the default. */
   readonly minFreeBytes: number;
   readonly log: Logger;
@@ -57,7 +58,8 @@ export class DiskWatch {
 
   async tell(): Promise<void> {
     const { disk, workerIndex: worker } = this.#deps;
-    const isWritable = this.#refusal === undefined;
+    // Other replicas have to take over from a worker that cannot split its stores, whatever the cause.
+    const isWritable = this.#refusal === undefined && !this.#deps.view.isSplitStalled;
     if (isWritable === this.#toldWritable) return;
     this.#toldWritable = undefined;
     await disk.ask<void>((replyTo) => ({ type: 'writable', worker, isWritable, replyTo }), tellDeadlineMs);

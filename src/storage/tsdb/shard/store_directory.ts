@@ -341,7 +341,11 @@ class EngineStoreDirectory implements StoreDirectory {
   }
 
   async retentionStatus(): Promise<RetentionStatus> {
-    const stats = (await this.#openShards()).map((store) => ({ shard: store.shard, ...store.stats() }));
+    const stats = (await this.#openShards()).map((store) => ({
+      shard: store.shard,
+      ...store.stats(),
+      walBytes: store.retainedWalBytes,
+    }));
     return {
       bytes: stats.reduce((sum, { walBytes, blocksBytes }) => sum + walBytes + blocksBytes, 0),
       confirmedMs: this.#time?.confirmedMs ?? this.#clock.nowMs(),
@@ -383,7 +387,7 @@ class EngineStoreDirectory implements StoreDirectory {
   async #enforceSize(bytesMax: number): Promise<void> {
     try {
       const shards = await this.#openShards();
-      const walBytes = shards.reduce((sum, shard) => sum + shard.stats().walBytes, 0);
+      const walBytes = shards.reduce((sum, shard) => sum + shard.retainedWalBytes, 0);
       await enforceSize([...this.#blocks.values()], Math.max(0, bytesMax - walBytes), async (set, endMs) => {
         try {
           await shards.find(({ shard }) => shard === set.shard)?.flushOutOfOrder(endMs);

@@ -128,7 +128,7 @@ export class TsdbShard implements ShardStore {
     this.isRetired = true;
     await Promise.all([this.#changes, this.#headChanges].map((changes) => changes.refuse(splitError())));
     if (this.#isEraseDue) await this.#erase();
-    await this.#deps.log.settleDefinitions();
+    await this.#deps.log.endForSplit();
     return this.#deps.log;
   }
 
@@ -278,6 +278,10 @@ export class TsdbShard implements ShardStore {
 
   stats(): ShardStats {
     return statsOfShard(this.shard, this.#deps, this.#deps.log.bytes);
+  }
+
+  get retainedWalBytes(): number {
+    return this.#deps.log.retainedBytes;
   }
 
   extents(): Extent[] {

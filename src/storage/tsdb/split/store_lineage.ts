@@ -1,6 +1,8 @@
 /** Keeps a store's split record, and runs the WAL copies that it lists. */
 
 import { type Split, shareOf } from '../../../lib/model/index.ts';
+import type { BlockSet } from '../block/block_set.ts';
+import { DeletionsFile } from '../block/stored/deletions_file.ts';
 import type { StoreEngine } from '../engine.ts';
 import type { GroupCommit } from '../group_commit.ts';
 import { Changes } from '../shard/changes.ts';
@@ -22,10 +24,17 @@ export class StoreLineage {
   #record: SplitRecord;
   readonly #engine: StoreEngine;
   readonly #commit: GroupCommit;
+  readonly #blocks: ReadonlyMap<number, BlockSet>;
   readonly #running = new Map<WalCopy, Promise<void>>();
   readonly #updates = new Changes();
 
-  constructor(record: SplitRecord, engine: StoreEngine, commit: GroupCommit) {
+  constructor(
+    record: SplitRecord,
+    engine: StoreEngine,
+    commit: GroupCommit,
+    blocks: ReadonlyMap<number, BlockSet>,
+  ) {
+    this.#blocks = blocks;
     this.#record = record;
     this.#engine = engine;
     this.#commit = commit;
@@ -55,8 +64,11 @@ export class StoreLineage {
 
   /** One at a time. A shard that needs its copy sooner starts it itself. */
   async copyWals(): Promise<void> {
-    for (let copy = this.#record.walCopies[0]; copy !== undefined; copy = this.#record.walCopies[0])
+    for (let copy = this.#record.walCopies[0]; copy !== undefined; copy = this.#record.walCopies[0]) {
+      // The disk's reserve is left to the copies of flushes, which free their space again.
+      this.#commit.assertHasRoom();
       await this.#copy(copy);
+    }
   }
 
   async settled(): Promise<void> {
@@ -85,7 +97,9 @@ export class StoreLineage {
 
   #copy(copy: WalCopy): Promise<void> {
     const run = async (): Promise<void> => {
-      await copyWal(copy, this.#engine, this.#commit);
+      const deletions =
+        this.#blocks.get(copy.child)?.storage.deletions ?? new DeletionsFile(copy.child, this.#engine);
+      await copyWal(copy, this.#engine, this.#commit, deletions);
       await this.#updates.make(() =>
         this.#write({ ...this.#record, walCopies: this.#record.walCopies.filter((one) => one !== copy) }),
       );

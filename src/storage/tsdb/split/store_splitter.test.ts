@@ -29,7 +29,7 @@ const open = (
   path = '',
   clock = new VirtualClock(options.nowMs),
 ): Promise<StoreDirectory> =>
-  openStoreDirectory(path, storeOptions({ openEngine, clock, fsync: 'always', snapshotSamplesMin: 1 }));
+  openStoreDirectory(path, storeOptions({ openEngine, clock, fsync: 'always', snapshotSamplesMin: 2 }));
 
 /** A block, a head with its snapshot, out-of-order samples, and a deletion in both. */
 async function fill(directory: StoreDirectory): Promise<string[]> {
@@ -155,4 +155,20 @@ test('either copy of the split record is enough', async () => {
   for (const one of [withoutKey, withoutFile])
     assert.deepEqual(await contents(await open(one.openEngine)), expected);
   await assert.rejects(open(withNeither.openEngine), /both copies/);
+});
+
+test('a WAL that was never flushed is found in both halves after a crash, and counts once towards the retention size', async () => {
+  const disk = new MemoryDisk();
+  const directory = await open(disk.openEngine);
+  await (await directory.openShard(0)).append(batchOf(rowsAt(3 * hourMs, 3, 4)[0] as Row), options);
+  const { bytes } = await directory.retentionStatus();
+  for (const from of [1, 2]) await directory.splitter.split(splitOf(from));
+  const restarted = await open(disk.copy().openEngine);
+  const halves = await Promise.all((await restarted.listShards()).map((shard) => restarted.openShard(shard)));
+  assert.deepEqual(
+    halves.map((half) => half.stats().samples),
+    [0, 0, 0, 1],
+  );
+  for (const one of [directory, restarted])
+    assert.equal((await one.retentionStatus()).bytes, 4 * Math.ceil(bytes / 4));
 });

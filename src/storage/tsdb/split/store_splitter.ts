@@ -50,7 +50,7 @@ export class StoreSplitter {
 
   constructor(record: SplitRecord, store: Store) {
     this.#store = store;
-    this.lineage = new StoreLineage(record, store.blockDeps.engine, store.commit);
+    this.lineage = new StoreLineage(record, store.blockDeps.engine, store.commit, store.blocks);
     this.#generation = this.#generationAfter(record.splits);
   }
 

@@ -4,6 +4,7 @@ import type { Logger } from '../../../lib/base/index.ts';
 import { frameChunk, openChunk, Section } from '../block/chunk_frame.ts';
 import { KeyKind, kindRange } from '../block/keys.ts';
 import { headerPut } from '../block/stored/catalog_entry.ts';
+import type { DeletionsFile } from '../block/stored/deletions_file.ts';
 import { openFileCatalog } from '../block/stored/file_catalog.ts';
 import { blockFileName } from '../block/stored/file_format.ts';
 import { type Entry, entriesOf, type KeyOperation, plainBytes, type StoreEngine } from '../engine.ts';
@@ -21,7 +22,7 @@ function keyIn(shard: number, key: Uint8Array): Uint8Array {
 }
 
 /** A damaged frame stays damaged, so that the replay of either half finds it. */
-function walEntryIn(shard: number, [from, stored]: Entry): KeyOperation {
+function walEntryIn(shard: number, [from, stored]: Entry): Extract<KeyOperation, { type: 'put' }> {
   const [key, frame] = [keyIn(shard, from), decodeFrame(from, stored)];
   if (!frame.ok) return { type: 'put', key, value: plainBytes(stored).slice() };
   const value = encodeFrame(key, frame.payload);
@@ -79,15 +80,19 @@ export async function copyWal(
   { parent, child, throughSequence }: WalCopy,
   engine: StoreEngine,
   commit: GroupCommit,
+  deletions: DeletionsFile,
 ): Promise<void> {
   const isShared = ([key]: Entry): boolean => (parseRecordKey(key)?.sequence ?? 0) <= throughSequence;
   for (const kind of [WalKeyKind.Definition, WalKeyKind.Record]) {
     for await (const rows of engine.blocks(kindRange(parent, kind))) {
-      const shared = rows.filter(isShared);
-      await Promise.all(shared.map((row) => commit.write([walEntryIn(child, row)])));
+      const shared = rows.filter(isShared).map((row) => walEntryIn(child, row));
+      for (const { key, value, isForMain } of shared)
+        if (isForMain) deletions.noteRecord([key.slice(), value.slice()]);
+      await Promise.all(shared.map((put) => commit.write([put])));
       if (shared.length < rows.length) break;
     }
   }
   await commit.clear(kindRange(parent, WalKeyKind.Snapshot));
   await commit.write([syncMarker], { sync: true });
+  if (deletions.hasNewRecords) await deletions.save();
 }

@@ -19,6 +19,7 @@ const snapshotPartKeyBytes = 11;
 const deletionMark = 0x64; // 'd'
 const flushedMark = 0x66; // 'f', for the floor
 const gapsMark = 0x67; // 'g'
+const splitsMark = 0x73; // 's'
 const metadataMark = 0x6d; // 'm'
 /** Series ids and epochs have 32 bits. */
 export const idMax = 0xffff_ffff;
@@ -107,6 +108,13 @@ export function knownGapsKey(shard: number): Uint8Array<ArrayBuffer> {
 export function lastDeletionKey(shard: number): Uint8Array<ArrayBuffer> {
   const key = kindKey(shard, WalKeyKind.State, 4);
   key[3] = deletionMark;
+  return key;
+}
+
+/** The last sequence before each split. */
+export function splitSequencesKey(shard: number): Uint8Array<ArrayBuffer> {
+  const key = kindKey(shard, WalKeyKind.State, 4);
+  key[3] = splitsMark;
   return key;
 }
 

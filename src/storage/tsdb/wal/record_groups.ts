@@ -59,6 +59,14 @@ export class RecordGroups {
     if (newestMs > last.newestMs) last.newestMs = newestMs;
   }
 
+  /** Of the groups that begin at or before the sequence. */
+  bytesThrough(sequence: number): number {
+    return this.#blocks.reduce(
+      (sum, { firstSequence, bytes }) => (firstSequence <= sequence ? sum + bytes : sum),
+      0,
+    );
+  }
+
   /** Where the record is; undefined when it is gone. */
   find(sequence: number): RecordPosition | undefined {
     const block = this.#blocks.findLast(({ firstSequence }) => firstSequence <= sequence);

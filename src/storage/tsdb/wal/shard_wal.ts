@@ -20,6 +20,7 @@ import {
   metadataKey,
   recordKey,
   recordKeyBytes,
+  splitSequencesKey,
   WalKeyKind,
 } from './keys.ts';
 import type { WalMetrics } from './metrics.ts';
@@ -33,6 +34,8 @@ import {
   initialState,
   knownGapsOperation,
   metadataOperation,
+  readSplitSequences,
+  splitSequencesOperation,
   stateOperation,
   type WalState,
 } from './state.ts';
@@ -102,6 +105,8 @@ export class ShardWal {
   #incarnation = 0;
   #bytesCounted = 0;
   #isSnapshotDamaged = false;
+  /** The last sequence before each split, newest first. */
+  #splitSequences: readonly number[] = [];
   readonly #takeFrame: (bytes: number) => Uint8Array<ArrayBuffer>;
 
   constructor(shard: number, deps: ShardWalDeps) {
@@ -118,6 +123,16 @@ export class ShardWal {
   /** Total of all records' keys and values. */
   get bytes(): number {
     return this.#blocks.bytes;
+  }
+
+  /** Counts a record that a split has copied by this shard's share. Otherwise a split would push old blocks out of the retention size. */
+  get retainedBytes(): number {
+    return Math.ceil(
+      this.#splitSequences.reduce(
+        (bytes, sequence, i) => bytes - this.#blocks.bytesThrough(sequence) / 2 ** (i + 1),
+        this.bytes,
+      ),
+    );
   }
 
   get records(): number {
@@ -175,6 +190,11 @@ export class ShardWal {
       if (error instanceof DamagedSnapshotError) this.#noteDamagedSnapshot(error);
       throw error;
     }
+    if (this.lineage !== undefined)
+      this.#splitSequences = readSplitSequences(
+        this.#shard,
+        await engine.get(splitSequencesKey(this.#shard)),
+      );
     this.snapshot.found(replay.snapshot);
     this.#leftBehind = replay.leftBehind;
     // A deleted shard would start its IDs again, and they would pass for those from before the split.
@@ -199,6 +219,7 @@ export class ShardWal {
     this.#blocks.restore(parent.#blocks.closed());
     this.#leftBehind = parent.#leftBehind;
     this.#state = parent.#state;
+    this.#splitSequences = [parent.#lastSequence, ...parent.#splitSequences];
     this.#lastSequence = parent.#lastSequence;
     this.#keyEpoch = parent.#keyEpoch;
     this.#firstGroup = parent.#firstGroup;
@@ -209,9 +230,11 @@ export class ShardWal {
     this.#countBytes();
   }
 
-  /** As `settled`, and writes the definitions that replay has made up. */
-  settleDefinitions(): Promise<void> {
-    return this.#writeDefining([]);
+  /** Resolves when the disk has everything that the halves of a split need. */
+  endForSplit(): Promise<void> {
+    // The mark is also the key by which a start finds a half whose records are not copied yet.
+    const mark = splitSequencesOperation(this.#shard, [this.#lastSequence, ...this.#splitSequences]);
+    return this.#writeDefining(this.records > 0 ? [mark] : []);
   }
 
   /** What has been reported is removed or marked, so that the next start does not report it again. */

@@ -6,8 +6,15 @@ import { ByteFormatError, ByteReader, ByteWriter } from '../../../lib/base/index
 import type { BatchMetadata } from '../../../lib/model/index.ts';
 import type { KeyOperation } from '../engine.ts';
 import { type NewSeries, readDefinitions, writeDefinitions } from './definitions.ts';
-import { encodeFrame, payloadOf } from './frame.ts';
-import { definitionsKey, flushedKey, knownGapsKey, lastDeletionKey, metadataKey } from './keys.ts';
+import { decodeFrame, encodeFrame, payloadOf } from './frame.ts';
+import {
+  definitionsKey,
+  flushedKey,
+  knownGapsKey,
+  lastDeletionKey,
+  metadataKey,
+  splitSequencesKey,
+} from './keys.ts';
 
 /** Samples older than the floor in records up to the sequence are in blocks, or deleted. */
 export interface Flushed {
@@ -72,6 +79,22 @@ export function lastDeletionOperation(shard: number, number: number): KeyOperati
 /** Throws ByteFormatError. */
 export function readNumber(key: Uint8Array, value: Uint8Array): number {
   return read(key, value, (reader) => reader.varint());
+}
+
+export function splitSequencesOperation(shard: number, sequences: readonly number[]): KeyOperation {
+  const writer = new ByteWriter(32);
+  for (const sequence of sequences) writer.varint(sequence);
+  return framed(splitSequencesKey(shard), writer);
+}
+
+/** Empty for a damaged value, which only makes the retention size count more bytes. */
+export function readSplitSequences(shard: number, value: Uint8Array | undefined): number[] {
+  const frame = value && decodeFrame(splitSequencesKey(shard), value);
+  const sequences: number[] = [];
+  if (frame?.ok)
+    for (const reader = new ByteReader(frame.payload); reader.remaining > 0; )
+      sequences.push(reader.varint());
+  return sequences;
 }
 
 export function definitionsOperation(
