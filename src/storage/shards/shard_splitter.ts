@@ -2,7 +2,7 @@
 
 import type { Registry } from 'prom-client';
 import { emptyTable, splitCount } from '../../cluster/index.ts';
-import { type Clock, delay, errorText, type Logger, Problems } from '../../lib/base/index.ts';
+import { type Clock, delay, errorText, type Logger, Problems, type Timer } from '../../lib/base/index.ts';
 import type { Split } from '../../lib/model/index.ts';
 import type { ActorRef } from '../../lib/runtime/index.ts';
 import type { ClusterView } from './cluster_view.ts';
@@ -10,6 +10,8 @@ import type { HostedShards } from './hosted_shards.ts';
 import type { ClusterState, ControlMessage, SplitStatus } from './messages.ts';
 
 const retryMs = 1_000;
+/** Lets the writes that have waited go first. */
+const compactionDelayMs = 10_000;
 const stalled = 'split_stalled';
 
 interface Deps {
@@ -28,6 +30,7 @@ export class ShardSplitter {
   #resume: () => void = () => undefined;
   #isRunning = false;
   #isStopped = false;
+  #compaction: Timer | undefined;
 
   constructor(deps: Deps) {
     this.#deps = deps;
@@ -76,6 +79,7 @@ export class ShardSplitter {
 
   stop(): void {
     this.#isStopped = true;
+    this.#compaction?.cancel();
   }
 
   async #divide(splits: readonly Split[]): Promise<void> {
@@ -98,6 +102,12 @@ export class ShardSplitter {
       'Split the stored shards',
     );
     this.#isRunning = false;
+    this.#compaction?.cancel();
+    this.#compaction = clock.after(compactionDelayMs, () => {
+      hosted
+        .maintain()
+        .catch((error: unknown) => log.error({ err: errorText(error) }, 'Storage maintenance failed'));
+    });
     this.#resume();
   }
 }
