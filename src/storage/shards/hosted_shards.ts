@@ -242,7 +242,9 @@ export class HostedShards {
     this.#isDividing = true;
     const divide = async (directory: StoreDirectory): Promise<ShardStore[]> => {
       for (const split of splits.slice(directory.splitter.record.splits.length)) {
-        await this.damage.divide(directory, split.from);
+        // The losses of a store that was lost whole already name the shards of the map.
+        if (split.from >= (this.#options.layout.storeOf?.length ?? 0))
+          await this.damage.divide(directory, split.from);
         await directory.splitter.split(split);
       }
       // A half that is not hosted could hold data unnoticed.
