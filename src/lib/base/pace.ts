@@ -118,7 +118,7 @@ interface Slicing {
 export class Pace {
   readonly #clock: Clock;
   readonly #control: AbortSignal | Slicing;
-  readonly #isUrgent: boolean;
+  readonly isUrgent: boolean;
   #sliceEndMs: number;
   #slices = 0;
   #sharedPause: Promise<void> | undefined;
@@ -129,7 +129,7 @@ export class Pace {
   constructor(clock: Clock, control: AbortSignal | Slicing, isUrgent = false) {
     this.#clock = clock;
     this.#control = control;
-    this.#isUrgent = isUrgent;
+    this.isUrgent = isUrgent;
     if ('breathe' in control) this.#sliceEndMs = clock.monotonicMs() + control.sliceMs;
     else this.#sliceEndMs = isUrgent ? turnsOf(clock).urgentSliceEndMs() : turnsOf(clock).firstSliceEndMs();
   }
@@ -144,7 +144,7 @@ export class Pace {
     const control = this.#control;
     if ('breathe' in control) await control.breathe();
     else {
-      await turnsOf(this.#clock).next(this.#isUrgent ? Rank.urgent : rankAfter(this.#slices++));
+      await turnsOf(this.#clock).next(this.isUrgent ? Rank.urgent : rankAfter(this.#slices++));
       control.throwIfAborted();
     }
     this.#sliceEndMs = this.#clock.monotonicMs() + ('breathe' in control ? control.sliceMs : sliceMs);

@@ -40,6 +40,8 @@ export class BucketClient {
   readonly location: string;
   /** Why the bucket as a whole is down or too slow. Until `probe` succeeds, requests fail at once, so that queries do not pile up. */
   outage: string | undefined;
+  /** A moving average over the reads for queries, and when the last of them ended. */
+  latency: { readonly meanMs: number; readonly atMs: number } = { meanMs: 0, atMs: 0 };
   readonly #open: () => Promise<Bucket>;
   readonly #clock: Clock;
   readonly #gate: Gate;
@@ -211,12 +213,16 @@ export class BucketClient {
       if (purpose === 'query') slow = this.#clock.after(deadlinesMs.probe, () => void this.probe(true));
       this.#counters.requests.inc({ operation });
       this.#countRequests(1);
+      const sentMs = this.#clock.monotonicMs();
       const sent = send(bucket);
       const response = untilAborted(sent, signal);
       // A call to a hung file system keeps its thread beyond the deadline.
       if (purpose !== 'probe')
         void (this.#isS3 ? response : sent).catch(() => undefined).then(() => this.#gate.leave());
       const result = await response;
+      const atMs = this.#clock.monotonicMs();
+      if (purpose === 'query')
+        this.latency = { meanMs: 0.8 * this.latency.meanMs + 0.2 * (atMs - sentMs), atMs };
       if (result instanceof Uint8Array) this.#counters.bytes.inc({ operation }, result.length);
       return result;
     } catch (error) {

@@ -25,6 +25,7 @@ import { readingAhead } from './read_ahead.ts';
 import { keptMs } from './revision.ts';
 import { ShardManifests } from './shard_manifests.ts';
 import { ShardMover } from './shard_mover.ts';
+import { SlowReads } from './slow_reads.ts';
 import { Sweeper } from './sweeper.ts';
 import { claimBucket, needsClaim } from './takeover.ts';
 import { Tasks } from './tasks.ts';
@@ -67,6 +68,7 @@ export class WorkerBucket {
   readonly #movers = new WeakMap<ShardReader, ShardMover>();
   readonly #readAhead: ReturnType<typeof readingAhead>;
   readonly #minFreeBytes: number;
+  readonly #slowReads: SlowReads;
   readonly #isFirst: boolean;
   #isStarted = false;
   #claimRevision: number | undefined;
@@ -95,10 +97,12 @@ export class WorkerBucket {
     };
     this.#manifests = new ShardManifests(this.#parts, this.#files, this.#cache);
     this.#readAhead = readingAhead(this.#parts, this.#cache);
+    this.#slowReads = new SlowReads(objects.client, clock);
     this.#sweeper = new Sweeper(this.#parts);
     this.#tasks = new Tasks(clock, log);
     Problems.of(registry).watch(() => [
       ...this.#problems(),
+      ...this.#slowReads.problems(),
       ...this.#sizeProblems(),
       ...this.#settingProblems(),
     ]);
@@ -121,7 +125,12 @@ export class WorkerBucket {
   /** To be called when a shard was opened, before it is read. */
   attach(shard: number): void {
     const list = this.#parts.hosted.store(shard)?.bucket.list;
-    if (list !== undefined) list.onSelect = (selection) => this.#readAhead(shard, selection);
+    if (list === undefined) return;
+    list.onSelect = (selection, pace) => {
+      const refusal = pace && this.#slowReads.refusalOf(pace);
+      if (refusal === undefined) this.#readAhead(shard, selection);
+      return refusal;
+    };
     this.#manifests.follow(shard);
   }
 

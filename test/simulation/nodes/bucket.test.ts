@@ -255,3 +255,37 @@ test('a cluster whose state is older than the bucket changes nothing until it ad
     await scene.expect(4 * day);
   });
 });
+
+test('a rule over old blocks keeps firing while the bucket is down or slow', () => {
+  const expr = 'count(quantile_over_time(0.5, ledger_total[100d])) == 8';
+  const rules = JSON.stringify({
+    groups: [
+      {
+        name: 'g',
+        interval: '15s',
+        rules: [
+          { alert: 'Old', expr },
+          { record: 'beat', expr: 'vector(1)' },
+        ],
+      },
+    ],
+  });
+  const alertmanager = '{ route: { receiver: none }, receivers: [{ name: none }] }';
+  return BucketScene.run({ flags: uncached, shards: 8, rules, alertmanager }, async (scene) => {
+    const { cluster } = scene;
+    const has = async (query: string): Promise<boolean> =>
+      (await scene.node.query(query, cluster.world.clock.nowMs()))?.length === 1;
+    await scene.import([60]);
+    await scene.untilMoved();
+    await cluster.until('the alert fires', () => has('ALERTS'));
+    for (const fault of [{ state: 'down' }, { state: 'up', addedDelayMs: 2_800 }]) {
+      Object.assign(cluster.bucket, fault);
+      await scene.restart(uncached);
+      await scene.untilProblems('bucket_unavailable');
+      await cluster.pause(30_000);
+      assert.ok(await has('ALERTS{alertstate="firing"}'));
+      assert.ok(await has('count_over_time(beat[20s])'));
+    }
+    await scene.expect(day);
+  });
+});

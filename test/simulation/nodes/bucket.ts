@@ -12,6 +12,7 @@ export const bucketFlags = {
 export class VirtualBucket {
   readonly objects: Map<string, Uint8Array>;
   state: 'up' | 'flaky' | 'down' | 'hung' = 'up';
+  addedDelayMs = 0;
   /** Every request for it fails. */
   forbiddenKey: string | undefined;
   /** Called when a request has taken effect, before its response. */
@@ -35,7 +36,7 @@ export class VirtualBucket {
       const isLost = this.#fails() || key === this.forbiddenKey;
       const result = isLost ? undefined : run();
       if (!isLost) this.onRequest?.(nodeId, operation, key);
-      await delay(process, this.state === 'hung' ? 30_000 : this.#world.between(1, 30));
+      await delay(process, this.state === 'hung' ? 30_000 : this.addedDelayMs + this.#world.between(1, 30));
       if (isLost || this.#fails()) throw new Error('HTTP 503');
       return result as T;
     };

@@ -75,7 +75,9 @@ export abstract class BlockReads {
   ): Promise<SeriesColumns[]> {
     if (this.bucket.isPending(fromMs, toMs))
       return this.bucket.load().then(() => this.select(matchers, fromMs, toMs, overlays, options));
-    if (fromMs <= this.bucket.range.toMs) this.bucket.onSelect?.({ matchers, fromMs, toMs });
+    const refusal =
+      fromMs <= this.bucket.range.toMs && this.bucket.onSelect?.({ matchers, fromMs, toMs }, options.pace);
+    if (refusal) return Promise.reject(refusal);
     const { memory, charge, sampled, slice, pace, takesNeighbours = false } = options;
     const reachMs = takesNeighbours ? neighbourReachMs(this.#blocks, fromMs, toMs) : 0;
     const wanted = { fromMs: fromMs - reachMs, toMs: toMs + reachMs, sampled, slice, memory, charge };

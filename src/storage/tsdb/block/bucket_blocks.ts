@@ -1,5 +1,6 @@
 /** A shard's blocks in the bucket, as reads see them. src/storage/bucket supplies the list. See docs/design/bucket.md. */
 
+import type { Pace } from '../../../lib/base/index.ts';
 import { shareOf } from '../../../lib/model/index.ts';
 import { Block } from './block.ts';
 import { decodeHeader, decodeHeaderDigests } from './block_header.ts';
@@ -40,8 +41,8 @@ export class BucketBlocks {
   /** A read outside this range does not need the bucket. */
   range: Range = { fromMs: Infinity, toMs: -Infinity };
   minTimeMs: number = Number.POSITIVE_INFINITY;
-  /** Called before samples are selected from these blocks. */
-  onSelect: ((selection: Selection) => void) | undefined;
+  /** Called before samples are selected from these blocks. It may return an error with which the read fails. */
+  onSelect: ((selection: Selection, pace: Pace | undefined) => Error | undefined) | undefined;
   readonly #shard: number;
   readonly #deps: BlockSetDeps;
   #load: (() => Promise<void>) | undefined;
