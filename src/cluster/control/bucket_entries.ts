@@ -10,6 +10,8 @@ export interface BucketClaim {
   readonly generation: number;
   readonly location: string;
   readonly isRecalling: boolean;
+  /** The bucket has later revisions than the pointers. */
+  readonly isOutdated?: true;
 }
 
 export interface BucketPointer {
@@ -61,6 +63,8 @@ export type BucketChange =
       readonly mixedJobs?: readonly string[];
     }
   | { readonly type: 'node'; readonly nodeId: string; readonly node: BucketNode | undefined }
+  /** Marks the claim of that revision, and leaves the pointers as they are. */
+  | { readonly type: 'outdated'; readonly revision: number }
   | { readonly type: 'swept'; readonly swept: number };
 
 interface Entry {
@@ -140,6 +144,12 @@ export function applyBucketChange(space: Space, table: ShardTable, change: Bucke
       if (change.node === undefined) space.delete(`node/${change.nodeId}`);
       else put(space, `node/${change.nodeId}`, change.node);
       return true;
+    case 'outdated': {
+      const claim = decode<BucketClaim>(space.get('claim'));
+      if (claim?.revision !== change.revision) return false;
+      put(space, 'claim', { ...claim, isOutdated: true });
+      return true;
+    }
     case 'swept':
       put(space, 'swept', change.swept);
       return true;

@@ -1,4 +1,5 @@
 /** The operator's commands. Any worker can run them, because each ends in one conditional commit. */
+
 import type { BucketPointer } from '../../cluster/index.ts';
 import { CodedError, errorText } from '../../lib/base/index.ts';
 import type { BucketAction, BucketOutcome } from '../../lib/model/index.ts';
@@ -8,6 +9,7 @@ import { isClaimed } from './bucket_state.ts';
 import { type ManifestEntry, parseName, spanOf } from './manifest.ts';
 import type { BucketParts } from './parts.ts';
 import { Revision } from './revision.ts';
+import { assertNotRolledBack } from './rollback.ts';
 import { adoptBucket } from './takeover.ts';
 
 type Amount = Omit<BucketPointer, 'revision' | 'manifest'>;
@@ -34,6 +36,8 @@ async function run(parts: BucketParts, action: BucketAction): Promise<readonly A
   const state = await raft.sync();
   if (state.claim === undefined || !isClaimed(state))
     throw new Error('the cluster has not claimed the bucket; see "torchring cluster status"');
+  // Each action raises revisions, which would hide a rollback.
+  await assertNotRolledBack(parts);
   if (action.type === 'discard') return [await discard(parts, state, action.object)];
   const isRecalling = action.type === 'recall';
   if (state.claim.isRecalling === isRecalling) return state.pointers;

@@ -14,6 +14,7 @@ export function manifestsIn(keys: readonly string[]): (Origin & { readonly name:
 /** A manifest one revision ahead may be a failed commit, unless the committed one has been deleted. */
 export async function isRolledBack({ objects, raft }: BucketParts): Promise<boolean> {
   const before = await raft.sync();
+  if (before.claim?.isOutdated) return true;
   const listed = manifestsIn(await objects.client.list('manifests'));
   const { pointers } = await raft.sync();
   const names = new Set(['', ...listed.map(({ name }) => name)]);
@@ -30,11 +31,18 @@ export async function isRolledBack({ objects, raft }: BucketParts): Promise<bool
 
 /** Commits would reuse revisions, and the sweep would then delete the newer blocks. Throws CodedError `bucket_refused`. */
 export async function assertNotRolledBack(parts: BucketParts): Promise<void> {
-  if (await isRolledBack(parts))
-    throw refusal(
-      `${parts.settings.location} has newer blocks than this cluster knows; its data directories are a restored or running copy`,
-    );
+  const { objects, raft, view, settings } = parts;
+  const { claim } = await raft.sync();
+  if (claim === undefined) throw new Error('the cluster has not claimed the bucket');
+  await objects.assertClaim({ ...claim, clusterId: view.clusterId });
+  if (!(await isRolledBack(parts))) return;
+  // From now on, all nodes warn in their results.
+  if (!claim.isOutdated) await raft.change({ type: 'outdated', revision: claim.revision });
+  throw refusal(rolledBackText(settings.location));
 }
+
+export const rolledBackText = (location: string): string =>
+  `${location} has newer blocks than this cluster knows; its data directories are a restored or running copy`;
 
 const checks = new WeakMap<BucketParts, Promise<void>>();
 

@@ -197,6 +197,7 @@ export class ShardManifests {
   #doubtOf(shard: number): string | undefined {
     const { state, table, self, isUnlisted } = this.#parts.view;
     if (state.bucket?.claim === undefined || state.bucket.nodes.size === 0) return undefined;
+    if (state.bucket.claim.isOutdated) return 'it has newer blocks than this cluster knows';
     if (!isClaimed(state.bucket))
       return 'its manifests have not been checked since the cluster was recovered';
     if (state.bucket.pointers.length > table.shards.length) return 'the shard is being split';

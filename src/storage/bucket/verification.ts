@@ -17,11 +17,8 @@ export async function* verifyObjects(
   );
   const unlessOutage = (error: unknown): string | Promise<never> =>
     objects.client.outage === undefined ? errorText(error) : Promise.reject(error);
-  const { claim } = view.state.bucket ?? {};
   if (shards.length === 0) return;
   try {
-    if (claim === undefined) throw new Error('the cluster has not claimed it');
-    await objects.assertClaim({ ...claim, clusterId: view.clusterId });
     await assertNotRolledBack(parts);
     for (const [i, shard] of shards.entries()) {
       const fault = await checkManifest(parts, manifests, shard).catch(unlessOutage);

@@ -23,6 +23,7 @@ import type { BucketParts, BucketSettings } from './parts.ts';
 import { RangeCache } from './range_cache.ts';
 import { readingAhead } from './read_ahead.ts';
 import { keptMs } from './revision.ts';
+import { rolledBackText } from './rollback.ts';
 import { ShardManifests } from './shard_manifests.ts';
 import { ShardMover } from './shard_mover.ts';
 import { SlowReads } from './slow_reads.ts';
@@ -334,6 +335,8 @@ export class WorkerBucket {
     const state = view.state.bucket;
     const own = state?.nodes.get(view.self);
     if (state === undefined || own === undefined) return [];
+    if (state.claim?.isOutdated)
+      return [{ code: 'bucket_refused', severity: 'error', message: rolledBackText(settings.location) }];
     if (this.#phase() === 'recalling' && (own.isDiskLow || own.hasSizeLimit)) {
       const message = `The recall of blocks waits, because this node has ${own.isDiskLow ? 'little free disk space' : 'a retention size'}`;
       return [{ code: 'bucket_recall_paused', severity: 'warning', message }];

@@ -250,6 +250,8 @@ test('a cluster whose state is older than the bucket changes nothing until it ad
     await scene.cluster.pause(40_000);
     assert.deepEqual(await scene.problems(), ['bucket_refused']);
     assert.deepEqual(objects, later);
+    assert.match((await scene.count())[1], /newer blocks/);
+    await assert.rejects(scene.act({ type: 'recall' }), /newer blocks/);
     await scene.act({ type: 'adopt', isConfirmed: true });
     await scene.untilMoved();
     await scene.expect(4 * day);
@@ -289,3 +291,54 @@ test('a rule over old blocks keeps firing while the bucket is down or slow', () 
     await scene.expect(day);
   });
 });
+
+test('adoption finds the series of former placement rules, and no shard is silently left out', async () => {
+  const objects = new Map<string, Uint8Array>();
+  const sections = { scrape_configs: [{ job_name: 'sent', placement_labels: ['id'] }] };
+  await BucketScene.run({ objects, sections }, async (scene) => {
+    await scene.cluster.pause(2_000);
+    await scene.import([60]);
+    await scene.untilMoved();
+  });
+  await BucketScene.run({ objects, seed: 2 }, async (scene) => {
+    const adopt = { type: 'adopt', isConfirmed: true } as const;
+    const [key = ''] = scene.cluster.bucket.keys('manifests');
+    const manifest = objects.get(key) as Uint8Array;
+    objects.delete(key);
+    await assert.rejects(scene.act(adopt), /has blocks but no manifest/);
+    objects.set(key, manifest);
+    await scene.act(adopt);
+    await scene.expect(day);
+    const query = (expr: string) => scene.node.query(expr, scene.cluster.world.clock.nowMs());
+    const all = (await query('{job="sent"}[100d]')) ?? assert.fail();
+    for (const { metric } of all)
+      assert.equal((await query(`{job="sent", instance="${metric['instance']}"}[100d]`))?.length, 1);
+  });
+});
+
+test("another cluster's prefix is not taken for damage, and gets no write", () =>
+  BucketScene.run({}, async (scene) => {
+    const { objects } = scene.cluster.bucket;
+    await scene.import([60]);
+    await scene.untilMoved();
+    objects.clear();
+    objects.set('cluster.json', new TextEncoder().encode('{"clusterId":"other"}'));
+    await scene.import([5]);
+    assert.match((await scene.count())[1], /belongs to the cluster with ID other/);
+    assert.match(await scene.verify(), /not verified/);
+    await scene.cluster.pause(30_000);
+    assert.deepEqual(await scene.problems(), ['bucket_refused']);
+    assert.equal(objects.size, 1);
+  }));
+
+test('a size limit refuses a recall, and is reported when it deletes a waiting block', () =>
+  BucketScene.run({}, async (scene) => {
+    await scene.import([60]);
+    await scene.untilMoved();
+    await scene.restart({ ...flags, 'storage.tsdb.retention.size': '1B' });
+    await scene.cluster.pause(5_000);
+    await assert.rejects(scene.act({ type: 'recall' }), /retention size of node-1/);
+    await scene.import([5]);
+    await scene.untilProblems('bucket_blocks_dropped');
+    await scene.expect(day);
+  }));
