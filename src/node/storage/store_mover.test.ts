@@ -226,3 +226,39 @@ test('a slow move commits what it has copied, and the next start goes on', () =>
     assert.equal(layout.workers, 3);
     assert.deepEqual(await read(path, layout), expected);
   }));
+
+test('a moved shard takes along its place in the split record, and how far retention has deleted', () =>
+  withFolder(async (path) => {
+    await fill(path);
+    const open = async (store: number) => {
+      const options = storeOptions({ distrustsClock: true, clock: new VirtualClock(nowMs) });
+      const directory = await openStoreDirectory(join(path, storeFolder(store)), options);
+      for (const shard of await directory.listShards()) await directory.openShard(shard);
+      await directory.confirmTime();
+      return directory;
+    };
+    for (const store of [0, 1]) {
+      const directory = await open(store);
+      directory.configure({ retentionMs: 0, retentionBytes: 1, outOfOrderWindowMs: 0, exemplarsMax: 0 });
+      await directory.maintain();
+      await directory.splitter.split({ from: 6, rules: [] });
+      await directory.splitter.copyWals();
+      await directory.close();
+    }
+    const expected = await read(path, layoutOf(currentIdentity(path), 1));
+    assert.equal(expected.length, 3);
+    await writeShardLoad(path, [...load, ...load]);
+    const { layout } = await arrangeStores(3, depsOf(path));
+    assert.deepEqual(await read(path, layout), expected);
+    for (const store of [0, 1, 2]) {
+      const directory = await open(store);
+      const { expiredBeforeMs } = await directory.retentionStatus();
+      await directory.close();
+      const named = Object.keys(directory.splitter.record.firstIds);
+      assert.deepEqual(
+        named.map((shard) => layout.storeOf?.[Number(shard)]),
+        [store, store],
+      );
+      assert.ok(expiredBeforeMs > 1000, `store ${store}`);
+    }
+  }));
