@@ -41,3 +41,13 @@ test('a linked file shares its storage, and a removed one is not read from an op
   await assert.rejects(files.read('a/one', 0, 1), { code: 'ENOENT' });
   await assert.rejects(files.write('a/one', 3, [Uint8Array.of(4)]), { code: 'ENOENT' });
 });
+
+test('a file that a rename has replaced is not read from an open descriptor', async () => {
+  const files = new DiskFileTree(root);
+  for (const contents of [Uint8Array.of(1), Uint8Array.of(2)]) {
+    await files.write('b/record.new', 0, [contents]);
+    await files.rename('b/record.new', 'b/record');
+    assert.deepEqual(await files.read('b/record', 0, 1), contents);
+  }
+  files.release();
+});

@@ -66,7 +66,7 @@ export class DiskFileTree implements FileTree {
 
   async rename(from: string, to: string): Promise<void> {
     await rename(this.#path(from), this.#path(to));
-    this.#open.close(this.#path(from));
+    for (const name of [from, to]) this.#open.close(this.#path(name));
   }
 
   async link(from: string, to: string): Promise<void> {
