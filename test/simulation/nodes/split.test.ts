@@ -9,6 +9,7 @@ import { ClusterApi, type NodeConnection, TransferClient } from '../../../src/bu
 import { snappyUncompress } from '../../../src/lib/base/index.ts';
 import { Endpoint } from '../../../src/remote/client/endpoint.ts';
 import { StoreSplitter } from '../../../src/storage/tsdb/split/store_splitter.ts';
+import { batchOf } from '../../../src/storage/tsdb/testing/fixtures.ts';
 // Workers import it lazily, and loading files takes real time.
 import '../../../src/remote/client/index.ts';
 import { dayMs, sampledSeries } from '../../../src/storage/tsdb/testing/history_store.ts';
@@ -171,6 +172,29 @@ test('a node that cannot divide its stores reports that and gives up its shards 
     context.mock.restoreAll();
     await writeAll(scene);
     await assertWrites(scene, 2);
+  }));
+
+test('no write or query waits 2 s for the split of a healthy cluster', () =>
+  RulesScene.run({ nodes: 3, shards: 4, workers: 2, pace }, async (scene) => {
+    const { cluster } = scene;
+    const endMs = scene.nowMs + 1_500;
+    let slowestMs = 0;
+    const client = async (instance: string): Promise<void> => {
+      while (scene.nowMs < endMs) {
+        const [node, startMs] = [cluster.world.oneOf(cluster.nodes), scene.nowMs];
+        if (instance === 'i0') assert.ok(await node.query('sum(m)', startMs));
+        else
+          assert.equal(
+            (await node.ingest(batchOf([{ __name__: 'm', job: 'j', instance }, startMs, 1]))).unavailable,
+            0,
+          );
+        slowestMs = Math.max(slowestMs, scene.nowMs - startMs);
+        await cluster.pause(30);
+      }
+    };
+    await Promise.all([...instances.map(client), cluster.pause(300).then(() => cluster.splitShards())]);
+
+    assert.ok(slowestMs < 2_000, `${slowestMs} ms\n${cluster.trace.slice(-30).join('\n')}`);
   }));
 
 function connect(scene: RulesScene, node: VirtualNode): Promise<TransferClient> {
