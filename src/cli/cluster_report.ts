@@ -87,7 +87,7 @@ function sentText(moves: readonly MovementView[]): string {
   return `${megabytes(done)} of ${megabytes(total)} MB`;
 }
 
-export const megabytes = (bytes: number): string => (bytes / 1e6).toFixed(bytes < 1e7 ? 1 : 0);
+const megabytes = (bytes: number): string => (bytes / 1e6).toFixed(bytes < 1e7 ? 1 : 0);
 
 /** The estimated time until all of these transfers end. */
 export function timeLeft(moves: readonly MovementView[]): string {

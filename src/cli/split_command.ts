@@ -1,14 +1,16 @@
 /** `torchring cluster split`: shows the plan, or doubles the shards and follows the progress. */
+import { shownBytes } from '../bulk/migrate/index.ts';
 import { type Clock, delay, errorText } from '../lib/base/index.ts';
 import type { NodeSplitView, SplitView } from '../server/api/index.ts';
 import type { ApiClient } from './api_client.ts';
 import { type ClusterOutput, refusal } from './cluster_command.ts';
-import { count, megabytes, table } from './cluster_report.ts';
+import { count, table } from './cluster_report.ts';
 
 const requestDeadlineMs = 30_000;
 const pollMs = 1_000;
 const stalledMs = 30 * 60_000;
 const exitBlocked = 3;
+const bucketNote = 'All blocks in the bucket are downloaded and uploaded again, in the background.';
 
 export interface SplitArguments {
   readonly yes?: boolean;
@@ -90,11 +92,12 @@ function planLines(view: SplitView): string[] {
   const { shards, nodes, obstacles } = view;
   const rows = nodes.map(({ node, state, neededBytes, freeBytes }) => [
     node,
-    ...[neededBytes, freeBytes].map((bytes) => (state === 'unavailable' ? '-' : `${megabytes(bytes)} MB`)),
+    ...[neededBytes, freeBytes].map((bytes) => (state === 'unavailable' ? '-' : shownBytes(bytes))),
   ]);
   return [
     `Would split ${count(shards, 'shard')} into ${2 * shards}. This cannot be undone.`,
     ...(rows.length === 0 ? [] : ['', table(['NODE', 'SPARE DISK NEEDED', 'AVAILABLE'], rows), '']),
+    ...(nodes.some(({ hasBucket }) => hasBucket) ? [bucketNote] : []),
     ...restartLines(view),
     ...(obstacles.length === 0
       ? ['Nothing was changed. Run again with --yes to split.']
@@ -122,7 +125,6 @@ function progressText({ nodes, transfers }: SplitView): string {
 
 function stepText({ state, walCopies, sharedBlocks, sharedBytes }: NodeSplitView): string {
   if (state === 'copying') return `copying the WAL of ${count(walCopies, 'shard')}`;
-  if (state === 'rewriting')
-    return `rewriting ${count(sharedBlocks, 'block')} (${megabytes(sharedBytes)} MB)`;
+  if (state === 'rewriting') return `rewriting ${count(sharedBlocks, 'block')} (${shownBytes(sharedBytes)})`;
   return state === 'dividing' ? 'dividing its shards' : state;
 }

@@ -95,7 +95,8 @@ test('under --cluster.hold-version the directory stays readable for 0.3.0, and a
   let node = await nodes.start({ name: 'node-1', flags: ['--cluster.shards=4', '--cluster.hold-version'] });
   await node.ready();
   const before = identityOf(node);
-  node = await restart(nodes, node, '--workers=3', '--cluster.hold-version');
+  node = await restart(nodes, node, '--workers=3', '--cluster.hold-version', '--cluster.shards=8');
+  assert.match(node.logLines().join(), /Ignoring --cluster.shards/);
   await assert.rejects(split(node), { code: 3, stdout: /cluster version is below 0\.4/ });
   await node.stop();
   assert.deepEqual(identityOf(node), { ...before, formatVersion: 1, stores: 2 });

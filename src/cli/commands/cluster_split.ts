@@ -4,7 +4,7 @@ import { errorText, systemClock } from '../../lib/base/index.ts';
 import { ApiClient } from '../api_client.ts';
 import type { Cli } from '../command.ts';
 import { httpConfigOption, type QueriedNodeValues, queriedNode, urlOption } from '../options.ts';
-import { runSplit, type SplitArguments } from '../split_command.ts';
+import type { SplitArguments } from '../split_command.ts';
 
 function shardCount(text: string): number {
   if (!/^[1-9]\d*$/.test(text)) throw new InvalidArgumentError('It must be a positive whole number.');
@@ -25,6 +25,7 @@ export function registerSplit(cluster: Command, cli: Cli): void {
     )
     .option('--json', 'Print the API response as JSON.')
     .action(async (values: QueriedNodeValues & SplitArguments) => {
+      const { runSplit } = await import('../split_command.ts');
       let client: ApiClient | undefined;
       try {
         client = await ApiClient.open(queriedNode(values));

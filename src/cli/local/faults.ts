@@ -2,7 +2,6 @@
 import { delay, systemClock } from '../../lib/base/index.ts';
 import { ApiClient } from '../api_client.ts';
 import { requestRecovery } from '../commands/cluster_recover.ts';
-import { runSplit } from '../split_command.ts';
 import type { DrillCluster } from './drill_cluster.ts';
 import type { LocalNode } from './layout.ts';
 import { clusterViewOf } from './wait.ts';
@@ -41,6 +40,7 @@ const injectors: Readonly<Record<Fault, (scene: Scene) => Promise<void>>> = {
   },
   async split({ follower, tell, signal }) {
     tell(`> Running "torchring cluster split --yes" at ${follower.id}`);
+    const { runSplit } = await import('../split_command.ts');
     const client = await ApiClient.open({ url: `http://127.0.0.1:${follower.httpPort}` });
     const deps = { client, signal, clock: systemClock, out: () => undefined, error: () => undefined };
     try {

@@ -8,6 +8,7 @@ import type { SplitStatus } from '../../storage/shards/index.ts';
 /** The `splitCapacity` report of a node. */
 export interface SplitCapacity extends Pick<NodeSplitView, 'freeBytes' | 'idleWorkers'> {
   readonly workers: readonly SplitStatus[];
+  readonly hasBucket?: boolean;
   /** Without hard links, a worker would copy all its blocks while it serves nothing. */
   readonly linkError?: string | undefined;
 }
@@ -87,7 +88,7 @@ export async function startSplit(parts: SplitParts, shards: number): Promise<voi
 function summed(
   node: string,
   shards: number,
-  { workers, freeBytes, idleWorkers }: SplitCapacity,
+  { workers, freeBytes, idleWorkers, hasBucket = false }: SplitCapacity,
 ): NodeSplitView {
   const sum = (field: 'walCopies' | 'sharedBlocks' | 'sharedBytes' | 'walBytes' | 'blockBytes'): number =>
     Math.ceil(workers.reduce((total, worker) => total + worker[field], 0));
@@ -106,6 +107,7 @@ function summed(
     neededBytes: sum('walBytes') + Math.ceil(sum('blockBytes') / 2),
     freeBytes,
     idleWorkers,
+    hasBucket,
   };
 }
 

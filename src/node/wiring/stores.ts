@@ -3,6 +3,7 @@ import { statfs } from 'node:fs/promises';
 import { diskReserveBytes } from '../../storage/replication/index.ts';
 import { type SplitStatus, workerOfShard } from '../../storage/shards/index.ts';
 import type { SplitCapacity } from '../backends/cluster_split.ts';
+import { clusterFlags } from '../flags/cluster_flags.ts';
 import { arrangeStores, hasStores, spreadOverNewStores } from '../storage/arrange_stores.ts';
 import { hardLinkError, writeIdentity } from '../storage/data_directory.ts';
 import { LoadRecorder } from '../storage/load_recorder.ts';
@@ -29,6 +30,13 @@ export class NodeStores {
   async arrange(): Promise<void> {
     const { flags, workers, clock, log } = this.#context;
     const { signal } = this.#stopping;
+    if (![clusterFlags.clusterShards.initial, workers.layout.shards].includes(flags.clusterShards)) {
+      const fields = { flag: flags.clusterShards, atBootstrap: workers.layout.shards };
+      log.warn(
+        fields,
+        'Ignoring --cluster.shards: it applies only to a new cluster with empty data directories',
+      );
+    }
     const arranging = arrangeStores(workersWanted(flags), {
       ...{ clock, log, signal, writeIdentity },
       dataPath: flags.storagePath,
@@ -70,6 +78,7 @@ export class NodeStores {
         Math.floor(bavail * bsize - diskReserveBytes(flags.storageMinFreeBytes, blocks * bsize)),
       ),
       linkError,
+      hasBucket: flags.bucketUrl !== '',
       idleWorkers: workersWanted(flags) - used.size,
     };
   }

@@ -15,6 +15,7 @@ export interface NodeSplitView {
   readonly freeBytes: number;
   /** Workers that can have no shard before the node restarts. */
   readonly idleWorkers: number;
+  readonly hasBucket: boolean;
 }
 
 export interface SplitView {
