@@ -26,7 +26,7 @@ export interface BucketPointer {
 }
 
 /** The settings of a node that has a bucket. */
-export interface BucketNode {
+interface BucketNode {
   /** 0: no limit. */
   readonly retentionMs: number;
   readonly hasSizeLimit: boolean;

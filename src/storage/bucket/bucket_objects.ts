@@ -19,7 +19,7 @@ import {
 import type { RangeCache } from './range_cache.ts';
 
 /** The contents of `cluster.json`. */
-export interface StoredClaim extends Pick<BucketClaim, 'number' | 'generation'> {
+interface StoredClaim extends Pick<BucketClaim, 'number' | 'generation'> {
   readonly clusterId: string;
 }
 
