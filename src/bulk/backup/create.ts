@@ -94,8 +94,8 @@ async function copyCluster(
   let [done, rangesRead] = [0, 0];
   for await (const { entry, halves, wasRead } of carriedRanges(client, unsplit, stored)) {
     reporter.progress(++done, unsplit.length + left.size);
-    if (wasRead) rangesRead++;
     if (entry === undefined) continue;
+    if (wasRead) rangesRead++;
     ranges.push(entry);
     for (const half of halves) left.delete(half);
   }
