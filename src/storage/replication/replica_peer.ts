@@ -101,7 +101,8 @@ export class ReplicaPeer {
 
   /** Tells the followers on this node how it stands, if that can change anything for them. */
   tick(followed: readonly Followed[]): void {
-    if (this.#proposing > 0) return;
+    // During a split the epochs are outdated, so a proposal would be void.
+    if (this.#proposing > 0 || this.#deps.view.isSplitting) return;
     const nowMs = this.clock.monotonicMs();
     // A node that is late for one shard will be for the others, so it leaves all of them at once.
     const isLate = this.#isLate(followed, nowMs);
