@@ -13,18 +13,15 @@ x-torchring: &torchring
     driver: json-file
     options: { max-size: 10m, max-file: "3" }
 
-# The drainer runs nodes too, so it needs the same files and networks.
+# The drainer runs nodes too, so it needs the same files, credentials and networks.
 x-node: &node
   <<: *torchring
   volumes:
     - cluster:/cluster
     - ./deploy:/etc/torchring:ro
     - demo-targets:/targets:ro
+  env_file: [deploy/compose/node.env]
   extra_hosts: ["host.docker.internal:host-gateway"]
-
-x-bucket-credentials: &bucket-credentials
-  AWS_ACCESS_KEY_ID: ${TORCHRING_BUCKET_ACCESS_KEY_ID:-}
-  AWS_SECRET_ACCESS_KEY: ${TORCHRING_BUCKET_SECRET_ACCESS_KEY:-}
 
 x-ready: &ready
   test:
@@ -68,16 +65,6 @@ services:
       - --web.enable-remote-write-receiver
       - --web.enable-pushgateway
       - --web.enable-rules-api=${TORCHRING_RULES_API:-false}
-    # An empty variable leaves its flag at the default.
-    environment:
-      <<: *bucket-credentials
-      TORCHRING_STORAGE_TSDB_RETENTION_TIME: ${TORCHRING_STORAGE_TSDB_RETENTION_TIME:-}
-      TORCHRING_STORAGE_BUCKET_URL: ${TORCHRING_STORAGE_BUCKET_URL:-}
-      TORCHRING_STORAGE_BUCKET_AFTER: ${TORCHRING_STORAGE_BUCKET_AFTER:-}
-      TORCHRING_STORAGE_BUCKET_CACHE_SIZE: ${TORCHRING_STORAGE_BUCKET_CACHE_SIZE:-}
-      TORCHRING_STORAGE_BUCKET_S3_ENDPOINT: ${TORCHRING_STORAGE_BUCKET_S3_ENDPOINT:-}
-      TORCHRING_STORAGE_BUCKET_S3_REGION: ${TORCHRING_STORAGE_BUCKET_S3_REGION:-}
-      TORCHRING_WEB_ENABLE_ADMIN_API: ${TORCHRING_WEB_ENABLE_ADMIN_API:-}
     # Each container takes a free port of this range.
     ports: ["${TORCHRING_NODE_PORTS:-9091-9100}:9090"]
     healthcheck: *ready
@@ -98,7 +85,6 @@ services:
     <<: *node
     entrypoint: [node, /app/docker/drainer/main.ts, /cluster, "http://node:9090"]
     environment:
-      <<: *bucket-credentials
       DRAINER_TOKEN: ${TORCHRING_DRAINER_TOKEN:-}
     depends_on: [node]
     healthcheck: { disable: true }
