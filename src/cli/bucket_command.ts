@@ -44,10 +44,13 @@ export class BucketCommand {
     this.#isJson = isJson;
   }
 
-  async status(): Promise<void> {
+  /** Resolves with whether the bucket has no problem. */
+  async status(): Promise<boolean> {
     const { data, warnings = [] } = await this.#request<BucketReport>('cluster/bucket');
-    this.#print(data, statusLines(data));
-    for (const line of [...warnings, ...(await this.#problems(/^bucket_/))]) this.#output.error(`${line}\n`);
+    const problems = await this.#problems(/^bucket_/);
+    this.#print(data, statusLines(data, problems.length > 0));
+    for (const line of [...warnings, ...problems]) this.#output.error(`${line}\n`);
+    return problems.length === 0;
   }
 
   async adopt(isConfirmed: boolean): Promise<void> {
@@ -71,7 +74,7 @@ export class BucketCommand {
   }
 
   async resume(): Promise<void> {
-    this.#print(await this.#act('resume'), ['Old blocks move to the bucket again.']);
+    this.#print(await this.#act('resume'), ['Uploads to the bucket are enabled.']);
   }
 
   async discard(object: string): Promise<void> {
@@ -144,15 +147,15 @@ function blocksText({ blocks, bytes, minTimeMs, maxTimeMs }: BucketOutcome): str
   return `${counted(blocks, 'block')} (${shownBytes(bytes)}) from ${shownTime(minTimeMs)} to ${shownTime(maxTimeMs)}`;
 }
 
-function statusLines(report: BucketReport): string[] {
+function statusLines(report: BucketReport, hasProblems: boolean): string[] {
   const reads = report.cacheHits + report.cacheMisses;
   const hitRate = reads === 0 ? 'no reads yet' : `${Math.floor((100 * report.cacheHits) / reads)}% hit rate`;
   return [
     `Location:     ${report.location || '-'}`,
-    `State:        ${report.state} (${stateTexts[report.state]})`,
+    `State:        ${report.state} (${hasProblems ? 'with the problems below' : stateTexts[report.state]})`,
     `Bucket:       ${shownBytes(report.bucketBytes)} in ${counted(report.bucketBlocks, 'block')}`,
     `Local disks:  ${shownBytes(report.localBytes)} including replicas, ${shownBytes(report.pendingBytes)} of it waiting to move`,
     `Cache:        ${shownBytes(report.cacheBytes)}, ${hitRate}`,
-    `Last 24h:     ${counted(report.requestsLastDay, 'request')}`,
+    `Traffic:      ${counted(report.requestsLastDay, 'request')} in the last 24 hours, or since each node started`,
   ];
 }

@@ -36,8 +36,10 @@ export function registerBucket(cluster: Command, cli: Cli): void {
   };
   add(
     'status',
-    'Show the bytes in the bucket and on local disks, the cache hit rate and the requests',
-  ).action((values: BucketValues) => run(values, (bucket) => bucket.status()));
+    'Show the sizes, the cache hit rate and the requests; exits with 3 if the bucket has a problem',
+  ).action((values: BucketValues) =>
+    run(values, async (bucket) => cli.setExitCode((await bucket.status()) ? 0 : 3)),
+  );
   add('adopt', 'Take over the blocks of a cluster that is lost; without --yes, only show them')
     .option('--yes', 'Adopt the blocks.')
     .action((values: BucketValues) => run(values, (bucket) => bucket.adopt(values.yes === true)));

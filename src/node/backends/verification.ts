@@ -43,6 +43,6 @@ function summed(node: string, workers: readonly ScrubStatus[]): NodeVerification
     progress: sum('progress') / workers.length,
     comparedShards: sum('comparedShards'),
     skippedShards: sum('skippedShards'),
-    findings: workers.flatMap(({ findings }) => findings),
+    findings: [...new Set(workers.flatMap(({ findings }) => findings))],
   };
 }
