@@ -6,6 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { peersDirectory } from '../../../src/lib/base/testing/peer.ts';
 import { whileRunning } from '../../peers/alone.ts';
+import { cpuMsOf } from '../../peers/loaded.ts';
 import { type Peer, prometheus, torchringNode, victoriaMetrics } from '../../peers/peer.ts';
 import type { PeerProcess } from '../../peers/process.ts';
 import { ownMetric } from '../../peers/side_by_side.ts';
@@ -24,6 +25,9 @@ const restMs = 65_000;
 const restDeadlineMs = 3_600_000;
 const lookMs = 1000;
 const busyCpuSeconds = 0.25;
+const idleCheckMs = 500;
+const idleCpuMs = 25;
+const idleChecksMax = 240;
 const compactionMetrics = [
   'prometheus_tsdb_blocks_loaded',
   'prometheus_tsdb_compactions_total',
@@ -84,4 +88,13 @@ async function untilAtRest(node: PeerProcess): Promise<void> {
     if (performance.now() > endMs)
       throw new Error(`the node was still compacting after ${restDeadlineMs / 1000} s`);
   } while (performance.now() - changedMs < restMs);
+}
+
+export async function untilIdle({ pid, url }: PeerProcess): Promise<void> {
+  for (let check = 0; check < idleChecksMax; check++) {
+    const before = cpuMsOf(pid);
+    await sleep(idleCheckMs);
+    if (cpuMsOf(pid) - before < idleCpuMs) return;
+  }
+  throw new Error(`${url} was still busy after ${(idleChecksMax * idleCheckMs) / 1000} s`);
 }
