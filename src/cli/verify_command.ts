@@ -79,6 +79,6 @@ function report(nodes: readonly NodeVerification[], isIntact: boolean): string {
     return (findings.length === 0 ? [intact] : findings).map((text) => `${one.node}: ${text}`);
   });
   const advice =
-    'Not all data is verified as intact. Local data is repaired automatically. Follow the remedies of "torchring cluster status", then verify again.';
+    'Not all data is verified as intact. Any damage on local disks is repaired automatically. Follow the remedies of "torchring cluster status", then verify again.';
   return [...lines, isIntact ? 'No damage found.' : advice].join('\n');
 }
