@@ -178,7 +178,7 @@ async function findManifests(parts: BucketParts, state: BucketState): Promise<Fo
       highest > pointer.revision && some.every(({ clusterId }) => clusterId === view.clusterId);
     if (pointer.blocks > 0 && !hasCommitted && !isSuperseded)
       throw refusal(
-        `${settings.location} lacks ${manifestKey(pointer.manifest)}, which lists this cluster's blocks of shard ${shard}`,
+        `${settings.location} lacks ${manifestKey(pointer.manifest)}, which lists this cluster's blocks of shard ${shard}; check the mount and the prefix`,
       );
     manifests.push(some);
   }
@@ -195,7 +195,7 @@ function commonSplits(table: BucketParts['view']['table'], manifests: readonly M
       .every((split, i) => JSON.stringify(split.rules) === JSON.stringify(longest[i]?.rules));
     if (!isSame || first !== (longest[0]?.from ?? table.shards.length))
       throw refusal(
-        `the blocks were written for other shards; adopt them with a new cluster that has --cluster.shards=${first}`,
+        `the blocks were written for other shards; adopt them with a new cluster that has empty data directories and --cluster.shards=${first}`,
       );
     if (splits.length > longest.length) longest = splits;
   }
