@@ -50,6 +50,7 @@ async function standIn(context: TestContext, behavior: Behavior = {}) {
     name: 'c',
     version: 1,
     members: [{ id: 'a' }],
+    shards: [],
     controlGroup: { id: behavior.clusterId ?? 'a' },
   };
   const server = createServer(async (request, response) => {
