@@ -82,7 +82,7 @@ export const dataMutations: readonly Mutation[] = [
   broken(
     'a former owner goes on scraping',
     scrapes('(isLocal || this.#view.owns(shard)) && ', ''),
-    inSource('actors/discovery/target_assigner')('else this.#feedOf(target)?.remove(job.name, target);', ''),
+    inSource('actors/discovery/target_assigner')('former[i]?.remove(job.name, target);', ''),
   ),
   broken(
     'a move leaves stale markers',
