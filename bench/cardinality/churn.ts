@@ -10,6 +10,7 @@ import { Labels } from '../../src/lib/model/index.ts';
 import type { Figure } from '../figure.ts';
 import { feedInTurn } from '../peers/measure.ts';
 import { prometheus, victoriaMetrics } from '../peers/peer.ts';
+import { bytesBelow } from '../peers/process.ts';
 import { recordRequests } from '../peers/requests.ts';
 import { SideBySide } from '../peers/side_by_side.ts';
 import type { Scrape, ScrapeSource } from '../workload/data_set.ts';
@@ -57,6 +58,9 @@ export default async function* churn(): AsyncGenerator<Figure> {
           value: (server.processes[0]?.usage().peakBytes ?? 0) / 1e6,
           unit: 'MB',
         };
+        await server.processes[0]?.stop();
+        const bytes = await bytesBelow(all.directory, (file) => !file.includes('/cache/'));
+        yield { figure: `${server.name}: disk after a stop`, value: bytes / 1e6, unit: 'MB' };
       } finally {
         await all.close();
       }

@@ -30,10 +30,7 @@ export function usageOf(pid: number): Usage {
   const status = readFileSync(`/proc/${pid}/status`, 'utf8');
   const kilobytes = (name: string): number =>
     Number(new RegExp(`^${name}:\\s+(\\d+) kB`, 'm').exec(status)?.[1]);
-  // The command's name, in parentheses, may hold blanks.
-  const fields = readFileSync(`/proc/${pid}/stat`, 'utf8')
-    .replace(/^.*\) /s, '')
-    .split(' ');
+  const fields = statFields(pid);
   const ticks = Number(fields[11]) + Number(fields[12]);
   return {
     residentBytes: kilobytes('VmRSS') * 1024,
@@ -42,6 +39,17 @@ export function usageOf(pid: number): Usage {
     peakBytes: kilobytes('VmHWM') * 1024,
     cpuSeconds: ticks / ticksPerSecond,
   };
+}
+
+/** Of this process's children that have ended. */
+export function childrenCpuSeconds(): number {
+  const fields = statFields(process.pid);
+  return (Number(fields[13]) + Number(fields[14])) / ticksPerSecond;
+}
+
+/** Those after the command's name, which is in parentheses and may hold blanks. */
+function statFields(pid: number): string[] {
+  return readFileSync(`/proc/${pid}/stat`, 'utf8').replace(/^.*\) /s, '').split(' ');
 }
 
 /** Sum of the sizes of the files below a folder that `counts`; 0 when there is no such folder. */

@@ -8,7 +8,7 @@ import { startPeer } from '../../peers/alone.ts';
 import type { PeerProcess } from '../../peers/process.ts';
 import { chosenSeries } from '../../tsdb/support/size.ts';
 import { dayMs, type History, seriesPerInstance, writeBlocks } from './blocks.ts';
-import type { Program } from './programs.ts';
+import { type Program, torchring } from './programs.ts';
 
 /** A program with the history in its directory. */
 export interface Loaded {
@@ -22,7 +22,7 @@ export async function* withHistory(
   programs: readonly Program[],
   measure: (loaded: Loaded) => AsyncIterable<Figure>,
 ): AsyncGenerator<Figure> {
-  const { TORCHRING_BENCH_DAYS: daysText = '365', TORCHRING_BENCH_DATA: kept } = process.env;
+  const { TORCHRING_BENCH_DAYS: daysText = '365', TORCHRING_BENCH_DATA: kept, TORCHRING_CLUSTER_SHARDS: shards } = process.env;
   const [days, instances] = [Number(daysText), Math.ceil(chosenSeries(500) / seriesPerInstance)];
   const root = kept
     ? join(kept, `history-${instances * seriesPerInstance}-${days}`)
@@ -38,11 +38,12 @@ export async function* withHistory(
     const history: History = JSON.parse(await readFile(`${blocks}.json`, 'utf8'));
     for (const program of programs) {
       const { peer } = program;
-      const directory = join(root, peer.name.replace(' ', '-'));
+      const directory = join(root, peer.name.replace(' ', '-') + (program === torchring && shards ? `-${shards}` : ''));
       const flags = program.flags(Math.max(days, 365) + 35);
       const start: Loaded['start'] = (more = [], path = directory) =>
         startPeer(peer, path, [...flags, ...more]);
-      await unlessKept(directory, () => program.load(blocks, directory, start));
+      const costs = await unlessKept(directory, () => program.load(blocks, directory, start));
+      for (const row of costs ?? []) yield { ...row, figure: `${peer.name}: ${row.figure}` };
       yield* measure({ program, history, directory, start });
     }
   } finally {
@@ -50,11 +51,12 @@ export async function* withHistory(
   }
 }
 
-async function unlessKept(directory: string, fill: () => Promise<void>): Promise<void> {
+async function unlessKept<T>(directory: string, fill: () => Promise<T>): Promise<T | undefined> {
   const marker = `${directory}.complete`;
-  if (existsSync(directory) && existsSync(marker)) return;
+  if (existsSync(directory) && existsSync(marker)) return undefined;
   for (const path of [marker, directory]) await rm(path, { recursive: true, force: true });
   await mkdir(directory, { recursive: true });
-  await fill();
+  const result = await fill();
   await writeFile(marker, '');
+  return result;
 }

@@ -5,17 +5,18 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { peersDirectory } from '../../../src/lib/base/testing/peer.ts';
+import type { Figure } from '../../figure.ts';
 import { whileRunning } from '../../peers/alone.ts';
 import { cpuMsOf } from '../../peers/loaded.ts';
 import { type Peer, prometheus, torchringNode, victoriaMetrics } from '../../peers/peer.ts';
-import type { PeerProcess } from '../../peers/process.ts';
+import { childrenCpuSeconds, type PeerProcess } from '../../peers/process.ts';
 import { ownMetric } from '../../peers/side_by_side.ts';
 
 export interface Program {
   readonly peer: Peer;
   flags(retentionDays: number): string[];
-  /** Leaves the program stopped, with the blocks' samples in `directory` in the form in which they stay. */
-  load(blocks: string, directory: string, start: () => Promise<PeerProcess>): Promise<void>;
+  /** Leaves the program stopped, with the blocks' samples in `directory` in the form in which they stay. Returns what that cost. */
+  load(blocks: string, directory: string, start: () => Promise<PeerProcess>): Promise<Figure[]>;
 }
 
 const run = promisify(execFile);
@@ -44,8 +45,16 @@ export const torchring: Program = {
   ],
   load: (blocks, _, start) =>
     whileRunning(start, async (node) => {
+      const [beganMs, before] = [performance.now(), childrenCpuSeconds()];
       await run(process.execPath, [cli, 'import', 'prometheus', blocks, `--url=${node.url}`]);
+      const seconds = (performance.now() - beganMs) / 1000;
       await untilAtRest(node);
+      return [
+        { figure: 'import', value: seconds, unit: 's' },
+        { figure: 'import, CPU of the command', value: childrenCpuSeconds() - before, unit: 's' },
+        { figure: 'import and compaction, CPU', value: node.usage().cpuSeconds, unit: 's' },
+        { figure: 'import, peak memory', value: node.usage().peakBytes / 1e6, unit: 'MB' },
+      ];
     }),
 };
 
@@ -54,7 +63,7 @@ export const programs: readonly Program[] = [
   {
     peer: prometheus,
     flags: (days) => [`--storage.tsdb.retention.time=${days}d`],
-    load: (blocks, directory) => cp(blocks, directory, { recursive: true }),
+    load: (blocks, directory) => cp(blocks, directory, { recursive: true }).then(() => []),
   },
   {
     peer: victoriaMetrics,
@@ -69,6 +78,7 @@ export const programs: readonly Program[] = [
         const flags = ['-s', '--disable-progress-bar', `--prom-snapshot=${blocks}`, `--vm-addr=${url}`];
         await run(join(peersDirectory, 'vmctl'), ['prometheus', ...flags]);
         await victoriaMetrics.settle(url, directory, 1);
+        return [];
       }),
   },
 ];

@@ -101,9 +101,12 @@ export class TransferClient {
     this.#shardOf = shardFinder(info.shards, info.placement);
   }
 
-  /** The time ranges in which the shard may have samples: ascending, disjoint and within one UTC day each. */
-  async ranges(shard: number): Promise<readonly StoredRange[]> {
-    const responses = await this.#ofHalves(shard, (at) => call(this.#api, { type: 'ranges', ...at }));
+  /**
+   * The time ranges in which the shard may have samples: ascending, disjoint and within one UTC day each. Those outside
+   * `wanted` may be left out.
+   */
+  async ranges(shard: number, wanted?: TimeRange): Promise<readonly StoredRange[]> {
+    const responses = await this.#ofHalves(shard, (at) => call(this.#api, { type: 'ranges', ...at, ...wanted }));
     return joinRanges(responses.flatMap(({ ranges }) => ranges));
   }
 
@@ -180,16 +183,20 @@ export class TransferClient {
 
   /** Counts the samples on a replica, in a range of any length. */
   async count(selection: Selection): Promise<{ samples: number }> {
-    let samples = 0;
-    for (const range of await this.ranges(selection.shard)) {
-      const [fromMs, toMs] = [Math.max(range.fromMs, selection.fromMs), Math.min(range.toMs, selection.toMs)];
-      if (fromMs > toMs) continue;
-      const request = { ...selection, type: 'count', fromMs, toMs, replica: range.replica } as const;
-      for (const counted of await this.#ofHalves(selection.shard, (at) =>
-        call(this.#api, { ...request, ...at }),
-      ))
-        samples += counted.samples;
+    const { shard, fromMs, toMs } = selection;
+    const count = async (first: StoredRange, last: StoredRange): Promise<Responses['count']> => {
+      const range = { fromMs: Math.max(first.fromMs, fromMs), toMs: Math.min(last.toMs, toMs) };
+      const request = { ...selection, ...range, type: 'count', replica: first.replica } as const;
+      const halves = await this.#ofHalves(shard, (at) => call(this.#api, { ...request, ...at }));
+      return { samples: halves.reduce((sum, half) => sum + half.samples, 0), isTooLong: halves.some((half) => half.isTooLong) };
+    };
+    const ranges = (await this.ranges(shard, { fromMs, toMs })).filter((range) => Math.max(range.fromMs, fromMs) <= Math.min(range.toMs, toMs));
+    if (ranges.length > 1 && this.#info.ruleAgesMs !== undefined) {
+      const { samples, isTooLong } = await count(ranges[0] as StoredRange, ranges.at(-1) as StoredRange);
+      if (!isTooLong) return { samples };
     }
+    let samples = 0;
+    for (const range of ranges) samples += (await count(range, range)).samples;
     return { samples };
   }
 

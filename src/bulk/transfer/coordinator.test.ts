@@ -38,6 +38,11 @@ test('a block that the owner has already is stored again only if a replica lacks
   });
 });
 
+test('a long block that a replica cannot check is not acknowledged', async () => {
+  const refusal = { added: 0, isTooLong: true };
+  assert.deepEqual((await coordinate(write, { c: refusal })).response, refusal);
+});
+
 test('reads go to the in-sync replica with the longest history', async () => {
   const from = (fromMs: number, replica: string) => ({ ranges: [{ fromMs, replica }] });
   const { response } = await coordinate(

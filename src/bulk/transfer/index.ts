@@ -1,3 +1,5 @@
+export { type BlockSpan, compactedLengthsMs } from '../../storage/tsdb/index.ts';
+export { blockLengthMaxMs } from './blocks.ts';
 export { TransferClient } from './client.ts';
 export { ClusterApi, type NodeConnection } from './cluster_api.ts';
 export type { ClusterState, StateItem, StateKeeper, StateOutcome } from './cluster_state.ts';

@@ -27,6 +27,11 @@ export interface ClusterInfo {
   /** For series that match no entry of the policy. Absent before release 0.3.0. */
   readonly nodeRetentionMs?: number;
   readonly retentionBytes: number;
+  /**
+   * The ages at which samples are deleted or downsampled. Present from cluster version 0.4, when a write or a count may span
+   * several days.
+   */
+  readonly ruleAgesMs?: readonly number[];
   /** The share of the shards that the fullest node stores. */
   readonly bytesShare: number;
   readonly nowMs: number;
@@ -61,7 +66,8 @@ export interface SplitResponse {
 }
 
 type ShardOperation =
-  | { readonly type: 'ranges'; readonly shard: number }
+  /** Ranges outside `fromMs` and `toMs` may be left out. */
+  | ({ readonly type: 'ranges'; readonly shard: number } & Partial<TimeRange>)
   | ({ readonly type: 'count' } & Selection)
   /** What the rules would remove from the shard, or downsample. */
   | {
@@ -115,7 +121,8 @@ export interface Responses {
   readonly state: ClusterState;
   readonly restoreState: Awaited<ReturnType<StateKeeper['restore']>>;
   readonly ranges: { readonly ranges: readonly StoredRange[] };
-  readonly count: { readonly samples: number };
+  /** `isTooLong`, also of a write: nothing was done, and the request has to be repeated day by day. */
+  readonly count: { readonly samples: number; readonly isTooLong?: boolean };
   /** For each entry. `retention` ends with the series that match none. */
   readonly usage: { readonly retention: readonly EntryUsage[]; readonly downsampling: readonly EntryUsage[] };
   /** `next` is absent in the last response. */
@@ -124,6 +131,7 @@ export interface Responses {
   readonly write: Omit<BlockCounts, 'expired'> & {
     readonly expired?: number;
     readonly isMisplaced?: boolean;
+    readonly isTooLong?: boolean;
   };
 }
 
@@ -187,7 +195,7 @@ export function shardOfRequest(bytes: Uint8Array, shards: number): number {
 function hasValidFields(request: ShardRequest): boolean {
   switch (request.type) {
     case 'ranges':
-      return true;
+      return Number.isFinite(request.fromMs ?? 0) && Number.isFinite(request.toMs ?? 0);
     case 'usage':
       return typeof request.rules === 'object' && request.rules !== null && request.nodeRetentionMs >= 0;
     case 'write':

@@ -1,4 +1,4 @@
-/** Collects series by shard and day, encodes them as blocks and sends several at a time, within a fixed amount of memory. */
+/** Collects series by shard and time, encodes them as blocks and sends several at a time, within a fixed amount of memory. */
 import {
   type Labels,
   lowerBound,
@@ -12,6 +12,7 @@ import {
   compareMetricFirst,
   encodeBlock,
   futureToleranceMs,
+  isLong,
   mergeColumns,
   type Pausing,
   PortableBlock,
@@ -51,17 +52,21 @@ const sendsMax = 6;
 /** A longer series is added in slices, so that no block outgrows its limit by much. */
 const sliceSamplesMax = 8192;
 
+const keyOf = (shard: number, { startMs, lengthMs }: BlockSpan): string => `${shard} ${startMs} ${lengthMs}`;
+
 export class SeriesWriter {
   readonly #target: WriteTarget;
   readonly #pausing: Pausing;
   readonly #options: WriterOptions;
   readonly #openedMs: number;
   readonly #counts: WriteCounts = { added: 0, present: 0, conflicting: 0, expired: 0, future: 0, bytes: 0 };
-  /** By shard and start. */
+  /** By `keyOf`. */
   readonly #pending = new Map<string, Pending>();
   #pendingBytes = 0;
   readonly #sending = new Set<Promise<void>>();
-  /** Blocks whose series belong to other shards, and are to be added one by one. */
+  /** The keys of long blocks that the cluster has refused. */
+  readonly #tooLong = new Set<string>();
+  /** Blocks that do not fit their shard or time range. Their series are added one by one. */
   readonly #misplaced: PortableBlock[] = [];
   #failure: { readonly error: unknown } | undefined;
 
@@ -74,11 +79,11 @@ export class SeriesWriter {
 
   /**
    * Adds samples in any order of series and time. The columns may be reused once this has resolved. Calls must not
-   * overlap: awaiting them is the backpressure.
+   * overlap: awaiting them is the backpressure. Samples within `period`, which `blockLengthMaxMs` must allow, share a block.
    */
-  async add(series: SeriesColumns): Promise<void> {
+  async add(series: SeriesColumns, period?: BlockSpan): Promise<void> {
     assertWellFormed(series);
-    await this.#add(series);
+    await this.#add(series, period);
     if (this.#misplaced.length > 0) await this.#addMisplaced();
   }
 
@@ -115,7 +120,7 @@ export class SeriesWriter {
     return this.#target.nowMs + elapsedMs + futureToleranceMs;
   }
 
-  async #add(series: SeriesColumns): Promise<void> {
+  async #add(series: SeriesColumns, period?: BlockSpan): Promise<void> {
     this.#throwFailure();
     const { timestamps } = series;
     let from = lowerBound(timestamps, 0, timestamps.length, this.#oldestMs);
@@ -124,14 +129,14 @@ export class SeriesWriter {
     this.#counts.future += timestamps.length - end;
     const shard = this.#target.shardOf(series.labels);
     while (from < end) {
-      const span = spanAt(timestamps[from] as number, this.#target.nowMs);
+      const span = this.#spanAt(timestamps[from] as number, shard, period);
       const to = lowerBound(
         timestamps,
         from,
         Math.min(end, from + sliceSamplesMax),
         span.startMs + span.lengthMs,
       );
-      const key = `${shard} ${span.startMs}`;
+      const key = keyOf(shard, span);
       const pending = this.#pending.get(key) ?? { ...span, shard, parts: [], samples: 0, bytes: 0 };
       this.#pending.set(key, pending);
       const part = sliceOf(series, from, to);
@@ -144,6 +149,11 @@ export class SeriesWriter {
       if (pending.bytes >= decodedBlockBytes) await this.#encode(key);
       while (this.#pendingBytes > pendingBytesMax) await this.#encode(this.#largestExcept(key));
     }
+  }
+
+  #spanAt(timeMs: number, shard: number, period: BlockSpan | undefined): BlockSpan {
+    const isWithin = period !== undefined && timeMs >= period.startMs && timeMs < period.startMs + period.lengthMs;
+    return isWithin && isLong(period) && !this.#tooLong.has(keyOf(shard, period)) ? period : spanAt(timeMs, this.#target.nowMs);
   }
 
   /** The block that is being filled is spared: sources tend to continue with it. */
@@ -178,7 +188,7 @@ export class SeriesWriter {
     this.#throwFailure();
     const sending: Promise<void> = this.#target
       .send(shard, block)
-      .then((result) => this.#note(result, block))
+      .then((result) => this.#note(result, shard, block))
       .catch((error: unknown) => {
         this.#failure ??= { error };
       })
@@ -187,10 +197,15 @@ export class SeriesWriter {
   }
 
   #note(
-    { added, present, conflicting, expired = 0, isMisplaced }: Responses['write'],
+    { added, present, conflicting, expired = 0, isMisplaced, isTooLong }: Responses['write'],
+ shard: number,
     block: Uint8Array,
   ): void {
-    if (isMisplaced) this.#misplaced.push(new PortableBlock(block));
+    if (isMisplaced || isTooLong) {
+      const refused = new PortableBlock(block);
+      this.#misplaced.push(refused);
+      if (isTooLong) this.#tooLong.add(keyOf(shard, refused.header));
+    }
     const counts = this.#counts;
     counts.added += added;
     counts.present += present;

@@ -13,7 +13,7 @@ import {
   type Pausing,
   type ShardReader,
 } from '../../storage/tsdb/index.ts';
-import { decodedBlockBytes, decodedBytes, spanAt } from './blocks.ts';
+import { decodedBlockBytes, decodedBytes, needSingleDays, spanAt } from './blocks.ts';
 import {
   assertSameShards,
   badRequest,
@@ -59,11 +59,11 @@ export class ShardReads {
     switch (request.type) {
       case 'ranges':
         await store.bucket.list.load();
-        return encodeMessage({ ranges: rangesOf(store, this.#view.self, nowMs) });
+        return encodeMessage({ ranges: rangesOf(store, request, this.#view.self, nowMs) });
       case 'usage':
         return encodeMessage(await usageOf(store, request, nowMs));
       case 'count':
-        return encodeMessage({ samples: await count(store, request, pausing) });
+        return encodeMessage(await count(store, request, pausing));
       case 'read':
         return readBlock(store, request, pausing);
     }
@@ -86,12 +86,13 @@ export class ShardReads {
   }
 }
 
-function rangesOf(store: ShardReader, replica: string, nowMs: number): StoredRange[] {
+function rangesOf(store: ShardReader, wanted: Partial<TimeRange>, replica: string, nowMs: number): StoredRange[] {
   const found = new Map<number, { toMs: number; contents: (string | undefined)[] }>();
   for (const { minTimeMs, maxTimeMs, content } of store.extents()) {
     for (let timeMs = Math.max(0, minTimeMs); timeMs <= maxTimeMs; ) {
       const { startMs, lengthMs } = spanAt(timeMs, nowMs);
       timeMs = startMs + lengthMs;
+      if (timeMs <= (wanted.fromMs ?? 0) || startMs > (wanted.toMs ?? Infinity)) continue;
       const range = found.get(startMs) ?? { toMs: timeMs - 1, contents: [] };
       found.set(startMs, range);
       range.contents.push(content);
@@ -132,21 +133,25 @@ function matchersOf({ selectors = [] }: Selection): (readonly Matcher[])[] {
   return selectors.length === 0 ? [[]] : selectors.map(parse);
 }
 
+const isOneDay = ({ fromMs, toMs }: TimeRange): boolean =>
+  Math.floor(fromMs / compactedBlockRangeMs) === Math.floor(toMs / compactedBlockRangeMs);
+
 /** Throws unless the range lies within one day, which bounds the size of a series. */
 function spanOf({ fromMs, toMs }: TimeRange): { startMs: number; lengthMs: number } {
-  const isOneDay = Math.floor(fromMs / compactedBlockRangeMs) === Math.floor(toMs / compactedBlockRangeMs);
-  if (fromMs < 0 || toMs < fromMs || !isOneDay)
+  if (fromMs < 0 || toMs < fromMs || !isOneDay({ fromMs, toMs }))
     throw badRequest('the time range must lie within one UTC day');
   const startMs = fromMs - (fromMs % blockRangeMs);
   return { startMs, lengthMs: toMs - (toMs % blockRangeMs) + blockRangeMs - startMs };
 }
 
-async function count(store: ShardReader, selection: Selection, pausing: Pausing): Promise<number> {
-  spanOf(selection);
+async function count(store: ShardReader, selection: Selection, pausing: Pausing): Promise<Responses['count']> {
+  const { fromMs, toMs } = selection;
+  if (fromMs < 0 || toMs < fromMs) throw badRequest('the time range is empty, or begins before 1970');
+  if (!isOneDay(selection) && needSingleDays(await store.scan.headers(selection))) return { samples: 0, isTooLong: true };
   let samples = 0;
   for await (const { timestamps } of storedSeries(store, matchersOf(selection), selection, pausing))
     samples += timestamps.length;
-  return samples;
+  return { samples };
 }
 
 /** Where a block ends depends on the samples alone, so that every replica gives the same blocks. */

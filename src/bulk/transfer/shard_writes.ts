@@ -8,10 +8,11 @@ import {
   compareMetricFirst,
   encodeBlock,
   futureToleranceMs,
+  isLong,
   type Pausing,
   PortableBlock,
 } from '../../storage/tsdb/index.ts';
-import { shardFinder } from './blocks.ts';
+import { needSingleDays, shardFinder } from './blocks.ts';
 import { assertSameShards, badRequest, type Responses, type ShardRequest, unavailable } from './protocol.ts';
 import { compareWithStored } from './stored_series.ts';
 
@@ -22,6 +23,8 @@ export interface WriteDeps {
   readonly hosted: HostedShards;
   readonly router: Pick<Router, 'withReplicas'>;
 }
+
+const nothing = { added: 0, present: 0, conflicting: 0 };
 
 class Misplaced extends Error {}
 
@@ -60,6 +63,11 @@ export class ShardWrites {
       // Samples that are about to be deleted must not count as present.
       await hosted.change(shard, { type: 'awaitDeletions' });
       const range = { fromMs: block.header.minTimeMs, toMs: block.header.maxTimeMs };
+      const { startMs, lengthMs } = block.header;
+      if (isLong(block.header)) {
+        const stored = await store.scan.headers({ fromMs: startMs, toMs: startMs + lengthMs - 1 });
+        if (needSingleDays([...stored, block.header])) return { ...nothing, isTooLong: true };
+      }
       const kept: SeriesColumns[] = [];
       const keep =
         block.header.resolutionMs === undefined
@@ -77,7 +85,7 @@ export class ShardWrites {
     try {
       return await (mode === 'check' ? compareAndStore() : router.withReplicas(shard, true, compareAndStore));
     } catch (error) {
-      if (error instanceof Misplaced) return { added: 0, present: 0, conflicting: 0, isMisplaced: true };
+      if (error instanceof Misplaced) return { ...nothing, isMisplaced: true };
       throw error;
     }
   }

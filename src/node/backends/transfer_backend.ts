@@ -9,7 +9,7 @@ import {
 } from '../../bulk/transfer/index.ts';
 import type { ClusterNode } from '../../cluster/index.ts';
 import { type Clock, CodedError } from '../../lib/base/index.ts';
-import { keptMs, longestRetentionMs } from '../../lib/model/index.ts';
+import { type HistoryRules, keptMs, longestRetentionMs } from '../../lib/model/index.ts';
 import { policyInForce } from '../../storage/limits/index.ts';
 import type { LoadedConfig } from '../config/load_config.ts';
 import type { ParsedNodeFlags } from '../flags/flags.ts';
@@ -36,14 +36,20 @@ export function transferBackend(
 ): (request: Uint8Array, audit: (action: string) => void) => Promise<Uint8Array> {
   const retentionOf = (
     cluster: ClusterNode,
-  ): Pick<ClusterInfo, 'retentionMs' | 'nodeRetentionMs' | 'retentionBytes'> => {
+  ): Pick<ClusterInfo, 'retentionMs' | 'nodeRetentionMs' | 'retentionBytes' | 'ruleAgesMs'> => {
     const { prometheus, policy } = node.config();
     const { retentionMs: nodeRetentionMs, retentionBytes } = storageSettings(prometheus.storage, flags);
-    const inForceMs = longestRetentionMs(policyInForce(cluster)?.policy ?? {});
+    const inForce: HistoryRules = policyInForce(cluster)?.policy ?? {};
+    const ruleAgesMs = [
+      nodeRetentionMs,
+      ...(inForce.retention ?? []).map(({ timeMs }) => timeMs),
+      ...(inForce.downsampling ?? []).map(({ afterMs }) => afterMs),
+    ];
     return {
-      retentionMs: keptMs(nodeRetentionMs, inForceMs, longestRetentionMs(policy)),
+      retentionMs: keptMs(nodeRetentionMs, longestRetentionMs(inForce), longestRetentionMs(policy)),
       nodeRetentionMs,
       retentionBytes,
+      ...(cluster.hasVersion('0.4') && { ruleAgesMs }),
     };
   };
   return async (request, audit) => {

@@ -1,17 +1,20 @@
-/** The blocks of a Prometheus directory as days. Overlapping blocks are merged, so a day has each sample once. */
+/** The blocks of a Prometheus directory as parts. Overlapping blocks are merged, so a part has each sample once. */
 import { ByteReader } from '../../../lib/base/index.ts';
 import type { SeriesColumns } from '../../../lib/model/index.ts';
 import { type Block, damageText, type SeriesEntry, type TimeRange } from '../../prometheus_files/index.ts';
 import { DayReader } from './day_reader.ts';
+import { periodsOf, type SourceDay } from './periods.ts';
 import { type Scope, shareOf } from './scope.ts';
-import { dayMs, dayName, groupCount, type Part } from './source.ts';
+import { dayMs, groupCount, type Part } from './source.ts';
 import type { Spill } from './spill.ts';
 
-interface Day {
+interface Day extends SourceDay {
   /** Positions in the list of blocks. */
   readonly blocks: Set<number>;
-  samples: number;
 }
+
+/** A part of several days reads at most this many blocks, since each has its symbols in memory. */
+const joinedBlocksMax = 48;
 
 /** How much of the adjacent days is read to merge replicas. */
 const replicaMarginMs = 3_600_000;
@@ -23,7 +26,7 @@ export interface BlockPart extends Part {
 
 export class BlockParts {
   readonly #blockAt: (position: number) => Block | undefined;
-  readonly #scanned: { readonly version: string; readonly ranges: readonly TimeRange[] }[] = [];
+  readonly #scanned: { readonly version: string; readonly isDownsampled: boolean; readonly ranges: readonly TimeRange[] }[] = [];
   readonly #scope: Scope;
   /** For each block and group, the offset and length of its series' index entries. */
   readonly #lists: Spill;
@@ -44,7 +47,7 @@ export class BlockParts {
   /** Reads only the index. `ranges` are the times to import. Returns the numbers of the chunk files that have selected samples. */
   scan(block: Block, ranges: readonly TimeRange[], onProgress: (share: number) => void): Set<number> {
     const scope = this.#scope;
-    const position = this.#scanned.push({ version: block.version, ranges }) - 1;
+    const position = this.#scanned.push({ version: block.version, isDownsampled: block.meta.resolutionMs > 0, ranges }) - 1;
     const files = new Set<number>();
     const onDamage = (reason: string): void => scope.findings.onDamage(block.name, `index: ${reason}`);
     for (const entry of block.index.scan(scope.selected, onDamage)) {
@@ -56,26 +59,19 @@ export class BlockParts {
     return files;
   }
 
-  get parts(): BlockPart[] {
-    const { stored } = this.#scope;
-    return [...this.#days]
-      .filter(([, { samples }]) => samples > 0)
-      .sort(([a], [b]) => b - a)
-      .map(([day, { blocks, samples }]) => {
-        const positions = [...blocks];
-        const range = {
-          minMs: Math.max(stored.minMs, day * dayMs),
-          maxMs: Math.min(stored.maxMs, (day + 1) * dayMs - 1),
-        };
-        const key = [day, ...positions.map((position) => this.#scanned[position]?.version)].join();
-        return {
-          name: dayName(day),
-          key,
-          samples,
-          positions,
-          read: (group) => this.#read(positions, group, range),
-        };
-      });
+  /** `fitTogether` says whether blocks that no single day needs together may be in one part. */
+  parts(fitTogether: (positions: readonly number[]) => boolean = () => true): BlockPart[] {
+    const mayJoin = (days: readonly Day[]): boolean => {
+      const positions = positionsOf(days);
+      if (days.some(({ blocks }) => blocks.size === positions.length)) return true;
+      return positions.length <= joinedBlocksMax && fitTogether(positions);
+    };
+    return periodsOf([...this.#days.values()], this.#scope.cluster, mayJoin).map(({ days, ...period }) => {
+      const positions = positionsOf(days);
+      const versions = positions.map((position) => this.#scanned[position]?.version);
+      const key = [...days.map(({ number }) => number), ...versions].join();
+      return { ...period, key, positions, read: (group) => this.#readPart(days, group) };
+    });
   }
 
   /** Returns whether the series has samples to import. */
@@ -86,6 +82,7 @@ export class BlockParts {
     if (scope.admit(given) === undefined) return false;
     const single = scope.withoutReplica(given);
     if (single !== given) scope.findings.hasReplicas = true;
+    const group = scope.groupOf(scope.rewrite(single));
     let isWanted = false;
     for (const { chunk, samples } of within(entry.chunks, this.#rangesAt(position), samplesPerChunk)) {
       if (!scope.admitChunk(chunk, samples)) continue;
@@ -98,7 +95,7 @@ export class BlockParts {
         number * dayMs <= maxMs + marginMs;
         number++
       ) {
-        const day = this.#days.get(number) ?? { blocks: new Set(), samples: 0 };
+        const day = this.#days.get(number) ?? { number, blocks: new Set(), samples: new Float64Array(groupCount) };
         this.#days.set(number, day);
         day.blocks.add(position);
         const share = shareOf(
@@ -106,11 +103,11 @@ export class BlockParts {
           Math.max(minMs, number * dayMs),
           Math.min(maxMs, (number + 1) * dayMs - 1),
         );
-        day.samples += samples * Math.max(0, share);
+        day.samples[group] = (day.samples[group] as number) + samples * Math.max(0, share);
       }
     }
     if (!isWanted) return false;
-    const list = this.#lists.writer(position * groupCount + scope.groupOf(scope.rewrite(single)));
+    const list = this.#lists.writer(position * groupCount + group);
     list.varint(entry.offset);
     list.varint(entry.length);
     return true;
@@ -120,14 +117,26 @@ export class BlockParts {
     return this.#scanned[position]?.ranges ?? [];
   }
 
-  *#read(positions: readonly number[], group: number, range: TimeRange): Generator<SeriesColumns> {
+  *#readPart(days: readonly Day[], group: number): Generator<SeriesColumns> {
+    const positions = positionsOf(days);
     const blocks = positions.flatMap((position) => this.#blockAt(position) ?? []);
     for (const block of this.#cached) if (!blocks.includes(block)) block.index.symbols.dropCache();
     this.#cached = blocks;
+    // The choice among replicas and resolutions is made per day, so that a repeated import chooses the same samples.
+    const isByDay = this.#marginMs > 0 || positions.some((position) => this.#scanned[position]?.isDownsampled);
+    for (const some of isByDay ? days.map((day) => [day]) : [days]) yield* this.#read(some, group);
+  }
+
+  *#read(days: readonly Day[], group: number): Generator<SeriesColumns> {
+    const { stored } = this.#scope;
+    const range = {
+      minMs: Math.max(stored.minMs, (days[0] as Day).number * dayMs),
+      maxMs: Math.min(stored.maxMs, ((days.at(-1) as Day).number + 1) * dayMs - 1),
+    };
     const marginMs = this.#marginMs;
     const margined =
       marginMs === 0 ? range : { minMs: range.minMs - marginMs, maxMs: range.maxMs + marginMs };
-    const runs = positions.flatMap((position) => {
+    const runs = positionsOf(days).flatMap((position) => {
       const block = this.#blockAt(position);
       if (block === undefined) return [];
       return {
@@ -156,6 +165,10 @@ export class BlockParts {
       }
     }
   }
+}
+
+function positionsOf(days: readonly Day[]): number[] {
+  return [...new Set(days.flatMap(({ blocks }) => [...blocks]))].sort((a, b) => a - b);
 }
 
 /** The parts of the chunks that lie in the ranges, each with its share of a chunk's samples. */

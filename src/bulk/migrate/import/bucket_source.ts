@@ -1,6 +1,6 @@
 /**
  * The blocks in an S3 bucket as the source of an import. The indexes are downloaded and scanned one at a time. After that,
- * the local disk holds only the blocks of the day that is being imported, and of those only the chunk files that are needed.
+ * the local disk holds only the blocks of the part that is being imported, and of those only the chunk files that are needed.
  */
 import { statfsSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -23,6 +23,9 @@ export interface BucketLimits {
   readonly freeBytes: number;
 }
 
+/** Importing several days together raises the need for temporary space to at most this. */
+const joinedBytesMax = 2 ** 30;
+
 /** A scanned block. */
 interface Wanted {
   readonly listed: ListedBlock;
@@ -43,7 +46,7 @@ export async function openBucketSource(
   const local = new LocalBlocks({ bucket, pieceBytes, onDamage: scope.findings.onDamage }, scope);
   try {
     await local.scan(chosen, progress);
-    const { parts } = local.days;
+    const parts = local.days.parts((positions) => local.bytesOf(positions) <= Math.min(joinedBytesMax, freeBytes / 2));
     const metas = local.wanted.map(({ listed }) => listed.meta);
     warnAboutDownsampled(chosen, scope);
     warnAboutMarked(markedForDeletion, scope);
@@ -72,7 +75,7 @@ function countIfExpired({ minTimeMs, maxTimeMs, samples }: ListedBlock['meta'], 
   return true;
 }
 
-/** Throws if the blocks of a day do not fit. */
+/** Throws if the blocks of a part do not fit. */
 function diskNeeds(
   parts: readonly BlockPart[],
   local: LocalBlocks,

@@ -124,7 +124,7 @@ export class Copy {
       tally.samples += timestamps.length;
       tally.minMs = Math.min(tally.minMs, timestamps[0] as number);
       tally.maxMs = Math.max(tally.maxMs, timestamps.at(-1) as number);
-      await writer.add(series);
+      await writer.add(series, part.span);
       if (Math.floor(this.#sent / samplesPerTurn) === turns) continue;
       await nextTurn();
       onTurn();

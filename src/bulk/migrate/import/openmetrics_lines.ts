@@ -16,6 +16,7 @@ import {
   writeLabels,
 } from '../../../lib/model/index.ts';
 import { RecordSample } from '../../prometheus_files/index.ts';
+import type { SourceDay } from './periods.ts';
 import type { Scope } from './scope.ts';
 import type { SeriesSorter } from './series_sorter.ts';
 import { dayMs, groupCount } from './source.ts';
@@ -38,7 +39,7 @@ interface KnownSeries {
 export class OpenMetricsLines {
   /** Those to import. */
   samples = 0;
-  readonly days: Map<number, { samples: number }> = new Map();
+  readonly days: Map<number, SourceDay> = new Map();
   readonly #scope: Scope;
   readonly #sorter: SeriesSorter;
   readonly #sample = new RecordSample();
@@ -126,9 +127,10 @@ export class OpenMetricsLines {
       series.day = number;
       const labels = readLabels(new ByteReader(this.#labels.bytes.subarray(series.labelsAt)));
       this.#sorter.addSeries(partition, id, labels);
-      if (!this.days.has(number)) this.days.set(number, { samples: 0 });
+      if (!this.days.has(number)) this.days.set(number, { number, samples: new Float64Array(groupCount) });
     }
-    (this.days.get(number) as { samples: number }).samples++;
+    const { samples } = this.days.get(number) as SourceDay;
+    samples[series.group] = (samples[series.group] as number) + 1;
     this.samples++;
     const sample = this.#sample;
     const value = numbers[SampleNumber.value] as number;

@@ -5,9 +5,10 @@ import { crc32, createGunzip } from 'node:zlib';
 import { errorText } from '../../../lib/base/index.ts';
 import type { Progress } from '../progress.ts';
 import { OpenMetricsLines } from './openmetrics_lines.ts';
+import { periodsOf } from './periods.ts';
 import type { Scope } from './scope.ts';
 import { SeriesSorter } from './series_sorter.ts';
-import { dayName, groupCount, type Part, type Source } from './source.ts';
+import { groupCount, type Part, type Source } from './source.ts';
 import { spillBytesDefault } from './spill.ts';
 
 const pieceBytes = 2 * 1024 * 1024;
@@ -41,16 +42,15 @@ export async function openOpenMetrics(
     sorter.close();
     throw new Error(`${name}: ${errorText(error)}; nothing was imported`);
   }
-  const parts = [...lines.days]
-    .sort(([a], [b]) => b - a)
-    .map(
-      ([day, { samples }]): Part => ({
-        name: dayName(day),
-        key: `${day},${lines.samples},${checksum}`,
-        samples,
-        read: (group) => sorter.read(day * groupCount + group),
-      }),
-    );
+  const parts = periodsOf([...lines.days.values()], scope.cluster).map(
+    ({ days, ...period }): Part => ({
+      ...period,
+      key: [...days.map(({ number }) => number), lines.samples, checksum].join(),
+      *read(group) {
+        for (const { number } of days) yield* sorter.read(number * groupCount + group);
+      },
+    }),
+  );
   return { description: name, bytes: 0, parts, close: () => sorter.close() };
 }
 

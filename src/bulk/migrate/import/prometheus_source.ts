@@ -36,7 +36,7 @@ export function openPrometheus(
       days.scan(block, ranges, (share) => progress.update(scanned + share * block.bytes));
       scanned += block.bytes;
     }
-    const { parts } = days;
+    const parts = days.parts();
     const metas = blocks.map(({ meta }) => meta);
     warnAboutDownsampled(blocks, scope);
     warnAboutMarked(directory.markedForDeletion, scope);

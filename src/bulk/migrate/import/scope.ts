@@ -11,6 +11,7 @@ import {
 } from '../../../lib/model/index.ts';
 import { parseSelector } from '../../../query/promql/language.ts';
 import type { BlockMeta, TimeRange } from '../../prometheus_files/index.ts';
+import type { ClusterInfo } from '../../transfer/index.ts';
 import type { Findings } from './findings.ts';
 import { groupCount } from './source.ts';
 
@@ -27,7 +28,7 @@ export interface ImportSelection {
 }
 
 export interface Destination {
-  readonly info: { readonly retentionMs: number; readonly nowMs: number };
+  readonly info: Pick<ClusterInfo, 'nowMs' | 'retentionMs' | 'retentionBytes' | 'ruleAgesMs'>;
   shardOf(labels: Labels): number;
 }
 
@@ -58,6 +59,10 @@ export class Scope {
     this.#selection = selection;
     this.#matchers = selection.selectors.map((selector) => parseSelector(selector));
     this.#destination = destination;
+  }
+
+  get cluster(): Destination['info'] {
+    return this.#destination.info;
   }
 
   /** False if the block's time range or external labels rule out everything in it. */

@@ -1,15 +1,18 @@
-/** What an import reads from: samples in the order that the cluster stores best, day by day and shard by shard. */
+/** What an import reads from: samples in the order that the cluster stores best, period by period and shard by shard. */
 import type { SeriesColumns } from '../../../lib/model/index.ts';
+import type { BlockSpan } from '../../transfer/index.ts';
 
 export const dayMs = 86_400_000;
 /** A series' group is its shard modulo this. */
 export const groupCount = 128;
 
-/** A day of blocks or of a file, or the head. */
+/** One or several days of blocks or of a file, or the head. */
 export interface Part {
   readonly name: string;
   /** Equal in a later run only if the part has the same samples. */
   readonly key: string;
+  /** Whole days; absent for the head. */
+  readonly span?: BlockSpan;
   /** An estimate. */
   readonly samples: number;
   /** If present, makes the part readable until another is fetched. `onProgress` receives the bytes downloaded and to download. */

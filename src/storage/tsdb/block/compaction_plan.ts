@@ -54,8 +54,7 @@ function* dueGroups<T extends Compactable>(byStart: readonly T[], rules: PlanRul
   }
   for (const group of overlapping(byStart)) {
     if (!group.some(({ header }) => isLong(header))) continue;
-    // Blocks that overlap may be two replicas' copies of the same samples.
-    const isDue = group.length > 1 && fits(group, 2) && isWorthwhile(group);
+    const isDue = group.length > 1 && fitWhenOverlapping(group) && isWorthwhile(group);
     if (isDue || group.some((one) => isLong(one.header) && rules.isDirty(one))) yield group;
   }
   const short = byStart.filter(({ header }) => !isLong(header));
@@ -84,6 +83,11 @@ function overlapping<T extends Compactable>(byStart: readonly T[]): T[][] {
 
 function total(group: readonly Compactable[], amount: (header: BlockHeader) => number): number {
   return group.reduce((sum, { header }) => sum + amount(header), 0);
+}
+
+/** Whether they can become one long block. The limits are doubled, because two replicas' blocks may hold the same samples. */
+export function fitWhenOverlapping(group: readonly Compactable[]): boolean {
+  return fits(group, 2);
 }
 
 function fits(group: readonly Compactable[], factor: number): boolean {

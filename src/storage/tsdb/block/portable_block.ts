@@ -11,7 +11,7 @@ import type { BlockHeader } from './block_header.ts';
 import type { FlushSeries } from './block_writer.ts';
 import { ColumnArena } from './column_arena.ts';
 import { damaged } from './errors.ts';
-import { blockRangeMs, compactedBlockRangeMs, importedEpoch } from './limits.ts';
+import { blockRangeMs, compactedBlockRangeMs, importedEpoch, isLong, longestBlockMs } from './limits.ts';
 import { blockIn, copyOfSeries } from './memory_block.ts';
 import { compareMetricFirst } from './order.ts';
 import { storagePace } from './pace.ts';
@@ -25,7 +25,7 @@ const formatVersion = 1;
 /** Of a block with downsampled series, which earlier releases must refuse. */
 const downsampledVersion = 2;
 
-/** Whole two-hour ranges within one UTC day. */
+/** Whole two-hour ranges within one UTC day, or whole days within the range of one long block. */
 export interface BlockSpan {
   readonly startMs: number;
   readonly lengthMs: number;
@@ -82,9 +82,10 @@ export class PortableBlock {
     const [head = new Uint8Array(), ...pieces] = sectionsOf(bytes);
     this.header = readHead(head);
     const { startMs, lengthMs, epoch, samples } = this.header;
-    const isAligned = startMs % blockRangeMs === 0 && lengthMs % blockRangeMs === 0 && lengthMs > 0;
-    if (!isAligned || (startMs % compactedBlockRangeMs) + lengthMs > compactedBlockRangeMs)
-      throw invalid('it does not cover whole two-hour ranges of one day');
+    const [unitMs, rangeMs] = isLong(this.header) ? [compactedBlockRangeMs, longestBlockMs] : [blockRangeMs, compactedBlockRangeMs];
+    const isAligned = startMs % unitMs === 0 && lengthMs % unitMs === 0 && lengthMs > 0;
+    if (!isAligned || (startMs % rangeMs) + lengthMs > rangeMs)
+      throw invalid('it does not cover whole two-hour ranges of one day, or whole days of one 27-day range');
     if (epoch !== importedEpoch) throw invalid(`it has epoch ${epoch}`);
     this.copy = {
       head,

@@ -54,6 +54,11 @@ export class ShardScan {
     return this.#history.stage;
   }
 
+  /** Of the blocks that overlap the range. */
+  headers({ fromMs, toMs }: TimeRange): Promise<BlockHeader[]> {
+    return this.#blocks.reading(fromMs, toMs, async ({ blocks }) => blocks.map(({ header }) => header));
+  }
+
   /** In the order of `compareMetricFirst`, with a few pages of each block in memory. Throws BlockError. */
   series(range: TimeRange, isWanted: IsWanted = () => true): AsyncGenerator<StoredSeries> {
     const merge = this.#merge.bind(this, range, isWanted, this.#stage);

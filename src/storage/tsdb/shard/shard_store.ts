@@ -115,7 +115,7 @@ export interface ShardStore {
   readonly isRetired: boolean;
   readonly shard: number;
   /** Digests and series of a time range, for comparing replicas. */
-  readonly scan: Pick<ShardScan, 'digests' | 'series' | 'copies' | 'usage' | 'hasSeries'>;
+  readonly scan: Pick<ShardScan, 'digests' | 'headers' | 'series' | 'copies' | 'usage' | 'hasSeries'>;
   readonly bySeries: SeriesReads;
   readonly bucket: ShardBucket;
   /** Set on the owner while remote write is configured. */
