@@ -49,7 +49,9 @@ export function childrenCpuSeconds(): number {
 
 /** Those after the command's name, which is in parentheses and may hold blanks. */
 function statFields(pid: number): string[] {
-  return readFileSync(`/proc/${pid}/stat`, 'utf8').replace(/^.*\) /s, '').split(' ');
+  return readFileSync(`/proc/${pid}/stat`, 'utf8')
+    .replace(/^.*\) /s, '')
+    .split(' ');
 }
 
 /** Sum of the sizes of the files below a folder that `counts`; 0 when there is no such folder. */

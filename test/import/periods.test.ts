@@ -20,13 +20,24 @@ function seriesOf(name: string, range: number, stepMs: number): SeriesColumns {
 }
 
 test('small days are imported as one long block, unless compaction could not merge it', async (context) => {
-  const nodes = await startAdminCluster(context, 2, ['--cluster.shards=1', '--storage.tsdb.retention.time=100y']);
+  const nodes = await startAdminCluster(context, 2, [
+    '--cluster.shards=1',
+    '--storage.tsdb.retention.time=100y',
+  ]);
   const client = await connect(context, nodes);
   const filesIn = (range: number): number[] =>
-    nodes.map(({ data }) => globSync('**/*.block', { cwd: data })
-      .filter((file) => Math.floor((Number(/(\d+)-\d+-\d+\./.exec(file)?.[1]) * 1000) / rangeMs) === range).length);
+    nodes.map(
+      ({ data }) =>
+        globSync('**/*.block', { cwd: data }).filter(
+          (file) => Math.floor((Number(/(\d+)-\d+-\d+\./.exec(file)?.[1]) * 1000) / rangeMs) === range,
+        ).length,
+    );
 
-  async function run(series: SeriesColumns, format: 'prometheus' | 'openmetrics', replicaLabels: string[] = []) {
+  async function run(
+    series: SeriesColumns,
+    format: 'prometheus' | 'openmetrics',
+    replicaLabels: string[] = [],
+  ) {
     const directory = testDirectory(context);
     const path = format === 'prometheus' ? writeBlock(directory, series) : writeText(directory, series);
     const lines: string[] = [];
@@ -55,7 +66,9 @@ test('small days are imported as one long block, unless compaction could not mer
   assert.match(await run(seriesOf('dense', 703, 4000), 'prometheus'), /583,200 new, 0 already/);
   assert.ok(filesIn(703).every((count) => count >= 3));
   assert.match(await run(seriesOf('beside_dense', 703, hourMs), 'prometheus'), /648 new, 0 already/);
-  assert.deepEqual(await client.count({ shard: 0, fromMs: 703 * rangeMs, toMs: 704 * rangeMs }), { samples: 583_848 });
+  assert.deepEqual(await client.count({ shard: 0, fromMs: 703 * rangeMs, toMs: 704 * rangeMs }), {
+    samples: 583_848,
+  });
 });
 
 function writeBlock(directory: string, series: SeriesColumns): string {

@@ -22,7 +22,11 @@ export async function* withHistory(
   programs: readonly Program[],
   measure: (loaded: Loaded) => AsyncIterable<Figure>,
 ): AsyncGenerator<Figure> {
-  const { TORCHRING_BENCH_DAYS: daysText = '365', TORCHRING_BENCH_DATA: kept, TORCHRING_CLUSTER_SHARDS: shards } = process.env;
+  const {
+    TORCHRING_BENCH_DAYS: daysText = '365',
+    TORCHRING_BENCH_DATA: kept,
+    TORCHRING_CLUSTER_SHARDS: shards,
+  } = process.env;
   const [days, instances] = [Number(daysText), Math.ceil(chosenSeries(500) / seriesPerInstance)];
   const root = kept
     ? join(kept, `history-${instances * seriesPerInstance}-${days}`)
@@ -38,7 +42,10 @@ export async function* withHistory(
     const history: History = JSON.parse(await readFile(`${blocks}.json`, 'utf8'));
     for (const program of programs) {
       const { peer } = program;
-      const directory = join(root, peer.name.replace(' ', '-') + (program === torchring && shards ? `-${shards}` : ''));
+      const directory = join(
+        root,
+        peer.name.replace(' ', '-') + (program === torchring && shards ? `-${shards}` : ''),
+      );
       const flags = program.flags(Math.max(days, 365) + 35);
       const start: Loaded['start'] = (more = [], path = directory) =>
         startPeer(peer, path, [...flags, ...more]);

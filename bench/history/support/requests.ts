@@ -16,6 +16,11 @@ export function requestsOf({ instances, startMs, endMs }: History): Record<strin
     'sum(rate)': daily('sum(rate(requests_total[1h]))'),
     'sum(rate) of pods': daily('sum(rate(pod_requests_total[1h]))'),
     'one series without job': daily('requests_total{instance="host-0",path="/0"}'),
+    'series of one metric': {
+      path: 'series',
+      parameters: { 'match[]': 'requests_total', start: startMs / 1000, end: endMs / 1000 },
+      results: instances * seriesPerInstance,
+    },
     [labelValues]: {
       path: 'label/instance/values',
       results: instances * (1 + (endMs - startMs) / dayMs),

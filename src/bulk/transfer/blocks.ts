@@ -1,7 +1,14 @@
 /** How samples are divided into blocks: by shard, by time and by size. */
 import { placementShard, type ShardTable } from '../../cluster/index.ts';
 import type { Labels, SeriesColumns } from '../../lib/model/index.ts';
-import { type BlockSpan, blockRangeMs, compactedBlockRangeMs, type BlockHeader, fitWhenOverlapping, lengthForAge } from '../../storage/tsdb/index.ts';
+import {
+  type BlockHeader,
+  type BlockSpan,
+  blockRangeMs,
+  compactedBlockRangeMs,
+  fitWhenOverlapping,
+  lengthForAge,
+} from '../../storage/tsdb/index.ts';
 import type { ClusterInfo } from './protocol.ts';
 
 /** The decoded size of a block's series, as `decodedBytes` counts it: about two million float samples. */
@@ -41,7 +48,12 @@ export function spanAt(timeMs: number, nowMs: number): BlockSpan {
 
 /** The longest block with this end that the cluster accepts, and that its compaction would make. */
 export function blockLengthMaxMs(
-  { nowMs, retentionMs, retentionBytes, ruleAgesMs }: Pick<ClusterInfo, 'nowMs' | 'retentionMs' | 'retentionBytes' | 'ruleAgesMs'>,
+  {
+    nowMs,
+    retentionMs,
+    retentionBytes,
+    ruleAgesMs,
+  }: Pick<ClusterInfo, 'nowMs' | 'retentionMs' | 'retentionBytes' | 'ruleAgesMs'>,
   endMs: number,
 ): number {
   const ageMs = nowMs - endMs;

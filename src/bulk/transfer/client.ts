@@ -106,7 +106,9 @@ export class TransferClient {
    * `wanted` may be left out.
    */
   async ranges(shard: number, wanted?: TimeRange): Promise<readonly StoredRange[]> {
-    const responses = await this.#ofHalves(shard, (at) => call(this.#api, { type: 'ranges', ...at, ...wanted }));
+    const responses = await this.#ofHalves(shard, (at) =>
+      call(this.#api, { type: 'ranges', ...at, ...wanted }),
+    );
     return joinRanges(responses.flatMap(({ ranges }) => ranges));
   }
 
@@ -188,9 +190,14 @@ export class TransferClient {
       const range = { fromMs: Math.max(first.fromMs, fromMs), toMs: Math.min(last.toMs, toMs) };
       const request = { ...selection, ...range, type: 'count', replica: first.replica } as const;
       const halves = await this.#ofHalves(shard, (at) => call(this.#api, { ...request, ...at }));
-      return { samples: halves.reduce((sum, half) => sum + half.samples, 0), isTooLong: halves.some((half) => half.isTooLong) };
+      return {
+        samples: halves.reduce((sum, half) => sum + half.samples, 0),
+        isTooLong: halves.some((half) => half.isTooLong),
+      };
     };
-    const ranges = (await this.ranges(shard, { fromMs, toMs })).filter((range) => Math.max(range.fromMs, fromMs) <= Math.min(range.toMs, toMs));
+    const ranges = (await this.ranges(shard, { fromMs, toMs })).filter(
+      (range) => Math.max(range.fromMs, fromMs) <= Math.min(range.toMs, toMs),
+    );
     if (ranges.length > 1 && this.#info.ruleAgesMs !== undefined) {
       const { samples, isTooLong } = await count(ranges[0] as StoredRange, ranges.at(-1) as StoredRange);
       if (!isTooLong) return { samples };

@@ -20,7 +20,10 @@ export interface CoordinatorDeps {
   readonly cluster: Pick<ClusterNode, 'table' | 'member' | 'nodeId'>;
   readonly clock: Clock;
   readonly state: StateKeeper;
-  readonly retention: () => Pick<ClusterInfo, 'retentionMs' | 'nodeRetentionMs' | 'retentionBytes' | 'ruleAgesMs'>;
+  readonly retention: () => Pick<
+    ClusterInfo,
+    'retentionMs' | 'nodeRetentionMs' | 'retentionBytes' | 'ruleAgesMs'
+  >;
   /** Has the worker of that node, which may be this one, respond. */
   readonly execute: (nodeId: string, payload: Uint8Array) => Promise<Uint8Array>;
 }
@@ -53,7 +56,8 @@ export async function coordinateTransfer(bytes: Uint8Array, deps: CoordinatorDep
 
   const response = await call(owner);
   const { added, isMisplaced, isTooLong } = countsOf(response);
-  if (isMisplaced || isTooLong || request.mode === 'always' || (added > 0 && request.mode !== 'check')) return response;
+  if (isMisplaced || isTooLong || request.mode === 'always' || (added > 0 && request.mode !== 'check'))
+    return response;
   // The owner may have the samples from an attempt that did not reach every replica.
   const checks = await Promise.all(others.map((node) => call(node, { ...request, mode: 'check' })));
   const refusal = checks.find((check) => countsOf(check).isTooLong);

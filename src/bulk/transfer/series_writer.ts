@@ -152,8 +152,11 @@ export class SeriesWriter {
   }
 
   #spanAt(timeMs: number, shard: number, period: BlockSpan | undefined): BlockSpan {
-    const isWithin = period !== undefined && timeMs >= period.startMs && timeMs < period.startMs + period.lengthMs;
-    return isWithin && isLong(period) && !this.#tooLong.has(keyOf(shard, period)) ? period : spanAt(timeMs, this.#target.nowMs);
+    const isWithin =
+      period !== undefined && timeMs >= period.startMs && timeMs < period.startMs + period.lengthMs;
+    return isWithin && isLong(period) && !this.#tooLong.has(keyOf(shard, period))
+      ? period
+      : spanAt(timeMs, this.#target.nowMs);
   }
 
   /** The block that is being filled is spared: sources tend to continue with it. */
@@ -198,7 +201,7 @@ export class SeriesWriter {
 
   #note(
     { added, present, conflicting, expired = 0, isMisplaced, isTooLong }: Responses['write'],
- shard: number,
+    shard: number,
     block: Uint8Array,
   ): void {
     if (isMisplaced || isTooLong) {

@@ -86,7 +86,12 @@ export class ShardReads {
   }
 }
 
-function rangesOf(store: ShardReader, wanted: Partial<TimeRange>, replica: string, nowMs: number): StoredRange[] {
+function rangesOf(
+  store: ShardReader,
+  wanted: Partial<TimeRange>,
+  replica: string,
+  nowMs: number,
+): StoredRange[] {
   const found = new Map<number, { toMs: number; contents: (string | undefined)[] }>();
   for (const { minTimeMs, maxTimeMs, content } of store.extents()) {
     for (let timeMs = Math.max(0, minTimeMs); timeMs <= maxTimeMs; ) {
@@ -144,10 +149,15 @@ function spanOf({ fromMs, toMs }: TimeRange): { startMs: number; lengthMs: numbe
   return { startMs, lengthMs: toMs - (toMs % blockRangeMs) + blockRangeMs - startMs };
 }
 
-async function count(store: ShardReader, selection: Selection, pausing: Pausing): Promise<Responses['count']> {
+async function count(
+  store: ShardReader,
+  selection: Selection,
+  pausing: Pausing,
+): Promise<Responses['count']> {
   const { fromMs, toMs } = selection;
   if (fromMs < 0 || toMs < fromMs) throw badRequest('the time range is empty, or begins before 1970');
-  if (!isOneDay(selection) && needSingleDays(await store.scan.headers(selection))) return { samples: 0, isTooLong: true };
+  if (!isOneDay(selection) && needSingleDays(await store.scan.headers(selection)))
+    return { samples: 0, isTooLong: true };
   let samples = 0;
   for await (const { timestamps } of storedSeries(store, matchersOf(selection), selection, pausing))
     samples += timestamps.length;

@@ -111,7 +111,8 @@ export class RangeCache {
       this.#unwrittenBytes -= bytes.length;
       if (this.#stored.has(name)) return;
       await this.#makeRoom(spaceOf(name));
-      await this.#files.write(`${this.#folder}/${name}`, 0, [bytes]).then(
+      // Not synced: a range that a power loss has torn fails its checksum, and is fetched again.
+      await this.#files.write(`${this.#folder}/${name}`, 0, [bytes], false).then(
         () => this.#list(name),
         () => this.#remove(name),
       );

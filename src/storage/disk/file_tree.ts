@@ -13,8 +13,8 @@ export interface FileTree {
   size(name: string): Promise<number | undefined>;
   /** Shorter than `length` where the file ends. */
   read(name: string, offset: number, length: number): Promise<Uint8Array>;
-  /** Offset 0 creates the file and its folder. The bytes are synced, but the file's name is not. */
-  write(name: string, offset: number, parts: readonly Uint8Array[]): Promise<void>;
+  /** Offset 0 creates the file and its folder. The bytes are synced unless `isSynced` is false, but the file's name is not. */
+  write(name: string, offset: number, parts: readonly Uint8Array[], isSynced?: boolean): Promise<void>;
   rename(from: string, to: string): Promise<void>;
   /** Gives a file a second name, by a hard link or else a copy. The name is not synced. */
   link(from: string, to: string): Promise<void>;
@@ -49,7 +49,7 @@ export class DiskFileTree implements FileTree {
     return this.#open.read(this.#path(name), offset, length);
   }
 
-  async write(name: string, offset: number, parts: readonly Uint8Array[]): Promise<void> {
+  async write(name: string, offset: number, parts: readonly Uint8Array[], isSynced = true): Promise<void> {
     const path = this.#path(name);
     if (offset === 0) await mkdir(dirname(path), { recursive: true });
     const file = await open(path, constants.O_WRONLY | (offset === 0 ? constants.O_CREAT : 0));
@@ -58,7 +58,7 @@ export class DiskFileTree implements FileTree {
       // After a short write, the next one reports the cause.
       for (let at = (await file.writev(parts, offset)).bytesWritten; at < length; )
         at += (await file.write(Buffer.concat(parts), at, length - at, offset + at)).bytesWritten;
-      await file.datasync();
+      if (isSynced) await file.datasync();
     } finally {
       await file.close();
     }

@@ -1,7 +1,6 @@
 /** Reads byte ranges of any number of files through a bounded number of descriptors. */
 import { close, open, read } from 'node:fs';
 import { promisify } from 'node:util';
-import { AssertionError, Gate } from '../../lib/base/index.ts';
 
 export const openFilesMax = 128;
 /** Further reads wait here and not in the thread pool, where writes to the WAL and the Raft log would queue behind them. */
@@ -18,15 +17,13 @@ interface OpenFile {
 export class OpenFiles {
   /** The least recently read comes first. */
   readonly #files = new Map<string, OpenFile>();
-  readonly #reads = new Gate({
-    max: readsMax,
-    waitingMax: Number.POSITIVE_INFINITY,
-    whenFull: () => new AssertionError('an unbounded queue is full'),
-  });
+  /** Running and waiting. A `Gate` would cost as much as a small read does. */
+  #reads = 0;
+  readonly #waiting: (() => void)[] = [];
 
   /** Shorter than `length` where the file ends. */
   async read(path: string, offset: number, length: number): Promise<Uint8Array> {
-    if (!this.#reads.tryEnter()) await this.#reads.enter(new AbortController().signal);
+    if (this.#reads++ >= readsMax) await new Promise<void>((resolve) => this.#waiting.push(resolve));
     const file = this.#use(path);
     try {
       return await readRange(await file.descriptor, offset, length);
@@ -35,7 +32,8 @@ export class OpenFiles {
       throw error;
     } finally {
       leave(file);
-      this.#reads.leave();
+      this.#reads--;
+      this.#waiting.shift()?.();
     }
   }
 

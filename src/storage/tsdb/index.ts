@@ -1,10 +1,16 @@
 export type { Block } from './block/block.ts';
 export type { BlockCopy, BlockIntake } from './block/block_copy.ts';
 export type { BlockHeader } from './block/block_header.ts';
-export { fitWhenOverlapping } from './block/compaction_plan.ts';
 export type { BucketBlock } from './block/bucket_blocks.ts';
+export { fitWhenOverlapping } from './block/compaction_plan.ts';
 export { BlockError, blockErrorCodes, isBucketError } from './block/errors.ts';
-export { blockRangeMs, compactedBlockRangeMs, compactedLengthsMs, isLong, lengthForAge } from './block/limits.ts';
+export {
+  blockRangeMs,
+  compactedBlockRangeMs,
+  compactedLengthsMs,
+  isLong,
+  lengthForAge,
+} from './block/limits.ts';
 export { compareMetricFirst } from './block/order.ts';
 export {
   type BlockSpan,

@@ -26,7 +26,11 @@ export interface BlockPart extends Part {
 
 export class BlockParts {
   readonly #blockAt: (position: number) => Block | undefined;
-  readonly #scanned: { readonly version: string; readonly isDownsampled: boolean; readonly ranges: readonly TimeRange[] }[] = [];
+  readonly #scanned: {
+    readonly version: string;
+    readonly isDownsampled: boolean;
+    readonly ranges: readonly TimeRange[];
+  }[] = [];
   readonly #scope: Scope;
   /** For each block and group, the offset and length of its series' index entries. */
   readonly #lists: Spill;
@@ -47,7 +51,8 @@ export class BlockParts {
   /** Reads only the index. `ranges` are the times to import. Returns the numbers of the chunk files that have selected samples. */
   scan(block: Block, ranges: readonly TimeRange[], onProgress: (share: number) => void): Set<number> {
     const scope = this.#scope;
-    const position = this.#scanned.push({ version: block.version, isDownsampled: block.meta.resolutionMs > 0, ranges }) - 1;
+    const position =
+      this.#scanned.push({ version: block.version, isDownsampled: block.meta.resolutionMs > 0, ranges }) - 1;
     const files = new Set<number>();
     const onDamage = (reason: string): void => scope.findings.onDamage(block.name, `index: ${reason}`);
     for (const entry of block.index.scan(scope.selected, onDamage)) {
@@ -95,7 +100,11 @@ export class BlockParts {
         number * dayMs <= maxMs + marginMs;
         number++
       ) {
-        const day = this.#days.get(number) ?? { number, blocks: new Set(), samples: new Float64Array(groupCount) };
+        const day = this.#days.get(number) ?? {
+          number,
+          blocks: new Set(),
+          samples: new Float64Array(groupCount),
+        };
         this.#days.set(number, day);
         day.blocks.add(position);
         const share = shareOf(
@@ -123,7 +132,8 @@ export class BlockParts {
     for (const block of this.#cached) if (!blocks.includes(block)) block.index.symbols.dropCache();
     this.#cached = blocks;
     // The choice among replicas and resolutions is made per day, so that a repeated import chooses the same samples.
-    const isByDay = this.#marginMs > 0 || positions.some((position) => this.#scanned[position]?.isDownsampled);
+    const isByDay =
+      this.#marginMs > 0 || positions.some((position) => this.#scanned[position]?.isDownsampled);
     for (const some of isByDay ? days.map((day) => [day]) : [days]) yield* this.#read(some, group);
   }
 

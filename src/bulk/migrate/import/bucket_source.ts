@@ -46,7 +46,9 @@ export async function openBucketSource(
   const local = new LocalBlocks({ bucket, pieceBytes, onDamage: scope.findings.onDamage }, scope);
   try {
     await local.scan(chosen, progress);
-    const parts = local.days.parts((positions) => local.bytesOf(positions) <= Math.min(joinedBytesMax, freeBytes / 2));
+    const parts = local.days.parts(
+      (positions) => local.bytesOf(positions) <= Math.min(joinedBytesMax, freeBytes / 2),
+    );
     const metas = local.wanted.map(({ listed }) => listed.meta);
     warnAboutDownsampled(chosen, scope);
     warnAboutMarked(markedForDeletion, scope);

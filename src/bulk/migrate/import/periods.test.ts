@@ -12,12 +12,17 @@ function lengths(info: Parameters<typeof periodsOf>[1], samplesOn = (_: number) 
     number: 67 - i,
     samples: new Float64Array(groupCount).fill(samplesOn(67 - i), 5, 6),
   }));
-  return periodsOf(days, info).map(({ span }) => span.lengthMs / dayMs).reverse();
+  return periodsOf(days, info)
+    .map(({ span }) => span.lengthMs / dayMs)
+    .reverse();
 }
 
 test('small days are joined within the finished ranges of compaction', () => {
   assert.deepEqual(lengths(cluster), [7, 27, 9, 3, 1, 1]);
-  assert.deepEqual(lengths(cluster, (day) => (day === 27 ? 5e6 : 1)), [7, 1, 1, 1, 3, 3, 9, 9, 9, 3, 1, 1]);
+  assert.deepEqual(
+    lengths(cluster, (day) => (day === 27 ? 5e6 : 1)),
+    [7, 1, 1, 1, 3, 3, 9, 9, 9, 3, 1, 1],
+  );
 });
 
 test('retention, pending rules and the cluster version limit the length of a period', () => {

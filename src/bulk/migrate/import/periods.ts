@@ -2,7 +2,7 @@
  * Divides a source's days into the periods that are imported together. A block costs a request, a file and several syncs
  * whatever its size, so days with few samples per shard are sent as the long blocks that compaction would make of them.
  */
-import { type BlockSpan, compactedLengthsMs, blockLengthMaxMs } from '../../transfer/index.ts';
+import { type BlockSpan, blockLengthMaxMs, compactedLengthsMs } from '../../transfer/index.ts';
 import type { Destination } from './scope.ts';
 import { dayMs, dayName, groupCount } from './source.ts';
 
@@ -43,7 +43,10 @@ export function periodsOf<Day extends SourceDay>(
     });
   };
   const filled = all.filter(({ samples }) => samples.some((count) => count > 0));
-  return divide(filled.sort((a, b) => a.number - b.number), compactedLengthsMs.length - 1).reverse();
+  return divide(
+    filled.sort((a, b) => a.number - b.number),
+    compactedLengthsMs.length - 1,
+  ).reverse();
 }
 
 function periodOf<Day extends SourceDay>(days: readonly Day[]): Period<Day> {

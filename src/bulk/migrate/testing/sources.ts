@@ -43,7 +43,10 @@ export function testScope(
       normalizes: false,
       ...selection,
     },
-    { info: { retentionMs: 0, retentionBytes: 0, nowMs: Date.UTC(2100, 0), ...info }, shardOf: (labels) => labels.hashMod(3) },
+    {
+      info: { retentionMs: 0, retentionBytes: 0, nowMs: Date.UTC(2100, 0), ...info },
+      shardOf: (labels) => labels.hashMod(3),
+    },
     new Findings(() => {}),
   );
 }

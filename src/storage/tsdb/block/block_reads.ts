@@ -135,6 +135,7 @@ export abstract class BlockReads {
   addSeries(query: SeriesQuery, found: SortedPage<Labels>, pace: Pace = this.pace()): Promise<void> {
     if (this.bucket.isPending(query.fromMs, query.toMs))
       return this.bucket.load().then(() => this.addSeries(query, found, pace));
+    if (query.fromMs <= this.bucket.range.toMs) this.bucket.onSelect?.(query, undefined);
     const reachMs = query.takesNeighbours ? neighbourReachMs(this.#blocks, query.fromMs, query.toMs) : 0;
     const wanted = { ...query, toMs: query.toMs + reachMs };
     return this.#listing(wanted, pace, (listing) => addListedSeries(listing, found));

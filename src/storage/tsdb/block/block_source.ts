@@ -11,6 +11,7 @@ import type { ByteCache, Sized } from './byte_cache.ts';
 import { openChunk } from './chunk_frame.ts';
 import { BlockError, damaged, unreadable } from './errors.ts';
 import { type BlockKind, KeyKind, timesPagesFrom } from './keys.ts';
+import { smallIndexBytesMax } from './limits.ts';
 import type { BlockContents } from './stored/contents.ts';
 
 export interface BlockDeps {
@@ -38,8 +39,6 @@ interface SmallIndex {
   readonly parsed: unknown[];
 }
 
-/** An index up to this size, that of a few hundred series, is read whole: one read instead of five in a row. */
-const smallIndexBytesMax = 16 * 1024;
 /** What a small index takes in memory: so many times its bytes, and its objects. */
 const parsedGrowth = 6;
 const smallIndexBytes = 1500;

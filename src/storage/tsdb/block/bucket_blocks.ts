@@ -5,7 +5,6 @@ import { shareOf } from '../../../lib/model/index.ts';
 import { Block } from './block.ts';
 import { decodeHeader, decodeHeaderDigests } from './block_header.ts';
 import type { BlockSetDeps } from './block_set_deps.ts';
-import { KeyKind } from './keys.ts';
 import { blocksAtOnceMax } from './limits.ts';
 import { neighbourReachMs } from './neighbours.ts';
 import { splitEntry } from './stored/catalog_entry.ts';
@@ -41,7 +40,7 @@ export class BucketBlocks {
   /** A read outside this range does not need the bucket. */
   range: Range = { fromMs: Infinity, toMs: -Infinity };
   minTimeMs: number = Number.POSITIVE_INFINITY;
-  /** Called before samples are selected from these blocks. It may return an error with which the read fails. */
+  /** Called before samples or series are selected from these blocks. It may return an error with which the read fails. */
   onSelect: ((selection: Selection, pace: Pace | undefined) => Error | undefined) | undefined;
   readonly #shard: number;
   readonly #deps: BlockSetDeps;
@@ -106,12 +105,13 @@ export class BucketBlocks {
     this.#joined = undefined;
   }
 
-  /** Fetches the beginning of each index that the selection will need. The read that follows reports a failure. */
-  readAhead({ matchers, fromMs, toMs }: Selection): void {
-    for (const block of this.blocks
+  /** Starts to fetch the first indexes that the selection will need, and returns their number. */
+  readAhead({ matchers, fromMs, toMs }: Selection): number {
+    const blocks = this.blocks
       .filter((one) => one.overlaps(fromMs, toMs) && one.index.mayHave(matchers))
-      .slice(0, 2 * blocksAtOnceMax))
-      block.source.contents.read(KeyKind.Index, [1]).catch(() => undefined);
+      .slice(0, 2 * blocksAtOnceMax);
+    for (const { index } of blocks) index.prefetch();
+    return blocks.length;
   }
 
   /** The same array until either list changes. */

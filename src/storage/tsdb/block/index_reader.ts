@@ -79,6 +79,11 @@ export class IndexReader {
     return filter === undefined || passesFilter(filter, matchers);
   }
 
+  /** Starts to load the beginning of the index into the cache. The read that follows reports a failure. */
+  prefetch(): void {
+    this.#names().catch(() => undefined);
+  }
+
   /** The ordinals of the series that pass all matchers, ascending. */
   async find(matchers: readonly Matcher[], pace: Pace): Promise<Ordinals> {
     if (!this.mayHave(matchers)) return noOrdinals;

@@ -45,7 +45,11 @@ async function* listSeries(listing: Listing): AsyncGenerator<Labels[]> {
 }
 
 export async function addListedSeries(listing: Listing, found: SortedPage<Labels>): Promise<void> {
-  for (const block of listing.blocks) {
+  const blocks = listing.blocks.filter(({ index }) => index.mayHave(listing.matchers));
+  for (const [at, block] of blocks.entries()) {
+    if (at % blocksAtOnceMax === 0)
+      for (const next of blocks.slice(at, at + blocksAtOnceMax))
+        if (next.inBucket !== undefined) next.index.prefetch();
     for await (const some of listSeries({ ...listing, blocks: [block] })) {
       await inSlices(found.add(some), listing.pace);
       const last = some.at(-1);

@@ -33,6 +33,8 @@ export const blocksAtOnceMax = 16;
 export const blockSamplesMax = 8192;
 /** The largest value of an index key, its header apart. */
 export const chunkBytesMax: number = 64 * 1024;
+/** An index up to this size, that of a few hundred series, is read whole: one read instead of five in a row. */
+export const smallIndexBytesMax: number = 16 * 1024;
 /** No step of a flush or compaction blocks the thread longer. */
 const sliceMs = 20;
 /** When work pauses: early enough that a last page or chunk still fits the slice. */

@@ -82,7 +82,9 @@ export class PortableBlock {
     const [head = new Uint8Array(), ...pieces] = sectionsOf(bytes);
     this.header = readHead(head);
     const { startMs, lengthMs, epoch, samples } = this.header;
-    const [unitMs, rangeMs] = isLong(this.header) ? [compactedBlockRangeMs, longestBlockMs] : [blockRangeMs, compactedBlockRangeMs];
+    const [unitMs, rangeMs] = isLong(this.header)
+      ? [compactedBlockRangeMs, longestBlockMs]
+      : [blockRangeMs, compactedBlockRangeMs];
     const isAligned = startMs % unitMs === 0 && lengthMs % unitMs === 0 && lengthMs > 0;
     if (!isAligned || (startMs % rangeMs) + lengthMs > rangeMs)
       throw invalid('it does not cover whole two-hour ranges of one day, or whole days of one 27-day range');

@@ -4,7 +4,8 @@ import { type FileTree, hasCode } from '../../../disk/index.ts';
 import { type BlockHeader, storedBytes } from '../block_header.ts';
 import type { ByteCache, Sized } from '../byte_cache.ts';
 import { damaged } from '../errors.ts';
-import type { BlockKind } from '../keys.ts';
+import { type BlockKind, KeyKind } from '../keys.ts';
+import { smallIndexBytesMax } from '../limits.ts';
 import { type BlockContents, portableChunkKey } from './contents.ts';
 import {
   decodeTrailer,
@@ -45,9 +46,20 @@ export class FileContents implements BlockContents {
   }
 
   async read(kind: BlockKind, numbers: readonly number[]): Promise<(Uint8Array | undefined)[]> {
+    const { pageBytes, indexBytes } = this.#header;
+    // The index lies just before the trailer, so one read fetches both.
+    const leadBytes = kind === KeyKind.Index && indexBytes <= smallIndexBytesMax ? indexBytes : 0;
+    const offset = pageBytes + indexBytes - leadBytes;
+    let tail: Uint8Array | undefined;
     try {
-      const table = await this.#cache.get(this.#cacheKey, () => this.#readTable());
-      return await this.#readSpans(numbers.map((number) => spanOf(table, kind, number)));
+      const table = await this.#cache.get(this.#cacheKey, async () => {
+        tail = await this.#source.read(this.#name, offset, storedBytes(this.#header) - offset);
+        return this.#tableOf(tail.subarray(leadBytes));
+      });
+      const spans = numbers.map((number) => spanOf(table, kind, number));
+      if (tail === undefined || spans.some((span) => span !== undefined && span.offset < offset))
+        return await this.#readSpans(spans);
+      return spans.map((span) => span && tail?.subarray(span.offset - offset, span.end - offset));
     } catch (error) {
       throw asDamage(this.#name, error);
     }
@@ -75,9 +87,7 @@ export class FileContents implements BlockContents {
     return places.map((place) => place && values[place.read]?.subarray(place.from, place.to));
   }
 
-  async #readTable(): Promise<Sized<OffsetTable>> {
-    const offset = this.#header.pageBytes + this.#header.indexBytes;
-    const trailer = await this.#source.read(this.#name, offset, storedBytes(this.#header) - offset);
+  #tableOf(trailer: Uint8Array): Sized<OffsetTable> {
     const { header, offsets } = decodeTrailer(trailer);
     if (header.startMs !== this.#header.startMs || header.checksum !== this.#header.checksum)
       throw new ByteFormatError('it holds another block');
