@@ -8,7 +8,7 @@ export { CodedError, errorText } from './errors.ts';
 export { FairPool, type PoolLimits } from './fair_pool.ts';
 export { Gate } from './gate.ts';
 export { createLogger, type LogFormat, type Logger, type LogLevel, logLevels, silentLogger } from './log.ts';
-export { beginCollection, forgetStart, keepHeapSmall } from './memory.ts';
+export { beginShrinking, collectAfterRead, forgetStart, keepHeapSmall } from './memory.ts';
 export {
   AggregatorRegistry,
   Counter,

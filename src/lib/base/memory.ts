@@ -31,12 +31,31 @@ const promptingBytes = 65 << 20;
  * shapes with no live instance, which covers most of the query path. The allocated memory is never written, so it
  * does not become resident.
  */
-export function beginCollection(): void {
+function beginCollection(): void {
   try {
     new ArrayBuffer(promptingBytes).transfer(0);
   } catch {
     // The system does not overcommit memory. V8 has collected the heap before failing.
   }
+}
+
+/**
+ * As `beginCollection`, and returns the emptied pages to the system. V8 otherwise keeps them for this thread, where they count
+ * against the memory limit. It reads the flag when the collection starts.
+ */
+export function beginShrinking(): void {
+  const { setFlagsFromString } = process.getBuiltinModule('node:v8');
+  setFlagsFromString('--memory-saver-mode');
+  beginCollection();
+  setFlagsFromString('--no-memory-saver-mode');
+}
+
+/** The pages of a smaller heap are worth keeping for the next read. */
+const keptBytesMax = 256 << 20;
+
+export function collectAfterRead(): void {
+  if (oldBytes('space_size') > keptBytesMax) beginShrinking();
+  else beginCollection();
 }
 
 /** The young generation's garbage needs no full collection. */

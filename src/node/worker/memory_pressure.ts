@@ -2,7 +2,7 @@
 
 import { readFileSync } from 'node:fs';
 import { getHeapStatistics } from 'node:v8';
-import { beginCollection, type Clock } from '../../lib/base/index.ts';
+import { beginShrinking, type Clock } from '../../lib/base/index.ts';
 
 const queryShare = 0.7;
 const seriesShare = 0.85;
@@ -44,7 +44,7 @@ const processMemory: ProcessMemory = {
   },
   collect() {
     if (getHeapStatistics().used_heap_size > collectedAtOnceBytesMax) {
-      beginCollection();
+      beginShrinking();
       return 'begun';
     }
     globalThis.gc?.({ type: 'major', execution: 'sync', flavor: 'last-resort' });

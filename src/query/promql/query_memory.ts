@@ -1,6 +1,6 @@
 /** Counts the bytes that one query holds in one worker, against its own limit and the memory that the node has left. */
 
-import { beginCollection } from '../../lib/base/index.ts';
+import { collectAfterRead } from '../../lib/base/index.ts';
 import { BatchTooLargeError, MemoryLimitError, NodeMemoryError } from './errors.ts';
 
 /** Counts bytes before they are allocated; a negative number releases them. Throws a QueryError above a limit. */
@@ -21,7 +21,7 @@ export async function collectingAfter<T>(read: () => Promise<T>): Promise<T> {
   try {
     return await read();
   } finally {
-    if (largeReads > before) beginCollection();
+    if (largeReads > before) collectAfterRead();
   }
 }
 
