@@ -76,7 +76,7 @@ const rule =
       await writeFile(join(dirname(node.data), 'rules.yml'), JSON.stringify({ groups }));
       assert.ok((await node.post('/-/reload')).ok);
     };
-    await load([{ name: Object.keys(spec).join(), interval: '10s', rules: [spec] }]);
+    await load([{ name: JSON.stringify(spec), interval: '10s', rules: [spec] }]);
     let state = '';
     const hasRun = async (): Promise<boolean> => {
       state = await (await node.get('/api/v1/rules')).text();
@@ -143,6 +143,12 @@ export const largeReads: Readonly<Record<string, Read>> = {
   'bulk: backup': command((output) => ['backup', output]),
   'rule: alert on a join': rule({ alert: 'Never', expr: `${oneToOne} < 0` }),
   'rule: alert on all series': rule({ alert: 'Never', expr: `sort(${everything}) < 0` }),
-  // Last, because it adds series.
+  'rule: an alert for each series of two metrics': rule({
+    alert: 'Always',
+    expr: '{__name__=~"a|b"}',
+    labels: { metric: '{{ $labels.__name__ }}' },
+  }),
+  // Last, because they add series.
+  'rule: an alert for half of a metric': rule({ alert: 'Half', expr: 'a{instance=~".*[0-7]"}' }),
   'record: a series for each pair': rule({ record: 'ratio', expr: 'sum without (job) (a / b)' }),
 };

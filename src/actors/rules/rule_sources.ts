@@ -13,6 +13,7 @@ import { type Clock, CodedError, errorText, Gate, type Logger, type Registry } f
 import { isSubscope, type WriteBatch } from '../../lib/model/index.ts';
 import type { ActorRef } from '../../lib/runtime/index.ts';
 import type { Tracer } from '../../lib/tracing/index.ts';
+import type { Engine } from '../../query/promql/index.ts';
 import {
   type Queries,
   type QueryLimits,
@@ -43,6 +44,7 @@ const gateOf = (max: number): Gate =>
 
 export interface RuleSourcesDeps {
   readonly queries: Pick<Queries, 'vector' | 'vectors' | 'metricsRead' | 'select' | 'plannedReads'>;
+  readonly engine: Pick<Engine, 'memoryFor'>;
   readonly router: Pick<Router, 'ingest'>;
   readonly view: ClusterView;
   /** Delays a query until the worker has reported any data that it lost. */
@@ -92,7 +94,7 @@ export class RuleSources {
   /** A confined group runs each query alone, because batches are not scoped. */
   within(
     confinement: Confinement | undefined,
-  ): Pick<RuleGroupDeps, 'query' | 'queryBatch' | 'metricsRead' | 'append' | 'readSeries'> {
+  ): Pick<RuleGroupDeps, 'query' | 'queryBatch' | 'metricsRead' | 'append' | 'readSeries' | 'beginCharge'> {
     const { reads, writes, holder } = confinement ?? {};
     // Raw reads cover the group's inputs and its own results.
     const rawScope = reads && writes && (isSubscope(writes, reads) ? reads : [...reads, ...writes]);
@@ -110,6 +112,7 @@ export class RuleSources {
         ),
       ...(confinement === undefined && { queryBatch: this.#queryBatch }),
       metricsRead: (expr) => this.#deps.queries.metricsRead(expr),
+      beginCharge: () => this.#deps.engine.memoryFor({ ...this.#deps.limits, isEssential: true }),
       // The results of a tenant or a restricted editor count against series limits, like their other writes.
       append: (batch) => this.#append(batch, { isRuleResult: writes === undefined }),
       readSeries: async (matchers, fromMs, toMs, signal, memoryMax = 0) => {

@@ -239,3 +239,30 @@ test('resendAlerts offers firing and resolved alerts whatever the resend delay s
     ],
   );
 });
+
+test('a rule whose alerts exceed the memory limit fails, and keeps the alerts that it had', async () => {
+  const world = new RuleWorld();
+  const config = groupConfig([ruleConfig({ alert: 'Down', annotations: { summary: 'x'.repeat(10_000) } })]);
+  const beginCharge = () => {
+    let held = 0;
+    return (bytes: number) => {
+      held += bytes;
+      if (held > 50_000) throw new Error('over --query.max-memory');
+    };
+  };
+  const group = world.group(config, {}, { beginCharge });
+  const [rule] = group.alertingRules;
+  world.answers.set('up == 0', down);
+  for (const step of [1, 2, 3]) await world.at(group, step * minute);
+  assert.equal(rule?.status.health, 'ok');
+  world.answers.set(
+    'up == 0',
+    vector([{ instance: 'b' }, 0], [{ instance: 'c' }, 0], [{ instance: 'd' }, 0]),
+  );
+  await world.at(group, 4 * minute);
+  assert.match(rule.status.lastError, /3 alerts do not fit in memory.*--query\.max-memory/);
+  assert.deepEqual(
+    rule.alerts.map(({ labels, state }) => [labels.get('instance'), state]),
+    [['a', 'firing']],
+  );
+});

@@ -3,7 +3,7 @@
  * expression returns. Its state is also written as series: `ALERTS{alertstate}` = 1 and `ALERTS_FOR_STATE` =
  * when it became active, in seconds, from which a restarted rule restores how long it has been pending.
  */
-import { type Clock, errorText, Pace } from '../../lib/base/index.ts';
+import { type Clock, errorText, Pace, type ReadBudget } from '../../lib/base/index.ts';
 import { Labels, LabelsBuilder, metricNameLabel } from '../../lib/model/index.ts';
 import {
   type CompiledTemplate,
@@ -25,7 +25,7 @@ import {
 } from './alert.ts';
 import type { RuleConfig } from './config.ts';
 import type { Confine } from './confinement.ts';
-import { DuplicateAlertLabelsError, PartialDataError, RuleLimitError } from './errors.ts';
+import { AlertMemoryError, DuplicateAlertLabelsError, PartialDataError, RuleLimitError } from './errors.ts';
 import { forEachPaced } from './paced.ts';
 import { RuleStatus } from './rule_status.ts';
 import { TemplateBudget } from './template_budget.ts';
@@ -38,6 +38,8 @@ export const alertsForStateMetric = 'ALERTS_FOR_STATE';
 
 /** Of one alert in a replay. */
 const alertCharactersMax = 1 << 20;
+/** An alert's objects, its two samples and its saved state, without their texts. */
+const alertBytes = 2048;
 
 /** Variables that every label and annotation finds set. */
 export const templateVariables: readonly string[] = ['labels', 'externalLabels', 'externalURL', 'value'];
@@ -63,6 +65,8 @@ export interface EvaluationContext {
   readonly signal: AbortSignal;
   /** A replay has no schedule to keep, so it does not go ahead of other work. */
   readonly isReplay?: boolean;
+  /** Starts a count of the memory that the alerts take. Default: no limit. */
+  readonly beginCharge?: (() => ReadBudget['charge']) | undefined;
   /** Called for each label and annotation that was expanded. */
   readonly noteExpansion?: (isGood: boolean) => void;
 }
@@ -202,10 +206,20 @@ export class AlertingRule {
       charactersMax && vector.length > 0
         ? new TemplateBudget(charactersMax, new Pace(context.clock, context.signal, true))
         : undefined;
+    const charge = context.beginCharge?.();
     await forEachPaced(vector, context, async (sample) => {
       const alert = await this.#newAlert(sample, context, budget);
       const key = alert.labels.key();
       if (found.has(key)) throw new DuplicateAlertLabelsError();
+      const characters = Object.values(alert.annotations).reduce(
+        (sum, text) => sum + text.length,
+        key.length,
+      );
+      try {
+        charge?.(alertBytes + 2 * characters);
+      } catch (error) {
+        throw new AlertMemoryError(vector.length, errorText(error));
+      }
       found.set(key, alert);
     });
     return found;

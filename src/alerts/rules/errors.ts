@@ -27,6 +27,13 @@ export class RuleLimitError extends CodedError {
   }
 }
 
+export class AlertMemoryError extends CodedError {
+  override readonly name = 'AlertMemoryError';
+  constructor(count: number, reason: string) {
+    super('alert_memory', `the rule's ${count} alerts do not fit in memory: ${reason}`);
+  }
+}
+
 /** Storage refused some of the rule's results because of a limit, and stored the others. */
 export class ResultsRefusedError extends CodedError {
   override readonly name = 'ResultsRefusedError';

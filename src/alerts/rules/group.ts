@@ -48,7 +48,9 @@ export interface RuleGroupOptions {
 
 export const defaultResendDelayMs = 60_000;
 
-export interface RuleGroupDeps extends Pick<BatchDeps, 'metricsRead'> {
+export interface RuleGroupDeps
+  extends Pick<BatchDeps, 'metricsRead'>,
+    Pick<EvaluationContext, 'beginCharge'> {
   readonly query: GroupQueryFunc;
   /** Without it every query runs alone. */
   readonly queryBatch?: BatchQueryFunc;
@@ -362,6 +364,7 @@ export class RuleGroup {
       partialData: this.config.partialData ?? this.#options.partialData,
       clock: this.#deps.clock,
       signal,
+      beginCharge: this.#deps.beginCharge,
       noteExpansion: (isGood) => {
         this.#deps.metrics?.expansions.inc();
         if (!isGood) this.#deps.metrics?.expansionFailures.inc();

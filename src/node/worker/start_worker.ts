@@ -183,7 +183,7 @@ export async function startWorker(
   };
   const requests: PeerRequests = servePeers({ ...parts, peers, engine });
   const remoteStorage: RemoteStorage = startRemoteStorage(parts, settings);
-  const rules = startRules(parts, settings, system, thread);
+  const rules = startRules({ ...parts, engine }, settings, system, thread);
   const limiter = new SeriesLimiter(index, settings, { ...parts, quotas });
   system.spawn(workerProps({ ...parts, remoteStorage, rules, limiter }), workerName);
   const stoppable = [remoteStorage, parts.repair, connections, handOver, router, replication, antiEntropy];
@@ -248,7 +248,7 @@ function sendLastSpans(tracer: Tracing, clock: Clock): Promise<void> {
 type Parts = Omit<Parameters<typeof workerProps>[0], 'remoteStorage' | 'rules' | 'limiter'>;
 
 function startRules(
-  parts: Parts,
+  parts: Parts & { readonly engine: Engine },
   { nodeId, limits }: WorkerSettings,
   system: ActorSystem,
   thread: ThreadLink,
