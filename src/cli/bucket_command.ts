@@ -55,12 +55,14 @@ export class BucketCommand {
 
   async adopt(isConfirmed: boolean): Promise<void> {
     const outcome = await this.#act('adopt', { confirm: String(isConfirmed) });
+    const { notes = [] } = outcome;
     const plan = [
       `Would adopt ${blocksText(outcome)}.`,
+      ...notes,
       "The cluster that wrote them would lose the bucket, and this cluster's retention and policy would apply to them.",
       'Nothing was changed. Run again with --yes to adopt.',
     ];
-    this.#print(outcome, isConfirmed ? [`Adopted ${blocksText(outcome)}.`] : plan);
+    this.#print(outcome, isConfirmed ? [`Adopted ${blocksText(outcome)}.`, ...notes] : plan);
   }
 
   async recall(waits: boolean): Promise<void> {

@@ -75,7 +75,9 @@ function findingsOf({ state, skippedShards, findings }: NodeVerification): strin
 function report(nodes: readonly NodeVerification[], isIntact: boolean): string {
   const lines = nodes.flatMap((one) => {
     const findings = findingsOf(one);
-    const intact = `checksums OK, ${count(one.comparedShards, 'shard')} compared with other replicas`;
+    const inBucket =
+      one.bucketBlocks > 0 ? `, ${count(one.bucketBlocks, 'block')} verified in the bucket` : '';
+    const intact = `checksums OK, ${count(one.comparedShards, 'shard')} compared with other replicas${inBucket}`;
     return (findings.length === 0 ? [intact] : findings).map((text) => `${one.node}: ${text}`);
   });
   const advice =

@@ -8,6 +8,7 @@ export {
   type BucketEntries,
   type BucketPointer,
   bucketEntries,
+  draftsMax,
   emptyPointer,
 } from './control/bucket_entries.ts';
 export { type ClusterVersion, clusterVersions, memberHasVersion } from './control/cluster_version.ts';

@@ -1,5 +1,6 @@
 /** The life of a bucket on a real S3 server, through the commands that an operator runs. The steps build on each other. */
 import assert from 'node:assert/strict';
+import { existsSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { openBucket } from '../../src/bulk/backup/index.ts';
@@ -181,7 +182,7 @@ async function outage(world: World): Promise<void> {
 async function damage(world: World): Promise<void> {
   const { objects, nodes, group } = world;
   const [node] = nodes;
-  await untilOutput(node, 'cluster verify', /No damage found/);
+  await untilOutput(node, 'cluster verify', /[1-9]\d* blocks? verified in the bucket.*No damage found/s);
   const [missing = '', flipped = ''] = (await blockObjects(world)).map(({ key }) => key);
   const intact = (await objects.get(flipped)) ?? assert.fail(flipped);
   await torchring(node, `cluster bucket discard ${missing}`, 2);
@@ -293,6 +294,25 @@ const steps: Record<string, (world: World, context: TestContext) => Promise<void
   'another cluster is refused until it adopts the bucket': adopt,
   'a node without the flag warns until the blocks are recalled': recall,
 };
+
+test('a missing shared directory is reported, and claimed once it exists', async (context) => {
+  const group = new TestNodes(context);
+  const directory = join(group.directory, 'volume');
+  group.file('prometheus.yml', 'global: {}\n');
+  const node = await group.start({
+    name: 'a',
+    flags: ['--cluster.shards=4', `--storage.bucket.url=${directory}`],
+  });
+  await node.ready();
+  await node.waitFor(
+    'the node has tried the directory',
+    async () => existsSync(directory) || node.hasProblem('bucket_unavailable'),
+  );
+  assert.equal(existsSync(directory), false);
+  await untilOutput(node, 'cluster bucket status', /volume does not exist; mount or create it/, 3);
+  mkdirSync(directory);
+  await node.waitFor('the bucket is claimed', async () => (await bucketStatus(node)).state === 'active');
+});
 
 test('old blocks in an S3 bucket', { skip: skipWithoutServices }, async (context) => {
   const group = new TestNodes(context);

@@ -22,7 +22,7 @@ export const spaceLimits: Readonly<Record<EntrySpace, { entries: number; bytes?:
   audit: { entries: 10_000, bytes: 2 * mebibyte },
   // Never evicted: an entry that does not fit is not stored, and its proposer reports that.
   ruleGroup: { entries: 10_000, bytes: 16 * mebibyte },
-  // Never evicted: it has one entry for each shard and node.
+  // Never evicted: it has a few entries for each shard and node.
   bucket: { entries: 1_000_000 },
 };
 

@@ -10,8 +10,8 @@ export interface BucketClaim {
   readonly generation: number;
   readonly location: string;
   readonly isRecalling: boolean;
-  /** The bucket has later revisions than the pointers. */
-  readonly isOutdated?: true;
+  /** A copy of this cluster has used the bucket too. */
+  readonly hasConflict?: true;
 }
 
 export interface BucketPointer {
@@ -23,6 +23,21 @@ export interface BucketPointer {
   /** A read outside this range needs none of the blocks. */
   readonly fromMs: number;
   readonly toMs: number;
+}
+
+/** A manifest that this Raft group was about to write. */
+interface Draft {
+  readonly name: string;
+  readonly revision: number;
+}
+
+/** For one revision of a shard. Further drafts are not recorded, so any manifest of that revision may then be the group's. */
+export const draftsMax = 16;
+
+/** The pointers that the next garbage collection goes by. */
+interface SweepPlan {
+  readonly atMs: number;
+  readonly pointers: readonly Pick<BucketPointer, 'revision' | 'manifest'>[];
 }
 
 /** The settings of a node that has a bucket. */
@@ -39,6 +54,9 @@ export interface BucketEntries {
   readonly claim: BucketClaim | undefined;
   /** By shard. Empty without a claim. */
   readonly pointers: readonly BucketPointer[];
+  /** By shard, from the pointer's revision on. */
+  readonly drafts: readonly (readonly Draft[])[];
+  readonly sweep: SweepPlan | undefined;
   readonly nodes: ReadonlyMap<string, BucketNode>;
   /** The sum of the pointers' revisions that the last garbage collection went by. */
   readonly swept: number;
@@ -64,7 +82,9 @@ export type BucketChange =
     }
   | { readonly type: 'node'; readonly nodeId: string; readonly node: BucketNode | undefined }
   /** Marks the claim of that revision, and leaves the pointers as they are. */
-  | { readonly type: 'outdated'; readonly revision: number }
+  | { readonly type: 'conflict'; readonly revision: number }
+  | { readonly type: 'draft'; readonly shard: number; readonly draft: Draft }
+  | { readonly type: 'planSweep'; readonly atMs: number }
   | { readonly type: 'swept'; readonly swept: number };
 
 interface Entry {
@@ -113,6 +133,9 @@ function pointersIn(space: Pick<Space, 'get'>): BucketPointer[] {
   }
 }
 
+const draftsFrom = (space: Pick<Space, 'get'>, shard: number, revision: number): Draft[] =>
+  decode<Draft[]>(space.get(`drafts/${shard}`))?.filter((draft) => draft.revision >= revision) ?? [];
+
 /** `nodes` has only the given members. */
 export function bucketEntries(space: Pick<Space, 'get'>, members: readonly string[]): BucketEntries {
   const nodes = new Map<string, BucketNode>();
@@ -120,9 +143,12 @@ export function bucketEntries(space: Pick<Space, 'get'>, members: readonly strin
     const node = decode<BucketNode>(space.get(`node/${id}`));
     if (node !== undefined) nodes.set(id, node);
   }
+  const pointers = pointersIn(space);
   return {
     claim: decode(space.get('claim')),
-    pointers: pointersIn(space),
+    pointers,
+    drafts: pointers.map((_, shard) => draftsFrom(space, shard, 0)),
+    sweep: decode(space.get('sweep')),
     nodes,
     swept: decode<number>(space.get('swept')) ?? 0,
   };
@@ -136,6 +162,14 @@ export function applyBucketChange(space: Space, table: ShardTable, change: Bucke
       const isNext = decode<BucketPointer>(space.get(`shard/${shard}`))?.revision === pointer.revision - 1;
       if (!isNext || table.shards[shard]?.epoch !== epoch) return false;
       put(space, `shard/${shard}`, pointer);
+      put(space, `drafts/${shard}`, draftsFrom(space, shard, pointer.revision));
+      return true;
+    }
+    case 'draft': {
+      const { shard, draft } = change;
+      const drafts = draftsFrom(space, shard, 0);
+      if (drafts.filter(({ revision }) => revision === draft.revision).length >= draftsMax) return false;
+      put(space, `drafts/${shard}`, [...drafts, draft]);
       return true;
     }
     case 'claim':
@@ -144,13 +178,19 @@ export function applyBucketChange(space: Space, table: ShardTable, change: Bucke
       if (change.node === undefined) space.delete(`node/${change.nodeId}`);
       else put(space, `node/${change.nodeId}`, change.node);
       return true;
-    case 'outdated': {
+    case 'conflict': {
       const claim = decode<BucketClaim>(space.get('claim'));
       if (claim?.revision !== change.revision) return false;
-      put(space, 'claim', { ...claim, isOutdated: true });
+      put(space, 'claim', { ...claim, hasConflict: true });
+      return true;
+    }
+    case 'planSweep': {
+      const pointers = pointersIn(space).map(({ revision, manifest }) => ({ revision, manifest }));
+      put(space, 'sweep', { atMs: change.atMs, pointers });
       return true;
     }
     case 'swept':
+      space.delete('sweep');
       put(space, 'swept', change.swept);
       return true;
   }
@@ -167,7 +207,12 @@ function applyClaim(
   const areNewer = pointers.every(({ revision }, shard) => revision > (before[shard]?.revision ?? 0));
   if (!isNext || !areNewer || pointers.length !== table.shards.length) return false;
   put(space, 'claim', claim);
-  for (const [shard, pointer] of pointers.entries()) put(space, `shard/${shard}`, pointer);
+  // A takeover may use objects that the plan counts as garbage.
+  if (change.pointers !== undefined) space.delete('sweep');
+  for (const [shard, pointer] of pointers.entries()) {
+    put(space, `shard/${shard}`, pointer);
+    put(space, `drafts/${shard}`, draftsFrom(space, shard, pointer.revision + 1));
+  }
   return true;
 }
 

@@ -205,19 +205,24 @@ export const problemKinds = {
       'Check the bucket, its credentials and the network. Blocks wait on local disks, and queries of older data are incomplete.',
   },
   bucket_refused: {
-    title: 'Bucket belongs to another cluster',
+    title: 'Bucket used by another cluster',
     remedy:
-      'Give each cluster its own prefix. If the other cluster is lost, run "torchring cluster bucket adopt".',
+      'Give each cluster its own prefix. If the other cluster is lost or stopped for good, or this one was restored from snapshots, run "torchring cluster bucket adopt".',
   },
   bucket_not_configured: {
     title: 'Bucket not configured',
     remedy:
       'Start every node with the same --storage.bucket.url. To stop using the bucket, run "torchring cluster bucket recall" first.',
   },
+  bucket_size_exceeded: {
+    title: 'Waiting blocks exceed the retention size',
+    remedy:
+      'Make the bucket available, lower --storage.bucket.after, or raise --storage.tsdb.retention.size.',
+  },
   bucket_blocks_dropped: {
     title: 'Blocks deleted before their move',
     remedy:
-      'Raise or remove --storage.tsdb.retention.size, or lower --storage.bucket.after. This error ends when the node restarts.',
+      'Add disk space, make the bucket available, or lower --storage.bucket.after. This error ends when the node restarts.',
   },
   bucket_recall_paused: {
     title: 'Recall paused',

@@ -35,4 +35,6 @@ export interface BucketOutcome {
   readonly bytes: number;
   readonly minTimeMs: number;
   readonly maxTimeMs: number;
+  /** The other effects of an adoption, as sentences. */
+  readonly notes?: readonly string[];
 }

@@ -15,7 +15,7 @@ export function verifyCluster(
   start: boolean,
 ): Promise<NodeVerification[]> {
   const verifyNode = async (node: string): Promise<NodeVerification> => {
-    const blank = { node, progress: 0, comparedShards: 0, skippedShards: 0 };
+    const blank = { node, progress: 0, comparedShards: 0, skippedShards: 0, bucketBlocks: 0 };
     const member = cluster.members().find(({ meta }) => meta.id === node);
     if (member?.state !== 'alive' && member?.state !== 'suspect')
       return { ...blank, state: 'failed', findings: ['the node is down'] };
@@ -35,7 +35,7 @@ export function verifyCluster(
 }
 
 function summed(node: string, workers: readonly ScrubStatus[]): NodeVerification {
-  const sum = (field: 'progress' | 'comparedShards' | 'skippedShards'): number =>
+  const sum = (field: 'progress' | 'comparedShards' | 'skippedShards' | 'bucketBlocks'): number =>
     workers.reduce((total, worker) => total + worker[field], 0);
   return {
     node,
@@ -43,6 +43,8 @@ function summed(node: string, workers: readonly ScrubStatus[]): NodeVerification
     progress: sum('progress') / workers.length,
     comparedShards: sum('comparedShards'),
     skippedShards: sum('skippedShards'),
+    // Release 0.3.0 does not report it.
+    bucketBlocks: sum('bucketBlocks') || 0,
     findings: [...new Set(workers.flatMap(({ findings }) => findings))],
   };
 }

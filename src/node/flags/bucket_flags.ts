@@ -54,9 +54,9 @@ export const bucketFlags: FlagsOf<BucketFlags> = {
   bucketDeleteDelayMs: {
     name: 'storage.bucket.delete-delay',
     group: 'Storage',
-    help: 'How long replaced and expired objects stay in the bucket for running queries.',
+    help: 'How long replaced and expired objects stay in the bucket. More than a day protects them from a running copy of the cluster.',
     value: 'duration',
-    initial: 3_600_000,
+    initial: 2 * 86_400_000,
     parse: parseDuration,
   },
   bucketS3Endpoint: {

@@ -385,5 +385,7 @@ export interface NodeVerification {
   readonly progress: number;
   readonly comparedShards: number;
   readonly skippedShards: number;
+  /** The blocks of the node's shards that were read from the bucket and are intact. */
+  readonly bucketBlocks: number;
   readonly findings: readonly string[];
 }

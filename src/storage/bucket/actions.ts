@@ -6,10 +6,10 @@ import type { BucketAction, BucketOutcome } from '../../lib/model/index.ts';
 import type { BucketState } from '../shards/index.ts';
 import { refusal } from './bucket_objects.ts';
 import { isClaimed } from './bucket_state.ts';
+import { assertSoleWriter } from './conflict.ts';
 import { type ManifestEntry, parseName, spanOf } from './manifest.ts';
 import type { BucketParts } from './parts.ts';
 import { Revision } from './revision.ts';
-import { assertNotRolledBack } from './rollback.ts';
 import { adoptBucket } from './takeover.ts';
 
 type Amount = Omit<BucketPointer, 'revision' | 'manifest'>;
@@ -17,30 +17,37 @@ type Amount = Omit<BucketPointer, 'revision' | 'manifest'>;
 /** Rejects with CodedError: `bad_data` if the action is refused, and otherwise `unavailable`. */
 export async function actOnBucket(parts: BucketParts, action: BucketAction): Promise<BucketOutcome> {
   try {
-    const amounts = (await run(parts, action)).filter(({ blocks }) => blocks > 0);
-    const { fromMs, toMs } = spanOf(amounts);
-    const sum = (field: 'blocks' | 'bytes'): number => amounts.reduce((total, one) => total + one[field], 0);
-    return { blocks: sum('blocks'), bytes: sum('bytes'), minTimeMs: fromMs, maxTimeMs: toMs };
+    return await run(parts, action);
   } catch (cause) {
     const isRefused = cause instanceof CodedError && cause.code === 'bucket_refused';
     throw new CodedError(isRefused ? 'bad_data' : 'unavailable', errorText(cause), { cause });
   }
 }
 
-async function run(parts: BucketParts, action: BucketAction): Promise<readonly Amount[]> {
+function outcomeOf(all: readonly Amount[]): BucketOutcome {
+  const amounts = all.filter(({ blocks }) => blocks > 0);
+  const { fromMs, toMs } = spanOf(amounts);
+  const sum = (field: 'blocks' | 'bytes'): number => amounts.reduce((total, one) => total + one[field], 0);
+  return { blocks: sum('blocks'), bytes: sum('bytes'), minTimeMs: fromMs, maxTimeMs: toMs };
+}
+
+async function run(parts: BucketParts, action: BucketAction): Promise<BucketOutcome> {
   const { settings, view, raft } = parts;
   if (settings.location === '') throw refusal('--storage.bucket.url is not set on this node');
   if (view.table.version === 0) throw new Error('the cluster has no shard table yet');
   if (!view.hasVersion('0.4')) throw refusal('a bucket needs release 0.4.0 on all nodes');
-  if (action.type === 'adopt') return adoptBucket(parts, action.isConfirmed);
+  if (action.type === 'adopt') {
+    const { pointers, notes } = await adoptBucket(parts, action.isConfirmed);
+    return { ...outcomeOf(pointers), notes };
+  }
   const state = await raft.sync();
   if (state.claim === undefined || !isClaimed(state))
     throw new Error('the cluster has not claimed the bucket; see "torchring cluster status"');
-  // Each action raises revisions, which would hide a rollback.
-  await assertNotRolledBack(parts);
-  if (action.type === 'discard') return [await discard(parts, state, action.object)];
+  // Each action raises revisions, which would hide a conflict.
+  await assertSoleWriter(parts, state);
+  if (action.type === 'discard') return outcomeOf([await discard(parts, state, action.object)]);
   const isRecalling = action.type === 'recall';
-  if (state.claim.isRecalling === isRecalling) return state.pointers;
+  if (state.claim.isRecalling === isRecalling) return outcomeOf(state.pointers);
   if (isRecalling) assertRoomForRecall(state);
   const after = await raft.change({
     type: 'claim',
@@ -48,7 +55,7 @@ async function run(parts: BucketParts, action: BucketAction): Promise<readonly A
   });
   if (after.claim?.isRecalling !== isRecalling)
     throw new Error('another command changed the bucket; try again');
-  return after.pointers;
+  return outcomeOf(after.pointers);
 }
 
 function assertRoomForRecall({ nodes }: BucketState): void {

@@ -7,10 +7,12 @@ import { BlockError, blockErrorCodes } from '../tsdb/index.ts';
 import { type BucketClient, bucketError } from './client.ts';
 import {
   claimKey,
-  decodeManifest,
-  encodeManifest,
+  decodeRecord,
+  encodeRecord,
   type Manifest,
-  manifestKey,
+  manifestKeys,
+  type ParsedName,
+  parseName,
   partBytes,
   partKey,
   rangeBytes,
@@ -19,7 +21,7 @@ import {
 import type { RangeCache } from './range_cache.ts';
 
 /** The contents of `cluster.json`. */
-interface StoredClaim extends Pick<BucketClaim, 'number' | 'generation'> {
+interface StoredClaim extends Pick<BucketClaim, 'number' | 'generation' | 'hasConflict'> {
   readonly clusterId: string;
 }
 
@@ -31,6 +33,9 @@ interface Deps {
 const blockedMs = 300_000;
 
 export const refusal = (why: string): CodedError => new CodedError('bucket_refused', why);
+
+export const conflictText = (location: string): string =>
+  `${location} was also used by a copy of this cluster, or by this cluster before it was restored from snapshots; uploads and deletions have stopped`;
 
 export class DamagedObjectError extends BlockError {
   readonly fault: string;
@@ -89,10 +94,11 @@ export class BucketObjects {
     );
   }
 
-  /** Reads all of a block file, or the manifest of that name, and resolves with what is wrong with it. */
+  /** Reads all of a block file, or both copies of the manifest of that name, and resolves with what is wrong with it. */
   async faultOf(object: StoredFile | string): Promise<string | undefined> {
     try {
-      await (typeof object === 'string' ? this.readManifest(object) : this.#verify(object));
+      if (typeof object !== 'string') await this.#verify(object);
+      else for (const key of manifestKeys(object)) await this.readRecord(key, object);
       return undefined;
     } catch (error) {
       if (error instanceof DamagedObjectError) return error.fault;
@@ -159,24 +165,46 @@ export class BucketObjects {
     );
   }
 
-  async readManifest(name: string): Promise<Manifest> {
-    const key = manifestKey(name);
-    const manifest = await this.#verified(
-      name,
-      key,
-      () => this.client.get(key),
-      (bytes) => {
-        const decoded = decodeManifest(bytes);
-        return decoded?.name === name ? decoded : undefined;
-      },
+  /** Without the temporary files of a shared directory. */
+  async listManifests(shard?: number): Promise<ParsedName[]> {
+    const found = new Map<string, ParsedName>();
+    for (const key of await this.client.list(shard === undefined ? 'manifests' : `manifests/${shard}`)) {
+      const parsed = parseName(key);
+      if (parsed !== undefined && manifestKeys(parsed.name).includes(key)) found.set(parsed.name, parsed);
+    }
+    return [...found.values()];
+  }
+
+  readManifest(name: string): Promise<Manifest> {
+    const [key, copy] = manifestKeys(name);
+    // The damage of another cluster's object is not a DamagedObjectError.
+    return this.readRecord<Manifest>(key, name).catch((error: unknown) =>
+      this.readRecord<Manifest>(copy, name).catch(() => Promise.reject(error)),
     );
-    this.damaged.delete(name);
-    return manifest;
   }
 
   async writeManifest(manifest: Manifest): Promise<void> {
-    await this.#put(manifestKey(manifest.name), encodeManifest(manifest));
+    await Promise.all(manifestKeys(manifest.name).map((key) => this.writeRecord(key, manifest)));
     this.damaged.delete(manifest.name);
+  }
+
+  /** A manifest must have that `name`. */
+  async readRecord<T>(key: string, name?: string): Promise<T> {
+    const record = await this.#verified(
+      name ?? key,
+      key,
+      () => this.client.get(key),
+      (bytes) => {
+        const decoded = decodeRecord<T & { readonly name?: string }>(bytes);
+        return decoded?.name === name ? decoded : undefined;
+      },
+    );
+    this.damaged.delete(name ?? key);
+    return record;
+  }
+
+  writeRecord(key: string, record: object): Promise<void> {
+    return this.#put(key, encodeRecord(record));
   }
 
   /** Undefined if there is none. One that cannot be parsed belongs to no cluster. */
@@ -190,16 +218,21 @@ export class BucketObjects {
     }
   }
 
-  writeClaim({ clusterId, generation, number }: StoredClaim): Promise<void> {
+  writeClaim({ clusterId, generation, number, hasConflict }: StoredClaim): Promise<void> {
     return this.#put(
       claimKey,
-      new TextEncoder().encode(`${JSON.stringify({ clusterId, generation, number })}\n`),
+      new TextEncoder().encode(`${JSON.stringify({ clusterId, generation, number, hasConflict })}\n`),
     );
   }
 
-  /** Throws CodedError `bucket_refused` if the bucket has another claim. */
+  /** Throws CodedError `bucket_refused` if the bucket has another claim, or a conflict. */
   async assertClaim(own: StoredClaim): Promise<void> {
     const stored = await this.requireClaim();
+    this.assertSameClaim(stored, own);
+    if (stored.hasConflict) throw refusal(conflictText(this.client.location));
+  }
+
+  assertSameClaim(stored: StoredClaim, own: StoredClaim): void {
     const { location } = this.client;
     if (stored.clusterId !== own.clusterId)
       throw refusal(`${location} belongs to the cluster with ID ${stored.clusterId}`);

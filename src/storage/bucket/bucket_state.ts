@@ -72,6 +72,9 @@ export const hasBlocks = ({ pointers }: BucketState): boolean => pointers.some((
 /** Whether every member with data has a bucket, and so has made its retention known. */
 export const isUnanimous = ({ members, nodes }: BucketState): boolean => members.every((id) => nodes.has(id));
 
+export const shortestAfterMs = ({ nodes }: BucketState, ownMs: number): number =>
+  Math.min(ownMs, ...Array.from(nodes.values(), ({ afterMs }) => afterMs));
+
 /** The longest of `ownMs` and the members' retention times; 0: no limit. The bucket has the only copy. */
 export function longestRetentionMs({ nodes }: BucketState, ownMs: number): number {
   const all = [ownMs, ...Array.from(nodes.values(), ({ retentionMs }) => retentionMs)];

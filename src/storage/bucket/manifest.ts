@@ -13,7 +13,13 @@ export const rangeBytes: number = 256 * 1024;
 export const partBytes: number = 32 * rangeBytes;
 
 export const claimKey = 'cluster.json';
-export const manifestKey = (name: string): string => `manifests/${name}`;
+export const deletionsFolder = 'deletions';
+export const manifestKey = (name: string): string => `manifests/${name.split('-')[0]}/${name}`;
+/** A manifest is stored twice, because the blocks are of no use without it. */
+export const manifestKeys = (name: string): [string, string] => [
+  manifestKey(name),
+  `${manifestKey(name)}.copy`,
+];
 export const partKey = (id: string, offset: number): string =>
   `blocks/${id}.${Math.floor(offset / partBytes)}`;
 
@@ -22,6 +28,10 @@ export interface Origin {
   readonly shard: number;
   readonly shards: number;
   readonly revision: number;
+}
+
+export interface ParsedName extends Origin {
+  readonly name: string;
 }
 
 /** No name is used twice, so deleting an object never races with writing it again. */
@@ -35,8 +45,8 @@ export function newName({ shard, shards, revision }: Origin, random: Random): st
 }
 
 /** Takes a name or a key. Undefined for an object that is not ours. */
-export function parseName(key: string): (Origin & { readonly name: string }) | undefined {
-  const match = /^(?:\w+\/)?((\d+)-(\d+)-(\d+)-[0-9a-f]{12})(?:\.|$)/.exec(key);
+export function parseName(key: string): ParsedName | undefined {
+  const match = /^(?:\w+\/)*((\d+)-(\d+)-(\d+)-[0-9a-f]{12})(?:\.|$)/.exec(key);
   if (match === null) return undefined;
   return {
     name: match[1] as string,
@@ -77,17 +87,18 @@ export interface Manifest {
   readonly retentionMs: number;
 }
 
-export function encodeManifest(manifest: Manifest): Uint8Array {
-  const text = JSON.stringify({ version: formatVersion, ...manifest });
+/** For manifests and deletion records. */
+export function encodeRecord(record: object): Uint8Array {
+  const text = JSON.stringify({ version: formatVersion, ...record });
   return new TextEncoder().encode(`${text}\n${crc32(text)}\n`);
 }
 
 /** Undefined if it is damaged, or of an unknown version. */
-export function decodeManifest(bytes: Uint8Array | undefined): Manifest | undefined {
+export function decodeRecord<T>(bytes: Uint8Array | undefined): T | undefined {
   const [text = '', checksum] = new TextDecoder().decode(bytes).split('\n');
   if (text === '' || checksum !== `${crc32(text)}`) return undefined;
-  const { version, ...manifest } = JSON.parse(text);
-  return version === formatVersion ? manifest : undefined;
+  const { version, ...record } = JSON.parse(text);
+  return version === formatVersion ? record : undefined;
 }
 
 /** A block from before a split counts with the shard's share of its bytes. */

@@ -1,11 +1,11 @@
 /** One change of a shard's manifest, from the state that it is based on to its commit. */
 
-import type { BucketClaim, BucketPointer } from '../../cluster/index.ts';
+import type { BucketPointer } from '../../cluster/index.ts';
 import type { BucketState } from '../shards/index.ts';
 import { longestRetentionMs } from './bucket_state.ts';
+import { assertMayWrite, assertSoleWriter } from './conflict.ts';
 import { type Manifest, type ManifestEntry, newName, type Origin, pointerTo } from './manifest.ts';
 import type { BucketParts } from './parts.ts';
-import { assertNotRolledBackAtStart } from './rollback.ts';
 
 /** How long the cluster keeps blocks in the bucket; 0: no limit. */
 export const keptMs = ({ hosted }: BucketParts, state: BucketState): number =>
@@ -26,6 +26,16 @@ export function newManifest(
     retentionMs: keptMs(parts, state),
     entries,
   };
+}
+
+/** The draft precedes the object, so a listed manifest without one is a conflict. */
+export async function writeDraft(
+  { raft, objects }: BucketParts,
+  { shard, revision }: Origin,
+  manifest: Manifest,
+): Promise<void> {
+  await raft.change({ type: 'draft', shard, draft: { name: manifest.name, revision } });
+  await objects.writeManifest(manifest);
 }
 
 export class Revision {
@@ -50,19 +60,19 @@ export class Revision {
 
   /** Precedes every write, so that none goes to another cluster's bucket or an unmounted directory. */
   begin(): Promise<void> {
-    this.#begun ??= this.#assertClaim().then(() => assertNotRolledBackAtStart(this.#parts));
+    this.#begun ??= assertMayWrite(this.#parts, this.#state);
     return this.#begun;
   }
 
   /** Undefined if the shard has changed meanwhile. After a rejection, the commit may still take effect. */
   async commit(entries: readonly ManifestEntry[]): Promise<Manifest | undefined> {
-    const { objects, raft } = this.#parts;
+    const { raft } = this.#parts;
     const { shard, shards } = this.origin;
     const manifest = newManifest(this.#parts, this.#state, this.origin, entries);
     await this.begin();
-    await objects.writeManifest(manifest);
-    // A takeover writes its claim and then lists the manifests: either it finds this one, or it is noticed here.
-    await this.#assertClaim();
+    await writeDraft(this.#parts, this.origin, manifest);
+    // A takeover or a copy also writes first and lists then: either it finds this manifest, or it is noticed here.
+    await assertSoleWriter(this.#parts, this.#state, shard);
     const { pointers } = await raft.change({
       type: 'pointer',
       shard,
@@ -70,12 +80,5 @@ export class Revision {
       pointer: pointerTo(manifest, shards),
     });
     return pointers[shard]?.manifest === manifest.name ? manifest : undefined;
-  }
-
-  #assertClaim(): Promise<void> {
-    return this.#parts.objects.assertClaim({
-      ...(this.#state.claim as BucketClaim),
-      clusterId: this.#parts.view.clusterId,
-    });
   }
 }

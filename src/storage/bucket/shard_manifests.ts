@@ -3,27 +3,37 @@
  * shard's history or fails. The last manifest is kept on the local disk, so a start needs no request.
  */
 import { type BucketPointer, emptyPointer } from '../../cluster/index.ts';
+import { CodedError, errorText } from '../../lib/base/index.ts';
 import type { FileTree } from '../disk/index.ts';
 import { type BucketState, type Deletion, isListed, rangesOf } from '../shards/index.ts';
-import { type BucketBlock, type DeletedRange, movedBeforeMs, type ShardReader } from '../tsdb/index.ts';
-import { isClaimed } from './bucket_state.ts';
+import {
+  type BucketBlock,
+  blockErrorCodes,
+  type DeletedRange,
+  movedBeforeMs,
+  type ShardReader,
+} from '../tsdb/index.ts';
+import { isClaimed, shortestAfterMs } from './bucket_state.ts';
 import { bucketError } from './client.ts';
 import {
-  decodeManifest,
-  encodeManifest,
+  decodeRecord,
+  encodeRecord,
   type Manifest,
   type ManifestEntry,
+  type ParsedName,
   pointerTo,
   revisionOf,
 } from './manifest.ts';
 import type { BucketParts } from './parts.ts';
 import type { RangeCache } from './range_cache.ts';
+import { RestoreCheck } from './restore_check.ts';
 
 const folder = 'manifests';
 /** How long a read waits for the Raft group to remove a doubt. */
 const doubtWaitMs = 2_000;
 
 export class ShardManifests {
+  readonly restoreCheck: RestoreCheck;
   readonly #parts: BucketParts;
   readonly #files: FileTree;
   readonly #cache: RangeCache;
@@ -39,6 +49,15 @@ export class ShardManifests {
     this.#parts = parts;
     this.#files = files;
     this.#cache = cache;
+    this.restoreCheck = new RestoreCheck(parts, (manifest) => this.#isNewer(manifest));
+  }
+
+  /** Without a quorum, the pointers of other nodes' shards may be old, and a draft stays uncommitted. */
+  #isNewer({ shard, revision, name }: ParsedName): boolean {
+    const { hasQuorum, state, table } = this.#parts.view;
+    if (revision <= this.pointerOf(shard).revision) return false;
+    const isDraft = state.bucket?.drafts[shard]?.some((draft) => draft.name === name);
+    return hasQuorum || (this.isReplica(shard % table.shards.length) && !isDraft);
   }
 
   /** A damaged file is fetched again. */
@@ -47,7 +66,7 @@ export class ShardManifests {
       this.#files.read(name, 0, (await this.#files.size(name)) ?? 0);
     for (const shard of (await this.#files.list(folder)).map(Number)) {
       if (!Number.isInteger(shard) || !this.#parts.hosted.isMine(shard)) continue;
-      const manifest = decodeManifest(await read(`${folder}/${shard}`).catch(() => undefined));
+      const manifest = decodeRecord<Manifest>(await read(`${folder}/${shard}`).catch(() => undefined));
       if (manifest === undefined) continue;
       this.#known.set(shard, manifest);
       this.#saved.set(shard, manifest.name);
@@ -65,7 +84,8 @@ export class ShardManifests {
     );
     // A shard may have no local data at all.
     for (const shard of unopened)
-      if (this.pointerOf(shard).blocks > 0 || this.#doubtOf(shard) !== undefined) hosted.openForReads(shard);
+      if (this.pointerOf(shard).blocks > 0 || this.#doubtOf(shard) !== undefined || this.restoreCheck.isDue)
+        hosted.openForReads(shard);
   }
 
   isReplica(shard: number): boolean {
@@ -75,18 +95,22 @@ export class ShardManifests {
   }
 
   follow(shard: number): void {
-    const { view, hosted, clock } = this.#parts;
+    const { view, hosted, clock, settings } = this.#parts;
     const store = hosted.store(shard);
     if (store === undefined) return;
     const [pointer, doubt, entries] = [this.pointerOf(shard), this.#doubtOf(shard), this.entriesOf(shard)];
-    const key = [pointer.manifest, doubt, entries === undefined, view.deletions.last].join();
+    const mayLackBlocks = doubt !== undefined || this.restoreCheck.isDue;
+    const key = [pointer.manifest, doubt, mayLackBlocks, entries === undefined, view.deletions.last].join();
     if (this.#shown.get(store) === key) return;
     this.#shown.set(store, key);
     const load = (): Promise<void> => this.#load(store);
     if (entries === undefined) store.bucket.expect(pointer, load);
     else store.bucket.show(this.#blocksOf(entries));
-    if (doubt === undefined) return;
-    const afterMs = Math.min(...Array.from(view.state.bucket?.nodes.values() ?? [], (node) => node.afterMs));
+    if (!mayLackBlocks) return;
+    const afterMs = shortestAfterMs(
+      view.state.bucket as BucketState,
+      settings.location === '' ? Infinity : settings.afterMs,
+    );
     store.bucket.expect({ fromMs: -Infinity, toMs: movedBeforeMs(clock.nowMs(), afterMs) - 1 }, load);
   }
 
@@ -173,7 +197,7 @@ export class ShardManifests {
     if (this.#saved.get(shard) === manifest?.name) return;
     if (manifest !== undefined) {
       await this.#files.remove(`${name}.tmp`);
-      await this.#files.write(`${name}.tmp`, 0, [encodeManifest(manifest)]);
+      await this.#files.write(`${name}.tmp`, 0, [encodeRecord(manifest)]);
       await this.#files.rename(`${name}.tmp`, name);
       await this.#files.sync(folder);
       this.#saved.set(shard, manifest.name);
@@ -197,7 +221,7 @@ export class ShardManifests {
   #doubtOf(shard: number): string | undefined {
     const { state, table, self, isUnlisted } = this.#parts.view;
     if (state.bucket?.claim === undefined || state.bucket.nodes.size === 0) return undefined;
-    if (state.bucket.claim.isOutdated) return 'it has newer blocks than this cluster knows';
+    if (state.bucket.claim.hasConflict) return 'it may have newer blocks than this cluster knows';
     if (!isClaimed(state.bucket))
       return 'its manifests have not been checked since the cluster was recovered';
     if (state.bucket.pointers.length > table.shards.length) return 'the shard is being split';
@@ -212,10 +236,20 @@ export class ShardManifests {
     const { shard } = store;
     const endMs = clock.monotonicMs() + doubtWaitMs;
     for (let doubt = this.#doubtOf(shard); doubt !== undefined; doubt = this.#doubtOf(shard)) {
-      if (clock.monotonicMs() >= endMs || this.#parts.objects.client.outage !== undefined)
+      if (
+        clock.monotonicMs() >= endMs ||
+        this.#parts.objects.client.outage !== undefined ||
+        view.state.bucket?.claim?.hasConflict
+      )
         throw bucketError(doubt);
       await view.changed(Math.ceil(endMs - clock.monotonicMs()));
     }
+    if (this.restoreCheck.isDue)
+      await this.restoreCheck.run().catch((error: unknown) => {
+        throw error instanceof CodedError && error.code === blockErrorCodes.bucket
+          ? error
+          : bucketError(errorText(error));
+      });
     if (hosted.store(shard) !== store) throw bucketError('the shard was split during the query');
     await this.fetch(shard);
   }

@@ -8,8 +8,10 @@ import { type BucketPointer, emptyPointer } from '../../cluster/index.ts';
 import { CodedError } from '../../lib/base/index.ts';
 import { formatDuration, type Split } from '../../lib/model/index.ts';
 import type { BucketState } from '../shards/index.ts';
-import { refusal } from './bucket_objects.ts';
+import { conflictText, refusal } from './bucket_objects.ts';
 import { hasBlocks, isClaimed } from './bucket_state.ts';
+import { hasConflict } from './conflict.ts';
+import { type DeletionRecord, isInRaft, readDeletionRecords, withDeletions } from './deletion_records.ts';
 import {
   claimKey,
   type Manifest,
@@ -20,14 +22,17 @@ import {
   revisionOf,
 } from './manifest.ts';
 import type { BucketParts } from './parts.ts';
-import { keptMs, newManifest } from './revision.ts';
-import { isRolledBack, manifestsIn } from './rollback.ts';
+import { keptMs, newManifest, writeDraft } from './revision.ts';
+import { sweepDeletionRecords } from './sweeper.ts';
 
 interface Found {
   /** The longest history of splits, the cluster's or the bucket's. */
   readonly splits: readonly Split[];
   /** By shard. */
   readonly manifests: readonly (readonly Manifest[])[];
+  readonly entries: readonly (readonly ManifestEntry[])[];
+  /** The recorded deletions that this Raft group does not have. */
+  readonly deletions: readonly DeletionRecord[];
 }
 
 const changedError = (): CodedError =>
@@ -54,14 +59,15 @@ export async function claimBucket(
     throw refusal(`${settings.location} belongs to the cluster with ID ${stored.clusterId}`);
   else if (stored.generation > state.generation)
     throw refusal(`${settings.location} belongs to a Raft group that was recovered from this one`);
-  await takeOver(parts, state);
+  else if (stored.hasConflict && !isClaimed(state)) throw refusal(conflictText(settings.location));
+  await takeOver(parts, state, (state.claim?.number ?? 0) + 1, false);
 }
 
 /** Resolves with what each shard gets. Throws CodedError `bucket_refused` if history would be lost. */
 export async function adoptBucket(
   parts: BucketParts,
   isConfirmed: boolean,
-): Promise<readonly BucketPointer[]> {
+): Promise<{ readonly pointers: readonly BucketPointer[]; readonly notes: readonly string[] }> {
   const { objects, raft, view, settings } = parts;
   const state = await raft.sync();
   // A lost claim counts as an outage, and is restored here.
@@ -71,9 +77,10 @@ export async function adoptBucket(
     stored?.clusterId === view.clusterId &&
     stored.number === state.claim?.number &&
     stored.generation === state.generation;
-  if (isOwn && isClaimed(state) && !(await isRolledBack(parts)))
+  if (isOwn && isClaimed(state) && !stored.hasConflict && !(await hasConflict(parts, state)))
     throw refusal(`${settings.location} already belongs to this cluster`);
-  const { manifests } = await findManifests(parts, state);
+  const found = await findManifests(parts, state, true);
+  const { manifests } = found;
   await assertNoneLacksManifest(parts, manifests);
   const retentionMs = keptMs(parts, state);
   const longer = manifests
@@ -86,10 +93,26 @@ export async function adoptBucket(
       `the blocks were kept ${former}, and this cluster would delete them after ${formatDuration(retentionMs)}; start it with the former retention and policy, which you can shorten later`,
     );
   }
-  if (isConfirmed) return takeOver(parts, state);
-  return manifests.map((some) =>
-    pointerTo({ name: '', entries: mergedEntries(parts, state, some) }, manifests.length),
-  );
+  const notes = notesOn(parts, found);
+  // The number has to differ from that of a copy which has adopted the bucket before.
+  const number = Math.max(state.claim?.number ?? 0, stored?.number ?? 0) + 1;
+  const pointers = isConfirmed
+    ? await takeOver(parts, state, number, true)
+    : found.entries.map((entries) => pointerTo({ name: '', entries }, manifests.length));
+  return { pointers, notes };
+}
+
+function notesOn({ view }: BucketParts, { manifests, deletions }: Found): string[] {
+  const notes = deletions
+    .filter(({ clusterId }) => clusterId === view.clusterId)
+    .map(({ selectors, fromMs, toMs }) => {
+      const [from, to] = [fromMs, toMs].map((ms) => new Date(Math.max(0, ms)).toISOString());
+      return `This cluster lacks the deletion of ${selectors.join(', ')} from ${from} to ${to}, which was made after its data directories were copied. Repeat it if it should apply.`;
+    });
+  const { length } = view.table.shards;
+  if (manifests.length > length)
+    notes.push(`Adoption repeats the former cluster's splits, from ${length} to ${manifests.length} shards.`);
+  return notes;
 }
 
 /** Such a shard would be adopted as empty, and its blocks deleted as garbage. */
@@ -101,22 +124,27 @@ async function assertNoneLacksManifest(
   for (const { shard } of (await objects.client.list('blocks')).flatMap((key) => parseName(key) ?? []))
     if (!manifests[shard]?.length)
       throw refusal(
-        `shard ${shard} has blocks but no manifest; restore manifests/${shard}-*, or move blocks/${shard}-* away to adopt the rest`,
+        `shard ${shard} has blocks but no manifest; restore manifests/${shard}/, or move blocks/${shard}-* away to adopt the rest`,
       );
 }
 
-async function takeOver(parts: BucketParts, before: BucketState): Promise<readonly BucketPointer[]> {
+async function takeOver(
+  parts: BucketParts,
+  before: BucketState,
+  number: number,
+  isAdoption: boolean,
+): Promise<readonly BucketPointer[]> {
   const { objects, raft, view, settings, log } = parts;
-  const { revision = 0, number = 0, isRecalling = false } = before.claim ?? {};
+  const { revision = 0, isRecalling = false } = before.claim ?? {};
   const claim = {
     revision: revision + 1,
-    number: number + 1,
+    number,
     generation: before.generation,
     location: settings.location,
     isRecalling,
   };
   await objects.writeClaim({ ...claim, clusterId: view.clusterId });
-  const { splits, manifests } = await findManifests(parts, before);
+  const { splits, manifests, entries } = await findManifests(parts, before, isAdoption);
   const state = await raft.sync();
   if (state.claim?.revision !== before.claim?.revision || state.generation !== before.generation)
     throw changedError();
@@ -132,11 +160,11 @@ async function takeOver(parts: BucketParts, before: BucketState): Promise<readon
       revision: Math.max(committed, ...some.map(({ name }) => revisionOf(name))) + 1,
     };
     const manifest = {
-      ...newManifest(parts, state, origin, mergedEntries(parts, state, some)),
+      ...newManifest(parts, state, origin, entries[shard] ?? []),
       splits,
       placedJobs,
     };
-    if (some.length > 0) await objects.writeManifest(manifest);
+    if (some.length > 0) await writeDraft(parts, origin, manifest);
     pointers.push(
       some.length > 0 ? pointerTo(manifest, origin.shards) : { ...emptyPointer, revision: origin.revision },
     );
@@ -153,13 +181,20 @@ async function takeOver(parts: BucketParts, before: BucketState): Promise<readon
     { location: settings.location, blocks: pointers.reduce((sum, { blocks }) => sum + blocks, 0) },
     'Claimed the bucket',
   );
+  // A later takeover must not apply a copy's deletions. After a failure, the next sweep removes them.
+  await sweepDeletionRecords(parts, after).catch(() => undefined);
   return after.pointers;
 }
 
-async function findManifests(parts: BucketParts, state: BucketState): Promise<Found> {
+/** An adoption also keeps the committed manifests as they are: the newer ones may be those of a copy that has removed samples. */
+async function findManifests(parts: BucketParts, state: BucketState, isAdoption: boolean): Promise<Found> {
   const { objects, view, settings } = parts;
   const { table } = view;
-  const listed = manifestsIn(await objects.client.list('manifests'));
+  const listed = await objects.listManifests();
+  const deletions = (await readDeletionRecords(parts)).filter(
+    ({ clusterId, number }) => clusterId !== view.clusterId || !isInRaft(parts, number),
+  );
+  const entries: ManifestEntry[][] = [];
   const count = listed.reduce((most, { shards }) => Math.max(most, shards), table.shards.length);
   const read = new Map<string, Manifest>();
   const manifests: Manifest[][] = [];
@@ -169,8 +204,11 @@ async function findManifests(parts: BucketParts, state: BucketState): Promise<Fo
     const highest = Math.max(0, ...own.map(({ revision }) => revision));
     const pointer = state.pointers[shard % state.pointers.length] ?? emptyPointer;
     const hasCommitted = own.some(({ name }) => name === pointer.manifest);
+    const kept = isAdoption ? pointer.manifest : '';
     const newest = own.filter(({ name, revision }) =>
-      hasCommitted && pointer.revision >= highest ? name === pointer.manifest : revision === highest,
+      hasCommitted && pointer.revision >= highest
+        ? name === pointer.manifest
+        : revision === highest || name === kept,
     );
     for (const { name } of newest) if (!read.has(name)) read.set(name, await objects.readManifest(name));
     const some = newest.map(({ name }) => read.get(name) as Manifest);
@@ -181,8 +219,10 @@ async function findManifests(parts: BucketParts, state: BucketState): Promise<Fo
         `${settings.location} lacks ${manifestKey(pointer.manifest)}, which lists this cluster's blocks of shard ${shard}; check the mount and the prefix`,
       );
     manifests.push(some);
+    const all = [...entriesOf(parts, state, some, deletions), ...(read.get(kept)?.entries ?? [])];
+    entries.push([...new Map(all.map((entry) => [entry.id, entry])).values()]);
   }
-  return { manifests, splits: commonSplits(table, [...read.values()]) };
+  return { manifests, entries, deletions, splits: commonSplits(table, [...read.values()]) };
 }
 
 /** The splits decide which half has a series, so one history has to continue the other. */
@@ -202,15 +242,22 @@ function commonSplits(table: BucketParts['view']['table'], manifests: readonly M
   return longest;
 }
 
-function mergedEntries(
+/** Of the versions of a block, the one that knows the most deletions is the last. */
+function entriesOf(
   { view }: BucketParts,
   state: BucketState,
   manifests: readonly Manifest[],
+  deletions: readonly DeletionRecord[],
 ): ManifestEntry[] {
-  const byId = new Map<string, ManifestEntry>();
-  const all = manifests.flatMap(({ clusterId, entries }) => entries.map((entry) => ({ clusterId, entry })));
-  // The version that knows the most deletions wins. Another cluster's numbers mean nothing in this one.
-  for (const { clusterId, entry } of all.sort((a, b) => a.entry.lastDeletion - b.entry.lastDeletion))
-    byId.set(entry.id, clusterId === view.clusterId ? entry : { ...entry, lastDeletion: state.lastDeletion });
-  return [...byId.values()];
+  return manifests
+    .flatMap(({ clusterId, entries }) => entries.map((entry) => ({ clusterId, entry })))
+    .sort((a, b) => a.entry.lastDeletion - b.entry.lastDeletion)
+    .map(({ clusterId, entry }) => ({
+      ...withDeletions(
+        entry,
+        deletions.filter((one) => one.clusterId === clusterId),
+      ),
+      // Another cluster's numbers mean nothing in this one.
+      lastDeletion: clusterId === view.clusterId ? entry.lastDeletion : state.lastDeletion,
+    }));
 }

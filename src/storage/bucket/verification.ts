@@ -1,25 +1,25 @@
 /** The bucket's part of `cluster verify`: reads every object of the owned shards, and those that this worker failed to read. */
 import { errorText } from '../../lib/base/index.ts';
 import { formatRange } from '../tsdb/index.ts';
+import { assertSoleWriter } from './conflict.ts';
 import type { BucketParts } from './parts.ts';
-import { assertNotRolledBack } from './rollback.ts';
 import type { ShardManifests } from './shard_manifests.ts';
 
-/** Yields what is wrong. `pause` gets the share of the work that is done, and may reject to end it. */
+/** Yields what is wrong, and undefined for each intact block of an owned shard. `pause` gets the share of the work that is done, and may reject to end it. */
 export async function* verifyObjects(
   parts: BucketParts,
   manifests: ShardManifests,
   pause: (done: number) => Promise<void>,
-): AsyncGenerator<string> {
+): AsyncGenerator<string | undefined> {
   const { hosted, objects, view } = parts;
   const shards = hosted.hosted.filter(
     (shard) => manifests.isReplica(shard) && manifests.pointerOf(shard).blocks > 0,
   );
   const unlessOutage = (error: unknown): string | Promise<never> =>
     objects.client.outage === undefined ? errorText(error) : Promise.reject(error);
-  if (shards.length === 0) return;
+  if (shards.length === 0 && !manifests.restoreCheck.isDue) return;
   try {
-    await assertNotRolledBack(parts);
+    await assertSoleWriter(parts, await parts.raft.sync());
     for (const [i, shard] of shards.entries()) {
       const fault = await checkManifest(parts, manifests, shard).catch(unlessOutage);
       if (fault !== undefined) yield `shard ${shard}: ${fault}`;
@@ -31,6 +31,7 @@ export async function* verifyObjects(
         const found = await objects
           .faultOf(entry)
           .then((text) => text && `${text} in the bucket`, unlessOutage);
+        if (found === undefined && view.owns(shard)) yield undefined;
         if (found !== undefined && manifests.uses(entry.id))
           yield `shard ${shard}: ${found} (${formatRange([entry])})`;
       }
@@ -50,8 +51,8 @@ async function checkManifest(
   const fault = await objects.faultOf(name);
   if (fault === undefined || manifests.pointerOf(shard).manifest !== name)
     return manifests.fetch(shard).then(() => undefined);
-  const copy = manifests.manifestOf(shard);
+  const copy = manifests.manifestOf(shard) ?? (await objects.readManifest(name).catch(() => undefined));
   if (copy === undefined) return `${fault} in the bucket`;
   await objects.writeManifest(copy);
-  return `${fault} in the bucket; restored it from the local copy`;
+  return `${fault} in the bucket; restored it from another copy`;
 }

@@ -9,7 +9,7 @@ import { type Bucket, DirectoryStore, openBucket } from '../objects/index.ts';
 import type { BucketState, StoreAction, StoreLayout } from '../shards/index.ts';
 import type { ShardReader } from '../tsdb/index.ts';
 import { actOnBucket } from './actions.ts';
-import { BucketObjects } from './bucket_objects.ts';
+import { BucketObjects, conflictText } from './bucket_objects.ts';
 import {
   type BucketMessage,
   BucketRaft,
@@ -19,22 +19,24 @@ import {
   isUnanimous,
 } from './bucket_state.ts';
 import { BucketClient } from './client.ts';
+import { assertSoleWriter } from './conflict.ts';
+import { recordDeletion } from './deletion_records.ts';
 import type { BucketParts, BucketSettings } from './parts.ts';
 import { RangeCache } from './range_cache.ts';
 import { readingAhead } from './read_ahead.ts';
 import { keptMs } from './revision.ts';
-import { rolledBackText } from './rollback.ts';
 import { ShardManifests } from './shard_manifests.ts';
 import { ShardMover } from './shard_mover.ts';
 import { SlowReads } from './slow_reads.ts';
-import { Sweeper } from './sweeper.ts';
+import { sweepIfDue } from './sweeper.ts';
 import { claimBucket, needsClaim } from './takeover.ts';
 import { Tasks } from './tasks.ts';
 import { verifyObjects } from './verification.ts';
 
 /** In the data directory. */
 const folder = 'bucket';
-const recallReserve = { bytes: 4 * 2 ** 30, share: 0.3 } as const;
+/** Recalled and waiting blocks leave the smaller of these free, so that the node keeps accepting samples. */
+const diskReserve = { bytes: 4 * 2 ** 30, share: 0.3 } as const;
 /** How long a failed read of one object is reported, unless another succeeds. */
 const failureShownMs = 30 * 60_000;
 const shardsAtOnce = 2;
@@ -64,7 +66,6 @@ export class WorkerBucket {
   readonly #files: FileTree;
   readonly #cache: RangeCache;
   readonly #manifests: ShardManifests;
-  readonly #sweeper: Sweeper;
   readonly #tasks: Tasks;
   readonly #movers = new WeakMap<ShardReader, ShardMover>();
   readonly #readAhead: ReturnType<typeof readingAhead>;
@@ -84,7 +85,7 @@ export class WorkerBucket {
     const open = async (): Promise<Bucket> =>
       bucketAccess?.objects ??
       (await openBucket(location, location.startsWith('s3:') ? { ...s3, isUnmanaged: true } : s3, clock)) ??
-      new DirectoryStore(location);
+      DirectoryStore.existing(location);
     this.#minFreeBytes = minFreeBytes;
     this.#isFirst = index === 0;
     this.#files = bucketAccess?.files ?? new DiskFileTree(join(dataPath, folder));
@@ -99,8 +100,9 @@ export class WorkerBucket {
     this.#manifests = new ShardManifests(this.#parts, this.#files, this.#cache);
     this.#readAhead = readingAhead(this.#parts, this.#cache);
     this.#slowReads = new SlowReads(objects.client, clock);
-    this.#sweeper = new Sweeper(this.#parts);
     this.#tasks = new Tasks(clock, log);
+    for (const { history } of deps.hosted.directories)
+      history.spareDiskBytes = () => (this.#isInUse ? this.#spareDiskBytes() : undefined);
     Problems.of(registry).watch(() => [
       ...this.#problems(),
       ...this.#slowReads.problems(),
@@ -150,6 +152,7 @@ export class WorkerBucket {
     this.#parts.objects.client.prepare();
     tasks.repeat(() => this.#probe());
     tasks.repeat(() => tasks.attempt('claim or clean up the bucket', () => this.#keep()));
+    tasks.repeat(() => tasks.attempt('look for newer manifests', () => this.#checkAgain()));
     tasks.repeat(() => this.#moveAll());
   }
 
@@ -166,7 +169,7 @@ export class WorkerBucket {
     const state = this.#state;
     if (state?.members.includes(view.self) !== true) return;
     const { nodeRetentionMs: retentionMs = 0, hasSizeLimit = false } = hosted.directories[0]?.history ?? {};
-    const isDiskLow = this.#phase() === 'recalling' && (await this.#isDiskLow());
+    const isDiskLow = this.#phase() === 'recalling' && (await this.#spareDiskBytes()) < 0;
     const node =
       settings.location === ''
         ? undefined
@@ -175,14 +178,16 @@ export class WorkerBucket {
       await raft.change({ type: 'node', nodeId: view.self, node });
   }
 
-  /** A recall must stop well before the node refuses new samples. */
-  async #isDiskLow(): Promise<boolean> {
+  async #spareDiskBytes(): Promise<number> {
     const space = await this.#parts.hosted.damage.stores[0]?.integrity.files.space();
+    if (space === undefined) return Infinity;
     return (
-      space !== undefined &&
-      space.freeBytes <
-        this.#minFreeBytes + Math.min(recallReserve.bytes, space.totalBytes * recallReserve.share)
+      space.freeBytes - this.#minFreeBytes - Math.min(diskReserve.bytes, space.totalBytes * diskReserve.share)
     );
+  }
+
+  get #isInUse(): boolean {
+    return ['waiting', 'active', 'recalling'].includes(this.#phase());
   }
 
   async #probe(): Promise<boolean> {
@@ -208,7 +213,16 @@ export class WorkerBucket {
     const state = this.#state;
     if (state === undefined || !view.owns(0) || !hosted.isMine(0)) return;
     const isNeeded = (one: BucketState): boolean => needsClaim(this.#parts, one);
-    await (isNeeded(state) ? claimBucket(this.#parts, isNeeded) : this.#sweeper.step(state));
+    if (isNeeded(state)) await claimBucket(this.#parts, isNeeded);
+    // The worker that found the conflict may have failed to record it in the bucket.
+    else if (state.claim?.hasConflict) await assertSoleWriter(this.#parts, state);
+    else await sweepIfDue(this.#parts, state);
+  }
+
+  /** Repeats a check that failed for a query, so that the status shows the reason for as long as it lasts. */
+  async #checkAgain(): Promise<void> {
+    const { restoreCheck } = this.#manifests;
+    if (restoreCheck.isDue && restoreCheck.hasFailed) await restoreCheck.run();
   }
 
   async #moveAll(): Promise<boolean> {
@@ -255,12 +269,13 @@ export class WorkerBucket {
 
   /** The bucket's part in an action that the stores have carried out. */
   async complete(action: StoreAction): Promise<void> {
+    if (action.type === 'awaitDeletion' && this.#isFirst) await recordDeletion(this.#parts, action.number);
     if (action.type === 'snapshot') await this.#manifests.linkInto(join(action.path, folder));
     if (action.type === 'cleanTombstones')
       for (const store of this.#stores) this.#moverOf(store).appliesAllDeletions = true;
   }
 
-  verify(pause: (done: number) => Promise<void>): AsyncIterable<string> {
+  verify(pause: (done: number) => Promise<void>): AsyncIterable<string | undefined> {
     return verifyObjects(this.#parts, this.#manifests, pause);
   }
 
@@ -335,8 +350,8 @@ export class WorkerBucket {
     const state = view.state.bucket;
     const own = state?.nodes.get(view.self);
     if (state === undefined || own === undefined) return [];
-    if (state.claim?.isOutdated)
-      return [{ code: 'bucket_refused', severity: 'error', message: rolledBackText(settings.location) }];
+    if (state.claim?.hasConflict)
+      return [{ code: 'bucket_refused', severity: 'error', message: conflictText(settings.location) }];
     if (this.#phase() === 'recalling' && (own.isDiskLow || own.hasSizeLimit)) {
       const message = `The recall of blocks waits, because this node has ${own.isDiskLow ? 'little free disk space' : 'a retention size'}`;
       return [{ code: 'bucket_recall_paused', severity: 'warning', message }];
@@ -348,9 +363,16 @@ export class WorkerBucket {
   }
 
   #sizeProblems(): Problem[] {
-    const endMs = Math.max(...this.#parts.hosted.directories.map(({ history }) => history.droppedForSizeMs));
-    if (endMs <= 0 || !['waiting', 'active', 'recalling'].includes(this.#phase())) return [];
-    const message = `The retention size has deleted local blocks from before ${new Date(endMs).toISOString()}, which the bucket may lack`;
+    if (!this.#isInUse) return [];
+    const histories = this.#parts.hosted.directories.map(({ history }) => history);
+    const endMs = Math.max(...histories.map(({ droppedForSizeMs }) => droppedForSizeMs));
+    if (endMs <= 0) {
+      if (!histories.some(({ hasSizeLimit, isOverSize }) => hasSizeLimit && isOverSize)) return [];
+      const message =
+        'The node exceeds its retention size, and keeps its blocks for the bucket until the disk is nearly full';
+      return [{ code: 'bucket_size_exceeded', severity: 'warning', message }];
+    }
+    const message = `The disk was nearly full, so the retention size has deleted local blocks from before ${new Date(endMs).toISOString()}, which the bucket may lack`;
     return [{ code: 'bucket_blocks_dropped', severity: 'error', message }];
   }
 

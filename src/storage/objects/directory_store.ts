@@ -12,6 +12,13 @@ export class DirectoryStore implements Bucket {
     this.location = location;
   }
 
+  /** Rejects if the directory is missing, as on a volume that is not mounted. */
+  static async existing(location: string): Promise<DirectoryStore> {
+    if ((await unlessMissing(stat(location))) === undefined)
+      throw new Error(`the directory ${location} does not exist; mount or create it`);
+    return new DirectoryStore(location);
+  }
+
   async put(key: string, bytes: Uint8Array): Promise<void> {
     const path = resolve(this.location, key);
     const created = await mkdir(dirname(path), { recursive: true });

@@ -31,14 +31,19 @@ test('while the bucket is down, blocks wait, recent queries work and others warn
     const { bucket } = scene.cluster;
     await scene.import([60]);
     await scene.untilMoved();
-    bucket.state = 'hung';
     await scene.restart(uncached);
+    assert.deepEqual(await scene.count('10d'), [0, '']);
+    bucket.state = 'hung';
     await scene.import([5]);
     assert.deepEqual(await scene.count('10d'), [day, '']);
     const [count, warning] = await scene.count();
     assert.equal(count, day);
     assert.match(warning, /^incomplete answer: node node-1 cannot read the bucket/);
     assert.deepEqual(await scene.problems(), ['bucket_unavailable']);
+    await scene.restart(uncached);
+    assert.deepEqual(await scene.count('1h'), [0, '']);
+    // The node may have been restored from a snapshot.
+    assert.match((await scene.count('10d'))[1], /^incomplete answer/);
     bucket.state = 'up';
     await scene.untilMoved();
     await scene.expect(2 * day);
@@ -75,7 +80,7 @@ test('late samples, deletion, downsampling and retention change the objects', ()
     await scene.expect(3 * day);
     const before = await bytes();
     assert.equal(cluster.bucket.keys('blocks').length, 4);
-    await scene.node.use(({ admin }) => admin.deleteSeries(['{id=~"s[0-3]"}'], 0, Infinity));
+    await scene.deleteHalf();
     await scene.expect(1.5 * day);
     assert.ok((await bytes()) < before);
     await scene.import([5]);
@@ -132,7 +137,7 @@ test('another cluster is refused, and can adopt the bucket with its splits and d
   await BucketScene.run({ objects }, async (scene) => {
     await scene.import([60, 7, 6, 5]);
     await scene.untilMoved();
-    await scene.node.use(({ admin }) => admin.deleteSeries(['{id=~"s[0-3]"}'], 0, Infinity));
+    await scene.deleteHalf();
     await scene.cluster.pause(5_000);
     scene.cluster.bucket.onRequest = (_node, operation, key) => {
       if (operation === 'put' && key.startsWith('manifests')) scene.cluster.bucket.state = 'down';
@@ -152,7 +157,7 @@ test('another cluster is refused, and can adopt the bucket with its splits and d
     await scene.cluster.reload({ retentionTime: '0' });
     assert.ok((await scene.act({ ...adopt, isConfirmed: false })).blocks > 0);
     assert.deepEqual(objects, before);
-    await scene.act(adopt);
+    assert.match(`${(await scene.act(adopt)).notes}`, /splits, from 2 to 4 shards/);
     await scene.expect(3 * day);
     await scene.compact();
     await scene.untilMoved();
@@ -192,8 +197,8 @@ for (const injury of ['cutPower', 'pause'] as const)
       const { cluster } = scene;
       await scene.import([5], 0);
       await scene.untilMoved();
-      // The upload and its check, the manifest and its check, the claim, and the other replica's two reads.
-      for (let step = 1; step <= 7; step++) {
+      // The upload and its check, two manifests and their checks, the listing, the claim, and the other replica's two reads.
+      for (let step = 1; step <= 10; step++) {
         let [requests, victim] = [0, ''];
         cluster.bucket.onRequest = (nodeId, operation) => {
           if ((requests === 0 && operation !== 'put') || ++requests !== step) return;
@@ -228,35 +233,6 @@ test('one object that keeps failing stops neither other queries nor uploads', ()
     bucket.forbiddenKey = undefined;
     await scene.expect(3 * day);
   }));
-
-test('a cluster whose state is older than the bucket changes nothing until it adopts it', async () => {
-  // The same seed gives the same cluster ID, as restored disks would.
-  const later = new Map<string, Uint8Array>();
-  await BucketScene.run({ objects: later }, async (scene) => {
-    for (const ago of [90, 60, 30]) {
-      await scene.import([ago]);
-      await scene.untilMoved();
-    }
-    await scene.untilSwept();
-  });
-  await BucketScene.run({}, async (scene) => {
-    const { objects } = scene.cluster.bucket;
-    await scene.import([90]);
-    await scene.untilMoved();
-    objects.clear();
-    for (const [key, bytes] of later) objects.set(key, bytes);
-    await scene.restart();
-    await scene.import([5]);
-    await scene.cluster.pause(40_000);
-    assert.deepEqual(await scene.problems(), ['bucket_refused']);
-    assert.deepEqual(objects, later);
-    assert.match((await scene.count())[1], /newer blocks/);
-    await assert.rejects(scene.act({ type: 'recall' }), /newer blocks/);
-    await scene.act({ type: 'adopt', isConfirmed: true });
-    await scene.untilMoved();
-    await scene.expect(4 * day);
-  });
-});
 
 test('a rule over old blocks keeps firing while the bucket is down or slow', () => {
   const expr = 'count(quantile_over_time(0.5, ledger_total[100d])) == 8';
@@ -302,11 +278,10 @@ test('adoption finds the series of former placement rules, and no shard is silen
   });
   await BucketScene.run({ objects, seed: 2 }, async (scene) => {
     const adopt = { type: 'adopt', isConfirmed: true } as const;
-    const [key = ''] = scene.cluster.bucket.keys('manifests');
-    const manifest = objects.get(key) as Uint8Array;
-    objects.delete(key);
+    const saved = new Map(objects);
+    for (const key of scene.cluster.bucket.keys('manifests/0')) objects.delete(key);
     await assert.rejects(scene.act(adopt), /has blocks but no manifest/);
-    objects.set(key, manifest);
+    for (const [key, bytes] of saved) objects.set(key, bytes);
     await scene.act(adopt);
     await scene.expect(day);
     const query = (expr: string) => scene.node.query(expr, scene.cluster.world.clock.nowMs());
@@ -321,6 +296,7 @@ test("another cluster's prefix is not taken for damage, and gets no write", () =
     const { objects } = scene.cluster.bucket;
     await scene.import([60]);
     await scene.untilMoved();
+    await scene.count('10d');
     objects.clear();
     objects.set('cluster.json', new TextEncoder().encode('{"clusterId":"other"}'));
     await scene.import([5]);
@@ -331,14 +307,85 @@ test("another cluster's prefix is not taken for damage, and gets no write", () =
     assert.equal(objects.size, 1);
   }));
 
-test('a size limit refuses a recall, and is reported when it deletes a waiting block', () =>
+test('a size limit refuses a recall, and deletes waiting blocks only from a nearly full disk', () =>
   BucketScene.run({}, async (scene) => {
     await scene.import([60]);
     await scene.untilMoved();
     await scene.restart({ ...flags, 'storage.tsdb.retention.size': '1B' });
     await scene.cluster.pause(5_000);
     await assert.rejects(scene.act({ type: 'recall' }), /retention size of node-1/);
-    await scene.import([5]);
-    await scene.untilProblems('bucket_blocks_dropped');
+    const { cluster } = scene;
+    const importDuringOutage = async (ago: number, problem: string): Promise<void> => {
+      cluster.bucket.state = 'down';
+      await scene.import([ago]);
+      await cluster.until(problem, async () => (await scene.problems()).includes(problem));
+      cluster.bucket.state = 'up';
+      await scene.untilMoved();
+    };
     await scene.expect(day);
+    await importDuringOutage(5, 'bucket_size_exceeded');
+    await scene.expect(2 * day);
+    scene.node.disk.setFreeBytes(2 ** 30);
+    await importDuringOutage(3, 'bucket_blocks_dropped');
+    await scene.expect(2 * day);
+  }));
+
+test('adoption keeps a deletion that was acknowledged just before all disks were lost', async () => {
+  const objects = new Map<string, Uint8Array>();
+  await BucketScene.run({ objects }, async (scene) => {
+    await scene.import([60]);
+    await scene.untilMoved();
+    await scene.deleteHalf();
+    scene.end();
+  });
+  await BucketScene.run({ objects, seed: 2 }, async (scene) => {
+    await scene.act({ type: 'adopt', isConfirmed: true });
+    await scene.expect(day / 2);
+    assert.deepEqual(scene.cluster.bucket.keys('deletions'), []);
+  });
+});
+
+test('a deletion of old samples is not acknowledged while the bucket is down', () =>
+  BucketScene.run({ nodes: 2 }, async (scene) => {
+    const { bucket, world } = scene.cluster;
+    await scene.import([60]);
+    await scene.untilMoved();
+    bucket.state = 'hung';
+    await assert.rejects(scene.deleteHalf(), /is committed.*the bucket gets the deletion only/);
+    await scene.node.use(({ admin }) => admin.deleteSeries(['up'], world.clock.nowMs() - 60_000, Infinity));
+    bucket.state = 'up';
+    await scene.expect(day / 2);
+  }));
+
+test('adoption survives a damaged manifest, and verify repairs its second copy', async () => {
+  const objects = new Map<string, Uint8Array>();
+  await BucketScene.run({ objects }, async (scene) => {
+    await scene.import([60]);
+    await scene.untilMoved();
+  });
+  await BucketScene.run({ objects, seed: 2 }, async (scene) => {
+    const damage = (isCopy: boolean): void => {
+      for (const key of scene.cluster.bucket.keys('manifests'))
+        if (key.endsWith('.copy') === isCopy) objects.get(key)?.reverse();
+    };
+    damage(false);
+    await scene.act({ type: 'adopt', isConfirmed: true });
+    await scene.expect(day);
+    damage(true);
+    assert.match(await scene.verify(), /copy is damaged in the bucket; restored/);
+    assert.equal(await scene.verify(), '');
+  });
+});
+
+test('restarts do not postpone the deletion of garbage', () =>
+  BucketScene.run({ shards: 1 }, async (scene) => {
+    for (const hour of [1, 3]) {
+      await scene.import([60], hour);
+      await scene.untilMoved();
+    }
+    for (let restarts = 0; restarts < 6; restarts++) {
+      await scene.restart();
+      await scene.cluster.pause(8_000);
+    }
+    assert.equal(scene.cluster.bucket.keys('blocks').length, 1);
   }));

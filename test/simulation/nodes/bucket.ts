@@ -10,7 +10,8 @@ export const bucketFlags = {
 } as const;
 
 export class VirtualBucket {
-  readonly objects: Map<string, Uint8Array>;
+  /** A node takes the map at its start. */
+  objects: Map<string, Uint8Array>;
   state: 'up' | 'flaky' | 'down' | 'hung' = 'up';
   addedDelayMs = 0;
   /** Every request for it fails. */

@@ -28,17 +28,35 @@ export class BucketScene {
     );
   }
 
-  static async run(shape: Partial<ClusterShape>, play: (scene: BucketScene) => Promise<void>): Promise<void> {
+  /** The cluster's time passes only during `play`. */
+  static async start(shape: Partial<ClusterShape>): Promise<BucketScene> {
     const pace = { lateMs: 20, copyMs: 0, diskMs: 0 };
     const cluster = new VirtualCluster({ seed: 1, nodes: 1, shards: 2, copies: 2, flags, pace, ...shape });
+    await cluster.world.runUntil(cluster.start());
+    return new BucketScene(cluster);
+  }
+
+  static async run(shape: Partial<ClusterShape>, play: (scene: BucketScene) => Promise<void>): Promise<void> {
+    const scene = await BucketScene.start(shape);
+    await scene.play(play).finally(() => scene.end());
+  }
+
+  async play(steps: (scene: BucketScene) => Promise<unknown>): Promise<void> {
+    const { cluster } = this;
     try {
-      await cluster.world.runUntil(cluster.start().then(() => play(new BucketScene(cluster))));
+      await cluster.world.runUntil(steps(this));
       assert.deepEqual(cluster.faults, []);
     } catch (cause) {
       throw new Error(cluster.trace.slice(-15).join('\n'), { cause });
-    } finally {
-      for (const node of cluster.nodes) node.kill();
     }
+  }
+
+  end(): void {
+    for (const node of this.cluster.nodes) node.kill();
+  }
+
+  deleteHalf(): Promise<void> {
+    return this.node.use(({ admin }) => admin.deleteSeries(['{id=~"s[0-3]"}'], 0, Infinity));
   }
 
   get running(): VirtualNode[] {
@@ -101,7 +119,7 @@ export class BucketScene {
       return (
         swept === sum('revision') &&
         bucket.keys('blocks').length === sum('blocks') &&
-        bucket.keys('manifests').length <= pointers.length
+        bucket.keys('manifests').length <= 2 * pointers.length
       );
     });
   }

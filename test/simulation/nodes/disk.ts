@@ -41,6 +41,10 @@ export class VirtualDisk {
     );
   }
 
+  setFreeBytes(bytes: number): void {
+    for (const files of this.#files.values()) files.freeBytes = bytes;
+  }
+
   setFull(isFull: boolean): void {
     this.bucketFiles.isFull = isFull;
     for (const files of this.#files.values()) files.isFull = isFull;

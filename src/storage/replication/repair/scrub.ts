@@ -24,20 +24,23 @@ export interface ScrubDeps {
   readonly hosted: HostedShards;
   readonly antiEntropy: Pick<AntiEntropy, 'reconciliation'>;
   readonly checkStore: (store: GuardedStore, scope: CheckScope) => Promise<void>;
-  /** Yields what is wrong with the objects in the bucket. */
-  readonly bucket: { verify(pause: (done: number) => Promise<void>): AsyncIterable<string> };
+  /** Yields what is wrong with the objects in the bucket, and undefined for each intact block. */
+  readonly bucket: { verify(pause: (done: number) => Promise<void>): AsyncIterable<string | undefined> };
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Logger;
 }
 
+/** `refill` and `verify` run at full speed. Only `verify`, the operator's request, reads the bucket. */
+export type ScrubKind = 'background' | 'refill' | 'verify';
+
 export class Scrub {
   readonly isRequested: boolean;
-  /** Set when the operator asks for the pass. */
-  readsBucket = false;
+  readonly readsBucket: boolean;
   /** From 0 to 1. */
   progress = 0;
   comparedShards = 0;
+  bucketBlocks = 0;
   /** Shards with a replica that was down, out of sync, still being written to or at another stage of the policy. */
   readonly skippedShards: Set<number> = new Set();
   readonly findings: string[] = [];
@@ -45,8 +48,9 @@ export class Scrub {
   readonly #signal: AbortSignal;
   #workingSinceMs: number;
 
-  constructor(isRequested: boolean, deps: ScrubDeps, signal: AbortSignal) {
-    this.isRequested = isRequested;
+  constructor(kind: ScrubKind, deps: ScrubDeps, signal: AbortSignal) {
+    this.isRequested = kind !== 'background';
+    this.readsBucket = kind === 'verify';
     this.#deps = deps;
     this.#signal = signal;
     this.#workingSinceMs = deps.clock.monotonicMs();
@@ -64,7 +68,8 @@ export class Scrub {
     for await (const finding of this.readsBucket
       ? this.#deps.bucket.verify((done) => this.#pause(0.5 + done * 0.4))
       : [])
-      if (this.findings.length < findingsMax) this.findings.push(finding);
+      if (finding === undefined) this.bucketBlocks++;
+      else if (this.findings.length < findingsMax) this.findings.push(finding);
     const owned = shuffle(
       stores.flatMap(({ shards }) => shards).filter((shard) => view.owns(shard)),
       random,

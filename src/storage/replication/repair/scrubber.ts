@@ -6,7 +6,7 @@
 import { CodedError, errorText, Gauge, type Registry } from '../../../lib/base/index.ts';
 import type { GuardedStore } from '../../shards/index.ts';
 import type { CheckScope } from '../../tsdb/index.ts';
-import { Scrub, type ScrubDeps } from './scrub.ts';
+import { Scrub, type ScrubDeps, type ScrubKind } from './scrub.ts';
 
 const firstScrubAfterMs = 30 * 60_000;
 const scrubIntervalMs = 24 * 3_600_000;
@@ -20,6 +20,7 @@ export interface ScrubStatus {
   readonly state: 'idle' | 'running' | 'done' | 'failed';
   readonly progress: number;
   readonly comparedShards: number;
+  readonly bucketBlocks: number;
   readonly skippedShards: number;
   readonly findings: readonly string[];
 }
@@ -57,7 +58,7 @@ export class Scrubber {
       .filter(({ request }) => request);
     if (repaired.length > 0) this.#nextSuspicionMs = deps.clock.monotonicMs() + suspicionIntervalMs;
     if (!repaired.some(({ request }) => request?.resumesVerification)) return;
-    const { findings } = Object.assign(this.#start(true), { readsBucket: true });
+    const { findings } = this.#start('verify');
     for (const { files, assessed } of repaired)
       findings.push(
         assessed === undefined
@@ -67,11 +68,18 @@ export class Scrubber {
   }
 
   status(): ScrubStatus {
-    const { progress = 0, comparedShards = 0, skippedShards, findings = [] } = this.#scrub ?? {};
+    const {
+      progress = 0,
+      comparedShards = 0,
+      bucketBlocks = 0,
+      skippedShards,
+      findings = [],
+    } = this.#scrub ?? {};
     return {
       state: this.#state,
       progress,
       comparedShards,
+      bucketBlocks,
       skippedShards: skippedShards?.size ?? 0,
       findings,
     };
@@ -79,7 +87,7 @@ export class Scrubber {
 
   /** Starts a pass at full speed, unless one is running. */
   verify(): ScrubStatus {
-    if (!this.#isVerifying || this.#scrub?.readsBucket !== true) this.#start(true).readsBucket = true;
+    if (!this.#isVerifying || this.#scrub?.readsBucket !== true) this.#start('verify');
     return this.status();
   }
 
@@ -91,7 +99,7 @@ export class Scrubber {
   async tick(): Promise<void> {
     const { clock, hosted, signal } = this.#deps;
     this.#refillExpired();
-    if (this.#state !== 'running' && clock.monotonicMs() >= this.#nextScrubMs) this.#start(false);
+    if (this.#state !== 'running' && clock.monotonicMs() >= this.#nextScrubMs) this.#start('background');
     if (clock.monotonicMs() < this.#nextSuspicionMs) return;
     for (const store of hosted.damage.stores) {
       const { suspects, unassessed } = store.integrity;
@@ -125,15 +133,15 @@ export class Scrubber {
     }
     const nodes = refillable.map(({ nodeId }) => nodeId);
     log.info({ nodes }, 'A retention limit was raised; restoring expired samples from other replicas');
-    this.#refill = { key, scrub: this.#start(true), attempts: (last?.attempts ?? 0) + 1, atMs };
+    this.#refill = { key, scrub: this.#start('refill'), attempts: (last?.attempts ?? 0) + 1, atMs };
   }
 
-  #start(isRequested: boolean): Scrub {
+  #start(kind: ScrubKind): Scrub {
     const { clock, log } = this.#deps;
     this.#cancel?.abort(new CodedError('canceled', 'another scrub has started'));
     this.#cancel = new AbortController();
     const signal = AbortSignal.any([this.#cancel.signal, this.#deps.signal]);
-    const scrub = new Scrub(isRequested, { ...this.#deps, checkStore: this.#checkStore }, signal);
+    const scrub = new Scrub(kind, { ...this.#deps, checkStore: this.#checkStore }, signal);
     this.#scrub = scrub;
     this.#state = 'running';
     this.#nextScrubMs = clock.monotonicMs() + scrubIntervalMs;

@@ -70,6 +70,10 @@ export class History {
   confirmedLongestMs = 0;
   /** The end of the last block that the size limit has dropped since the start. */
   droppedForSizeMs = 0;
+  /** As of the last round of maintenance. */
+  isOverSize = false;
+  /** While blocks wait for a bucket, how much more the store may take regardless of the size limit. Negative: what it has to free. */
+  spareDiskBytes: () => Promise<number> | undefined = () => undefined;
   readonly #deps: Deps;
   #node: NodeRetention;
   #cluster: ClusterHistory = { rules: undefined, hasQuorum: false, allowsLongBlocks: false };

@@ -100,7 +100,10 @@ export interface StoreDirectory {
   readonly migration: Pick<BlockMigration, 'allow' | 'progress'>;
   readonly splitter: Pick<StoreSplitter, 'record' | 'split' | 'copyWals' | 'sharedBytes'>;
   readonly stage: Pick<Stage, 'id' | 'beforeMs'>;
-  readonly history: Pick<History, 'retentionMs' | 'nodeRetentionMs' | 'hasSizeLimit' | 'droppedForSizeMs'>;
+  readonly history: Pick<
+    History,
+    'retentionMs' | 'nodeRetentionMs' | 'hasSizeLimit' | 'droppedForSizeMs' | 'isOverSize' | 'spareDiskBytes'
+  >;
   /** Flushes, compacts and deletes what is due in all open shards, one after another. See `ShardStore.maintain`. */
   maintain(appliesAllDeletions?: boolean): Promise<void>;
   /** Oldest and newest of the samples in memory; Infinity and -Infinity when there are none. */
@@ -384,8 +387,11 @@ class EngineStoreDirectory implements StoreDirectory {
     }
   }
 
-  async #enforceSize(bytesMax: number): Promise<void> {
+  async #enforceSize(limitBytes: number): Promise<void> {
     try {
+      const { bytes } = await this.retentionStatus();
+      this.#rules.isOverSize = bytes > limitBytes;
+      const bytesMax = Math.max(limitBytes, bytes + ((await this.#rules.spareDiskBytes()) ?? -Infinity));
       const shards = await this.#openShards();
       const walBytes = shards.reduce((sum, shard) => sum + shard.retainedWalBytes, 0);
       await enforceSize([...this.#blocks.values()], Math.max(0, bytesMax - walBytes), async (set, endMs) => {

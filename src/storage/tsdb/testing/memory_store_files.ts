@@ -10,6 +10,7 @@ export class MemoryStoreFiles implements StoreFiles {
   readonly #notes: { -readonly [K in keyof StoreNotes]?: StoreNotes[K] | undefined } = {};
   mark: Uint8Array = new Uint8Array();
   isFull = false;
+  freeBytes: number = 2 ** 40;
   /** Sorted keys, in hexadecimal, that the next start finds missing from a table. */
   lostKeys: string[] = [];
 
@@ -79,6 +80,6 @@ export class MemoryStoreFiles implements StoreFiles {
   async probeWrite(): Promise<void> {}
 
   async space(): Promise<{ freeBytes: number; totalBytes: number }> {
-    return { freeBytes: this.isFull ? 0 : 2 ** 40, totalBytes: 2 ** 40 };
+    return { freeBytes: this.isFull ? 0 : this.freeBytes, totalBytes: 2 ** 40 };
   }
 }
