@@ -8,6 +8,8 @@ export function useBucket(clients: Clients): void {
   bucket.onRequest = (nodeId, operation, key) => {
     if (operation === 'get') return;
     cluster.note(`${nodeId} ${operation} ${key}`);
+    if (key === 'cluster.json' && new TextDecoder().decode(bucket.objects.get(key)).includes('hasConflict'))
+      cluster.fault(`${nodeId} reported a copy of the cluster, but there is none`);
     clients.count(`bucket ${operation}s`);
   };
   // Blocks move once they are compacted, which would otherwise happen once a minute.
