@@ -129,6 +129,10 @@ async function upload(world: World, context: TestContext): Promise<void> {
   await untilSwept(world);
   const stored = (await blockObjects(world)).reduce((sum, { bytes }) => sum + bytes, 0);
   await untilOutput(nodes[0], 'cluster bucket status --json', new RegExp(`"bucketBytes": ${stored},`));
+  // Until a restart, decoded pages serve a repeated query without a read of the bucket cache.
+  await Promise.all(nodes.map((node) => node.kill().then(() => node.restart())));
+  await nodes[0].replicated(nodes.length);
+  await untilResults(nodes[0], world.expected);
   await untilOutput(nodes[0], 'cluster bucket status', /prod\nState: +active.*[1-9]\d*% hit rate/s);
 }
 
