@@ -138,8 +138,10 @@ export class Data {
   }
 }
 
+/** The load is not measured, and a busy program may time out, so a request is tried twice. */
 async function write(url: string, bodies: Iterable<Uint8Array<ArrayBuffer>>): Promise<void> {
-  for (const body of bodies) await send(`${url}/api/v1/write`, body);
+  const endpoint = `${url}/api/v1/write`;
+  for (const body of bodies) await send(endpoint, body).catch(() => send(endpoint, body));
 }
 
 async function untilIdle(processes: readonly PeerProcess[]): Promise<void> {
