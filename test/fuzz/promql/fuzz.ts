@@ -40,7 +40,7 @@ export async function fuzz({ seed, texts, report }: FuzzOptions): Promise<FuzzRe
 }
 
 async function inThread(seed: number, from: number, to: number): Promise<ParseReport> {
-  const current = new Int32Array(new SharedArrayBuffer(4));
+  const current = new Int32Array(new SharedArrayBuffer(4)).fill(from);
   const task: ParseTask = { seed, from, to, current, parseMsMax };
   const worker = new Worker(new URL('./parse_worker.ts', import.meta.url), {
     workerData: task,
