@@ -24,9 +24,10 @@ export class BlockOutput implements ExportOutput {
     return series.timestamps.length;
   }
 
-  endDay(): void {
+  endDay(): number {
     this.#block?.finish();
     this.#block = undefined;
+    return 0;
   }
 
   finish(): readonly string[] {

@@ -2,12 +2,13 @@
 import { createWriteStream, existsSync, mkdirSync, openSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Clock, errorText } from '../../../lib/base/index.ts';
-import { Summary, summaryAt } from '../../../lib/model/index.ts';
+import { type Placement, Summary, summaryAt } from '../../../lib/model/index.ts';
 import type { TimeRange } from '../../prometheus_files/index.ts';
 import type { Selection, TransferClient } from '../../transfer/index.ts';
 import { dayMs } from '../import/source.ts';
 import { counted, type Progress, roughDuration } from '../progress.ts';
 import { BlockOutput } from './block_output.ts';
+import { OrderedOutput } from './ordered_output.ts';
 import type { ExportOutput } from './output.ts';
 import { TextOutput } from './text_output.ts';
 
@@ -28,7 +29,7 @@ export async function exportSamples(
 ): Promise<void> {
   const beganMs = clock.monotonicMs();
   const days = await selectionsByDay(client, options);
-  const output = openOutput(options, clock);
+  const output = openOutput(options, client.info.placement, clock);
   progress.begin('Exporting', days.flat().length);
   let [done, samples, points] = [0, 0, 0];
   try {
@@ -42,7 +43,7 @@ export async function exportSamples(
         }
         progress.update(++done, samples);
       }
-      output.endDay();
+      samples += await output.endDay();
     }
     for (const warning of await output.finish()) progress.say(`Warning: ${warning}`);
     if (points > 0) {
@@ -57,12 +58,15 @@ export async function exportSamples(
   progress.say(`Exported ${counted(samples, 'sample')} in ${roughDuration(clock.monotonicMs() - beganMs)}.`);
 }
 
-function openOutput({ format, path }: ExportOptions, clock: Clock): ExportOutput {
+function openOutput(
+  { format, path }: ExportOptions,
+  placement: Placement | undefined,
+  clock: Clock,
+): ExportOutput {
   try {
     if (format === 'openmetrics') {
-      return new TextOutput(
-        path === '-' ? process.stdout : createWriteStream(path, { fd: openSync(path, 'w') }),
-      );
+      const stream = path === '-' ? process.stdout : createWriteStream(path, { fd: openSync(path, 'w') });
+      return new OrderedOutput(new TextOutput(stream), placement);
     }
     if (existsSync(join(path, 'wal'))) {
       throw new Error(

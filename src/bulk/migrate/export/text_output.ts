@@ -45,7 +45,9 @@ export class TextOutput implements ExportOutput {
     return count;
   }
 
-  endDay(): void {}
+  endDay(): number {
+    return 0;
+  }
 
   async finish(): Promise<readonly string[]> {
     this.#text += '# EOF\n';
