@@ -23,6 +23,7 @@ import {
 } from '../../lib/runtime/index.ts';
 import type { ReloadResult } from '../../server/api/index.ts';
 import { KeyPlacement } from '../../storage/shards/index.ts';
+import { hashAs03 } from './compat/job_digests.ts';
 import { type ConfigSummary, differences } from './config_summary.ts';
 import type { LoadedConfig } from './load_config.ts';
 
@@ -35,8 +36,8 @@ const reloadDeadlineMs = 60_000;
 /** The policy is no part of the configuration's hash, because nodes agree on it through Raft. */
 type Hashes = Pick<ReloadResult, 'configHash' | 'policyHash'>;
 
-const hashesOf = ({ hash, policy }: LoadedConfig): Hashes => ({
-  configHash: hash,
+const hashesOf = ({ hash, summary, prometheus, policy }: LoadedConfig, isUpgraded: boolean): Hashes => ({
+  configHash: isUpgraded ? hash : hashAs03(summary, prometheus),
   ...(Object.keys(policy).length > 0 && { policyHash: digestOf(policy) }),
 });
 
@@ -51,7 +52,7 @@ type Message =
 interface Deps {
   readonly cluster: Pick<
     ClusterNode,
-    'nodeId' | 'members' | 'controlMembers' | 'table' | 'subscribe' | 'problems'
+    'nodeId' | 'members' | 'controlMembers' | 'table' | 'subscribe' | 'problems' | 'hasVersion'
   >;
   readonly system: ActorSystem;
   readonly link: NodeLink;
@@ -100,12 +101,12 @@ export class ConfigAgreement {
   }
 
   #receive(message: Message): void {
-    const { config, reload } = this.#deps;
+    const { cluster, config, reload } = this.#deps;
     const { hash, summary } = config();
     if (message.type === 'summary') message.replyTo.ok({ hash, summary });
     else
       settle(
-        reload().then(() => hashesOf(config())),
+        reload().then(() => hashesOf(config(), cluster.hasVersion('0.4'))),
         message.replyTo,
       );
   }

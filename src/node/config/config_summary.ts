@@ -6,6 +6,7 @@ import type { AlertmanagerConfig } from '../../alerts/alertmanager/index.ts';
 import { groupsById, type RuleGroupConfig } from '../../alerts/rules/index.ts';
 import { digestOf } from '../../lib/config/index.ts';
 import type { Access } from '../../server/access/index.ts';
+import { isComparable } from './compat/job_digests.ts';
 import type { PrometheusConfig } from './config.ts';
 
 const namesShownMax = 15;
@@ -36,14 +37,18 @@ const accessDigest = ({ anonymous, users, oidc }: Access): string =>
 /** Works on the YAML that the API shows, so that no digest depends on a secret. */
 export function summarize(
   paths: { readonly prometheus: string; readonly alertmanager: string },
-  prometheus: Pick<PrometheusConfig, 'shownYaml' | 'scrapeConfigs'>,
+  prometheus: Pick<PrometheusConfig, 'shownYaml' | 'jobPlaces'>,
   ruleGroups: readonly RuleGroupConfig[],
   alertmanager: (Pick<AlertmanagerConfig, 'templateFiles'> & { readonly shownYaml: string }) | undefined,
   access?: Access,
 ): ConfigSummary {
   const sections = new Map(Object.entries(valuesOf(prometheus.shownYaml, paths.prometheus)));
-  // Jobs from scrape_config_files follow those of the main file, and are compared by name.
-  const jobs = (sections.get('scrape_configs') ?? []) as readonly unknown[];
+  const jobsByFile = new Map([[paths.prometheus, sections.get('scrape_configs')]]);
+  const jobs = Array.from(prometheus.jobPlaces, ([name, { file, index, shownYaml }]) => {
+    if (!jobsByFile.has(file)) jobsByFile.set(file, valuesOf(shownYaml, paths.prometheus)['scrape_configs']);
+    const job = (jobsByFile.get(file) as readonly unknown[] | undefined)?.[index];
+    return ['scrape jobs', name, digestOf(job ?? '')] as const;
+  });
   for (const name of ['scrape_configs', 'scrape_config_files', 'rule_files']) sections.delete(name);
   const files = alertmanager === undefined ? [] : [valuesOf(alertmanager.shownYaml, paths.alertmanager)];
   const templates = (alertmanager?.templateFiles ?? []).map(({ text }) => text);
@@ -51,9 +56,7 @@ export function summarize(
     ...[...groupsById(ruleGroups)].map(
       ([id, { file, ...group }]) => ['rule groups', id.replace(/^;/, ''), digestOf(group)] as const,
     ),
-    ...prometheus.scrapeConfigs.map(
-      ({ jobName }, at) => ['scrape jobs', jobName, digestOf(jobs[at] ?? '')] as const,
-    ),
+    ...jobs,
     ...[...sections].map(([name, text]) => ['sections', name, digestOf(text)] as const),
     ...files.map((text) => ['files', 'alertmanager.yml', digestOf(text)] as const),
     ...(access === undefined ? [] : [['files', 'access file', accessDigest(access)] as const]),
@@ -94,8 +97,8 @@ export function differences(
           },
         ];
       }
-      const versions = [...Map.groupBy(same, ({ digest }) => digest).values()].map((each) =>
-        listed(each.map(({ node }) => node).sort()),
+      const versions = [...Map.groupBy(same.filter(isComparable), ({ digest }) => digest).values()].map(
+        (each) => listed(each.map(({ node }) => node).sort()),
       );
       return versions.length > 1
         ? [{ kind, name, text: `differ between ${versions.sort().join(' and ')}` }]
