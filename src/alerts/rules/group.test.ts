@@ -1,9 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Registry } from 'prom-client';
+import { VirtualClock } from '../../lib/base/testing/virtual_clock.ts';
 import { Labels, type Matcher, matchesAll, type SeriesColumns, setStaleNaN } from '../../lib/model/index.ts';
 import type { RuleGroup } from './group.ts';
 import { createRuleMetrics } from './metrics.ts';
+import { ruleProblems } from './problems.ts';
 import { groupConfig, RuleWorld, ruleConfig, vector } from './testing/world.ts';
 import { alertsView, ruleGroupView } from './views.ts';
 
@@ -66,6 +68,27 @@ test('samples that were not accepted make the rule unhealthy', async () => {
   world.appendError = new Error('shard 7 is away');
   await world.at(group, minute);
   assert.equal(group.rules[0]?.status.lastError, 'shard 7 is away');
+});
+
+test('a group that keeps overrunning its interval is reported, also during an evaluation', async () => {
+  const clock = new VirtualClock();
+  const durations = [1.5, 1.5, 0.5, 0.9, 3];
+  const during: string[] = [];
+  const codes = (): string => `${ruleProblems([group]).map(({ code }) => code)}`;
+  const query = async () => {
+    clock.advance((durations[during.length] ?? 0) * minute);
+    during.push(codes());
+    return { vector: [], incomplete: false, warnings: [] };
+  };
+  const config = groupConfig([ruleConfig({ record: 'a', expr: 'e' })], { intervalMs: minute });
+  const group = new RuleWorld().group(config, {}, { clock, query });
+  const after: string[] = [];
+  for (const step of durations.keys()) {
+    await group.evaluate((step + 1) * minute, new AbortController().signal);
+    after.push(codes());
+  }
+  assert.deepEqual(after, ['', 'rules_slow', '', '', 'rules_slow']);
+  assert.equal(during.at(-1), 'rules_slow');
 });
 
 test('an aborted evaluation ends at once', async () => {

@@ -102,6 +102,8 @@ export class RuleGroup {
   #unresumed = new Set<AlertingRule>();
   /** Rules that skip the current step, with the reason. */
   #deferred: ReadonlyMap<Rule, unknown> | undefined;
+  /** When the running evaluation began, or the first of those in a row that took longer than the interval. */
+  #busySinceMs: number | undefined;
   lastEvaluationMs: number | undefined;
   evaluationDurationMs = 0;
 
@@ -219,6 +221,12 @@ export class RuleGroup {
     return this.rules.filter((rule) => rule instanceof AlertingRule);
   }
 
+  /** For how long the group has failed to finish an evaluation within its interval. */
+  get overdueMs(): number {
+    if (this.#busySinceMs === undefined) return 0;
+    return Math.max(0, this.#deps.clock.monotonicMs() - this.#busySinceMs - this.schedule.intervalMs);
+  }
+
   /** The slot to evaluate next; due at once when it is not in the future. */
   nextSlotMs(nowMs: number): number {
     return nextSlot(this.schedule, this.#lastSlotMs, nowMs).slotMs;
@@ -247,6 +255,7 @@ export class RuleGroup {
     this.#countSlot(slotMs);
     this.lastEvaluationMs = this.#deps.clock.nowMs();
     const startMs = this.#deps.clock.monotonicMs();
+    this.#busySinceMs ??= startMs;
     // Each alerting rule tries again, and reports the failure.
     await this.takeOver().catch(() => undefined);
     this.#deferred = await this.#missedSteps?.catchUp(slotMs, signal);
@@ -265,6 +274,7 @@ export class RuleGroup {
     this.#evaluations++;
     if (this.#restorePending && this.#evaluations >= evaluationsBeforeRestore) await this.#restore(signal);
     this.evaluationDurationMs = this.#deps.clock.monotonicMs() - startMs;
+    if (this.evaluationDurationMs <= this.schedule.intervalMs) this.#busySinceMs = undefined;
     const group = { rule_group: this.key };
     this.#deps.metrics?.lastSamples.set(group, samples);
     this.#deps.metrics?.groupDuration.observe(this.evaluationDurationMs / 1000);

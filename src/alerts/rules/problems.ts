@@ -1,5 +1,6 @@
-/** Reports rules that keep failing, for the cluster status. */
+/** Reports rules that keep failing or are too slow, for the cluster status. */
 import type { Problem } from '../../lib/base/index.ts';
+import { formatDuration } from '../../lib/model/index.ts';
 import type { RuleGroup } from './group.ts';
 
 /** Rules are held for a shorter time during every failover. */
@@ -7,6 +8,19 @@ const failingMsMin = 60_000;
 const errorLengthMax = 300;
 
 export function ruleProblems(groups: readonly RuleGroup[]): Problem[] {
+  return [...failingRules(groups), ...slowGroups(groups)];
+}
+
+function slowGroups(groups: readonly RuleGroup[]): Problem[] {
+  const slow = groups.filter(({ overdueMs }) => overdueMs >= failingMsMin);
+  if (slow[0] === undefined) return [];
+  const { config, schedule } = slow[0];
+  const others = slow.length > 1 ? `, as do ${slow.length - 1} more` : '';
+  const message = `Rule group "${config.name}" in ${config.file} takes longer than its interval of ${formatDuration(schedule.intervalMs)}${others}: recorded series have gaps, and alerts are late or may expire`;
+  return [{ code: 'rules_slow', severity: 'warning', message }];
+}
+
+function failingRules(groups: readonly RuleGroup[]): Problem[] {
   const failing = groups.flatMap(({ rules, schedule, config }) =>
     rules
       .filter(({ status }) => (status.failures - 1) * schedule.intervalMs >= failingMsMin)

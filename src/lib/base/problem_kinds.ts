@@ -257,6 +257,10 @@ export const problemKinds = {
     title: 'Rules failing',
     remedy: 'See the errors on the Rules page. A rule that lacks data resumes once its shards can be read.',
   },
+  rules_slow: {
+    title: 'Rules too slow',
+    remedy: 'Find the slow rules on the Rules page. Simplify them, divide the group, or raise its interval.',
+  },
   rule_owner_missing: {
     title: 'Rule group without an owner',
     remedy:
