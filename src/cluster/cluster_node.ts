@@ -258,6 +258,9 @@ export class ClusterNode {
   get recovery(): QuorumRecovery {
     return this.#started().recovery;
   }
+  get lostDisk(): DiskReporter['lostDisk'] {
+    return this.#parts?.disk.lostDisk;
+  }
 
   /** Resolves when the command is committed and applied here. Rejects with ProposalError. */
   async propose(command: ControlCommand, deadlineMs: number = proposalDeadlineMs): Promise<void> {
@@ -422,8 +425,7 @@ export class ClusterNode {
     try {
       storage ??= await openClusterStorage(this.#options.dataPath, this.#deps);
       const disk = await DiskReporter.open(this.#options, {
-        log,
-        storage,
+        ...{ clock, log, storage },
         propose: (command) => this.propose(command),
         catchUp: () => this.catchUp(proposalDeadlineMs),
         onSettled: () => this.#stateChanged(this.#withCommittedTable(new Set())),

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type Logger, silentLogger } from '../lib/base/index.ts';
+import { type Logger, silentLogger, systemClock } from '../lib/base/index.ts';
 import type { ControlCommand } from './control/commands.ts';
 import type { GroupNode } from './control/group_node.ts';
 import { DiskReporter } from './disk_reporter.ts';
@@ -22,9 +22,16 @@ async function startFresh(entry: ShardEntry) {
     reporter.stop();
     proposed.resolve(command);
   };
-  const deps = { log, storage, propose, catchUp: async () => true, onSettled: () => undefined };
+  const deps = {
+    clock: systemClock,
+    log,
+    storage,
+    propose,
+    catchUp: async () => true,
+    onSettled: () => undefined,
+  };
   const reporter: DiskReporter = await DiskReporter.open({ nodeId: 'a' }, deps);
-  const state = { table: { version: 4, shards: [entry] } };
+  const state = { table: { version: 4, shards: [entry] }, get: () => undefined };
   reporter.check({ isCurrent: true, hasToldOfDisk: false, state } as unknown as GroupNode);
   return { command: await proposed.promise, warnings };
 }

@@ -3,14 +3,16 @@
  * it had all its data. It reports the loss to the Raft group before it uses any table; otherwise it would serve
  * incomplete results.
  */
-import { errorText, type Logger } from '../lib/base/index.ts';
+import { type Clock, errorText, type Logger } from '../lib/base/index.ts';
 import type { ControlCommand } from './control/commands.ts';
 import type { GroupNode } from './control/group_node.ts';
+import { type LostDisk, shardsLostWithDisk } from './lost_disk.ts';
 import type { ClusterOptions } from './options.ts';
 import type { ShardTable } from './ring/shard_table.ts';
 import type { ClusterStorage, Note } from './storage/level_storage.ts';
 
 interface Deps {
+  readonly clock: Clock;
   readonly log: Logger;
   readonly storage: ClusterStorage;
   readonly propose: (command: ControlCommand) => Promise<void>;
@@ -22,11 +24,16 @@ interface Deps {
 
 type Loss = Extract<Note, 'freshDisk' | 'lostPower'>;
 
+/** Long enough for every worker to record the loss. One that restarts later must not report an accepted loss again. */
+const lostDiskMs = 5 * 60_000;
+
 export class DiskReporter {
   readonly #nodeId: string;
   readonly #deps: Deps;
   /** The losses that are not reported yet, worst first. */
   readonly #losses: Loss[];
+  #lostShards: readonly number[] = [];
+  #lostDisk: LostDisk | undefined;
   #isTelling = false;
   #isStopped = false;
 
@@ -65,6 +72,11 @@ export class DiskReporter {
     return this.#losses.length === 0;
   }
 
+  get lostDisk(): LostDisk | undefined {
+    const lost = this.#lostDisk;
+    return lost !== undefined && this.#deps.clock.nowMs() < lost.atMs + lostDiskMs ? lost : undefined;
+  }
+
   stop(): void {
     this.#isStopped = true;
   }
@@ -90,7 +102,9 @@ export class DiskReporter {
       const { table } = node.state;
       if (table === undefined) this.#settle();
       else if (this.isFresh) {
-        if (isReliedOn(table, nodeId))
+        const lost = shardsLostWithDisk(node.state, nodeId);
+        if (lost.length > 0) this.#lostShards = lost;
+        else if (isReliedOn(table, nodeId))
           log.warn('The data directory is new; restoring its shards from other replicas');
         // No effect if the table has changed meanwhile. Reported even if the table does not name this node, because
         // peers may remember one that did.
@@ -108,7 +122,9 @@ export class DiskReporter {
   #settle(): void {
     const loss = this.#isStopped ? undefined : this.#losses.shift();
     if (loss === undefined) return;
-    const { log, storage, onSettled } = this.#deps;
+    const { clock, log, storage, onSettled } = this.#deps;
+    if (this.#lostShards.length > 0)
+      this.#lostDisk ??= { shards: this.#lostShards, atMs: Math.floor(clock.nowMs()) };
     storage.setNote(loss, false).catch((error: unknown) => {
       log.warn(
         { loss, err: errorText(error) },

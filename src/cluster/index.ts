@@ -23,6 +23,7 @@ export { ProposalError, proposalErrorCodes } from './errors.ts';
 export { isLiving, type Member, type MemberMeta, type MemberState, type NodeRole } from './gossip/types.ts';
 export type { UpperHandlers } from './handlers.ts';
 export type { ClusterHooks, KeyedEntries } from './hooks.ts';
+export { diskMarkKey, type LostDisk, markDisk } from './lost_disk.ts';
 export type { ClusterOptions } from './options.ts';
 export { identityOf } from './protocol.ts';
 export type { RecoveryRequest } from './quorum_recovery.ts';

@@ -66,7 +66,9 @@ export async function reportOf(
     case 'bucket':
       return [sources.bucket.report()];
     case 'retention':
-      return Promise.all(sources.hosted.directories.map(retentionReport));
+      return Promise.all(
+        sources.hosted.directories.map((one) => retentionReport(one, sources.hosted.damage.lossesOf(one))),
+      );
     case 'scrub':
       return [sources.repair.scrubber.status()];
     case 'startScrub':

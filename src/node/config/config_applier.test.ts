@@ -37,6 +37,7 @@ class World {
         isFrozen: false,
         version: 2,
         diskOf: () => 0,
+        lostDisk: undefined,
         keyed: () => ({ get: () => undefined, entries: () => [] }),
         hasUnlistedData: () => false,
         isProvisional: false,

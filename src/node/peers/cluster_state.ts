@@ -7,7 +7,15 @@ import type { ClusterState, StreamListeners } from '../../storage/shards/index.t
 
 export type KnownCluster = Pick<
   ClusterNode,
-  'nodeId' | 'keyed' | 'members' | 'diskOf' | 'hasUnlistedData' | 'isFrozen' | 'isProvisional' | 'version'
+  | 'nodeId'
+  | 'keyed'
+  | 'members'
+  | 'diskOf'
+  | 'hasUnlistedData'
+  | 'isFrozen'
+  | 'isProvisional'
+  | 'version'
+  | 'lostDisk'
 >;
 
 /** The live members and their shards, with the `table` that the workers must use. */
@@ -31,6 +39,7 @@ export function clusterState(cluster: KnownCluster, table: ShardTable): ClusterS
     policy: inForce?.policy,
     history: inForce && historyOf(inForce),
     disks: new Map(members.map(({ meta: { id } }) => [id, cluster.diskOf(id)])),
+    ...(cluster.lostDisk && { lostDisk: cluster.lostDisk }),
     listeners: new Map(members.map(({ meta }) => [meta.id, listenersOf(meta)])),
   };
 }

@@ -7,6 +7,8 @@ export interface UnevenRetention {
   readonly toMs: number;
   /** Set if the node's limits have been raised, so that it would keep some of them now. Differs for each such event. */
   readonly refillMark?: number;
+  /** The node has lost the samples instead, and the other replicas lack them too without knowing it. */
+  readonly isLost?: boolean;
 }
 
 export function retentionWarnings(
@@ -15,8 +17,10 @@ export function retentionWarnings(
 ): string[] {
   return uneven
     .filter(({ fromMs, toMs }) => reads.some((read) => read.fromMs < toMs && read.toMs >= fromMs))
-    .map(
-      ({ nodeId, toMs }) =>
-        `results before ${new Date(toMs).toISOString()} may be incomplete: retention on node ${nodeId} has deleted samples that other replicas still have`,
-    );
+    .map(({ nodeId, toMs, isLost }) => {
+      const reason = isLost
+        ? `node ${nodeId} has lost samples that no other replica had`
+        : `retention on node ${nodeId} has deleted samples that other replicas still have`;
+      return `results before ${new Date(toMs).toISOString()} may be incomplete: ${reason}`;
+    });
 }

@@ -60,6 +60,11 @@ export class StoreDamage {
     this.refresh();
   }
 
+  lossesOf(directory: StoreDirectory): Loss[] {
+    const incidents = this.stores.find((store) => store.directory === directory)?.integrity.incidents ?? [];
+    return incidents.flatMap(({ losses = [] }) => losses);
+  }
+
   get losses(): Loss[] {
     return this.stores.flatMap(({ integrity }) => integrity.incidents.flatMap(({ losses = [] }) => losses));
   }

@@ -266,3 +266,37 @@ test('members that are named as gone are removed, even if gossip has not declare
       [[survivor.id], [survivor.id]],
     );
   }));
+
+/** The nodes whose results about the past have a warning. */
+async function warning(scene: Scene): Promise<string[]> {
+  const ids: string[] = [];
+  for (const node of scene.cluster.nodes)
+    if ((await scene.stored('before', node)) === undefined) ids.push(node.id);
+  return ids;
+}
+
+for (const downMs of [0, 20_000]) {
+  test(`the only replica returns empty after ${downMs} ms: results warn until the loss is accepted`, () =>
+    Scene.run({ copies: 1, targets: 0 }, async (scene, [other, lost]) => {
+      assert.ok(other?.cluster && lost);
+      const { cluster } = scene;
+      await cluster.add('node').start();
+      await cluster.pause(15_000);
+      assert.deepEqual(await warning(scene), [], 'a new node has lost nothing');
+      const all = cluster.nodes.map(({ id }) => id);
+      lost.loseDisk();
+      await cluster.pause(downMs);
+      await lost.start();
+      await cluster.pause(20_000);
+      assert.deepEqual(await warning(scene), all);
+      const problems = JSON.stringify(await lost.services?.reports.here('problems'));
+      assert.match(problems, /"data_lost".*was lost with the data directory/);
+      await other.cluster.setMember(lost.id, 'draining');
+      await cluster.pause(20_000);
+      assert.ok(cluster.table.shards.every(({ owner, holders }) => ![owner, ...holders].includes(lost.id)));
+      assert.deepEqual(await warning(scene), all, 'the shards are read from other nodes');
+      lost.disk.removeQuarantine();
+      await cluster.pause(30_000);
+      assert.deepEqual(await warning(scene), []);
+    }));
+}

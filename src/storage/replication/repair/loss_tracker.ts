@@ -3,7 +3,7 @@
  * out of those shards' in-sync sets, the worker gets no committed table, so it serves no query and takes no write.
  */
 
-import { emptyTable, type ShardEntry, type ShardTable } from '../../../cluster/index.ts';
+import { emptyTable, type LostDisk, type ShardEntry, type ShardTable } from '../../../cluster/index.ts';
 import {
   type Clock,
   delay,
@@ -54,6 +54,7 @@ export class LossTracker {
   readonly #hosted: HostedShards;
   readonly #deps: Deps;
   #isReported: boolean;
+  #hasRecordedDisk = false;
   #reporting: Promise<void> | undefined;
   #latest: ClusterState | undefined;
 
@@ -77,6 +78,7 @@ export class LossTracker {
   /** Passes each cluster state on to `follow`; a committed table is withheld until the losses are reported. */
   onCluster(state: ClusterState, follow: (state: ClusterState) => void): void {
     this.#latest = state;
+    if (state.lostDisk !== undefined && isCommitted(state)) this.#recordLostDisk(state.lostDisk);
     // Without a quorum the worker goes on, and results name the lost range.
     if (!isCommitted(state)) follow(state);
     else if (this.#isReported) {
@@ -96,6 +98,17 @@ export class LossTracker {
     if (this.#isReported || this.#reporting === undefined || this.#latest?.isProvisional === true)
       return run();
     return Promise.race([this.#reporting, delay(this.#deps.clock, queryWaitMs)]).then(run);
+  }
+
+  #recordLostDisk({ shards, atMs }: LostDisk): void {
+    if (this.#hasRecordedDisk) return;
+    this.#hasRecordedDisk = true;
+    const lost = new Set(shards);
+    for (const { integrity, shards: own } of this.#hosted.damage.stores) {
+      const ofStore = own.filter((shard) => lost.has(shard));
+      const incident = integrity.addLostDisk(ofStore, atMs);
+      if (incident !== undefined) this.#publish(incident, integrity, undefined);
+    }
   }
 
   /** Rejects only when the worker stops. */
@@ -179,13 +192,16 @@ const shardsOf = (losses: readonly Loss[]): Set<number> => new Set(losses.map(({
 const logLevels = { data_lost: 'error', replica_damaged: 'warn', data_quarantined: 'info' } as const;
 
 function problemOf(
-  { id, losses = [] }: Incident,
+  { id, isLostDisk, losses = [] }: Incident,
   { files }: StoreIntegrity,
 ): Problem & { code: keyof typeof logLevels } {
   const path = files.quarantinePath(id);
   const lost = losses.filter(({ state }) => state === 'lost');
-  if (lost.length > 0) {
-    const message = `${files.name} was damaged and no other replica was in sync: samples from ${formatRange(lost)} may be missing in ${shardsOf(lost).size} of its shards. Restore a backup, or remove ${path} to accept the loss`;
+  if (lost[0] !== undefined) {
+    const [event, range] = isLostDisk
+      ? ['was lost with the data directory', `before ${new Date(lost[0].toMs).toISOString()}`]
+      : ['was damaged', `from ${formatRange(lost)}`];
+    const message = `${files.name} ${event} and no other replica was in sync: samples ${range} may be missing in ${shardsOf(lost).size} of its shards. Restore a backup, or remove ${path} to accept the loss`;
     return { code: 'data_lost', severity: 'error', message };
   }
   const { size } = shardsOf(losses.filter(({ state }) => state !== 'repaired'));

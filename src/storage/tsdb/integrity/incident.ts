@@ -32,6 +32,8 @@ export interface Incident {
   readonly id: string;
   readonly causes: string[];
   readonly findings: Finding[];
+  /** The node started with an empty data directory, so nothing is quarantined. */
+  readonly isLostDisk?: true;
   /** Absent until the findings are assessed; a start that was interrupted before that continues the incident. */
   losses?: Loss[];
 }
