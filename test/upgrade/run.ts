@@ -6,6 +6,7 @@ import { query } from '../harness/api.ts';
 import { currentProgram, type TestNode } from '../harness/node.ts';
 import { write } from '../replication/client.ts';
 import { metricsOfTenant, runCommand } from './fixture.ts';
+import './older_commands.ts';
 import { installRelease, refusedRelease, release } from './release.ts';
 import { type Name, names, UpgradingCluster } from './upgrading_cluster.ts';
 

@@ -57,7 +57,7 @@ export class TransferClient {
   }
 
   static async open(api: ClusterApi): Promise<TransferClient> {
-    return new TransferClient(api, (await call(api, { type: 'info' })).header);
+    return new TransferClient(api, (await call(api, { type: 'info', knowsSplits: true })).header);
   }
 
   /** As of the start, or of the last change of the placement rules. */
@@ -90,7 +90,7 @@ export class TransferClient {
   }
 
   async #refreshPlacement(): Promise<void> {
-    const { header: info } = await call(this.#api, { type: 'info' });
+    const { header: info } = await call(this.#api, { type: 'info', knowsSplits: true });
     if (
       (info.placement?.since ?? 0) <= (this.#info.placement?.since ?? 0) &&
       info.shards <= this.#presentShards

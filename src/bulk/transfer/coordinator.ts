@@ -3,6 +3,7 @@
 import type { ClusterNode, ShardEntry, ShardTable } from '../../cluster/index.ts';
 import { type Clock, CodedError, errorText } from '../../lib/base/index.ts';
 import type { StateKeeper } from './cluster_state.ts';
+import { placementForOlderClient, respondToOlderClient } from './older_clients.ts';
 import {
   type ClusterInfo,
   type ClusterRequest,
@@ -30,11 +31,17 @@ export interface CoordinatorDeps {
 
 /** Rejects with CodedError `bad_data` or `unavailable`. */
 export async function coordinateTransfer(bytes: Uint8Array, deps: CoordinatorDeps): Promise<Uint8Array> {
-  const { cluster } = deps;
-  const table = cluster.table();
+  const table = deps.cluster.table();
   if (table === undefined || table.version === 0) throw unavailable('the node has no shard table yet');
+  return coordinate(bytes, table, deps);
+}
+
+async function coordinate(bytes: Uint8Array, table: ShardTable, deps: CoordinatorDeps): Promise<Uint8Array> {
+  const { cluster } = deps;
   const { header: request, body } = decodeRequest(bytes, table.shards.length);
   if (isForCluster(request)) return encodeMessage(await respondForCluster(request, table, deps));
+  if (request.shards === undefined)
+    return respondToOlderClient(request, table, (one) => coordinate(encodeMessage(one, body), table, deps));
   const split = splitResponse(request, table);
   if (split !== undefined) return split;
   const { owner, inSync } = table.shards[request.shard] as ShardEntry;
@@ -71,7 +78,8 @@ function respondForCluster(request: ClusterRequest, table: ShardTable, deps: Coo
   const { cluster, clock, state } = deps;
   if (request.type === 'restoreState') return state.restore(request.item);
   if (request.type === 'state') return state.read();
-  const { shards, placement } = table;
+  const { shards } = table;
+  const placement = request.knowsSplits ? table.placement : placementForOlderClient(table);
   const ofNodes = Map.groupBy(
     shards.flatMap(({ replicas }) => replicas),
     (node) => node,

@@ -89,7 +89,9 @@ type ShardOperation =
 
 /** The called node responds to these itself. */
 export type ClusterRequest =
-  | { readonly type: 'info' | 'state' }
+  /** Clients before release 0.4.0 do not send `knowsSplits`. */
+  | { readonly type: 'info'; readonly knowsSplits?: true }
+  | { readonly type: 'state' }
   | { readonly type: 'restoreState'; readonly item: StateItem };
 
 export type Request = ShardRequest | ClusterRequest;
@@ -217,15 +219,12 @@ function hasValidFields(request: ShardRequest): boolean {
 export const transferRequestType = (bytes: Uint8Array): Request['type'] =>
   decodeMessage<Request>(bytes).header.type;
 
+export const firstShardCount = ({ splits, shards }: ShardTable): number => splits?.[0]?.from ?? shards.length;
+
 /** Undefined if the request's shard means the same in this table. Throws CodedError. */
-export function splitResponse(
-  { shards }: ShardRequest,
-  table: ShardTable,
-): Uint8Array<ArrayBuffer> | undefined {
-  const splitInto = table.shards.length;
-  if (shards === undefined && table.splits !== undefined)
-    throw badRequest("the cluster's shards have been split; use a client of release 0.4.0 or later");
-  if (shards === undefined || shards === splitInto) return undefined;
+export function splitResponse(request: ShardRequest, table: ShardTable): Uint8Array<ArrayBuffer> | undefined {
+  const [shards, splitInto] = [request.shards ?? firstShardCount(table), table.shards.length];
+  if (shards === splitInto) return undefined;
   if (shards > splitInto) throw unavailable('the node has not split its shards yet');
   return encodeMessage({ splitInto } satisfies SplitResponse);
 }
