@@ -30,6 +30,7 @@ import type {
 import { AnnouncedVersions, newestVersion, oldestVersion } from './cluster_version.ts';
 import { decodeCommand, encodeCommand, entrySpaces } from './commands.ts';
 import { type ControlChange, ControlState } from './control_state.ts';
+import { SilentPeers } from './silent_peers.ts';
 import { TableKeeper } from './table_keeper.ts';
 import { VoterKeeper } from './voter_keeper.ts';
 
@@ -132,6 +133,7 @@ export class GroupNode {
   readonly #bootstrap: Bootstrap;
   readonly #keeper: TableKeeper;
   readonly #voterKeeper: VoterKeeper;
+  readonly #silent = new SilentPeers();
   readonly #versions = new AnnouncedVersions();
   readonly #versionAtStart: number;
   #proposedVersion = 0;
@@ -283,6 +285,8 @@ export class GroupNode {
         // Messages for this node's previous Raft ID are dropped.
         if (event.groupId === this.groupId && event.message.to === this.selfId) {
           this.#raft?.step({ kind: 'message', message: event.message });
+          if (event.message.body.kind === 'appendResponse')
+            this.#silent.noteResponse(nodeOf(event.message.from));
         }
         break;
       case 'bootstrap':
@@ -395,7 +399,7 @@ export class GroupNode {
     this.#forgetResigned();
     const isTurn = this.#ticks % votersEveryTicks === 0;
     if (isTurn && this.leader === undefined) this.#findHeir(this.#raft);
-    if (isTurn) this.#voterKeeper.observe(votersEveryTicks, this.#raft.voters, this.#aliveInGroup());
+    if (isTurn) this.#observePeers(this.#raft);
     if ((isTurn || this.#resigning.size > 0) && this.leadsFully) this.#keepVoters(this.#raft);
     this.#leaderlessTicks = this.leader === undefined ? this.#leaderlessTicks + 1 : 0;
     if (!this.leadsFully) return;
@@ -404,6 +408,24 @@ export class GroupNode {
     if (this.state.version < newestVersion) this.#raiseVersion(voters);
     const command = this.#keeper.tick(this.state, voters);
     if (command !== undefined) this.propose(encodeCommand(command));
+  }
+
+  #observePeers(raft: RaftCore): void {
+    const alive = this.#aliveInGroup();
+    this.#voterKeeper.observe(votersEveryTicks, raft.voters, alive);
+    const led = this.leadsFully ? alive.filter(({ id }) => id !== this.#settings.nodeId) : [];
+    this.#silent.advance(
+      votersEveryTicks,
+      led.map(({ id }) => id),
+    );
+    this.#tellKeeper(alive);
+  }
+
+  /** A silent member gives up its ownerships and keeps its replicas, as one does that is stopping. */
+  #tellKeeper(alive: readonly GroupPeer[]): void {
+    this.#keeper.setAlive(
+      alive.map((peer) => (this.#silent.has(peer.id) ? { ...peer, isStopping: true } : peer)),
+    );
   }
 
   #raiseVersion(voters: readonly string[]): void {
@@ -492,7 +514,7 @@ export class GroupNode {
 
   #updatePeers(): void {
     const alive = this.#aliveInGroup();
-    this.#keeper.setAlive(alive);
+    this.#tellKeeper(alive);
     const learners = alive.map(({ raftId }) => raftId);
     const text = learners.join(' ');
     if (text === this.#learners) return;
