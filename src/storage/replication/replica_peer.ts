@@ -26,7 +26,10 @@ import { type BlockDeps, sendBlock } from './sent_blocks.ts';
 
 /** A replica that rejoins right after a timeout is overloaded rather than down, so its timeout doubles. */
 const timeoutMs = { first: 2_000, max: 8_000, resetAfter: 5 * 60_000 } as const;
-/** Replicas divide their stores at different speeds, and one that is removed meanwhile needs a full copy. */
+/**
+ * A replica that has not responded since a split gets the longest timeout, for at most this long. It may still be dividing its
+ * stores, and would need a full copy after a removal.
+ */
 const afterSplitMs = 30_000;
 const proposalDeadlineMs = 10_000;
 /** Most shards are small, and each takes several round trips. */
@@ -58,6 +61,7 @@ export class ReplicaPeer {
   #timeout: { readonly ms: number; readonly setAtMs: number } = { ms: timeoutMs.first, setAtMs: 0 };
   /** Proposals that are being collected, by kind and table version. */
   readonly #batches = new Map<string, { shards: number[]; epochs: number[]; done: Promise<void> }>();
+  #dividingUntilMs: number;
   #proposing = 0;
   #joinedMs = Number.NEGATIVE_INFINITY;
   /** The shard with the fewest replicas is last. */
@@ -71,9 +75,14 @@ export class ReplicaPeer {
     this.#node = node;
     this.#deps = deps;
     this.clock = deps.clock;
+    this.#dividingUntilMs = (deps.splitAtMs ?? Number.NEGATIVE_INFINITY) + afterSplitMs;
     this.link = new PeerLink({
       clock: deps.clock,
-      call: (frames) => deps.peers.replicate(node, frames, encodeFrames),
+      call: async (frames) => {
+        const responses = await deps.peers.replicate(node, frames, encodeFrames);
+        this.#dividingUntilMs = Math.min(this.#dividingUntilMs, this.clock.monotonicMs());
+        return responses;
+      },
       onFailure: (reason) => deps.log.debug({ node, err: reason }, 'Failed to replicate samples to a node'),
     });
   }
@@ -123,12 +132,12 @@ export class ReplicaPeer {
 
   #isLate(followed: readonly Followed[], nowMs: number): boolean {
     const usualMs = nowMs - this.#timeout.setAtMs > timeoutMs.resetAfter ? timeoutMs.first : this.#timeout.ms;
-    const limitMs = nowMs - (this.#deps.splitAtMs ?? -Infinity) < afterSplitMs ? timeoutMs.max : usualMs;
     const isLate = followed.some(({ state, follower }) => {
       const sinceMs = follower.records.find(({ write }) => write !== undefined)?.write?.sinceMs ?? nowMs;
+      const limitMs = sinceMs < this.#dividingUntilMs ? timeoutMs.max : usualMs;
       return nowMs - sinceMs > limitMs && (isInSync(state, follower) || follower.joining !== undefined);
     });
-    if (isLate) this.#timeout = { ms: Math.min(timeoutMs.max, limitMs * 2), setAtMs: nowMs };
+    if (isLate) this.#timeout = { ms: Math.min(timeoutMs.max, usualMs * 2), setAtMs: nowMs };
     return isLate;
   }
 

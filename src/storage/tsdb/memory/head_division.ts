@@ -30,22 +30,32 @@ export class HeadDivision {
   *#halvesOf(shard: number, split: Split): Steps<Halves> {
     const index = this.#index;
     const halves: Halves = { kept: [], moved: [] };
-    // Adjacent series mostly have one target, which decides unless its job has a rule.
-    let target = { job: -1, instance: -1, slots: halves.kept };
     for (const _ of index.sweep(shard)) yield;
+    const [jobName, instanceName] = ['job', 'instance'].map((name) => index.pairs.symbols.find(name));
+    // A series goes with its target unless its job has a rule, which spares decoding and hashing its labels.
+    const byInstance = new Map<number, { readonly job: number; readonly slots: number[] }>();
     for (const [k, slot] of index.table.open(shard).slots.copy().entries()) {
-      const job = index.pairOf(slot, 'job');
-      const instance = index.pairOf(slot, 'instance');
-      if (instance < 0 || instance !== target.instance || job !== target.job) {
+      const job = this.#pairOf(slot, jobName);
+      const instance = this.#pairOf(slot, instanceName);
+      let target = byInstance.get(instance);
+      if (target?.job !== job) {
         const labels = index.labels(slot);
-        const hasRule = split.rules.some((rule) => rule.job === labels.get('job'));
-        const slots = halfOf(labels, shard, split) === shard ? halves.kept : halves.moved;
-        target = { job, instance: hasRule ? -1 : instance, slots };
+        target = { job, slots: halfOf(labels, shard, split) === shard ? halves.kept : halves.moved };
+        if (instance >= 0 && !split.rules.some((rule) => rule.job === labels.get('job')))
+          byInstance.set(instance, target);
       }
       target.slots.push(slot);
       if (endsStep(k)) yield;
     }
     return halves;
+  }
+
+  /** As `HeadIndex.pairOf`, with the name's symbol looked up already. */
+  #pairOf(slot: number, name: number | undefined): number {
+    const { run, at, count } = this.#index.labelRun(slot);
+    for (let k = at; k < at + count; k++)
+      if (this.#index.pairs.nameSymbol(run[k] as number) === name) return run[k] as number;
+    return -1;
   }
 
   /** Both halves get a new state, which voids what was cached of the parent. */

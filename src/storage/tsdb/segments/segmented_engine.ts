@@ -21,7 +21,14 @@ import {
   type StoreEngine,
   writeBufferBytesDefault,
 } from '../engine.ts';
-import { fitsSegment, isSegmentKey, shardsFrom, syncMarker, WalKeyKind } from '../wal/keys.ts';
+import {
+  fitsSegment,
+  isSegmentKey,
+  mayHaveSegmentKeys,
+  shardsFrom,
+  syncMarker,
+  WalKeyKind,
+} from '../wal/keys.ts';
 import { KeySpans, keyText, rangeOf, type Span, spanOf } from './key_spans.ts';
 import { mergedRows } from './merged_rows.ts';
 import { entryOverheadBytes, Segment } from './segment.ts';
@@ -185,6 +192,7 @@ export class SegmentedEngine implements StoreEngine {
   }
 
   #piecesOf(range: KeyRange, segments: Iterable<Segment>): Piece[] {
+    if (!mayHaveSegmentKeys(range)) return [];
     const wanted = spanOf(range);
     return [...segments]
       .flatMap((segment) => segment.keys.within(wanted).map((span) => ({ ...span, segment })))

@@ -1,5 +1,6 @@
 /** The format version of a store. It stays at that of release 0.3.0 until the cluster can no longer go back to that release. */
 import { errorText } from '../../../lib/base/index.ts';
+import { mapAtOnce } from '../block/pace.ts';
 import type { KeyOperation, StoreEngine } from '../engine.ts';
 import { StoreError, storeErrorCodes } from '../errors.ts';
 import { shardMax, shardOfKey, shardsFrom, storeKey } from '../wal/keys.ts';
@@ -9,6 +10,7 @@ const previousVersion = 2;
 /** Blocks may be files, and the WAL may be in segments. Release 0.3.0 refuses such a store, in which it would miss samples. */
 const currentVersion = 3;
 
+const shardsAtOnce = 64;
 const key = storeKey('V');
 const versionPut = (version: number): KeyOperation => ({ type: 'put', key, value: Uint8Array.of(version) });
 
@@ -57,20 +59,25 @@ export class StoreFormat {
 /** The shards that have a key or a file, ascending. */
 export async function listShards(engine: StoreEngine): Promise<number[]> {
   const shards = new Set(await shardsWithFiles(engine));
-  let key = await engine.firstKey(shardsFrom(0));
-  while (key !== undefined) {
-    const shard = shardOfKey(key);
-    shards.add(shard);
-    key = await engine.firstKey(shardsFrom(shard + 1));
-  }
+  const addFrom = async (first: number): Promise<void> => {
+    const key = await engine.firstKey(shardsFrom(first));
+    if (key === undefined || shards.has(shardOfKey(key))) return;
+    shards.add(shardOfKey(key));
+    await addFrom(shardOfKey(key) + 1);
+  };
+  // The gaps between the known shards are searched concurrently, because writes wait for this during a split.
+  await mapAtOnce([-1, ...shards], shardsAtOnce, (shard) => addFrom(shard + 1));
   return [...shards].sort((a, b) => a - b);
 }
 
-export async function shardsWithFiles({ files }: StoreEngine): Promise<number[]> {
-  const shards: number[] = [];
-  for (const folder of await files.list('')) {
-    if (!/^\d+$/.test(folder) || Number(folder) > shardMax) continue;
-    if ((await files.list(folder)).length > 0) shards.push(Number(folder));
-  }
-  return shards;
+export async function shardsWithFiles({ files }: StoreEngine, first = 0): Promise<number[]> {
+  const folders = (await files.list('')).filter(
+    (name) => /^\d+$/.test(name) && Number(name) >= first && Number(name) <= shardMax,
+  );
+  const hasFiles = await mapAtOnce(
+    folders,
+    shardsAtOnce,
+    async (folder) => (await files.list(folder)).length > 0,
+  );
+  return folders.filter((_, i) => hasFiles[i]).map(Number);
 }

@@ -18,7 +18,8 @@ import type { SplitRecord } from './split_record.ts';
 import { StoreLineage } from './store_lineage.ts';
 import { prepareHalf } from './stored_halves.ts';
 
-const shardsAtOnce = 16;
+/** Each takes dozens of small disk operations in a row, while writes wait. */
+const shardsAtOnce = 64;
 
 interface Store {
   readonly blockDeps: BlockSetDeps;

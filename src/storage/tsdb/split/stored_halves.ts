@@ -66,8 +66,7 @@ export async function prepareHalf(
 /** Deletes what an uncommitted split has prepared. */
 export async function discardHalves(from: number, engine: StoreEngine): Promise<void> {
   const { files } = engine;
-  for (const shard of await shardsWithFiles(engine)) {
-    if (shard < from) continue;
+  for (const shard of await shardsWithFiles(engine, from)) {
     for (const entry of await files.list(`${shard}`)) await files.remove(`${shard}/${entry}`);
     await files.sync(`${shard}`);
   }

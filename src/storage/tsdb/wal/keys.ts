@@ -170,6 +170,13 @@ export function isSegmentKey(key: Uint8Array): boolean {
   return key[2] === WalKeyKind.Snapshot && key.length === snapshotPartKeyBytes;
 }
 
+/** False for a range within one shard and one kind of key that segments do not hold. */
+export function mayHaveSegmentKeys({ from, to }: KeyRange): boolean {
+  const [high = 0, low = 0, kind] = from;
+  if (kind === undefined || kind === WalKeyKind.Record || kind === WalKeyKind.Snapshot) return true;
+  return Buffer.compare(to, Uint8Array.of(high, low, kind + 1)) > 0;
+}
+
 /** A batch goes to a WAL segment if this holds for all of its operations. */
 export function fitsSegment(operation: KeyOperation): boolean {
   return (
