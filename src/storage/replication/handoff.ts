@@ -18,7 +18,7 @@ import type { ActorRef, ReplyTo } from '../../lib/runtime/index.ts';
 import type { Router } from '../ingest/index.ts';
 import type { ClusterView, ControlMessage, HostedShards } from '../shards/index.ts';
 import { actorErrorCodes, isListed } from '../shards/index.ts';
-import { type BlockCopy, type ExportedBatch, type ShardReader, splitError } from '../tsdb/index.ts';
+import type { BlockCopy, ExportedBatch, ShardReader } from '../tsdb/index.ts';
 import { assertDeletable } from './invariants.ts';
 import type { Moves } from './moves.ts';
 import { type BlockDeps, sendBlock } from './sent_blocks.ts';
@@ -224,12 +224,21 @@ export class Handoff {
     return entry === undefined || isListed(entry, this.#view.self);
   }
 
+  /**
+   * Returns a check of whether a handoff that begins now has been overtaken. A new owner needs all of the shard, and after a
+   * split its number means other series. The table that brings either starts another round.
+   */
+  #watch(shard: number): () => boolean {
+    const [{ splits }, epoch] = [this.#view, this.#epochOf(shard)];
+    return () => this.#isStopped || !this.#view.isAt(splits) || this.#epochOf(shard) !== epoch;
+  }
+
   async #give(shard: number): Promise<void> {
     const epoch = this.#epochOf(shard);
     // The table may have changed since the shards were listed.
     if (this.#view.owns(shard)) return;
     this.#giving.add(shard);
-    const { splits } = this.#view;
+    const isOver = this.#watch(shard);
     const owner = this.#view.table.shards[shard]?.owner ?? '';
     this.#deps.moves.begin(shard, owner);
     try {
@@ -238,14 +247,12 @@ export class Handoff {
       const lastDeletion = this.#view.deletions.appliedTo(store);
       const notes = store === undefined ? [] : (this.#deps.notesOf?.(store) ?? []);
       for await (const part of store?.copy(samplesPerBatch) ?? []) {
-        if (!this.#view.isAt(splits)) return;
+        if (isOver()) return;
         if ('head' in part) await this.handOffBlock(shard, part);
         else await this.#giveBatch(shard, owner, part, lastDeletion);
-        // A new owner needs all of it; the table change has started another round.
-        if (this.#epochOf(shard) !== epoch) return;
       }
       // A retired store may have ended its copy early.
-      if (!this.#view.isAt(splits)) return;
+      if (isOver()) return;
       // Notes follow the samples that they refer to.
       if (notes.length > 0)
         await this.#giveBatch(shard, owner, {
@@ -254,7 +261,7 @@ export class Handoff {
           epoch: 0,
         });
     } catch (error) {
-      if (this.#isStopped || this.#epochOf(shard) !== epoch || !this.#view.isAt(splits)) return;
+      if (isOver()) return;
       this.#deps.log.warn({ shard, err: errorText(error) }, 'Handoff failed; retrying');
       this.#lookAgainLater();
       return;
@@ -264,9 +271,9 @@ export class Handoff {
 
   async #giveBatch(shard: number, owner: string, batch: ExportedBatch, lastDeletion = 0): Promise<void> {
     const samples = batch.refs.length;
-    const { splits } = this.#view;
+    const isOver = this.#watch(shard);
     await this.#deps.moves.leave(shard, owner, samples);
-    if (!this.#view.isAt(splits)) throw splitError();
+    if (isOver()) throw unavailable(`shard ${shard} has moved or was split`);
     const { limited } = await this.#router.write(shard, batch, { handOverEpoch: batch.epoch, lastDeletion });
     if (limited > 0) throw unavailable(`${owner} has no room for ${limited} samples now`);
     this.#samples.inc(samples);
@@ -275,9 +282,7 @@ export class Handoff {
   /** Resolves when the owner and its in-sync replicas have the block. Usually they have an identical one already. */
   async handOffBlock(shard: number, copy: BlockCopy): Promise<void> {
     const { owner = '', epoch = 0 } = this.#view.table.shards[shard] ?? {};
-    const { splits } = this.#view;
-    const isOver = (): boolean =>
-      this.#isStopped || !this.#view.isAt(splits) || this.#epochOf(shard) !== epoch;
+    const isOver = this.#watch(shard);
     const budget = (bytes: number): Promise<void> => this.#deps.moves.leave(shard, owner, 0, bytes);
     const route = { node: owner, shard, epoch, placedSince: this.#view.placedSince, isOver, budget };
     const lastDeletion = this.#view.deletions.appliedTo(copy);
