@@ -7,6 +7,7 @@ import { type Clock, errorText, type Logger, type Timer } from '../lib/base/inde
 import type { Split } from '../lib/model/index.ts';
 import type { ControlCommand } from './control/commands.ts';
 import type { ShardTable } from './ring/shard_table.ts';
+import { unknownSplit } from './ring/split.ts';
 
 const retryMs = 1_000;
 
@@ -22,6 +23,8 @@ export class KnownSplits {
   readonly #deps: { readonly clock: Clock; readonly log: Logger };
   readonly #onNews: () => void;
   #all: readonly Split[] = [];
+  /** The last that were learned. A worker repeats its own until the table allows for them. */
+  #latest: readonly Split[] = [];
   #timer: Timer | undefined;
   #isStopped = false;
 
@@ -37,6 +40,7 @@ export class KnownSplits {
 
   /** `splits` are all that a store or another node has applied. */
   learn(splits: readonly Split[]): void {
+    this.#latest = splits;
     if (splits.length > this.#all.length) {
       this.#all = splits;
       this.#onNews();
@@ -51,7 +55,8 @@ export class KnownSplits {
 
   #repeatMissing(): void {
     const [cluster, { clock, log }] = [this.#cluster, this.#deps];
-    const missing = this.#all.find(({ from }) => from === cluster.table()?.shards.length);
+    const table = cluster.table();
+    const missing = table && (unknownSplit(table, this.#all) ?? unknownSplit(table, this.#latest));
     this.#timer = undefined;
     if (missing === undefined || cluster.isProvisional || this.#isStopped) return;
     this.#timer = clock.after(retryMs, () => this.#repeatMissing());

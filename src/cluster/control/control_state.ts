@@ -5,7 +5,7 @@
  */
 
 import { ByteReader, ByteWriter } from '../../lib/base/index.ts';
-import { descendantsOf, type Split } from '../../lib/model/index.ts';
+import { conflictingJobs, descendantsOf, type Split } from '../../lib/model/index.ts';
 import { ClusterFormatError } from '../../lib/rpc/index.ts';
 import { dataNodes, type ShardEntry, type ShardTable } from '../ring/shard_table.ts';
 import { splitTable } from '../ring/split.ts';
@@ -26,7 +26,7 @@ import {
   writeTable,
 } from './commands.ts';
 import { appendDeletion } from './deletion_entries.ts';
-import { readList, writeList } from './lists.ts';
+import { readList, readText, writeList, writeText } from './lists.ts';
 import {
   type ControlMember,
   factsOfId,
@@ -188,10 +188,22 @@ export class ControlState {
   }
 
   #split({ from, rules }: Extract<ControlCommand, { kind: 'split' }>): readonly ControlChange[] {
+    const committed = this.table?.splits?.find((split) => split.from === from);
+    if (committed !== undefined) return this.#mixJobs(committed, rules ?? committed.rules);
     const table = this.table && splitTable(this.table, from, rules);
     if (table === this.table || this.version < clusterVersions['0.4']) return [];
     this.table = table;
     splitBucketPointers(this.#spaces.bucket);
+    return ['table'];
+  }
+
+  /** A series that two nodes have divided differently ends up in both halves, as after a change of its job's rule. */
+  #mixJobs(split: Split, rules: Split['rules']): readonly ControlChange[] {
+    const [{ table }, jobs] = [this, conflictingJobs(split, rules)];
+    if (table?.splits === undefined || jobs.length === 0) return [];
+    const [version, mixedJobs] = [table.version + 1, [...(split.mixedJobs ?? []), ...jobs]];
+    const splits = table.splits.map((one) => (one === split ? { ...one, mixedJobs } : one));
+    this.table = { ...table, version, splits, placement: withMixedJobs(table.placement, jobs, version) };
     return ['table'];
   }
 
@@ -362,12 +374,14 @@ function readMemberV1(reader: ByteReader): ControlMember {
   return { ...factsOfId(reader.text()), status: 'active' };
 }
 
-function writeSplit(writer: ByteWriter, { from, rules }: Split): void {
+function writeSplit(writer: ByteWriter, { from, rules, mixedJobs = [] }: Split): void {
   writer.varint(from);
   writeList(writer, rules, writeRule);
+  writeList(writer, mixedJobs, writeText);
 }
 
-const readSplit = (reader: ByteReader): Split => ({
-  from: reader.varint(),
-  rules: readList(reader, readRule),
-});
+function readSplit(reader: ByteReader): Split {
+  const split = { from: reader.varint(), rules: readList(reader, readRule) };
+  const mixedJobs = readList(reader, readText);
+  return mixedJobs.length === 0 ? split : { ...split, mixedJobs };
+}

@@ -24,6 +24,9 @@ test('a split applies once, survives a snapshot, and widens reports that were in
     state.table?.shards.map(({ owner, epoch, holders }) => `${owner}${epoch}${holders}`),
     ['a2c', 'b6d', 'a2c', 'b6'],
   );
+  const forgotten = { kind: 'split', from: 2, rules: [{ job: 'k', labels: ['id'] }] } as const;
+  assert.deepEqual([apply(forgotten), apply(forgotten)], [['table'], []]);
+  assert.deepEqual(state.table?.splits?.[0]?.mixedJobs, ['j', 'k']);
   const restored = new ControlState();
   restored.restore(state.snapshot());
   assert.deepEqual(restored.table, state.table);

@@ -1,6 +1,6 @@
 /** Doubles the shard table. See docs/design/split.md. */
 
-import { halfOf, type Labels, placementShard, type Split } from '../../lib/model/index.ts';
+import { conflictingJobs, halfOf, type Labels, placementShard, type Split } from '../../lib/model/index.ts';
 import type { ShardTable } from './shard_table.ts';
 
 export const shardsMax = 4_096;
@@ -14,6 +14,10 @@ export function doubled(table: ShardTable, split: Split): ShardTable {
   if (split.from !== shards.length || 2 * split.from > shardsMax) return table;
   return { ...table, shards: [...shards, ...shards], splits: [...splits, split] };
 }
+
+/** The first of a store's splits that the table lacks, or has with other rules and without allowing for that. */
+export const unknownSplit = ({ splits = [] }: ShardTable, stored: readonly Split[]): Split | undefined =>
+  stored.find(({ rules }, i) => splits[i] === undefined || conflictingJobs(splits[i], rules).length > 0);
 
 /** The committed table after a split. The higher epochs void what the former ownerships have in flight. */
 export function splitTable(table: ShardTable, from: number, given?: Split['rules']): ShardTable {

@@ -101,7 +101,7 @@ export {
   scopeTest,
   scopeText,
 } from './series_scope.ts';
-export { descendantsOf, halfOf, type Share, type Split, shareOf } from './splits.ts';
+export { conflictingJobs, descendantsOf, halfOf, type Share, type Split, shareOf } from './splits.ts';
 export {
   isStaleAt,
   isStaleNaN,

@@ -9,6 +9,17 @@ export interface Split {
   readonly from: number;
   /** The placement rules when it was committed, so that a replica that divides its data later does so alike. */
   readonly rules: readonly PlacementRule[];
+  /** Jobs that some node has divided by another rule, in a split that a recovery then forgot. */
+  readonly mixedJobs?: readonly string[];
+}
+
+/** The jobs that `rules` divide differently than `split`, unless it lists them as mixed. */
+export function conflictingJobs(split: Split, rules: Split['rules']): string[] {
+  const [ours, theirs] = [split.rules, rules].map(
+    (all) => new Map(all.map(({ job, labels }) => [job, JSON.stringify(labels)])),
+  );
+  const jobs = new Set([...split.rules, ...rules].map(({ job }) => job));
+  return [...jobs].filter((job) => ours?.get(job) !== theirs?.get(job) && !split.mixedJobs?.includes(job));
 }
 
 /** A shard's part of data that was written before a split. */

@@ -89,6 +89,16 @@ async function assertMovable(
     // With any other length, the map would part a shard from a half that the store has yet to split off.
     if ((splits[0]?.from ?? identity.shards) * 2 ** splits.length !== storeOf.length)
       throw new Error('the number of shards has changed since their load was recorded');
+    const [first = store] = stores;
+    if (
+      !isDeepStrictEqual(
+        splits.map(({ rules }) => rules),
+        (await first.splits()).map(({ rules }) => rules),
+      )
+    )
+      throw new Error(
+        `${store.files.name} and ${first.files.name} were split under different placement rules`,
+      );
     const stray = (await store.shards()).find((shard) => storeOf[shard] !== number);
     if (stray !== undefined)
       throw new Error(

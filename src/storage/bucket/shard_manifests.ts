@@ -100,12 +100,20 @@ export class ShardManifests {
     if (store === undefined) return;
     const [pointer, doubt, entries] = [this.pointerOf(shard), this.#doubtOf(shard), this.entriesOf(shard)];
     const mayLackBlocks = doubt !== undefined || this.restoreCheck.isDue;
-    const key = [pointer.manifest, doubt, mayLackBlocks, entries === undefined, view.deletions.last].join();
+    const key = [
+      pointer.manifest,
+      doubt,
+      mayLackBlocks,
+      entries === undefined,
+      view.deletions.last,
+      view.splits,
+      view.placedSince,
+    ].join();
     if (this.#shown.get(store) === key) return;
     this.#shown.set(store, key);
     const load = (): Promise<void> => this.#load(store);
     if (entries === undefined) store.bucket.expect(pointer, load);
-    else store.bucket.show(this.#blocksOf(entries));
+    else store.bucket.show(this.#blocksOf(entries), view.table.splits);
     if (!mayLackBlocks) return;
     const afterMs = shortestAfterMs(
       view.state.bucket as BucketState,

@@ -1,7 +1,7 @@
 /** Keeps a worker's stores and its shard table at the same number of splits. See docs/design/split.md. */
 
 import type { Registry } from 'prom-client';
-import { emptyTable, splitCount } from '../../cluster/index.ts';
+import { emptyTable, splitCount, unknownSplit } from '../../cluster/index.ts';
 import { type Clock, delay, errorText, type Logger, Problems, type Timer } from '../../lib/base/index.ts';
 import type { Split } from '../../lib/model/index.ts';
 import type { ActorRef } from '../../lib/runtime/index.ts';
@@ -45,12 +45,18 @@ export class ShardSplitter {
     const splits = isBehind ? hosted.splits : (table.splits ?? []);
     if (!this.#isRunning && (hosted.isDividing || splits.length > hosted.splits.length))
       void this.#divide(splits);
-    if (table.version > 0 && isBehind) {
-      control.tell({ type: 'storedSplits', splits });
-      const message = `The stored data is split into ${2 * (splits.at(-1)?.from ?? 0)} shards, but the shard table has ${table.shards.length}; waiting for the cluster to repeat the split`;
+    // Without a quorum no conflict can be committed, and scraping matters more.
+    const unknown = hosted.directories
+      .map(({ splitter }) => splitter.record.splits)
+      .find((own) =>
+        state.isProvisional ? own.length > splitCount(table) : unknownSplit(table, own) !== undefined,
+      );
+    if (table.version > 0 && unknown !== undefined) {
+      control.tell({ type: 'storedSplits', splits: unknown });
+      const message = `The stored data was split into ${2 * (unknown.at(-1)?.from ?? 0)} shards by a split that the shard table lacks; waiting for the cluster to record it`;
       Problems.of(registry).report({ code: stalled, severity: 'error', message });
     }
-    if (this.#isRunning || isBehind) {
+    if (this.#isRunning || unknown !== undefined) {
       follow({ ...state, table: emptyTable(view.table.shards.length) });
       return;
     }

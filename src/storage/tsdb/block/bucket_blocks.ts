@@ -1,7 +1,8 @@
 /** A shard's blocks in the bucket, as reads see them. src/storage/bucket supplies the list. See docs/design/bucket.md. */
 
+import { isDeepStrictEqual } from 'node:util';
 import type { Pace } from '../../../lib/base/index.ts';
-import { shareOf } from '../../../lib/model/index.ts';
+import { type Split, shareOf } from '../../../lib/model/index.ts';
 import { Block } from './block.ts';
 import { decodeHeader, decodeHeaderDigests } from './block_header.ts';
 import type { BlockSetDeps } from './block_set_deps.ts';
@@ -44,6 +45,7 @@ export class BucketBlocks {
   onSelect: ((selection: Selection, pace: Pace | undefined) => Error | undefined) | undefined;
   readonly #shard: number;
   readonly #deps: BlockSetDeps;
+  #splits: readonly Split[] = [];
   #load: (() => Promise<void>) | undefined;
   #joined: { readonly local: readonly Block[]; readonly all: readonly Block[] } | undefined;
 
@@ -71,8 +73,12 @@ export class BucketBlocks {
     while (this.#load !== undefined) await this.#load();
   }
 
-  show(listed: readonly BucketBlock[]): void {
+  /** All nodes must divide a block in the bucket alike, so the `committed` splits take precedence over the store's own. */
+  show(listed: readonly BucketBlock[], committed: readonly Split[] = []): void {
     const known = new Map(this.blocks.map((block) => [block.inBucket?.id, block]));
+    const splits = this.#deps.splits?.map((own, i) => committed[i] ?? own) ?? [];
+    if (!isDeepStrictEqual(splits, this.#splits)) known.clear();
+    this.#splits = splits;
     const covered = new Map<Selection, Set<Block>>();
     this.blocks = listed.map((one) => {
       const block = known.get(one.id) ?? this.#open(one);
@@ -133,7 +139,7 @@ export class BucketBlocks {
   }
 
   #open(listed: BucketBlock): Block {
-    const { cache, splits = [] } = this.#deps;
+    const { cache } = this.#deps;
     const { file, rest } = entryOf(listed);
     const header = {
       ...decodeHeader(listed.startMs, 0, rest),
@@ -148,7 +154,7 @@ export class BucketBlocks {
     );
     const share = shareOf(
       this.#shard,
-      splits.filter(({ from }) => from >= listed.shards),
+      this.#splits.filter(({ from }) => from >= listed.shards),
     );
     return new Block(this.#shard, header, { contents, cache, share });
   }

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { Matcher, MatchType } from '../../../lib/model/index.ts';
+import { halfOf, Labels, Matcher, MatchType } from '../../../lib/model/index.ts';
 import type { Block } from '../block/block.ts';
 import { copyOfBlock } from '../block/block_copy.ts';
 import type { BucketBlock } from '../block/bucket_blocks.ts';
@@ -71,6 +71,19 @@ test('late samples are not downsampled apart from those in the bucket', async (t
   await history.maintain();
   assert.notEqual(bucket.history.stage, Stage.none);
   assert.equal((await store.select(matchers, 0, Infinity))[0]?.timestamps.length, 24);
+});
+
+test("a block in the bucket is divided by the committed split, also where the store's own had other rules", async (t) => {
+  const [{ history }, listed] = [await replica(t, 0, 120), await uploaded(t)];
+  await history.directory.splitter.split({ from: 1, rules: [{ job: 'j', labels: ['id'] }] });
+  const { bucket } = await history.directory.openShard(0);
+  const committed = { from: 1, rules: [] };
+  bucket.show([listed]);
+  bucket.show([listed], [committed]);
+  for (let id = 0; id < 16; id++) {
+    const labels = Labels.fromRecord({ job: 'j', instance: 'a', id: `${id}` });
+    assert.equal(bucket.list.blocks[0]?.share?.owns(labels), halfOf(labels, 0, committed) === 0);
+  }
 });
 
 test('a recall does not count on a block that is being dropped', async (t) => {

@@ -1,6 +1,6 @@
 /** The work on samples when a shard's blocks move to and from the bucket. src/storage/bucket decides when. */
 import type { Clock, Pace } from '../../../lib/base/index.ts';
-import type { PastChanges } from '../../../lib/model/index.ts';
+import type { PastChanges, Split } from '../../../lib/model/index.ts';
 import type { Block } from '../block/block.ts';
 import { type BlockCopy, copyInto, copyOfBlock } from '../block/block_copy.ts';
 import type { BlockHeader } from '../block/block_header.ts';
@@ -69,10 +69,10 @@ export class ShardBucket {
     this.#set.bucket.expect(range, load);
   }
 
-  show(listed: readonly BucketBlock[]): void {
+  show(listed: readonly BucketBlock[], committed?: readonly Split[]): void {
     const { bucket } = this.#set;
     const before = new Set(bucket.blocks);
-    bucket.show(listed);
+    bucket.show(listed, committed);
     const added = bucket.blocks.filter((block) => !before.delete(block));
     this.#noteChange(
       Math.min(
