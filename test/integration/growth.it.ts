@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { cluster } from '../harness/api.ts';
 import { ComposeProject } from './compose_project.ts';
 import { Experiment } from './experiment.ts';
+import { eventually } from './wait.ts';
 
 const firstShards = 16;
 
@@ -23,8 +24,10 @@ test('the compose cluster splits twice and grows, loses nothing and pages once',
   const written = writer.keepWriting(project.url, writing.signal);
   try {
     for (const shards of [2 * firstShards, 4 * firstShards]) {
+      const command = ['torchring', 'cluster', 'split', '--yes', `--to=${shards}`];
+      // On a busy machine a replica may be out of sync for a moment, and the command is then refused.
       await experiment.step(`split into ${shards} shards`, 3, () =>
-        project.compose('exec', 'node', 'torchring', 'cluster', 'split', '--yes'),
+        eventually(command.join(' '), () => project.compose('exec', '-T', 'node', ...command)),
       );
       assert.equal((await cluster(project.url)).shards.length, shards);
     }

@@ -18,6 +18,8 @@ export interface VirtualConfig {
   readonly policy?: string;
   /** `storage.tsdb.retention.time` in prometheus.yml. */
   readonly retentionTime?: string;
+  /** `storage.tsdb.retention.size` in prometheus.yml. */
+  readonly retentionSize?: string;
   /** `storage.tsdb.out_of_order_time_window` in prometheus.yml. */
   readonly outOfOrderWindow?: string;
   /** How long receivers take to respond. Default: up to 200 ms. */
@@ -40,6 +42,7 @@ export function loadVirtualConfig(
     alertmanager,
     policy = '{}',
     retentionTime = '0',
+    retentionSize,
     outOfOrderWindow = '0',
   }: VirtualConfig,
 ): Promise<LoadedConfig> {
@@ -49,7 +52,10 @@ export function loadVirtualConfig(
       rule_files: rules === undefined ? [] : ['/rules.yml'],
       storage: {
         exemplars: { max_exemplars: 10 },
-        tsdb: { retention: { time: retentionTime }, out_of_order_time_window: outOfOrderWindow },
+        tsdb: {
+          retention: { time: retentionTime, size: retentionSize },
+          out_of_order_time_window: outOfOrderWindow,
+        },
       },
     }),
     '/rules.yml': rules,

@@ -96,6 +96,16 @@ export class RulesScene {
       .sort();
   }
 
+  connect(): Promise<TransferClient> {
+    const send: NodeConnection['send'] = ({ body = new Uint8Array() }) =>
+      this.node.transfer(body.slice()).then(
+        (bytes) => ({ status: 200, body: bytes }),
+        (error: unknown) => ({ status: 503, body: Buffer.from(`${error}`) }),
+      );
+    const { clock } = this.cluster.world;
+    return TransferClient.open(new ClusterApi([{ send, close: async () => undefined }], { clock }));
+  }
+
   async preview(
     groups: readonly object[],
     spec: Partial<ReplaySpec>,

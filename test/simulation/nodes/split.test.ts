@@ -5,16 +5,16 @@ import { fromBinary } from '@bufbuild/protobuf';
 import { WriteRequestSchema } from '../../../proto/gen/prometheus/remote_pb.ts';
 import { createBackup, restoreSamples } from '../../../src/bulk/backup/index.ts';
 import { Repository } from '../../../src/bulk/backup/repository.ts';
-import { ClusterApi, type NodeConnection, TransferClient } from '../../../src/bulk/transfer/index.ts';
 import { snappyUncompress } from '../../../src/lib/base/index.ts';
+import { Labels, placementShard } from '../../../src/lib/model/index.ts';
 import { Endpoint } from '../../../src/remote/client/endpoint.ts';
 import { StoreSplitter } from '../../../src/storage/tsdb/split/store_splitter.ts';
 import { batchOf } from '../../../src/storage/tsdb/testing/fixtures.ts';
 // Workers import it lazily, and loading files takes real time.
 import '../../../src/remote/client/index.ts';
 import { dayMs, sampledSeries } from '../../../src/storage/tsdb/testing/history_store.ts';
+import { longestGap } from '../../replication/target_watch.ts';
 import { hurt } from './injuries.ts';
-import type { VirtualNode } from './node.ts';
 import { RulesScene } from './rules_scene.ts';
 
 const pace = { lateMs: 20, copyMs: 0, diskMs: 20 };
@@ -102,6 +102,35 @@ test('a node that is cut off during two splits keeps what it acknowledges under 
     assert.equal(node.cluster?.table()?.shards.length, 2);
     cluster.network.mend(node.id);
     await assertWrites(scene, 2);
+  }));
+
+test('scrapes and writes go on when a split gives shards to a node that only the leader cannot reach', () =>
+  RulesScene.run({ nodes: 3, copies: 3, shards: 4, targets: 8, pace }, async (scene) => {
+    const { cluster } = scene;
+    const cut = cluster.node('node-2');
+    if (cut.cluster?.isLeader()) await cut.cluster.stepDown();
+    await cluster.pause(5_000);
+    const owners = cluster.table.shards.map(({ owner }) => owner);
+    const relay = cluster.nodes.find((one) => one !== cut && one.cluster?.isLeader() === false);
+    assert.ok(relay);
+    cluster.network.cut(cut.id, [relay.id]);
+    await cluster.splitShards();
+    await cluster.until('it gets a shard', () =>
+      cluster.table.shards.some(({ owner }, shard) => owner === cut.id && owners[shard % 4] !== owner),
+    );
+    await cluster.pause(25_000);
+    const outcomes = await Promise.all(
+      instances.map((instance) =>
+        relay.ingest(batchOf([{ __name__: 'm', job: 'j', instance }, scene.nowMs, 1])),
+      ),
+    );
+    cluster.network.mend(cut.id);
+    await cluster.whole();
+    await cluster.pause(6_000);
+    const series = (await relay.query('up[5m]', scene.nowMs)) ?? [];
+    assert.equal(series.length, 8);
+    assert.ok(longestGap(series).ms <= 15_000, `${longestGap(series).ms} ms`);
+    assert.ok(outcomes.every(({ unavailable }) => unavailable === 0));
   }));
 
 test('a group that is recovered from a log without the split repeats it when a split node returns', () =>
@@ -197,16 +226,30 @@ test('no write or query waits 2 s for the split of a healthy cluster', () =>
     assert.ok(slowestMs < 2_000, `${slowestMs} ms\n${cluster.trace.slice(-30).join('\n')}`);
   }));
 
-function connect(scene: RulesScene, node: VirtualNode): Promise<TransferClient> {
-  const send: NodeConnection['send'] = ({ body = new Uint8Array() }) =>
-    node.transfer(body.slice()).then(
-      (bytes) => ({ status: 200, body: bytes }),
-      (error: unknown) => ({ status: 503, body: Buffer.from(`${error}`) }),
-    );
-  return TransferClient.open(
-    new ClusterApi([{ send, close: async () => undefined }], { clock: scene.cluster.world.clock }),
-  );
-}
+test('a replica may take longer to divide its stores, and has the usual timeout from then on', () =>
+  RulesScene.run({ nodes: 3, copies: 3, shards: 3, pace }, async (scene) => {
+    const { cluster } = scene;
+    const labels = { __name__: 'm', job: 'j', instance: 'i0' };
+    const entry = () =>
+      cluster.table.shards[placementShard(Labels.fromRecord(labels), cluster.table.shards.length)];
+    const owner = cluster.node(entry()?.owner ?? '');
+    const replica = cluster.nodes.find((one) => one !== owner && one.cluster?.isLeader() === false);
+    assert.ok(replica);
+    const timeWrite = async (): Promise<number> => {
+      const startMs = scene.nowMs;
+      assert.equal((await owner.ingest(batchOf([labels, startMs, 1]))).unavailable, 0);
+      return scene.nowMs - startMs;
+    };
+    await writeAll(scene);
+    replica.disk.stalledUntilMs = cluster.world.clock.monotonicMs() + 4_000;
+    await cluster.splitShards();
+    assert.ok((await timeWrite()) > 3_000);
+    await cluster.pause(2_000);
+    assert.doesNotMatch(cluster.trace.join(), /Removed a lagging replica/);
+    replica.pause();
+    const waitedMs = await timeWrite();
+    assert.ok(waitedMs < 4_000, `${waitedMs} ms`);
+  }));
 
 test('a backup after a split uploads only what has changed', () =>
   RulesScene.run({ shards: 2, pace, flags: { 'web.enable-admin-api': 'true' } }, async (scene) => {
@@ -227,10 +270,10 @@ test('a backup after a split uploads only what has changed', () =>
     const reporter = { progress: () => undefined, warn: assert.fail };
     const backUp = async () => {
       await cluster.pause(2_000);
-      return createBackup(await connect(scene, node), repository, { isFull: false, reporter, clock });
+      return createBackup(await scene.connect(), repository, { isFull: false, reporter, clock });
     };
     const fromMs = (Math.floor(scene.nowMs / dayMs) - 4) * dayMs;
-    const early = await connect(scene, node);
+    const early = await scene.connect();
     const writer = early.writer();
     const add = (instance: string, days: number) =>
       writer.add(
