@@ -308,6 +308,16 @@ test('labels are placed anew when the table turns out to have another number of 
   assert.equal(world.router.shardOf(labels), placementShard(labels, 128));
 });
 
+test('a write that waits for the first table is placed by its number of shards', async () => {
+  const world = new World();
+  void world.router.ingest(batchOf('i7'));
+  for (const { replyTo } of await world.routes()) replyTo.fail(new CodedError('not_owner', 'no owner yet'));
+  world.owners(() => 'b', 1, 128);
+  await world.scheduler.runFor(500);
+  const [route] = await world.routes();
+  assert.equal(route?.shard, placementShard(Labels.fromRecord({ instance: 'i7' }), 128));
+});
+
 test('the verdicts of all parts come back by the positions of the samples', async () => {
   const world = new World();
   const instances = ['i0', 'i1', 'i2', 'i3', 'i4', 'i5'];

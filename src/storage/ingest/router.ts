@@ -40,8 +40,8 @@ const retryPauseMs = 200;
 
 /** The result of the attempts to write one part. */
 interface Attempts {
-  /** The number of splits under which the shard was chosen. */
-  readonly splits: number;
+  /** The number of shards among which the shard was chosen. A split changes it, and so may a node's first table. */
+  readonly shards: number;
   /** No attempt starts after this, on the monotonic clock. */
   readonly untilMs: number;
   /** A shard of this worker may still read the batch. */
@@ -181,7 +181,7 @@ export class Router {
 
   async #ingestLong(batch: WriteBatch, options: RouteOptions): Promise<IngestOutcome> {
     const pace = new Pace(this.#clock, new AbortController().signal, true);
-    const { table, placedSince, splits } = this.#view;
+    const { table, placedSince } = this.#view;
     const parts = await inSlices(this.#splitter.splitInSteps(batch, table), pace);
     // Each piece waits for the one before.
     const inTurn = { ...options, mayWait: false };
@@ -189,7 +189,7 @@ export class Router {
     const ingest = (piece: BatchPart): Promise<IngestOutcome> =>
       parts[0]?.batch === batch && this.#view.placedSince !== placedSince
         ? this.#ingest(piece.batch, inTurn)
-        : this.#ingestPart(piece, inTurn, splits);
+        : this.#ingestPart(piece, inTurn, table.shards.length);
     const outcomes = await ingestParts(parts, this.#cutter, ingest, pace);
     return this.#joined(batch, parts, outcomes);
   }
@@ -197,16 +197,16 @@ export class Router {
   async #ingestPart(
     { shard, batch }: BatchPart,
     options: RouteOptions,
-    splits = this.#view.splits,
+    shards = this.#view.table.shards.length,
   ): Promise<IngestOutcome> {
     const outcome = emptyOutcome();
-    const attempts = this.#newAttempts(options, splits);
+    const attempts = this.#newAttempts(options, shards);
     try {
       const appended = await this.#write(shard, batch, options, attempts);
       addOutcome(outcome, appended);
       if (appended.verdicts !== undefined) outcome.verdicts = appended.verdicts;
     } catch (error) {
-      if (splits !== this.#view.splits || this.#isMisplaced(shard, batch))
+      if (this.#isRenumbered(attempts) || this.#isMisplaced(shard, batch))
         return {
           ...(await this.#ingest(withoutStoreRefs(batch), { ...options, isRepeated: true })),
           ...(attempts.isHeld && { isHeld: true }),
@@ -222,6 +222,10 @@ export class Router {
     }
     if (attempts.isHeld) outcome.isHeld = true;
     return outcome;
+  }
+
+  #isRenumbered({ shards }: Attempts): boolean {
+    return shards !== this.#view.table.shards.length;
   }
 
   /** Deltas must be split again when the placement rules have changed. Other samples may go to their former shard. */
@@ -251,12 +255,12 @@ export class Router {
 
   /** Rejects with `shard_unavailable` after the deadline, with `shard_split` after a split, or with the store's error. */
   write(shard: number, batch: WriteBatch, options: RouteOptions = {}): Promise<AppendOutcome> {
-    return this.#write(shard, batch, options, this.#newAttempts(options, this.#view.splits));
+    return this.#write(shard, batch, options, this.#newAttempts(options, this.#view.table.shards.length));
   }
 
-  #newAttempts({ isRepeated = false }: RouteOptions, splits: number): Attempts {
+  #newAttempts({ isRepeated = false }: RouteOptions, shards: number): Attempts {
     return {
-      splits,
+      shards,
       untilMs: this.#clock.monotonicMs() + routeDeadlineMs,
       isHeld: false,
       mayBeStored: isRepeated,
@@ -273,14 +277,13 @@ export class Router {
     for (;;) {
       let reason: string;
       try {
-        if (!this.#view.isAt(attempts.splits)) throw splitError();
+        if (this.#view.isSplitting || this.#isRenumbered(attempts)) throw splitError();
         if (this.#view.owns(shard) && this.#hosted.isMine(shard)) {
           return await this.#writeHere(shard, batch, options, attempts);
         }
         return await this.#writeRemote(shard, batch, options, attempts);
       } catch (error) {
-        if (!isPassing(error) || attempts.splits !== this.#view.splits || this.#isMisplaced(shard, batch))
-          throw error;
+        if (!isPassing(error) || this.#isRenumbered(attempts) || this.#isMisplaced(shard, batch)) throw error;
         // The next attempt includes the series' labels.
         if (!wasUnknown && isUnknownStream(error)) {
           wasUnknown = true;
@@ -303,7 +306,7 @@ export class Router {
     attempts: Attempts,
   ): Promise<PartOutcome> {
     const hosted = await this.#hosted.host(shard);
-    if (!this.#view.isAt(attempts.splits)) throw splitError();
+    if (this.#view.isSplitting || this.#isRenumbered(attempts)) throw splitError();
     // Opening a shard takes a while, and the handoff would miss what a former owner accepted now.
     if (!this.#view.owns(shard)) throw notOwnerError(shard, this.#view.self);
     const epoch = options.handOverEpoch ?? this.#view.sampleEpoch(shard);
