@@ -182,6 +182,11 @@ export const problemKinds = {
     remedy:
       "Free space on the node's disk or repair it, and restore the quorum if it is lost. The split then continues by itself.",
   },
+  shard_count_mismatch: {
+    title: 'Data has more shards than the cluster',
+    remedy:
+      'Stop this node. To use its data, bootstrap a new cluster from it, and give any empty node the --cluster.shards that its node.json names.',
+  },
   storage_migrating: {
     title: 'Storage migration in progress',
     remedy: 'No action is needed unless attempts fail. The node works normally, and may be restarted.',

@@ -70,11 +70,13 @@ export class LoadRecorder {
     const { cluster, reports, dataPath } = this.#deps;
     const table = cluster.table();
     if (table === undefined) return;
+    const sizes = (await reports.here('shardSizes')) as readonly ShardSize[];
+    // The directory of a cluster with more shards has to keep their number.
+    if (sizes.some((size) => size.shard >= table.shards.length && size.series + size.bytes > 0)) return;
     // A node that joined may have been started with another --cluster.shards.
     const shards = table.splits?.[0]?.from ?? table.shards.length;
     const identity = currentIdentity(dataPath);
     if (identity.shards !== shards) writeIdentity(dataPath, { ...identity, shards });
-    const sizes = (await reports.here('shardSizes')) as readonly ShardSize[];
     const byShard = new Map(sizes.map(({ shard, series }) => [shard, series]));
     const series = table.shards.map((_, shard) => byShard.get(shard) ?? 0);
     this.#problems = [...unbalancedWorkers(this.#deps, series), ...largeShards(sizes, series.length)];

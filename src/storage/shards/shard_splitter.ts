@@ -56,13 +56,25 @@ export class ShardSplitter {
       const message = `The stored data was split into ${2 * (unknown.at(-1)?.from ?? 0)} shards by a split that the shard table lacks; waiting for the cluster to record it`;
       Problems.of(registry).report({ code: stalled, severity: 'error', message });
     }
-    if (this.#isRunning || unknown !== undefined) {
+    if (this.#isRunning || unknown !== undefined || this.#reportExcessShards(state)) {
       follow({ ...state, table: emptyTable(view.table.shards.length) });
       return;
     }
     if (table.version > 0) hosted.shardCount = table.shards.length;
     Problems.of(registry).clear(stalled);
     follow(state);
+  }
+
+  /** Data of a cluster with more shards, as from a snapshot, would be partly invisible, and new writes would be mixed into it. */
+  #reportExcessShards({ table: { version, shards } }: ClusterState): boolean {
+    const { hosted, registry } = this.#deps;
+    const excess = hosted.hosted.find(
+      (shard) => shard >= shards.length && (hosted.store(shard)?.stats().samples ?? 0) > 0,
+    );
+    if (version === 0 || excess === undefined) return false;
+    const message = `The data directory has samples of shard ${excess}, but the cluster has only ${shards.length} shards; the worker serves no writes or queries`;
+    Problems.of(registry).report({ code: 'shard_count_mismatch', severity: 'error', message });
+    return true;
   }
 
   status(): SplitStatus {

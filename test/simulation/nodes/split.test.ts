@@ -105,7 +105,7 @@ test('a node that is cut off during two splits keeps what it acknowledges under 
   }));
 
 test('scrapes and writes go on when a split gives shards to a node that only the leader cannot reach', () =>
-  RulesScene.run({ nodes: 3, copies: 3, shards: 4, targets: 8, pace }, async (scene) => {
+  RulesScene.run({ nodes: 3, copies: 3, shards: 4, targets: 24, pace }, async (scene) => {
     const { cluster } = scene;
     const cut = cluster.node('node-2');
     if (cut.cluster?.isLeader()) await cut.cluster.stepDown();
@@ -128,7 +128,7 @@ test('scrapes and writes go on when a split gives shards to a node that only the
     await cluster.whole();
     await cluster.pause(6_000);
     const series = (await relay.query('up[5m]', scene.nowMs)) ?? [];
-    assert.equal(series.length, 8);
+    assert.equal(series.length, 24);
     assert.ok(longestGap(series).ms <= 15_000, `${longestGap(series).ms} ms`);
     assert.ok(outcomes.every(({ unavailable }) => unavailable === 0));
   }));
