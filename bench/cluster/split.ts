@@ -20,7 +20,6 @@ import { writeHistory } from '../tsdb/support/random_history.ts';
 import { BenchCluster, nodeIdOf } from './support/bench_cluster.ts';
 
 const series = Number(process.env['TORCHRING_BENCH_SERIES'] ?? 1_000_000);
-const shards = Number(process.env['TORCHRING_CLUSTER_SHARDS'] ?? 128);
 const seriesPerTarget = 1_000;
 const targets = Math.ceil(series / seriesPerTarget);
 const intervalSeconds = 15;
@@ -117,9 +116,9 @@ export default async function* split(): AsyncGenerator<Figure> {
   const served = await startTargets(targets, seriesPerTarget);
   let cluster: BenchCluster | undefined;
   try {
-    cluster = await BenchCluster.start({ directory, nodes: 1, copies: 1, shards });
+    cluster = await BenchCluster.start({ directory, nodes: 1, copies: 1 });
     await cluster.stop();
-    await writeHistory(data, history.series, history.endMs - dayMs, history.endMs, shards);
+    await writeHistory(data, history.series, history.endMs - dayMs, history.endMs);
     await cluster.revive(0, 'kept');
     await cluster.configure(configurationFor(targets, served.port, `${intervalSeconds}s`));
     yield* await measure(cluster, data);

@@ -1,5 +1,5 @@
 /**
- * Backup and restore of one node with the default 128 shards: the standard data set, 10,000 series for 6 hours, or
+ * Backup and restore of one node with the default number of shards: the standard data set, 10,000 series for 6 hours, or
  * TORCHRING_BENCH_SERIES series. CPU time and peak memory of the node and of the command.
  */
 

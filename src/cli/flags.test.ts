@@ -77,7 +77,7 @@ test("defaults are Prometheus' own", async () => {
   assert.deepEqual(parsed.webListenAddresses, ['0.0.0.0:9090']);
   assert.equal(parsed.retentionTimeMs, 0);
   assert.equal(parsed.queryLookbackDeltaMs, 300_000);
-  assert.equal(parsed.clusterShards, 128);
+  assert.equal(parsed.clusterShards, 32);
   assert.equal(parsed.flagTexts['storage.tsdb.retention.time'], '0s');
 });
 

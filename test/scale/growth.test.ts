@@ -118,6 +118,9 @@ test('under --cluster.hold-version the directory stays readable for 0.3.0, and a
   node = await restart(nodes, node, '--workers=3', '--cluster.hold-version', '--cluster.shards=8');
   assert.match(node.logLines().join(), /Ignoring --cluster.shards/);
   await assert.rejects(split(node), { code: 3, stdout: /cluster version is below 0\.4/ });
+  const joiner = await nodes.start({ name: 'node-2', flags: [`--cluster.join=${node.clusterAddress}`] });
+  await joiner.ready();
+  assert.deepEqual([identityOf(joiner).shards, identityOf(joiner).formatVersion], [4, 1]);
   await node.stop();
   assert.deepEqual(identityOf(node), { ...before, formatVersion: 1, stores: 2 });
 });

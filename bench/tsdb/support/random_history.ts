@@ -1,9 +1,9 @@
 /** Writes days of random floats straight into a stopped node's stores, as the blocks that compaction would have left. */
-import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { placementShard } from '../../../src/cluster/index.ts';
 import { seededRandom, silentLogger, systemClock } from '../../../src/lib/base/index.ts';
 import type { Labels } from '../../../src/lib/model/index.ts';
+import { currentIdentity } from '../../../src/node/storage/data_directory.ts';
 import { BlockWriter, type FlushSeries } from '../../../src/storage/tsdb/block/block_writer.ts';
 import { ByteCache } from '../../../src/storage/tsdb/block/byte_cache.ts';
 import {
@@ -26,9 +26,8 @@ export async function writeHistory(
   series: number,
   fromMs: number,
   toMs: number,
-  shards = 128,
 ): Promise<void> {
-  const stores = (await readdir(directory)).filter((name) => /^store-\d+$/.test(name)).length;
+  const { shards, stores } = currentIdentity(directory);
   const random = seededRandom(2);
   const pool = new Float64Array(poolValues).map(() => Math.sqrt(random.next()));
   const all = Array.from({ length: series }, (_, i) => labelsOf(i)).sort(compareMetricFirst);

@@ -145,6 +145,7 @@ nodeSelector: {}
 affinity: {}
 tolerations: []
 priorityClassName: ""
+# A new cluster has 32 shards. For more than 16 workers in all, add --cluster.shards=N, or run "torchring cluster split" later.
 extraArgs: []
 extraEnv: []
 extraVolumes: []

@@ -83,7 +83,6 @@ class World {
       isShadow: false,
       agentMinTimeMs: 0,
       agentTruncateIntervalMs: 0,
-      clusterShards: 4,
       enableFeatures: [],
       queryMaxConcurrency: 1,
       rulesResendDelayMs: 1,

@@ -66,7 +66,6 @@ type Flags = Pick<
   | 'isShadow'
   | 'agentMinTimeMs'
   | 'agentTruncateIntervalMs'
-  | 'clusterShards'
   | 'enableFeatures'
   | 'queryMaxConcurrency'
   | 'rulesResendDelayMs'
@@ -273,7 +272,7 @@ export class ConfigApplier {
     if (known !== undefined) workers.noteTable(known);
     const state = {
       storeOf: workers.layout.storeOf,
-      ...clusterState(cluster, known ?? emptyTable(this.#flags.clusterShards)),
+      ...clusterState(cluster, known ?? emptyTable(this.#parts.workers.layout.shards)),
       bucket: this.#parts.bucketState?.(),
     };
     const deletions = this.#parts.deletions();

@@ -144,7 +144,7 @@ export const clusterFlags: FlagsOf<ClusterFlags> = {
     group: 'Cluster',
     help: 'Number of shards of a new cluster. Ignored after bootstrap; "torchring cluster split" doubles them.',
     value: 'n',
-    initial: 128,
+    initial: 32,
     parse: wholeNumber(1, shardsMax),
   },
   clusterReplicationFactor: {

@@ -48,26 +48,23 @@ export async function arrangeStores(workers: number, deps: MoverDeps): Promise<A
 export const hasStores = (dataPath: string): boolean =>
   readdirSync(dataPath).some((name) => name.startsWith('store-'));
 
-/** Empty stores need not keep the halves of a split shard together, which could leave workers idle. Returns the map in force. */
-export function spreadOverNewStores(
+/**
+ * A directory without stores takes the cluster's number of shards. It need not keep the halves of a split shard together, which
+ * could leave workers idle. Returns what is in force.
+ */
+export function adoptFirstTable(
   dataPath: string,
   table: ShardTable,
   log: Logger,
-): StoreLayout['storeOf'] {
-  const shards = table.splits?.[0]?.from;
-  if (shards === undefined) return undefined;
+): Pick<StoreLayout, 'shards' | 'storeOf'> {
   const identity = currentIdentity(dataPath);
+  const shards = table.splits?.[0]?.from ?? table.shards.length;
+  const storeOf = table.splits && table.shards.map((_, shard) => shard % identity.stores);
   try {
-    writeIdentity(dataPath, {
-      ...identity,
-      shards,
-      storeOf: table.shards.map((_, shard) => shard % identity.stores),
-    });
+    if (storeOf !== undefined || shards !== identity.shards)
+      writeIdentity(dataPath, { ...identity, shards, ...(storeOf && { storeOf }) });
   } catch (error) {
-    log.warn(
-      { err: errorText(error) },
-      'Failed to spread the shards over all stores; the next start tries again',
-    );
+    log.warn({ err: errorText(error) }, "Failed to record the cluster's shards in node.json; retrying later");
   }
-  return currentIdentity(dataPath).storeOf;
+  return { shards, storeOf: currentIdentity(dataPath).storeOf };
 }

@@ -4,7 +4,7 @@ import { diskReserveBytes } from '../../storage/replication/index.ts';
 import { type SplitStatus, workerOfShard } from '../../storage/shards/index.ts';
 import type { SplitCapacity } from '../backends/cluster_split.ts';
 import { clusterFlags } from '../flags/cluster_flags.ts';
-import { arrangeStores, hasStores, spreadOverNewStores } from '../storage/arrange_stores.ts';
+import { adoptFirstTable, arrangeStores, hasStores } from '../storage/arrange_stores.ts';
 import { hardLinkError, writeIdentity } from '../storage/data_directory.ts';
 import { LoadRecorder } from '../storage/load_recorder.ts';
 import { workersWanted } from '../worker/worker_settings.ts';
@@ -50,7 +50,9 @@ export class NodeStores {
     this.#failure = failure;
     if (layout.storeOf === undefined && !hasStores(flags.storagePath))
       workers.onFirstTable = (table) => {
-        workers.layout.storeOf = spreadOverNewStores(flags.storagePath, table, log);
+        // Release 0.3.0 refuses a directory whose number differs from its flag, so only the default gives way before a split.
+        if (table.splits !== undefined || layout.shards === clusterFlags.clusterShards.initial)
+          Object.assign(workers.layout, adoptFirstTable(flags.storagePath, table, log));
       };
   }
 
