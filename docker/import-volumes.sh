@@ -16,6 +16,11 @@ image=$(docker inspect --format '{{.Image}}' "$drainer")
 copy='
 grep -qs "\"clusterName\": \"compose\"" /old/node.json || exit 3
 if [ -e "/cluster/imported-$1" ]; then echo "$1: already imported"; exit; fi
+shards=$(grep "\"shards\":" /old/node.json | tr -cd 0-9)
+if ! grep -qs "\"shards\": $shards," /cluster/node-*/data/node.json; then
+  echo "$1 has $shards shards; import it into a cluster that was first started with TORCHRING_CLUSTER_SHARDS=$shards" >&2
+  exit 1
+fi
 rm -rf /cluster/incoming
 mkdir /cluster/incoming
 cp -a /old /cluster/incoming/data

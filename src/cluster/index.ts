@@ -37,7 +37,7 @@ export {
   sampleEpoch,
   singleEntry,
 } from './ring/shard_table.ts';
-export { shardsMax, splitCount, storedShard, unknownSplit } from './ring/split.ts';
+export { firstShardCount, shardsMax, splitCount, storedShard, unknownSplit } from './ring/split.ts';
 export { readersOf } from './ring/sync_set.ts';
 export { startCluster } from './start_cluster.ts';
 export { VoteProposer } from './vote_proposer.ts';

@@ -90,25 +90,26 @@ test('a node splits, uses more workers after a restart, and is joined by one wit
   await assertComplete(await joiner.restart());
 });
 
-test('a directory with more shards than the cluster that it joins is reported, and stays usable', async (context) => {
-  const nodes = new TestNodes(context);
-  const small = await nodes.start({ name: 'small', flags: ['--cluster.shards=2'] });
-  let node = await nodes.start({ name: 'large', flags: ['--cluster.shards=4'] });
-  await Promise.all([small.ready(), node.ready()]);
-  const writer = new Writer();
-  await writer.writeEveryShard(node.url, 4);
-  const startAsCopy = async (...flags: string[]): Promise<void> => {
-    await node.stop();
-    rmSync(join(node.data, 'control'), { recursive: true });
-    node = nodes.add({ name: node.id, flags }, node.ports);
-    node.start();
-  };
-  await startAsCopy(`--cluster.join=${small.clusterAddress}`);
-  await small.waitFor('the problem', () => small.hasProblem('shard_count_mismatch'));
-  await small.kill();
-  await startAsCopy();
-  await writer.assertComplete(node.url);
-});
+for (const shards of [2, 8])
+  test(`a directory of 4 shards that joins a cluster of ${shards} is reported, and stays usable`, async (context) => {
+    const nodes = new TestNodes(context);
+    const other = await nodes.start({ name: 'other', flags: [`--cluster.shards=${shards}`] });
+    let node = await nodes.start({ name: 'copy', flags: ['--cluster.shards=4'] });
+    await Promise.all([other.ready(), node.ready()]);
+    const writer = new Writer();
+    await writer.writeEveryShard(node.url, 4);
+    const startAsCopy = async (...flags: string[]): Promise<void> => {
+      await node.stop();
+      rmSync(join(node.data, 'control'), { recursive: true });
+      node = nodes.add({ name: node.id, flags }, node.ports);
+      node.start();
+    };
+    await startAsCopy(`--cluster.join=${other.clusterAddress}`);
+    await other.waitFor('the problem', () => other.hasProblem('shard_count_mismatch'));
+    await other.kill();
+    await startAsCopy();
+    await writer.assertComplete(node.url);
+  });
 
 test('under --cluster.hold-version the directory stays readable for 0.3.0, and a split is refused', async (context) => {
   const nodes = new TestNodes(context);

@@ -4,7 +4,7 @@
  * therefore gets every sample once, whenever it learned their number.
  */
 
-import { type ShardTable, splitCount } from '../../cluster/index.ts';
+import { firstShardCount, type ShardTable, splitCount } from '../../cluster/index.ts';
 import { descendantsOf } from '../../lib/model/index.ts';
 import { halvesOf, joinRanges, joinUsage, type ShardAt } from './halves.ts';
 import {
@@ -12,7 +12,6 @@ import {
   type ClusterInfo,
   decodeMessage,
   encodeMessage,
-  firstShardCount,
   type Message,
   type Responses,
   type Selection,

@@ -3,7 +3,7 @@
  * envelope: a version byte, a JSON header and a binary body, which is a portable block or empty.
  */
 
-import type { ShardTable } from '../../cluster/index.ts';
+import { firstShardCount, type ShardTable } from '../../cluster/index.ts';
 import { ByteReader, ByteWriter, CodedError, errorText } from '../../lib/base/index.ts';
 import type { HistoryRules } from '../../lib/model/index.ts';
 import type { Usage } from '../../storage/tsdb/index.ts';
@@ -218,8 +218,6 @@ function hasValidFields(request: ShardRequest): boolean {
 /** Throws as `decodeMessage` does. */
 export const transferRequestType = (bytes: Uint8Array): Request['type'] =>
   decodeMessage<Request>(bytes).header.type;
-
-export const firstShardCount = ({ splits, shards }: ShardTable): number => splits?.[0]?.from ?? shards.length;
 
 /** Undefined if the request's shard means the same in this table. Throws CodedError. */
 export function splitResponse(request: ShardRequest, table: ShardTable): Uint8Array<ArrayBuffer> | undefined {

@@ -8,6 +8,9 @@ export const shardsMax = 4_096;
 /** A shard's number means something only together with this count. */
 export const splitCount = (table: ShardTable): number => table.splits?.length ?? 0;
 
+/** The number of shards at the bootstrap. */
+export const firstShardCount = ({ splits, shards }: ShardTable): number => splits?.[0]?.from ?? shards.length;
+
 /** Both halves keep their parent's entry. Returns `table` itself if the split is not the next one. */
 export function doubled(table: ShardTable, split: Split): ShardTable {
   const { shards, splits = [] } = table;

@@ -183,9 +183,9 @@ export const problemKinds = {
       "Free space on the node's disk or repair it, and restore the quorum if it is lost. The split then continues by itself.",
   },
   shard_count_mismatch: {
-    title: 'Data has more shards than the cluster',
+    title: 'Data has another number of shards',
     remedy:
-      'Stop this node. To use its data, bootstrap a new cluster from it, and give any empty node the --cluster.shards that its node.json names.',
+      'Stop this node. To keep its data, start it without control/ in a separate cluster, back that up, and restore the backup here.',
   },
   storage_migrating: {
     title: 'Storage migration in progress',

@@ -1,6 +1,6 @@
 /** The step of a start that fits the stores to the workers. An ordinary restart reads two small files and opens no store. */
 import { readdirSync } from 'node:fs';
-import type { ShardTable } from '../../cluster/index.ts';
+import { firstShardCount, type ShardTable } from '../../cluster/index.ts';
 import { errorText, type Logger } from '../../lib/base/index.ts';
 import type { StoreLayout } from '../../storage/shards/index.ts';
 import { currentIdentity, layoutOf, writeIdentity } from './data_directory.ts';
@@ -58,7 +58,7 @@ export function adoptFirstTable(
   log: Logger,
 ): Pick<StoreLayout, 'shards' | 'storeOf'> {
   const identity = currentIdentity(dataPath);
-  const shards = table.splits?.[0]?.from ?? table.shards.length;
+  const shards = firstShardCount(table);
   const storeOf = table.splits && table.shards.map((_, shard) => shard % identity.stores);
   try {
     if (storeOf !== undefined || shards !== identity.shards)

@@ -1,8 +1,9 @@
 /** Records the shards' load for the next start, and reports when a restart or a split would spread it better. */
+
 import type { Reports, ShardSize } from '../../actors/index.ts';
-import { type ClusterNode, shardsMax } from '../../cluster/index.ts';
+import { type ClusterNode, firstShardCount, shardsMax } from '../../cluster/index.ts';
 import { type Clock, errorText, type Logger, type Problem, type Timer } from '../../lib/base/index.ts';
-import type { StoreLayout } from '../../storage/shards/index.ts';
+import type { SplitStatus, StoreLayout } from '../../storage/shards/index.ts';
 import { currentIdentity, writeIdentity } from './data_directory.ts';
 import { writeShardLoad } from './shard_load.ts';
 import { planStores } from './store_plan.ts';
@@ -71,12 +72,13 @@ export class LoadRecorder {
     const table = cluster.table();
     if (table === undefined) return;
     const sizes = (await reports.here('shardSizes')) as readonly ShardSize[];
-    // The directory of a cluster with more shards has to keep their number.
-    if (sizes.some((size) => size.shard >= table.shards.length && size.series + size.bytes > 0)) return;
     // A node that joined may have been started with another --cluster.shards.
-    const shards = table.splits?.[0]?.from ?? table.shards.length;
-    const identity = currentIdentity(dataPath);
-    if (identity.shards !== shards) writeIdentity(dataPath, { ...identity, shards });
+    const shards = firstShardCount(table);
+    if (currentIdentity(dataPath).shards !== shards) {
+      if (!((await reports.here('split')) as readonly SplitStatus[]).every(({ fitsCluster }) => fitsCluster))
+        return;
+      writeIdentity(dataPath, { ...currentIdentity(dataPath), shards });
+    }
     const byShard = new Map(sizes.map(({ shard, series }) => [shard, series]));
     const series = table.shards.map((_, shard) => byShard.get(shard) ?? 0);
     this.#problems = [...unbalancedWorkers(this.#deps, series), ...largeShards(sizes, series.length)];

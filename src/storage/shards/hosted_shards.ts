@@ -222,6 +222,11 @@ export class HostedShards {
     return this.#splits;
   }
 
+  /** Before any split, according to the data directory. */
+  get firstShardCount(): number {
+    return this.#splits[0]?.from ?? this.#options.layout.shards;
+  }
+
   /** Whether a split is unfinished. A crash can leave some stores behind the others. */
   get isDividing(): boolean {
     return (

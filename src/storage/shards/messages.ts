@@ -57,6 +57,8 @@ export interface ClusterState {
 
 /** A worker's progress with a split, and the sizes that the next one has to handle. */
 export interface SplitStatus {
+  /** The worker has seen a table, and its data was placed among the same shards. */
+  readonly fitsCluster?: boolean;
   /** By the table that the worker uses. */
   readonly shards: number;
   /** The worker serves nothing until it has divided its stores. */

@@ -1,7 +1,7 @@
 /** Keeps a worker's stores and its shard table at the same number of splits. See docs/design/split.md. */
 
 import type { Registry } from 'prom-client';
-import { emptyTable, splitCount, unknownSplit } from '../../cluster/index.ts';
+import { emptyTable, firstShardCount, splitCount, unknownSplit } from '../../cluster/index.ts';
 import { type Clock, delay, errorText, type Logger, Problems, type Timer } from '../../lib/base/index.ts';
 import type { Split } from '../../lib/model/index.ts';
 import type { ActorRef } from '../../lib/runtime/index.ts';
@@ -28,6 +28,8 @@ export class ShardSplitter {
   readonly #deps: Deps;
   /** Offers the newest state again. */
   #resume: () => void = () => undefined;
+  /** Decided by the first table. */
+  #fitsCluster: boolean | undefined;
   #isRunning = false;
   #isStopped = false;
   #compaction: Timer | undefined;
@@ -41,6 +43,11 @@ export class ShardSplitter {
     const { view, hosted, control, registry } = this.#deps;
     const { table } = state;
     this.#resume = () => this.onCluster(state, follow);
+    if (table.version > 0) this.#fitsCluster ??= this.#checkShardCount(state);
+    if (this.#fitsCluster === false) {
+      follow({ ...state, table: emptyTable(view.table.shards.length) });
+      return;
+    }
     const isBehind = splitCount(table) < hosted.splits.length;
     const splits = isBehind ? hosted.splits : (table.splits ?? []);
     if (!this.#isRunning && (hosted.isDividing || splits.length > hosted.splits.length))
@@ -56,7 +63,7 @@ export class ShardSplitter {
       const message = `The stored data was split into ${2 * (unknown.at(-1)?.from ?? 0)} shards by a split that the shard table lacks; waiting for the cluster to record it`;
       Problems.of(registry).report({ code: stalled, severity: 'error', message });
     }
-    if (this.#isRunning || unknown !== undefined || this.#reportExcessShards(state)) {
+    if (this.#isRunning || unknown !== undefined) {
       follow({ ...state, table: emptyTable(view.table.shards.length) });
       return;
     }
@@ -65,16 +72,21 @@ export class ShardSplitter {
     follow(state);
   }
 
-  /** Data of a cluster with more shards, as from a snapshot, would be partly invisible, and new writes would be mixed into it. */
-  #reportExcessShards({ table: { version, shards } }: ClusterState): boolean {
+  /** Data that was placed among another number of shards, as in another cluster, would be invisible or counted twice. */
+  #checkShardCount({ table, self }: ClusterState): boolean {
     const { hosted, registry } = this.#deps;
-    const excess = hosted.hosted.find(
-      (shard) => shard >= shards.length && (hosted.store(shard)?.stats().samples ?? 0) > 0,
-    );
-    if (version === 0 || excess === undefined) return false;
-    const message = `The data directory has samples of shard ${excess}, but the cluster has only ${shards.length} shards; the worker serves no writes or queries`;
+    const [own, first] = [hosted.firstShardCount, firstShardCount(table)];
+    const used = hosted.hosted.filter((shard) => (hosted.store(shard)?.stats().samples ?? 0) > 0);
+    // Release 0.3.0 recorded a joining node's flag rather than its cluster's number, so the data has to confirm it.
+    const isConfirmed =
+      own > first
+        ? used.some((shard) => shard >= first)
+        : used.length > 0 &&
+          used.every((shard) => shard < own && !table.shards[shard]?.inSync.includes(self));
+    if (own === first || (hosted.splits.length === 0 && !isConfirmed)) return true;
+    const message = `The data directory was created with ${own} shards, and the cluster with ${first}; the worker serves no writes or queries`;
     Problems.of(registry).report({ code: 'shard_count_mismatch', severity: 'error', message });
-    return true;
+    return false;
   }
 
   status(): SplitStatus {
@@ -84,6 +96,7 @@ export class ShardSplitter {
     const shared = directories.flatMap(({ splitter }) => splitter.sharedBytes());
     return {
       shards: view.table.shards.length,
+      fitsCluster: this.#fitsCluster === true,
       isDividing: view.isSplitting,
       walCopies: sum(directories.map(({ splitter }) => splitter.record.walCopies.length)),
       sharedBlocks: shared.length,
