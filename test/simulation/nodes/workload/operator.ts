@@ -2,6 +2,7 @@
 
 import { errorText } from '../../../../src/lib/base/index.ts';
 import { policyInForce } from '../../../../src/storage/limits/index.ts';
+import { scrub } from '../disk_faults.ts';
 import { useBucket } from './bucket_use.ts';
 import { type Backup, Bulk } from './bulk.ts';
 import { type Clients, spreadJob } from './clients.ts';
@@ -80,6 +81,9 @@ export class Operator {
   async liftPolicy(): Promise<void> {
     const { cluster, world, series } = this.#clients;
     await cluster.pause(appliedMs);
+    // A replica that downsamples before a deletion loses whole intervals, and one that does so afterwards keeps their rest.
+    if (this.#clients.has('deletion') && (await cluster.differingShard(world.clock.nowMs())) !== undefined)
+      for (const node of cluster.withData) await scrub(cluster, node);
     await cluster.converged(minuteMs);
     await this.#loadPolicy(undefined);
     const old = await world.oneOf(cluster.withData).query('{id=~"coarse.*"}[30d]', this.#expiry.beforeMs);
