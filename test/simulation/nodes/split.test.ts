@@ -107,16 +107,15 @@ test('a node that is cut off during two splits keeps what it acknowledges under 
 test('scrapes and writes go on when a split gives shards to a node that only the leader cannot reach', () =>
   RulesScene.run({ nodes: 3, copies: 3, shards: 4, targets: 24, pace }, async (scene) => {
     const { cluster } = scene;
-    const cut = cluster.node('node-2');
-    if (cut.cluster?.isLeader()) await cut.cluster.stepDown();
+    // The ring moves a shard from the relay, which the cut node still reaches and so does not stand in for.
+    const [cut, relay] = [cluster.node('node-2'), cluster.node('node-3')];
+    await relay.cluster?.propose({ kind: 'transfer', nodeId: 'node-1' });
     await cluster.pause(5_000);
     const owners = cluster.table.shards.map(({ owner }) => owner);
-    const relay = cluster.nodes.find((one) => one !== cut && one.cluster?.isLeader() === false);
-    assert.ok(relay);
     cluster.network.cut(cut.id, [relay.id]);
     await cluster.splitShards();
     await cluster.until('it gets a shard', () =>
-      cluster.table.shards.some(({ owner }, shard) => owner === cut.id && owners[shard % 4] !== owner),
+      cluster.table.shards.some(({ owner }, shard) => owner === cut.id && owners[shard % 4] === relay.id),
     );
     await cluster.pause(25_000);
     const outcomes = await Promise.all(
