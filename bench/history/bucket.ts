@@ -3,14 +3,17 @@
  * request. "Cold" is the first request to a new process with an empty cache, and "warm" the median of three more.
  *
  * It needs TORCHRING_SERVICES_UP, and takes TORCHRING_BENCH_SERIES, TORCHRING_BENCH_DAYS and TORCHRING_BENCH_DATA as `history/year` does.
+ * A run on kept data skips the upload.
  */
 import { cp } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { systemClock } from '../../src/lib/base/index.ts';
 import { until } from '../../src/lib/base/testing/until.ts';
+import { type Bucket, DirectoryStore, openBucket } from '../../src/storage/objects/index.ts';
 import { bucketStatus, emptyCache } from '../../test/bucket/bucket_cluster.ts';
 import { FaultyS3 } from '../../test/bucket/faulty_s3.ts';
-import { type Cleanup, testDirectory } from '../../test/harness/nodes.ts';
+import type { Cleanup } from '../../test/harness/nodes.ts';
 import { servicesUp } from '../../test/peers/services.ts';
 import type { Figure } from '../figure.ts';
 import { whileRunning } from '../peers/alone.ts';
@@ -18,7 +21,7 @@ import { cpuMsOf } from '../peers/loaded.ts';
 import { bytesBelow, type PeerProcess } from '../peers/process.ts';
 import { type TimedRequest, type Timing, timeOnce } from '../peers/timed_requests.ts';
 import { median } from '../tsdb/support/goal.ts';
-import { type Loaded, withHistory } from './support/loading.ts';
+import { type Loaded, unlessKept, withHistory } from './support/loading.ts';
 import { torchring, untilIdle } from './support/programs.ts';
 import { checkRates, requestsOf } from './support/requests.ts';
 
@@ -32,8 +35,9 @@ const repeats = 3;
 /** Longer than the minute at which a node looks for work. */
 const idleMs = 65_000;
 const uploadWait = { withinMs: 3_600_000, intervalMs: 1000 };
+const [bucketUrl, prefix] = ['s3://torchring', 'bench'];
 /** With a short delay, the listing that follows the upload is over before the node counts as idle. */
-const bucketFlags = ['--storage.bucket.url=s3://torchring/bench', '--storage.bucket.delete-delay=5s'];
+const bucketFlags = [`--storage.bucket.url=${bucketUrl}/${prefix}`, '--storage.bucket.delete-delay=5s'];
 
 export default async function* bucket(): AsyncGenerator<Figure> {
   if (servicesUp === '') {
@@ -48,15 +52,30 @@ export default async function* bucket(): AsyncGenerator<Figure> {
     try {
       const s3 = await FaultyS3.start(context);
       s3.delayMs = requestDelayMs;
-      const directory = join(testDirectory(context), 'node');
-      await cp(loaded.directory, directory, { recursive: true });
+      const kept = `${loaded.directory}-bucket`;
+      const directory = join(kept, 'node');
       const remote = { ...loaded, directory, start: () => loaded.start(bucketFlags, directory) };
-      yield* await upload(s3, remote);
+      const server = (await openBucket(bucketUrl, { endpoint: s3.directUrl }, systemClock)) as Bucket;
+      context.after(() => server.close());
+      const saved = new DirectoryStore(join(kept, 'objects'));
+      const rows = await unlessKept(kept, async () => {
+        await cp(loaded.directory, directory, { recursive: true });
+        const figures = await upload(s3, remote);
+        await copyObjects(server, saved);
+        return figures;
+      });
+      if (rows === undefined) await copyObjects(saved, server);
+      else yield* rows;
       yield* queries(s3, loaded, remote);
     } finally {
       for (const cleanup of cleanups) await cleanup();
     }
   });
+}
+
+/** The S3 server starts empty in each run. */
+async function copyObjects(from: Bucket, to: Bucket): Promise<void> {
+  for await (const { key } of from.list(prefix)) await to.put(key, (await from.get(key)) as Uint8Array);
 }
 
 async function upload(s3: FaultyS3, { start, directory }: Loaded): Promise<Figure[]> {
@@ -91,15 +110,16 @@ async function upload(s3: FaultyS3, { start, directory }: Loaded): Promise<Figur
 
 async function* queries(s3: FaultyS3, local: Loaded, remote: Loaded): AsyncGenerator<Figure> {
   for (const [what, request] of Object.entries(requestsOf(local.history))) {
-    const measure = ({ start, history }: Loaded) =>
-      whileRunning(start, async (node) => {
+    const measure = ({ start, history, directory }: Loaded) => {
+      emptyCache(directory);
+      return whileRunning(start, async (node) => {
         await untilIdle(node);
         const costs: Cost[] = [];
         for (let run = 0; run <= repeats; run++) costs.push(await costOf(s3, node, request));
         if (what.startsWith('sum')) await checkRates(node, request, history);
         return { cold: costs.slice(0, 1), warm: costs.slice(1) };
       });
-    emptyCache(remote.directory);
+    };
     const [onDisk, inBucket] = [await measure(local), await measure(remote)];
     for (const cache of ['cold', 'warm'] as const) {
       const of = (field: keyof Cost, costs = inBucket) =>

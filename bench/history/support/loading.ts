@@ -58,7 +58,8 @@ export async function* withHistory(
   }
 }
 
-async function unlessKept<T>(directory: string, fill: () => Promise<T>): Promise<T | undefined> {
+/** Undefined if an earlier run has filled the directory. */
+export async function unlessKept<T>(directory: string, fill: () => Promise<T>): Promise<T | undefined> {
   const marker = `${directory}.complete`;
   if (existsSync(directory) && existsSync(marker)) return undefined;
   for (const path of [marker, directory]) await rm(path, { recursive: true, force: true });

@@ -38,6 +38,7 @@ export async function checkRates(
   const response = await fetch(
     `${url}/api/v1/${request.path}?${new URLSearchParams(Object.fromEntries(parameters))}`,
   );
+  if (!response.ok) throw new Error(`${url}: ${response.status} ${await response.text()}`);
   const points: [number, string][] = JSON.parse(await response.text()).data.result[0].values;
   const series = history.instances * seriesPerInstance;
   const tolerance = 1.5 / Math.sqrt(series);
