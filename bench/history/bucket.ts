@@ -3,7 +3,7 @@
  * request. "Cold" is the first request to a new process with an empty cache, and "warm" the median of three more.
  *
  * It needs TORCHRING_SERVICES_UP, and takes TORCHRING_BENCH_SERIES, TORCHRING_BENCH_DAYS and TORCHRING_BENCH_DATA as `history/year` does.
- * A run on kept data skips the upload.
+ * A run on kept data skips the upload. TORCHRING_BENCH_ROWS chooses among `idle` and `queries`.
  */
 import { cp } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -19,6 +19,7 @@ import type { Figure } from '../figure.ts';
 import { whileRunning } from '../peers/alone.ts';
 import { cpuMsOf } from '../peers/loaded.ts';
 import { bytesBelow, type PeerProcess } from '../peers/process.ts';
+import { hasRow } from '../peers/side_by_side.ts';
 import { type TimedRequest, type Timing, timeOnce } from '../peers/timed_requests.ts';
 import { median } from '../tsdb/support/goal.ts';
 import { type Loaded, unlessKept, withHistory } from './support/loading.ts';
@@ -66,7 +67,8 @@ export default async function* bucket(): AsyncGenerator<Figure> {
       });
       if (rows === undefined) await copyObjects(saved, server);
       else yield* rows;
-      yield* queries(s3, loaded, remote);
+      if (hasRow('idle')) yield await idle(s3, remote);
+      if (hasRow('queries')) yield* queries(s3, loaded, remote);
     } finally {
       for (const cleanup of cleanups) await cleanup();
     }
@@ -98,14 +100,17 @@ async function upload(s3: FaultyS3, { start, directory }: Loaded): Promise<Figur
       { figure: 'bytes in the bucket', value: bucketBytes / 1e6, unit: 'MB' },
     ];
   });
-  const before = s3.requests.length;
-  await whileRunning(start, () => sleep(idleMs));
   const value = (await bytesBelow(directory)) / 1e6;
   return [
     ...rows,
     { figure: 'local disk, before any query', value, unit: 'MB', peer: 'without a bucket', peerValue },
-    { figure: 'a start and an idle minute', value: s3.requests.length - before, unit: 'requests' },
   ];
+}
+
+async function idle(s3: FaultyS3, { start }: Loaded): Promise<Figure> {
+  const before = s3.requests.length;
+  await whileRunning(start, () => sleep(idleMs));
+  return { figure: 'a start and an idle minute', value: s3.requests.length - before, unit: 'requests' };
 }
 
 async function* queries(s3: FaultyS3, local: Loaded, remote: Loaded): AsyncGenerator<Figure> {
