@@ -95,22 +95,19 @@ export function* historyBodies(
     for (const target of targets) {
       const up = Labels.fromRecord({ ...target.labels, __name__: 'up' });
       requests.add(encodeLabels(up), first * intervalMs + target.offsetMs, end - first, () => 1);
-      for (const slot of target.slots) {
-        addSlot(requests, target, slot, first, end);
-        if (requests.isFull) yield* requests.take();
-      }
+      for (const slot of target.slots) yield* addSlot(requests, target, slot, first, end);
     }
     yield* requests.take();
   }
 }
 
-function addSlot(
+function* addSlot(
   requests: Requests,
   target: Target,
   slot: Target['slots'][number],
   first: number,
   end: number,
-): void {
+): Generator<Uint8Array<ArrayBuffer>> {
   // A unit that ended just before still gets its staleness markers.
   for (let tick = first - 1; tick < end; tick = slot(tick).endTick) {
     const { series, firstTick, endTick } = slot(tick);
@@ -123,6 +120,7 @@ function addSlot(
         Math.min(end, endTick + 1) - from,
         (i) => (from + i === endTick ? undefined : valueAt(one, from + i - firstTick)),
       );
+      if (requests.isFull) yield* requests.take();
     }
   }
 }
