@@ -60,7 +60,8 @@ export async function claimBucket(
   else if (stored.generation > state.generation)
     throw refusal(`${settings.location} belongs to a Raft group that was recovered from this one`);
   else if (stored.hasConflict && !isClaimed(state)) throw refusal(conflictText(settings.location));
-  await takeOver(parts, state, (state.claim?.number ?? 0) + 1, false);
+  // A higher number is that of an adoption, which was interrupted or is still running.
+  await takeOver(parts, state, Math.max((state.claim?.number ?? 0) + 1, stored?.number ?? 0), false);
 }
 
 /** Resolves with what each shard gets. Throws CodedError `bucket_refused` if history would be lost. */
@@ -146,6 +147,8 @@ async function takeOver(
   await objects.writeClaim({ ...claim, clusterId: view.clusterId });
   const { splits, manifests, entries } = await findManifests(parts, before, isAdoption);
   const state = await raft.sync();
+  // Another worker has completed the same takeover.
+  if (isClaimed(state) && state.claim?.number === number) return state.pointers;
   if (state.claim?.revision !== before.claim?.revision || state.generation !== before.generation)
     throw changedError();
   for (const split of splits.slice(view.table.splits?.length ?? 0))

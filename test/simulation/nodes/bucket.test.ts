@@ -389,3 +389,23 @@ test('restarts do not postpone the deletion of garbage', () =>
     }
     assert.equal(scene.cluster.bucket.keys('blocks').length, 1);
   }));
+
+test('a slow adoption succeeds although the cluster tries to claim the bucket meanwhile', async () => {
+  const objects = new Map<string, Uint8Array>();
+  await BucketScene.run({ objects }, async (scene) => {
+    await scene.import([60]);
+    await scene.untilMoved();
+  });
+  for (const addedDelayMs of [500, 1_000, 2_000])
+    await BucketScene.run({ objects: new Map(objects), seed: 2 }, async (scene) => {
+      await scene.untilProblems('bucket_refused');
+      scene.cluster.bucket.addedDelayMs = addedDelayMs;
+      assert.ok((await scene.act({ type: 'adopt', isConfirmed: true })).blocks > 0);
+      await scene.cluster.pause(30_000);
+      scene.cluster.bucket.addedDelayMs = 0;
+      await scene.expect(day);
+      await scene.import([50]);
+      await scene.untilMoved();
+      await scene.untilProblems();
+    });
+});
