@@ -27,6 +27,7 @@ const attemptsMax = { failed: 8, timedOut: 3, probe: 2 } as const;
 const firstPauseMs = 25;
 /** A request to a directory occupies a thread of the pool that the local disk needs too. */
 const requestsMax = { s3: 64, directory: 4 } as const;
+const waitTickMs = 50;
 const hourMs = 3_600_000;
 
 interface Deps {
@@ -203,6 +204,7 @@ export class BucketClient {
       );
     let timer = limit(deadlinesMs.queue);
     let slow: Timer | undefined;
+    let wait: Wait | undefined;
     this.#running.add(abort);
     try {
       // Loading the S3 client takes seconds on a busy machine.
@@ -213,7 +215,7 @@ export class BucketClient {
       if (purpose === 'query') slow = this.#clock.after(deadlinesMs.probe, () => void this.probe(true));
       this.#counters.requests.inc({ operation });
       this.#countRequests(1);
-      const sentMs = this.#clock.monotonicMs();
+      if (purpose === 'query') wait = new Wait(this.#clock);
       const sent = send(bucket);
       const response = untilAborted(sent, signal);
       // A call to a hung file system keeps its thread beyond the deadline.
@@ -221,8 +223,7 @@ export class BucketClient {
         void (this.#isS3 ? response : sent).catch(() => undefined).then(() => this.#gate.leave());
       const result = await response;
       const atMs = this.#clock.monotonicMs();
-      if (purpose === 'query')
-        this.latency = { meanMs: 0.8 * this.latency.meanMs + 0.2 * (atMs - sentMs), atMs };
+      if (wait !== undefined) this.latency = { meanMs: 0.8 * this.latency.meanMs + 0.2 * wait.ms, atMs };
       if (result instanceof Uint8Array) this.#counters.bytes.inc({ operation }, result.length);
       return result;
     } catch (error) {
@@ -231,6 +232,7 @@ export class BucketClient {
     } finally {
       timer.cancel();
       slow?.cancel();
+      wait?.end();
       this.#running.delete(abort);
     }
   }
@@ -247,6 +249,24 @@ export class BucketClient {
     const hour = Math.floor(this.#clock.monotonicMs() / hourMs);
     this.#requestsByHour.set(hour, (this.#requestsByHour.get(hour) ?? 0) + count);
     for (const old of this.#requestsByHour.keys()) if (old <= hour - 24) this.#requestsByHour.delete(old);
+  }
+}
+
+/** Counts a request's time in timer ticks. A busy or paused thread misses ticks, so its own delay is not blamed on the bucket. */
+class Wait {
+  ms = 0;
+  #timer: Timer;
+
+  constructor(clock: Clock) {
+    const tick = (): void => {
+      this.ms += waitTickMs;
+      this.#timer = clock.after(waitTickMs, tick);
+    };
+    this.#timer = clock.after(waitTickMs, tick);
+  }
+
+  end(): void {
+    this.#timer.cancel();
   }
 }
 
