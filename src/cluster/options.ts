@@ -30,6 +30,8 @@ export interface ClusterOptions {
   readonly expect: number;
   /** Shards of a new cluster; an existing one keeps its number. */
   readonly shards: number;
+  /** The data directory had stores at the start, so its `shards` take precedence over those of empty nodes. */
+  readonly hasStores?: boolean;
   /** Replicas of each shard, given enough nodes; 1 by default. The leader's value applies. */
   readonly copies?: number | undefined;
   /** Directory of the Raft store. */

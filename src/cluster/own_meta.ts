@@ -25,6 +25,7 @@ export function ownMeta(
     protocolMin,
     protocolMax,
     ...(options.holdsVersion === true && { holdsVersion: true }),
+    ...(options.hasStores === true && !node.hadTableAtStart && { storedShards: options.shards }),
     // They open when there are other nodes.
     streamPorts: [],
     ...rest,

@@ -18,10 +18,16 @@ test('unset compose variables keep the defaults and the env_file of an override'
   assert.deepEqual(drainer.env_file, node.env_file);
   const flagsWith = (variables: Record<string, string>) =>
     flagsOf(
-      parseEnv(read(node.env_file[0]).replaceAll(/\$\{(\w+):-\}/g, (_, name) => variables[name] ?? '')),
+      parseEnv(
+        read(node.env_file[0]).replaceAll(
+          /\$\{(\w+):-(\w*)\}/g,
+          (_, name, unset) => variables[name] ?? unset,
+        ),
+      ),
     );
   for (const flag of ['bucketUrl', 'bucketAfterMs', 'bucketCacheBytes'] as const)
     assert.equal(flagsWith({})[flag], flagsOf({})[flag]);
+  assert.equal(flagsWith({}).clusterShards, 128, 'the volumes of earlier releases have as many');
   assert.equal(flagsWith({ TORCHRING_STORAGE_BUCKET_URL: 's3://b/p' }).bucketUrl, 's3://b/p');
 });
 

@@ -26,7 +26,7 @@ export class Writer {
     return true;
   }
 
-  async writeEveryShard(url: string, shardCount = 32): Promise<void> {
+  async writeEveryShard(url: string, shardCount = 128): Promise<void> {
     await Promise.all(
       Array.from({ length: senders }, (_, sender) =>
         eventually('a write', async () => (await this.#write(url, sender)) || undefined),

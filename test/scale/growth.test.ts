@@ -5,8 +5,9 @@ import { readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
-import { currentProgram, type TestNode } from '../harness/node.ts';
-import { TestNodes } from '../harness/nodes.ts';
+import { freePorts } from '../../src/lib/base/testing/ports.ts';
+import { currentProgram, portsPerNode, type TestNode } from '../harness/node.ts';
+import { joinFlags, TestNodes } from '../harness/nodes.ts';
 import { Writer } from '../integration/writer.ts';
 import { bitsOf, connect, differing, hourMs, readAll, someSeries, writeAll } from '../transfer/samples.ts';
 
@@ -110,6 +111,28 @@ for (const shards of [2, 8])
     await startAsCopy();
     await writer.assertComplete(node.url);
   });
+
+test('a cluster that bootstraps from a directory of 128 shards and two empty nodes has 128 shards', async (context) => {
+  const nodes = new TestNodes(context);
+  const old = await nodes.start({ name: 'node-3', flags: ['--cluster.shards=128'] });
+  await old.ready();
+  const writer = new Writer();
+  await writer.writeEveryShard(old.url, 128);
+  await old.stop();
+  rmSync(join(old.data, 'control'), { recursive: true });
+  const ports = [await freePorts(portsPerNode), await freePorts(portsPerNode), old.ports];
+  const addresses = ports.map(([, , port]) => `127.0.0.1:${port}`);
+  const founders = ports.map((own, i) =>
+    nodes.add({ name: `node-${i + 1}`, flags: joinFlags(addresses, i) }, own),
+  );
+  for (const node of founders) node.start();
+  for (const node of founders) {
+    await node.ready();
+    assert.deepEqual([(await node.view()).shards.length, identityOf(node).shards], [128, 128]);
+  }
+  for (const node of founders)
+    await node.waitFor('the samples are merged', async () => (await writer.faults(node.url)).length === 0);
+});
 
 test('under --cluster.hold-version the directory stays readable for 0.3.0, and a split is refused', async (context) => {
   const nodes = new TestNodes(context);

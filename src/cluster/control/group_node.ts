@@ -66,6 +66,7 @@ export interface GroupPeer {
   readonly holdsVersion?: boolean;
   readonly isDiskFull?: boolean;
   readonly isStopping?: boolean;
+  readonly storedShards?: number;
   /** Two members at one address: the older is gone, and gossip has not noticed yet. */
   readonly advertiseAddress: string;
   readonly startedAtMs: number;

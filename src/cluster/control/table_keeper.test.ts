@@ -47,6 +47,15 @@ test('the first table comes at once when all voters are there', () => {
   assert.equal(world.table?.version, 1);
 });
 
+test('the first table has the shards of a member with stores, whichever node leads', () => {
+  for (const storedShards of [4, 16]) {
+    const world = new World();
+    world.keeper.setAlive([...facts('a', 'b'), { ...factsOfId('c'), storedShards }]);
+    world.next();
+    assert.equal(world.table?.shards.length, storedShards);
+  }
+});
+
 test('the first table waits for a voter that is not there, but not for ever', () => {
   const world = new World();
   world.keeper.setAlive(facts('a', 'b'));

@@ -15,7 +15,7 @@ const firstTableTicks = 50;
 const proposalTicks = 30;
 
 export interface KeeperOptions {
-  /** Shards of the first table. */
+  /** Shards of the first table, unless a member has stores. */
   readonly shards: number;
   /** Replicas of each shard, where there are as many members. */
   readonly copies: number;
@@ -23,7 +23,11 @@ export interface KeeperOptions {
   readonly replaceTicks: number;
 }
 
-type LiveMember = MemberFacts & { readonly isDiskFull?: boolean; readonly isStopping?: boolean };
+type LiveMember = MemberFacts & {
+  readonly isDiskFull?: boolean;
+  readonly isStopping?: boolean;
+  readonly storedShards?: number;
+};
 
 export class TableKeeper {
   readonly #options: KeeperOptions;
@@ -47,14 +51,15 @@ export class TableKeeper {
   setAlive(alive: readonly LiveMember[]): void {
     const isSame =
       alive.length === this.#alive.length &&
-      alive.every(({ id, zone, role, isDiskFull, isStopping }, i) => {
+      alive.every(({ id, zone, role, isDiskFull, isStopping, storedShards }, i) => {
         const before = this.#alive[i];
         return (
           id === before?.id &&
           zone === before.zone &&
           role === before.role &&
           isDiskFull === before.isDiskFull &&
-          isStopping === before.isStopping
+          isStopping === before.isStopping &&
+          storedShards === before.storedShards
         );
       });
     if (isSame) return;
@@ -87,7 +92,7 @@ export class TableKeeper {
     const members = this.#ringMembers(known);
     if (!members.some(({ standing }) => standing === 'present')) return undefined;
     if (!this.#isTime(state.table === undefined, voters)) return undefined;
-    const previous = state.table ?? emptyTable(this.#options.shards);
+    const previous = state.table ?? emptyTable(this.#firstShards());
     if (this.#proposedVersion > previous.version && this.#proposedTicks < proposalTicks) return undefined;
     const inputs = [
       previous.version,
@@ -109,6 +114,11 @@ export class TableKeeper {
     this.#proposedVersion = table.version;
     this.#proposedTicks = 0;
     return { kind: 'setTable', table, members: this.#alive };
+  }
+
+  /** The largest number wins, because an empty node that has restarted has stores too, with the default number. */
+  #firstShards(): number {
+    return Math.max(...this.#alive.map(({ storedShards = 0 }) => storedShards)) || this.#options.shards;
   }
 
   #isTime(isFirst: boolean, voters: readonly string[]): boolean {

@@ -36,6 +36,8 @@ export interface MemberMeta {
   readonly isStopping?: boolean;
   /** It has no shard table, as with a new disk, so it can do no work until the cluster has a quorum. */
   readonly lacksState?: boolean;
+  /** The number of shards of its data directory, if it started with stores but without a shard table. */
+  readonly storedShards?: number;
   /** It keeps the cluster version from rising to that of this release. */
   readonly holdsVersion?: boolean;
   /** The worker with shard `s` accepts worker streams on the port at `s % length`. Empty if none does. */

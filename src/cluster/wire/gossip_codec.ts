@@ -63,6 +63,7 @@ function metaToWire(meta: MemberMeta): Init<WireMeta> {
     isDiskFull: meta.isDiskFull === true,
     isStopping: meta.isStopping === true,
     lacksState: meta.lacksState === true,
+    storedShards: meta.storedShards ?? 0,
     capabilities: meta.holdsVersion === true ? [holdVersion] : [],
   };
 }
@@ -149,6 +150,7 @@ function metaFromWire(wire: WireMeta): MemberMeta {
   const { voter, expect, protocolMin, protocolMax, hasUnlistedData, streamPorts } = wire;
   if (streamPorts.length > shardsMax || streamPorts.some((port) => port > portMax))
     throw new ClusterFormatError(`an invalid list of ${streamPorts.length} worker stream ports`);
+  if (wire.storedShards > shardsMax) throw new ClusterFormatError(`a node with ${wire.storedShards} shards`);
   const addresses = { advertiseAddress, httpAddress, alertmanagerAddress };
   const numbers = { startedAtMs: whole(wire.startedAtMs), expect };
   const protocol = { protocolMin, protocolMax };
@@ -169,6 +171,7 @@ function metaFromWire(wire: WireMeta): MemberMeta {
     ...(wire.isStopping ? { isStopping: true } : {}),
     ...(wire.capabilities.includes(holdVersion) ? { holdsVersion: true } : {}),
     ...(wire.lacksState ? { lacksState: true } : {}),
+    ...(wire.storedShards > 0 ? { storedShards: wire.storedShards } : {}),
     streamPorts,
   };
 }

@@ -17,6 +17,7 @@ interface StartState {
   readonly zone: string;
   readonly configHash: string;
   readonly hasLostPower: boolean;
+  readonly hasStores: boolean;
 }
 
 export function clusterOptions({ flags, settings }: NodeContext, state: StartState): ClusterOptions {
@@ -43,6 +44,7 @@ export function clusterOptions({ flags, settings }: NodeContext, state: StartSta
     expect: flags.clusterExpect,
     holdsVersion: flags.clusterHoldVersion,
     shards: settings.layout.shards,
+    hasStores: state.hasStores,
     dataPath: join(settings.dataPath, 'control'),
     hasLostPower: state.hasLostPower,
     tls: tlsFiles(flags),

@@ -15,6 +15,7 @@ import type { NodeServices } from './services.ts';
 const spareBytes = 512 << 20;
 
 export class NodeStores {
+  readonly existedAtStart: boolean;
   readonly #context: NodeContext;
   readonly #stopping = new AbortController();
   #arranging: Promise<unknown> | undefined;
@@ -24,6 +25,7 @@ export class NodeStores {
 
   constructor(context: NodeContext) {
     this.#context = context;
+    this.existedAtStart = hasStores(context.flags.storagePath);
   }
 
   /** Settles the layout, so it precedes the workers and the services. Rejects if the node is stopped meanwhile. */
@@ -48,7 +50,7 @@ export class NodeStores {
     signal.throwIfAborted();
     workers.setLayout(layout);
     this.#failure = failure;
-    if (layout.storeOf === undefined && !hasStores(flags.storagePath))
+    if (layout.storeOf === undefined && !this.existedAtStart)
       workers.onFirstTable = (table) => {
         // Release 0.3.0 refuses a directory whose number differs from its flag, so only the default gives way before a split.
         if (table.splits !== undefined || layout.shards === clusterFlags.clusterShards.initial)
