@@ -130,8 +130,9 @@ test('a cluster that bootstraps from a directory of 128 shards and two empty nod
     await node.ready();
     assert.deepEqual([(await node.view()).shards.length, identityOf(node).shards], [128, 128]);
   }
-  for (const node of founders)
-    await node.waitFor('the samples are merged', async () => (await writer.faults(node.url)).length === 0);
+  for (const node of founders) await writer.assertComplete(node.url);
+  await founders[0]?.replicated(3);
+  for (const node of founders) await writer.assertComplete(node.url);
 });
 
 test('under --cluster.hold-version the directory stays readable for 0.3.0, and a split is refused', async (context) => {

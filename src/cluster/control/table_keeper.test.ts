@@ -49,10 +49,12 @@ test('the first table comes at once when all voters are there', () => {
 
 test('the first table has the shards of a member with stores, whichever node leads', () => {
   for (const storedShards of [4, 16]) {
-    const world = new World();
+    const world = new World(2);
     world.keeper.setAlive([...facts('a', 'b'), { ...factsOfId('c'), storedShards }]);
     world.next();
     assert.equal(world.table?.shards.length, storedShards);
+    for (const { owner, inSync, holders } of world.table?.shards ?? [])
+      assert.deepEqual([inSync, holders], [[owner], owner === 'c' ? [] : ['c']]);
   }
 });
 

@@ -105,6 +105,7 @@ export class TableKeeper {
       return undefined;
     }
     let table = computeTable(previous, members, this.#options.copies);
+    if (state.table === undefined) table = this.#withStoredData(table);
     // A witness is in no table, but must still be in the member list.
     if (table === previous && known !== state.members) table = { ...previous, version: previous.version + 1 };
     if (table === previous) {
@@ -119,6 +120,20 @@ export class TableKeeper {
   /** The largest number wins, because an empty node that has restarted has stores too, with the default number. */
   #firstShards(): number {
     return Math.max(...this.#alive.map(({ storedShards = 0 }) => storedShards)) || this.#options.shards;
+  }
+
+  /** Replicas start out equal only if all are empty. Otherwise the members with stores hand off to the owners first. */
+  #withStoredData(first: ShardTable): ShardTable {
+    const stored = this.#alive
+      .filter(({ role, storedShards }) => role === 'node' && storedShards !== undefined)
+      .map(({ id }) => id);
+    if (stored.length === 0) return first;
+    const shards = first.shards.map((entry) => ({
+      ...entry,
+      inSync: [entry.owner],
+      holders: stored.filter((id) => id !== entry.owner),
+    }));
+    return { ...first, shards };
   }
 
   #isTime(isFirst: boolean, voters: readonly string[]): boolean {
