@@ -10,6 +10,8 @@ const recentBytesMax = 16 << 20;
 const unwrittenBytesMax = 64 << 20;
 /** Reads of a range within this time count as one hit or miss. */
 const sameUseMs = 1_000;
+/** Each file takes several turns of the event loop, which are long while a query runs. */
+const filesAtOnce = 32;
 const diskBlockBytes = 4096;
 
 /** A file is named `ID.NUMBER.LENGTH`, so that a start need not look at it. */
@@ -27,6 +29,7 @@ export class RangeCache {
   readonly #stored = new Set<string>();
   readonly #recent = new Map<string, { readonly bytes: Uint8Array; usedMs: number }>();
   readonly #reading = new Map<string, Promise<Uint8Array>>();
+  readonly #unwritten = new Map<string, Uint8Array>();
   #recentBytes = 0;
   #unwrittenBytes = 0;
   #changes: Promise<void> = Promise.resolve();
@@ -50,7 +53,7 @@ export class RangeCache {
       this.hits++;
       recent.usedMs = nowMs;
     }
-    const known = recent?.bytes ?? this.#reading.get(name);
+    const known = recent?.bytes ?? this.#unwritten.get(name) ?? this.#reading.get(name);
     if (known !== undefined) return known;
     const reading = this.#read(name, checksum, fetch);
     this.#reading.set(name, reading);
@@ -107,16 +110,36 @@ export class RangeCache {
   #store(name: string, bytes: Uint8Array): void {
     if (spaceOf(name) > this.#bytesMax || this.#unwrittenBytes > unwrittenBytesMax) return;
     this.#unwrittenBytes += bytes.length;
-    this.#change(async () => {
-      this.#unwrittenBytes -= bytes.length;
-      if (this.#stored.has(name)) return;
-      await this.#makeRoom(spaceOf(name));
-      // Not synced: a range that a power loss has torn fails its checksum, and is fetched again.
-      await this.#files.write(`${this.#folder}/${name}`, 0, [bytes], false).then(
-        () => this.#list(name),
-        () => this.#remove(name),
-      );
-    });
+    this.#unwritten.set(name, bytes);
+    this.#change(() => this.#writeSome());
+  }
+
+  async #writeSome(): Promise<void> {
+    const some = new Map<string, Uint8Array>();
+    let space = 0;
+    for (const [name, bytes] of this.#unwritten) {
+      if (some.size === filesAtOnce || space + spaceOf(name) > this.#bytesMax) break;
+      some.set(name, bytes);
+      space += spaceOf(name);
+    }
+    try {
+      await this.#makeRoom(space);
+      await Promise.allSettled(Array.from(some, ([name, bytes]) => this.#write(name, bytes)));
+    } finally {
+      for (const [name, { length }] of some) {
+        this.#unwritten.delete(name);
+        this.#unwrittenBytes -= length;
+      }
+    }
+  }
+
+  /** Not synced: a range that a power loss has torn fails its checksum, and is fetched again. */
+  async #write(name: string, bytes: Uint8Array): Promise<void> {
+    if (this.#stored.has(name)) return;
+    await this.#files.write(`${this.#folder}/${name}`, 0, [bytes], false).then(
+      () => this.#list(name),
+      () => this.#remove(name),
+    );
   }
 
   #list(name: string): void {
@@ -125,9 +148,15 @@ export class RangeCache {
   }
 
   async #makeRoom(bytes: number): Promise<void> {
-    for (const name of this.#stored) {
-      if (this.bytes + bytes <= this.#bytesMax) return;
-      await this.#remove(name);
+    while (this.bytes + bytes > this.#bytesMax && this.#stored.size > 0) {
+      const oldest: string[] = [];
+      let excess = this.bytes + bytes - this.#bytesMax;
+      for (const name of this.#stored) {
+        if (excess <= 0 || oldest.length === filesAtOnce) break;
+        oldest.push(name);
+        excess -= spaceOf(name);
+      }
+      await Promise.all(oldest.map((name) => this.#remove(name)));
     }
   }
 
