@@ -89,6 +89,7 @@ test('every dashboard query returns data', { skip: process.platform !== 'linux' 
   writeFileSync(configFile, JSON.stringify(config));
   const nodes = await startCluster(context, 2, configFile, [
     `--alertmanager.config.file=${path('deploy/compose/alertmanager.yml')}`,
+    `--storage.bucket.url=${testDirectory(context)}`,
   ]);
   writeFileSync(
     join(directory, 'nodes.json'),
