@@ -51,6 +51,9 @@ test(
     await node.untilRecording();
     const startMs = Date.now();
     assert.equal(await write(node.url, samples('x', [startMs], 2000)), 204);
+    // It fits --query.max-memory, which is checked first.
+    const heavy = 'x{i=~"[1-4]."}';
+    assert.match(await rangeQuery(node, heavy, startMs), /^200/);
     let round = 0;
     // A collection can take the node below its thresholds again, so the flood goes on until all three are seen together.
     await until(
@@ -58,7 +61,7 @@ test(
       async () => {
         if ((await write(node.url, samples(`flood_${round++}`, [Date.now()], 10_000))) !== 400)
           return undefined;
-        const isRefused = /^422 .*close to its memory limit/.test(await rangeQuery(node, 'x', startMs));
+        const isRefused = /^422 .*close to its memory limit/.test(await rangeQuery(node, heavy, startMs));
         return (isRefused && /260 MiB/.test((await node.problems('memory_pressure')).join())) || undefined;
       },
       { withinMs: 270_000 },
