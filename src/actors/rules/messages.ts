@@ -43,7 +43,7 @@ export type RuleMessage =
   /** Acknowledged once the groups that belong elsewhere have stopped. */
   | { readonly type: 'assignRules'; readonly assignment: RuleAssignment; readonly replyTo: ReplyTo<void> }
   /** The worker's groups for the rules API, as a JSON list. */
-  | { readonly type: 'ruleViews'; readonly replyTo: ReplyTo<Uint8Array> }
+  | { readonly type: 'ruleViews'; readonly hasAlerts: boolean; readonly replyTo: ReplyTo<Uint8Array[]> }
   | { readonly type: 'ruleQueries'; readonly replyTo: ReplyTo<QueryActivityReport> };
 
 export interface ConfirmedTable {

@@ -3,7 +3,7 @@
  * time. After a failure the group starts anew and loads its alerts from the replicated state.
  */
 
-import { type RuleGroup, type RuleGroupView, ruleGroupView } from '../../alerts/rules/index.ts';
+import { type GroupListing, listGroup, type RuleGroup } from '../../alerts/rules/index.ts';
 import { assert, ClockSteps } from '../../lib/base/index.ts';
 import type { ActorContext, ActorProps, Behavior, ReplyTo } from '../../lib/runtime/index.ts';
 
@@ -17,7 +17,7 @@ export type RuleGroupMessage =
   | { readonly type: 'reconfigure' }
   /** The group is not configured any more. */
   | { readonly type: 'retire' }
-  | { readonly type: 'view'; readonly replyTo: ReplyTo<RuleGroupView> };
+  | { readonly type: 'view'; readonly hasAlerts: boolean; readonly replyTo: ReplyTo<GroupListing> };
 
 export interface RuleGroupActorDeps {
   /** Makes the group; called at the start and after each reload. */
@@ -76,7 +76,7 @@ class RuleGroupBehavior implements Behavior<RuleGroupMessage> {
       case 'retire':
         return this.#group.retire();
       case 'view':
-        message.replyTo.ok(ruleGroupView(this.#group));
+        message.replyTo.ok(listGroup(this.#group, message.hasAlerts));
         break;
     }
   }

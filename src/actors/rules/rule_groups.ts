@@ -4,13 +4,14 @@ import {
   alertsForStateMetric,
   alertsMetric,
   createRuleMetrics,
+  encodeViewParts,
   familyOf,
+  type GroupListing,
   type PostedAlert,
   RuleGroup,
   type RuleGroupConfig,
   type RuleGroupDeps,
   type RuleGroupOptions,
-  type RuleGroupView,
   type RuleMetrics,
   ruleGroupKey,
   ruleProblems,
@@ -31,7 +32,15 @@ import {
   type Staleness,
   type WriterLease,
 } from '../../collect/staleness/index.ts';
-import { type Clock, CodedError, type Logger, Problems, type Registry } from '../../lib/base/index.ts';
+import {
+  type Clock,
+  CodedError,
+  inSlices,
+  type Logger,
+  Pace,
+  Problems,
+  type Registry,
+} from '../../lib/base/index.ts';
 import { Labels, LabelsBuilder } from '../../lib/model/index.ts';
 import { type ActorRef, type ActorSystem, settle } from '../../lib/runtime/index.ts';
 import type {
@@ -117,7 +126,7 @@ export class RuleGroups {
         settle(this.#assign(message.assignment), message.replyTo);
         break;
       case 'ruleViews':
-        settle(this.#views(), message.replyTo);
+        settle(this.#views(message.hasAlerts), message.replyTo);
         break;
       case 'ruleQueries':
         message.replyTo.ok(this.#deps.sources.activity.report(this.#deps.nodeId));
@@ -240,17 +249,23 @@ export class RuleGroups {
     );
   }
 
-  async #views(): Promise<Uint8Array> {
+  async #views(hasAlerts: boolean): Promise<Uint8Array[]> {
     const views = await Promise.allSettled(
-      [...this.#running.values()].map(async ({ slot, actor }) => ({
-        id: slot.group.id,
-        ...(await actor.ask<RuleGroupView>((replyTo) => ({ type: 'view', replyTo }), viewDeadlineMs)),
-        node: this.#deps.nodeId,
-      })),
+      [...this.#running.values()].map(async ({ slot, actor }) => {
+        const { view, alerts } = await actor.ask<GroupListing>(
+          (replyTo) => ({ type: 'view', hasAlerts, replyTo }),
+          viewDeadlineMs,
+        );
+        return { view: { id: slot.group.id, ...view, node: this.#deps.nodeId }, alerts };
+      }),
     );
     // The API names the groups that no node has listed.
     const listed = views.flatMap((view) => (view.status === 'fulfilled' ? [view.value] : []));
-    return new TextEncoder().encode(JSON.stringify(listed));
+    // Urgent, because the control thread waits only a few seconds.
+    return inSlices(
+      encodeViewParts(listed),
+      new Pace(this.#deps.clock, AbortSignal.timeout(viewDeadlineMs), true),
+    );
   }
 }
 

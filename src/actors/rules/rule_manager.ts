@@ -160,8 +160,8 @@ export class RuleManager {
     for (const sender of this.#senders) sender.stopRetries();
   }
 
-  /** The groups that run here as the API shows them, with their IDs for `withLocalPaths`: a JSON list per worker. */
-  async views(): Promise<Uint8Array[]> {
+  /** The groups that run here as the API shows them, with their IDs for `withLocalPaths`: JSON lists for `joinViewParts`. */
+  async views(hasAlerts: boolean): Promise<Uint8Array[]> {
     // Groups that a reload or a move has just brought here are listed too.
     const starting = this.#leases.localKeys.filter((key) => !this.#heldKeys.has(key));
     await Promise.allSettled(
@@ -170,11 +170,10 @@ export class RuleManager {
       ),
     );
     await Promise.all(this.#senders.map((sender) => sender.sent()));
-    return Promise.all(
-      this.#deps.workers.running.map((worker) =>
-        worker.ask<Uint8Array>((replyTo) => ({ type: 'ruleViews', replyTo }), reportDeadlineMs),
-      ),
+    const chunks = this.#deps.workers.running.map((worker) =>
+      worker.ask<Uint8Array[]>((replyTo) => ({ type: 'ruleViews', hasAlerts, replyTo }), reportDeadlineMs),
     );
+    return (await Promise.all(chunks)).flat();
   }
 
   /** The running and the costliest rule queries of each worker that responds in time. */

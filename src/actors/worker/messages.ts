@@ -117,6 +117,8 @@ export interface ReportFilter {
   readonly grants?: Grants;
   /** A selector that the labels of targets must pass. */
   readonly matchTarget?: string;
+  /** Of rules. Absent from release 0.3, which expects the alerts within their groups. */
+  readonly alerts?: 'none' | 'parts';
 }
 
 export type WorkerMessage =

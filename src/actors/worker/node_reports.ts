@@ -3,8 +3,9 @@
  * the requesting node merges them, and names the nodes that did not respond.
  */
 
+import { joinViewParts } from '../../alerts/rules/index.ts';
 import type { ClusterNode } from '../../cluster/index.ts';
-import { CodedError, errorText, type Problem } from '../../lib/base/index.ts';
+import { type Clock, CodedError, errorText, nextTurn, type Problem } from '../../lib/base/index.ts';
 import type { LocalWorkers } from '../control/local_workers.ts';
 import type { RuleManager } from '../rules/rule_manager.ts';
 import type { ReportFilter, ReportKind } from './messages.ts';
@@ -12,6 +13,8 @@ import type { ReportFilter, ReportKind } from './messages.ts';
 export const reportPrefix = 'report.';
 const reportDeadlineMs = 5_000;
 const problemsDeadlineMs = 500;
+/** Other work goes first before such a chunk is parsed. */
+const largeChunkBytes = 1 << 16;
 const silentWorker: Problem = {
   code: 'worker_unavailable',
   severity: 'warning',
@@ -45,6 +48,7 @@ export class Reports {
   readonly #cluster: Pick<ClusterNode, 'nodeId' | 'members' | 'client' | 'problems'>;
   readonly #workers: LocalWorkers;
   readonly #rules: Pick<RuleManager, 'views'>;
+  readonly #clock: Clock;
   readonly #providers = new Map<string, (filter: ReportFilter) => Promise<object>>();
   /** Supplies the `clock` report. */
   clockReading: (() => object) | undefined;
@@ -53,7 +57,9 @@ export class Reports {
     cluster: Pick<ClusterNode, 'nodeId' | 'members' | 'client' | 'problems'>,
     workers: LocalWorkers,
     rules: Pick<RuleManager, 'views'>,
+    clock: Clock,
   ) {
+    this.#clock = clock;
     this.#cluster = cluster;
     this.#workers = workers;
     this.#rules = rules;
@@ -71,7 +77,7 @@ export class Reports {
     if (provider !== undefined) return [encoder.encode(JSON.stringify([await provider(filter)]))];
     switch (kind) {
       case 'rules':
-        return this.#rules.views();
+        return this.#ruleViews(filter);
       case 'problems':
         return this.#problems();
       case 'clock':
@@ -100,6 +106,12 @@ export class Reports {
     }
   }
 
+  async #ruleViews({ alerts }: ReportFilter): Promise<Uint8Array[]> {
+    const chunks = await this.#rules.views(alerts !== 'none');
+    if (alerts !== undefined) return chunks;
+    return [encoder.encode(JSON.stringify(joinViewParts(await this.#parse(chunks))))];
+  }
+
   /** A worker that is busy or restarting must not hide the problems of the other threads. */
   async #problems(): Promise<Uint8Array[]> {
     const asked = this.#workers.running.map((worker) =>
@@ -125,7 +137,7 @@ export class Reports {
 
   /** This node's report, parsed. */
   async here(kind: NodeReport, filter: ReportFilter = {}): Promise<readonly unknown[]> {
-    return (await this.local(kind, encodeFilter(filter))).flatMap(parseList);
+    return this.#parse(await this.local(kind, encodeFilter(filter)));
   }
 
   /** The reports of all live nodes. */
@@ -169,12 +181,17 @@ export class Reports {
     // A node that hangs is not waited for: the other reports are returned, with a warning that names it.
     const request = { kind: reportPrefix + kind, payload, deadlineMs: reportDeadlineMs, isReplaceable: true };
     const responses = await this.#cluster.client(nodeId).request(request, signal);
-    return responses.flatMap(parseList);
+    return this.#parse(responses);
+  }
+
+  async #parse(chunks: readonly Uint8Array[]): Promise<unknown[]> {
+    const lists: unknown[][] = [];
+    for (const chunk of chunks) {
+      if (chunk.length > largeChunkBytes) await nextTurn(this.#clock);
+      lists.push(JSON.parse(decoder.decode(chunk)));
+    }
+    return lists.flat();
   }
 }
 
 const encodeFilter = (filter: ReportFilter): Uint8Array => encoder.encode(JSON.stringify(filter));
-
-function parseList(bytes: Uint8Array): unknown[] {
-  return JSON.parse(decoder.decode(bytes)) as unknown[];
-}

@@ -167,7 +167,7 @@ export class AlertingRule {
 
   /** One step of the state machine. `found` has the alerts that the expression returned, by label set; the rule keeps the new ones. */
   async advance(found: ReadonlyMap<string, Alert>, context: EvaluationContext): Promise<VectorSample[]> {
-    for (const [key, alert] of found) this.#merge(key, alert);
+    await forEachPaced(found, context, ([key, alert]) => this.#merge(key, alert));
     this.inheritedActiveAtMs = undefined;
     const samples: VectorSample[] = [];
     let activeCount = 0;

@@ -195,7 +195,7 @@ export class RuleGroup {
 
   /** Throws if the rule must not evaluate this slot. */
   async #prepare(rule: Rule, slotMs: number, signal: AbortSignal): Promise<void> {
-    const { shared, readSeries } = this.#deps;
+    const { shared, readSeries, clock } = this.#deps;
     if (this.#deferred?.has(rule)) throw this.#deferred.get(rule);
     if (!(rule instanceof AlertingRule)) return;
     if (shared?.isSuspended) throw new RuleSuspendedError();
@@ -210,6 +210,7 @@ export class RuleGroup {
         slotMs,
         timeMs,
         readSeries,
+        clock,
         signal,
       });
     } finally {
@@ -472,7 +473,7 @@ export class RuleGroup {
     this.#restoreAttempts++;
     for (const rule of this.alertingRules) {
       if (rule.restored) continue;
-      const outcome = await restoreForState(rule, clock.nowMs(), readSeries, this.#options.restore, signal);
+      const outcome = await restoreForState(rule, clock, readSeries, this.#options.restore, signal);
       if (outcome.error !== undefined)
         log.warn({ rule: rule.name, err: outcome.error }, 'restoring alert state failed');
       rule.restored = !outcome.retry || this.#restoreAttempts >= restoreAttemptsMax;

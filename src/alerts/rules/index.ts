@@ -69,16 +69,12 @@ export type {
   SeriesReader,
   VectorSample,
 } from './types.ts';
+export { encodeViewParts, type GroupListing, joinViewParts, listGroup } from './view_parts.ts';
 export {
   type AlertingRuleView,
   type AlertView,
-  activeAlertViews,
-  alertsView,
   keyOfView,
   type RecordingRuleView,
   type RuleGroupView,
-  type RuleViewOptions,
-  ruleGroupView,
-  ruleView,
   withOrigin,
 } from './views.ts';

@@ -3,6 +3,7 @@
  * value says since when the alert was active, its time when the server was last alive. The time it was down
  * doesn't count, and nothing fires before a grace period, in which scrapes can still clear the alert.
  */
+import type { Clock } from '../../lib/base/index.ts';
 import {
   isStaleNaN,
   Matcher,
@@ -11,6 +12,7 @@ import {
   type SeriesColumns,
 } from '../../lib/model/index.ts';
 import { type AlertingRule, alertNameLabel, alertsForStateMetric } from './alerting_rule.ts';
+import { forEachPaced } from './paced.ts';
 import type { SeriesReader } from './types.ts';
 
 export interface RestoreOptions {
@@ -65,17 +67,21 @@ function restoredActiveAtMs(
 /** Moves the activation times of the rule's present alerts. Never throws, except when aborted. */
 export async function restoreForState(
   rule: AlertingRule,
-  nowMs: number,
+  clock: Clock,
   readSeries: SeriesReader,
   options: RestoreOptions,
   signal: AbortSignal,
 ): Promise<RestoreOutcome> {
   const { forMs } = rule.config;
+  const nowMs = clock.nowMs();
   // Waiting out `for` is shorter than the grace period.
   if (forMs < options.gracePeriodMs) return { retry: false };
   try {
     const response = await readSeries(stateMatchers(rule), nowMs - options.outageToleranceMs, nowMs, signal);
-    const byKey = new Map(response.series.map((series) => [series.labels.withoutMetricName().key(), series]));
+    const byKey = new Map<string, SeriesColumns>();
+    await forEachPaced(response.series, { clock, signal }, (series) => {
+      byKey.set(series.labels.withoutMetricName().key(), series);
+    });
     for (const alert of rule.alerts) {
       const series = byKey.get(alert.labels.key());
       if (series === undefined || alert.state === 'firing') continue;

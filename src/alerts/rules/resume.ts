@@ -3,8 +3,10 @@
  * ALERTS_FOR_STATE tells how long the rule went unevaluated. It also covers alerts that could not be saved: during a
  * rolling upgrade, or without a quorum.
  */
+import { type Clock, endsStep, type Steps } from '../../lib/base/index.ts';
 import { isStaleNaN, type SeriesColumns } from '../../lib/model/index.ts';
 import type { AlertingRule } from './alerting_rule.ts';
+import { runPaced } from './paced.ts';
 import { stateMatchers } from './restore.ts';
 import type { SeriesReader } from './types.ts';
 
@@ -21,6 +23,7 @@ export interface ResumeOptions {
   readonly intervalMs: number;
   readonly outageToleranceMs: number;
   readonly readSeries: SeriesReader;
+  readonly clock: Clock;
   readonly signal: AbortSignal;
 }
 
@@ -30,9 +33,10 @@ interface Recorded {
 }
 
 /** The alerts that were active at their last sample, by label set. */
-function recordedAlerts(series: readonly SeriesColumns[], timeMs: number): Map<string, Recorded> {
+function* recordedAlerts(series: readonly SeriesColumns[], timeMs: number): Steps<Map<string, Recorded>> {
   const recorded = new Map<string, Recorded>();
-  for (const { labels, timestamps, values } of series) {
+  for (const [i, { labels, timestamps, values }] of series.entries()) {
+    if (endsStep(i)) yield;
     const last = timestamps.length - 1;
     if (last < 0 || isStaleNaN(values, last)) continue;
     const activeAtMs = (values[last] as number) * 1000;
@@ -53,7 +57,7 @@ export async function resumeRule(rule: AlertingRule, options: ResumeOptions): Pr
   const { series, incomplete } = isStateless
     ? { series: [], incomplete: false }
     : await options.readSeries(stateMatchers(rule), fromMs, timeMs, options.signal);
-  const recorded = recordedAlerts(series, timeMs);
+  const recorded = await runPaced(recordedAlerts(series, timeMs), options);
   const recent = [...recorded].filter(
     ([, { ageMs, activeAtMs }]) => ageMs <= gapMsMax && activeAtMs >= 0 && activeAtMs <= slotMs,
   );

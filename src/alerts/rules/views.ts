@@ -2,7 +2,6 @@
 
 import { formatFloatE, formatGoTime, scopeText } from '../../lib/model/index.ts';
 import type { Alert } from './alert.ts';
-import type { AlertingRule } from './alerting_rule.ts';
 import type { RuleGroupConfig } from './config.ts';
 import { type RuleGroup, ruleGroupKey } from './group.ts';
 import { apiFile } from './group_ids.ts';
@@ -63,12 +62,6 @@ export interface RuleGroupView {
   readonly lastEvaluation: string;
 }
 
-export interface RuleViewOptions {
-  readonly excludeAlerts?: boolean;
-  /** How expressions are shown: printed canonically; default as written. */
-  readonly printExpr?: (expr: string) => string;
-}
-
 function alertView(alert: Alert): AlertView {
   const keep = alert.keepFiringSinceMs;
   return {
@@ -81,9 +74,9 @@ function alertView(alert: Alert): AlertView {
   };
 }
 
-/** Pending and firing alerts of a rule. */
-export function activeAlertViews(rule: AlertingRule): AlertView[] {
-  return rule.alerts.filter((alert) => alert.resolvedAtMs === undefined).map(alertView);
+/** The pending and firing ones. */
+export function activeAlertViews(alerts: readonly Alert[]): AlertView[] {
+  return alerts.filter((alert) => alert.resolvedAtMs === undefined).map(alertView);
 }
 
 function statusView(rule: Rule): RuleStatusView {
@@ -96,8 +89,8 @@ function statusView(rule: Rule): RuleStatusView {
   };
 }
 
-export function ruleView(rule: Rule, options: RuleViewOptions = {}): AlertingRuleView | RecordingRuleView {
-  const query = options.printExpr?.(rule.config.expr) ?? rule.config.expr;
+function ruleView(rule: Rule): AlertingRuleView | RecordingRuleView {
+  const query = rule.config.expr;
   const labels = rule.labels.toRecord();
   if (rule.type === 'recording') {
     return {
@@ -116,17 +109,18 @@ export function ruleView(rule: Rule, options: RuleViewOptions = {}): AlertingRul
     keepFiringFor: rule.config.keepFiringForMs / 1000,
     labels,
     annotations: rule.config.annotations,
-    alerts: options.excludeAlerts === true ? null : activeAlertViews(rule),
+    alerts: [],
     ...statusView(rule),
     type: 'alerting',
   };
 }
 
-export function ruleGroupView(group: RuleGroup, options: RuleViewOptions = {}): RuleGroupView {
+/** Without alerts, which view_parts.ts adds. */
+export function ruleGroupView(group: RuleGroup): RuleGroupView {
   return {
     name: group.config.name,
     file: group.config.file,
-    rules: group.rules.map((rule) => ruleView(rule, options)),
+    rules: group.rules.map(ruleView),
     interval: group.schedule.intervalMs / 1000,
     limit: group.config.limit,
     evaluationTime: group.evaluationDurationMs / 1000,
@@ -152,17 +146,3 @@ export function withOrigin(view: RuleGroupView, config: RuleGroupConfig): RuleGr
 /** The `ruleGroupKey` of the view's group. */
 export const keyOfView = ({ source, tenant, file, name }: RuleGroupView): string =>
   ruleGroupKey(source === 'api' ? apiFile(tenant, file) : file, name);
-
-const stateRank: Readonly<Record<string, number>> = { firing: 3, pending: 2, inactive: 1, unknown: 0 };
-
-/** The data of `/api/v1/alerts`: firing rules first, then by name. */
-export function alertsView(groups: Iterable<RuleGroup>): { alerts: AlertView[] } {
-  const alerts: AlertView[] = [];
-  for (const group of groups) {
-    const sorted = group.alertingRules.toSorted(
-      (a, b) => (stateRank[b.state] ?? 0) - (stateRank[a.state] ?? 0) || (a.name < b.name ? -1 : 1),
-    );
-    for (const rule of sorted) alerts.push(...activeAlertViews(rule));
-  }
-  return { alerts };
-}

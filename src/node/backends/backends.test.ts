@@ -92,7 +92,10 @@ function prometheus(reports: Partial<ClusterParts['reports']>): NodeBackend {
     rules: { withLocalPaths: (groups: unknown) => groups },
     ruleCatalog: { groups: new Map(['f.yml;g', 'f.yml;h'].map((key) => [key, {}])) },
   } as unknown as ClusterParts;
-  return new NodeBackend({ parts: () => parts } as unknown as ConstructorParameters<typeof NodeBackend>[0]);
+  return new NodeBackend({
+    parts: () => parts,
+    clock: new VirtualClock(),
+  } as unknown as ConstructorParameters<typeof NodeBackend>[0]);
 }
 
 const dataOf = (response: { data: Uint8Array }): Record<string, unknown> =>
@@ -151,7 +154,7 @@ test('a cluster-wide report names the node that did not respond and the worker t
   };
   const rules = { views: async () => [] };
   const cluster = { nodeId: 'a', members: () => members, client, problems: Problems.of(new Registry()) };
-  const reports = new Reports(cluster, workers, rules);
+  const reports = new Reports(cluster, workers, rules, new VirtualClock());
   const broken = await reports.everywhere('targets', signal);
   assert.equal(broken.warnings.length, 2);
   assert.match(broken.warnings.join('\n'), /node a did not answer .*starting/);

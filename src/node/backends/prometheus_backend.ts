@@ -10,9 +10,8 @@ import type {
   RuleManager,
 } from '../../actors/index.ts';
 import type { AlertmanagerEndpoints } from '../../alerts/external/index.ts';
-import type { RuleGroupView } from '../../alerts/rules/index.ts';
 import type { ClusterNode } from '../../cluster/index.ts';
-import { type Clock, CodedError } from '../../lib/base/index.ts';
+import { atOnce, type Clock, CodedError } from '../../lib/base/index.ts';
 import type { BucketReport, SeriesScope } from '../../lib/model/index.ts';
 import { parseSelector } from '../../query/promql/language.ts';
 import type { LookupSpec, QueryLimits, QuerySpec } from '../../query/serving/index.ts';
@@ -46,8 +45,8 @@ import { bucketStatus } from './bucket_status.ts';
 import { type ChangingCluster, changeCluster } from './cluster_changes.ts';
 import { planSplit, type SplittingCluster, startSplit } from './cluster_split.ts';
 import { globalUrl } from './global_url.ts';
-import { distinctGroups, missingGroups, rulesPage } from './rules_page.ts';
-import { groupsIn, withLabelsIn } from './scoped_views.ts';
+import { RuleListings } from './rule_listings.ts';
+import { withLabelsIn } from './scoped_views.ts';
 import {
   askedEntries,
   scopedTsdbStatus,
@@ -129,10 +128,12 @@ function originOf({ request, caller }: QueryOptions): QueryOrigin {
 export class NodeBackend implements PrometheusBackend {
   readonly #deps: BackendDeps;
   readonly #valueCounter: ValueCounter;
+  readonly #ruleListings: RuleListings;
 
   constructor(deps: BackendDeps) {
     this.#deps = deps;
     this.#valueCounter = new ValueCounter(deps.clock);
+    this.#ruleListings = new RuleListings(() => this.#parts, deps.clock);
   }
 
   get remote(): RemoteBackend {
@@ -237,7 +238,9 @@ export class NodeBackend implements PrometheusBackend {
       scrapePool === undefined || (item as ActiveTarget).scrapePool === scrapePool;
     const active =
       state === 'dropped' ? { items: [], warnings: [] } : await reports.everywhere('targets', signal);
-    const found = withLabelsIn(scope, active.items.filter(inPool) as ActiveTarget[]).sort(byPoolAndInstance);
+    const found = atOnce(withLabelsIn(scope, active.items.filter(inPool) as ActiveTarget[])).sort(
+      byPoolAndInstance,
+    );
     const activeTargets = found.map((target) => ({ ...target, globalUrl: this.#globalUrl(target) }));
     // Dropped targets have no final labels to filter by.
     if (state === 'active' || scope !== undefined) {
@@ -269,7 +272,7 @@ export class NodeBackend implements PrometheusBackend {
   async scrapePoolsIn(scope: SeriesScope, signal: AbortSignal): Promise<readonly string[]> {
     const { items } = await this.#parts.reports.everywhere('targets', signal);
     return [
-      ...new Set(withLabelsIn(scope, items as ActiveTarget[]).map(({ scrapePool }) => scrapePool)),
+      ...new Set(atOnce(withLabelsIn(scope, items as ActiveTarget[])).map(({ scrapePool }) => scrapePool)),
     ].sort();
   }
 
@@ -323,34 +326,15 @@ export class NodeBackend implements PrometheusBackend {
   }
 
   async rules(filter: RulesFilter, signal: AbortSignal): Promise<Reply> {
-    const { items, warnings } = await this.#parts.reports.everywhere('rules', signal);
-    const groups = this.#parts.rules.withLocalPaths(items as RuleGroupView[]);
-    if (filter.scope !== undefined)
-      return responseOf(
-        rulesPage(groupsIn(filter.scope, groups, this.#parts.ruleCatalog.groups), filter),
-        warnings,
-      );
-    return responseOf(rulesPage(groups, filter), [...warnings, ...this.#missing(groups)]);
+    return this.#ruleListings.rules(filter, signal);
   }
 
   async reloadCluster(): Promise<readonly ReloadResult[]> {
     return this.#parts.reloadCluster();
   }
 
-  #missing(groups: readonly RuleGroupView[]): string[] {
-    return missingGroups([...this.#parts.ruleCatalog.groups.keys()], groups);
-  }
-
-  async alerts(signal: AbortSignal, scope?: SeriesScope): Promise<Reply> {
-    const { items, warnings } = await this.#parts.reports.everywhere('rules', signal);
-    const alerts = distinctGroups(this.#parts.rules.withLocalPaths(items as RuleGroupView[]))
-      .flatMap((group) => group.rules)
-      .flatMap((rule) => (rule.type === 'alerting' ? (rule.alerts ?? []) : []));
-    if (scope !== undefined) return responseOf({ alerts: withLabelsIn(scope, alerts) }, warnings);
-    return responseOf({ alerts }, [
-      ...warnings,
-      ...this.#missing(this.#parts.rules.withLocalPaths(items as RuleGroupView[])),
-    ]);
+  alerts(signal: AbortSignal, scope?: SeriesScope): Promise<Reply> {
+    return this.#ruleListings.alerts(signal, scope);
   }
 
   configText(): string {

@@ -62,7 +62,7 @@ export function startServices(node: Omit<ClusterContext, 'link' | 'onStop'>): No
   const discovery = wireDiscovery(context);
   const alerting = wireAlerting(context, table, discovery.endpoints);
   const storage = wireStorage(context, () => tellWorkers());
-  const reports = new Reports(cluster, workers, alerting.rules);
+  const reports = new Reports(cluster, workers, alerting.rules, clock);
   reports.provide('droppedTargets', () => discovery.targets.droppedTargets());
   wireInspection(context, reports, queries, alerting.rules);
   const services = { ...discovery, ...alerting, ...storage, cluster, externalUrl, queries, reports };

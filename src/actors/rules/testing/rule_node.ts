@@ -1,6 +1,11 @@
 /** The rule machinery of one node with one worker, in one actor system, over scripted queries and a Raft state in memory. */
 
-import type { PostedAlert, RuleGroupDeps, RuleGroupView } from '../../../alerts/rules/index.ts';
+import {
+  joinViewParts,
+  type PostedAlert,
+  type RuleGroupDeps,
+  type RuleGroupView,
+} from '../../../alerts/rules/index.ts';
 import type { ClusterNode, ControlCommand, KeyedEntry } from '../../../cluster/index.ts';
 import { type Clock, Registry, silentLogger } from '../../../lib/base/index.ts';
 import { type ActorRef, type ActorSystem, NodeLink, type NodeTransport } from '../../../lib/runtime/index.ts';
@@ -102,6 +107,7 @@ export class RuleNode {
   }
 
   async views(): Promise<RuleGroupView[]> {
-    return (await this.manager.views()).flatMap((bytes) => JSON.parse(new TextDecoder().decode(bytes)));
+    const chunks = await this.manager.views(true);
+    return joinViewParts(chunks.flatMap((bytes) => JSON.parse(new TextDecoder().decode(bytes))));
   }
 }

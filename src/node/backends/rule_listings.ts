@@ -1,0 +1,69 @@
+/** The responses of /api/v1/rules and /api/v1/alerts, built in slices because the control thread also runs gossip and Raft. */
+import type { Reports, RuleCatalog, RuleManager } from '../../actors/index.ts';
+import { type AlertView, joinViewParts, type RuleGroupView } from '../../alerts/rules/index.ts';
+import { type Clock, CodedError, Gate, inSlices, Pace, type Steps } from '../../lib/base/index.ts';
+import type { SeriesScope } from '../../lib/model/index.ts';
+import type { Reply, RulesFilter } from '../../server/api/index.ts';
+import { jsonInSteps } from './json_in_steps.ts';
+import { distinctGroups, missingGroups, rulesPage } from './rules_page.ts';
+import { groupsIn, withLabelsIn } from './scoped_views.ts';
+
+export interface RuleListingParts {
+  readonly reports: Pick<Reports, 'everywhere'>;
+  readonly rules: Pick<RuleManager, 'withLocalPaths'>;
+  readonly ruleCatalog: Pick<RuleCatalog, 'groups'>;
+}
+
+export class RuleListings {
+  readonly #parts: () => RuleListingParts;
+  readonly #clock: Clock;
+  /** A request holds all alerts of the cluster in memory. */
+  readonly #gate = new Gate({
+    max: 4,
+    waitingMax: 1000,
+    whenFull: () => new CodedError('unavailable', 'too many requests for rules and alerts are waiting'),
+  });
+
+  constructor(parts: () => RuleListingParts, clock: Clock) {
+    this.#parts = parts;
+    this.#clock = clock;
+  }
+
+  rules(filter: RulesFilter, signal: AbortSignal): Promise<Reply> {
+    const { scope, excludeAlerts, type } = filter;
+    const { ruleCatalog } = this.#parts();
+    // Alerts decide which rules a restricted caller sees.
+    const needsAlerts = type !== 'record' && (!excludeAlerts || scope !== undefined);
+    return this.#respond({ scope, needsAlerts }, signal, function* (groups) {
+      const visible = scope === undefined ? groups : yield* groupsIn(scope, groups, ruleCatalog.groups);
+      return yield* jsonInSteps(rulesPage(visible, filter), ['groups', 'rules', 'alerts']);
+    });
+  }
+
+  alerts(signal: AbortSignal, scope?: SeriesScope): Promise<Reply> {
+    return this.#respond({ scope, needsAlerts: true }, signal, function* (groups) {
+      const all = distinctGroups(groups)
+        .flatMap((group) => group.rules)
+        .flatMap((rule): readonly AlertView[] => (rule.type === 'alerting' ? (rule.alerts ?? []) : []));
+      return yield* jsonInSteps({ alerts: yield* withLabelsIn(scope, all) }, ['alerts']);
+    });
+  }
+
+  async #respond(
+    { scope, needsAlerts }: { readonly scope: SeriesScope | undefined; readonly needsAlerts: boolean },
+    signal: AbortSignal,
+    encode: (groups: readonly RuleGroupView[]) => Steps<Uint8Array>,
+  ): Promise<Reply> {
+    const { reports, rules, ruleCatalog } = this.#parts();
+    await this.#gate.enter(signal);
+    try {
+      const report = await reports.everywhere('rules', signal, { alerts: needsAlerts ? 'parts' : 'none' });
+      const groups = rules.withLocalPaths(joinViewParts(report.items));
+      const missing = scope === undefined ? missingGroups([...ruleCatalog.groups.keys()], groups) : [];
+      const data = await inSlices(encode(groups), new Pace(this.#clock, signal));
+      return { data, warnings: [...report.warnings, ...missing], infos: [] };
+    } finally {
+      this.#gate.leave();
+    }
+  }
+}
