@@ -90,13 +90,24 @@ export function numbersAgree(a: string, b: string, tolerance: number): boolean {
   return Math.abs(x - y) <= tolerance * Math.max(Math.abs(x), Math.abs(y), noiseFloor);
 }
 
-function pointsDiffer(ours: ResultSeries, real: ResultSeries, tolerance: number): string | undefined {
+/** Whether our value is no further from the real one than that of one of the variants. */
+function isWithin([at, ours]: Point, real: string, variants: readonly ResultSeries[]): boolean {
+  const distance = (text: string): number => Math.abs(Number(text) - Number(real));
+  return variants.flatMap(pointsOf).some(([time, value]) => time === at && distance(ours) <= distance(value));
+}
+
+function pointsDiffer(ours: ResultSeries, real: ResultSeries, options: CompareOptions): string | undefined {
+  const variants = (options.variants ?? [])
+    .flatMap(({ data }) => (data as { result: ResultSeries[] } | undefined)?.result ?? [])
+    .filter(({ metric }) => labelText(metric) === labelText(real.metric));
+  const agree = (a: Point, [at, value]: Point): boolean =>
+    a[0] === at && (numbersAgree(a[1], value, options.tolerance) || isWithin(a, value, variants));
   const oursPoints = pointsOf(ours);
   const realPoints = pointsOf(real);
   const at = Math.max(oursPoints.length, realPoints.length);
   for (let i = 0; i < at; i++) {
     const [a, b] = [oursPoints[i], realPoints[i]];
-    if (a === undefined || b === undefined || a[0] !== b[0] || !numbersAgree(a[1], b[1], tolerance)) {
+    if (a === undefined || b === undefined || !agree(a, b)) {
       const counts = `${oursPoints.length} and ${realPoints.length} points`;
       return `point ${i}: ours ${JSON.stringify(a)}, real ${JSON.stringify(b)} (${counts})`;
     }
@@ -123,7 +134,7 @@ function seriesDiffer(
     if (same === undefined)
       return `ours lacks ${key} ${JSON.stringify(one.value)} (${ours.length} of ${real.length})`;
     left.delete(key);
-    const difference = pointsDiffer(same, one, options.tolerance);
+    const difference = pointsDiffer(same, one, options);
     if (difference !== undefined) return `${key}: ${difference}`;
   }
   const [more] = left;
@@ -135,6 +146,8 @@ export interface CompareOptions {
   readonly tolerance: number;
   /** Whether the order of the series is part of the answer. */
   readonly ordered: boolean;
+  /** Real responses to the query's `roundingVariants`, which show how far rounding can move each value. */
+  readonly variants?: readonly ApiResponse[];
 }
 
 /** The first difference between two answers of query or query_range, as a sentence; undefined when they agree. */

@@ -17,6 +17,7 @@ import { startReal } from './programs.ts';
 import { orderedQueries, queries } from './queries.ts';
 import { randomQuery } from './random_query.ts';
 import { untilSameSamples } from './remote_write.ts';
+import { roundingVariants } from './rounding.ts';
 
 /** Experimental functions are asked for as well. */
 const featureFlag = '--enable-feature=promql-experimental-functions';
@@ -91,6 +92,8 @@ scrape_configs:
     ['query_range', { start: String(endSeconds - 31.7), end: String(endSeconds), step: '7' }],
   ];
   const found: string[] = [];
+  const variantsOf = (path: string, query: string, times: object): Promise<ApiResponse[]> =>
+    Promise.all(roundingVariants(query).map((variant) => api(real.url, path, { ...times, query: variant })));
   for (const query of [...queries, ...orderedQueries]) {
     for (const [path, times] of requests) {
       const parameters = { query, ...times };
@@ -98,9 +101,10 @@ scrape_configs:
       const [expected, ...responses] = await Promise.all(
         [real, ...nodes].map(({ url }) => api(url, path, parameters)),
       );
+      const variants = await variantsOf(path, query, times);
       for (const [index, reply] of responses.entries()) {
         assert.ok(expected);
-        const text = difference(reply, expected, { tolerance: 1e-9, ordered });
+        const text = difference(reply, expected, { tolerance: 1e-9, ordered, variants });
         if (text === undefined || newerThanPeer.some((known) => known.test(text))) continue;
         found.push(`node-${index + 1} ${path} ${JSON.stringify(parameters)}: ${text}`);
       }
@@ -115,7 +119,8 @@ scrape_configs:
       [node, real].map(async ({ url }) => withoutNotes(await api(url, path, { query, ...times }))),
     );
     assert.ok(reply && expected);
-    const text = difference(reply, expected, { tolerance: 1e-8, ordered: path === 'query_range' });
+    const variants = expected.status === 'success' ? await variantsOf(path, query, times) : [];
+    const text = difference(reply, expected, { tolerance: 1e-8, ordered: path === 'query_range', variants });
     if (text === undefined || newerThanPeer.some((known) => known.test(text))) continue;
     found.push(`${node.id} ${path} ${query}: ${text}`);
   }

@@ -115,6 +115,8 @@ export const queries: readonly string[] = [
   'avg without (cpu) (rate(node_cpu_seconds_total{mode="idle"}[20s])) > bool 0.5',
   'sum by (job) (count_over_time({__name__=~"go_.*", job!=""}[10s]))',
   'stddev by (mode) (rate(node_cpu_seconds_total[20s]))',
+  // The values differ in their last bits, and their mean lies between two floats.
+  '1000 * stddev(vector(1) or label_replace(vector(1.000000000000002), "i", "1", "", ""))',
   'quantile without (cpu) (0.3, rate(node_cpu_seconds_total[20s]))',
   'max by (job) (max_over_time(go_goroutines[20s:3s]))',
   'sum(rate(prometheus_http_requests_total{code=~"2.."}[20s])) / sum(rate(prometheus_http_requests_total[20s])) * 100',
