@@ -11,7 +11,7 @@ import type {
 } from '../../actors/index.ts';
 import type { AlertmanagerEndpoints } from '../../alerts/external/index.ts';
 import type { ClusterNode } from '../../cluster/index.ts';
-import { atOnce, type Clock, CodedError } from '../../lib/base/index.ts';
+import { atOnce, type Clock, CodedError, inSlices, Pace, sortInSteps } from '../../lib/base/index.ts';
 import type { BucketReport, SeriesScope } from '../../lib/model/index.ts';
 import { parseSelector } from '../../query/promql/language.ts';
 import type { LookupSpec, QueryLimits, QuerySpec } from '../../query/serving/index.ts';
@@ -45,6 +45,7 @@ import { bucketStatus } from './bucket_status.ts';
 import { type ChangingCluster, changeCluster } from './cluster_changes.ts';
 import { planSplit, type SplittingCluster, startSplit } from './cluster_split.ts';
 import { globalUrl } from './global_url.ts';
+import { jsonInSteps } from './json_in_steps.ts';
 import { RuleListings } from './rule_listings.ts';
 import { withLabelsIn } from './scoped_views.ts';
 import {
@@ -238,13 +239,17 @@ export class NodeBackend implements PrometheusBackend {
       scrapePool === undefined || (item as ActiveTarget).scrapePool === scrapePool;
     const active =
       state === 'dropped' ? { items: [], warnings: [] } : await reports.everywhere('targets', signal);
-    const found = atOnce(withLabelsIn(scope, active.items.filter(inPool) as ActiveTarget[])).sort(
-      byPoolAndInstance,
-    );
+    const pace = new Pace(this.#deps.clock, signal);
+    const respond = async (value: object): Promise<Reply> => {
+      const data = await inSlices(jsonInSteps(value, ['activeTargets', 'droppedTargets']), pace);
+      return { data, warnings: active.warnings, infos: [] };
+    };
+    const visible = await inSlices(withLabelsIn(scope, active.items.filter(inPool) as ActiveTarget[]), pace);
+    const found = await inSlices(sortInSteps(visible, byPoolAndInstance), pace);
     const activeTargets = found.map((target) => ({ ...target, globalUrl: this.#globalUrl(target) }));
     // Dropped targets have no final labels to filter by.
     if (state === 'active' || scope !== undefined) {
-      return responseOf({ activeTargets, droppedTargets: [], droppedTargetCounts: null }, active.warnings);
+      return respond({ activeTargets, droppedTargets: [], droppedTargetCounts: null });
     }
     const dropped = (await reports.here('droppedTargets')).flat() as {
       scrapePool: string;
@@ -255,7 +260,7 @@ export class NodeBackend implements PrometheusBackend {
       droppedTargetCounts[pool] = (droppedTargetCounts[pool] ?? 0) + (omitted ?? 1);
     }
     const droppedTargets = dropped.filter((item) => item.omitted === undefined && inPool(item));
-    return responseOf({ activeTargets, droppedTargets, droppedTargetCounts }, active.warnings);
+    return respond({ activeTargets, droppedTargets, droppedTargetCounts });
   }
 
   #globalUrl({ scrapeUrl, node }: ActiveTarget): string {
@@ -333,8 +338,8 @@ export class NodeBackend implements PrometheusBackend {
     return this.#parts.reloadCluster();
   }
 
-  alerts(signal: AbortSignal, scope?: SeriesScope): Promise<Reply> {
-    return this.#ruleListings.alerts(signal, scope);
+  alerts(signal: AbortSignal, permit?: Permit): Promise<Reply> {
+    return this.#ruleListings.alerts(signal, permit);
   }
 
   configText(): string {

@@ -59,6 +59,26 @@ test('workers do not send alerts that the request excludes', async () => {
   assert.ok(Math.max(...chunkSizes) < 10_000, `${chunkSizes}`);
 });
 
+test('a caller that fills its queue is refused, and others are still served', async () => {
+  const report = Promise.withResolvers<{ items: []; warnings: [] }>();
+  const parts = {
+    reports: { everywhere: () => report.promise },
+    rules: { withLocalPaths: () => [] },
+    ruleCatalog: { groups: new Map() },
+  };
+  const listings = new RuleListings(() => parts, systemClock);
+  const flood = Array.from({ length: 1010 }, () =>
+    listings.alerts(new AbortController().signal, { holder: 'a' }).then(
+      () => 'served',
+      ({ code }) => code,
+    ),
+  );
+  const others = [listings.rules({ ...all, holder: 'b' }, signal), listings.alerts(signal, { holder: 'c' })];
+  report.resolve({ items: [], warnings: [] });
+  await Promise.all(others);
+  assert.deepEqual([...new Set(await Promise.all(flood))], ['served', 'unavailable']);
+});
+
 test('a node of release 0.3 gets the alerts within their groups', async () => {
   const { reports } = await nodeWithAlerts();
   const chunks = await reports.local('rules', new TextEncoder().encode('{}'));
@@ -67,7 +87,7 @@ test('a node of release 0.3 gets the alerts within their groups', async () => {
 
 test('a long response is encoded in steps, to the text of JSON.stringify', () => {
   const b = instances(30_000).map((i) => ({ i, text: '"\u{1f525}' }));
-  const value = { absent: undefined, a: [{ x: 1, b, y: [] }, { b: null }, { b: [] }, {}], z: 'end' };
+  const value = { absent: undefined, a: [{ x: 1, b, y: [] }, { b: null }, { b: [] }, {}], b, z: 'end' };
   assert.equal(textOf(atOnce(jsonInSteps(value, ['a', 'b']))), JSON.stringify(value));
   assert.ok([...jsonInSteps(value, ['a', 'b'])].length > 3);
 });

@@ -2,8 +2,7 @@
 import type { Reports, RuleCatalog, RuleManager } from '../../actors/index.ts';
 import { type AlertView, joinViewParts, type RuleGroupView } from '../../alerts/rules/index.ts';
 import { type Clock, CodedError, Gate, inSlices, Pace, type Steps } from '../../lib/base/index.ts';
-import type { SeriesScope } from '../../lib/model/index.ts';
-import type { Reply, RulesFilter } from '../../server/api/index.ts';
+import type { Permit, Reply, RulesFilter } from '../../server/api/index.ts';
 import { jsonInSteps } from './json_in_steps.ts';
 import { distinctGroups, missingGroups, rulesPage } from './rules_page.ts';
 import { groupsIn, withLabelsIn } from './scoped_views.ts';
@@ -30,18 +29,18 @@ export class RuleListings {
   }
 
   rules(filter: RulesFilter, signal: AbortSignal): Promise<Reply> {
-    const { scope, excludeAlerts, type } = filter;
+    const { scope, holder, excludeAlerts, type } = filter;
     const { ruleCatalog } = this.#parts();
     // Alerts decide which rules a restricted caller sees.
     const needsAlerts = type !== 'record' && (!excludeAlerts || scope !== undefined);
-    return this.#respond({ scope, needsAlerts }, signal, function* (groups) {
+    return this.#respond({ scope, holder, needsAlerts }, signal, function* (groups) {
       const visible = scope === undefined ? groups : yield* groupsIn(scope, groups, ruleCatalog.groups);
       return yield* jsonInSteps(rulesPage(visible, filter), ['groups', 'rules', 'alerts']);
     });
   }
 
-  alerts(signal: AbortSignal, scope?: SeriesScope): Promise<Reply> {
-    return this.#respond({ scope, needsAlerts: true }, signal, function* (groups) {
+  alerts(signal: AbortSignal, { scope, holder }: Permit = {}): Promise<Reply> {
+    return this.#respond({ scope, holder, needsAlerts: true }, signal, function* (groups) {
       const all = distinctGroups(groups)
         .flatMap((group) => group.rules)
         .flatMap((rule): readonly AlertView[] => (rule.type === 'alerting' ? (rule.alerts ?? []) : []));
@@ -50,20 +49,20 @@ export class RuleListings {
   }
 
   async #respond(
-    { scope, needsAlerts }: { readonly scope: SeriesScope | undefined; readonly needsAlerts: boolean },
+    { scope, holder, needsAlerts }: Permit & { readonly needsAlerts: boolean },
     signal: AbortSignal,
     encode: (groups: readonly RuleGroupView[]) => Steps<Uint8Array>,
   ): Promise<Reply> {
     const { reports, rules, ruleCatalog } = this.#parts();
-    await this.#gate.enter(signal);
+    await this.#gate.enter(signal, holder);
     try {
       const report = await reports.everywhere('rules', signal, { alerts: needsAlerts ? 'parts' : 'none' });
       const groups = rules.withLocalPaths(joinViewParts(report.items));
-      const missing = scope === undefined ? missingGroups([...ruleCatalog.groups.keys()], groups) : [];
+      const missing = missingGroups([...ruleCatalog.groups.keys()], groups, scope !== undefined);
       const data = await inSlices(encode(groups), new Pace(this.#clock, signal));
       return { data, warnings: [...report.warnings, ...missing], infos: [] };
     } finally {
-      this.#gate.leave();
+      this.#gate.leave(holder);
     }
   }
 }

@@ -23,11 +23,19 @@ export function distinctGroups(groups: readonly RuleGroupView[]): RuleGroupView[
 /** Groups named in one warning at most. */
 const namedMax = 10;
 
-/** A warning for configured groups that no node reports: they are moving, or their node is down. */
-export function missingGroups(configured: readonly string[], groups: readonly RuleGroupView[]): string[] {
+/**
+ * A warning for configured groups that no node reports: they are moving, or their node is down. A restricted caller
+ * may have alerts in any group, but must not learn the names of others' groups.
+ */
+export function missingGroups(
+  configured: readonly string[],
+  groups: readonly RuleGroupView[],
+  isRestricted: boolean,
+): string[] {
   const there = new Set(groups.map(keyOfView));
   const missing = configured.filter((key) => !there.has(key));
   if (missing.length === 0) return [];
+  if (isRestricted) return ['incomplete answer: some rule groups are not running on any node'];
   const named = missing.slice(0, namedMax).join(', ');
   const others = missing.length > namedMax ? ` and ${missing.length - namedMax} more` : '';
   return [`incomplete answer: no node is running rule group ${named}${others}`];

@@ -54,7 +54,7 @@ export interface TargetsFilter extends Scoped {
   readonly scrapePool?: string;
 }
 
-export interface RulesFilter extends Scoped {
+export interface RulesFilter extends Scoped, Pick<Permit, 'holder'> {
   readonly type?: 'alert' | 'record';
   readonly ruleNames: readonly string[];
   readonly ruleGroups: readonly string[];
@@ -266,7 +266,7 @@ export interface PrometheusBackend {
   readonly notifications: LiveNotifications;
   readonly admin: AdminBackend;
   rules(filter: RulesFilter, signal: AbortSignal): Promise<Reply>;
-  alerts(signal: AbortSignal, scope?: SeriesScope): Promise<Reply>;
+  alerts(signal: AbortSignal, permit?: Permit): Promise<Reply>;
   /** The text of the running configuration. */
   configText(): string;
   flags(): Readonly<Record<string, string>>;

@@ -148,13 +148,12 @@ export function registerStatusRoutes(
     await sendResponse(reply, await blaming('match_target', response));
   });
   app.get('/rules', needs.viewer, async (request, reply) => {
-    await sendResponse(
-      reply,
-      await backend.rules(scoped(rulesFilter(Params.of(request)), request), clientSignal(request, reply)),
-    );
+    const { holder } = permitOf(request);
+    const filter = { ...rulesFilter(Params.of(request)), ...(holder !== undefined && { holder }) };
+    await sendResponse(reply, await backend.rules(scoped(filter, request), clientSignal(request, reply)));
   });
   app.get('/alerts', needs.viewer, async (request, reply) => {
-    await sendResponse(reply, await backend.alerts(clientSignal(request, reply), permitOf(request).scope));
+    await sendResponse(reply, await backend.alerts(clientSignal(request, reply), permitOf(request)));
   });
   app.get('/alertmanagers', needs.fullViewer, (_request, reply) => sendData(reply, backend.alertmanagers()));
   app.get('/status/config', needs.fullViewer, (_request, reply) =>
