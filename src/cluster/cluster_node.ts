@@ -126,7 +126,8 @@ export class ClusterNode {
       prepare: () => this.#announceUnlisted(),
       loggedState: () => {
         const { group, disk } = this.#started();
-        return disk.isFresh || this.#committed !== undefined ? undefined : group.node.loggedState();
+        if (this.#committed !== undefined && group.node.hasAppliedLog) return undefined;
+        return disk.isFresh ? undefined : group.node.loggedState();
       },
       onTable: () => this.#tableChanged(),
     });
@@ -219,7 +220,7 @@ export class ClusterNode {
   /** The replicated entries of one space. */
   keyed(space: EntrySpace): KeyedEntries {
     const { node } = this.#started().group;
-    const state = node.isCurrent ? node.state : (this.#provisional.loggedState(space) ?? node.state);
+    const state = node.isLed ? node.state : (this.#provisional.loggedState(space) ?? node.state);
     return {
       get: (key) => state.get(space, key),
       entries: () => state.entries(space),

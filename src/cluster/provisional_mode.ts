@@ -16,8 +16,9 @@ import { doubled } from './ring/split.ts';
 import { TakeOverTimer } from './take_over.ts';
 
 /**
- * A node that has started without a quorum reads these from its own log, committed or not, so that it honors silences
- * and repeats no notification. Other entries may delete data, so they wait for their commit.
+ * Without a quorum a node reads these from its own log, committed or not: after a restart it does not know what was
+ * committed, and a leader acknowledges an entry before its followers learn of the commit. Other entries may delete data,
+ * so they wait for their commit.
  */
 const alertingSpaces: ReadonlySet<EntrySpace> = new Set([
   'silence',
@@ -70,7 +71,7 @@ export class ProvisionalMode {
     return this.#isActive ? this.#side[0] : undefined;
   }
 
-  /** For a node that has found no leader since its start: the state to read this space from, if not the applied one. */
+  /** For a node without a leader: the state to read this space from, if not the applied one. */
   loggedState(space: EntrySpace): ControlState | undefined {
     return alertingSpaces.has(space) ? this.#logged : undefined;
   }

@@ -54,6 +54,7 @@ class World {
         },
         keyed: () => ({ get: () => undefined, entries: () => [] }),
         propose: async () => undefined,
+        catchUp: async () => true,
         transferLeadership: async (to) => void this.transfers.push(to),
       },
       quorum: { mayActAlone: true, onChange: () => undefined },
@@ -145,6 +146,15 @@ test('a node with alertmanager.yml reports a leader without one, and asks for th
   );
   world.elect('a');
   assert.deepEqual(a.silentLeader.problems(), []);
+});
+
+test('listing the alerts also reports a leader without alertmanager.yml', async () => {
+  const world = new World();
+  const a = world.node('a');
+  world.node('b', false);
+  world.elect('b');
+  await assert.rejects(world.shown(a), { message: /the leader, b, sends no notifications/ });
+  assert.deepEqual(world.transfers, ['a']);
 });
 
 test('alerts that are posted during an election reach the new leader', async () => {

@@ -9,7 +9,6 @@ import {
   type AlertCounts,
   type AlertmanagerConfig,
   type AlertmanagerMetrics,
-  Dispatcher,
   entryRetentionMs,
   markShadow,
   Notifiers,
@@ -18,7 +17,6 @@ import {
   type Retries,
 } from '../../alerts/alertmanager/index.ts';
 import {
-  AlertRecords,
   type AlertsViewKind,
   type AlertsViewQuery,
   DeliveryFailures,
@@ -29,7 +27,6 @@ import {
   restoreLog,
   type SilenceStore,
   SilentLeader,
-  viewOf,
 } from '../../alerts/state/index.ts';
 import type { ClusterNode, ShardFence } from '../../cluster/index.ts';
 import {
@@ -56,11 +53,10 @@ import {
   alertLeaderProps,
 } from './alert_leader_actor.ts';
 
-const postDeadlineMs = 5_000;
-/** Pause before alerts are offered to a leader again. */
+const leaderDeadlineMs = 5_000;
+/** Pause before a request is sent to a leader again. */
 const leaderPauseMs = 250;
 const countDeadlineMs = 1_000;
-const viewDeadlineMs = 5_000;
 /** How long a stop waits for requests in flight, and then for their outcomes to be committed. */
 const stopRequestsMs = 15_000;
 const stopOutcomesMs = 3_000;
@@ -80,6 +76,7 @@ export interface AlertServiceDeps {
     | 'subscribe'
     | 'keyed'
     | 'propose'
+    | 'catchUp'
     | 'proposer'
     | 'table'
     | 'transferLeadership'
@@ -136,9 +133,9 @@ export class AlertService {
     this.history = new NotificationHistory(deps.cluster, deps.clock, deps.retentionMs ?? entryRetentionMs);
     this.#handoff = new LeaderHandoff({
       hasLeader: () => !this.#isStopped && deps.cluster.leader() !== undefined,
-      sendOutcome: (outcome) => this.#tellNotifier((replyTo) => ({ type: 'told', outcome, replyTo })),
+      sendOutcome: (outcome) => this.#askNotifier((replyTo) => ({ type: 'told', outcome, replyTo })),
       sendAlerts: (alerts, holder) =>
-        this.#tellNotifier((replyTo) => ({ type: 'alerts', alerts, holder, isHandoff: true, replyTo })),
+        this.#askNotifier((replyTo) => ({ type: 'alerts', alerts, holder, isHandoff: true, replyTo })),
       clock: deps.clock,
       log: deps.log,
     });
@@ -335,7 +332,7 @@ export class AlertService {
   }
 
   #holdIntents(keys: readonly string[]): Promise<boolean> {
-    return this.#tellNotifier((replyTo) => ({ type: 'stillSending', keys, replyTo }), false).then(
+    return this.#askNotifier((replyTo) => ({ type: 'stillSending', keys, replyTo }), false).then(
       () => true,
       () => false,
     );
@@ -352,31 +349,38 @@ export class AlertService {
     if (!isConfigured && (this.notifier === undefined || this.notifier === this.#deps.cluster.nodeId)) return;
     const leader = this.#deps.cluster.leader();
     try {
-      await this.#tellNotifier(
+      await this.#askNotifier(
         (replyTo) => ({ type: 'alerts', alerts, fence, holder, replyTo }),
         isConfigured,
       );
       this.silentLeader.clear();
     } catch (error) {
-      const lacksDispatcher = error instanceof CodedError && error.code === runtimeErrorCodes.notFound;
-      if (isConfigured && lacksDispatcher && leader !== undefined && leader === this.notifier)
-        throw this.silentLeader.found(leader);
       // The leader has no Alertmanager configuration either, so there is nothing to notify.
-      if (isConfigured || !isLeaderless(error)) throw error;
+      if (!isConfigured && isLeaderless(error)) return;
+      throw this.#failureAt(leader, error);
     }
+  }
+
+  /** `leader` led when the request began. If it has had no dispatcher since, it lacks alertmanager.yml. */
+  #failureAt(leader: string | undefined, error: unknown): unknown {
+    const lacksDispatcher = error instanceof CodedError && error.code === runtimeErrorCodes.notFound;
+    const isSilent = lacksDispatcher && leader !== undefined && leader === this.notifier;
+    return isSilent ? this.silentLeader.found(leader) : error;
   }
 
   /**
    * `waits`: wait for a leader that is being elected or is starting. The sender would otherwise retry only much
    * later.
    */
-  async #tellNotifier(message: (replyTo: ReplyTo<void>) => AlertLeaderMessage, waits = true): Promise<void> {
+  async #askNotifier<T = void>(
+    message: (replyTo: ReplyTo<T>) => AlertLeaderMessage,
+    waits = true,
+    endMs: number = this.#deps.clock.monotonicMs() + leaderDeadlineMs,
+  ): Promise<T> {
     const { clock } = this.#deps;
-    const endMs = clock.monotonicMs() + postDeadlineMs;
     for (;;) {
       try {
-        await this.#leaderRef().ask<void>(message, Math.max(1, endMs - clock.monotonicMs()));
-        return;
+        return await this.#leaderRef().ask<T>(message, Math.max(1, endMs - clock.monotonicMs()));
       } catch (error) {
         const isWorthIt = waits && isLeaderless(error) && clock.monotonicMs() + leaderPauseMs < endMs;
         if (!isWorthIt) throw error;
@@ -385,17 +389,23 @@ export class AlertService {
     }
   }
 
-  /** The view of the leader's dispatcher. Without a leader, the alerts as last replicated. */
+  /**
+   * The view of the current dispatcher. Rejects if there is none: this node's Raft state may lack acknowledged alerts,
+   * and the Alertmanager API has no warnings.
+   */
   async view(what: AlertsViewKind, query: AlertsViewQuery): Promise<unknown> {
     this.#configured();
+    const { cluster, clock } = this.#deps;
+    const endMs = clock.monotonicMs() + leaderDeadlineMs;
+    const leader = cluster.leader();
+    // A leader that was paused or cut off may not know yet that it has a successor.
+    if (leader !== undefined && !(await cluster.catchUp(leaderDeadlineMs)))
+      throw new CodedError('no_leader', 'this node has no contact with a leader');
     try {
-      return await this.#leaderRef().ask<unknown>(
-        (replyTo) => ({ type: 'view', what, query, replyTo }),
-        viewDeadlineMs,
-      );
+      const waits = !cluster.isFrozen;
+      return await this.#askNotifier((replyTo) => ({ type: 'view', what, query, replyTo }), waits, endMs);
     } catch (error) {
-      if (!isLeaderless(error) || what === 'delivery') throw error;
-      return this.#replicatedView(what, query);
+      throw this.#failureAt(leader, error);
     }
   }
 
@@ -406,21 +416,6 @@ export class AlertService {
       countDeadlineMs,
     );
     return counting ?? { active: 0, suppressed: 0, unprocessed: 0 };
-  }
-
-  #replicatedView(what: AlertsViewKind, query: AlertsViewQuery): Promise<unknown> {
-    const { cluster, clock, silences } = this.#deps;
-    const { config } = this.#configured();
-    const log = restoreLog(cluster.keyed('notification'), this.#deps.isShadow);
-    const dispatcher = new Dispatcher({
-      config,
-      log,
-      silences: silences.all(),
-      startDelayMs: 0,
-      onQuorumLoss: 'hold',
-    });
-    dispatcher.start(clock.nowMs(), new AlertRecords().restore(cluster.keyed('alert'), clock.nowMs()));
-    return viewOf(dispatcher, what, query, clock.nowMs(), this.#deps.externalUrl);
   }
 
   /** The dispatcher, here or on another node. Throws CodedError `no_leader`. */

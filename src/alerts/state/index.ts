@@ -1,4 +1,3 @@
-export { AlertRecords } from './alert_records.ts';
 export { type AlertsViewKind, type AlertsViewQuery, viewOf } from './alert_views.ts';
 export { DeliveryFailures } from './delivery_failures.ts';
 export { EntryQueue } from './entry_queue.ts';

@@ -260,6 +260,15 @@ export class GroupNode {
     return index !== undefined && this.#applied.index >= index;
   }
 
+  /** Whether the state is current, and a leader keeps it so. */
+  get isLed(): boolean {
+    return this.isCurrent && this.leader !== undefined;
+  }
+
+  get hasAppliedLog(): boolean {
+    return this.#applied.index === this.#raft?.log.lastIndex;
+  }
+
   /** The state that results if the whole log is committed. */
   loggedState(): ControlState {
     const state = new ControlState();
