@@ -15,6 +15,7 @@ import {
   type RuleMetrics,
   ruleGroupKey,
   ruleProblems,
+  runPaced,
   type StepInputs,
   scheduleOf,
 } from '../../alerts/rules/index.ts';
@@ -32,15 +33,7 @@ import {
   type Staleness,
   type WriterLease,
 } from '../../collect/staleness/index.ts';
-import {
-  type Clock,
-  CodedError,
-  inSlices,
-  type Logger,
-  Pace,
-  Problems,
-  type Registry,
-} from '../../lib/base/index.ts';
+import { type Clock, CodedError, type Logger, Problems, type Registry } from '../../lib/base/index.ts';
 import { Labels, LabelsBuilder } from '../../lib/model/index.ts';
 import { type ActorRef, type ActorSystem, settle } from '../../lib/runtime/index.ts';
 import type {
@@ -261,11 +254,8 @@ export class RuleGroups {
     );
     // The API names the groups that no node has listed.
     const listed = views.flatMap((view) => (view.status === 'fulfilled' ? [view.value] : []));
-    // Urgent, because the control thread waits only a few seconds.
-    return inSlices(
-      encodeViewParts(listed),
-      new Pace(this.#deps.clock, AbortSignal.timeout(viewDeadlineMs), true),
-    );
+    const signal = AbortSignal.timeout(viewDeadlineMs);
+    return runPaced(encodeViewParts(listed), { clock: this.#deps.clock, signal });
   }
 }
 
