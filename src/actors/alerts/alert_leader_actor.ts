@@ -30,7 +30,19 @@ import type { ActorContext, ActorProps, Behavior, PayloadCodec, ReplyTo } from '
 import { settle } from '../../lib/runtime/index.ts';
 import { jsonMessages } from '../json_messages.ts';
 
+/**
+ * A post's place in the order of posts, which a node takes before it forwards one. The network may deliver a post after
+ * its sender has given up on it and sent a newer one through another node.
+ */
+export interface Ticket {
+  /** The start time of the dispatcher that issued it. */
+  readonly issuer: number;
+  /** On the issuer's monotonic clock. */
+  readonly issuedMs: number;
+}
+
 export type AlertLeaderMessage =
+  | { readonly type: 'ticket'; readonly replyTo: ReplyTo<Ticket> }
   /** The body of a POST /api/v2/alerts; fails with the first alert that is malformed, the others count. */
   | {
       readonly type: 'alerts';
@@ -40,6 +52,8 @@ export type AlertLeaderMessage =
       readonly holder?: string | undefined;
       /** Sent by a former stand-in. Alerts that this leader received directly are newer. */
       readonly isHandoff?: boolean;
+      /** Without it the post counts from its arrival. */
+      readonly ticket?: Ticket | undefined;
       readonly replyTo: ReplyTo<void>;
     }
   | { readonly type: 'retrying'; readonly key: string; readonly message: string }
@@ -64,6 +78,7 @@ export type AlertLeaderMessage =
 
 /** The messages that another node may send to the leader. */
 export const alertLeaderMessages: PayloadCodec<AlertLeaderMessage> = jsonMessages<AlertLeaderMessage>([
+  'ticket',
   'alerts',
   'told',
   'stillSending',
@@ -98,6 +113,8 @@ export interface AlertLeaderDeps
 
 /** Housekeeping, and outcomes that are still to be committed. */
 const tickIntervalMs = 5_000;
+/** Far longer than a sender waits. An older post could revive an alert that the dispatcher has since forgotten. */
+const ticketLifetimeMs = 60_000;
 
 class AlertLeaderBehavior implements Behavior<AlertLeaderMessage> {
   readonly #deps: AlertLeaderDeps;
@@ -145,6 +162,9 @@ class AlertLeaderBehavior implements Behavior<AlertLeaderMessage> {
       this.#step({ kind: 'silences', silences: this.#deps.silences() }, context);
     }
     switch (message.type) {
+      case 'ticket':
+        message.replyTo.ok(this.#ticket(context));
+        break;
       case 'alerts':
         if (message.fence !== undefined && this.#deps.isFencedOff(message.fence))
           message.replyTo.ok(undefined);
@@ -207,10 +227,20 @@ class AlertLeaderBehavior implements Behavior<AlertLeaderMessage> {
     this.#deps.expireSilences(ids).then(done, done);
   }
 
+  #ticket({ clock }: ActorContext<AlertLeaderMessage>): Ticket {
+    return { issuer: this.#startedAtMs, issuedMs: clock.monotonicMs() };
+  }
+
   #receiveAlerts(
-    { alerts: posted, fence, holder, isHandoff, replyTo }: Extract<AlertLeaderMessage, { type: 'alerts' }>,
+    message: Extract<AlertLeaderMessage, { type: 'alerts' }>,
     context: ActorContext<AlertLeaderMessage>,
   ): void {
+    const current = this.#ticket(context);
+    const { alerts: posted, fence, holder, isHandoff, ticket = current, replyTo } = message;
+    if (ticket.issuer !== current.issuer || current.issuedMs - ticket.issuedMs > ticketLifetimeMs) {
+      replyTo.fail(new CodedError('no_leader', 'the alerts reached the leader too late; send them again'));
+      return;
+    }
     let outcome: ReturnType<typeof parsePostedAlerts>;
     try {
       outcome = parsePostedAlerts(
@@ -223,8 +253,12 @@ class AlertLeaderBehavior implements Behavior<AlertLeaderMessage> {
       replyTo.fail(error instanceof Error ? error : new Error(String(error)));
       return;
     }
-    const alerts =
-      holder === undefined ? outcome.alerts : outcome.alerts.map((alert) => ({ ...alert, holder }));
+    const origin = {
+      ...(holder !== undefined && { holder }),
+      // Handed-over alerts are older than their post, so they must not overtake one that is on its way.
+      ...(isHandoff !== true && { turn: ticket.issuedMs }),
+    };
+    const alerts = outcome.alerts.map((alert) => ({ ...alert, ...origin }));
     const reports = isHandoff === true ? this.#unheardOf(alerts) : alerts;
     this.#step({ kind: 'alerts', alerts: reports, isFromRule: fence !== undefined }, context);
     const [firstError] = outcome.errors;

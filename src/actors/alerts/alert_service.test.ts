@@ -32,14 +32,29 @@ class World {
   /** Of the node that was made last. */
   registry = new Registry();
   readonly transfers: string[] = [];
+  isUpgraded = true;
+  /** How far the services' monotonic clocks have jumped, as after a pause. */
+  pausedMs = 0;
+  /** Delivers each envelope that was held back because it has the text `delayed`. */
+  readonly delayed: (() => Promise<void>)[] = [];
+  /** The envelopes that were sent, as text. */
+  readonly envelopes: string[] = [];
 
   node(id: string, isConfigured = true, onQuorumLoss: 'notify' | 'hold' = 'notify'): AlertService {
     const { scheduler } = this;
     const { system } = testWorld({ scheduler, name: id });
     this.registry = new Registry();
+    const transport = this.network.transport(id);
+    const send: typeof transport.send = async (to, envelope) => {
+      const text = Buffer.from(envelope).toString();
+      this.envelopes.push(text);
+      if (text.includes('delayed')) this.delayed.push(() => transport.send(to, envelope));
+      else await transport.send(to, envelope);
+    };
+    const { clock } = scheduler;
     const service = new AlertService({
       system,
-      link: new NodeLink(system, this.network.transport(id), id),
+      link: new NodeLink(system, { ...transport, send }, id),
       cluster: {
         table: () => undefined,
         isFrozen: false,
@@ -55,12 +70,17 @@ class World {
         keyed: () => ({ get: () => undefined, entries: () => [] }),
         propose: async () => undefined,
         catchUp: async () => true,
+        hasVersion: () => this.isUpgraded,
         transferLeadership: async (to) => void this.transfers.push(to),
       },
       quorum: { mayActAlone: true, onChange: () => undefined },
       onQuorumLoss,
       silences: { all: () => [], expiredEntries: () => [] },
-      clock: scheduler.clock,
+      clock: {
+        nowMs: () => clock.nowMs(),
+        monotonicMs: () => clock.monotonicMs() + this.pausedMs,
+        after: (ms, run) => clock.after(ms, run),
+      },
       random: scheduler.random,
       log: silentLogger,
       metrics: createAlertmanagerMetrics(this.registry),
@@ -112,6 +132,58 @@ test('alerts reach the leader from every node', async () => {
   world.elect('a');
   for (const service of services) await world.post(service);
   for (const service of services) assert.equal(await world.shown(service), 1);
+});
+
+for (const [title, isFiring, electsAgain] of [
+  ['a delayed resolution does not end the next incident', true, false],
+  ['a delayed renewal does not revive a resolved alert', false, false],
+  ['a renewal that was delayed past a change of the leader is ignored', false, true],
+] as const) {
+  test(title, async () => {
+    const world = new World();
+    const { scheduler } = world;
+    const [a, b, c] = [world.node('a'), world.node('b'), world.node('c')];
+    const post = (service: AlertService, fires: boolean, note: string): Promise<void> => {
+      const endsAt = fires ? undefined : new Date(scheduler.clock.nowMs() - 1).toISOString();
+      const alerts = [{ labels: { alertname: 'a' }, annotations: { note }, endsAt }];
+      return scheduler.runUntilSettled(service.post(alerts));
+    };
+    world.elect('a');
+    await assert.rejects(post(b, !isFiring, 'delayed'));
+    await post(c, isFiring, 'newer');
+    if (electsAgain) {
+      world.elect('c');
+      await scheduler.runFor(100);
+      world.elect('a');
+      await scheduler.runFor(100);
+    }
+    assert.equal(world.delayed.length, 1);
+    for (const deliver of world.delayed) void deliver();
+    await scheduler.runFor(100);
+    assert.equal(await world.shown(a), Number(isFiring));
+  });
+}
+
+test('a node that wakes from a pause does not forward alerts whose deadline has passed', async () => {
+  const world = new World();
+  const [a, b] = [world.node('a'), world.node('b')];
+  const posting = b.post([{ labels: { alertname: 'a' } }]);
+  await world.scheduler.runFor(100);
+  world.pausedMs = 20_000;
+  world.elect('a');
+  await world.scheduler.runUntilSettled(posting).catch(() => undefined);
+  await world.scheduler.runFor(100);
+  assert.equal(await world.shown(a), 0);
+});
+
+test('no ticket is requested while the leader may run release 0.3.0', async () => {
+  const world = new World();
+  world.isUpgraded = false;
+  const [a, b] = [world.node('a'), world.node('b')];
+  world.elect('a');
+  await world.post(b);
+  assert.equal(await world.shown(a), 1);
+  assert.ok(!world.envelopes.some((text) => text.includes('ticket')));
 });
 
 test('a node without alertmanager.yml posts to a leader that has one, and notifies nobody if no node has one', async () => {

@@ -51,6 +51,7 @@ import {
   alertLeaderKind,
   alertLeaderMessages,
   alertLeaderProps,
+  type Ticket,
 } from './alert_leader_actor.ts';
 
 const leaderDeadlineMs = 5_000;
@@ -77,6 +78,7 @@ export interface AlertServiceDeps {
     | 'keyed'
     | 'propose'
     | 'catchUp'
+    | 'hasVersion'
     | 'proposer'
     | 'table'
     | 'transferLeadership'
@@ -104,6 +106,8 @@ export interface AlertServiceDeps {
   /** Has every rule group of this node send its alerts again. */
   readonly resendAlerts: () => void;
 }
+
+type AskNotifier = <T>(message: (replyTo: ReplyTo<T>) => AlertLeaderMessage) => Promise<T>;
 
 interface Dispatching {
   readonly config: AlertmanagerConfig;
@@ -349,16 +353,24 @@ export class AlertService {
     if (!isConfigured && (this.notifier === undefined || this.notifier === this.#deps.cluster.nodeId)) return;
     const leader = this.#deps.cluster.leader();
     try {
-      await this.#askNotifier(
-        (replyTo) => ({ type: 'alerts', alerts, fence, holder, replyTo }),
-        isConfigured,
-      );
+      await this.#withNotifier(async (ask) => {
+        const ticket = this.#needsTicket
+          ? await ask<Ticket>((replyTo) => ({ type: 'ticket', replyTo }))
+          : undefined;
+        await ask<void>((replyTo) => ({ type: 'alerts', alerts, fence, holder, ticket, replyTo }));
+      }, isConfigured);
       this.silentLeader.clear();
     } catch (error) {
       // The leader has no Alertmanager configuration either, so there is nothing to notify.
       if (!isConfigured && isLeaderless(error)) return;
       throw this.#failureAt(leader, error);
     }
+  }
+
+  /** Posts to this node's own dispatcher arrive in order, and release 0.3.0 issues no tickets. */
+  get #needsTicket(): boolean {
+    const { cluster } = this.#deps;
+    return this.notifier !== cluster.nodeId && cluster.hasVersion('0.4');
   }
 
   /** `leader` led when the request began. If it has had no dispatcher since, it lacks alertmanager.yml. */
@@ -368,19 +380,33 @@ export class AlertService {
     return isSilent ? this.silentLeader.found(leader) : error;
   }
 
+  #askNotifier<T = void>(
+    message: (replyTo: ReplyTo<T>) => AlertLeaderMessage,
+    waits = true,
+    endMs?: number,
+  ): Promise<T> {
+    return this.#withNotifier((ask) => ask(message), waits, endMs);
+  }
+
   /**
    * `waits`: wait for a leader that is being elected or is starting. The sender would otherwise retry only much
    * later.
    */
-  async #askNotifier<T = void>(
-    message: (replyTo: ReplyTo<T>) => AlertLeaderMessage,
-    waits = true,
+  async #withNotifier<T>(
+    exchange: (ask: AskNotifier) => Promise<T>,
+    waits: boolean,
     endMs: number = this.#deps.clock.monotonicMs() + leaderDeadlineMs,
   ): Promise<T> {
     const { clock } = this.#deps;
+    const ask: AskNotifier = (message) => {
+      const leftMs = endMs - clock.monotonicMs();
+      // After a pause of this process, the sender may have posted newer alerts through another node.
+      if (leftMs <= 0) throw new CodedError('no_leader', 'the leader was not reached in time');
+      return this.#leaderRef().ask(message, Math.max(1, leftMs));
+    };
     for (;;) {
       try {
-        return await this.#leaderRef().ask<T>(message, Math.max(1, endMs - clock.monotonicMs()));
+        return await exchange(ask);
       } catch (error) {
         const isWorthIt = waits && isLeaderless(error) && clock.monotonicMs() + leaderPauseMs < endMs;
         if (!isWorthIt) throw error;

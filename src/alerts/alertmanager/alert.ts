@@ -14,6 +14,8 @@ export interface StoredAlert {
   readonly generatorUrl: string;
   /** The user or tenant that posted it. */
   readonly holder?: string | undefined;
+  /** The place of its last report in this dispatcher's order of posts. Absent if it was restored or handed over. */
+  readonly turn?: number | undefined;
 }
 
 export function isResolved(alert: StoredAlert, nowMs: number): boolean {

@@ -38,6 +38,11 @@ export class AlertStore {
     return this.#alerts.values();
   }
 
+  /** Whether a later post of this alert has arrived first. */
+  isOvertaken({ fingerprint, turn }: StoredAlert): boolean {
+    return turn !== undefined && turn < (this.#alerts.get(fingerprint)?.turn ?? turn);
+  }
+
   /** The limit that this alert would exceed, if any. */
   exceededLimit(alert: StoredAlert, nowMs: number): 'total' | 'alertname' | undefined {
     const { fingerprint, labels, holder = '' } = alert;
@@ -61,6 +66,7 @@ export class AlertStore {
         ...merged,
         fingerprint: before.fingerprint,
         labels: before.labels,
+        turn: report.turn ?? before.turn,
         annotations: sameTexts(before.annotations, merged.annotations)
           ? before.annotations
           : merged.annotations,

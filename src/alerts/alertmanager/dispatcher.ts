@@ -217,6 +217,7 @@ export class Dispatcher {
     metrics?.received.inc({ status: 'resolved' }, resolved);
     metrics?.received.inc({ status: 'firing' }, reports.length - resolved);
     for (const report of reports) {
+      if (this.#alerts.isOvertaken(report)) continue;
       const limit = this.#alerts.exceededLimit(report, nowMs);
       if (limit === undefined) alerts.push(this.#accept(report, isFromRule, nowMs, effects));
       else {
