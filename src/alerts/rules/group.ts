@@ -100,8 +100,6 @@ export class RuleGroup {
   readonly #batches: QueryBatches | undefined;
   /** Rules whose saved alerts are loaded and not yet resumed. */
   #unresumed = new Set<AlertingRule>();
-  /** Rules that skip the current step, with the reason. */
-  #deferred: ReadonlyMap<Rule, unknown> | undefined;
   /** When the running evaluation began, or the first of those in a row that took longer than the interval. */
   #busySinceMs: number | undefined;
   lastEvaluationMs: number | undefined;
@@ -196,7 +194,6 @@ export class RuleGroup {
   /** Throws if the rule must not evaluate this slot. */
   async #prepare(rule: Rule, slotMs: number, signal: AbortSignal): Promise<void> {
     const { shared, readSeries, clock } = this.#deps;
-    if (this.#deferred?.has(rule)) throw this.#deferred.get(rule);
     if (!(rule instanceof AlertingRule)) return;
     if (shared?.isSuspended) throw new RuleSuspendedError();
     if (shared?.mustTakeOver) await this.takeOver();
@@ -259,7 +256,7 @@ export class RuleGroup {
     this.#busySinceMs ??= startMs;
     // Each alerting rule tries again, and reports the failure.
     await this.takeOver().catch(() => undefined);
-    this.#deferred = await this.#missedSteps?.catchUp(slotMs, signal);
+    await this.#missedSteps?.catchUp(slotMs, signal);
     const stepStartMs = this.#deps.clock.monotonicMs();
     const sends: Promise<void>[] = [];
     const round: Round = { group: this, written: [] };
@@ -310,7 +307,10 @@ export class RuleGroup {
     let written = 0;
     try {
       await this.#prepare(rule, slotMs, signal);
-      const samples = await rule.evaluate(this.#ruleContext(index, batched?.answer, slotMs, signal, round));
+      let samples = await rule.evaluate(this.#ruleContext(index, batched?.answer, slotMs, signal, round));
+      // The rule may read its own earlier steps.
+      if (rule instanceof RecordingRule && (await this.#missedSteps?.catchUpRule(rule, slotMs, signal)))
+        samples = await rule.evaluate(this.#context(slotMs, signal));
       rule.status.succeed();
       if (rule instanceof AlertingRule) this.#send(rule, slotMs, sends);
       // Staleness markers would hide the state that is still to be restored.

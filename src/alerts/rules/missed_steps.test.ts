@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { FloatHistogram, Labels, type SeriesColumns, setStaleNaN } from '../../lib/model/index.ts';
 import { parseRuleFile, type RuleGroupConfig } from './config.ts';
+import type { RuleGroupDeps } from './group.ts';
 import type { SharedGroupState } from './shared_state.ts';
 import { groupConfig, RuleWorld, ruleConfig, vector } from './testing/world.ts';
 
@@ -92,8 +93,83 @@ test('a group that keeps overrunning its interval stops catching up', async () =
     { stepInputs, query, readSeries },
   );
   const steps: number[] = [];
-  for (const timeMs of [1000, 3000, 6000, 11_000]) steps.push((await world.at(group, timeMs)).length);
-  assert.deepEqual(steps, [1, 2, 3, 1]);
+  for (const timeMs of [1000, 3000, 6000, 11_000, 18_000, 20_000])
+    steps.push((await world.at(group, timeMs)).length);
+  assert.deepEqual(steps, [1, 2, 3, 5, 1, 1]);
+});
+
+/** Recording rules that run every second, in a cluster whose requests can stall. */
+function stalling(records: readonly string[], deps: (world: RuleWorld) => Partial<RuleGroupDeps>) {
+  const world = new RuleWorld();
+  const rules = records.map((record) => ruleConfig({ record, expr: `${record}_input` }));
+  const readSeries = async () => ({ series: [], incomplete: false });
+  const group = world.group(
+    groupConfig([...rules, ruleConfig({ alert: 'A', expr: 'alert_input' })], { intervalMs: 1000 }),
+    {},
+    { stepInputs, readSeries, ...deps(world) },
+  );
+  return async (timeMs: number): Promise<number[]> => {
+    const written = await world.at(group, timeMs);
+    return records.map((record) => written.filter((line) => line.includes(record)).length);
+  };
+}
+
+for (const [title, stalled, incomplete, expected] of [
+  ['an alerting rule waits for an unreachable node', 'alert_input', true, [1, 10, 10, 10, 10, 10]],
+  ['a recording rule waits for an unreachable node', 'first_input', true, [0, 0, 0, 0, 0, 51]],
+  ['current steps wait for a replica', 'first_input', false, [1, 10, 10, 10, 10, 10]],
+] as const) {
+  test(`no step is lost while ${title}, however often the group overruns`, async () => {
+    const at = stalling(['first'], (world) => ({
+      query: async (expr, timeMs) => {
+        if (expr !== stalled || world.nowMs > 50_000 || (!incomplete && timeMs % 10_000 !== 1000))
+          return complete;
+        world.nowMs += 9000;
+        return { ...complete, incomplete };
+      },
+    }));
+    const steps: number[] = [];
+    for (let timeMs = 1000; timeMs <= 51_000; timeMs += 10_000) steps.push(...(await at(timeMs)));
+    assert.deepEqual(steps, expected);
+  });
+}
+
+test('rules that wait in vain leave the others their time to catch up', async () => {
+  const at = stalling(['first', 'second', 'third'], (world) => ({
+    query: async (expr) => {
+      if (!/first|second/.test(expr)) return complete;
+      world.nowMs += 10_000;
+      return { ...complete, incomplete: true };
+    },
+  }));
+  await at(1000);
+  assert.deepEqual(await at(21_000), [0, 0, 20]);
+});
+
+test('a write that waits for a failover leaves time for the other missed steps', async () => {
+  const stored: number[] = [];
+  const at = stalling(['first'], (world) => ({
+    query: async (expr) => (expr === 'first_input' ? complete : { ...complete, vector: [] }),
+    append: async ({ timestamps }) => {
+      if (stored.push(...timestamps) === 2) world.nowMs += 16_000;
+    },
+  }));
+  await at(1000);
+  await at(5000);
+  assert.deepEqual(stored, [1000, 2000, 3000, 4000, 5000]);
+});
+
+test('an incomplete read does not hide where the previous node stopped', async () => {
+  const labels = Labels.fromRecord({ __name__: 'first' });
+  const series = [{ labels, timestamps: Float64Array.of(1000), values: Float64Array.of(1) }];
+  let isReachable = false;
+  const at = stalling(['first'], () => ({
+    readSeries: async () => ({ series: isReachable ? series : [], incomplete: !isReachable }),
+    query: async () => ({ ...complete, incomplete: !isReachable }),
+  }));
+  assert.deepEqual(await at(5000), [0]);
+  isReachable = true;
+  assert.deepEqual(await at(6000), [5]);
 });
 
 test('a firing alert from a stalled evaluation is sent with an end in the future', async () => {

@@ -1,7 +1,7 @@
 /**
  * Evaluates the steps that recording rules missed through a failover, a restart or a slow evaluation, as far as their
- * inputs are complete. Samples must be written in order, so this runs before the current step. A rule's own output
- * tells where another node stopped.
+ * inputs are complete. Samples must be written in order, so this runs before the current step is written. A rule's own
+ * output tells where another node stopped.
  */
 import { type Clock, CodedError } from '../../lib/base/index.ts';
 import { isStaleAt, Matcher, MatchType, metricNameLabel, type SeriesColumns } from '../../lib/model/index.ts';
@@ -11,9 +11,12 @@ import type { SeriesReader, VectorSample } from './types.ts';
 
 const stepsMax = 60;
 const ageMsMax = 3_600_000;
-/** The current step waits no longer. A write that stalls for one failover must not use it up. */
+/** The current step waits no longer, apart from waits for the cluster. */
 const budgetMs = 15_000;
-/** After this many overruns in a row the group is too slow for its interval, and catching up would slow it further. */
+/**
+ * After this many overruns in a row whose catch-up was slow too, the group is too slow for its interval, and catching
+ * up would slow it further. An overrun alone proves nothing: the step may have waited for an unreachable node.
+ */
 const overrunsMax = 3;
 /** Enough after most moves, and much cheaper to read than `stepsMax`. */
 const firstLookSteps = 3;
@@ -48,10 +51,42 @@ export interface MissedStepsOptions {
 
 const lastTimeMs = ({ timestamps }: SeriesColumns): number => timestamps.at(-1) ?? 0;
 
+/** The catching up that belongs to one evaluation of the group. */
+class CatchUp {
+  /** The rules that have not had their turn. */
+  readonly waiting: Set<RecordingRule>;
+  spentMs = 0;
+  longestWriteMs = 0;
+  /** The most steps that a rule has missed. */
+  missed = 0;
+
+  constructor(rules: readonly RecordingRule[]) {
+    this.waiting = new Set(rules);
+  }
+
+  /** One write may have waited for a failover, which takes as long as the whole budget. */
+  hasTimeAfter(elapsedMs: number): boolean {
+    return this.spentMs + elapsedMs - this.longestWriteMs < budgetMs;
+  }
+}
+
+/** One rule's turn to catch up. */
+interface Turn {
+  readonly startMs: number;
+  readonly readSeries: SeriesReader;
+  readonly signal: AbortSignal;
+  /** Whether a read has lacked data. */
+  isIncomplete: boolean;
+  hasWritten: boolean;
+}
+
 export class MissedSteps {
   readonly #options: MissedStepsOptions;
   readonly #steps: number;
   readonly #lastSlotMs = new Map<RecordingRule, number>();
+  /** The rules whose last step failed for a transient reason. */
+  readonly #held = new Set<RecordingRule>();
+  #catchUp = new CatchUp([]);
   #overruns = 0;
 
   constructor(options: MissedStepsOptions) {
@@ -64,16 +99,22 @@ export class MissedSteps {
     const steps = Math.round((slotMs - (this.#lastSlotMs.get(rule) ?? slotMs)) / intervalMs) - 1;
     if (steps > 0) onGap(steps);
     this.#lastSlotMs.set(rule, slotMs);
+    this.#held.delete(rule);
   }
 
   /** A step that failed by the rule's own fault is not tried again. */
   failed(rule: RecordingRule, slotMs: number, error: unknown): void {
-    if (!isTransient(error)) this.written(rule, slotMs);
+    if (isTransient(error)) this.#held.add(rule);
+    else this.written(rule, slotMs);
   }
 
   /** Notes how long the current step took. */
   evaluated(durationMs: number): void {
-    this.#overruns = durationMs > this.#options.intervalMs ? this.#overruns + 1 : 0;
+    const { intervalMs } = this.#options;
+    const catchUp = this.#catchUp;
+    const isCheap = catchUp.hasTimeAfter(0) && catchUp.spentMs <= (catchUp.missed * intervalMs) / 2;
+    const isSlow = this.#overruns >= overrunsMax || !isCheap;
+    this.#overruns = durationMs > intervalMs && isSlow && this.#held.size === 0 ? this.#overruns + 1 : 0;
   }
 
   /** Another node may have written since, or the clock has stepped. */
@@ -81,24 +122,61 @@ export class MissedSteps {
     this.#lastSlotMs.clear();
   }
 
-  /** Returns the rules that must skip `slotMs` to keep their gap fillable, with the reason. Rejects only when aborted. */
-  async catchUp(slotMs: number, signal: AbortSignal): Promise<ReadonlyMap<RecordingRule, unknown>> {
-    const { rules, clock } = this.#options;
-    const deferred = new Map<RecordingRule, unknown>();
-    if (this.#overruns >= overrunsMax) return deferred;
-    const endMs = clock.monotonicMs() + budgetMs;
+  /**
+   * Call before the step, so that all of its rules see the filled-in steps. Stops at the first rule that cannot read or
+   * write, because each attempt may wait for an unreachable node. Rejects only when aborted.
+   */
+  async catchUp(slotMs: number, signal: AbortSignal): Promise<void> {
+    this.#catchUp = new CatchUp(this.#overruns >= overrunsMax ? [] : this.#options.rules);
     // Rule by rule, so that a rule finds the steps of the earlier ones filled in.
-    for (const rule of rules) {
-      try {
-        if (!this.#lastSlotMs.has(rule)) await this.#findLastSlot(rule, slotMs, signal);
-        const missed = this.#missedSlots(rule, slotMs);
-        if (missed.length > 0 && clock.monotonicMs() < endMs) await this.#fill(rule, missed, endMs, signal);
-      } catch (error) {
-        signal.throwIfAborted();
-        if (isTransient(error)) deferred.set(rule, error);
-      }
+    for (const rule of this.#catchUp.waiting) {
+      if (this.#held.has(rule)) return;
+      const turn = await this.#takeTurn(rule, slotMs, signal).catch(() => signal.throwIfAborted());
+      if (turn === undefined || turn.isIncomplete) return;
+      this.#endTurn(rule, turn);
     }
-    return deferred;
+  }
+
+  /**
+   * Call between a rule's query for `slotMs` and its write, for the rules that `catchUp` has left. Returns whether it
+   * wrote steps. Rejects if the rule must skip `slotMs` to keep its gap fillable.
+   */
+  async catchUpRule(rule: RecordingRule, slotMs: number, signal: AbortSignal): Promise<boolean> {
+    if (!this.#catchUp.waiting.has(rule)) return false;
+    const turn = await this.#takeTurn(rule, slotMs, signal);
+    this.#endTurn(rule, turn);
+    return turn.hasWritten;
+  }
+
+  /** Rejects on a transient failure. */
+  async #takeTurn(rule: RecordingRule, slotMs: number, signal: AbortSignal): Promise<Turn> {
+    const readSeries: SeriesReader = async (...args) => {
+      const read = await this.#options.readSeries(...args);
+      turn.isIncomplete ||= read.incomplete;
+      return read;
+    };
+    const startMs = this.#options.clock.monotonicMs();
+    const turn: Turn = { startMs, readSeries, signal, isIncomplete: false, hasWritten: false };
+    try {
+      if (!this.#lastSlotMs.has(rule)) await this.#findLastSlot(rule, slotMs, turn);
+      const missed = this.#missedSlots(rule, slotMs);
+      this.#catchUp.missed = Math.max(this.#catchUp.missed, missed.length);
+      if (missed.length > 0 && this.#hasTime(turn)) await this.#fill(rule, missed, turn);
+    } catch (error) {
+      signal.throwIfAborted();
+      if (isTransient(error)) throw error;
+    }
+    return turn;
+  }
+
+  /** Only a turn that ends uses up the budget, so that a rule which waits in vain leaves no gap in the others. */
+  #endTurn(rule: RecordingRule, { startMs }: Turn): void {
+    this.#catchUp.waiting.delete(rule);
+    this.#catchUp.spentMs += this.#options.clock.monotonicMs() - startMs;
+  }
+
+  #hasTime({ startMs }: Turn): boolean {
+    return this.#catchUp.hasTimeAfter(this.#options.clock.monotonicMs() - startMs);
   }
 
   /** Oldest first. */
@@ -110,28 +188,26 @@ export class MissedSteps {
     return Array.from({ length: count }, (_, i) => slotMs - (count - i) * intervalMs);
   }
 
-  async #fill(
-    rule: RecordingRule,
-    slots: readonly number[],
-    endMs: number,
-    signal: AbortSignal,
-  ): Promise<void> {
-    const { queryOffsetMs, clock, evaluate, write, inputs, readSeries } = this.#options;
-    // A rule that is still held fails here, which costs less than reading its inputs.
-    if (rule.status.health === 'err') await evaluate(rule, slots[0] as number, signal);
+  async #fill(rule: RecordingRule, slots: readonly number[], turn: Turn): Promise<void> {
+    const { queryOffsetMs, clock, evaluate, write, inputs } = this.#options;
+    const { readSeries, signal } = turn;
     const times = slots.map((slotMs) => slotMs - queryOffsetMs);
     const complete = await completeTimes(rule.config.expr, times, { ...inputs, readSeries }, signal);
     for (const slotMs of slots) {
-      if (!complete.has(slotMs - queryOffsetMs) || clock.monotonicMs() >= endMs) continue;
+      if (!complete.has(slotMs - queryOffsetMs) || !this.#hasTime(turn)) continue;
       const samples = await evaluate(rule, slotMs, signal);
       if (samples === undefined) continue;
+      const startMs = clock.monotonicMs();
       await write(rule, samples, slotMs, signal);
+      this.#catchUp.longestWriteMs = Math.max(this.#catchUp.longestWriteMs, clock.monotonicMs() - startMs);
+      turn.hasWritten = true;
       this.written(rule, slotMs);
     }
   }
 
-  async #findLastSlot(rule: RecordingRule, slotMs: number, signal: AbortSignal): Promise<void> {
-    const { intervalMs, queryOffsetMs, readSeries } = this.#options;
+  async #findLastSlot(rule: RecordingRule, slotMs: number, turn: Turn): Promise<void> {
+    const { intervalMs, queryOffsetMs } = this.#options;
+    const { readSeries, signal } = turn;
     const timeMs = slotMs - queryOffsetMs;
     const matchers = [[metricNameLabel, rule.name] as const, ...rule.labels].map(([name, value]) =>
       Matcher.create(MatchType.Equal, name, value),
@@ -145,6 +221,8 @@ export class MissedSteps {
     let found = await read(firstLookSteps);
     if (!found.some(isOwn)) found = await read(this.#steps + 1);
     const own = found.filter(isOwn);
+    // The rule's series may be on a node that did not respond.
+    if (own.length === 0 && turn.isIncomplete) return;
     const latestMs = (own.length > 0 ? own : found).reduce(
       (max, series) => Math.max(max, lastTimeMs(series)),
       0,
