@@ -65,10 +65,7 @@ interface Parts extends Transport {
   readonly recovery: QuorumRecovery;
 }
 
-/**
- * Starts the listener and joins the cluster. Rejects when an option, the disk or the address is unusable, or when
- * `ready` rejects.
- */
+/** Starts the listener and joins the cluster. Rejects on an unusable option, disk or address, or if `ready` rejects. */
 export async function startCluster(options: ClusterOptions, deps: ClusterDeps): Promise<ClusterNode> {
   checkClusterOptions(options, deps.log);
   const node = new ClusterNode(options, deps);
