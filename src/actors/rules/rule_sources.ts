@@ -116,13 +116,13 @@ export class RuleSources {
       // The results of a tenant or a restricted editor count against series limits, like their other writes.
       append: (batch) => this.#append(batch, { isRuleResult: writes === undefined }),
       readSeries: async (matchers, fromMs, toMs, signal, memoryMax = 0) => {
-        const { series, isIncomplete } = await this.#deps.queries.select(
+        const { series, isIncomplete, isUnsettled } = await this.#deps.queries.select(
           { matchers, fromMs, toMs, stepMs: 0 },
           { timeoutMs: readDeadlineMs, memoryMax, isEssential: true },
           signal,
           rawScope,
         );
-        return { series, incomplete: isIncomplete };
+        return { series, incomplete: isIncomplete, isUnsettled };
       },
     };
   }

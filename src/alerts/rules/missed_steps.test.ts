@@ -172,6 +172,25 @@ test('an incomplete read does not hide where the previous node stopped', async (
   assert.deepEqual(await at(6000), [5]);
 });
 
+for (const [isUnsettled, title, expected] of [
+  [true, 'waits while the shard of its own output is failing over', [0, 5]],
+  [false, 'does not wait for a shard that stays down', [1, 1]],
+] as const) {
+  test(`a rule that has moved ${title}`, async () => {
+    const labels = Labels.fromRecord({ __name__: 'first' });
+    const series = [{ labels, timestamps: Float64Array.of(1000), values: Float64Array.of(1) }];
+    let isReachable = false;
+    const at = stalling(['first'], () => ({
+      readSeries: async () =>
+        isReachable ? { series, incomplete: false } : { series: [], incomplete: true, isUnsettled },
+      query: async () => complete,
+    }));
+    const before = await at(5000);
+    isReachable = true;
+    assert.deepEqual([...before, ...(await at(6000))], expected);
+  });
+}
+
 test('a firing alert from a stalled evaluation is sent with an end in the future', async () => {
   const world = new RuleWorld();
   const query = async () => {

@@ -5,6 +5,7 @@
  */
 import { type Clock, CodedError } from '../../lib/base/index.ts';
 import { isStaleAt, Matcher, MatchType, metricNameLabel, type SeriesColumns } from '../../lib/model/index.ts';
+import { PartialDataError } from './errors.ts';
 import type { RecordingRule } from './recording_rule.ts';
 import { completeTimes, readBytesMax, type StepInputs } from './step_inputs.ts';
 import type { SeriesReader, VectorSample } from './types.ts';
@@ -77,6 +78,8 @@ interface Turn {
   readonly signal: AbortSignal;
   /** Whether a read has lacked data. */
   isIncomplete: boolean;
+  /** Whether that data may soon be readable. */
+  isUnsettled: boolean;
   hasWritten: boolean;
 }
 
@@ -144,6 +147,8 @@ export class MissedSteps {
   async catchUpRule(rule: RecordingRule, slotMs: number, signal: AbortSignal): Promise<boolean> {
     if (!this.#catchUp.waiting.has(rule)) return false;
     const turn = await this.#takeTurn(rule, slotMs, signal);
+    const mayHaveGap = !this.#lastSlotMs.has(rule) || this.#missedSlots(rule, slotMs).length > 0;
+    if (turn.isUnsettled && mayHaveGap) throw new PartialDataError([]);
     this.#endTurn(rule, turn);
     return turn.hasWritten;
   }
@@ -153,10 +158,18 @@ export class MissedSteps {
     const readSeries: SeriesReader = async (...args) => {
       const read = await this.#options.readSeries(...args);
       turn.isIncomplete ||= read.incomplete;
+      turn.isUnsettled ||= read.isUnsettled === true;
       return read;
     };
     const startMs = this.#options.clock.monotonicMs();
-    const turn: Turn = { startMs, readSeries, signal, isIncomplete: false, hasWritten: false };
+    const turn: Turn = {
+      startMs,
+      readSeries,
+      signal,
+      isIncomplete: false,
+      isUnsettled: false,
+      hasWritten: false,
+    };
     try {
       if (!this.#lastSlotMs.has(rule)) await this.#findLastSlot(rule, slotMs, turn);
       const missed = this.#missedSlots(rule, slotMs);

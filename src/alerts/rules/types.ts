@@ -72,7 +72,12 @@ export type SeriesReader = (
   signal: AbortSignal,
   /** Rejects above this size. Default: no limit. */
   bytesMax?: number,
-) => Promise<{ readonly series: readonly SeriesColumns[]; readonly incomplete: boolean }>;
+) => Promise<{
+  readonly series: readonly SeriesColumns[];
+  readonly incomplete: boolean;
+  /** Recent samples may be missing, for a time that a rule waits out. */
+  readonly isUnsettled?: boolean;
+}>;
 
 export type RuleHealth = 'unknown' | 'ok' | 'err';
 

@@ -147,11 +147,11 @@ export async function selectSeries(
   request: SelectRequest,
   limits: ReadLimits,
   { signal, pace, charge }: ReadBudget,
-): Promise<SelectedSeries> {
+): Promise<SelectedSeries & Pick<Gaps, 'isUnsettled'>> {
   const gaps = new Gaps();
   const storage = new ClusterStorage(new FanOut(replicas, gaps), limits);
   const memory = new MemoryScope(charge);
   const series = await storage.select({ ...request, charge: memory.charge, pace }, signal);
   memory.resize(bytesOfSeries(series));
-  return { series, isIncomplete: gaps.warnings().length > 0 };
+  return { series, isIncomplete: gaps.warnings().length > 0, isUnsettled: gaps.isUnsettled };
 }
