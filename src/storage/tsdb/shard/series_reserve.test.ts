@@ -263,6 +263,21 @@ test('without pressure only a great many ended series leave early, once in the r
   assert.equal(await sampleCount(world, ofShop), 80_000);
 });
 
+test('a large target whose backlog arrives series by series is not flushed early', async (context) => {
+  const world = await World.open(context);
+  world.isMemoryLow = false;
+  await world.write(41_000, requests, {}, 50 * minuteMs);
+  world.clock.advance(6 * minuteMs);
+  await world.write(100, requests, {}, 20 * minuteMs);
+  world.clock.advance(minuteMs);
+  await world.directory.maintain();
+  assert.equal(world.shard.stats().series, 41_000);
+  world.clock.advance(5 * minuteMs);
+  await world.write(100, requests, {}, 20 * minuteMs);
+  await world.directory.maintain();
+  assert.equal(world.shard.stats().series, 100, 'the others have ended if the sender no longer catches up');
+});
+
 test('a replica that receives an early block after its range has ended still accepts the rest of that range', async (context) => {
   const [owner, replica] = [await World.open(context), await World.open(context)];
   await owner.write(1000, requests, { isReplica: true });

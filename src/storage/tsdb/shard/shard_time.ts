@@ -44,6 +44,10 @@ export class ShardTime {
   readonly #shard: number;
   readonly #deps: ShardTimeDeps;
   #lastAppendMs: number;
+  /** The most that the newest sample has lagged behind the clock since `#caughtUpAtMs`. */
+  #lagMs = Number.POSITIVE_INFINITY;
+  /** When a sender last caught up by minutes, as it does after a start. It sends its series in turn, so most look ended meanwhile. */
+  #caughtUpAtMs: number;
   /** When deltas were last added to totals, which continue from the head. */
   deltasAtMs: number = Number.NEGATIVE_INFINITY;
   /** The newest samples were accepted under another clock: by another node, or before a restart. */
@@ -55,6 +59,7 @@ export class ShardTime {
     this.#shard = shard;
     this.#deps = deps;
     this.#lastAppendMs = nowMs;
+    this.#caughtUpAtMs = nowMs;
   }
 
   admitRules(options: AppendOptions): AdmitRules {
@@ -92,6 +97,10 @@ export class ShardTime {
 
   noteAppend(nowMs: number): void {
     this.#lastAppendMs = nowMs;
+    const lagMs = nowMs - this.#deps.head.maxTimeMs(this.#shard);
+    const hasCaughtUp = lagMs < this.#lagMs - endedMs;
+    if (hasCaughtUp) this.#caughtUpAtMs = nowMs;
+    if (hasCaughtUp || lagMs > this.#lagMs) this.#lagMs = lagMs;
   }
 
   /** Samples older than this are deleted. */
@@ -146,6 +155,7 @@ export class ShardTime {
       : Math.max(endedSeriesMin, series * endedShareMin);
     if (series < endedMin || (isAtEase && head.floorMs(this.#shard) % blockRangeMs > 0)) return undefined;
     if (nowMs - this.deltasAtMs < lagMaxMs) return undefined;
+    if (isAtEase && nowMs - this.#caughtUpAtMs < endedMs) return undefined;
     // A sender that lags has not ended its series.
     const newestMs = nowMs - this.#lastAppendMs < endedMs ? head.maxTimeMs(this.#shard) : nowMs;
     const floorMs = Math.floor(Math.min(nowMs, newestMs, this.horizonMs)) - endedMs;
