@@ -10,7 +10,7 @@ import { intervalMs as parseInterval } from '../../src/server/dashboards/index.t
 import type { Figure } from '../figure.ts';
 import { hasRow } from '../peers/side_by_side.ts';
 import { chartOf, headlines } from './support/chart.ts';
-import { Data, type Scenario } from './support/data.ts';
+import { Data, progress, type Scenario } from './support/data.ts';
 import { serveTargets } from './support/exporters.ts';
 import { readDashboardQueries, readRuleGroups } from './support/inputs.ts';
 import { type Measurement, measure } from './support/measure.ts';
@@ -20,8 +20,6 @@ import { intervalMs } from './support/series.ts';
 type Outcome = Measurement & { readonly comparison: Awaited<ReturnType<Data['compare']>> };
 
 const variable = (name: string): string | undefined => process.env[`TORCHRING_BENCH_${name}`];
-const progress = (text: string): void =>
-  void process.stderr.write(`${new Date().toISOString().slice(11, 19)} ${text}\n`);
 
 function pathsIn(name: string): string[] {
   const text = variable(name);
@@ -58,8 +56,16 @@ export default async function* monitoring(): AsyncGenerator<Figure> {
     const programs = chosenPrograms();
     progress('Loading the history');
     const wanted = programs.filter((program) => !hasRow('run') || !data.has(program));
-    for (const load of await Promise.allSettled(wanted.map((program) => data.prepare(program, true))))
-      if (load.status === 'rejected') throw load.reason;
+    const loads = wanted.map((program) =>
+      data.prepare(program, true).then(
+        () => progress(`${program.name}: loaded`),
+        (error: unknown) => {
+          progress(`${program.name}: failed to load: ${errorText(error)}`);
+          throw error;
+        },
+      ),
+    );
+    for (const load of await Promise.allSettled(loads)) if (load.status === 'rejected') throw load.reason;
     for (const program of hasRow('run') ? programs : []) {
       progress(`${program.name}: bringing the history up to date`);
       const prepared = await data.prepare(program);

@@ -2,6 +2,7 @@
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { errorText } from '../../../src/lib/base/index.ts';
 import { Labels, parseFloatText } from '../../../src/lib/model/index.ts';
 import { send } from '../../peers/measure.ts';
 import type { PeerProcess } from '../../peers/process.ts';
@@ -19,6 +20,10 @@ const maintenanceMs = 62_000;
 const idleMs = 5_000;
 const idleCpuShare = 0.03;
 const idleChecksMax = 120;
+const attemptsMax = 8;
+
+export const progress = (text: string): void =>
+  void process.stderr.write(`${new Date().toISOString().slice(11, 19)} ${text}\n`);
 
 export interface Scenario {
   readonly scale: number;
@@ -119,7 +124,7 @@ export class Data {
     const requests = new Requests();
     for (const { record, expr, labels } of this.#scenario.groups.flatMap(({ rules }) => rules)) {
       if (record === undefined) continue;
-      for (const { metric, value } of await instant(url, expr, this.#comparedMs)) {
+      for (const { metric, value } of await retried(() => instant(url, expr, this.#comparedMs))) {
         const series = Labels.fromRecord({ ...metric, ...labels, __name__: record });
         requests.add(encodeLabels(series), this.#comparedMs - 2 * intervalMs, 1, () =>
           parseFloatText(value?.[1] ?? ''),
@@ -138,10 +143,22 @@ export class Data {
   }
 }
 
-/** The load is not measured, and a busy program may time out, so a request is tried twice. */
+/** The load is not measured, and a busy program may time out or close an idle connection. */
+async function retried<T>(request: () => Promise<T>): Promise<T> {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return await request();
+    } catch (error) {
+      if (attempt === attemptsMax) throw error;
+      progress(`Retrying after: ${errorText(error)}`);
+      await sleep(attempt * 1000);
+    }
+  }
+}
+
 async function write(url: string, bodies: Iterable<Uint8Array<ArrayBuffer>>): Promise<void> {
   const endpoint = `${url}/api/v1/write`;
-  for (const body of bodies) await send(endpoint, body).catch(() => send(endpoint, body));
+  for (const body of bodies) await retried(() => send(endpoint, body));
 }
 
 async function untilIdle(processes: readonly PeerProcess[]): Promise<void> {
