@@ -2,6 +2,7 @@
  * Finds the series that a writer has left behind: those whose newest sample is from one of its runs (a scrape or an
  * evaluation), and that a later run lacks. If the writer has ended, the later run is the one that did not happen.
  */
+import { endsStep, type Pace } from '../../lib/base/index.ts';
 import {
   FloatHistogram,
   fromFlat,
@@ -41,6 +42,7 @@ export interface Search {
   readonly nowMs: number;
   readonly lookbackMs: number;
   readonly read: ReadSeries;
+  readonly pace: Pick<Pace, 'due' | 'pause'>;
   /** Rule results can have all labels of a target, and by chance its timestamps. */
   readonly isRuleResult: (labels: Labels, timeMs: number | undefined, exceptId?: string) => boolean;
 }
@@ -101,14 +103,14 @@ export async function replacedSeries(search: Search, successor: Successor): Prom
   const runs = runsOf(writer, times);
   const markers = new WriteBatchBuilder();
   let isExposed: ((labels: Labels) => boolean) | undefined;
-  for (const series of await liveSeries(search)) {
+  await forEachPaced(await liveSeries(search), search, (series) => {
     const timeMs = newestMs(series);
-    if (timeMs >= completedMs) continue;
+    if (timeMs >= completedMs) return;
     if (hasExposedTimestamps(writer)) {
       isExposed ??= exposes?.();
       if (isExposed?.(series.labels) === false) mark(markers, series, completedMs);
     } else if (runs.has(timeMs)) mark(markers, series, Math.min(runs.after(timeMs), completedMs));
-  }
+  });
   return markers.finish();
 }
 
@@ -121,7 +123,7 @@ export async function abandonedSeries(search: Search, times: Float64Array | unde
   const markers = new WriteBatchBuilder();
   let ownMs = Number.NEGATIVE_INFINITY;
   let foreignMs = Number.NEGATIVE_INFINITY;
-  for (const series of await liveSeries(search)) {
+  await forEachPaced(await liveSeries(search), search, (series) => {
     const timeMs = newestMs(series);
     if (hasExposedTimestamps(writer) && lastRunMs !== undefined) {
       const endMs = runs.after(lastRunMs);
@@ -131,7 +133,7 @@ export async function abandonedSeries(search: Search, times: Float64Array | unde
       ownMs = Math.max(ownMs, timeMs);
       mark(markers, series, runs.after(timeMs));
     }
-  }
+  });
   return { markers: markers.finish(), isContinued: foreignMs > ownMs };
 }
 
@@ -154,7 +156,16 @@ function runsOf(writer: Writer, times: Float64Array = new Float64Array(0)): Runs
 async function liveSeries(search: Search): Promise<SeriesColumns[]> {
   const { writer, read, isRuleResult } = search;
   const found = await read({ matchers: matchersOf(writer.selector), ...rangeOf(search), isNewestOnly: true });
-  const live = found.filter(
+  const filter = async (
+    all: readonly SeriesColumns[],
+    keeps: (series: SeriesColumns) => boolean,
+  ): Promise<SeriesColumns[]> => {
+    const kept: SeriesColumns[] = [];
+    await forEachPaced(all, search, (series) => keeps(series) && kept.push(series));
+    return kept;
+  };
+  const live = await filter(
+    found,
     (series) => series.timestamps.length > 0 && !isStaleAt(series, series.values.length - 1),
   );
   if (writer.kind === 'rule') {
@@ -162,13 +173,12 @@ async function liveSeries(search: Search): Promise<SeriesColumns[]> {
     // Aligned groups have the same timestamps, so a series that either may have written is left to expire.
     const isShared = (series: SeriesColumns): boolean =>
       isOnSchedule(writer, newestMs(series)) && isRuleResult(series.labels, newestMs(series), writer.id);
-    return live.filter((series) => isInScope(series.labels) && !isShared(series));
+    return filter(live, (series) => isInScope(series.labels) && !isShared(series));
   }
   const own = fromFlat(writer.heartbeat);
+  const heartbeats = await filter(live, ({ labels }) => labels.get(metricNameLabel) === heartbeatName);
   const otherTargets = Map.groupBy(
-    live
-      .filter(({ labels }) => labels.get(metricNameLabel) === heartbeatName && !labels.equals(own))
-      .map(({ labels }) => labels.withoutMetricName()),
+    heartbeats.filter(({ labels }) => !labels.equals(own)).map(({ labels }) => labels.withoutMetricName()),
     (labels) => labels.get('instance'),
   );
   const isOfOtherTarget = (labels: Labels): boolean =>
@@ -177,9 +187,22 @@ async function liveSeries(search: Search): Promise<SeriesColumns[]> {
       ?.some((target) => [...target].every(([name, value]) => labels.get(name) === value)) === true;
   const timeOf = (series: SeriesColumns): number | undefined =>
     hasExposedTimestamps(writer) ? undefined : newestMs(series);
-  return live.filter(
+  return filter(
+    live,
     (series) => !isRuleResult(series.labels, timeOf(series)) && !isOfOtherTarget(series.labels),
   );
+}
+
+/** A target or rule can have a million series. */
+async function forEachPaced(
+  all: readonly SeriesColumns[],
+  { pace }: Search,
+  visit: (series: SeriesColumns) => void,
+): Promise<void> {
+  for (let i = 0; i < all.length; i++) {
+    visit(all[i] as SeriesColumns);
+    if (endsStep(i) && pace.due) await pace.pause();
+  }
 }
 
 function mark(markers: WriteBatchBuilder, { labels, histograms }: SeriesColumns, timeMs: number): void {

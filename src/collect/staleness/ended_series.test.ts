@@ -1,0 +1,49 @@
+import assert from 'node:assert/strict';
+import test from 'node:test';
+import { Labels } from '../../lib/model/index.ts';
+import { abandonedSeries, replacedSeries, type Search } from './ended_series.ts';
+import { heartbeatOf, type Writer } from './writer.ts';
+
+const common = { id: 'w', intervalMs: 10_000, selector: [['job', ['j']]] } as const;
+const heartbeat = heartbeatOf(Labels.fromRecord({ job: 'j' }));
+const writers: Writer[] = [
+  { ...common, kind: 'rule', phaseMs: 0, queryOffsetMs: 0 },
+  { ...common, kind: 'target', job: 'j', heartbeat, isShared: false, tracksTimestamps: false },
+];
+const timestamps = Float64Array.of(10_000);
+const series = Array.from({ length: 4096 }, (_, i) => ({
+  labels: i === 0 ? Labels.fromSortedFlat(heartbeat) : Labels.fromRecord({ job: 'j', id: `${i}` }),
+  timestamps,
+  values: Float64Array.of(1),
+}));
+
+const searches = {
+  removed: async (search: Search) => (await abandonedSeries(search, timestamps)).markers,
+  replaced: (search: Search) => replacedSeries(search, { completedMs: 20_000, firstMs: 20_000 }),
+};
+
+for (const writer of writers) {
+  for (const [what, find] of Object.entries(searches)) {
+    test(`the search for the series of a ${what} ${writer.kind} pauses after every 1,024 of them`, async () => {
+      let [seen, seenMax] = [0, 0];
+      const counted = series.map((one) => ({
+        ...one,
+        get timestamps() {
+          seenMax = Math.max(seenMax, ++seen);
+          return timestamps;
+        },
+      }));
+      const pause = async () => {
+        seen = 0;
+      };
+      const markers = await find({
+        ...{ writer, nowMs: 60_000, lookbackMs: 300_000, pace: { due: true, pause } },
+        read: async () => counted,
+        isRuleResult: () => false,
+      });
+      assert.equal(markers?.refs.length, 4096);
+      // A series' timestamps are read up to twice in one pass.
+      assert.ok(seenMax <= 2 * 1024, `${seenMax} reads without a pause`);
+    });
+  }
+}
