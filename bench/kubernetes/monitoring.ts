@@ -6,6 +6,7 @@ import { cp, mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { availableParallelism, tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { stringify } from 'yaml';
+import { errorText } from '../../src/lib/base/index.ts';
 import { intervalMs as parseInterval } from '../../src/server/dashboards/index.ts';
 import type { Figure } from '../figure.ts';
 import { hasRow } from '../peers/side_by_side.ts';
@@ -38,6 +39,7 @@ export default async function* monitoring(): AsyncGenerator<Figure> {
   const scenario: Scenario = {
     scale: numberIn('SCALE', 1, 0.01),
     churn: numberIn('CHURN', 0, 0),
+    apiServerHours: Math.round(numberIn('HOURS', 72, 1)),
     // A longer interval would put the group into one program's measurement and not into another's.
     groups: readRuleGroups(pathsIn('RULES')).map((group) =>
       (parseInterval(group.interval ?? '') ?? 0) > measuredMs

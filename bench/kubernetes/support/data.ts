@@ -28,6 +28,8 @@ export const progress = (text: string): void =>
 export interface Scenario {
   readonly scale: number;
   readonly churn: number;
+  /** The length of the API servers' history. */
+  readonly apiServerHours: number;
   readonly groups: readonly RuleGroup[];
   readonly dashboards: readonly Query[];
 }
@@ -118,7 +120,10 @@ export class Data {
   async #load(url: string): Promise<void> {
     const end = tickOf(this.#comparedMs) + 1;
     const apiServers = this.targets.filter(({ labels }) => labels.job === 'apiserver');
-    await write(url, historyBodies(apiServers, end - 72 * hourTicks, end - hourTicks));
+    await write(
+      url,
+      historyBodies(apiServers, end - this.#scenario.apiServerHours * hourTicks, end - hourTicks),
+    );
     await write(url, historyBodies(this.targets, end - hourTicks, end));
     // One evaluation of the recording rules gives the queries that read them something to compare.
     const requests = new Requests();
@@ -137,7 +142,7 @@ export class Data {
 
   async #saveReference(url: string): Promise<void> {
     const queries = [...ruleQueries(this.#scenario.groups), ...this.#scenario.dashboards];
-    const responses = await sendAll(url, queries, this.#comparedMs);
+    const responses = await retried(() => sendAll(url, queries, this.#comparedMs));
     const reference = queries.map((query, i) => ({ ...query, body: responses[i]?.body }));
     writeFileSync(join(this.#root, 'reference.json'), JSON.stringify(reference));
   }
