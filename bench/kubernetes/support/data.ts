@@ -34,6 +34,9 @@ export interface Scenario {
   readonly dashboards: readonly Query[];
 }
 
+/** The hour of the last scrape before this one. */
+const hourBefore = (tick: number): number => Math.floor((tick - 1) / hourTicks);
+
 export const cpuSecondsOf = (processes: readonly PeerProcess[]): number =>
   processes.reduce((sum, one) => sum + one.usage().cpuSeconds, 0);
 
@@ -76,12 +79,12 @@ export class Data {
         await this.#load(url);
         if (program === prometheus) await this.#saveReference(url);
       }
-      const fromTick = keptTick ?? tickOf(this.#comparedMs) + 1;
+      let fromTick = keptTick ?? tickOf(this.#comparedMs) + 1;
       let nextTick = await this.#catchUp(url, fromTick);
       // A flush of the head becomes due at a full hour, and must not fall into the measurement.
-      if (settles || Math.floor(fromTick / hourTicks) < Math.floor(nextTick / hourTicks)) {
+      for (let waits = settles; waits || hourBefore(fromTick) < hourBefore(nextTick); waits = false) {
         await untilIdle(processes);
-        nextTick = await this.#catchUp(url, nextTick);
+        [fromTick, nextTick] = [nextTick, await this.#catchUp(url, nextTick)];
       }
       writeFileSync(file, String(nextTick));
     } finally {
