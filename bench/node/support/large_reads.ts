@@ -70,8 +70,9 @@ const remoteRead =
   };
 
 const rule =
-  (spec: object): Read =>
+  (spec: { expr: string; alert?: string; record?: string; labels?: object }): Read =>
   async ({ node }) => {
+    const output = spec.record ?? `ALERTS{alertname="${spec.alert}"}`;
     const load = async (groups: object[]): Promise<void> => {
       await writeFile(join(dirname(node.data), 'rules.yml'), JSON.stringify({ groups }));
       assert.ok((await node.post('/-/reload')).ok);
@@ -83,10 +84,14 @@ const rule =
       return /"health":"(ok|err)"/.test(state);
     };
     await node.waitFor('the rule is evaluated', hasRun, 600_000, 250);
+    const isServed = state.includes('"health":"ok"');
+    if (!isServed) assert.match(state, limitError);
     await load([]);
-    if (state.includes('"health":"ok"')) return true;
-    assert.match(state, limitError);
-    return false;
+    // The removal of the rule ends with staleness markers for all its series.
+    const hasEnded = async (): Promise<boolean> =>
+      (await (await node.get(`/api/v1/query?query=count(${output})`)).text()).includes('"result":[]');
+    if (isServed) await node.waitFor("the rule's series are stale", hasEnded, 600_000, 5000);
+    return isServed;
   };
 
 const command =
