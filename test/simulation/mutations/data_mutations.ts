@@ -87,7 +87,7 @@ export const dataMutations: readonly Mutation[] = [
   broken(
     'a move leaves stale markers',
     inSource('collect/staleness/ended_series')(
-      'if (timeMs >= completedMs) continue;',
+      'if (timeMs >= completedMs) return;',
       'mark(markers, series, timeMs + 1);',
     ),
   ),
