@@ -15,7 +15,6 @@ import {
   type RuleMetrics,
   ruleGroupKey,
   ruleProblems,
-  runPaced,
   type StepInputs,
   scheduleOf,
 } from '../../alerts/rules/index.ts';
@@ -33,7 +32,14 @@ import {
   type Staleness,
   type WriterLease,
 } from '../../collect/staleness/index.ts';
-import { type Clock, CodedError, type Logger, Problems, type Registry } from '../../lib/base/index.ts';
+import {
+  type Clock,
+  CodedError,
+  type Logger,
+  Problems,
+  type Registry,
+  runPaced,
+} from '../../lib/base/index.ts';
 import { Labels, LabelsBuilder } from '../../lib/model/index.ts';
 import { type ActorRef, type ActorSystem, settle } from '../../lib/runtime/index.ts';
 import type {

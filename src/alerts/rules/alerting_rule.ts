@@ -3,7 +3,7 @@
  * expression returns. Its state is also written as series: `ALERTS{alertstate}` = 1 and `ALERTS_FOR_STATE` =
  * when it became active, in seconds, from which a restarted rule restores how long it has been pending.
  */
-import { type Clock, errorText, Pace, type ReadBudget } from '../../lib/base/index.ts';
+import { type Clock, errorText, forEachPaced, Pace, type ReadBudget } from '../../lib/base/index.ts';
 import { Labels, LabelsBuilder, metricNameLabel } from '../../lib/model/index.ts';
 import {
   type CompiledTemplate,
@@ -26,7 +26,6 @@ import {
 import type { RuleConfig } from './config.ts';
 import type { Confine } from './confinement.ts';
 import { AlertMemoryError, DuplicateAlertLabelsError, PartialDataError, RuleLimitError } from './errors.ts';
-import { forEachPaced } from './paced.ts';
 import { RuleStatus } from './rule_status.ts';
 import { TemplateBudget } from './template_budget.ts';
 import type { PartialDataPolicy, QueryFunc, VectorSample } from './types.ts';

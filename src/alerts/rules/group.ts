@@ -4,7 +4,7 @@
  * own beyond measuring: whoever drives it asks for the next slot and calls `evaluate`.
  */
 
-import { type Clock, errorText, type Logger, predecessors } from '../../lib/base/index.ts';
+import { type Clock, errorText, type Logger, predecessors, runPaced } from '../../lib/base/index.ts';
 import { type Alert, isUnconfirmed, shiftAlert } from './alert.ts';
 import { AlertingRule, type EvaluationContext } from './alerting_rule.ts';
 import type { RuleGroupConfig } from './config.ts';
@@ -13,7 +13,6 @@ import { PartialDataError, ResultsRefusedError, RuleSuspendedError } from './err
 import { forgetGroup, type RuleMetrics } from './metrics.ts';
 import { MissedSteps } from './missed_steps.ts';
 import { type OutgoingOptions, postedAlert } from './outgoing.ts';
-import { runPaced } from './paced.ts';
 import { type BatchDeps, metricsWritten, QueryBatches } from './query_batches.ts';
 import { RecordingRule } from './recording_rule.ts';
 import { type RestoreOptions, restoreForState } from './restore.ts';

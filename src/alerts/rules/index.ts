@@ -43,7 +43,6 @@ export {
 } from './group_ids.ts';
 export { createRuleMetrics, forgetGroup, type RuleMetrics } from './metrics.ts';
 export { type OutgoingOptions, outgoingLabels } from './outgoing.ts';
-export { runPaced } from './paced.ts';
 export { ruleProblems } from './problems.ts';
 export { RecordingRule } from './recording_rule.ts';
 export { defaultRestoreOptions, type RestoreOptions } from './restore.ts';

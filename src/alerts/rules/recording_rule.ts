@@ -1,4 +1,6 @@
 /** A recording rule: its expression's vector under a new name, with the rule's labels over the result's. */
+
+import { forEachPaced } from '../../lib/base/index.ts';
 import {
   type LabelFunction,
   Labels,
@@ -10,7 +12,6 @@ import { type EvaluationContext, queryVector } from './alerting_rule.ts';
 import type { RuleConfig } from './config.ts';
 import type { Confine } from './confinement.ts';
 import { DuplicateRecordingLabelsError, RuleLimitError } from './errors.ts';
-import { forEachPaced } from './paced.ts';
 import { RuleStatus } from './rule_status.ts';
 import type { VectorSample } from './types.ts';
 

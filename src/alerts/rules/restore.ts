@@ -4,6 +4,7 @@
  * doesn't count, and nothing fires before a grace period, in which scrapes can still clear the alert.
  */
 import type { Clock } from '../../lib/base/index.ts';
+import { forEachPaced } from '../../lib/base/index.ts';
 import {
   isStaleNaN,
   Matcher,
@@ -12,7 +13,6 @@ import {
   type SeriesColumns,
 } from '../../lib/model/index.ts';
 import { type AlertingRule, alertNameLabel, alertsForStateMetric } from './alerting_rule.ts';
-import { forEachPaced } from './paced.ts';
 import type { SeriesReader } from './types.ts';
 
 export interface RestoreOptions {

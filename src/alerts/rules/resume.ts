@@ -3,10 +3,9 @@
  * ALERTS_FOR_STATE tells how long the rule went unevaluated. It also covers alerts that could not be saved: during a
  * rolling upgrade, or without a quorum.
  */
-import { type Clock, endsStep, type Steps } from '../../lib/base/index.ts';
+import { type Clock, endsStep, runPaced, type Steps } from '../../lib/base/index.ts';
 import { isStaleNaN, type SeriesColumns } from '../../lib/model/index.ts';
 import type { AlertingRule } from './alerting_rule.ts';
-import { runPaced } from './paced.ts';
 import { stateMatchers } from './restore.ts';
 import type { SeriesReader } from './types.ts';
 

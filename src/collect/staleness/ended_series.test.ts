@@ -33,11 +33,19 @@ for (const writer of writers) {
           return timestamps;
         },
       }));
-      const pause = async () => {
-        seen = 0;
+      let monotonicMs = 0;
+      // Every slice is used up, and each pause sets a timer.
+      const clock: Search['clock'] = {
+        nowMs: () => 60_000,
+        monotonicMs: () => (monotonicMs += 10),
+        after: (_, run) => {
+          seen = 0;
+          const immediate = setImmediate(run);
+          return { cancel: () => clearImmediate(immediate) };
+        },
       };
       const markers = await find({
-        ...{ writer, nowMs: 60_000, lookbackMs: 300_000, pace: { due: true, pause } },
+        ...{ writer, nowMs: 60_000, lookbackMs: 300_000, clock, signal: new AbortController().signal },
         read: async () => counted,
         isRuleResult: () => false,
       });

@@ -2,7 +2,7 @@
  * Finds the series that a writer has left behind: those whose newest sample is from one of its runs (a scrape or an
  * evaluation), and that a later run lacks. If the writer has ended, the later run is the one that did not happen.
  */
-import { endsStep, type Pace } from '../../lib/base/index.ts';
+import { type Clock, forEachPaced } from '../../lib/base/index.ts';
 import {
   FloatHistogram,
   fromFlat,
@@ -42,7 +42,8 @@ export interface Search {
   readonly nowMs: number;
   readonly lookbackMs: number;
   readonly read: ReadSeries;
-  readonly pace: Pick<Pace, 'due' | 'pause'>;
+  readonly clock: Clock;
+  readonly signal: AbortSignal;
   /** Rule results can have all labels of a target, and by chance its timestamps. */
   readonly isRuleResult: (labels: Labels, timeMs: number | undefined, exceptId?: string) => boolean;
 }
@@ -161,7 +162,9 @@ async function liveSeries(search: Search): Promise<SeriesColumns[]> {
     keeps: (series: SeriesColumns) => boolean,
   ): Promise<SeriesColumns[]> => {
     const kept: SeriesColumns[] = [];
-    await forEachPaced(all, search, (series) => keeps(series) && kept.push(series));
+    await forEachPaced(all, search, (series) => {
+      if (keeps(series)) kept.push(series);
+    });
     return kept;
   };
   const live = await filter(
@@ -191,18 +194,6 @@ async function liveSeries(search: Search): Promise<SeriesColumns[]> {
     live,
     (series) => !isRuleResult(series.labels, timeOf(series)) && !isOfOtherTarget(series.labels),
   );
-}
-
-/** A target or rule can have a million series. */
-async function forEachPaced(
-  all: readonly SeriesColumns[],
-  { pace }: Search,
-  visit: (series: SeriesColumns) => void,
-): Promise<void> {
-  for (let i = 0; i < all.length; i++) {
-    visit(all[i] as SeriesColumns);
-    if (endsStep(i) && pace.due) await pace.pause();
-  }
 }
 
 function mark(markers: WriteBatchBuilder, { labels, histograms }: SeriesColumns, timeMs: number): void {

@@ -1,5 +1,5 @@
 /** Reads a writer's series and stores the markers, a few writers at a time, and retries while shards are unavailable. */
-import { type Clock, delay, errorText, Gate, type Logger, Pace } from '../../lib/base/index.ts';
+import { type Clock, delay, errorText, Gate, type Logger } from '../../lib/base/index.ts';
 import type { SeriesColumns, WriteBatch } from '../../lib/model/index.ts';
 import type { Search, SeriesRequest } from './ended_series.ts';
 import type { Writer } from './writer.ts';
@@ -77,8 +77,15 @@ export class MarkerJobs {
     try {
       signal.throwIfAborted();
       const isRuleResult = this.#isRuleResult;
-      const pace = new Pace(clock, signal, true);
-      const markers = await find({ writer, nowMs: clock.nowMs(), lookbackMs, read, pace, isRuleResult });
+      const markers = await find({
+        writer,
+        nowMs: clock.nowMs(),
+        lookbackMs,
+        read,
+        clock,
+        signal,
+        isRuleResult,
+      });
       if (markers !== undefined && markers.refs.length > 0 && !signal.aborted) await append(markers);
     } finally {
       this.#gate.leave();

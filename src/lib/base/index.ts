@@ -20,6 +20,7 @@ export {
 } from './metrics.ts';
 export { clockToleranceMs, NodeClock } from './node_clock.ts';
 export { nextTurn, Pace } from './pace.ts';
+export { forEachPaced, runPaced } from './paced.ts';
 export { predecessors } from './pairing.ts';
 export { type OnRefusal, refusalReporter } from './pool_refusals.ts';
 export { type ProblemCode, problemKinds } from './problem_kinds.ts';

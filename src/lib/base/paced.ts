@@ -1,7 +1,9 @@
-/** Loops over a rule's results, which may be millions, while the worker goes on with scrapes, writes and queries. */
-import { type Clock, inSlices, Pace, type Steps } from '../../lib/base/index.ts';
+/** Loops over the series of a rule or target, which may be millions, while the worker goes on with scrapes, writes and queries. */
+import type { Clock } from './clock.ts';
+import { Pace } from './pace.ts';
+import { inSlices, type Steps } from './steps.ts';
 
-/** Most rules have fewer results than this, and never read the clock. */
+/** Most loops have fewer items than this, and never read the clock. */
 const itemsPerCheck = 1024;
 
 /** Rejects with the signal's reason, or with what `visit` throws. */
