@@ -81,13 +81,11 @@ export function within(series: readonly MatrixSeries[], fromMs: number, toMs: nu
     const from = lowerBound(timestamps, 0, timestamps.length, fromMs);
     const to = lowerBound(timestamps, from, timestamps.length, toMs + 1);
     if (from === to) return [];
-    // A view would keep its whole buffer in the cache.
-    if (to - from === timestamps.length && values.byteLength === values.buffer.byteLength) return [one];
     return [
       {
         labels: one.labels,
-        timestamps: to - from === timestamps.length ? timestamps : timestamps.slice(from, to),
-        values: values.slice(from, to),
+        timestamps: ownSlice(timestamps, from, to),
+        values: ownSlice(values, from, to),
         ...(histograms === undefined ? {} : { histograms: histograms.slice(from, to) }),
       },
     ];
@@ -136,4 +134,11 @@ function concatenated(a: MatrixSeries, b: MatrixSeries): MatrixSeries {
     values: column(a.values, b.values),
     ...(hasHistograms ? { histograms: [...histogramsOf(a), ...histogramsOf(b)] } : {}),
   };
+}
+
+/** Never a view, which would keep its whole buffer in the cache. */
+function ownSlice(column: Float64Array, from: number, to: number): Float64Array {
+  return (to - from) * column.BYTES_PER_ELEMENT === column.buffer.byteLength
+    ? column
+    : column.slice(from, to);
 }

@@ -7,11 +7,12 @@
  */
 import { ByteFormatError, ByteReader, ByteWriter } from '../../../lib/base/index.ts';
 import { gridOf } from '../eval/grid.ts';
+import { byteColumn, floatColumn } from '../eval/short_columns.ts';
 import type { MatrixSeries, QueryRange, QueryValue, StepMatrix } from '../types.ts';
 import { boundedCount, checkVersion, readLabelTable, writeLabelTable } from './label_table.ts';
 
 const sideVersion = 1;
-/** Every worker that holds data decodes the side, to 9 bytes a cell. */
+/** Every worker that holds data decodes the side, to at most 9 bytes a cell. */
 const seriesMax = 20_000;
 const cellsMax = 2_000_000;
 
@@ -37,9 +38,7 @@ export function encodeSide(value: QueryValue, range: QueryRange): Uint8Array<Arr
   );
   for (const { timestamps, values } of series) {
     const stepOf = (i: number): number => (steps === 1 ? 0 : ((timestamps[i] as number) - startMs) / stepMs);
-    const starts: number[] = [];
-    for (let i = 0; i < values.length; i++)
-      if (i === 0 || !Object.is(values[i], values[i - 1]) || stepOf(i) !== stepOf(i - 1) + 1) starts.push(i);
+    const starts = runStarts(timestamps, values, stepMs);
     writer.varint(starts.length);
     for (const [run, i] of starts.entries()) {
       writer.varint(i === 0 ? stepOf(i) : stepOf(i) - stepOf(i - 1) - 1);
@@ -50,7 +49,16 @@ export function encodeSide(value: QueryValue, range: QueryRange): Uint8Array<Arr
   return writer.finish();
 }
 
-/** Throws ByteFormatError on bytes that are no side for `range`. */
+function runStarts(timestamps: Float64Array, values: Float64Array, stepMs: number): number[] {
+  const starts = values.length === 0 ? [] : [0];
+  for (let i = 1, { length } = values; i < length; i++) {
+    const isNext = timestamps[i] === (timestamps[i - 1] as number) + stepMs;
+    if (!isNext || !Object.is(values[i], values[i - 1])) starts.push(i);
+  }
+  return starts;
+}
+
+/** The columns are read-only. Throws ByteFormatError on bytes that are no side for `range`. */
 export function decodeSide(bytes: Uint8Array, range: QueryRange): StepMatrix {
   const { startMs, stepMs, steps } = gridOf(range.startMs, range.endMs, range.stepMs);
   const reader = new ByteReader(bytes);
@@ -59,21 +67,22 @@ export function decodeSide(bytes: Uint8Array, range: QueryRange): StepMatrix {
     throw new ByteFormatError('the side of a join has other steps than its fragment');
   const sets = readLabelTable(reader);
   if (sets.length * steps > cellsMax) throw new ByteFormatError('the side of a join is too large');
-  const [allValues, allPresent] = [
-    new Float64Array(sets.length * steps),
-    new Uint8Array(sets.length * steps),
-  ];
-  const series = sets.map((labels, i) => {
-    const values = allValues.subarray(i * steps, (i + 1) * steps);
-    const present = allPresent.subarray(i * steps, (i + 1) * steps);
-    for (let runs = boundedCount(reader), to = 0; runs > 0; runs--) {
+  // The series of an info metric all have the same value, and share one column of it.
+  let constant: Float64Array | undefined;
+  const series = sets.map((labels) => {
+    const runs = boundedCount(reader);
+    const present = byteColumn(steps);
+    const own = runs === 1 ? undefined : floatColumn(steps);
+    for (let run = 0, to = 0; run < runs; run++) {
       const from = to + reader.varint();
       to = from + reader.varint();
       if (to > steps) throw new ByteFormatError('a run ends after the last step');
-      values.fill(reader.f64(), from, to);
       present.fill(1, from, to);
+      const value = reader.f64();
+      if (own !== undefined) own.fill(value, from, to);
+      else if (!Object.is(constant?.[0], value)) constant = floatColumn(steps).fill(value);
     }
-    return { labels, values, present };
+    return { labels, values: own ?? (constant as Float64Array), present };
   });
   return { startMs, stepMs, steps, series };
 }

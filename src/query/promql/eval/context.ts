@@ -62,9 +62,9 @@ export class QueryContext extends Pace {
   readonly remote: Map<number, RemoteResult | QueryError> = new Map<number, RemoteResult | QueryError>();
   readonly #clock: Clock;
   readonly #held = new HeldSamples();
-  /** Values at the last step of what was evaluated since a node began: its operands. */
+  /** How many values the current expression's operands have at the last step. */
   #operandSamples = 0;
-  /** What subqueries gave for the part of the data at hand. */
+  /** The samples of subquery results in the current batch. */
   #subquerySamples = 0;
   #series = 0;
   /** The results of fragments, until evaluation reaches them. */
@@ -117,15 +117,14 @@ export class QueryContext extends Pace {
     this.#subquerySamples = 0;
   }
 
-  /** For the window at hand: throws TooManySamplesError when so many beside those that are held are above the limit. */
+  /** Counts the current window towards the peak only. Throws TooManySamplesError above the limit. */
   holdBriefly(samples: number): void {
     this.#held.look(0, samples);
     this.#check(samples);
   }
 
   /**
-   * A node begins: what is held, and a count of its operands' values, until `settle`. What other places hold for a node
-   * is `heldElsewhere`.
+   * Call before evaluating an expression. Returns the current sample counts, which `settle` restores.
    */
   begin(): NodeMark {
     const mark = { held: this.#held.mark(), operandSamples: this.#operandSamples };
@@ -134,8 +133,8 @@ export class QueryContext extends Pace {
   }
 
   /**
-   * A node is done: back to what was held before it, plus its result. Prometheus computes some nodes step by step: of such
-   * a node operands and result are held together, and the operands' values at the step at hand once more.
+   * Call after evaluating an expression: its result counts from now on, instead of its operands. With `isStepwise`, the peak
+   * is Prometheus', which holds the operands, the result and a copy of the operands' current step together.
    */
   settle({ held, operandSamples }: NodeMark, result: ResultSamples, isStepwise: boolean): void {
     if (isStepwise) {
@@ -155,7 +154,7 @@ export class QueryContext extends Pace {
     this.#check(stats.peakSamples);
   }
 
-  /** So far, with what an evaluator has counted. */
+  /** The query's statistics so far, including an evaluator's counts. */
   stats({ total, perStep }: SampleCounts): SampleStats {
     const { peak, peakShared } = this.#held;
     const workMs = this.#clock.monotonicMs() - this.#startedMs;
@@ -167,7 +166,7 @@ export class QueryContext extends Pace {
     this.#series += series;
   }
 
-  /** The data fetched so far is let go. */
+  /** Releases the series of the current batch. */
   releaseData(): void {
     this.dataMemory.resize(0);
     this.data.clear();

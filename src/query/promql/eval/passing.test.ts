@@ -33,6 +33,12 @@ const expressions = [
   'm ^ ignoring (x, g) group_left (x) n',
   'last_over_time(m[2m]) > ignoring (x) n',
   'n + ignoring (m) m',
+  'm and n',
+  'm and on (g) n',
+  'm unless on (i) n > 4',
+  'rate(m[3m]) and ignoring (x, i) n',
+  'rate(m[3m]) unless ignoring (x, g) n',
+  'last_over_time(m[2m]) unless nothing',
 ];
 
 const value = fc.oneof(fc.integer({ min: 0, max: 9 }), fc.constantFrom(Number.NaN, -0, 0.5));
@@ -118,7 +124,7 @@ test('property: an aggregation gives the same result for a streamed operand as f
       fc.constantFrom(...groupings),
       async (list, expression, grouping) => {
         const storage = new GivenStorage(list.map(columns));
-        // The operand of a set operator is computed as a whole.
+        // The operand of `or` is computed as a whole.
         assert.deepEqual(
           await response(`max ${grouping} (${expression})`, storage),
           await response(`max ${grouping} ((${expression}) or nothing)`, storage),
@@ -126,6 +132,6 @@ test('property: an aggregation gives the same result for a streamed operand as f
         );
       },
     ),
-    { numRuns: 600 },
+    { numRuns: 900 },
   );
 });

@@ -109,7 +109,7 @@ export class LabelPlace {
   #labels: Labels | undefined;
   readonly #named: Labels | undefined;
 
-  constructor(series: StepSeries) {
+  constructor(series: Pick<StepSeries, 'labels'>) {
     if (series instanceof NamelessSeries && series.isUniform) this.#named = series.named;
     else this.#labels = series.labels;
   }
@@ -121,15 +121,19 @@ export class LabelPlace {
 
   /** Whether the other series comes later, or has the same labels. */
   isBefore(other: StepSeries): boolean {
-    // Of the same metadata the order is the same with it. Series of two parts of the data need not have the same.
-    const isSame =
-      this.#named !== undefined &&
-      other instanceof NamelessSeries &&
-      other.isUniform &&
-      hasSameMetadata(this.#named, other.named);
-    return isSame && this.#named !== undefined
-      ? this.#named.compare(other.named) <= 0
-      : this.labels.compare(other.labels) <= 0;
+    const named = other instanceof NamelessSeries && other.isUniform ? other.named : undefined;
+    return this.#compare(other, named) <= 0;
+  }
+
+  compare(other: LabelPlace): number {
+    return this.#compare(other, other.#named);
+  }
+
+  /** Series with the same metadata are compared with it, which builds no labels. Those of two batches may differ in it. */
+  #compare(other: { readonly labels: Labels }, named: Labels | undefined): number {
+    return this.#named !== undefined && named !== undefined && hasSameMetadata(this.#named, named)
+      ? this.#named.compare(named)
+      : this.labels.compare(other.labels);
   }
 }
 

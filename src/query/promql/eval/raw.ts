@@ -7,6 +7,7 @@ import {
   pointsOf,
   type SeriesColumns,
   seriesOfPoints,
+  seriesWithin,
 } from '../../../lib/model/index.ts';
 import { ExecutionError } from '../errors.ts';
 import type { VectorSelector } from '../parse/tree.ts';
@@ -23,11 +24,16 @@ export function seriesOf(node: VectorSelector, evaluator: Evaluator): readonly S
 export function withoutStale(columns: SeriesColumns): SeriesColumns {
   const { values, histograms } = columns;
   if (histograms === undefined && !hasNaN(values)) return columns;
+  const { length } = values;
+  let first = 0;
+  while (first < length && !isStaleAt(columns, first)) first++;
+  if (first === length) return columns;
+  // A series that has ended needs no copy.
+  if (first === length - 1)
+    return seriesWithin(columns, Number.NEGATIVE_INFINITY, (columns.timestamps[first] as number) - 1);
   const kept: number[] = [];
-  for (let i = 0; i < values.length; i++) if (!isStaleAt(columns, i)) kept.push(i);
-  return kept.length === values.length
-    ? columns
-    : seriesOfPoints(columns.labels, pickPoints(pointsOf(columns), kept));
+  for (let i = 0; i < length; i++) if (!isStaleAt(columns, i)) kept.push(i);
+  return seriesOfPoints(columns.labels, pickPoints(pointsOf(columns), kept));
 }
 
 /** Only NaN is not at least this. To call Number.isNaN for each value makes garbage until the caller is compiled in full. */

@@ -63,7 +63,7 @@ async function eachSelected(
   const { context, grid } = evaluator;
   const shift = shiftOf(node, context.times);
   const { lookbackMs } = context.options;
-  const windows = new StepWindowsCache(grid, shift, lookbackMs, cells.takesShared);
+  const windows = new StepWindowsCache(grid, shift, lookbackMs);
   let taken: Taken;
   const takeStepped = (series: StepSeries, count: number): void => {
     if (count === 0) return;
@@ -137,7 +137,7 @@ function smoothSeries(
 /** A view of fewer samples costs more than copying them. */
 const sharedStepsMin = 16;
 
-/** Of each window over the lookback the last sample. */
+/** Takes the last sample of each step's lookback window. */
 function stepFloats(
   { labels, values: samples }: SeriesColumns,
   windows: StepWindows,
@@ -145,6 +145,11 @@ function stepFloats(
   take: TakeStepped,
 ): void {
   const { from, to, isPaced } = windows;
+  // A series that has ended has a staleness marker last.
+  if (Number.isNaN(samples[samples.length - 1])) {
+    stepStale(labels, samples, windows, cells.next(), take);
+    return;
+  }
   const coverage = windows.withAtLeast(1);
   if (isPaced && to.length >= sharedStepsMin) {
     const first = (to[0] as number) - 1;
@@ -159,7 +164,7 @@ function stepFloats(
     return;
   }
   const { values, present } = cells.nextCovering(coverage);
-  for (let step = 0; step < values.length; step++) {
+  for (let step = windows.firstStep, { endStep } = windows; step < endStep; step++) {
     const end = to[step] as number;
     if (end === from[step]) continue;
     const value = samples[end - 1] as number;
@@ -176,16 +181,20 @@ function stepFloats(
 function stepStale(
   labels: Labels,
   samples: Float64Array,
-  { from, to }: StepWindows,
+  { from, to, firstStep, endStep }: StepWindows,
   { values, present }: StepCells,
   take: TakeStepped,
 ): void {
   let count = 0;
-  for (let step = 0; step < values.length; step++) {
+  let staleEnd = -1;
+  for (let step = firstStep; step < endStep; step++) {
     const end = to[step] as number;
-    if (end === from[step]) continue;
+    if (end === from[step] || end === staleEnd) continue;
     const value = samples[end - 1] as number;
-    if (Number.isNaN(value) && isStaleNaN(samples, end - 1)) continue;
+    if (Number.isNaN(value) && isStaleNaN(samples, end - 1)) {
+      staleEnd = end;
+      continue;
+    }
     values[step] = value;
     present[step] = 1;
     count++;

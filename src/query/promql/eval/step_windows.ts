@@ -35,7 +35,9 @@ const zeroMargin = 1 + 1e-9;
 const fewSteps = 16;
 /** A series with a sample for fewer than one in so many steps is short-lived: few others share its times. */
 const shortLifeShare = 8;
-/** Columns of so few V8 has in its heap, where they cost next to nothing. */
+/** Allocating windows costs about as much as computing them this many times. */
+const usesBeforeCaching = 4;
+/** V8 keeps typed arrays up to this length in its heap, where they are cheap to allocate. */
 const heapSteps = 8;
 /** Steps of all windows that a cache remembers: 40 MB with the distances. */
 const cachedStepsMax = 1 << 19;
@@ -234,51 +236,57 @@ function distancesOf(steps: number): EdgeDistances {
 }
 
 /**
- * Caches the ranges of timestamp columns, up to a limit, since the series of one target need not be adjacent. The key
- * is the first and last timestamp, which rarely collide. Streamed series with few steps or a short life reuse one
- * instance to avoid garbage.
+ * Caches the windows of timestamp columns, up to a limit, since the series of one target need not be adjacent. The key
+ * is the first and last timestamp, which rarely collide. Columns that few series have, as those of short-lived pods, take
+ * turns in one instance.
  */
 export class StepWindowsCache {
   readonly #grid: Grid;
   readonly #shift: Shift;
   readonly #rangeMs: number;
   readonly #sizeMax: number;
-  readonly #isPassing: boolean;
-  readonly #byEnds = new Map<number, StepWindows>();
+  /** The cached windows, or how often they have been computed so far. */
+  readonly #byEnds = new Map<number, StepWindows | number>();
   #last: StepWindows | undefined;
   #reused: StepWindows | undefined;
 
-  /** `isPassing`: the result for a series is not used after the next one is requested. */
-  constructor(grid: Grid, shift: Shift, rangeMs: number, isPassing: boolean) {
-    this.#isPassing = isPassing;
+  constructor(grid: Grid, shift: Shift, rangeMs: number) {
     this.#grid = grid;
     this.#shift = shift;
     this.#rangeMs = rangeMs;
     this.#sizeMax = Math.ceil(cachedStepsMax / Math.max(1, grid.steps));
   }
 
+  /** Valid until the next call. */
   of(timestamps: Float64Array): StepWindows {
-    if (this.#last?.timestamps === timestamps) return this.#last;
+    if (this.#last === undefined || !isSame(this.#last.timestamps, timestamps))
+      this.#last = this.#cached(timestamps) ?? this.#computed(timestamps);
+    // The next series probably has this very array, which is compared at once.
+    this.#last.timestamps = timestamps;
+    return this.#last;
+  }
+
+  #cached(timestamps: Float64Array): StepWindows | undefined {
     const { length } = timestamps;
     const { steps } = this.#grid;
-    if (this.#isPassing && (steps <= fewSteps || length * shortLifeShare < steps)) {
-      if (this.#reused === undefined)
-        this.#reused = new StepWindows(timestamps, this.#grid, this.#shift, this.#rangeMs);
-      else this.#reused.lookAt(timestamps);
-      this.#last = this.#reused;
-      return this.#reused;
-    }
-    const ends = length === 0 ? 0 : (timestamps[0] as number) + (timestamps[length - 1] as number) * length;
-    let windows = this.#byEnds.get(ends);
-    if (windows === undefined || !isSame(windows.timestamps, timestamps)) {
-      windows = new StepWindows(timestamps, this.#grid, this.#shift, this.#rangeMs);
-      if (this.#byEnds.size >= this.#sizeMax) this.#byEnds.clear();
-      this.#byEnds.set(ends, windows);
-    }
-    // An equal column in another array: series that have it follow one another, and are then known by the array.
-    windows.timestamps = timestamps;
-    this.#last = windows;
+    if (steps <= fewSteps || length * shortLifeShare < steps) return undefined;
+    const ends = (timestamps[0] as number) + (timestamps[length - 1] as number) * length;
+    const known = this.#byEnds.get(ends) ?? 0;
+    if (typeof known !== 'number') return isSame(known.timestamps, timestamps) ? known : undefined;
+    if (this.#byEnds.size >= this.#sizeMax) this.#byEnds.clear();
+    const windows =
+      known < usesBeforeCaching
+        ? undefined
+        : new StepWindows(timestamps, this.#grid, this.#shift, this.#rangeMs);
+    this.#byEnds.set(ends, windows ?? known + 1);
     return windows;
+  }
+
+  #computed(timestamps: Float64Array): StepWindows {
+    if (this.#reused === undefined)
+      this.#reused = new StepWindows(timestamps, this.#grid, this.#shift, this.#rangeMs);
+    else this.#reused.lookAt(timestamps);
+    return this.#reused;
   }
 }
 

@@ -18,6 +18,7 @@ import { DownsamplingNotes } from './downsampling_notes.ts';
 import { type Grid, lookupMs, type Shift, shiftOf, subqueryGrid } from './grid.ts';
 import { seriesOf, withoutStale } from './raw.ts';
 import { SampleCounts } from './sample_counts.ts';
+import { floatColumn } from './short_columns.ts';
 import type { StepCells } from './step_columns.ts';
 import { isWhole, type Taken } from './values.ts';
 
@@ -221,14 +222,16 @@ export function toColumns(series: StepSeries, times: Float64Array): RangeSeries 
       : { labels, timestamps: times, values };
   }
   let count = 0;
-  for (const bit of present) count += bit;
-  const keptTimes = new Float64Array(count);
-  const keptValues = new Float64Array(count);
+  for (let step = 0; step < present.length; step++) count += present[step] as number;
+  const first = Math.max(0, present.indexOf(1));
+  const hasGaps = present.includes(1, first + count);
+  const keptTimes = hasGaps ? floatColumn(count) : times.subarray(first, first + count);
+  const keptValues = floatColumn(count);
   const keptHistograms: (FloatHistogram | null)[] = [];
   let at = 0;
-  for (let step = 0; step < present.length; step++) {
+  for (let step = first; at < count; step++) {
     if (present[step] !== 1) continue;
-    keptTimes[at] = times[step] as number;
+    if (hasGaps) keptTimes[at] = times[step] as number;
     keptValues[at++] = values[step] as number;
     if (histograms !== undefined) keptHistograms.push(histograms[step] ?? null);
   }

@@ -89,13 +89,12 @@ test('a kernel of whole columns gives what that of windows gives, for series aft
       fc.array(series, { maxLength: 4 }),
       grids,
       fc.integer({ min: 1, max: 200_000 }),
-      fc.boolean(),
-      (all, grid, rangeMs, isPassing) => {
+      (all, grid, rangeMs) => {
         const range: RangeShape = { shift, rangeMs, lookbackMs: 0 };
         for (const [name, column, windows] of kernels) {
-          const cache = new StepWindowsCache(grid, shift, rangeMs, isPassing);
-          // The same times again, as series of one target have them.
-          for (const list of all.flatMap((one) => [one, one])) {
+          const cache = new StepWindowsCache(grid, shift, rangeMs);
+          // The same times again, as series of one target have them: side by side, and often enough apart to be cached.
+          for (const list of [...all.flatMap((one) => [one, one]), ...Array(5).fill(all).flat()]) {
             const expected = { values: new Float64Array(grid.steps), present: new Uint8Array(grid.steps) };
             atOnce(
               runWindows({ labels: Labels.empty, ...columnsOf(list) }, range, grid, windows, [], {
@@ -109,14 +108,14 @@ test('a kernel of whole columns gives what that of windows gives, for series aft
         }
       },
     ),
-    { numRuns: 300 },
+    { numRuns: 150 },
   );
 });
 
 test('a sum by running sums is exact where they are used', () => {
   fc.assert(
     fc.property(series, grids, fc.integer({ min: 1, max: 200_000 }), (list, grid, rangeMs) => {
-      const cache = new StepWindowsCache(grid, shift, rangeMs, false);
+      const cache = new StepWindowsCache(grid, shift, rangeMs);
       const { values } = compute(sumColumn(false, marked), cache, list, grid);
       const { values: means } = compute(sumColumn(true, marked), cache, list, grid);
       const { from, to } = cache.of(columnsOf(list).timestamps);
@@ -144,7 +143,7 @@ test('sums that running sums cannot give exactly are computed range by range', (
   const grid = { startMs: 1000, stepMs: 1000, steps: 5 };
   const timestamps = Float64Array.of(1000, 2000, 3000, 4000, 5000);
   const samples = Float64Array.of(1e30, 1, 0, Number.NaN, 2);
-  const windows = new StepWindowsCache(grid, { atMs: undefined, offsetMs: 0 }, 1000, false).of(timestamps);
+  const windows = new StepWindowsCache(grid, { atMs: undefined, offsetMs: 0 }, 1000).of(timestamps);
   const values = new Float64Array(5);
   sumColumn(false, remember).fill(samples, windows, values, 0);
   // Beside 1e30 the others are lost.
@@ -155,7 +154,7 @@ test('sums that running sums cannot give exactly are computed range by range', (
 test('values before resets are added one after the other, as they come', () => {
   const grid = { startMs: 3000, stepMs: 1000, steps: 1 };
   const timestamps = Float64Array.of(1000, 2000, 3000);
-  const windows = new StepWindowsCache(grid, { atMs: undefined, offsetMs: 0 }, 3000, false).of(timestamps);
+  const windows = new StepWindowsCache(grid, { atMs: undefined, offsetMs: 0 }, 3000).of(timestamps);
   const values = new Float64Array(1);
   extrapolatedColumn(false, false).fill(Float64Array.of(1e300, 5, 0), windows, values, 0);
   assert.equal(values[0], -1e300 * 1.5);

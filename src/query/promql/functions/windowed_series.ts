@@ -98,7 +98,7 @@ class SeriesRunner {
     this.#run = run;
     this.#take = take;
     this.#foldKernel = foldKernels.get(run.func);
-    this.#windows = new StepWindowsCache(grid, range.shift, range.rangeMs, run.cells.takesShared);
+    this.#windows = new StepWindowsCache(grid, range.shift, range.rangeMs);
     this.#column = range.extension === undefined ? run.kernels.column : undefined;
     this.#usesStartTimes = run.kernels.usesStartTimes && context.options.useStartTimes;
   }

@@ -29,9 +29,9 @@ export class ColumnArena {
   #nextLength = blockLengthMin;
   #joined: Map<Float64Array, Joined> | undefined;
   #joinedBytes = 0;
-  /** The column of times handed out last, and those before it by their first time. */
+  /** The column of times handed out last, and those before it by `keyOf`. */
   #lastTimes: Float64Array | undefined;
-  #byFirst: Map<number, Float64Array> | undefined;
+  #earlierTimes: Map<number, Float64Array> | undefined;
 
   /** With `memory` the columns are cut from that, and good until it is used again. */
   constructor(memory?: PartMemory) {
@@ -86,7 +86,7 @@ export class ColumnArena {
   shared(times: Float64Array, from: number, to: number): Float64Array {
     const last = this.#lastTimes;
     if (last !== undefined && isPart(last, times, from, to)) return last;
-    const known = this.#byFirst?.get(times[from] as number);
+    const known = this.#earlierTimes?.get(keyOf(times, from, to));
     if (known !== undefined && isPart(known, times, from, to)) {
       this.#lastTimes = known;
       return known;
@@ -94,8 +94,8 @@ export class ColumnArena {
     const column = this.take(to - from);
     for (let k = from; k < to; k++) column[k - from] = times[k] as number;
     if (last !== undefined) {
-      this.#byFirst ??= new Map([[last[0] as number, last]]);
-      this.#byFirst.set(column[0] as number, column);
+      this.#earlierTimes ??= new Map([[keyOf(last, 0, last.length), last]]);
+      this.#earlierTimes.set(keyOf(times, from, to), column);
     }
     this.#lastTimes = column;
     return column;
@@ -126,6 +126,11 @@ export class ColumnArena {
     this.#joined.set(first, { parts, whole });
     return whole;
   }
+}
+
+/** The series of one target that end at different times all have the same first time, so the length counts too. */
+function keyOf(times: Float64Array, from: number, to: number): number {
+  return (times[from] as number) ^ Math.imul(to - from, 0x9e37_79b1);
 }
 
 function areEqual(a: readonly Float64Array[], b: readonly { readonly times: Float64Array }[]): boolean {

@@ -97,6 +97,7 @@ export class ChunkReader {
   #from = 0;
   #to = 0;
   #picks: Uint32Array | undefined;
+  #allPicks = new Uint32Array(512);
   #isNew = true;
   /** The one instant at which the newest sample is wanted; -Infinity if more is. */
   #instantMs = Number.NEGATIVE_INFINITY;
@@ -208,6 +209,7 @@ export class ChunkReader {
     for (let k = 0; k < length; k++) total += counts[k] as number;
     if (total > this.#allTimes.length) {
       this.#allTimes = new Float64Array(total * 2);
+      this.#allPicks = new Uint32Array(total * 2);
       this.#values = new Float64Array(total * 2);
       this.#words = new Uint32Array(this.#values.buffer);
     }
@@ -232,17 +234,17 @@ export class ChunkReader {
     while (from < total && (times[from] as number) < fromMs) from++;
     let to = total;
     while (to > from && (times[to - 1] as number) > toMs) to--;
-    const picks = newestAt === undefined ? undefined : picksOf(times, from, to, newestAt);
-    this.#picks = picks !== undefined && picks.length <= (to - from) * thinnedShareMax ? picks : undefined;
+    const picked = newestAt && pickNewest(times, from, to, newestAt, this.#allPicks);
+    const isThinned = picked !== undefined && picked <= (to - from) * thinnedShareMax;
+    this.#picks = isThinned ? this.#allPicks.subarray(0, picked) : undefined;
     this.#from = from;
     this.#to = to;
     if (this.#picks === undefined) {
       this.times = this.#arena.shared(times, from, to);
       return;
     }
-    const kept = this.#arena.take(this.#picks.length);
-    for (let k = 0; k < kept.length; k++) kept[k] = times[this.#picks[k] as number] as number;
-    this.times = this.#arena.shared(kept, 0, kept.length);
+    for (let k = 0; k < this.#picks.length; k++) times[k] = times[this.#picks[k] as number] as number;
+    this.times = this.#arena.shared(times, 0, this.#picks.length);
     // Of a thinned series only the chunks with samples that are kept need be decoded.
     this.#from = this.#picks[0] ?? to;
     this.#to = this.#picks.length === 0 ? this.#from : (this.#picks.at(-1) as number) + 1;
@@ -297,10 +299,15 @@ export class ChunkReader {
   }
 }
 
-/** The indexes in `times[from, to)` of the samples that are the newest at any of the instants. */
-function picksOf(times: Float64Array, from: number, to: number, lookups: Lookups): Uint32Array {
+/** Fills `picks` with the indexes in `times[from, to)` of the samples that are the newest at any instant, and returns their number. */
+function pickNewest(
+  times: Float64Array,
+  from: number,
+  to: number,
+  lookups: Lookups,
+  picks: Uint32Array,
+): number {
   const { firstMs, stepMs, steps } = lookups;
-  const picks = new Uint32Array(Math.min(steps, to - from));
   let count = 0;
   let next = from;
   for (let step = 0; step < steps; step++) {
@@ -310,5 +317,5 @@ function picksOf(times: Float64Array, from: number, to: number, lookups: Lookups
     if (next > before) picks[count++] = next - 1;
     if (next === to) break;
   }
-  return picks.subarray(0, count);
+  return count;
 }

@@ -203,8 +203,8 @@ export class HeadReader {
     return this.#index.seriesCount(shard) > count && this.candidateCount(shard, matchers) > count;
   }
 
-  /** For each selector, its series as of the first step. */
-  *pin(shard: number, selectors: readonly (readonly Matcher[])[]): Steps<PinnedSeries[]> {
+  /** For each selector, its series as of the first step, except those that ended before `fromMs`. */
+  *pin(shard: number, selectors: readonly (readonly Matcher[])[], fromMs: number): Steps<PinnedSeries[]> {
     const { series } = this.#index;
     const all = selectors.map((matchers) => {
       const { refs, steps } = this.#index.matchInSteps(shard, matchers);
@@ -218,6 +218,7 @@ export class HeadReader {
       let place = 0;
       for (const slots of candidates.steps) {
         for (const slot of slots) {
+          if (!this.#samples.hasSampleIn(slot, fromMs, Number.POSITIVE_INFINITY)) continue;
           place = candidates.refs.indexOf(series.refOf(slot), place);
           places.push(place);
         }

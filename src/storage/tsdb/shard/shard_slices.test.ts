@@ -42,3 +42,20 @@ test('slices have each series once, and keep names together, although the head i
   }
   assert.deepEqual([ids.length, new Set(ids).size], [100, 100]);
 });
+
+test('slices leave out the series that ended before every selected range', async (context) => {
+  const { store, clock, directory } = await HistoryStore.open(originMs);
+  context.after(() => directory.close());
+  const builder = new WriteBatchBuilder();
+  for (let i = 0; i < 100; i++)
+    builder.add(Labels.fromRecord({ __name__: 'a', id: `${i}` }), originMs + i, i);
+  await store.append(builder.finish(), { epoch: 1, nowMs: originMs + 100 });
+  const pace = new Pace(clock, { sliceMs: 0, breathe: async () => undefined });
+  const queries = [90, 60].map((ms) => ({ matchers: [], fromMs: originMs + ms, toMs: originMs + 100 }));
+  let [pinned, read] = [0, 0];
+  for (const slice of await store.slicer.cut(queries, { pace, ignoresNames: true })) {
+    pinned += slice.ofHead([]).refs.length;
+    read += (await store.select([], originMs + 60, originMs + 100, { slice, pace })).length;
+  }
+  assert.deepEqual([pinned, read], [40, 40]);
+});

@@ -60,7 +60,8 @@ export class ShardSlicer {
     const selectors = [
       ...new Map(queries.map(({ matchers }) => [selectionKey(matchers), matchers])).values(),
     ];
-    const whole = within ?? (await this.#whole(selectors, pace));
+    const fromMs = Math.min(...queries.map((query) => query.fromMs));
+    const whole = within ?? (await this.#whole(selectors, fromMs, pace));
     const compare = ignoresNames ? compareWithoutMetadata : (a: Labels, b: Labels) => a.compare(b);
     const { sample, count } = await this.#sample(queries, whole, pace);
     const bounds = boundsOf(await inSlices(sortInSteps(sample, compare), pace), count, compare);
@@ -88,8 +89,8 @@ export class ShardSlicer {
     }));
   }
 
-  async #whole(selectors: readonly (readonly Matcher[])[], pace: Pace): Promise<ShardSlice> {
-    const found = await inSlices(this.#head.reader.pin(this.#shard, selectors), pace);
+  async #whole(selectors: readonly (readonly Matcher[])[], fromMs: number, pace: Pace): Promise<ShardSlice> {
+    const found = await inSlices(this.#head.reader.pin(this.#shard, selectors, fromMs), pace);
     const ofHead = new Map(
       selectors.map((matchers, i) => [selectionKey(matchers), found[i] as PinnedSeries]),
     );

@@ -1,11 +1,12 @@
 /**
- * Binary operators that stream one side series by series: a vector with a scalar, or the "many" side of two vectors
- * if each of its series matches at most one of the other side. The labels that the side's selector found must show
- * this, and that no two results have equal labels. Otherwise both sides are evaluated in full.
+ * Binary operators that stream one side series by series: a vector with a scalar, the left side of `and` and `unless`, or
+ * the "many" side of two vectors if each of its series matches at most one of the other side. The labels that the side's
+ * selector found must show this, and that no two results have equal labels. Otherwise both sides are evaluated in full.
  */
 
 import { assert, endsStep, inSlices, type Steps } from '../../../../lib/base/index.ts';
 import {
+  type LabelFunction,
   type Labels,
   LabelsIndex,
   labelSetBytes,
@@ -35,12 +36,13 @@ import { combineValues } from './binary.ts';
 import { type ColumnOperation, combineColumns } from './columns.ts';
 import { defaultMatching, matchLabels } from './matching.ts';
 import { elementOperator } from './operators.ts';
+import { filterSteps, presenceByMatch } from './sets.ts';
 import { resultJoin } from './vectors.ts';
 
 /** Whether passBinary may be able to stream an operand. */
 export function mayPass(expr: BinaryExpr, { options }: QueryContext): boolean {
-  if (isSetOperator(expr.op) || elementOperator(expr.op).kind === 'trim' || options.delayedNameRemoval)
-    return false;
+  if (expr.op === 'or' || options.delayedNameRemoval) return false;
+  if (!isSetOperator(expr.op) && elementOperator(expr.op).kind === 'trim') return false;
   const { fillLeft, fillRight, labels } = expr.matching ?? defaultMatching;
   if (fillLeft !== undefined || fillRight !== undefined) return false;
   return !labels.some((name) => metadataLabels.has(name)) && sourceOf(manySide(expr)) !== undefined;
@@ -81,11 +83,12 @@ export async function passBinary(expr: BinaryExpr, evaluator: Evaluator, take: T
   const known = await knownSide(expr, many, other, evaluator);
   const found = source === undefined ? [] : seriesOf(source.selector, evaluator);
   if (source !== undefined && arePlain(found)) {
+    const withSeries = isSetOperator(expr.op) ? withSet : withVector;
     const pair =
       known.type === 'scalar'
         ? withScalar(expr, known.values)
         : await inSlices(
-            withVector(expr, found, known, source, evaluator.context.columnMemory.charge),
+            withSeries(expr, found, known, source, evaluator.context.columnMemory.charge),
             evaluator.context,
           );
     if (pair !== undefined) {
@@ -137,6 +140,32 @@ function withScalar(expr: BinaryExpr, scalars: Float64Array): Pairing {
   };
 }
 
+function* withSet(
+  { op, matching = defaultMatching }: BinaryExpr,
+  found: readonly SeriesColumns[],
+  known: Value,
+  { isNameless }: Source,
+  charge: Charge,
+): Steps<Pairing | undefined> {
+  if (known.type !== 'vector' || found.length === 0) return undefined;
+  const presence = yield* presenceByMatch(known.series, matchLabels(matching), charge);
+  const reduce = sourceMatchLabels(matching, isNameless);
+  let present: Uint8Array | undefined;
+  return (series) => {
+    present ??= new Uint8Array(series.present.length);
+    present.set(series.present);
+    const isKept = filterSteps(op, present, presence.get(reduce(sourceLabels(series))));
+    return isKept ? withColumns(series, { values: series.values, present }, false) : undefined;
+  };
+}
+
+/** The selector's series still have metadata labels, which the expression's may have lost. */
+function sourceMatchLabels(matching: VectorMatching, isNameless: boolean): LabelFunction {
+  return isNameless && !matching.on
+    ? withoutLabels([...matching.labels, ...metadataLabels])
+    : matchLabels(matching);
+}
+
 /** Undefined where a series meets several, or results may have the same labels. */
 function* withVector(
   expr: BinaryExpr,
@@ -184,9 +213,7 @@ function* partnersOf(
     charge(labelSetBytes(match));
     if (endsStep(i)) yield;
   }
-  // The selector's series still have metadata labels, which the expression's have lost.
-  const reduceFound =
-    isNameless && !matching.on ? withoutLabels([...matching.labels, ...metadataLabels]) : reduce;
+  const reduceFound = sourceMatchLabels(matching, isNameless);
   const partners: (StepSeries | undefined)[] = [];
   const isOneToOne = matching.cardinality === 'one-to-one';
   /** By partner: the labels of the first series that met it. */

@@ -3,7 +3,7 @@
  * in their match group at that step. Values pass unchanged.
  */
 import type { Steps } from '../../../../lib/base/index.ts';
-import { LabelsMap, labelSetBytes } from '../../../../lib/model/index.ts';
+import { type LabelFunction, LabelsMap, labelSetBytes } from '../../../../lib/model/index.ts';
 import type { BinaryExpr } from '../../parse/tree.ts';
 import type { Charge } from '../../query_memory.ts';
 import type { StepSeries } from '../../types.ts';
@@ -22,9 +22,25 @@ export function* evaluateSet(
   const [filtered, others] = op === 'or' ? [rhs, lhs] : [lhs, rhs];
   if (filtered.length === 0) return { type: 'vector', series: lhs };
   const reduce = matchLabels(matching ?? defaultMatching);
+  const presence = yield* presenceByMatch(others, reduce, charge);
+  const kept: StepSeries[] = [];
+  for (let i = 0; i < filtered.length; i++) {
+    const one = filtered[i] as StepSeries;
+    if (endsSeriesStep(i, one.present.length)) yield;
+    if (filterSteps(op, one.present, presence.get(reduce(one.labels)))) kept.push(one);
+  }
+  return { type: 'vector', series: op === 'or' ? yield* mergeSameLabels(lhs.concat(kept)) : kept };
+}
+
+/** The steps at which each match group has a series. */
+export function* presenceByMatch(
+  series: readonly StepSeries[],
+  reduce: LabelFunction,
+  charge: Charge,
+): Steps<LabelsMap<Uint8Array>> {
   const presence = new LabelsMap<Uint8Array>();
-  for (let i = 0; i < others.length; i++) {
-    const { labels, present } = others[i] as StepSeries;
+  for (let i = 0; i < series.length; i++) {
+    const { labels, present } = series[i] as StepSeries;
     const match = reduce(labels);
     const known = presence.get(match);
     if (known === undefined) charge(labelSetBytes(match) + present.length);
@@ -32,16 +48,7 @@ export function* evaluateSet(
       presence.set(match, known === undefined ? present : united(known, present));
     if (endsSeriesStep(i, present.length)) yield;
   }
-  const kept: StepSeries[] = [];
-  for (let i = 0; i < filtered.length; i++) {
-    const one = filtered[i] as StepSeries;
-    if (endsSeriesStep(i, one.present.length)) yield;
-    const other = presence.get(reduce(one.labels));
-    if (other !== undefined) mask(one.present, other, op === 'and' ? 1 : 0);
-    else if (op === 'and') continue;
-    if (!isEmptyColumn(one.present)) kept.push(one);
-  }
-  return { type: 'vector', series: op === 'or' ? yield* mergeSameLabels(lhs.concat(kept)) : kept };
+  return presence;
 }
 
 function united(a: Uint8Array, b: Uint8Array): Uint8Array {
@@ -50,7 +57,14 @@ function united(a: Uint8Array, b: Uint8Array): Uint8Array {
   return either;
 }
 
-/** Clears the steps at which the other side's presence is not as wanted. */
-function mask(present: Uint8Array, other: Uint8Array, wanted: 0 | 1): void {
-  for (let i = 0; i < present.length; i++) if (other[i] !== wanted) present[i] = 0;
+/** Clears the steps that the operator drops, given those of the other side's match group. Returns whether any is left. */
+export function filterSteps(
+  op: BinaryExpr['op'],
+  present: Uint8Array,
+  other: Uint8Array | undefined,
+): boolean {
+  if (other === undefined) return op !== 'and' && !isEmptyColumn(present);
+  const wanted = op === 'and' ? 1 : 0;
+  for (let i = 0, { length } = present; i < length; i++) if (other[i] !== wanted) present[i] = 0;
+  return !isEmptyColumn(present);
 }
