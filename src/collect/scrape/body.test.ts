@@ -71,3 +71,15 @@ test('large bodies are decompressed one at a time, and a waiting one can be canc
   await assert.rejects(limited, { code: 'body_size_limit' });
   assert.deepEqual([room.received.bytes, room.unpacking.size], [0, 0]);
 });
+
+test('a body without a length gets one buffer of about its last size, and may outgrow it', () => {
+  const received = new ReceivedBody(new BodyRoom().received, 0);
+  received.announce('', 8000);
+  const buffers = Array.from({ length: 12 }, (_, i) => {
+    received.take(new Uint8Array(1000).fill(i));
+    return received.bytes.buffer;
+  });
+  assert.equal(new Set(buffers.slice(1, 10)).size, 1);
+  assert.equal(received.length, 12_000);
+  assert.ok(received.bytes.every((byte, at) => byte === Math.floor(at / 1000)));
+});

@@ -88,7 +88,7 @@ export async function unpackBody(
 }
 
 /**
- * Sized by Content-Length, or growing by doubling. The operating system allocates only pages that are written,
+ * Sized by Content-Length or the last body, or growing by doubling. The operating system allocates only pages that are written,
  * whereas copying a large body would block the thread.
  */
 export class ReceivedBody {
@@ -113,9 +113,9 @@ export class ReceivedBody {
     return this.#memory.subarray(0, this.length);
   }
 
-  /** `contentLength`: the header of that name. It may lie. */
-  announce(contentLength: string): void {
-    const bytes = Number(contentLength);
+  /** `contentLength`: the header of that name. Without it, `bytesExpected` sizes the buffer. Both may be wrong. */
+  announce(contentLength: string, bytesExpected: number): void {
+    const bytes = Number(contentLength) || Math.ceil(bytesExpected * likelyGrowth);
     this.#announced = bytes < this.limit ? bytes : 0;
   }
 

@@ -151,7 +151,8 @@ async function fetchBody(
   const received = new ReceivedBody(room.received, bodyBytesMax);
   const receive = ({ status, headers: told }: Reply): TakeChunk | undefined => {
     deadline.isAnswered = true;
-    received.announce(String(told['content-length'] ?? ''));
+    const isCompressed = told['content-encoding'] !== undefined;
+    received.announce(String(told['content-length'] ?? ''), isCompressed ? 0 : bodyBytesExpected);
     return status === 200 ? received.take : undefined;
   };
   try {
