@@ -1,6 +1,7 @@
 /** Counts the bytes that one query holds in one worker, against its own limit and the memory that the node has left. */
 
 import { collectAfterRead } from '../../lib/base/index.ts';
+import { labelCache } from '../../lib/model/index.ts';
 import { BatchTooLargeError, MemoryLimitError, NodeMemoryError } from './errors.ts';
 
 /** Counts bytes before they are allocated; a negative number releases them. Throws a QueryError above a limit. */
@@ -11,8 +12,9 @@ const grantBytes = 2 * 1024 * 1024;
 /** So much released memory, as of a batch, may be used again without asking. Other reads may have taken the rest. */
 const keptGrantBytes = 64 * 2 ** 20;
 
-const largeBytes = 96 * 2 ** 20;
-/** How many reads of this thread have grown beyond that. */
+/** A collection has to mark the whole label cache, so a read must leave that much more garbage to be worth one. */
+const largeBytes = (): number => 96 * 2 ** 20 + labelCache.bytes;
+/** How often a read of this thread has grown beyond that. */
 let largeReads = 0;
 
 /** Starts a garbage collection after a large read. V8 would wait until the heap is twice as large as during the read. */
@@ -37,7 +39,7 @@ export function queryMemory(bytesMax: number, hasRoom: (moreBytes: number) => bo
     if (held > bytesMax) throw new MemoryLimitError(bytesMax);
     if (held <= granted) return;
     if (!hasRoom(bytes + grantBytes)) throw new NodeMemoryError();
-    if (granted < largeBytes && held + grantBytes >= largeBytes) largeReads++;
+    if (granted < largeBytes() && held + grantBytes >= largeBytes()) largeReads++;
     granted = held + grantBytes;
   };
 }
