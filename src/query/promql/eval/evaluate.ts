@@ -186,7 +186,10 @@ export class TreeEvaluator implements Evaluator {
     }
     // From here on it counts as this node's result.
     this.context.dataMemory.charge(-vectorBytes(matrix.series));
-    return { type: 'vector', series: await inSlices(mergeSameLabels([...matrix.series]), this.context) };
+    const series = [...matrix.series];
+    // A broadcast side is evaluated for each batch, and its labels are distinct already.
+    if (expr.isBroadcast === true) return { type: 'vector', series };
+    return { type: 'vector', series: await inSlices(mergeSameLabels(series), this.context) };
   }
 }
 
