@@ -1,6 +1,6 @@
 /**
- * What all operators of one running query share: the data that was fetched, annotations, options, and the
- * guards against running too long or holding too much.
+ * State shared by the operators of a running query: fetched data, annotations, options, and the limits on
+ * time, samples and memory.
  */
 
 import { type Clock, Pace } from '../../../lib/base/index.ts';
@@ -19,9 +19,9 @@ export interface QueryOptions {
   readonly lookbackMs: number;
   readonly samplesMax: number;
   readonly charge: Charge;
-  /** The limit behind `charge`. Absent or 0: none. */
+  /** The memory limit that `charge` enforces. Absent or 0 means unlimited. */
   readonly memoryMax?: number | undefined;
-  /** The step of subqueries that name none. */
+  /** The default step of subqueries. */
   readonly subqueryStepMs: number;
   readonly delayedNameRemoval: boolean;
   readonly useStartTimes: boolean;
@@ -31,10 +31,10 @@ export interface QueryOptions {
   readonly fragment?: Partial<Pick<Fragment, 'histogramUse'>> | undefined;
 }
 
-/** A node's result by its samples. */
+/** The sample counts of an expression's result. */
 export interface ResultSamples {
   readonly samples: number;
-  /** A scalar: the same wherever it is computed. */
+  /** True for a scalar, which is the same on every worker. */
   readonly isShared: boolean;
   readonly atLastStep: number;
 }
@@ -44,7 +44,10 @@ interface NodeMark {
   readonly operandSamples: number;
 }
 
-/** Up to here, an aggregation's input counts as held, so that small queries have the statistics of Prometheus. */
+/**
+ * An aggregation's input counts as held up to this many samples, so that small queries report the same
+ * statistics as in Prometheus.
+ */
 const consumedSamplesMax = 250_000;
 
 /** State of one query. */
@@ -101,14 +104,14 @@ export class QueryContext extends Pace {
     this.#check(0);
   }
 
-  /** Runs the inside of a subquery, whose samples are held until the series of all parts have passed. */
+  /** Runs a subquery's inner expression. Its samples still count as held in later batches. */
   async insideSubquery(run: () => Promise<void>): Promise<void> {
     const before = this.#held.total;
     await run();
     this.#subquerySamples += this.#held.total - before;
   }
 
-  /** Starts the next part of the data. `isConsumed`: an aggregation has taken in the earlier series and keeps none. */
+  /** Starts the next batch. `isConsumed` means that the earlier series were aggregated and released. */
   beginPart(isConsumed: boolean): void {
     const { total, shared } = this.#held.mark();
     if (isConsumed && total + this.#subquerySamples > consumedSamplesMax)
@@ -179,7 +182,7 @@ export class QueryContext extends Pace {
 
 /** Below this many steps, reading the clock costs as much as evaluating a series. */
 const fewSteps = 32;
-/** A power of two less one. */
+/** How many series may skip the clock check in a row. A bit mask, so one less than a power of two. */
 const unaskedMax = 15;
 
 /** Tells a per-series loop whether a pause is due, without reading the clock for every series. */
@@ -193,7 +196,7 @@ export function dueNowAndThen({ context, grid }: Pick<Evaluator, 'context' | 'gr
 export interface Evaluator {
   readonly context: QueryContext;
   readonly grid: Grid;
-  /** What is looked at on this grid. */
+  /** Counts the samples that are read on this grid. */
   readonly counts: SampleCounts;
   evaluate(expr: Expr): Promise<Value>;
   /** Evaluates an expression of type instant vector. */
@@ -202,6 +205,6 @@ export interface Evaluator {
   each(expr: Expr, take: TakeSeries): Promise<void>;
   /** Evaluates an expression of type scalar: one value per step. */
   scalar(expr: Expr): Promise<Float64Array>;
-  /** The same query on other steps, whose samples are counted apart: by default they don't count. */
+  /** An evaluator for another grid. It counts its samples in `counts`; by default they are not reported. */
   on(grid: Grid, counts?: SampleCounts): Evaluator;
 }

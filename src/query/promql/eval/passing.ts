@@ -11,12 +11,12 @@ import type { StepSeries } from '../types.ts';
 import type { StepCells } from './step_columns.ts';
 import { hasSameMetadata, sameLabelsetMessage, withoutMetadata } from './values.ts';
 
-/** A series whose name is gone; the labels without it are made when they are asked for. */
+/** A series whose metric name was dropped. Its remaining labels are built on first use. */
 class NamelessSeries implements StepSeries {
   readonly values: Float64Array;
   readonly present: Uint8Array;
   readonly histograms?: (FloatHistogram | null)[];
-  /** Still with metadata. */
+  /** The original labels, including the metric name and other metadata. */
   readonly named: Labels;
   /** All series so far had the same metadata. */
   readonly isUniform: boolean;
@@ -36,16 +36,16 @@ class NamelessSeries implements StepSeries {
   }
 }
 
-/** What becomes of the labels of two series that are combined. */
+/** How a binary operator derives a result's labels from two matched series. */
 export interface LabelJoin {
-  /** Whether a label of the first is kept. */
+  /** Whether the result keeps this label of the first series. */
   keeps(name: string): boolean;
-  /** Labels that the second brings, in order. */
+  /** The labels that are copied from the second series, in order. */
   readonly include: readonly string[];
   labelsOf(first: Labels, second: Labels): Labels;
 }
 
-/** A series made of two, whose labels are made when they are asked for. */
+/** The result of two matched series. Its labels are built on first use. */
 export class JoinedSeries implements StepSeries {
   readonly values: Float64Array;
   readonly present: Uint8Array;
@@ -77,7 +77,7 @@ export class JoinedSeries implements StepSeries {
   }
 }
 
-/** The value of a label, for which the others need not be made. */
+/** Returns one label's value without building the series' label set. */
 export function labelOf(series: StepSeries, name: string): string {
   if (series instanceof JoinedSeries) return series.labelOf(name);
   if (!(series instanceof NamelessSeries)) return series.labels.get(name);
@@ -94,7 +94,10 @@ export function sourceLabels(series: StepSeries): Labels {
   return series instanceof NamelessSeries ? series.named : series.labels;
 }
 
-/** Other values for a passing series; with `isNameless` its name goes, and all series have the same metadata. */
+/**
+ * Replaces the columns of a streamed series. `isNameless` also drops its metric name, and requires that all
+ * series of the stream have the same metadata.
+ */
 export function withColumns(
   series: StepSeries,
   { values, present }: StepCells,
@@ -104,7 +107,7 @@ export function withColumns(
   return isNameless || series instanceof NamelessSeries ? new NamelessSeries(columns, true) : columns;
 }
 
-/** Where a series stands in label order. */
+/** A series' sort key in label order. */
 export class LabelPlace {
   #labels: Labels | undefined;
   readonly #named: Labels | undefined;
@@ -129,7 +132,10 @@ export class LabelPlace {
     return this.#compare(other, other.#named);
   }
 
-  /** Series with the same metadata are compared with it, which builds no labels. Those of two batches may differ in it. */
+  /**
+   * If the metadata is equal, compares the original labels, to avoid building those without it. Series of
+   * different batches may have different metadata.
+   */
   #compare(other: { readonly labels: Labels }, named: Labels | undefined): number {
     return this.#named !== undefined && named !== undefined && hasSameMetadata(this.#named, named)
       ? this.#named.compare(named)
@@ -141,14 +147,14 @@ export class LabelPlace {
 export class PassingNames {
   readonly #delayed: boolean;
   readonly #passed: Labels[] = [];
-  /** Once the metadata of all were not the same. */
+  /** Detects duplicate label sets. Created at the first series whose metadata differs. */
   #keys: LabelsIndex | undefined;
 
   constructor(delayed: boolean) {
     this.#delayed = delayed;
   }
 
-  /** Throws ExecutionError if the series then has the labels of an earlier one. */
+  /** Drops the metric name. Throws ExecutionError if an earlier series has the same remaining labels. */
   drop(series: StepSeries): StepSeries {
     if (this.#delayed) return series.dropName === true ? series : { ...series, dropName: true };
     const first = this.#passed[0] ?? series.labels;

@@ -1,6 +1,4 @@
-/**
- * The raw series that were fetched for a selector, and what must be seen to before they are used.
- */
+/** Access to a selector's fetched series, and removal of their staleness markers. */
 import {
   isStaleAt,
   pickPoints,
@@ -36,7 +34,10 @@ export function withoutStale(columns: SeriesColumns): SeriesColumns {
   return seriesOfPoints(columns.labels, pickPoints(pointsOf(columns), kept));
 }
 
-/** Only NaN is not at least this. To call Number.isNaN for each value makes garbage until the caller is compiled in full. */
+/**
+ * `!(value >= leastNumber)` tests for NaN. Calling Number.isNaN for each value allocates until V8 has fully
+ * optimized the caller.
+ */
 export const leastNumber: number = Number.NEGATIVE_INFINITY;
 
 /** Loops over samples read `length` once: V8's middle tier calls a builtin for it each time. */

@@ -29,7 +29,7 @@ export type SelectorOutput = 'values' | 'timestamps' | 'startTimes';
 const isPlain = ({ histograms, summaries }: SeriesColumns): boolean =>
   (histograms ?? summaries) === undefined;
 
-/** Series without any value are left out. `anchored` says nothing about an instant and changes nothing. */
+/** Omits series that have no value at any step. `anchored` has no effect on an instant selector. */
 export async function evaluateSelector(
   node: VectorSelector,
   evaluator: Evaluator,
@@ -37,14 +37,14 @@ export async function evaluateSelector(
 ): Promise<VectorValue> {
   const series: StepSeries[] = [];
   const cells = new StepColumns(evaluator);
-  // Other series take a column only if they have a value at some step.
+  // Only plain float series are sure to allocate a column, so only they are checked in advance.
   if (output === 'values' && node.extension !== 'smoothed')
     cells.expect(seriesOf(node, evaluator).reduce((count, one) => count + Number(isPlain(one)), 0));
   await eachSelected(node, evaluator, output, cells, (one) => void series.push(cells.counted(one)));
   return { type: 'vector', series };
 }
 
-/** The same for streamed series; see Evaluator.each. */
+/** Like evaluateSelector, but streams the series; see Evaluator.each. */
 export async function passSelector(
   node: VectorSelector,
   evaluator: Evaluator,
@@ -89,7 +89,7 @@ async function eachSelected(
 /** Takes the series and its sample count separately, to avoid allocating an object per series. */
 type TakeStepped = (series: StepSeries, count: number) => void;
 
-/** Where the steps of a selector look. */
+/** Determines the lookback window of each step. */
 interface Lookup {
   readonly grid: Grid;
   readonly shift: Shift;
@@ -97,7 +97,7 @@ interface Lookup {
   readonly notes: DownsamplingNotes;
 }
 
-/** `smoothed`: the value at the step, between the samples around it; before the first there is none. */
+/** `smoothed` interpolates between the samples around a step. Steps before the first have no value. */
 function smoothSeries(
   all: SeriesColumns,
   lookup: Lookup,
@@ -177,7 +177,7 @@ function stepFloats(
   take({ labels, values, present }, coverage.count);
 }
 
-/** The same for series that may have staleness markers. */
+/** Like stepFloats, for series that may have staleness markers. */
 function stepStale(
   labels: Labels,
   samples: Float64Array,
@@ -221,7 +221,7 @@ function eachStep(
   }
 }
 
-/** A series that is downsampled or has histograms, perhaps beside floats. */
+/** Evaluates a series that is downsampled or has histograms, possibly mixed with floats. */
 function stepMixed(columns: SeriesColumns, lookup: Lookup, take: TakeStepped): void {
   const { steps } = lookup.grid;
   const values = new Float64Array(steps);
@@ -238,7 +238,7 @@ function stepMixed(columns: SeriesColumns, lookup: Lookup, take: TakeStepped): v
   take({ labels: columns.labels, values, present, ...(histograms && { histograms }) }, count);
 }
 
-/** Floats and histograms alike; a start time that is not known is 0. */
+/** Outputs the timestamps or start times of floats and histograms. An unknown start time is 0. */
 function stepTimes(
   columns: SeriesColumns,
   lookup: Lookup,

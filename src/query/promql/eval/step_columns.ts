@@ -14,11 +14,11 @@ export interface StepCells {
 }
 
 export interface ColumnSource {
-  /** Nothing is present; values mean nothing yet. */
+  /** Returns columns with no step present. `values` may hold leftover data. */
   next(): StepCells;
-  /** These steps are present: not to be changed. Their values mean nothing yet. */
+  /** Returns columns with the covered steps present. `present` is read-only; the caller fills `values`. */
   nextCovering(coverage: Coverage): StepCells;
-  /** Results that are somewhere already need not be copied. */
+  /** Whether a result may be a view of existing columns instead of a copy. */
   readonly takesShared: boolean;
 }
 
@@ -29,7 +29,7 @@ const firstBlockSeries = 4;
 /** Series times steps that one operator may hold: 600 MB. */
 const cellsMax = 1 << 26;
 
-/** Columns to keep, as many as the context allows; values are 0 at first. */
+/** Allocates zeroed columns for each series, and charges them to the query's memory limit. */
 export class StepColumns implements ColumnSource {
   readonly takesShared = false;
   readonly #evaluator: Pick<Evaluator, 'context' | 'grid'>;
@@ -106,7 +106,7 @@ export class PassingColumns implements ColumnSource {
   }
 
   nextCovering({ present }: Coverage): StepCells {
-    // Series of one target come together, and cover the same steps.
+    // Consecutive series often belong to one target, and then share their coverage.
     if (this.#covering.present !== present) this.#covering = { values: this.#cells.values, present };
     return this.#covering;
   }

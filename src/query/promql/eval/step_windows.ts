@@ -1,17 +1,17 @@
 /**
- * The windows of all steps over one column of times, as indexes. Series of one target have the same times, and a storage
- * hands them out as the same array or as equal ones: their windows, and what depends on times alone, are found once.
+ * Finds the sample indexes of each step's window in a timestamp column. Series of one target have equal
+ * timestamps, so their windows and extrapolation factors are computed once and shared.
  */
 import { type Grid, lookupMs, type Shift } from './grid.ts';
 
-/** What a rate needs of a window's times; in seconds. */
+/** The inputs of rate extrapolation that depend only on timestamps, by step. Durations are in seconds. */
 export interface EdgeDistances {
   /** From the first to the last sample. */
   readonly sampled: Float64Array;
   /** How far to extrapolate beyond the first and the last. */
   readonly toStart: Float64Array;
   readonly toEnd: Float64Array;
-  /** What the change between the samples is multiplied by where it is extrapolated to all of that, and the same per second. */
+  /** Extrapolates the sampled change by `toStart` and `toEnd`. `ratePerSecond` also divides by the range. */
   readonly factor: Float64Array;
   readonly ratePerSecond: Float64Array;
   /**
@@ -21,29 +21,29 @@ export interface EdgeDistances {
   readonly zeroShare: Float64Array;
 }
 
-/** The steps whose windows have enough samples. Shared by all series: not to be changed. */
+/** The steps whose windows have enough samples. Read-only, because series share it. */
 export interface Coverage {
   readonly present: Uint8Array;
   readonly count: number;
 }
 
-/** An edge further from the nearest sample than this many average distances is not extrapolated to. */
+/** Extrapolation reaches a window's edge only within this many average sample intervals. */
 const extrapolationReach = 1.1;
-/** More than what rounding makes of a quotient. */
+/** Exceeds the rounding error of a division. */
 const zeroMargin = 1 + 1e-9;
-/** Windows of so few steps are found anew sooner than remembered. */
+/** Up to this many steps, recomputing the windows is faster than caching them. */
 const fewSteps = 16;
-/** A series with a sample for fewer than one in so many steps is short-lived: few others share its times. */
+/** A series with more steps per sample than this is short-lived, so few others share its timestamps. */
 const shortLifeShare = 8;
 /** Allocating windows costs about as much as computing them this many times. */
 const usesBeforeCaching = 4;
 /** V8 keeps typed arrays up to this length in its heap, where they are cheap to allocate. */
 const heapSteps = 8;
-/** Steps of all windows that a cache remembers: 40 MB with the distances. */
+/** Maximum steps over all entries of a cache: 40 MB, including the distances. */
 const cachedStepsMax = 1 << 19;
 
 export class StepWindows {
-  /** What they are over. */
+  /** The column that `from` and `to` index. */
   timestamps: Float64Array = new Float64Array(0);
   /** Samples `from[step] <= i < to[step]` lie in (end - range, end]. */
   readonly from: Int32Array;
@@ -53,9 +53,9 @@ export class StepWindows {
   endStep = 0;
   /** The most samples that a window has. */
   windowMax = 0;
-  /** Each window has samples and ends one behind that of the step before: the last ones lie side by side. */
+  /** No window is empty and `to` grows by one per step, so the windows' last samples are contiguous. */
   isPaced = false;
-  /** And begins one behind it, with two samples at least: so do the first ones. */
+  /** Like `isPaced`, but the first samples are contiguous too, and each window has at least two samples. */
   isEvenlyPaced = false;
   readonly rangeMs: number;
   readonly #grid: Grid;
@@ -64,7 +64,7 @@ export class StepWindows {
   #distances: EdgeDistances | undefined;
   #hasDistances = false;
   readonly #coverage: (Coverage | undefined)[] = [undefined, undefined, undefined];
-  /** For each of them, used again. */
+  /** Reusable buffers for the coverages of one and of two samples. */
   readonly #present: readonly Uint8Array[];
 
   constructor(timestamps: Float64Array, grid: Grid, shift: Shift, rangeMs: number) {
@@ -72,7 +72,7 @@ export class StepWindows {
     this.#grid = grid;
     this.#shift = shift;
     const { steps } = grid;
-    // In one piece: to get a small array its memory takes as long as to fill it.
+    // One buffer for all columns, because allocating a small array takes as long as filling it.
     const memory = steps <= heapSteps ? undefined : new ArrayBuffer(steps * 10);
     this.from = memory ? new Int32Array(memory, 0, steps) : new Int32Array(steps);
     this.to = memory ? new Int32Array(memory, steps * 4, steps) : new Int32Array(steps);
@@ -82,7 +82,7 @@ export class StepWindows {
     this.lookAt(timestamps);
   }
 
-  /** Finds the windows over other times, in the place of those before. */
+  /** Recomputes the windows in place for another timestamp column. */
   lookAt(timestamps: Float64Array): void {
     const { rangeMs } = this;
     const grid = this.#grid;
@@ -116,7 +116,7 @@ export class StepWindows {
     this.isEvenlyPaced = isPaced && isEvenlyPaced;
   }
 
-  /** Sets the windows before the first sample and after the last. */
+  /** Sets `firstStep` and `endStep`, and empties the windows outside them. */
   #findSpan(): void {
     const { timestamps, rangeMs } = this;
     const { length } = timestamps;
@@ -144,7 +144,7 @@ export class StepWindows {
     return low;
   }
 
-  /** The samples of all windows, and of the last. */
+  /** The sum of all windows' sample counts. */
   get samples(): number {
     if (this.#samples === undefined) {
       let samples = 0;
@@ -161,7 +161,7 @@ export class StepWindows {
     return last < 0 ? 0 : (this.to[last] as number) - (this.from[last] as number);
   }
 
-  /** The steps whose windows have `samplesMin` samples. */
+  /** The steps whose windows have at least `samplesMin` samples. */
   withAtLeast(samplesMin: 1 | 2): Coverage {
     const known = this.#coverage[samplesMin];
     if (known !== undefined) return known;
@@ -179,7 +179,7 @@ export class StepWindows {
     return coverage;
   }
 
-  /** Of windows with two samples at least. */
+  /** Valid only for steps whose windows have at least two samples. */
   get distances(): EdgeDistances {
     this.#distances ??= distancesOf(this.#grid.steps);
     if (!this.#hasDistances) this.#findDistances(this.#distances);
@@ -213,7 +213,7 @@ export class StepWindows {
   }
 }
 
-/** The first place in `[from, end)` whose time is after `timeMs`, or `end`; found in strides, then one by one. */
+/** The first index in `[from, end)` whose timestamp is after `timeMs`, or `end` if there is none. */
 function firstAfter(times: Float64Array, from: number, end: number, timeMs: number, stride: number): number {
   let at = from;
   if (stride > 2) while (at + stride <= end && (times[at + stride - 1] as number) <= timeMs) at += stride;
@@ -236,9 +236,9 @@ function distancesOf(steps: number): EdgeDistances {
 }
 
 /**
- * Caches the windows of timestamp columns, up to a limit, since the series of one target need not be adjacent. The key
- * is the first and last timestamp, which rarely collide. Columns that few series have, as those of short-lived pods, take
- * turns in one instance.
+ * Caches the windows of timestamp columns, up to a limit, since the series of one target need not be
+ * adjacent. The key combines the length and the first and last timestamp. Rare columns, such as those of
+ * short-lived pods, are recomputed in one reused instance.
  */
 export class StepWindowsCache {
   readonly #grid: Grid;
@@ -261,7 +261,7 @@ export class StepWindowsCache {
   of(timestamps: Float64Array): StepWindows {
     if (this.#last === undefined || !isSame(this.#last.timestamps, timestamps))
       this.#last = this.#cached(timestamps) ?? this.#computed(timestamps);
-    // The next series probably has this very array, which is compared at once.
+    // The next series probably has the same array, so `isSame` can skip comparing the elements.
     this.#last.timestamps = timestamps;
     return this.#last;
   }

@@ -30,7 +30,7 @@ export interface RangeSeries extends SeriesColumns {
   readonly dropName?: boolean;
 }
 
-/** Where the windows of a range vector lie. */
+/** The offset and length of a range vector's windows. */
 export interface RangeShape {
   readonly shift: Shift;
   readonly rangeMs: number;
@@ -43,12 +43,12 @@ export interface RangeVector extends RangeShape {
   readonly series: readonly RangeSeries[];
 }
 
-/** A range vector whose series come one after the other. */
+/** A range vector whose series are streamed. */
 export interface RangeSource {
   readonly range: RangeShape;
   /** Series may still have staleness markers. */
   readonly isRaw: boolean;
-  /** The columns of a series may be overwritten when it is taken. */
+  /** A series' columns may be overwritten once `take` has finished with it. */
   each(take: (series: RangeSeries) => Taken): Promise<void>;
 }
 
@@ -62,7 +62,7 @@ export class Window {
   /** The window's open left and closed right edge. */
   startMs = 0;
   endMs = 0;
-  /** Set when samples outside of the edges are among from..to. */
+  /** If set, `from..to` may include samples outside the window's edges. */
   extension: Extension | undefined;
   /** The evaluation time, which offset and `@` do not move. */
   stepMs = 0;
@@ -76,7 +76,7 @@ export class Window {
     return this.to - this.from;
   }
 
-  /** `change` plus the value that a counter had before each of its resets inside the window, one after the other. */
+  /** Adds to `change` the counter's value before each reset in the window, in time order. */
   withResets(change: number): number {
     this.#resets ??= resetIndexes(this.values);
     const resets = this.#resets;
@@ -93,7 +93,7 @@ export class Window {
   }
 }
 
-/** Where a value is below the one before it. */
+/** The indexes of counter resets: values that are lower than their predecessor. */
 function resetIndexes(values: Float64Array): number[] {
   const indexes: number[] = [];
   for (let i = 1; i < values.length; i++) {
@@ -105,7 +105,7 @@ function resetIndexes(values: Float64Array): number[] {
 /** Computes the window's result. Returns false when there is none. `args` are the other arguments at this step. */
 export type WindowKernel = (window: Window, args: Float64Array) => boolean;
 
-/** Evaluates an expression of type range vector. `inner` is told what the steps of a subquery look at. */
+/** Evaluates an expression of type range vector. `inner` counts the samples that a subquery reads. */
 export async function evaluateRange(
   expr: Expr,
   evaluator: Evaluator,
@@ -128,7 +128,7 @@ export async function evaluateRange(
   return { ...range, series: series.map((one) => withoutResetHints(toColumns(one, times))) };
 }
 
-/** The same, series by series. */
+/** Like evaluateRange, but streams the series. */
 export function rangeSource(expr: Expr, evaluator: Evaluator): RangeSource {
   const node = unwrapParens(expr);
   if (node.kind === 'matrix') {
@@ -177,7 +177,7 @@ function selectorShape({ selector, range }: MatrixSelector, { context }: Evaluat
 /** The time, window bounds and working columns that a step of a subquery needs, whatever its series. */
 const subqueryStepBytes = 48;
 
-/** And the steps inside of it. */
+/** Returns a subquery's range, and the grid and timestamps of its inner steps. */
 function subqueryShape(
   node: SubqueryExpr,
   evaluator: Evaluator,
@@ -194,8 +194,8 @@ function subqueryShape(
 }
 
 /**
- * The steps of a subquery skip samples or repeat them, so what histograms say of a reset since the one before is not
- * true of its windows.
+ * A counter reset hint refers to the previous stored sample. A subquery's steps can skip or repeat samples,
+ * which invalidates the hints.
  */
 function withoutResetHints(series: RangeSeries): RangeSeries {
   if (series.histograms === undefined) return series;
@@ -213,7 +213,7 @@ export function stepTimes(grid: Grid): Float64Array {
   return times;
 }
 
-/** The values that are present, with the times of their steps. Where all are, the columns are `times` and the series' own. */
+/** Converts the present steps to samples. A float series with every step present is not copied. */
 export function toColumns(series: StepSeries, times: Float64Array): RangeSeries {
   const { labels, present, values, histograms, dropName } = series;
   if (histograms === undefined && isWhole(present)) {
@@ -248,9 +248,9 @@ export function toColumns(series: StepSeries, times: Float64Array): RangeSeries 
 export const samplesBetweenPauses: number = 1 << 14;
 
 /**
- * Runs a kernel over all windows of one series, into cells of which none is present. `args` holds one column per other
- * argument. Steps whose window is empty have no value. Gives the most samples that a window has, those of the last one,
- * and how many results.
+ * Runs a kernel over the non-empty windows of one series. `present` must be all zero at first, and `args` has
+ * a column for each other argument. Returns the number of results, and the sample counts of the largest and
+ * the last window.
  */
 export function* runWindows(
   columns: RangeSeries,

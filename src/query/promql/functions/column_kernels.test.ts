@@ -79,11 +79,11 @@ function compute(kernel: ColumnKernel, cache: StepWindowsCache, list: [number, n
   assert.equal(count, plainSum(Float64Array.from(present)));
   const results = new Float64Array(steps);
   kernel.fill(values, windows, results, windows.firstStep, kernel.scan?.(values));
-  // What a step without a result has does not count.
+  // The value of a step without a result is unspecified, so it is not compared.
   return { values: results.map((one, i) => (present[i] === 1 ? one : 0)), present };
 }
 
-test('a kernel of whole columns gives what that of windows gives, for series after series', () => {
+test('column kernels match per-window kernels, also when series share cached windows', () => {
   fc.assert(
     fc.property(
       fc.array(series, { maxLength: 4 }),
@@ -93,7 +93,7 @@ test('a kernel of whole columns gives what that of windows gives, for series aft
         const range: RangeShape = { shift, rangeMs, lookbackMs: 0 };
         for (const [name, column, windows] of kernels) {
           const cache = new StepWindowsCache(grid, shift, rangeMs);
-          // The same times again, as series of one target have them: side by side, and often enough apart to be cached.
+          // Repeat the timestamps, as a target's series do: consecutively, then interleaved until cached.
           for (const list of [...all.flatMap((one) => [one, one]), ...Array(5).fill(all).flat()]) {
             const expected = { values: new Float64Array(grid.steps), present: new Uint8Array(grid.steps) };
             atOnce(
@@ -112,7 +112,7 @@ test('a kernel of whole columns gives what that of windows gives, for series aft
   );
 });
 
-test('a sum by running sums is exact where they are used', () => {
+test('running sums give exact sums and means for small integers', () => {
   fc.assert(
     fc.property(series, grids, fc.integer({ min: 1, max: 200_000 }), (list, grid, rangeMs) => {
       const cache = new StepWindowsCache(grid, shift, rangeMs);
@@ -122,7 +122,7 @@ test('a sum by running sums is exact where they are used', () => {
       const samples = columnsOf(list).values;
       for (let step = 0; step < grid.steps; step++) {
         const window = samples.subarray(from[step], to[step]);
-        // Of integers, and so exact, if no value is huge.
+        // The values are integers, so the plain sum is exact unless one is huge.
         if (window.some((one) => !(Math.abs(one) < 1e6))) continue;
         assert.equal(values[step], plainSum(window) + 0);
         if (window.length > 0 && values[step] !== 0 && samples.every((one) => Math.abs(one) < 1e6)) {
@@ -134,7 +134,7 @@ test('a sum by running sums is exact where they are used', () => {
   );
 });
 
-test('sums that running sums cannot give exactly are computed range by range', () => {
+test('a window is summed directly if the running sum would be inexact', () => {
   const told: number[] = [];
   const remember = (_values: Float64Array, from: number): number => {
     told.push(from);
@@ -146,12 +146,12 @@ test('sums that running sums cannot give exactly are computed range by range', (
   const windows = new StepWindowsCache(grid, { atMs: undefined, offsetMs: 0 }, 1000).of(timestamps);
   const values = new Float64Array(5);
   sumColumn(false, remember).fill(samples, windows, values, 0);
-  // Beside 1e30 the others are lost.
+  // After 1e30, a running sum loses the small values to rounding.
   assert.deepEqual([...values], [1e30, 7, 7, 7, 7]);
   assert.deepEqual(told, [1, 2, 3, 4]);
 });
 
-test('values before resets are added one after the other, as they come', () => {
+test('increase corrects counter resets in time order, so a huge value does not absorb a small one', () => {
   const grid = { startMs: 3000, stepMs: 1000, steps: 1 };
   const timestamps = Float64Array.of(1000, 2000, 3000);
   const windows = new StepWindowsCache(grid, { atMs: undefined, offsetMs: 0 }, 3000).of(timestamps);
@@ -170,7 +170,7 @@ test('resets are found in one pass, unless any value is NaN', () => {
     assert.equal(resetsWithoutNaN(Float64Array.from(values)), undefined);
 });
 
-test('a scan never vouches for samples among which is a NaN', () => {
+test('scan returns undefined if any sample is NaN', () => {
   const kernels = [extrapolatedColumn(true, true), sumColumn(false, () => 0)];
   const samples = fc.array(fc.oneof(fc.integer(), fc.double({ noNaN: true })), { maxLength: 20 });
   fc.assert(

@@ -29,10 +29,10 @@ import type { ColumnKernel } from './column_kernels.ts';
 import { type FoldKernel, foldKernels } from './fold_kernels.ts';
 import { type Results, SummarizedWindows, type SummaryUse } from './summarized_windows.ts';
 
-/** What is done with each series. */
+/** A range function's implementations for the different kinds of series. */
 export interface SeriesKernels {
   readonly floats: WindowKernel;
-  /** The same as `floats` for series of plain floats whose windows are not extended. */
+  /** Equivalent to `floats`, for all steps at once. Only for plain floats without a range extension. */
   readonly column?: ColumnKernel | undefined;
   readonly mixed: MixedKernel;
   readonly usesStartTimes: boolean;
@@ -44,15 +44,15 @@ export interface WindowedRun {
   readonly kernels: SeriesKernels;
   /** The other arguments, a column each. */
   readonly args: readonly Float64Array[];
-  /** What annotations point to. */
+  /** The position in the query that annotations refer to. */
   readonly span: Span;
-  /** Where results are put. */
+  /** Provides the output columns. */
   readonly cells: ColumnSource;
   /** Throws ExecutionError when the function does not take such a range vector. */
   readonly accept: (range: RangeShape) => void;
 }
 
-/** Hands out one result for each series that has any. `expr` is of type range vector. */
+/** Streams the result of each series that has a value at any step. `expr` must be a range vector. */
 export async function eachWindowed(
   expr: Expr,
   evaluator: Evaluator,
@@ -65,7 +65,7 @@ export async function eachWindowed(
   await source.each((series) => runner.run(series));
 }
 
-/** The same with columns to keep. */
+/** Like eachWindowed, but returns all results, each with its own columns. */
 export async function allWindowed(
   expr: Expr,
   evaluator: Evaluator,
@@ -113,7 +113,7 @@ class SeriesRunner {
     return this.#whole(columns, this.#column);
   }
 
-  /** Most series take one step, and cost no promise. */
+  /** Most series finish without yielding, and then need no promise. */
   #paced(steps: Steps<StepSeries | undefined>, dropName?: boolean): Taken {
     const first = steps.next();
     if (first.done === true) return this.#give(first.value, dropName);
@@ -181,7 +181,7 @@ class SeriesRunner {
     const { context, grid, counts } = this.#evaluator;
     const { kernels, args, span } = this.#run;
     const notes = new SeriesNotes(context.annotations, span, columns.labels.metricName);
-    // Start times that don't matter are not for the kernel to see.
+    // Hide start times from the kernel unless both the function and the query use them.
     const { startTimes, ...rest } = columns;
     const { windowMax, lastCount, ...result } = yield* runMixedWindows(
       this.#usesStartTimes && startTimes !== undefined ? columns : rest,

@@ -1,15 +1,15 @@
 /**
- * Columns cut from larger ones. A short typed array with memory of its own costs the allocator and the garbage collector
- * more than filling it; those of one answer live and die together.
+ * Allocates columns as views of larger buffers. Allocating and collecting a short typed array costs more than
+ * filling it, and the columns of one result have the same lifetime.
  */
 import type { PartColumn, PartMemory } from '../../../lib/model/index.ts';
 
 const blockLength = 8192;
-/** A loop copies as few elements sooner than a view of them is made. */
+/** Up to this many elements, copying in a loop is faster than creating a view for `set`. */
 const loopedMax = 48;
 /** The size of the first slab: a result of a few samples must not cost 64 KiB in each shard. */
 const blockLengthMin = 256;
-/** Joined columns that are remembered; beyond, all are forgotten. */
+/** The cache of joined columns is cleared when it exceeds this size. */
 const joinedBytesMax: number = 16 * 2 ** 20;
 
 interface Joined {
@@ -20,7 +20,7 @@ interface Joined {
 const noBlock = new Float64Array(0);
 const noWords = new Uint32Array(0);
 
-/** A small query makes one for each shard, most of which serve few series: what they may not need is made when they do. */
+/** Allocates its buffers and maps lazily, because even a small query creates an arena for each shard. */
 export class ColumnArena {
   readonly #memory: PartMemory | undefined;
   #block = noBlock;
@@ -29,16 +29,16 @@ export class ColumnArena {
   #nextLength = blockLengthMin;
   #joined: Map<Float64Array, Joined> | undefined;
   #joinedBytes = 0;
-  /** The column of times handed out last, and those before it by `keyOf`. */
+  /** The last result of `shared`, and its earlier results by `keyOf`. */
   #lastTimes: Float64Array | undefined;
   #earlierTimes: Map<number, Float64Array> | undefined;
 
-  /** With `memory` the columns are cut from that, and good until it is used again. */
+  /** If `memory` is given, columns are allocated from it, and are valid until it is reused. */
   constructor(memory?: PartMemory) {
     this.#memory = memory;
   }
 
-  /** A column that holds anything; the caller fills it. */
+  /** Returns a column with unspecified contents, which the caller must fill. */
   take(count: number): Float64Array<ArrayBuffer> {
     if (this.#memory !== undefined) return this.#memory.column(count).values;
     if (count * 4 > blockLength) return new Float64Array(count);
@@ -54,7 +54,7 @@ export class ColumnArena {
     return column;
   }
 
-  /** A column with the elements `[from, to)` of another, whose words are given, bit for bit. */
+  /** Copies elements `[from, to)` bit for bit. `words` is the source column, viewed as 32-bit words. */
   copied(words: Uint32Array, from: number, to: number): Float64Array<ArrayBuffer> {
     const { values, words: target, at } = this.#takeWords(to - from);
     if (to - from > loopedMax) target.set(words.subarray(from * 2, to * 2), at);
@@ -62,7 +62,7 @@ export class ColumnArena {
     return values;
   }
 
-  /** A column with the elements at the given places of another, whose words are given, bit for bit. */
+  /** Like `copied`, for the elements at the indexes `places`. */
   picked(words: Uint32Array, places: Uint32Array): Float64Array<ArrayBuffer> {
     const { values, words: target, at: begin } = this.#takeWords(places.length);
     let at = begin;
@@ -74,7 +74,7 @@ export class ColumnArena {
     return values;
   }
 
-  /** A column, and where its words are among others. */
+  /** Allocates a column, and returns it with a 32-bit view of its buffer and its offset in that view. */
   #takeWords(count: number): PartColumn {
     if (this.#memory !== undefined) return this.#memory.column(count);
     const values = this.take(count);
@@ -82,7 +82,7 @@ export class ColumnArena {
     return { values, words: this.#words, at: (this.#used - count) * 2 };
   }
 
-  /** Of `times` those in `[from, to)`, in a column that may be one that was handed out before; not to be changed. */
+  /** Returns a read-only copy of `times[from, to)`, reusing an equal earlier copy if possible. */
   shared(times: Float64Array, from: number, to: number): Float64Array {
     const last = this.#lastTimes;
     if (last !== undefined && isPart(last, times, from, to)) return last;
@@ -102,8 +102,8 @@ export class ColumnArena {
   }
 
   /**
-   * Columns of times one behind the other. Those of a target's series are alike, so that what was joined for one serves
-   * the others; not to be changed.
+   * Concatenates timestamp columns. The result is read-only and cached, because the series of one target have
+   * equal timestamps.
    */
   joined(columns: readonly { readonly times: Float64Array }[]): Float64Array {
     const first = columns[0]?.times;
@@ -145,7 +145,7 @@ function isEqual(a: Float64Array, b: Float64Array): boolean {
   return a === b || isPart(a, b, 0, b.length);
 }
 
-/** Whether a column is what another one has in `[from, to)`. */
+/** Whether `column` equals `of[from, to)`. */
 function isPart(column: Float64Array, of: Float64Array, from: number, to: number): boolean {
   if (column.length !== to - from) return false;
   for (let k = 0; k < column.length; k++) if (column[k] !== of[from + k]) return false;

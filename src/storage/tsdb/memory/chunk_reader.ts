@@ -1,9 +1,7 @@
 /**
- * Reads the samples of many series that came in order, as a query wants them: in columns of their own, cut to a
- * range, and where a query looks at a few instants only, thinned to the samples that it will see. The series of a
- * target are scraped together, so their chunks share their times: what was found out for one series (which chunks,
- * which times, which samples of them) is kept, and serves the next one if its chunks have the same blocks of times.
- * Only values are decoded for each.
+ * Copies in-order samples from the head's chunks into columns, limited to a time range. If a query needs only
+ * the newest sample at each step, the other samples may be left out. Series of one target share their
+ * timestamp blocks, so consecutive series reuse the decoded timestamps, and only their values are decoded.
  */
 import type { Lookups } from '../../../lib/model/index.ts';
 import { ColumnArena } from '../block/column_arena.ts';
@@ -13,7 +11,7 @@ import { type ChunkSlab, unitOf } from './chunk_slab.ts';
 import { type SeriesPage, tailSamples } from './series_page.ts';
 import { blockHeaderBytes } from './time_columns.ts';
 
-/** Before a chunk's values; see sample_chunks.ts. */
+/** The size of the header that precedes a chunk's values; see sample_chunks.ts. */
 export const chunkHeaderBytes = 10;
 
 /** The samples wanted from each series: those with `fromMs <= t <= toMs`, or the subset that `newestAt` selects. */
@@ -23,10 +21,10 @@ interface Wanted {
   readonly newestAt?: Lookups | undefined;
 }
 
-/** The largest part of the samples for which thinning pays. */
+/** Leaving out unneeded samples is worthwhile only if at most this fraction remains. */
 const thinnedShareMax = 0.75;
 
-/** Chunks with their blocks of times, oldest first. */
+/** A series' chunks with their timestamp blocks, oldest first. */
 class Chain {
   chunks = new Uint32Array(16);
   blocks = new Uint32Array(16);
@@ -57,7 +55,7 @@ class Chain {
   }
 }
 
-/** Times of the newest raw samples of a series. */
+/** The timestamps of a series' tail: its newest samples, which are not compressed yet. */
 class TailTimes {
   baseMs = 0;
   count = 0;
@@ -78,14 +76,14 @@ class TailTimes {
   }
 }
 
-/** Reads the series of one selection after the other. */
+/** Reused across selections: call `begin`, then `read` for each series. */
 export class ChunkReader {
   readonly #slab: ChunkSlab;
   #wanted: Wanted = { fromMs: 0, toMs: 0 };
   #arena = new ColumnArena();
-  /** Older samples than those that stand there are not looked at. */
+  /** Chunks before the one that covers this time are skipped. */
   #oldestMs = 0;
-  /** For the previous series and the current one. */
+  /** `#known` has the previous series' chunks, and `#chain` the current one's. */
   #known = new Chain();
   #chain = new Chain();
   readonly #tail = new TailTimes();
@@ -99,11 +97,11 @@ export class ChunkReader {
   #picks: Uint32Array | undefined;
   #allPicks = new Uint32Array(512);
   #isNew = true;
-  /** The one instant at which the newest sample is wanted; -Infinity if more is. */
+  /** The lookup time if only one sample per series is wanted, otherwise -Infinity. */
   #instantMs = Number.NEGATIVE_INFINITY;
   #instantTimes: Float64Array | undefined;
 
-  /** The series that was read last. */
+  /** The result of the last successful `read`. */
   times: Float64Array = new Float64Array(0);
   values: Float64Array = new Float64Array(0);
 
@@ -111,7 +109,7 @@ export class ChunkReader {
     this.#slab = slab;
   }
 
-  /** To be called before the series of a selection, whose columns are then the arena's, are read. */
+  /** Starts a selection. Its result columns are allocated from `arena`. */
   begin(wanted: Wanted, arena: ColumnArena): void {
     this.#wanted = wanted;
     this.#arena = arena;
@@ -145,7 +143,7 @@ export class ChunkReader {
     return true;
   }
 
-  /** Most instant queries ask for the present, whose sample is in the tail: no chunk is looked at. */
+  /** Most instant queries are for the current time, whose sample is in the tail, so no chunk is read. */
   #readNewest(page: SeriesPage, i: number, tailCount: number): boolean {
     const tailMs = page.tailBaseMs[i] as number;
     let at = i * tailSamples + tailCount - 1;
@@ -163,12 +161,12 @@ export class ChunkReader {
     return true;
   }
 
-  /** Notes the chunks that may hold what is wanted. */
+  /** Collects in `#chain` the chunks that may have wanted samples. */
   #walk(page: SeriesPage, i: number, tailMs: number): void {
     const chain = this.#chain;
     chain.length = 0;
     const oldestMs = this.#oldestMs;
-    // Everything in a chunk is older than what follows it.
+    // All chunks are older than the tail.
     if (tailMs <= oldestMs) return;
     const { toMs } = this.#wanted;
     let chunk = page.firstChunk[i] as number;
@@ -245,12 +243,12 @@ export class ChunkReader {
     }
     for (let k = 0; k < this.#picks.length; k++) times[k] = times[this.#picks[k] as number] as number;
     this.times = this.#arena.shared(times, 0, this.#picks.length);
-    // Of a thinned series only the chunks with samples that are kept need be decoded.
+    // Only the chunks from the first to the last picked sample need decoding.
     this.#from = this.#picks[0] ?? to;
     this.#to = this.#picks.length === 0 ? this.#from : (this.#picks.at(-1) as number) + 1;
   }
 
-  /** Values are moved as words, so that a NaN stays what it is. */
+  /** Copies values as 32-bit words to preserve NaN bit patterns, such as staleness markers. */
   #readValues(chain: Chain, page: SeriesPage, i: number): void {
     const from = this.#from;
     const to = this.#to;

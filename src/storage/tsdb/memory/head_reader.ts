@@ -51,7 +51,7 @@ export interface HeadSelectOptions {
   readonly memory?: PartMemory | undefined;
   /** Only these series are read. They have passed the matchers. */
   readonly pinned?: PinnedSeries | undefined;
-  /** The read gives up if several series take more than this. */
+  /** `select` returns undefined if its samples exceed this size while series remain to be read. */
   readonly bytesMax?: number | undefined;
 }
 
@@ -118,7 +118,7 @@ export class HeadReader {
     return response;
   }
 
-  /** The samples of one series, below the floor too. */
+  /** The samples of one series, including those older than the shard's floor. */
   samplesOf(shard: number, labels: Labels, fromMs: number, toMs: number): SeriesColumns | undefined {
     const slot = this.#index.find(shard, labels);
     if (slot < 0) return undefined;
@@ -135,7 +135,7 @@ export class HeadReader {
     };
   }
 
-  /** What is older than the shard's floor, for each epoch. */
+  /** The samples that are older than the shard's floor, grouped by epoch. */
   selectOutOfOrder(
     shard: number,
     matchers: readonly Matcher[],
@@ -172,7 +172,10 @@ export class HeadReader {
     return Array.from(byEpoch, ([epoch, columns]) => ({ epoch, columns })).sort((a, b) => a.epoch - b.epoch);
   }
 
-  /** The label sets with a sample in the range, below the floor too, a few thousand at a time and in no order. */
+  /**
+   * Yields the label sets that have a sample in the range, even one older than the shard's floor. They come
+   * unsorted, a few thousand at a time.
+   */
   *series(
     shard: number,
     { matchers, fromMs, toMs, page }: SeriesQuery,
@@ -203,7 +206,7 @@ export class HeadReader {
     return this.#index.seriesCount(shard) > count && this.candidateCount(shard, matchers) > count;
   }
 
-  /** For each selector, its series as of the first step, except those that ended before `fromMs`. */
+  /** Pins each selector's series before the first yield. Omits series that ended before `fromMs`. */
   *pin(shard: number, selectors: readonly (readonly Matcher[])[], fromMs: number): Steps<PinnedSeries[]> {
     const { series } = this.#index;
     const all = selectors.map((matchers) => {
@@ -233,7 +236,7 @@ export class HeadReader {
     return slot < 0 ? Number.NEGATIVE_INFINITY : this.#index.series.page(slot).newestMs(slot & pageMask);
   }
 
-  /** By slot, the pinned time of the series that may have got samples up to `toMs` since. */
+  /** Maps slot to pinned timestamp, for series that may have gained samples up to `toMs` since `pin`. */
   #appendedSince({ refs, newestMs }: PinnedSeries, toMs: number): Map<number, number> {
     const appended = new Map<number, number>();
     for (let i = 0; i < refs.length; i++) {
@@ -248,7 +251,7 @@ export class HeadReader {
     const labels = this.#labels(slot);
     const timestamps = arena.shared(column.times, 0, column.count);
     const values = arena.take(column.count);
-    // Moves bits, those of NaNs too.
+    // `set` preserves NaN bit patterns, such as staleness markers.
     values.set(column.values.subarray(0, column.count));
     const histograms = column.takeHistograms();
     const startTimes = this.#samples.startTimes(slot, column);

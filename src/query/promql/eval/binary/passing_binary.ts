@@ -1,7 +1,8 @@
 /**
- * Binary operators that stream one side series by series: a vector with a scalar, the left side of `and` and `unless`, or
- * the "many" side of two vectors if each of its series matches at most one of the other side. The labels that the side's
- * selector found must show this, and that no two results have equal labels. Otherwise both sides are evaluated in full.
+ * Binary operators that stream one operand: a vector combined with a scalar, the left side of `and` and
+ * `unless`, or the "many" side of two vectors. The last case requires that each series has at most one match
+ * and that all results have distinct labels, which is checked on the selector's series beforehand. Otherwise
+ * both sides are evaluated in full.
  */
 
 import { assert, endsStep, inSlices, type Steps } from '../../../../lib/base/index.ts';
@@ -61,7 +62,10 @@ interface Source {
   readonly isNameless: boolean;
 }
 
-/** The selector to each of whose series belongs one of the expression at most, with the same labels but for metadata. */
+/**
+ * Finds the selector that the expression maps series by series: each input series gives at most one result,
+ * with the same labels apart from metadata.
+ */
 function sourceOf(expr: Expr): Source | undefined {
   const node = unwrapParens(expr);
   if (node.kind === 'vector') return { selector: node, isNameless: false };
@@ -75,7 +79,7 @@ function sourceOf(expr: Expr): Source | undefined {
   return undefined;
 }
 
-/** As evaluateBinary, series by series. `expr` is one for which mayPass holds. */
+/** Like evaluateBinary, but streams the results. Requires that mayPass accepts `expr`. */
 export async function passBinary(expr: BinaryExpr, evaluator: Evaluator, take: TakeSeries): Promise<void> {
   const many = manySide(expr);
   const other = many === expr.lhs ? expr.rhs : expr.lhs;
@@ -115,7 +119,7 @@ async function knownSide({ lhs }: BinaryExpr, many: Expr, other: Expr, evaluator
   }
 }
 
-/** Floats alone, and without their metadata still different from each other. */
+/** Whether all series have only floats and equal metadata, so that dropping it keeps them distinct. */
 function arePlain(found: readonly SeriesColumns[]): boolean {
   const first = found[0]?.labels;
   return (
@@ -166,7 +170,7 @@ function sourceMatchLabels(matching: VectorMatching, isNameless: boolean): Label
     : matchLabels(matching);
 }
 
-/** Undefined where a series meets several, or results may have the same labels. */
+/** Returns undefined if there are histograms, a match is ambiguous, or results may have equal labels. */
 function* withVector(
   expr: BinaryExpr,
   found: readonly SeriesColumns[],
@@ -196,7 +200,7 @@ function* withVector(
   };
 }
 
-/** The one series that each of the selector's may meet, by index. */
+/** The matching series in `ones` for each index of `found`. Undefined if streaming is unsafe. */
 function* partnersOf(
   matching: VectorMatching,
   found: readonly SeriesColumns[],
@@ -216,7 +220,7 @@ function* partnersOf(
   const reduceFound = sourceMatchLabels(matching, isNameless);
   const partners: (StepSeries | undefined)[] = [];
   const isOneToOne = matching.cardinality === 'one-to-one';
-  /** By partner: the labels of the first series that met it. */
+  /** For each index of `ones`, the labels of the first series that matched it. */
   const firsts = new Array<Labels | undefined>(ones.length);
   for (let i = 0; i < found.length; i++) {
     if (endsStep(i)) yield;

@@ -1,6 +1,6 @@
 /**
- * Set operators: `and`, `or`, `unless` keep or leave series of one side by whether the other side has any series
- * in their match group at that step. Values pass unchanged.
+ * The set operators `and`, `or` and `unless` keep or drop each step of a series, depending on whether the
+ * other side has a matching series at that step. They never change values.
  */
 import type { Steps } from '../../../../lib/base/index.ts';
 import { type LabelFunction, LabelsMap, labelSetBytes } from '../../../../lib/model/index.ts';
@@ -11,14 +11,14 @@ import { byteColumn } from '../short_columns.ts';
 import { endsSeriesStep, isEmptyColumn, isWhole, mergeSameLabels, type VectorValue } from '../values.ts';
 import { defaultMatching, matchLabels } from './matching.ts';
 
-/** Both sides are on one grid; their columns are overwritten and handed on in the result. */
+/** Both sides must have the same grid. Their columns are modified in place and reused in the result. */
 export function* evaluateSet(
   { op, matching }: BinaryExpr,
   lhs: StepSeries[],
   rhs: StepSeries[],
   charge: Charge,
 ): Steps<VectorValue> {
-  // `or` keeps all of the left, and of the right what has no partner.
+  // `or` keeps the whole left side, and the right side's samples that have no match on the left.
   const [filtered, others] = op === 'or' ? [rhs, lhs] : [lhs, rhs];
   if (filtered.length === 0) return { type: 'vector', series: lhs };
   const reduce = matchLabels(matching ?? defaultMatching);
