@@ -103,7 +103,7 @@ export class PolicyAgreement {
     if (this.#clock.nowMs() >= graceEndMs) return [];
     const end = new Date(graceEndMs).toISOString();
     const message = isUndone(inForce)
-      ? `The change of the policy is undone. Only samples that its longer retention kept may be removed, from ${end} on`
+      ? `The change of the policy is undone. Samples that are older than the restored retention may be removed from ${end} on`
       : `The policy's retention or downsampling has changed, and may remove stored samples from ${end} on`;
     return [{ code: 'history_change_pending', severity: 'warning', message }];
   }
