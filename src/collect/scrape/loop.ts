@@ -302,7 +302,7 @@ export class ScrapeLoop {
 
   /** Yields, so that a large exposition does not block the thread. */
   async #readOn(reader: ExpositionReader, signal: AbortSignal | undefined): Promise<void> {
-    const pace = new Pace(this.#deps.clock, signal ?? new AbortController().signal, true);
+    const pace = Pace.ofIngestion(this.#deps.clock, signal);
     do {
       if (pace.due) await pace.pause();
     } while (reader.read(bytesAtOnce));

@@ -99,3 +99,19 @@ test('old work rests after urgent work has begun, but not for more than half of 
   }
   assert.ok(slices >= 40 && slices <= 60, `${slices} slices of 2 ms in 200 ms`);
 });
+
+test('a scrape gets half of the time beside any number of rules whose slices overrun, and they go on too', async () => {
+  let nowMs = 0;
+  clock = { ...systemClock, monotonicMs: () => nowMs };
+  const endOf = async (pace: Pace, slices: number, sliceMs: number) => {
+    for (let slice = 0; slice < slices; slice++) {
+      await pace.pause();
+      nowMs += sliceMs;
+    }
+    return nowMs;
+  };
+  const rules = Array.from({ length: 30 }, () => endOf(newPace(true), 20, 50));
+  const endMs = await endOf(Pace.ofIngestion(clock), 1000, 2);
+  await Promise.all(rules);
+  assert.ok(endMs > 3500 && endMs <= 4000, `2,000 ms of work took ${endMs} ms`);
+});

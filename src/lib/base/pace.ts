@@ -13,9 +13,11 @@ const restMs = 25;
 /** Old work rests for at most this share of the time, and saves up at most `restCreditMaxMs`. */
 const restShare = 0.5;
 const restCreditMaxMs = 2_000;
+/** A slice can overrun by far. Ingestion that has waited for one runs as long afterwards, up to this time. */
+const repaidMaxMs = 100;
 
 /** The lowest rank runs next. */
-const Rank = { urgent: 0, new: 1, young: 2, old: 3 } as const;
+const Rank = { ingestion: 0, urgent: 1, new: 2, young: 3, old: 4 } as const;
 type Rank = (typeof Rank)[keyof typeof Rank];
 
 /** By the slices that work has had, so that small queries overtake heavy ones. */
@@ -34,6 +36,9 @@ class Turns {
   #restEndMs = Number.NEGATIVE_INFINITY;
   /** The time from which the credit for rests has accrued. */
   #creditSinceMs = Number.NEGATIVE_INFINITY;
+  /** When the last slice began, if ingestion had to wait for it. */
+  #overtakenMs: number | undefined;
+  #repaidUntilMs = Number.NEGATIVE_INFINITY;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -80,17 +85,22 @@ class Turns {
   }
 
   readonly #give = (): void => {
-    const resting = this.#clock.monotonicMs() < this.#restEndMs ? this.#queues[Rank.old] : undefined;
+    const nowMs = this.#clock.monotonicMs();
+    if (this.#overtakenMs !== undefined)
+      this.#repaidUntilMs = nowMs + Math.min(nowMs - this.#overtakenMs, repaidMaxMs);
+    const ingestion = this.#queues[Rank.ingestion];
+    const resting = nowMs < this.#restEndMs ? this.#queues[Rank.old] : undefined;
     const queues = this.#queues.filter((queue) => queue.waiting.length > 0 && queue !== resting);
     if (queues.length === 0) {
       this.#clock.after(1, this.#give);
       return;
     }
     const chosen = queues.find((queue, i) => {
-      if (i === queues.length - 1) return true;
+      if (i === queues.length - 1 || (queue === ingestion && nowMs < this.#repaidUntilMs)) return true;
       queue.streak = (queue.streak + 1) % (streakMax + 1);
       return queue.streak > 0;
     });
+    this.#overtakenMs = queues[0] === ingestion && chosen !== ingestion ? nowMs : undefined;
     if (--this.#waiting > 0) this.#arm();
     chosen?.waiting.shift()?.();
   };
@@ -121,6 +131,7 @@ export class Pace {
   readonly isUrgent: boolean;
   #sliceEndMs: number;
   #slices = 0;
+  #urgentRank: Rank = Rank.urgent;
   #sharedPause: Promise<void> | undefined;
 
   /** Urgent work has a schedule to keep: scrapes, writes and rules. It goes ahead of all other work. */
@@ -134,6 +145,13 @@ export class Pace {
     else this.#sliceEndMs = isUrgent ? turnsOf(clock).urgentSliceEndMs() : turnsOf(clock).firstSliceEndMs();
   }
 
+  /** Goes ahead of rules too, however many are running: a late rule still finds its samples, but a missed scrape is lost. */
+  static ofIngestion(clock: Clock, signal: AbortSignal = new AbortController().signal): Pace {
+    const pace = new Pace(clock, signal, true);
+    pace.#urgentRank = Rank.ingestion;
+    return pace;
+  }
+
   /** Whether the slice is used up; then `pause` is due. */
   get due(): boolean {
     return this.#clock.monotonicMs() >= this.#sliceEndMs;
@@ -144,7 +162,7 @@ export class Pace {
     const control = this.#control;
     if ('breathe' in control) await control.breathe();
     else {
-      await turnsOf(this.#clock).next(this.isUrgent ? Rank.urgent : rankAfter(this.#slices++));
+      await turnsOf(this.#clock).next(this.isUrgent ? this.#urgentRank : rankAfter(this.#slices++));
       control.throwIfAborted();
     }
     this.#sliceEndMs = this.#clock.monotonicMs() + ('breathe' in control ? control.sliceMs : sliceMs);

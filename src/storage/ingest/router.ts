@@ -180,7 +180,7 @@ export class Router {
   }
 
   async #ingestLong(batch: WriteBatch, options: RouteOptions): Promise<IngestOutcome> {
-    const pace = new Pace(this.#clock, new AbortController().signal, true);
+    const pace = Pace.ofIngestion(this.#clock);
     const { table, placedSince } = this.#view;
     const parts = await inSlices(this.#splitter.splitInSteps(batch, table), pace);
     // Each piece waits for the one before.
