@@ -101,26 +101,23 @@ export class SlotList {
     const outOfOrder = new Float64Array(this.#count - this.#sorted);
     for (let i = 0; i < outOfOrder.length; i++) outOfOrder[i] = keyOf(slots[this.#sorted + i] as number);
     outOfOrder.sort();
-    let old = this.#sorted - 1;
-    let oldKey = old < 0 ? -1 : keyOf(slots[old] as number);
-    let write = this.#count - 1;
-    for (let i = outOfOrder.length - 1; i >= 0; write--) {
+    let end = this.#sorted;
+    for (let i = outOfOrder.length - 1; i >= 0; i--) {
       const key = outOfOrder[i] as number;
-      if (oldKey < key) {
-        slots[write] = key % slotsMax;
-        i--;
-      } else {
-        slots[write] = slots[old] as number;
-        old--;
-        oldKey = old < 0 ? -1 : keyOf(slots[old] as number);
-      }
+      // A galloping search, because a label of all series has millions of slots and gains a few at a time.
+      let back = 1;
+      while (back <= end && keyOf(slots[end - back] as number) >= key) back *= 2;
+      const at = this.#firstAtOrAfter(key, keyOf, Math.max(0, end - back + 1), end - (back >> 1));
+      if (at < end) slots.copyWithin(at + i + 1, at, end);
+      slots[at + i] = key % slotsMax;
+      end = at;
     }
     this.#sorted = this.#count;
   }
 
-  #firstAtOrAfter(key: number, keyOf: SlotKey): number {
-    let low = 0;
-    let high = this.#count;
+  #firstAtOrAfter(key: number, keyOf: SlotKey, from = 0, to = this.#count): number {
+    let low = from;
+    let high = to;
     while (low < high) {
       const middle = (low + high) >>> 1;
       if (keyOf(this.#slots[middle] as number) < key) low = middle + 1;
