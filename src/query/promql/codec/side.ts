@@ -12,9 +12,10 @@ import type { MatrixSeries, QueryRange, QueryValue, StepMatrix } from '../types.
 import { boundedCount, checkVersion, readLabelTable, writeLabelTable } from './label_table.ts';
 
 const sideVersion = 1;
-/** Every worker that holds data decodes the side, to at most 9 bytes a cell. */
-const seriesMax = 20_000;
-const cellsMax = 2_000_000;
+/** Every worker that holds data decodes the side, without a pause. */
+const seriesMax = 50_000;
+/** A step takes one byte for each series, and eight for each column of values. */
+const decodedBytesMax = 18_000_000;
 
 function seriesOf(value: QueryValue): readonly MatrixSeries[] | undefined {
   if (value.type === 'matrix') return value.series;
@@ -27,7 +28,7 @@ function seriesOf(value: QueryValue): readonly MatrixSeries[] | undefined {
 export function encodeSide(value: QueryValue, range: QueryRange): Uint8Array<ArrayBuffer> | undefined {
   const { startMs, stepMs, steps } = gridOf(range.startMs, range.endMs, range.stepMs);
   const series = seriesOf(value);
-  if (series === undefined || series.length > seriesMax || series.length * steps > cellsMax) return undefined;
+  if (series === undefined || series.length > seriesMax) return undefined;
   if (series.some(({ histograms }) => histograms?.some((histogram) => histogram !== null))) return undefined;
   const writer = new ByteWriter(64 + series.length * 64);
   writer.u8(sideVersion);
@@ -36,9 +37,14 @@ export function encodeSide(value: QueryValue, range: QueryRange): Uint8Array<Arr
     writer,
     series.map(({ labels }) => labels),
   );
+  let valueColumns = 0;
+  let constant: number | undefined;
   for (const { timestamps, values } of series) {
     const stepOf = (i: number): number => (steps === 1 ? 0 : ((timestamps[i] as number) - startMs) / stepMs);
     const starts = runStarts(timestamps, values, stepMs);
+    if (starts.length !== 1 || !Object.is(values[0], constant)) valueColumns++;
+    if (starts.length === 1) constant = values[0];
+    if (isTooLarge(series.length, valueColumns, steps)) return undefined;
     writer.varint(starts.length);
     for (const [run, i] of starts.entries()) {
       writer.varint(i === 0 ? stepOf(i) : stepOf(i) - stepOf(i - 1) - 1);
@@ -47,6 +53,10 @@ export function encodeSide(value: QueryValue, range: QueryRange): Uint8Array<Arr
     }
   }
   return writer.finish();
+}
+
+function isTooLarge(series: number, valueColumns: number, steps: number): boolean {
+  return (series + 8 * valueColumns) * steps > decodedBytesMax;
 }
 
 function runStarts(timestamps: Float64Array, values: Float64Array, stepMs: number): number[] {
@@ -66,13 +76,18 @@ export function decodeSide(bytes: Uint8Array, range: QueryRange): StepMatrix {
   if (reader.varint() !== steps)
     throw new ByteFormatError('the side of a join has other steps than its fragment');
   const sets = readLabelTable(reader);
-  if (sets.length * steps > cellsMax) throw new ByteFormatError('the side of a join is too large');
+  let valueColumns = 0;
+  const valueColumn = (): Float64Array => {
+    if (isTooLarge(sets.length, ++valueColumns, steps))
+      throw new ByteFormatError('the side of a join is too large');
+    return floatColumn(steps);
+  };
   // The series of an info metric all have the same value, and share one column of it.
   let constant: Float64Array | undefined;
   const series = sets.map((labels) => {
     const runs = boundedCount(reader);
     const present = byteColumn(steps);
-    const own = runs === 1 ? undefined : floatColumn(steps);
+    const own = runs === 1 ? undefined : valueColumn();
     for (let run = 0, to = 0; run < runs; run++) {
       const from = to + reader.varint();
       to = from + reader.varint();
@@ -80,7 +95,7 @@ export function decodeSide(bytes: Uint8Array, range: QueryRange): StepMatrix {
       present.fill(1, from, to);
       const value = reader.f64();
       if (own !== undefined) own.fill(value, from, to);
-      else if (!Object.is(constant?.[0], value)) constant = floatColumn(steps).fill(value);
+      else if (!Object.is(constant?.[0], value)) constant = valueColumn().fill(value);
     }
     return { labels, values: own ?? (constant as Float64Array), present };
   });
