@@ -23,7 +23,7 @@ interface StateKind {
 }
 
 const sumKind = (op: 'sum' | 'avg'): StateKind => ({
-  stepBytes: 34,
+  stepBytes: 42,
   create: (setup) => new SumState(op, setup),
   read: (context) => SumState.read(op, context),
 });
