@@ -9,7 +9,7 @@ import { hashAt } from './fingerprint.ts';
 import { HashIndex } from './hash_index.ts';
 import { Labels } from './labels.ts';
 
-export const labelCacheBytesDefault: number = 256 << 20;
+export const labelCacheBytesDefault: number = 1 << 30;
 
 /** Without the characters and the 8 bytes per reference to a string: object headers, and entries in the tables. */
 const setBytes = 160;

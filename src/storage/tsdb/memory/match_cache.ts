@@ -2,7 +2,7 @@
  * The series of each shard that match a selector, in label order. Rules and dashboards repeat their selectors, so an entry is
  * updated by the series that came and went. The least recently used selector is evicted first.
  */
-import { type Matcher, MatchType, metricNameLabel } from '../../../lib/model/index.ts';
+import { labelCache, type Matcher, MatchType, metricNameLabel } from '../../../lib/model/index.ts';
 import type { HeadIndex } from './head_index.ts';
 import { matchAmong } from './series_match.ts';
 import { compareLabels } from './series_order.ts';
@@ -13,8 +13,8 @@ const slotsMax = 1 << 22;
 /** The overhead of an entry, in slots. */
 const entrySlots = 64;
 const sortedForCountMax = 1 << 15;
-/** A larger selection would take too much of the label cache. */
-const internedSlotsMax = 1 << 16;
+/** With the results of its operations, a series takes about 1 KiB of the label cache. A selection may take a quarter of a large one. */
+const internedSlotsMax = (): number => Math.max(1 << 16, labelCache.bytesMax / 4 / 1024);
 
 const noSlots = new Uint32Array(0);
 
@@ -71,7 +71,7 @@ export class MatchCache {
 
   /** Whether the selection of the last `find` is small enough for the label cache. */
   get mayIntern(): boolean {
-    return this.#selection.size <= internedSlotsMax;
+    return this.#selection.size <= internedSlotsMax();
   }
 
   #known(shard: number, state: ShardState, matchers: readonly Matcher[]): Uint32Array | undefined {
