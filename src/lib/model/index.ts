@@ -78,7 +78,7 @@ export {
 export { formatFloat, formatFloatE, formatFloatG, formatFloatJson, parseFloatText } from './numbers.ts';
 export { sentMetadata, withOwnedMetadata } from './owned_metadata.ts';
 export { type AccessEntry, type RuleAuthor, type RuleOwner, tenantProblem } from './ownership.ts';
-export { type PartColumn, PartMemory } from './part_memory.ts';
+export { nextBlockLength, type PartColumn, PartMemory } from './part_memory.ts';
 export { changedSince, type PastChangeList, PastChanges } from './past_changes.ts';
 export { type PieceEnd, PieceTable } from './piece_table.ts';
 export {

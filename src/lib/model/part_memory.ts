@@ -12,6 +12,14 @@ const unitedMax: number = 1 << 19;
 const shortMax = 64;
 const viewBytes = 150;
 
+/**
+ * The length of the next buffer for columns, after `allocated` elements. Buffers grow, because during a garbage collection V8 marks
+ * for several milliseconds at each allocation. A few hundred without a pause would hold the thread for the whole collection.
+ */
+export function nextBlockLength(allocated: number): number {
+  return Math.min(unitedMax, Math.max(blockLength, Math.floor(allocated / 2)));
+}
+
 /** A column as a part of a block. */
 export interface PartColumn {
   readonly values: Float64Array<ArrayBuffer>;
@@ -47,7 +55,7 @@ class Blocks {
     const at = this.#taken++;
     const known = this.#blocks[at];
     if (known !== undefined && known.values.length >= length) return known;
-    const values = new Float64Array(Math.max(length, blockLength));
+    const values = new Float64Array(Math.max(length, nextBlockLength(this.bytes / 8)));
     const block = { values, words: new Uint32Array(values.buffer) };
     this.#blocks[at] = block;
     return block;

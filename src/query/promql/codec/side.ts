@@ -6,8 +6,8 @@
  *     varint steps without a value before it, varint length, the value as a 64-bit float
  */
 import { ByteFormatError, ByteReader, ByteWriter } from '../../../lib/base/index.ts';
+import { PartMemory } from '../../../lib/model/index.ts';
 import { gridOf } from '../eval/grid.ts';
-import { byteColumn, floatColumn } from '../eval/short_columns.ts';
 import type { MatrixSeries, QueryRange, QueryValue, StepMatrix } from '../types.ts';
 import { boundedCount, checkVersion, readLabelTable, writeLabelTable } from './label_table.ts';
 
@@ -77,16 +77,23 @@ export function decodeSide(bytes: Uint8Array, range: QueryRange): StepMatrix {
     throw new ByteFormatError('the side of a join has other steps than its fragment');
   const sets = readLabelTable(reader);
   let valueColumns = 0;
-  const valueColumn = (): Float64Array => {
-    if (isTooLarge(sets.length, ++valueColumns, steps))
+  const checkSize = (): void => {
+    if (isTooLarge(sets.length, valueColumns, steps))
       throw new ByteFormatError('the side of a join is too large');
-    return floatColumn(steps);
+  };
+  checkSize();
+  const presence = new Uint8Array(sets.length * steps);
+  const memory = new PartMemory();
+  const valueColumn = (): Float64Array => {
+    valueColumns++;
+    checkSize();
+    return memory.column(steps).values;
   };
   // The series of an info metric all have the same value, and share one column of it.
   let constant: Float64Array | undefined;
-  const series = sets.map((labels) => {
+  const series = sets.map((labels, i) => {
     const runs = boundedCount(reader);
-    const present = byteColumn(steps);
+    const present = presence.subarray(i * steps, (i + 1) * steps);
     const own = runs === 1 ? undefined : valueColumn();
     for (let run = 0, to = 0; run < runs; run++) {
       const from = to + reader.varint();

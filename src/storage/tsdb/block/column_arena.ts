@@ -2,9 +2,8 @@
  * Allocates columns as views of larger buffers. Allocating and collecting a short typed array costs more than
  * filling it, and the columns of one result have the same lifetime.
  */
-import type { PartColumn, PartMemory } from '../../../lib/model/index.ts';
+import { nextBlockLength, type PartColumn, type PartMemory } from '../../../lib/model/index.ts';
 
-const blockLength = 8192;
 /** Up to this many elements, copying in a loop is faster than creating a view for `set`. */
 const loopedMax = 48;
 /** The size of the first slab: a result of a few samples must not cost 64 KiB in each shard. */
@@ -26,7 +25,7 @@ export class ColumnArena {
   #block = noBlock;
   #words = noWords;
   #used = 0;
-  #nextLength = blockLengthMin;
+  #taken = 0;
   #joined: Map<Float64Array, Joined> | undefined;
   #joinedBytes = 0;
   /** The last result of `shared`, and its earlier results by `keyOf`. */
@@ -41,11 +40,12 @@ export class ColumnArena {
   /** Returns a column with unspecified contents, which the caller must fill. */
   take(count: number): Float64Array<ArrayBuffer> {
     if (this.#memory !== undefined) return this.#memory.column(count).values;
-    if (count * 4 > blockLength) return new Float64Array(count);
+    this.#taken += count;
     if (this.#used + count > this.#block.length) {
-      const length = Math.max(count, this.#nextLength);
-      this.#nextLength = Math.min(blockLength, length * 4);
-      this.#block = new Float64Array(length);
+      const before = this.#taken - count;
+      const lengthMax = nextBlockLength(before);
+      if (count * 4 > lengthMax) return new Float64Array(count);
+      this.#block = new Float64Array(Math.max(count, blockLengthMin, Math.min(lengthMax, before * 4)));
       this.#words = new Uint32Array(this.#block.buffer);
       this.#used = 0;
     }
