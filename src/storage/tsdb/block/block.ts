@@ -167,7 +167,7 @@ export class Block {
       .filter(({ entry }) => isWanted(entry, wanted))
       .sort((a, b) => a.entry.firstOrdinal - b.entry.firstOrdinal);
     const times = new TimesColumns();
-    const arena = new ColumnArena();
+    const arena = ColumnArena.ofSmallBuffers();
     let open: OpenPage[] = [];
     for (let at = 0, ordinal = 0; at < waiting.length; at += atOnce) {
       const some = waiting.slice(at, at + atOnce);

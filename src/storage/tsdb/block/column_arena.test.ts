@@ -18,3 +18,8 @@ test('32 MB of columns take few buffers with little room to spare, and do not ov
 test('a few samples take a small buffer', () => {
   assert.equal(new ColumnArena().take(3).buffer.byteLength, 2048);
 });
+
+test('the buffers of a stream stop growing at 64 KiB', () => {
+  const arena = ColumnArena.ofSmallBuffers();
+  assert.equal(Math.max(...Array.from({ length: 1000 }, () => arena.take(1000).buffer.byteLength)), 65_536);
+});

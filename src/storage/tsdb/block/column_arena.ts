@@ -26,6 +26,7 @@ export class ColumnArena {
   #words = noWords;
   #used = 0;
   #taken = 0;
+  #grows = true;
   #joined: Map<Float64Array, Joined> | undefined;
   #joinedBytes = 0;
   /** The last result of `shared`, and its earlier results by `keyOf`. */
@@ -37,13 +38,20 @@ export class ColumnArena {
     this.#memory = memory;
   }
 
+  /** For a stream, whose columns die one by one, and for a cache, which would keep a large buffer's unused rest. */
+  static ofSmallBuffers(): ColumnArena {
+    const arena = new ColumnArena();
+    arena.#grows = false;
+    return arena;
+  }
+
   /** Returns a column with unspecified contents, which the caller must fill. */
   take(count: number): Float64Array<ArrayBuffer> {
     if (this.#memory !== undefined) return this.#memory.column(count).values;
     this.#taken += count;
     if (this.#used + count > this.#block.length) {
       const before = this.#taken - count;
-      const lengthMax = nextBlockLength(before);
+      const lengthMax = nextBlockLength(this.#grows ? before : 0);
       if (count * 4 > lengthMax) return new Float64Array(count);
       this.#block = new Float64Array(Math.max(count, blockLengthMin, Math.min(lengthMax, before * 4)));
       this.#words = new Uint32Array(this.#block.buffer);

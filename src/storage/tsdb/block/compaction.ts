@@ -33,7 +33,7 @@ export async function* mergedStream(
   pace: Pace,
 ): AsyncGenerator<FlushSeries> {
   const byPrecedence = [...blocks].sort((a, b) => comparePrecedence(a.header, b.header));
-  const arena = new ColumnArena();
+  const arena = ColumnArena.ofSmallBuffers();
   const highest = epochOf(blocks);
   const streams = byPrecedence.map((block) => block.stream(pace));
   try {

@@ -82,7 +82,7 @@ export class Stage {
 
   /** The series without their expired samples, and downsampled. Their columns must end at `count`. */
   async *applied(all: AsyncIterable<FlushSeries>): AsyncGenerator<FlushSeries> {
-    const arena = new ColumnArena();
+    const arena = ColumnArena.ofSmallBuffers();
     for await (const series of all) {
       const left = (series.times[0] as number) < this.beforeMs ? this.#apply(series, arena) : series;
       if (left !== undefined) yield left;

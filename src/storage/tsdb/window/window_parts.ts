@@ -35,7 +35,7 @@ const countBefore = (times: Float64Array, timeMs: number): number =>
 /** Copies the samples before `endMs`. */
 export function* edgeOf({ series, rows }: NumberedSeries, endMs: number): Steps<Edge> {
   const values = new Float64Array(series.reduce((sum, one) => sum + countBefore(one.timestamps, endMs), 0));
-  const arena = new ColumnArena();
+  const arena = ColumnArena.ofSmallBuffers();
   const times: Float64Array[] = [];
   let at = 0;
   for (const one of series) {
