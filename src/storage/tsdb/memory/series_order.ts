@@ -6,6 +6,8 @@
  */
 import { compareBytes, type Labels, metricNameLabel } from '../../../lib/model/index.ts';
 import type { HeadIndex } from './head_index.ts';
+import { offsetOf } from './label_runs.ts';
+import { pageMask } from './series_page.ts';
 
 /** Series looked at, or compared, between two pauses. */
 const seriesPerStep = 1024;
@@ -106,15 +108,23 @@ export function compareWithLabels(index: HeadIndex, slot: number, { flat }: Labe
 
 /** As `Labels.compare`, without making label sets: most pairs of neighbours are the same number. */
 export function compareLabels(index: HeadIndex, a: number, b: number): number {
-  const { pairs } = index;
-  const x = index.labelRun(a);
-  const y = index.labelRun(b);
-  const shared = Math.min(x.count, y.count);
+  const { pairs, series } = index;
+  // `labelRun` would allocate twice for each comparison.
+  const countA = series.page(a).labelCount[a & pageMask] as number;
+  const countB = series.page(b).labelCount[b & pageMask] as number;
+  const shared = Math.min(countA, countB);
+  if (shared === 0) return countA - countB;
+  const addressA = series.page(a).labelsAt[a & pageMask] as number;
+  const addressB = series.page(b).labelsAt[b & pageMask] as number;
+  const runA = series.labelRuns.page(addressA);
+  const runB = series.labelRuns.page(addressB);
+  const atA = offsetOf(addressA);
+  const atB = offsetOf(addressB);
   for (let k = 0; k < shared; k++) {
-    const p = x.run[x.at + k] as number;
-    const q = y.run[y.at + k] as number;
+    const p = runA[atA + k] as number;
+    const q = runB[atB + k] as number;
     if (p === q) continue;
     return compareBytes(pairs.name(p), pairs.name(q)) || compareBytes(pairs.value(p), pairs.value(q));
   }
-  return x.count - y.count;
+  return countA - countB;
 }
