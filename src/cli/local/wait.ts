@@ -103,7 +103,9 @@ export async function lookAtCluster(nodes: readonly LocalNode[]): Promise<Readin
       hasExample: (example.data?.result?.length ?? 0) > 0,
     };
   } catch (error) {
-    process.stderr.write(`torchring: ${base} is not responding yet: ${errorText(error)}\n`);
+    process.stderr.write(
+      `Still waiting for ${first.id} (${errorText(error)}). Its log is ${first.logFile}\n`,
+    );
     return nothing;
   }
 }

@@ -105,7 +105,8 @@ export const problemKinds = {
   },
   config_mismatch: {
     title: 'Different configurations',
-    remedy: 'Give all nodes the same files and run "torchring cluster reload".',
+    remedy:
+      'Give all nodes the same files and run "torchring cluster reload". If a node lacks the flag for a file, restart it with that flag.',
   },
   policy_not_in_force: {
     title: 'Policy not in force',
