@@ -44,11 +44,23 @@ export function typeOf(expr: Expr): ValueType {
     case 'paren':
       return typeOf(expr.expr);
     case 'binary':
-      // Long chains lean to the left.
-      return typeOf(expr.rhs) === 'scalar' && typeOf(expr.lhs) === 'scalar' ? 'scalar' : 'vector';
+      return typeOfBinary(expr);
     case 'call':
       return functionSignatures[expr.func].returns;
   }
+}
+
+/** Callers ask at every level of a chain such as `1 + 1 + 1`, which would take quadratic time without this cache. */
+const binaryTypes = new WeakMap<BinaryExpr, ValueType>();
+
+function typeOfBinary(expr: BinaryExpr): ValueType {
+  let type = binaryTypes.get(expr);
+  if (type === undefined) {
+    // Long chains lean to the left.
+    type = typeOf(expr.rhs) === 'scalar' && typeOf(expr.lhs) === 'scalar' ? 'scalar' : 'vector';
+    binaryTypes.set(expr, type);
+  }
+  return type;
 }
 
 /** Throws ParseError at the first expression whose operands don't fit. */
