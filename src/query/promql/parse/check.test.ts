@@ -2,13 +2,15 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { checkTypes, typeOf } from './check.ts';
 import { parseExpr } from './parser.ts';
+import type { Expr } from './tree.ts';
 
-function readsOfFirstOperand(operators) {
+function readsOfFirstOperand(operators: number): number {
   const sum = parseExpr('1 + 1');
+  assert.ok(sum.kind === 'binary' && sum.lhs.kind === 'number');
   let reads = 0;
-  let chain = {
+  let chain: Expr = {
     ...sum.lhs,
-    get kind() {
+    get kind(): 'number' {
       reads++;
       return 'number';
     },
