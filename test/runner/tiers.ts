@@ -40,7 +40,7 @@ const slow = [
   'src/storage/shards/downsampling.test.ts',
   'src/storage/tsdb/{engines,full_disk}.test.ts',
   'src/storage/tsdb/{shard,split}/*',
-  'test/simulation/nodes/{bucket,bucket_reads,bucket_copies,clocks,deletion,label_cache,large_cluster,large_rule,lost_disks,partition,retention,series_limits,split,split_history,staleness}.test.ts',
+  'test/simulation/nodes/{alerting,alert_listings,bucket,bucket_reads,bucket_copies,clocks,connections,deletion,disk_faults,failover,label_cache,large_cluster,large_rule,last_of_two,lost_disks,partition,retention,series_limits,split,split_history,staleness}.test.ts',
 ];
 
 /** One file for each group of src/, and one for the UI. `test/scenario/processes.test.ts` covers the node as a whole. */
