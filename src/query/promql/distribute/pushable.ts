@@ -14,6 +14,7 @@ import {
   type DurationNode,
   type Expr,
   isSetOperator,
+  remembered,
   unwrapParens,
   walk,
 } from '../parse/tree.ts';
@@ -22,18 +23,6 @@ import {
 export type MaySet = (label: string) => boolean;
 
 export const setsNone: MaySet = () => false;
-
-/**
- * Memoized, because the planner checks every level of a tree that it cannot push down, which would take minutes for a
- * long chain. Trees are immutable.
- */
-function remembered<E extends Expr, T>(judge: (expr: E) => T): (expr: E) => T {
-  const known = new WeakMap<E, T>();
-  return (expr) => {
-    if (!known.has(expr)) known.set(expr, judge(expr));
-    return known.get(expr) as T;
-  };
-}
 
 /** The reason why the aggregation cannot be computed per shard, or undefined. */
 export function aggregateRefusal(expr: AggregateExpr, maySet: MaySet): string | undefined {

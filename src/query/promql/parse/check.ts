@@ -14,6 +14,7 @@ import {
   type Expr,
   isComparisonOperator,
   isSetOperator,
+  remembered,
   type Span,
   type VectorMatching,
   type VectorSelector,
@@ -50,18 +51,11 @@ export function typeOf(expr: Expr): ValueType {
   }
 }
 
-/** Callers ask at every level of a chain such as `1 + 1 + 1`, which would take quadratic time without this cache. */
-const binaryTypes = new WeakMap<BinaryExpr, ValueType>();
-
-function typeOfBinary(expr: BinaryExpr): ValueType {
-  let type = binaryTypes.get(expr);
-  if (type === undefined) {
-    // Long chains lean to the left.
-    type = typeOf(expr.rhs) === 'scalar' && typeOf(expr.lhs) === 'scalar' ? 'scalar' : 'vector';
-    binaryTypes.set(expr, type);
-  }
-  return type;
-}
+/** The right side comes first, because long chains lean to the left. */
+const typeOfBinary = remembered(
+  ({ lhs, rhs }: BinaryExpr): ValueType =>
+    typeOf(rhs) === 'scalar' && typeOf(lhs) === 'scalar' ? 'scalar' : 'vector',
+);
 
 /** Throws ParseError at the first expression whose operands don't fit. */
 export function checkTypes(expr: Expr, text: string): Expr {

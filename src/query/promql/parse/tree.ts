@@ -267,3 +267,15 @@ export function unwrapParens(expr: Expr): Expr {
   while (inner.kind === 'paren') inner = inner.expr;
   return inner;
 }
+
+/**
+ * Memoizes by node. The type check and the planner ask at every level of a tree, which could take minutes for a long
+ * chain. Trees are immutable.
+ */
+export function remembered<E extends Expr, T>(judge: (expr: E) => T): (expr: E) => T {
+  const known = new WeakMap<E, T>();
+  return (expr) => {
+    if (!known.has(expr)) known.set(expr, judge(expr));
+    return known.get(expr) as T;
+  };
+}
