@@ -11,7 +11,7 @@ import { existsSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { BlockWriter } from '../../src/bulk/prometheus_files/index.ts';
+import { BlockWriter } from '../../src/formats/prometheus_files/index.ts';
 import { freePorts, peersDirectory } from '../../src/lib/base/testing/peer.ts';
 import type { Figure } from '../figure.ts';
 import { type Peer, torchringNode, victoriaMetrics } from '../peers/peer.ts';

@@ -5,9 +5,9 @@
 import { once } from 'node:events';
 import { createReadStream, createWriteStream } from 'node:fs';
 import { finished } from 'node:stream/promises';
+import { encodeWriteRequest } from '../../src/formats/remote/testing/encode_write.ts';
 import { ByteReader, snappyCompress } from '../../src/lib/base/index.ts';
 import type { Labels } from '../../src/lib/model/index.ts';
-import { encodeWriteRequest } from '../../src/remote/protocol/testing/encode_write.ts';
 import type { Scrape, ScrapedTarget, ScrapeSource } from '../workload/data_set.ts';
 
 const samplesPerRequest = 2000;

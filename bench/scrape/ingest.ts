@@ -7,9 +7,9 @@
 import { execFileSync } from 'node:child_process';
 import type { ScrapeLoop } from '../../src/collect/scrape/index.ts';
 import { clientOf, loopOver, scrapeConfig } from '../../src/collect/scrape/testing/fixtures.ts';
+import { RemoteWriteDecoder } from '../../src/formats/remote/index.ts';
+import { encodeRemoteWrite } from '../../src/formats/remote/testing/encode_write.ts';
 import { Labels, type WriteBatch } from '../../src/lib/model/index.ts';
-import { RemoteWriteDecoder } from '../../src/remote/protocol/index.ts';
-import { encodeRemoteWrite } from '../../src/remote/protocol/testing/encode_write.ts';
 import type { Figure } from '../figure.ts';
 
 const seriesCount = 12_000;

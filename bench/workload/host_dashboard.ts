@@ -2,9 +2,10 @@
  * A dashboard of 286 queries about one host, with the mix of the public Node Exporter Full dashboard: mostly plain selectors and
  * rates of one to four series, then arithmetic, CPU shares, joins and a few instant queries. And data for it.
  */
+
+import { encodeRemoteWrite } from '../../src/formats/remote/testing/encode_write.ts';
 import { seededRandom } from '../../src/lib/base/index.ts';
 import { Labels } from '../../src/lib/model/index.ts';
-import { encodeRemoteWrite } from '../../src/remote/protocol/testing/encode_write.ts';
 
 const gauges = 130;
 const counters = 100;

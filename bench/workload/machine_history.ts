@@ -1,7 +1,8 @@
 /** A plausible past for the series of one scrape, so that dashboards made for real exporters have something to draw. */
+
+import { encodeRemoteWrite } from '../../src/formats/remote/testing/encode_write.ts';
 import { seededRandom } from '../../src/lib/base/index.ts';
 import { Labels } from '../../src/lib/model/index.ts';
-import { encodeRemoteWrite } from '../../src/remote/protocol/testing/encode_write.ts';
 
 export interface Sample {
   readonly labels: Readonly<Record<string, string>>;

@@ -6,11 +6,11 @@ import {
   openRepository,
   type Reporter,
   type Repository,
-  type S3Options,
   totalOf,
 } from '../bulk/backup/index.ts';
 import { counted, type Progress, shownBytes } from '../bulk/migrate/index.ts';
 import { systemClock } from '../lib/base/index.ts';
+import type { S3Options } from '../storage/objects/index.ts';
 
 export interface LocationValues {
   readonly 's3.endpoint'?: string;

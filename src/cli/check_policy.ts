@@ -1,9 +1,9 @@
 /** `torchring check policy --url`: shows what a policy's retention and downsampling would remove from a cluster. */
 import { type Progress, shownBytes } from '../bulk/migrate/index.ts';
-import type { EntryUsage, TransferClient } from '../bulk/transfer/index.ts';
 import { formatDuration, type HistoryRules, type MatcherSpec, scopeText } from '../lib/model/index.ts';
 import { diskFiles } from '../node/index.ts';
 import { parsePolicy } from '../storage/policy/index.ts';
+import type { EntryUsage, TransferClient } from '../storage/transfer/index.ts';
 import type { CliOutput } from './command.ts';
 
 const none: EntryUsage = { series: 0, bytes: 0, matches: false, applies: false };

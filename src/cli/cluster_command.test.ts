@@ -6,7 +6,7 @@ import { type TestContext, test } from 'node:test';
 import { type Member, type MemberMeta, type ShardTable, singleEntry } from '../cluster/index.ts';
 import { VirtualClock } from '../lib/runtime/testing/index.ts';
 import type { ClusterMemberView, ClusterState, ClusterView } from '../server/api/index.ts';
-import { clusterView, type KnownCluster, verdictOf } from '../server/status/index.ts';
+import { clusterView, type KnownCluster, verdictOf } from '../services/status/index.ts';
 import { type ClusterArguments, runCluster } from './cluster_command.ts';
 
 function member(id: string, changes: Partial<ClusterMemberView> = {}): ClusterMemberView {

@@ -1,6 +1,6 @@
 /** Expands and parses a dashboard's queries without a server. */
 import { errorText } from '../lib/base/index.ts';
-import { parseExpr, parseSelector, typeOf } from '../query/promql/language.ts';
+import { parseExpr, parseSelector, typeOf } from '../lib/promql/index.ts';
 import {
   allOption,
   builtIns,

@@ -1,10 +1,10 @@
 /** What `torchring import` and `torchring export` share: the options that select samples, and the session with the cluster. */
 import { type Command, InvalidArgumentError } from 'commander';
 import { Progress } from '../bulk/migrate/index.ts';
-import type { TransferClient } from '../bulk/transfer/index.ts';
 import { errorText, systemClock } from '../lib/base/index.ts';
 import { parseDuration, parseTimestamp } from '../lib/model/index.ts';
-import { parseSelector } from '../query/promql/language.ts';
+import { parseSelector } from '../lib/promql/index.ts';
+import type { TransferClient } from '../storage/transfer/index.ts';
 import type { Cli } from './command.ts';
 import { httpConfigOption, type QueriedNodeValues, queriedNode, urlOption } from './options.ts';
 import { openTransfer } from './transfer_client.ts';

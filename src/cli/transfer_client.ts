@@ -1,7 +1,7 @@
 /** Connects the commands that move samples in bulk to a cluster. */
 
-import { ClusterApi, type NodeConnection, TransferClient } from '../bulk/transfer/index.ts';
 import { systemClock } from '../lib/base/index.ts';
+import { ClusterApi, type NodeConnection, TransferClient } from '../storage/transfer/index.ts';
 import { ApiClient, type QueriedNode } from './api_client.ts';
 
 /**

@@ -1,4 +1,3 @@
-export { type PlacementRule, placementShard, unsettledMs } from '../lib/model/index.ts';
 export { ClockMonitor, type ClockReading } from './clocks/clock_monitor.ts';
 export type { ClusterDeps, ClusterNode } from './cluster_node.ts';
 export { holderOfEntry, spaceLimits, spaceLimitsAt } from './control/bounded_space.ts';

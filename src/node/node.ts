@@ -5,14 +5,13 @@
  */
 
 import { type ClusterNode, startCluster } from '../cluster/index.ts';
-import type { StatefulSetFollower } from '../collect/kubernetes/index.ts';
-import { nodeZone } from '../collect/kubernetes/index.ts';
 import { type Clock, type Logger, Problems, type Random } from '../lib/base/index.ts';
 import type { ThreadGroup } from '../lib/runtime/index.ts';
-import { UseCounts } from '../query/usage/index.ts';
-import { InSyncProbe, StallWatch, UsageHistory } from '../server/status/index.ts';
 import { WebSettings } from '../server/web/index.ts';
-import { TargetSpreader } from '../storage/limits/index.ts';
+import { nodeZone, type StatefulSetFollower } from '../services/kubernetes/index.ts';
+import { TargetSpreader } from '../services/limits/index.ts';
+import { InSyncProbe, StallWatch, UsageHistory } from '../services/status/index.ts';
+import { UseCounts } from '../services/usage/index.ts';
 import { MoveBudget } from '../storage/replication/index.ts';
 import { Notifications, notificationTexts } from './backends/notifications.ts';
 import { ConfigAgreement } from './config/config_agreement.ts';
@@ -222,7 +221,7 @@ export class TorchringNode {
   }
 
   async #followStatefulSet(cluster: ClusterNode): Promise<void> {
-    const { StatefulSetFollower } = await import('../collect/kubernetes/index.ts');
+    const { StatefulSetFollower } = await import('../services/kubernetes/index.ts');
     this.#statefulSet = new StatefulSetFollower(this.#context, cluster, () => this.#onQuit());
     await this.#statefulSet.start();
   }

@@ -3,9 +3,9 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import type { TestContext } from 'node:test';
+import { encodeRemoteWrite } from '../../src/formats/remote/testing/encode_write.ts';
 import { waitMs } from '../../src/lib/base/testing/until.ts';
 import { Labels, WriteBatchBuilder } from '../../src/lib/model/index.ts';
-import { encodeRemoteWrite } from '../../src/remote/protocol/testing/encode_write.ts';
 import type { TestNode } from '../harness/node.ts';
 
 export type Headers = Record<string, string>;

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import { ProtobufMetricsSerializer } from '@opentelemetry/otlp-transformer';
 import { message, text } from '../../src/collect/scrape/testing/proto_writer.ts';
-import { encodeOtlp } from '../../src/remote/protocol/otlp/testing/encode.ts';
+import { encodeOtlp } from '../../src/formats/remote/otlp/testing/encode.ts';
 import { startNode } from '../harness/nodes.ts';
 
 /** Wire type 1, written by hand: OTLP's times and numbers are fixed64. */

@@ -12,6 +12,8 @@ import {
   ordered,
   type RawSamples,
 } from '../../src/bulk/migrate/testing/raw_samples.ts';
+import { RemoteWriteDecoder } from '../../src/formats/remote/index.ts';
+import { encodeRemoteWrite } from '../../src/formats/remote/testing/encode_write.ts';
 import { ByteReader, seededRandom, snappyCompress, snappyUncompress } from '../../src/lib/base/index.ts';
 import { freePorts } from '../../src/lib/base/testing/ports.ts';
 import { until } from '../../src/lib/base/testing/until.ts';
@@ -22,8 +24,6 @@ import {
   type WriteBatch,
   WriteBatchBuilder,
 } from '../../src/lib/model/index.ts';
-import { RemoteWriteDecoder } from '../../src/remote/protocol/index.ts';
-import { encodeRemoteWrite } from '../../src/remote/protocol/testing/encode_write.ts';
 import type { Server } from '../harness/child.ts';
 import { type Cleanup, testDirectory } from '../harness/nodes.ts';
 import { startReal } from '../peers/programs.ts';

@@ -4,7 +4,7 @@ import { globSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { importSamples, Progress } from '../../src/bulk/migrate/index.ts';
-import { BlockWriter } from '../../src/bulk/prometheus_files/index.ts';
+import { BlockWriter } from '../../src/formats/prometheus_files/index.ts';
 import { systemClock } from '../../src/lib/base/index.ts';
 import { Labels, type SeriesColumns } from '../../src/lib/model/index.ts';
 import { testDirectory } from '../harness/nodes.ts';

@@ -6,10 +6,10 @@ import { test } from 'node:test';
 import { importSamples, Progress } from '../../src/bulk/migrate/index.ts';
 import { assertSameSamples, filtered, sampleCount } from '../../src/bulk/migrate/testing/raw_samples.ts';
 import { unpackFixture } from '../../src/bulk/migrate/testing/sources.ts';
-import type { SeriesWriter } from '../../src/bulk/transfer/index.ts';
 import { openTransfer } from '../../src/cli/transfer_client.ts';
 import { systemClock } from '../../src/lib/base/index.ts';
 import { Labels } from '../../src/lib/model/index.ts';
+import type { SeriesWriter } from '../../src/storage/transfer/index.ts';
 import { startCluster, testDirectory } from '../harness/nodes.ts';
 import { readRaw } from './history.ts';
 

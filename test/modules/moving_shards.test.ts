@@ -4,9 +4,16 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import test from 'node:test';
 import { MessageChannel } from 'node:worker_threads';
-import type { WorkerMessage } from '../../src/actors/index.ts';
-import { controlName, controlProps, LocalWorkers, type Peers, workerName } from '../../src/actors/index.ts';
+import {
+  controlName,
+  controlProps,
+  LocalWorkers,
+  type Peers,
+  type WorkerMessage,
+  workerName,
+} from '../../src/actors/index.ts';
 import { dataNodes, type ShardEntry, type ShardTable, singleEntry } from '../../src/cluster/index.ts';
+import { encodeRemoteWrite } from '../../src/formats/remote/testing/encode_write.ts';
 import {
   CodedError,
   type Random,
@@ -19,7 +26,6 @@ import type { Pipe } from '../../src/lib/rpc/index.ts';
 import { type ActorRef, ActorSystem, connectThread } from '../../src/lib/runtime/index.ts';
 import { startWorker } from '../../src/node/index.ts';
 import type { ResponseMessage } from '../../src/query/serving/index.ts';
-import { encodeRemoteWrite } from '../../src/remote/protocol/testing/encode_write.ts';
 import type { RemoteWriteOutcome } from '../../src/storage/shards/index.ts';
 
 const shards = 8;

@@ -4,8 +4,15 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { MessageChannel } from 'node:worker_threads';
-import type { WorkerMessage } from '../../src/actors/index.ts';
-import { controlName, controlProps, LocalWorkers, type Peers, workerName } from '../../src/actors/index.ts';
+import {
+  controlName,
+  controlProps,
+  LocalWorkers,
+  type Peers,
+  type WorkerMessage,
+  workerName,
+} from '../../src/actors/index.ts';
+import { encodeRemoteWrite } from '../../src/formats/remote/testing/encode_write.ts';
 import { seededRandom, silentLogger, systemClock } from '../../src/lib/base/index.ts';
 import { freePorts } from '../../src/lib/base/testing/ports.ts';
 import { until } from '../../src/lib/base/testing/until.ts';
@@ -14,7 +21,6 @@ import { checkedPipe, type Pipe } from '../../src/lib/rpc/index.ts';
 import { type ActorRef, ActorSystem, connectThread } from '../../src/lib/runtime/index.ts';
 import { startWorker } from '../../src/node/index.ts';
 import type { ResponseMessage } from '../../src/query/serving/index.ts';
-import { encodeRemoteWrite } from '../../src/remote/protocol/testing/encode_write.ts';
 import type { StreamListeners } from '../../src/storage/shards/messages.ts';
 import type { RemoteWriteOutcome } from '../../src/storage/shards/remote_messages.ts';
 

@@ -2,7 +2,7 @@
  * The rounding error of a standard deviation is relative to its inputs, not to itself. For nearly equal values,
  * Prometheus' result depends on their order, and even its first digit may be wrong.
  */
-import { type Expr, ParseError, parseExpr, walk } from '../../src/query/promql/language.ts';
+import { type Expr, ParseError, parseExpr, walk } from '../../src/lib/promql/index.ts';
 
 /** About fifty units in the last place of the inputs. */
 const inputError = 1e-14;

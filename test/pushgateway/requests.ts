@@ -1,7 +1,7 @@
 /** Good and bad requests for the comparison with the real Pushgateway. Each meets the state that the earlier ones left. */
 import { gzipSync } from 'node:zlib';
 import { compress } from 'snappyjs';
-import { maskedCrc32c } from '../../src/storage/disk/index.ts';
+import { maskedCrc32c } from '../../src/lib/disk/index.ts';
 import { nativeHistogramBody, protobufFamily, protobufType } from './client.ts';
 
 export type Request = readonly [

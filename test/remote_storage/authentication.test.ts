@@ -10,12 +10,12 @@ import { type TestContext, test } from 'node:test';
 import { setDefaultCACertificates } from 'node:tls';
 import { jwtVerify } from 'jose';
 import { createPostClient } from '../../src/alerts/alertmanager/index.ts';
-import { withSigV4 } from '../../src/alerts/external/signed_client.ts';
 import { systemClock } from '../../src/lib/base/index.ts';
 import { trustSystemRoots } from '../../src/lib/http/index.ts';
 import { firstIdentity } from '../../src/lib/http/testing/identities.ts';
-import { Endpoint } from '../../src/remote/client/endpoint.ts';
-import { writeConfig } from '../../src/remote/client/testing/world.ts';
+import { Endpoint } from '../../src/remote/endpoint.ts';
+import { writeConfig } from '../../src/remote/testing/world.ts';
+import { withSigV4 } from '../../src/services/external_alertmanagers/signed_client.ts';
 import { serveProvider } from '../discovery/provider.ts';
 import { testDirectory } from '../harness/nodes.ts';
 

@@ -1,6 +1,7 @@
 /** What the torture test asks of a node, each call with a deadline of its own. */
+
+import { encodeRemoteWrite } from '../../src/formats/remote/testing/encode_write.ts';
 import type { WriteBatch } from '../../src/lib/model/index.ts';
-import { encodeRemoteWrite } from '../../src/remote/protocol/testing/encode_write.ts';
 
 export interface Series {
   readonly metric: Readonly<Record<string, string>>;

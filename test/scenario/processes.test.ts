@@ -1,10 +1,10 @@
 /** The main job with node processes on loopback, then what else a running cluster lives through: writes, growth, restarts. */
 import assert from 'node:assert/strict';
 import { after, before, type TestContext, test } from 'node:test';
+import { encodeRemoteWrite } from '../../src/formats/remote/testing/encode_write.ts';
 import { reportFigure } from '../../src/lib/base/testing/measure.ts';
 import { until } from '../../src/lib/base/testing/until.ts';
 import { LabelsBuilder, type WriteBatch, WriteBatchBuilder } from '../../src/lib/model/index.ts';
-import { encodeRemoteWrite } from '../../src/remote/protocol/testing/encode_write.ts';
 import { cluster as clusterView, query } from '../harness/api.ts';
 import { allCopied, runMainJob, type ScenarioNode } from './main_job.ts';
 import { ProcessCluster } from './process_cluster.ts';

@@ -9,10 +9,8 @@ import fc from 'fast-check';
 import { ControlState } from '../../src/cluster/control/control_state.ts';
 import { factsOfId } from '../../src/cluster/control/members.ts';
 import { singleEntry } from '../../src/cluster/ring/shard_table.ts';
-import type { PlacementRule } from '../../src/lib/model/index.ts';
-import { Labels } from '../../src/lib/model/index.ts';
+import { Labels, type PlacementRule, StaleTableError } from '../../src/lib/model/index.ts';
 import { VirtualClock } from '../../src/lib/runtime/testing/index.ts';
-import { StaleTableError } from '../../src/query/distributed/index.ts';
 import { BatchSplitter } from '../../src/storage/ingest/batch_split.ts';
 import { ClusterView } from '../../src/storage/shards/cluster_view.ts';
 

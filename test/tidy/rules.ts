@@ -2,7 +2,14 @@
  * The rules of tidiness, each a function from the parsed tree to findings. In the sense of TigerBeetle's tidy.zig:
  * what a reviewer would say every time is said by a check, with the name of what to use instead.
  */
-import { extraEntryPoints, injectedTimeFolders, moduleOf, pureFolders, reachable } from './modules.ts';
+import {
+  extraEntryPoints,
+  injectedTimeFolders,
+  layers,
+  moduleOf,
+  pureFolders,
+  reachable,
+} from './modules.ts';
 import type { SourceFile } from './source.ts';
 
 export interface Finding {
@@ -67,6 +74,22 @@ export function checkArrows(files: readonly SourceFile[]): Finding[] {
     }
   }
   return findings;
+}
+
+/** A folder of `src/` imports only from lower layers, so there is no cycle between folders. */
+export function checkLayers(files: readonly SourceFile[]): Finding[] {
+  const folderOf = (path = ''): string | undefined => /^src\/([^/]+)\//.exec(path)?.[1];
+  const layerOf = (folder: string): number => layers.findIndex((layer) => layer.includes(folder));
+  return files.flatMap(({ path, imports }) => {
+    const from = folderOf(path);
+    if (from === undefined) return [];
+    if (layerOf(from) < 0) return [{ path, line: 1, message: `src/${from} is in no layer` }];
+    return imports.flatMap(({ target, line }) => {
+      const to = folderOf(target);
+      if (to === undefined || to === from || layerOf(to) < layerOf(from)) return [];
+      return [{ path, line, message: `src/${from} imports src/${to}, which is not in a lower layer` }];
+    });
+  });
 }
 
 /** No import cycles among files. Imports of types count, except for the `inherent` ones. */

@@ -10,6 +10,7 @@ import {
   checkDeadFiles,
   checkHeavyImports,
   checkIndexes,
+  checkLayers,
   checkLengths,
   type Finding,
 } from './rules.ts';
@@ -26,6 +27,7 @@ const ratchet = JSON.parse(readFileSync(new URL('ratchet.json', import.meta.url)
 >;
 const product = files.filter((file) => file.path.startsWith('src/'));
 const findings: Finding[] = [
+  ...checkLayers(files),
   ...checkArrows(files),
   ...checkCycles(files, inherentCycles),
   ...checkBannedCalls(files),

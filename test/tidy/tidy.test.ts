@@ -7,6 +7,7 @@ import {
   checkDeadFiles,
   checkHeavyImports,
   checkIndexes,
+  checkLayers,
   checkLengths,
 } from './rules.ts';
 import { parseSource } from './source.ts';
@@ -20,6 +21,15 @@ test('an import against the arrows is found', () => {
     `import { Labels } from '../model/index.ts';\nexport const a = Labels;\n`,
   );
   assert.match(messages(checkArrows([file]))[0] ?? '', /src\/lib\/base may not import src\/lib\/model/);
+});
+
+test('a folder imports neither from a higher layer nor from its own, and a new folder needs a layer', () => {
+  const found = (path: string, folder: string) =>
+    messages(checkLayers([parseSource(path, `import type { A } from '../${folder}/index.ts';`)])).join();
+  assert.equal(found('src/query/x.ts', 'storage'), '');
+  assert.match(found('src/storage/x.test.ts', 'query'), /src\/storage imports src\/query/);
+  assert.match(found('src/query/x.ts', 'collect'), /not in a lower layer/);
+  assert.match(found('src/new/x.ts', 'lib'), /src\/new is in no layer/);
 });
 
 test('an import along the arrows, through the index, is fine', () => {

@@ -1,7 +1,6 @@
 /** Seeded series with every kind of sample, clusters that accept them, and bit-exact comparison. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { TransferClient, WriteCounts } from '../../src/bulk/transfer/index.ts';
 import { openTransfer } from '../../src/cli/transfer_client.ts';
 import { ByteWriter, seededRandom } from '../../src/lib/base/index.ts';
 import { until } from '../../src/lib/base/testing/until.ts';
@@ -12,6 +11,7 @@ import {
   setStaleNaN,
   writeHistogram,
 } from '../../src/lib/model/index.ts';
+import type { TransferClient, WriteCounts } from '../../src/storage/transfer/index.ts';
 import { cluster } from '../harness/api.ts';
 import type { TestNode } from '../harness/node.ts';
 import { type Cleanup, startCluster, testDirectory } from '../harness/nodes.ts';

@@ -1,9 +1,9 @@
 /** Bulk writes and reads on three real nodes. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { StoredRange, WriteCounts } from '../../src/bulk/transfer/index.ts';
 import { until } from '../../src/lib/base/testing/until.ts';
 import { Labels } from '../../src/lib/model/index.ts';
+import type { StoredRange, WriteCounts } from '../../src/storage/transfer/index.ts';
 import { cluster, query } from '../harness/api.ts';
 import type { TestNode } from '../harness/node.ts';
 import {

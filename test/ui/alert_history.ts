@@ -1,6 +1,7 @@
 /** A week of latencies for the alert editor's test. */
+
+import { encodeRemoteWrite } from '../../src/formats/remote/testing/encode_write.ts';
 import { Labels } from '../../src/lib/model/index.ts';
-import { encodeRemoteWrite } from '../../src/remote/protocol/testing/encode_write.ts';
 
 const stepMinutes = 2;
 const samples = (7 * 24 * 60) / stepMinutes;

@@ -1,7 +1,8 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: Grafana's variables look the same
 /** The dashboards and samples of the browser test. */
+
+import { encodeRemoteWrite } from '../../src/formats/remote/testing/encode_write.ts';
 import { Labels } from '../../src/lib/model/index.ts';
-import { encodeRemoteWrite } from '../../src/remote/protocol/testing/encode_write.ts';
 
 export const hostile = '<img src=x onerror="window.hacked=1">';
 

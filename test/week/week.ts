@@ -7,9 +7,9 @@
 import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { encodeRemoteWrite } from '../../src/formats/remote/testing/encode_write.ts';
 import { freePorts } from '../../src/lib/base/testing/ports.ts';
 import { Labels, WriteBatchBuilder } from '../../src/lib/model/index.ts';
-import { encodeRemoteWrite } from '../../src/remote/protocol/testing/encode_write.ts';
 import { TestNode } from '../harness/node.ts';
 
 const hourMs = 3_600_000;

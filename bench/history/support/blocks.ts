@@ -1,6 +1,6 @@
 /** Months of counters as Prometheus blocks, each as long as Prometheus' own compaction would make it. */
 
-import { BlockWriter } from '../../../src/bulk/prometheus_files/index.ts';
+import { BlockWriter } from '../../../src/formats/prometheus_files/index.ts';
 import { seededRandom } from '../../../src/lib/base/index.ts';
 import { Labels } from '../../../src/lib/model/index.ts';
 

@@ -1,6 +1,7 @@
 /** The cluster's past scrapes as remote write requests. */
+
+import { ProtoWriter } from '../../../src/formats/remote/proto_writer.ts';
 import { Labels, staleNaNBits } from '../../../src/lib/model/index.ts';
-import { ProtoWriter } from '../../../src/remote/protocol/proto_writer.ts';
 import { storedLabels, type Target } from './cluster.ts';
 import { intervalMs, valueAt } from './series.ts';
 

@@ -1,8 +1,8 @@
 /** Sends the counters of many equal instances by remote write. One encoded request is patched for all, so it costs little. */
 import { Agent, request } from 'node:http';
 import { text } from 'node:stream/consumers';
+import { ProtoWriter } from '../../../src/formats/remote/index.ts';
 import { snappyCompress } from '../../../src/lib/base/index.ts';
-import { ProtoWriter } from '../../../src/remote/protocol/index.ts';
 
 const metrics = [...'abcdefghij'];
 const seriesPerMetric = 100;

@@ -4,9 +4,9 @@ import { execFile } from 'node:child_process';
 import { rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
+import { encodeReadRequest } from '../../../src/formats/remote/index.ts';
 import { snappyCompress, snappyUncompress } from '../../../src/lib/base/index.ts';
 import { parseSelector } from '../../../src/query/promql/index.ts';
-import { encodeReadRequest } from '../../../src/remote/protocol/index.ts';
 import { currentProgram, type TestNode } from '../../../test/harness/node.ts';
 
 export interface Loaded {

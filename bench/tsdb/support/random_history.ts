@@ -1,8 +1,7 @@
 /** Writes days of random floats straight into a stopped node's stores, as the blocks that compaction would have left. */
 import { join } from 'node:path';
-import { placementShard } from '../../../src/cluster/index.ts';
 import { seededRandom, silentLogger, systemClock } from '../../../src/lib/base/index.ts';
-import type { Labels } from '../../../src/lib/model/index.ts';
+import { type Labels, placementShard } from '../../../src/lib/model/index.ts';
 import { currentIdentity } from '../../../src/node/storage/data_directory.ts';
 import { BlockWriter, type FlushSeries } from '../../../src/storage/tsdb/block/block_writer.ts';
 import { ByteCache } from '../../../src/storage/tsdb/block/byte_cache.ts';

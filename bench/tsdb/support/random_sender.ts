@@ -1,9 +1,9 @@
 /** Sends random floats by remote write, one request at a time. It must cost far less CPU than the program that it feeds. */
 import { Agent, request } from 'node:http';
 import { text } from 'node:stream/consumers';
+import { encodeWriteRequest } from '../../../src/formats/remote/testing/encode_write.ts';
 import { ByteReader, seededRandom, snappyCompress } from '../../../src/lib/base/index.ts';
 import { Labels } from '../../../src/lib/model/index.ts';
-import { encodeWriteRequest } from '../../../src/remote/protocol/testing/encode_write.ts';
 
 export const intervalMs = 15_000;
 const seriesPerInstance = 50;

@@ -2,14 +2,15 @@
  * The discovered targets of one job and their shards. It keeps no relabeled labels, only references into the discovered
  * groups, and relabels only the targets that an update has changed.
  */
-import { placementShard, shardsMax } from '../../cluster/index.ts';
+
+import { shardsMax } from '../../cluster/index.ts';
 import {
   populateDiscoveredLabels,
   populateTarget,
   Relabeler,
   type ScrapeConfig,
 } from '../../collect/scrape/settings.ts';
-import { fromFlat, type Labels, LabelsBuilder } from '../../lib/model/index.ts';
+import { fromFlat, type Labels, LabelsBuilder, placementShard } from '../../lib/model/index.ts';
 import type { GroupMessage } from '../worker/messages.ts';
 import { sameGroup } from './group_messages.ts';
 

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { placementShard, singleEntry } from '../../cluster/index.ts';
+import { singleEntry } from '../../cluster/index.ts';
 import { populateTarget, Relabeler, type ScrapeConfig } from '../../collect/scrape/index.ts';
 import { dropMetric, scrapeConfig } from '../../collect/scrape/testing/fixtures.ts';
 import { Registry, seededRandom, silentLogger } from '../../lib/base/index.ts';
-import { fromFlat, Labels } from '../../lib/model/index.ts';
+import { fromFlat, Labels, placementShard } from '../../lib/model/index.ts';
 import { DeterministicScheduler, TestInbox } from '../../lib/runtime/testing/index.ts';
 import { workerOfShard } from '../../storage/shards/index.ts';
 import { LocalWorkers } from '../control/local_workers.ts';

@@ -4,8 +4,8 @@
  */
 import type { ReplaySpec } from '../../alerts/replay/index.ts';
 import { type Clock, CodedError, Gate, type OnRefusal } from '../../lib/base/index.ts';
+import { QueryCanceledError, QueryTimeoutError } from '../../lib/promql/index.ts';
 import { type ActorRef, type MakeAsk, runtimeErrorCodes } from '../../lib/runtime/index.ts';
-import { QueryCanceledError, QueryTimeoutError } from '../../query/promql/language.ts';
 import type { LookupSpec, QuerySpec, ResponseMessage } from '../../query/serving/index.ts';
 import { actorErrorCodes } from '../../storage/shards/index.ts';
 import type { LocalWorkers } from '../control/local_workers.ts';

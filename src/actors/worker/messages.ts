@@ -13,12 +13,12 @@ import type {
   LabelsFlat,
   SeriesLimit,
   SeriesScope,
+  UnevenRetention,
 } from '../../lib/model/index.ts';
 import type { ReplyTo } from '../../lib/runtime/index.ts';
 import type { TracingConfig } from '../../lib/tracing/index.ts';
-import type { UnevenRetention } from '../../query/distributed/index.ts';
 import type { LookupSpec, QuerySpec, ResponseMessage } from '../../query/serving/index.ts';
-import type { RemoteStorageSettings } from '../../remote/client/index.ts';
+import type { RemoteStorageSettings } from '../../remote/index.ts';
 import type { IngestOutcome } from '../../storage/ingest/index.ts';
 import type { ClusterState, DeletionBounds, RemoteMessage, StoreAction } from '../../storage/shards/index.ts';
 import type { StoreSettings } from '../../storage/tsdb/index.ts';

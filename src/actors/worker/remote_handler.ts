@@ -1,10 +1,5 @@
 /** A worker's handler for remote write, OTLP and remote read requests. */
 
-import { type Clock, errorText, type Logger, type Registry } from '../../lib/base/index.ts';
-import { withOwnedMetadata } from '../../lib/model/index.ts';
-import type { ReplyTo } from '../../lib/runtime/index.ts';
-import { settle } from '../../lib/runtime/index.ts';
-import { type ReadDeps, RemoteReads } from '../../query/serving/index.ts';
 import {
   admission,
   admitBatch,
@@ -12,9 +7,12 @@ import {
   loadOtlp,
   type RemoteWriteMetrics,
   type TranslatedOtlp,
-} from '../../remote/protocol/index.ts';
-import type { Router } from '../../storage/ingest/index.ts';
-import { nothingWritten, otlpOutcome, RemoteWrites } from '../../storage/ingest/index.ts';
+} from '../../formats/remote/index.ts';
+import { type Clock, errorText, type Logger, type Registry } from '../../lib/base/index.ts';
+import { withOwnedMetadata } from '../../lib/model/index.ts';
+import { type ReplyTo, settle } from '../../lib/runtime/index.ts';
+import { type ReadDeps, RemoteReads } from '../../query/serving/index.ts';
+import { nothingWritten, otlpOutcome, RemoteWrites, type Router } from '../../storage/ingest/index.ts';
 import type { OtlpRequest, RemoteMessage, RemoteWriteOutcome } from '../../storage/shards/index.ts';
 
 interface Deps extends ReadDeps {

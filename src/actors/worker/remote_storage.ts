@@ -2,7 +2,7 @@
 import type { Clock, Logger, Registry, Timer } from '../../lib/base/index.ts';
 import { type BatchMetadata, sentMetadata } from '../../lib/model/index.ts';
 import type { ExternalSources } from '../../query/distributed/index.ts';
-import type { RemoteReader, RemoteStorageSettings, RemoteWriter } from '../../remote/client/index.ts';
+import type { RemoteReader, RemoteStorageSettings, RemoteWriter } from '../../remote/index.ts';
 import type { ClusterView, HostedShards } from '../../storage/shards/index.ts';
 import type { ShardReader } from '../../storage/tsdb/index.ts';
 import type { ScrapeManager } from '../scrape/scrape_manager.ts';
@@ -36,7 +36,7 @@ export class RemoteStorage {
     if (settings === undefined) return;
     const { write, read, agent, externalLabels, nameScheme } = settings;
     if (write.length + read.length === 0 && (this.#writer ?? this.#reader) === undefined) return;
-    const { RemoteReader, RemoteWriter, deleteSentSamples } = await import('../../remote/client/index.ts');
+    const { RemoteReader, RemoteWriter, deleteSentSamples } = await import('../../remote/index.ts');
     if (this.#isStopped) return;
     if (write.length > 0)
       this.#writer ??= new RemoteWriter({ ...this.#deps, metadata: () => this.#metadata() });

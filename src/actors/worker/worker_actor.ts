@@ -5,12 +5,17 @@
  */
 
 import { replayRules } from '../../alerts/replay/index.ts';
-import { WorkerTransfers } from '../../bulk/transfer/index.ts';
 import type { Staleness } from '../../collect/staleness/index.ts';
 import { CodedError, errorText, type Logger, type NodeClock, type Registry } from '../../lib/base/index.ts';
 import { decodeWriteBatch } from '../../lib/model/index.ts';
-import type { ActorContext, ActorProps, ActorRef, Behavior, ReplyTo } from '../../lib/runtime/index.ts';
-import { settle } from '../../lib/runtime/index.ts';
+import {
+  type ActorContext,
+  type ActorProps,
+  type ActorRef,
+  type Behavior,
+  type ReplyTo,
+  settle,
+} from '../../lib/runtime/index.ts';
 import type { Tracing } from '../../lib/tracing/index.ts';
 import type { Lookups, Queries, ResponseMessage } from '../../query/serving/index.ts';
 import type { WorkerBucket } from '../../storage/bucket/index.ts';
@@ -28,6 +33,7 @@ import {
   type StoreAction,
   type WorkerConnections,
 } from '../../storage/shards/index.ts';
+import { WorkerTransfers } from '../../storage/transfer/index.ts';
 import { type QueryMessage, queryProps } from '../query/query_actor.ts';
 import type { RuleGroups } from '../rules/rule_groups.ts';
 import type { ScrapeManager } from '../scrape/scrape_manager.ts';

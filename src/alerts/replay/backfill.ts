@@ -1,4 +1,6 @@
 /** Computes the results that recording rules lack in storage. The client stores them, and asks for the next part. */
+
+import { decodeSeries, encodeSeriesInSteps } from '../../formats/series/index.ts';
 import { ByteReader, ByteWriter, CodedError, inSlices } from '../../lib/base/index.ts';
 import {
   isStaleAt,
@@ -10,7 +12,6 @@ import {
   seriesWithin,
   summaryAt,
 } from '../../lib/model/index.ts';
-import { decodeSeries, encodeSeriesInSteps } from '../../query/promql/index.ts';
 import type { Evaluations, Outcome } from './evaluations.ts';
 import { mayRead, outputMatchers, type ReplayedRule } from './replayed_rules.ts';
 import { RecordedSeries } from './step_vectors.ts';

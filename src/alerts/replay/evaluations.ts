@@ -1,10 +1,10 @@
 /** Feeds rules with their past evaluations, which it computes as range queries, one window of steps at a time. */
 import { errorText, Pace } from '../../lib/base/index.ts';
 import { formatGoTime, type SeriesColumns } from '../../lib/model/index.ts';
+import { isMemoryError } from '../../lib/promql/index.ts';
 import {
   bytesOfSeries,
   ExecutionError,
-  isMemoryError,
   QueryError,
   type QueryValue,
   TooManySamplesError,

@@ -2,8 +2,8 @@
 import { CodedError, errorText } from '../../lib/base/index.ts';
 import { ConfigError } from '../../lib/config/index.ts';
 import { AnchoredRegex, Labels, Matcher, MatchType, metricNameLabel } from '../../lib/model/index.ts';
+import { dropsLabel, selectorsOf } from '../../lib/promql/index.ts';
 import { isCacheable } from '../../query/distributed/index.ts';
-import { dropsLabel, selectorsOf } from '../../query/promql/language.ts';
 import {
   apiFile,
   checkConfinement,

@@ -2,7 +2,7 @@
 
 import { hash } from 'node:crypto';
 import type { SeriesColumns } from '../../lib/model/index.ts';
-import type { StoredRange, TransferClient } from '../transfer/index.ts';
+import type { StoredRange, TransferClient } from '../../storage/transfer/index.ts';
 import { mapAhead } from './concurrency.ts';
 import type { RangeEntry } from './manifest.ts';
 

@@ -1,8 +1,8 @@
 /** Makes a backup: reads the time ranges that changed since the last one, uploads new blocks, and writes the manifest last. */
 import { hash } from 'node:crypto';
 import { type Clock, delay, errorText } from '../../lib/base/index.ts';
+import type { TransferClient } from '../../storage/transfer/index.ts';
 import { PortableBlock } from '../../storage/tsdb/index.ts';
-import type { TransferClient } from '../transfer/index.ts';
 import { carriedRanges, type ShardRange } from './carried_ranges.ts';
 import { mapAhead } from './concurrency.ts';
 import { Lock, lockExpiryMs } from './lock.ts';

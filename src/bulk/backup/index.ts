@@ -1,5 +1,3 @@
-export type { Bucket, S3Options } from '../../storage/objects/index.ts';
-export { openBucket } from '../../storage/objects/index.ts';
 export { mapAhead } from './concurrency.ts';
 export { createBackup } from './create.ts';
 export { deleteBackups, surplusBackups } from './delete.ts';

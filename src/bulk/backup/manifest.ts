@@ -1,8 +1,8 @@
 /** The description of one backup, which is written after all its blocks. docs/formats/backup.md has the format. */
 import { hash } from 'node:crypto';
 import { gunzipSync, gzipSync } from 'node:zlib';
-import { compactTime } from '../../storage/disk/index.ts';
-import type { ClusterState } from '../transfer/index.ts';
+import { compactTime } from '../../lib/disk/index.ts';
+import type { ClusterState } from '../../storage/transfer/index.ts';
 
 const formatVersion = 1;
 

@@ -1,6 +1,6 @@
 /** Reads a backup's blocks with their checksums verified, and writes them into a cluster. */
 import { lowerBound, type Matcher, matchesAll } from '../../lib/model/index.ts';
-import { sliceOf, type TransferClient, type WriteCounts } from '../transfer/index.ts';
+import { sliceOf, type TransferClient, type WriteCounts } from '../../storage/transfer/index.ts';
 import { mapAhead } from './concurrency.ts';
 import { blocksOf, type Manifest, type RangeEntry, totalOf } from './manifest.ts';
 import type { Reporter } from './reporter.ts';

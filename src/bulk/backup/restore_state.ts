@@ -1,5 +1,5 @@
 /** Restores the silences, pushed groups and rule groups of a backup. What the cluster has already stays as it is. */
-import type { StateItem, StateOutcome, TransferClient } from '../transfer/index.ts';
+import type { StateItem, StateOutcome, TransferClient } from '../../storage/transfer/index.ts';
 import { mapAhead } from './concurrency.ts';
 import type { Reporter } from './reporter.ts';
 

@@ -10,8 +10,8 @@ import {
   verifyBackup,
 } from '../../bulk/backup/index.ts';
 import { counted, Progress, shownBytes } from '../../bulk/migrate/index.ts';
-import type { TransferClient } from '../../bulk/transfer/index.ts';
 import { errorText, systemClock } from '../../lib/base/index.ts';
+import type { TransferClient } from '../../storage/transfer/index.ts';
 import {
   addLocation,
   backupOption,

@@ -2,7 +2,7 @@
 import { type Command, InvalidArgumentError } from 'commander';
 import { errorText, systemClock } from '../../lib/base/index.ts';
 import type { Matcher } from '../../lib/model/index.ts';
-import { parseSelector } from '../../query/promql/language.ts';
+import { parseSelector } from '../../lib/promql/index.ts';
 import {
   type CompareOptions,
   compareServers,

@@ -10,9 +10,9 @@ import {
   totalOf,
 } from '../../bulk/backup/index.ts';
 import { counted, type Progress, shownBytes, shownTime } from '../../bulk/migrate/index.ts';
-import type { ClusterInfo, StateItem, TransferClient } from '../../bulk/transfer/index.ts';
 import { formatDuration } from '../../lib/model/index.ts';
-import { parseSelector } from '../../query/promql/language.ts';
+import { parseSelector } from '../../lib/promql/index.ts';
+import type { ClusterInfo, StateItem, TransferClient } from '../../storage/transfer/index.ts';
 import {
   addLocation,
   backupOption,

@@ -1,7 +1,7 @@
 /** `torchring rules backfill`: has a node compute each rule's missing results, and stores them as an import does. */
 import { type BackfillPlan, decodeBackfillPart } from '../../alerts/replay/index.ts';
 import { counted, type Progress, shownTime } from '../../bulk/migrate/index.ts';
-import type { TransferClient } from '../../bulk/transfer/index.ts';
+import type { TransferClient } from '../../storage/transfer/index.ts';
 import { type ReplayedFile, replayRequest } from './requests.ts';
 
 interface Session {

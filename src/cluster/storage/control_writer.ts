@@ -5,7 +5,7 @@
 import { join } from 'node:path';
 import type { ClassicLevel } from 'classic-level';
 import { errorText } from '../../lib/base/index.ts';
-import { CommitCounter, openCommitMark, probeWrite } from '../../storage/disk/index.ts';
+import { CommitCounter, openCommitMark, probeWrite } from '../../lib/disk/index.ts';
 
 export type Store = ClassicLevel<string, Uint8Array>;
 export type Operation =

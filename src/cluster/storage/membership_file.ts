@@ -4,7 +4,7 @@
  */
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { replaceFile } from '../../storage/disk/index.ts';
+import { replaceFile } from '../../lib/disk/index.ts';
 import type { BootstrapRecord } from '../raft/bootstrap_types.ts';
 import { decodeBootstrap, encodeBootstrap } from '../raft/record_codec.ts';
 import type { Persist, StoredRaft } from '../raft/types.ts';

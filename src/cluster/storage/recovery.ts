@@ -27,7 +27,7 @@ import {
   quarantineRoot,
   replaceFile,
   unlessMissing,
-} from '../../storage/disk/index.ts';
+} from '../../lib/disk/index.ts';
 import { LevelStorage, type SalvagedRaft } from './level_storage.ts';
 import { readMembership, showsPeers } from './membership_file.ts';
 

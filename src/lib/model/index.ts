@@ -1,3 +1,10 @@
+export {
+  type Assignment,
+  type NodeSet,
+  type ShardsAt,
+  StaleTableError,
+  type UnreachableShards,
+} from './assignment.ts';
 export { BatchColumns } from './batch_columns.ts';
 export type { BatchExemplar, BatchMetadata } from './batch_extras.ts';
 export { type BatchRoster, noteStoreRefs, RosterBuilder, type RosterOwner } from './batch_roster.ts';
@@ -66,6 +73,7 @@ export {
 export { readLabels, writeLabels } from './labels_codec.ts';
 export { LabelsIndex, LabelsMap } from './labels_map.ts';
 export { Matcher, MatchType, matchersCovering, matchesAll } from './matcher.ts';
+export { bucketReason, lostSamplesReason, type UnevenRetention } from './missing_data.ts';
 export {
   type EscapingScheme,
   escapeName,
@@ -79,6 +87,7 @@ export { formatFloat, formatFloatE, formatFloatG, formatFloatJson, parseFloatTex
 export { sentMetadata, withOwnedMetadata } from './owned_metadata.ts';
 export { type AccessEntry, type RuleAuthor, type RuleOwner, tenantProblem } from './ownership.ts';
 export { nextBlockLength, type PartColumn, PartMemory } from './part_memory.ts';
+export type { PartsPlan } from './parts_plan.ts';
 export { changedSince, type PastChangeList, PastChanges } from './past_changes.ts';
 export { type PieceEnd, PieceTable } from './piece_table.ts';
 export {

@@ -6,11 +6,11 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import type { LocalWorkers } from '../../actors/index.ts';
-import { requestDeadlineMs, shardOfRequest } from '../../bulk/transfer/index.ts';
 import { type ClusterNode, dataNodes, shardsMax } from '../../cluster/index.ts';
 import { CodedError, errorText, type Random } from '../../lib/base/index.ts';
 import type { BucketAction, BucketOutcome } from '../../lib/model/index.ts';
 import { workerOfShard } from '../../storage/shards/index.ts';
+import { requestDeadlineMs, shardOfRequest } from '../../storage/transfer/index.ts';
 import { copyIdentity } from '../storage/data_directory.ts';
 import { type Action03, type Deps03, deleteSeries03 } from './compat/delete_series_0_3.ts';
 import type { SeriesDeletion } from './series_deletion.ts';

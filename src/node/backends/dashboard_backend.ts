@@ -1,7 +1,7 @@
 /** Serves the dashboard catalog, and finds dashboards by the metrics that they use. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { dashboardMetrics, type MetricKey, namedMetrics } from '../../query/usage/index.ts';
 import type { DashboardCatalog } from '../../server/web/index.ts';
+import { dashboardMetrics, type MetricKey, namedMetrics } from '../../services/usage/index.ts';
 
 const metricsByJson = new WeakMap<Buffer, ReadonlySet<MetricKey>>();
 

@@ -1,10 +1,9 @@
 /** Serves /api/v1/status/metric_names_stats from the reports of all nodes, and from this node's rules and dashboards. */
 import type { Reports, RuleCatalog } from '../../actors/index.ts';
 import { CodedError } from '../../lib/base/index.ts';
-import type { UseCounts, UseReport } from '../../query/usage/index.ts';
-import { namedMetrics, useRecords } from '../../query/usage/index.ts';
 import type { MetricUseBackend } from '../../server/api/index.ts';
 import type { DashboardCatalog } from '../../server/web/index.ts';
+import { namedMetrics, type UseCounts, type UseReport, useRecords } from '../../services/usage/index.ts';
 import { metricsOfCatalog } from './dashboard_backend.ts';
 import { summed, type WorkerCardinality } from './tsdb_status.ts';
 

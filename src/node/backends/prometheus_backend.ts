@@ -9,11 +9,10 @@ import type {
   RuleCatalog,
   RuleManager,
 } from '../../actors/index.ts';
-import type { AlertmanagerEndpoints } from '../../alerts/external/index.ts';
 import type { ClusterNode } from '../../cluster/index.ts';
 import { atOnce, type Clock, CodedError, inSlices, Pace, sortInSteps } from '../../lib/base/index.ts';
 import type { BucketReport, SeriesScope } from '../../lib/model/index.ts';
-import { parseSelector } from '../../query/promql/language.ts';
+import { parseSelector } from '../../lib/promql/index.ts';
 import type { LookupSpec, QueryLimits, QuerySpec } from '../../query/serving/index.ts';
 import type {
   AdminBackend,
@@ -35,7 +34,8 @@ import type {
   TargetMetadataFilter,
   TargetsFilter,
 } from '../../server/api/index.ts';
-import type { ClusterStatus, KnownCluster } from '../../server/status/index.ts';
+import type { AlertmanagerEndpoints } from '../../services/external_alertmanagers/index.ts';
+import type { ClusterStatus, KnownCluster } from '../../services/status/index.ts';
 import type { FeatureList } from '../flags/feature_list.ts';
 import type { ConfigStatus } from '../own_metrics.ts';
 import type { ClusterRecovery } from '../peers/cluster_recovery.ts';

@@ -1,9 +1,9 @@
 /** What the Pushgateway's HTTP API needs from the node. */
 
-import type { Gateway } from '../../collect/pushgateway/index.ts';
 import { type Clock, Counter, Gauge, type Registry } from '../../lib/base/index.ts';
 import { isWithinScope, Matcher, MatchType, scopeText } from '../../lib/model/index.ts';
 import { ApiError, type Permit, type PushgatewayApiOptions } from '../../server/api/index.ts';
+import type { Gateway } from '../../services/pushgateway/index.ts';
 import type { ParsedNodeFlags } from '../flags/flags.ts';
 import { isPushgatewayEnabled } from '../flags/pushgateway_flags.ts';
 import { buildInfo } from '../version.ts';
@@ -57,7 +57,7 @@ export function pushgatewayBackend(
 /** Grouping labels override those of the pushed series, so they alone decide whether a group is in the scope. */
 async function permittedPath(given: string, { scope, tenant }: Permit): Promise<string> {
   if (scope === undefined && tenant === undefined) return given;
-  const { parseGroupingKey } = await import('../../collect/pushgateway/index.ts');
+  const { parseGroupingKey } = await import('../../services/pushgateway/index.ts');
   const path =
     tenant === undefined
       ? given

@@ -1,6 +1,8 @@
 /** Remote write, OTLP, remote read and federation, spread over this node's workers in turn. */
 
 import type { LocalWorkers, WorkerMessage } from '../../actors/index.ts';
+import type { OtlpRules, WriteRules } from '../../formats/remote/index.ts';
+import { federateContentType, negotiateFederateFormat } from '../../formats/remote/settings.ts';
 import {
   type Clock,
   CodedError,
@@ -12,8 +14,6 @@ import {
   type Registry,
 } from '../../lib/base/index.ts';
 import type { ActorRef } from '../../lib/runtime/index.ts';
-import type { OtlpRules, WriteRules } from '../../remote/protocol/index.ts';
-import { federateContentType, negotiateFederateFormat } from '../../remote/protocol/settings.ts';
 import type {
   FederateResponse,
   OtlpBody,

@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import { type AlertingRuleView, keyOfView, type RuleGroupView } from '../../alerts/rules/index.ts';
 import { CodedError } from '../../lib/base/index.ts';
 import { Labels, type Matcher, matchesAll } from '../../lib/model/index.ts';
-import { parseSelector } from '../../query/promql/language.ts';
+import { parseSelector } from '../../lib/promql/index.ts';
 import type { RulesFilter } from '../../server/api/index.ts';
 
 export interface RulesPage {

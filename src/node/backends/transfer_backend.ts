@@ -1,16 +1,16 @@
 /** What the bulk transfer endpoint needs from the node. */
 
+import type { ClusterNode } from '../../cluster/index.ts';
+import { type Clock, CodedError } from '../../lib/base/index.ts';
+import { type HistoryRules, keptMs, longestRetentionMs } from '../../lib/model/index.ts';
+import { policyInForce } from '../../services/limits/index.ts';
 import {
   type ClusterInfo,
   coordinateTransfer,
   requestDeadlineMs,
   transferKind,
   transferRequestType,
-} from '../../bulk/transfer/index.ts';
-import type { ClusterNode } from '../../cluster/index.ts';
-import { type Clock, CodedError } from '../../lib/base/index.ts';
-import { type HistoryRules, keptMs, longestRetentionMs } from '../../lib/model/index.ts';
-import { policyInForce } from '../../storage/limits/index.ts';
+} from '../../storage/transfer/index.ts';
 import type { LoadedConfig } from '../config/load_config.ts';
 import type { ParsedNodeFlags } from '../flags/flags.ts';
 import { onMemberDeath } from '../peers/dead_members.ts';

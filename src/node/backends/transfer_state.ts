@@ -1,10 +1,10 @@
 /** Reads silences, pushed groups and rule groups for a backup, and restores them. */
 import type { RuleEditor } from '../../actors/index.ts';
 import type { SilenceStore } from '../../alerts/state/index.ts';
-import type { StateKeeper } from '../../bulk/transfer/index.ts';
 import { type ClusterNode, ProposalError } from '../../cluster/index.ts';
-import type { Gateway } from '../../collect/pushgateway/index.ts';
 import { type Clock, CodedError, errorText } from '../../lib/base/index.ts';
+import type { Gateway } from '../../services/pushgateway/index.ts';
+import type { StateKeeper } from '../../storage/transfer/index.ts';
 
 export interface StateServices {
   readonly cluster: ClusterNode;

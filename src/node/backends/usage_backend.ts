@@ -4,7 +4,7 @@ import type { ClusterNode } from '../../cluster/index.ts';
 import { CodedError } from '../../lib/base/index.ts';
 import { isSubscope } from '../../lib/model/index.ts';
 import type { Permit, UsageBackend } from '../../server/api/index.ts';
-import { policyInForce, policyUsage } from '../../storage/limits/index.ts';
+import { policyInForce, policyUsage } from '../../services/limits/index.ts';
 import type { GroupUse } from '../../storage/tsdb/index.ts';
 
 interface Services {

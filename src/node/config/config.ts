@@ -16,6 +16,12 @@ import {
   scrapeConfig,
 } from '../../collect/scrape/settings.ts';
 import {
+  type RemoteReadConfig,
+  type RemoteWriteConfig,
+  remoteReadConfig,
+  remoteWriteConfig,
+} from '../../formats/remote/settings.ts';
+import {
   type Decoded,
   type DecodeOptions,
   decode,
@@ -23,12 +29,6 @@ import {
   type ObjectDecoder,
   type Report,
 } from '../../lib/config/index.ts';
-import {
-  type RemoteReadConfig,
-  type RemoteWriteConfig,
-  remoteReadConfig,
-  remoteWriteConfig,
-} from '../../remote/protocol/settings.ts';
 import { alertingConfig, otlpConfig, storageConfig, tracingConfig } from './config_sections.ts';
 import type { JobPlace, PrometheusConfig } from './config_types.ts';
 

@@ -13,16 +13,16 @@ import type {
   TargetAssigner,
   WorkerMessage,
 } from '../../actors/index.ts';
-import type { AlertmanagerEndpoints } from '../../alerts/external/index.ts';
 import { type ClusterNode, emptyTable } from '../../cluster/index.ts';
 import { withScrapeFeatures } from '../../collect/scrape/settings.ts';
 import { type Clock, errorText, type Logger, type Timer } from '../../lib/base/index.ts';
 import { compareBytes } from '../../lib/model/index.ts';
 import type { ActorRef } from '../../lib/runtime/index.ts';
 import type { Tracing } from '../../lib/tracing/index.ts';
-import type { QueryLog } from '../../query/usage/index.ts';
 import { readRights, ruleOwners } from '../../server/access/index.ts';
-import type { PolicyAgreement } from '../../storage/limits/index.ts';
+import type { AlertmanagerEndpoints } from '../../services/external_alertmanagers/index.ts';
+import type { PolicyAgreement } from '../../services/limits/index.ts';
+import type { QueryLog } from '../../services/usage/index.ts';
 import type { Deletions03 } from '../../storage/replication/index.ts';
 import type { BucketState, DeletionList } from '../../storage/shards/index.ts';
 import type { ParsedNodeFlags } from '../flags/flags.ts';

@@ -6,12 +6,12 @@ import type { RuleFileChecks } from '../../alerts/rules/index.ts';
 import { expandGlob } from '../../collect/discovery/index.ts';
 import { errorText } from '../../lib/base/index.ts';
 import { decodeFileText } from '../../lib/config/index.ts';
+import { dropsLabel, parseExpr } from '../../lib/promql/index.ts';
 import {
   alertmanagerFunctions,
   prometheusFunctionsForCheck,
   validateTemplate,
 } from '../../lib/template/index.ts';
-import { dropsLabel, parseExpr } from '../../query/promql/language.ts';
 import { engineFeatures } from '../flags/features.ts';
 import type { FileReader } from './config.ts';
 

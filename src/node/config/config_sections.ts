@@ -1,11 +1,11 @@
 // Decoders of the sections of prometheus.yml that belong to no single module: alerting, storage, tracing, otlp.
 
-import type { AlertmanagerEndpointConfig } from '../../alerts/external/index.ts';
 import {
   checkStaticTargets,
   type DiscoveryConfig,
   discoverySections,
 } from '../../collect/discovery/index.ts';
+import { headerProblem } from '../../formats/remote/settings.ts';
 import {
   type Decoder,
   decode,
@@ -18,7 +18,7 @@ import {
   tlsConfig,
 } from '../../lib/config/index.ts';
 import type { TracingConfig } from '../../lib/tracing/index.ts';
-import { headerProblem } from '../../remote/protocol/settings.ts';
+import type { AlertmanagerEndpointConfig } from '../../services/external_alertmanagers/index.ts';
 import type { AlertingConfig, OtlpConfig, StorageConfig } from './config_types.ts';
 
 const { field, newerField, string, bool, float, int, duration, list } = decode;

@@ -1,11 +1,11 @@
 // The whole of prometheus.yml as a value, with each module's sections. Only this module knows them all.
 
-import type { AlertmanagerEndpointConfig } from '../../alerts/external/index.ts';
 import type { DiscoveryConfig } from '../../collect/discovery/index.ts';
 import type { GlobalConfig, ScrapeConfig } from '../../collect/scrape/index.ts';
+import type { RemoteReadConfig, RemoteWriteConfig } from '../../formats/remote/index.ts';
 import type { RelabelConfig } from '../../lib/config/index.ts';
 import type { TracingConfig } from '../../lib/tracing/index.ts';
-import type { RemoteReadConfig, RemoteWriteConfig } from '../../remote/protocol/index.ts';
+import type { AlertmanagerEndpointConfig } from '../../services/external_alertmanagers/index.ts';
 
 export interface AlertingConfig {
   readonly alertRelabelConfigs: readonly RelabelConfig[];

@@ -1,15 +1,15 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { populateTarget } from '../../collect/scrape/settings.ts';
+import { LabelsBuilder } from '../../lib/model/index.ts';
 import {
   type OperatorKind,
   translate,
   withLimits,
   withNamespaceLabel,
-} from '../../collect/kubernetes/index.ts';
-import { populateTarget } from '../../collect/scrape/settings.ts';
-import { LabelsBuilder } from '../../lib/model/index.ts';
-import { parsePrometheusConfig } from '../config/config.ts';
-import { ruleFileChecks } from '../config/config_files.ts';
+} from '../../services/kubernetes/index.ts';
+import { parsePrometheusConfig } from './config.ts';
+import { ruleFileChecks } from './config_files.ts';
 import { decodeObject, rejectionReason } from './object_config.ts';
 
 const files = parsePrometheusConfig('', { file: 'prometheus.yml' });

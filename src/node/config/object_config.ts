@@ -2,14 +2,14 @@
 import { createSecureContext } from 'node:tls';
 import { type AlertmanagerConfig, parseAlertmanagerConfig } from '../../alerts/alertmanager/index.ts';
 import { parseRuleFile, type RuleFileChecks, type RuleGroupConfig } from '../../alerts/rules/index.ts';
-import type { Translation } from '../../collect/kubernetes/index.ts';
 import { Relabeler } from '../../collect/scrape/settings.ts';
 import { errorText } from '../../lib/base/index.ts';
 import { ConfigError, type TlsConfig } from '../../lib/config/index.ts';
 import { openDispatcher } from '../../lib/http/index.ts';
-import { type PrometheusConfig, parseExtraJobs, placesOf } from '../config/config.ts';
-import { validateNotificationTemplate } from '../config/config_files.ts';
-import type { LoadedConfig } from '../config/load_config.ts';
+import type { Translation } from '../../services/kubernetes/index.ts';
+import { type PrometheusConfig, parseExtraJobs, placesOf } from './config.ts';
+import { validateNotificationTemplate } from './config_files.ts';
+import type { LoadedConfig } from './load_config.ts';
 
 export interface ObjectConfig extends Pick<PrometheusConfig, 'scrapeConfigs' | 'jobPlaces'> {
   readonly ruleGroups: readonly RuleGroupConfig[];

@@ -8,6 +8,9 @@ import {
   kubernetesAccess,
   serviceAccountDirectory,
 } from '../../collect/discovery/index.ts';
+import { delay, errorText, Gauge, type Problem, Problems, type Timer } from '../../lib/base/index.ts';
+import { digestOf } from '../../lib/config/index.ts';
+import type { DashboardCatalog } from '../../server/web/index.ts';
 import {
   type OperatorKind,
   operatorKinds,
@@ -20,14 +23,11 @@ import {
   watchSelectedObjects,
   withLimits,
   withNamespaceLabel,
-} from '../../collect/kubernetes/index.ts';
-import { delay, errorText, Gauge, type Problem, Problems, type Timer } from '../../lib/base/index.ts';
-import { digestOf } from '../../lib/config/index.ts';
-import type { DashboardCatalog } from '../../server/web/index.ts';
-import { ruleFileChecks } from '../config/config_files.ts';
-import type { LoadedConfig } from '../config/load_config.ts';
+} from '../../services/kubernetes/index.ts';
 import { engineFeatures } from '../flags/features.ts';
 import type { NodeContext } from '../wiring/context.ts';
+import { ruleFileChecks } from './config_files.ts';
+import type { LoadedConfig } from './load_config.ts';
 import { decodeObject, type ObjectConfig, rejectionReason, withObjects } from './object_config.ts';
 
 /** Changes that arrive together, as from one `helm install`, are applied together. */

@@ -1,6 +1,6 @@
 /** What the configuration and the flags say about remote storage and agent mode. */
 import { CodedError } from '../../lib/base/index.ts';
-import type { RemoteStorageSettings } from '../../remote/client/index.ts';
+import type { RemoteStorageSettings } from '../../remote/index.ts';
 import type { AgentFlags } from '../flags/agent_flags.ts';
 import type { PrometheusConfig } from './config_types.ts';
 

@@ -1,7 +1,7 @@
 /** What this node can do, by category, in the names of Prometheus' /api/v1/features: tools look here before they ask. */
 
 import { supportedMechanisms } from '../../collect/discovery/index.ts';
-import { functionSignatures } from '../../query/promql/language.ts';
+import { functionSignatures } from '../../lib/promql/index.ts';
 import { autoReloads, engineFeatures } from './features.ts';
 import type { NodeFlags } from './flags.ts';
 

@@ -1,7 +1,7 @@
 // What `torchring node` was told on its command line and by its environment, as one typed value. The table of
 // flags is in flag_table.ts, the command line's grammar in cli.ts.
 
-import type { KubernetesFlags } from '../../collect/kubernetes/index.ts';
+import type { KubernetesFlags } from '../../services/kubernetes/index.ts';
 import type { AgentFlags } from './agent_flags.ts';
 import type { AlertingFlags } from './alerting_flags.ts';
 import type { BucketFlags } from './bucket_flags.ts';

@@ -3,7 +3,7 @@ import {
   extraOperatorKinds,
   type KubernetesFlags,
   parseLimit,
-} from '../../collect/kubernetes/index.ts';
+} from '../../services/kubernetes/index.ts';
 import { identity, parseSwitch } from './flag_parsers.ts';
 import type { FlagsOf } from './flag_spec.ts';
 

@@ -1,7 +1,7 @@
 /** The cluster state that is sent to the shard workers. */
 
 import type { ClusterNode, MemberMeta, ShardTable } from '../../cluster/index.ts';
-import { policyInForce } from '../../storage/limits/index.ts';
+import { policyInForce } from '../../services/limits/index.ts';
 import { historyOf } from '../../storage/policy/index.ts';
 import type { ClusterState, StreamListeners } from '../../storage/shards/index.ts';
 

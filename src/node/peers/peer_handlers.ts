@@ -1,10 +1,9 @@
 /** The channel on the cluster port: streams for workers are relayed, and the control thread serves the others. */
-import type { LocalWorkers } from '../../actors/index.ts';
-import { type Reports, reportPrefix } from '../../actors/index.ts';
-import { transferKind } from '../../bulk/transfer/index.ts';
+import { type LocalWorkers, type Reports, reportPrefix } from '../../actors/index.ts';
 import type { ClusterNode, UpperHandlers } from '../../cluster/index.ts';
 import { type Clock, CodedError } from '../../lib/base/index.ts';
 import { type ChannelRequest, ChannelServer, requestKinds, splice } from '../../lib/rpc/index.ts';
+import { transferKind } from '../../storage/transfer/index.ts';
 import { type Admin, adminKind } from '../backends/admin.ts';
 import { deletionKind, type SeriesDeletion } from '../backends/series_deletion.ts';
 

@@ -15,7 +15,7 @@ import {
 } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { CodedError, errorText } from '../../lib/base/index.ts';
-import { syncDirectorySync } from '../../storage/disk/index.ts';
+import { syncDirectorySync } from '../../lib/disk/index.ts';
 import type { StoreLayout } from '../../storage/shards/index.ts';
 import type { EngineName } from '../../storage/tsdb/index.ts';
 

@@ -6,7 +6,7 @@
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { uptime } from 'node:os';
 import { join } from 'node:path';
-import { syncDirectorySync } from '../../storage/disk/index.ts';
+import { syncDirectorySync } from '../../lib/disk/index.ts';
 import type { FsyncPolicy } from '../../storage/tsdb/index.ts';
 
 const fileName = 'unsynced';

@@ -2,7 +2,7 @@
 import { statfsSync } from 'node:fs';
 import type { ClusterNode } from '../../cluster/index.ts';
 import { formatDuration, type HistoryRules, keptMs, longestRetentionMs } from '../../lib/model/index.ts';
-import { policyInForce } from '../../storage/limits/index.ts';
+import { policyInForce } from '../../services/limits/index.ts';
 import { historyOf } from '../../storage/policy/index.ts';
 import type { StoreSettings } from '../../storage/tsdb/index.ts';
 import type { StorageConfig } from '../config/config_types.ts';

@@ -7,7 +7,7 @@ import { readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { errorText } from '../../lib/base/index.ts';
-import { syncDirectory } from '../../storage/disk/index.ts';
+import { syncDirectory } from '../../lib/disk/index.ts';
 import { storeFolder, storeOfShard } from '../../storage/shards/index.ts';
 import { OfflineStore, type OfflineStoreDeps } from '../../storage/tsdb/index.ts';
 import { currentIdentity, layoutOf, type NodeIdentity, type writeIdentity } from './data_directory.ts';

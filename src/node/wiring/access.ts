@@ -3,7 +3,7 @@
 import type { ClusterNode } from '../../cluster/index.ts';
 import { type AccessControl, AuditLog, Authenticator, Sessions } from '../../server/access/index.ts';
 import type { WebSettings } from '../../server/web/index.ts';
-import { agreedSection } from '../../storage/limits/index.ts';
+import { agreedSection } from '../../services/limits/index.ts';
 import { RaftRecords } from '../access/raft_records.ts';
 import type { LoadedConfig } from '../config/load_config.ts';
 import type { NodeContext } from './context.ts';

@@ -13,13 +13,16 @@ import {
   createAlertmanagerMetrics,
   registerStateMetrics,
 } from '../../alerts/alertmanager/index.ts';
-import type { AlertmanagerEndpoints } from '../../alerts/external/index.ts';
-import { AlertSender, UnsentAlerts } from '../../alerts/external/index.ts';
 import type { PostedAlert } from '../../alerts/rules/index.ts';
 import { capacityProblems, QuorumWatch, RuleGroupStore, SilenceStore } from '../../alerts/state/index.ts';
 import type { ShardFence } from '../../cluster/index.ts';
 import { refusalReporter } from '../../lib/base/index.ts';
-import { policyInForce } from '../../storage/limits/index.ts';
+import {
+  type AlertmanagerEndpoints,
+  AlertSender,
+  UnsentAlerts,
+} from '../../services/external_alertmanagers/index.ts';
+import { policyInForce } from '../../services/limits/index.ts';
 import type { PresentTable } from '../../storage/shards/index.ts';
 import { ruleFileChecks } from '../config/config_files.ts';
 import type { ClusterContext } from './context.ts';

@@ -1,7 +1,7 @@
 /** Wires the backends of the HTTP APIs. They exist before the services do, and respond "unavailable" until then. */
 
 import { refusalReporter } from '../../lib/base/index.ts';
-import { agreedSection } from '../../storage/limits/index.ts';
+import { agreedSection } from '../../services/limits/index.ts';
 import { type AlertmanagerParts, NodeAlertmanagerBackend } from '../backends/alertmanager_backend.ts';
 import { inspectionBackend } from '../backends/inspection_backend.ts';
 import { metricUseBackend, type UsedNode } from '../backends/metric_use_backend.ts';

@@ -6,8 +6,8 @@ import {
   TargetAssigner,
   withLastTargets,
 } from '../../actors/index.ts';
-import { AlertmanagerEndpoints } from '../../alerts/external/index.ts';
 import { createDiscovery } from '../../collect/discovery/index.ts';
+import { AlertmanagerEndpoints } from '../../services/external_alertmanagers/index.ts';
 import type { ClusterContext } from './context.ts';
 
 export interface DiscoveryServices {

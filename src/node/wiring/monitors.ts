@@ -2,7 +2,7 @@
 
 import type { Reports } from '../../actors/index.ts';
 import { ClockMonitor, type ClockReading } from '../../cluster/index.ts';
-import { RetentionMonitor } from '../../storage/limits/index.ts';
+import { RetentionMonitor } from '../../services/limits/index.ts';
 import type { RetentionReport } from '../../storage/shards/index.ts';
 import type { ClusterContext } from './context.ts';
 

@@ -2,7 +2,7 @@
 
 import type { Reports } from '../../actors/index.ts';
 import { Problems } from '../../lib/base/index.ts';
-import { PolicyAgreement, SeriesLimitRounds } from '../../storage/limits/index.ts';
+import { PolicyAgreement, SeriesLimitRounds } from '../../services/limits/index.ts';
 import type { Policy } from '../../storage/policy/index.ts';
 import type { ClusterContext } from './context.ts';
 

@@ -3,10 +3,10 @@
  * the module when the first message arrives.
  */
 import { jsonMessages } from '../../actors/index.ts';
-import type { Change, Gateway, Outcome } from '../../collect/pushgateway/index.ts';
 import { CodedError, refusalReporter } from '../../lib/base/index.ts';
 import { encodeWriteBatch, type WriteBatch } from '../../lib/model/index.ts';
 import { type ActorRef, type ReplyTo, settle } from '../../lib/runtime/index.ts';
+import type { Change, Gateway, Outcome } from '../../services/pushgateway/index.ts';
 import type { IngestOutcome } from '../../storage/ingest/index.ts';
 import type { PrometheusConfig } from '../config/config.ts';
 import { isPushgatewayEnabled } from '../flags/pushgateway_flags.ts';
@@ -65,7 +65,7 @@ export function wirePushgateway(context: ClusterContext, config: Config): () => 
 
 async function createGateway(context: ClusterContext, config: Config, refOf: RefOf): Promise<Gateway> {
   const { cluster, flags, clock, log } = context;
-  const { Gateway } = await import('../../collect/pushgateway/index.ts');
+  const { Gateway } = await import('../../services/pushgateway/index.ts');
   return new Gateway({
     cluster,
     clock,

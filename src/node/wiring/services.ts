@@ -3,11 +3,10 @@
  * and randomness from the context.
  */
 
-import type { QueryService } from '../../actors/index.ts';
-import { Reports } from '../../actors/index.ts';
+import { type QueryService, Reports } from '../../actors/index.ts';
 import type { ClusterNode } from '../../cluster/index.ts';
 import { NodeLink } from '../../lib/runtime/index.ts';
-import type { ClusterStatus } from '../../server/status/index.ts';
+import type { ClusterStatus } from '../../services/status/index.ts';
 import { PresentTable } from '../../storage/shards/index.ts';
 import { ConfigApplier } from '../config/config_applier.ts';
 import { ClusterRecovery } from '../peers/cluster_recovery.ts';

@@ -1,8 +1,8 @@
 /** Wires the status of `--shadow`, and this node's part of /api/v1/status/shadow. */
 
 import type { Reports } from '../../actors/index.ts';
-import type { UnsentAlerts } from '../../alerts/external/index.ts';
 import { shownUrl } from '../../lib/http/index.ts';
+import type { UnsentAlerts } from '../../services/external_alertmanagers/index.ts';
 import type { PrometheusConfig } from '../config/config_types.ts';
 import { ShadowPeers } from '../shadow/shadow_peers.ts';
 import type { ClusterContext } from './context.ts';

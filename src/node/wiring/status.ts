@@ -1,6 +1,6 @@
 /** Wires the verdict about the cluster to the API and the metrics. */
 import type { AlertService, Reports } from '../../actors/index.ts';
-import { ClusterStatus, registerStatusMetrics } from '../../server/status/index.ts';
+import { ClusterStatus, registerStatusMetrics } from '../../services/status/index.ts';
 import type { ClusterContext } from './context.ts';
 
 export function wireStatus(context: ClusterContext, reports: Reports, alerts: AlertService): ClusterStatus {

@@ -37,6 +37,7 @@ import {
   Lookups,
   Queries,
   RemoteReplicas,
+  ShardsView,
 } from '../../query/serving/index.ts';
 import { type BucketAccess, type BucketSettings, WorkerBucket } from '../../storage/bucket/index.ts';
 import { ReceivedWrites, Router, type SelectFromCluster } from '../../storage/ingest/index.ts';
@@ -233,7 +234,7 @@ function servePeers(
   return new PeerRequests({
     ...parts,
     received: new ReceivedWrites(view, hosted, router, clock),
-    executions: new Executions(parts),
+    executions: new Executions({ ...parts, open: (shards) => ShardsView.of(hosted.readable(shards)) }),
     replicate: (frames) => followed.take(frames),
     compare: (request) => antiEntropy.answer(request),
   });

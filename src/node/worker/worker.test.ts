@@ -4,17 +4,25 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import test from 'node:test';
 import { MessageChannel } from 'node:worker_threads';
-import type { WorkerMessage } from '../../actors/index.ts';
-import { controlName, controlProps, LocalWorkers, type Peers, workerName } from '../../actors/index.ts';
 import {
-  placementShard,
-  type ShardEntry,
-  type ShardTable,
-  singleEntry,
-  unsettledMs,
-} from '../../cluster/index.ts';
+  controlName,
+  controlProps,
+  LocalWorkers,
+  type Peers,
+  type WorkerMessage,
+  workerName,
+} from '../../actors/index.ts';
+import { type ShardEntry, type ShardTable, singleEntry } from '../../cluster/index.ts';
+import { encodeRemoteWrite } from '../../formats/remote/testing/encode_write.ts';
 import { CodedError, seededRandom, silentLogger, systemClock } from '../../lib/base/index.ts';
-import { encodeWriteBatch, Labels, setStaleNaN, WriteBatchBuilder } from '../../lib/model/index.ts';
+import {
+  encodeWriteBatch,
+  Labels,
+  placementShard,
+  setStaleNaN,
+  unsettledMs,
+  WriteBatchBuilder,
+} from '../../lib/model/index.ts';
 import {
   ChannelClient,
   type ChannelRequest,
@@ -27,7 +35,6 @@ import {
 } from '../../lib/rpc/index.ts';
 import { type ActorRef, ActorSystem, connectThread } from '../../lib/runtime/index.ts';
 import type { QuerySpec, ResponseMessage } from '../../query/serving/index.ts';
-import { encodeRemoteWrite } from '../../remote/protocol/testing/encode_write.ts';
 import type { RemoteWriteOutcome } from '../../storage/shards/index.ts';
 import { startWorker } from './start_worker.ts';
 

@@ -2,25 +2,16 @@
  * The cluster as a PromQL storage that merges raw series from all nodes. Expressions that cannot be pushed down read
  * through it.
  */
+
+import { Column, decodeSeriesInSteps } from '../../formats/series/index.ts';
 import { inSlices } from '../../lib/base/index.ts';
-import type { SeriesColumns } from '../../lib/model/index.ts';
-import {
-  BatchTooLargeError,
-  batchBytesOf,
-  Column,
-  decodeSeriesInSteps,
-  type EngineLimits,
-  isMemoryError,
-  MemoryLimitError,
-  type PartsPlan,
-  type SelectRequest,
-  type Storage,
-} from '../promql/index.ts';
+import type { PartsPlan, SeriesColumns, ShardsAt } from '../../lib/model/index.ts';
+import { BatchTooLargeError, batchBytesOf, isMemoryError } from '../../lib/promql/index.ts';
+import { type EngineLimits, MemoryLimitError, type SelectRequest, type Storage } from '../promql/index.ts';
 import type { Attempt, FanOut } from './fan_out.ts';
 import { mergeSeries } from './merge.ts';
 import { ExecuteKind, encodeSelect } from './payload.ts';
 import type { LiesWhole } from './placement_periods.ts';
-import type { ShardsAt } from './replicas.ts';
 
 /** A query's read limits. Without `memoryMax`, or with 0, bytes are unlimited. */
 export type ReadLimits = Pick<EngineLimits, 'timeoutMs' | 'memoryMax' | 'isEssential'>;

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { CodedError, type Random, seededRandom, systemClock } from '../../lib/base/index.ts';
-import { Labels, type SeriesColumns } from '../../lib/model/index.ts';
+import { Labels, type SeriesColumns, StaleTableError } from '../../lib/model/index.ts';
 import { QueryError, type QueryResult } from '../promql/index.ts';
 import { GivenStorage } from '../promql/testing/storage.ts';
 import type { CoordinatedResult } from './coordinated_result.ts';
 import { type CoordinatedQuery, Coordinator } from './coordinator.ts';
-import { IncompleteResultError, StaleTableError } from './errors.ts';
+import { IncompleteResultError } from './errors.ts';
 import {
   type Holders,
   MemoryCluster,

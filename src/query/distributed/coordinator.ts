@@ -3,8 +3,9 @@
  * merges the partial aggregates, fetches raw series for what is left, and finishes.
  */
 import { type Clock, inSlices, Pace } from '../../lib/base/index.ts';
+import { StaleTableError } from '../../lib/model/index.ts';
+import { type Charge, MemoryScope, SeriesApartError } from '../../lib/promql/index.ts';
 import {
-  type Charge,
   decodePartialInSteps,
   distribute,
   type Engine,
@@ -14,7 +15,6 @@ import {
   explain,
   type Fragment,
   finishPartial,
-  MemoryScope,
   mergePartials,
   type PartialAggregate,
   QueryError,
@@ -22,7 +22,6 @@ import {
   type QueryRange,
   type QueryResult,
   type RemoteResult,
-  SeriesApartError,
   type Sources,
   selectorsOf,
 } from '../promql/index.ts';
@@ -30,7 +29,7 @@ import { withBroadcastSides } from './broadcast_sides.ts';
 import { isCacheable } from './cache/cacheable.ts';
 import { ClusterStorage, HoldersStorage } from './cluster_storage.ts';
 import type { CoordinatedResult } from './coordinated_result.ts';
-import { IncompleteResultError, StaleTableError } from './errors.ts';
+import { IncompleteResultError } from './errors.ts';
 import { type ExternalSeries, withExternal } from './external_series.ts';
 import { type Attempt, FanOut } from './fan_out.ts';
 import { Gaps } from './missing.ts';

@@ -1,17 +1,5 @@
 import { CodedError } from '../../lib/base/index.ts';
-
-/** The executor knows a newer shard table in which the asked shards have moved; ask again by that table. */
-export class StaleTableError extends CodedError {
-  override readonly name = 'StaleTableError';
-  readonly asked: number;
-  readonly known: number;
-
-  constructor(asked: number, known: number) {
-    super('stale_table', `shards were chosen by table version ${asked}, version ${known} has moved them`);
-    this.asked = asked;
-    this.known = known;
-  }
-}
+import { StaleTableError } from '../../lib/model/index.ts';
 
 /** The answer lacks data and the caller asked for all or nothing. */
 export class IncompleteResultError extends CodedError {

@@ -1,15 +1,13 @@
 /** The executor's side of a query: runs a payload over the requested shards of a worker. */
 
+import { encodeLabelSets, encodeSeriesInSteps } from '../../formats/series/index.ts';
 import { inSlices, type ReadBudget, type Steps } from '../../lib/base/index.ts';
+import { type HistogramUse, MemoryScope } from '../../lib/promql/index.ts';
 import {
   bytesOfSeries,
   type Engine,
-  encodeLabelSets,
   encodePartialInSteps,
-  encodeSeriesInSteps,
   evaluatePartial,
-  type HistogramUse,
-  MemoryScope,
   type Storage,
 } from '../promql/index.ts';
 import { encodeExemplars } from './exemplars.ts';

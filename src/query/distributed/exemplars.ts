@@ -5,7 +5,7 @@
 
 import { inSlices, type ReadBudget, type Steps, sortInSteps } from '../../lib/base/index.ts';
 import { formatFloat, type Labels } from '../../lib/model/index.ts';
-import type { Charge } from '../promql/index.ts';
+import type { Charge } from '../../lib/promql/index.ts';
 import { jsonList, parseJsonList } from './json_list.ts';
 import { lookupDeadlineMs, queryAll } from './lookup.ts';
 import { ExecuteKind, encodeLookup, type LookupRequest } from './payload.ts';

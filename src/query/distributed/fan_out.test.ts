@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { CodedError } from '../../lib/base/index.ts';
+import type { Assignment, NodeSet, ShardsAt } from '../../lib/model/index.ts';
 import { FanOut } from './fan_out.ts';
 import { Gaps } from './missing.ts';
-import type { Assignment, NodeSet, Replicas, ShardsAt } from './replicas.ts';
+import type { Replicas } from './replicas.ts';
 import { okResponse } from './response.ts';
 
 /** Each shard with its complete replicas. The first one that is not silent responds, or else the first. */

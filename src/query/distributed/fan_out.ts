@@ -3,9 +3,17 @@
  * it, the whole piece of work is done again by the new table: half an answer by each would count shards twice or never.
  */
 import { CodedError, errorText } from '../../lib/base/index.ts';
-import type { Matcher, SeriesColumns } from '../../lib/model/index.ts';
 import {
+  type Assignment,
+  bucketReason,
+  lostSamplesReason,
+  type Matcher,
   type PartsPlan,
+  type SeriesColumns,
+  type ShardsAt,
+  StaleTableError,
+} from '../../lib/model/index.ts';
+import {
   QueryError,
   type SampleStats,
   type SelectRequest,
@@ -13,13 +21,13 @@ import {
   type Storage,
   wrappedStorage,
 } from '../promql/index.ts';
-import { ReplicaUnreachableError, StaleTableError } from './errors.ts';
-import { bucketReason, Gaps, lostSamplesReason } from './missing.ts';
+import { ReplicaUnreachableError } from './errors.ts';
+import { Gaps } from './missing.ts';
 import type { NodeCalls } from './node_calls.ts';
 import { withAssumedRules } from './payload.ts';
 import { narrowed, pinnedShards } from './pinned.ts';
 import { checkedRequest, type PlacementCheck } from './placement_check.ts';
-import type { Assignment, OpenShards, Replicas, ShardsAt } from './replicas.ts';
+import type { OpenShards, Replicas } from './replicas.ts';
 import { openResponse, type Unreadable } from './response.ts';
 import type { ShardReads } from './shard_reads.ts';
 

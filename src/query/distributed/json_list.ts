@@ -1,6 +1,6 @@
 /** Long JSON lists, written and parsed in steps. */
 import { ChargedBytes, type Steps } from '../../lib/base/index.ts';
-import type { Charge } from '../promql/index.ts';
+import type { Charge } from '../../lib/promql/index.ts';
 
 /** Items are joined to pieces of about so many characters. */
 const pieceChars = 64 * 1024;

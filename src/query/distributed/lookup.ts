@@ -1,14 +1,10 @@
 /** Series, label names and label values over the whole cluster: sorted, without repeats, cut at a limit. */
 
+import { decodeLabelSets } from '../../formats/series/index.ts';
 import { inSlices, type ReadBudget, type SortedPage, type Steps } from '../../lib/base/index.ts';
 import { type Labels, type SeriesColumns, seriesPage, textPage } from '../../lib/model/index.ts';
-import {
-  BatchMemory,
-  bytesOfSeries,
-  decodeLabelSets,
-  MemoryScope,
-  type SelectRequest,
-} from '../promql/index.ts';
+import { BatchMemory, MemoryScope } from '../../lib/promql/index.ts';
+import { bytesOfSeries, type SelectRequest } from '../promql/index.ts';
 import { ClusterStorage, type ReadLimits } from './cluster_storage.ts';
 import { FanOut } from './fan_out.ts';
 import { Gaps } from './missing.ts';

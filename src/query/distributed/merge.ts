@@ -2,6 +2,8 @@
  * Merges series that several nodes sent for one shard. Samples form a grow-only set, so the merge is a union; for
  * equal timestamps the first node's value wins. Values are copied as bits.
  */
+
+import { floatColumn } from '../../formats/series/index.ts';
 import { assert, atOnce, endsStep, type Steps } from '../../lib/base/index.ts';
 import {
   pointsOf,
@@ -10,7 +12,6 @@ import {
   sortByLabels,
   unitePoints,
 } from '../../lib/model/index.ts';
-import { floatColumn } from '../promql/index.ts';
 
 const isPlain = (series: SeriesColumns): boolean =>
   (series.histograms ?? series.startTimes ?? series.summaries) === undefined;

@@ -1,5 +1,5 @@
 /** What one answer lacks: which shards, and whose they are. */
-import type { ShardsAt } from './replicas.ts';
+import { bucketReason, lostSamplesReason, type ShardsAt } from '../../lib/model/index.ts';
 
 /** `0-3, 7` for [0, 1, 2, 3, 7]. */
 export function formatShards(shards: Iterable<number>): string {
@@ -13,12 +13,6 @@ export function formatShards(shards: Iterable<number>): string {
   }
   return parts.join(', ');
 }
-
-/** How the reason of an unreadable shard begins when the shard lost part of its past and is otherwise served. */
-export const lostSamplesReason = 'lost samples to disk damage';
-
-/** How the reason begins when a shard's blocks in the bucket cannot be read. */
-export const bucketReason = 'cannot read the bucket';
 
 const frozenWarning =
   'incomplete answer: this node has no quorum; samples stored by other nodes may be missing';

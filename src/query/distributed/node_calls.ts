@@ -1,9 +1,8 @@
 /** What each node did for a query, for `explain` and `stats`. */
 import type { Clock } from '../../lib/base/index.ts';
-import { compareBytes } from '../../lib/model/index.ts';
+import { compareBytes, type ShardsAt } from '../../lib/model/index.ts';
 import { decodePartial, type SampleStats } from '../promql/index.ts';
 import { ExecuteKind } from './payload.ts';
-import type { ShardsAt } from './replicas.ts';
 import { type Opened, openResponse } from './response.ts';
 import { linesOf, type ShardRead, ShardReads } from './shard_reads.ts';
 

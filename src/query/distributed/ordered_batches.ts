@@ -4,13 +4,8 @@
  */
 import { inSlices, type ReadBudget } from '../../lib/base/index.ts';
 import { type Labels, LabelsIndex, matchersCovering } from '../../lib/model/index.ts';
-import {
-  BatchMemory,
-  BatchTooLargeError,
-  batchBytesOf,
-  isMemoryError,
-  type SelectRequest,
-} from '../promql/index.ts';
+import { BatchMemory, BatchTooLargeError, batchBytesOf, isMemoryError } from '../../lib/promql/index.ts';
+import type { SelectRequest } from '../promql/index.ts';
 import type { ReadLimits } from './cluster_storage.ts';
 import { findSeries, findStrings, type LookupResult, type SelectedSeries, selectSeries } from './lookup.ts';
 import { mergeSeries } from './merge.ts';

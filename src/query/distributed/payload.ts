@@ -18,7 +18,8 @@ import {
   type Steps,
 } from '../../lib/base/index.ts';
 import { Labels, Matcher, type MatchType, type PastChangeList } from '../../lib/model/index.ts';
-import type { HistogramUse, JobRule, SelectRequest } from '../promql/index.ts';
+import type { HistogramUse } from '../../lib/promql/index.ts';
+import type { JobRule, SelectRequest } from '../promql/index.ts';
 
 export const ExecuteKind = {
   Select: 'select',

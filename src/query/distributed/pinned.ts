@@ -2,8 +2,8 @@
  * Selectors that name a target: with equality matchers on both job and instance, all matching series are in that
  * target's shard, so no other shard is read.
  */
-import { type Matcher, MatchType } from '../../lib/model/index.ts';
-import type { Assignment, Replicas, ShardsAt } from './replicas.ts';
+import { type Assignment, type Matcher, MatchType, type ShardsAt } from '../../lib/model/index.ts';
+import type { Replicas } from './replicas.ts';
 
 /** The only shard with series that pass all of the matchers; undefined when it can't be told. */
 function shardOf(matchers: readonly Matcher[], replicas: Replicas): number | undefined {

@@ -1,11 +1,7 @@
 /** Failures after which a query is planned again with less pushdown. */
-import {
-  type DistributedPlan,
-  hasInnerAggregation,
-  isMemoryError,
-  QueryError,
-  SeriesApartError,
-} from '../promql/index.ts';
+
+import { isMemoryError, SeriesApartError } from '../../lib/promql/index.ts';
+import { type DistributedPlan, hasInnerAggregation, QueryError } from '../promql/index.ts';
 
 export class PushdownRefusedError extends QueryError {
   override readonly name = 'PushdownRefusedError';

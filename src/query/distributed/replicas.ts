@@ -4,12 +4,20 @@
  */
 
 import type { ReadBudget } from '../../lib/base/index.ts';
-import type { Labels, Matcher, PastChangeList } from '../../lib/model/index.ts';
-import type { JobRule, PartsPlan, Storage } from '../promql/index.ts';
+import type {
+  Assignment,
+  Labels,
+  Matcher,
+  NodeSet,
+  PartsPlan,
+  PastChangeList,
+  ShardsAt,
+  UnevenRetention,
+} from '../../lib/model/index.ts';
+import type { JobRule, Storage } from '../promql/index.ts';
 import type { LookupRequest } from './payload.ts';
 import type { ShardOf } from './placement_check.ts';
 import type { Unreadable } from './response.ts';
-import type { UnevenRetention } from './uneven_retention.ts';
 
 /** The results are distinct, and stay charged to the budget. */
 export interface LabelLists {
@@ -17,36 +25,6 @@ export interface LabelLists {
   series(request: LookupRequest, budget: ReadBudget): Promise<Labels[]>;
   /** The values of a label, or without a name all label names. They include the first `limit`, in no order. */
   labels(name: string | undefined, request: LookupRequest, budget: ReadBudget): Promise<string[]>;
-}
-
-export interface ShardsAt {
-  readonly nodeId: string;
-  readonly shards: readonly number[];
-}
-
-export interface UnreachableShards extends ShardsAt {
-  /**
-   * True when the shards' present owner has had time to collect new samples. Only the past is missing then, so rules
-   * can be evaluated.
-   */
-  readonly isSettled: boolean;
-}
-
-export interface Assignment {
-  readonly tableVersion: number;
-  /** Shards that lie whole on one node: what is computed there is exact. */
-  readonly whole: readonly ShardsAt[];
-  /**
-   * Shards whose samples are on several live nodes during a move, so only raw series may be merged. For equal
-   * timestamps the first node wins.
-   */
-  readonly scattered: readonly ShardsAt[];
-  /** Shards for which a node with data is down. */
-  readonly missing: readonly UnreachableShards[];
-  /** There is no quorum: other nodes may use a newer table and store data that this one does not list. */
-  readonly isFrozen?: boolean;
-  /** Chosen to involve few nodes in a small query. Other replicas may be able to read what these cannot. */
-  readonly isNear?: boolean;
 }
 
 /** Shards that the asking thread reads itself. */
@@ -83,10 +61,6 @@ export interface SeriesPlacement {
   readonly mixed: readonly MixedJob[];
   /** Undefined unless every node can check what a plan assumes about the shards of its series. */
   readonly shardOf?: ShardOf | undefined;
-}
-
-export interface NodeSet {
-  has(nodeId: string): boolean;
 }
 
 export interface Replicas {

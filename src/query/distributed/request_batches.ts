@@ -3,8 +3,9 @@
  * begins no protobuf message, a version, and then blocks.
  */
 import { ByteReader, ByteWriter } from '../../lib/base/index.ts';
+import type { ShardsAt } from '../../lib/model/index.ts';
 import { ExecuteKind } from './payload.ts';
-import type { Replicas, ShardsAt } from './replicas.ts';
+import type { Replicas } from './replicas.ts';
 import { openResponse } from './response.ts';
 
 const batchByte = 0;

@@ -4,8 +4,9 @@
  * query is explained, a length-prefixed JSON text with those details precedes the payload.
  */
 import { atOnce, CodedError, errorText, type Steps } from '../../lib/base/index.ts';
-import { QueryError, type QueryErrorType, SeriesApartError } from '../promql/index.ts';
-import { StaleTableError } from './errors.ts';
+import { StaleTableError } from '../../lib/model/index.ts';
+import { SeriesApartError } from '../../lib/promql/index.ts';
+import { QueryError, type QueryErrorType } from '../promql/index.ts';
 import { type Misplaced, MisplacedSeriesError } from './placement_check.ts';
 import type { ShardRead } from './shard_reads.ts';
 

@@ -1,7 +1,8 @@
 /** Evaluates a long range query piece by piece once it turns out not to fit into memory as a whole. */
 
 import { inSlices, type Pace, type Steps } from '../../lib/base/index.ts';
-import { bytesOfSeries, isMemoryError, MemoryLimitError, type QueryRange } from '../promql/index.ts';
+import { isMemoryError } from '../../lib/promql/index.ts';
+import { bytesOfSeries, MemoryLimitError, type QueryRange } from '../promql/index.ts';
 import { joinInSteps } from './cache/extents.ts';
 import type { CoordinatedResult } from './coordinated_result.ts';
 

@@ -4,13 +4,26 @@
  * cancellation are noticed.
  */
 
+import { seriesObjectBytes } from '../../formats/series/index.ts';
 import { type Clock, CodedError, inSlices, Pace, type ReadBudget } from '../../lib/base/index.ts';
 import { type FloatHistogram, followsPrevious, sortByLabels } from '../../lib/model/index.ts';
-import { ExecutionError, QueryCanceledError, QueryError, QueryTimeoutError } from './errors.ts';
+import {
+  type AggregateExpr,
+  type Charge,
+  ExecutionError,
+  type Expr,
+  type ParserOptions,
+  parseExpr,
+  QueryCanceledError,
+  QueryError,
+  QueryTimeoutError,
+  queryMemory,
+  typeOf,
+  unwrapParens,
+} from '../../lib/promql/index.ts';
 import { evaluatePartially } from './eval/aggregate/aggregate.ts';
 import type { AggregateState } from './eval/aggregate/aggregate_state.ts';
 import { Annotations, PartialAnnotations } from './eval/annotations.ts';
-import { seriesObjectBytes } from './eval/column_bytes.ts';
 import { QueryContext, type QueryOptions } from './eval/context.ts';
 import { TreeEvaluator } from './eval/evaluate.ts';
 import { extendedSamples } from './eval/extended.ts';
@@ -22,11 +35,6 @@ import type { QueryProfile } from './eval/profile.ts';
 import { SampleCounts } from './eval/sample_counts.ts';
 import { dropMarkedNames, histogramSize, withoutMetadata } from './eval/values.ts';
 import { evaluateRange, moveWindow, Window } from './eval/windows.ts';
-import { typeOf } from './parse/check.ts';
-import type { ParserOptions } from './parse/expression_parser.ts';
-import { parseExpr } from './parse/parser.ts';
-import { type AggregateExpr, type Expr, unwrapParens } from './parse/tree.ts';
-import { type Charge, queryMemory } from './query_memory.ts';
 import { InstantVector, instantValue, rangeValue, refuseSameLabels } from './result.ts';
 import type {
   EngineLimits,

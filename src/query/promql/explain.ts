@@ -2,10 +2,11 @@
  * Explaining a query: its operators as a tree, what of it is computed where the data lives, and after a run what each gave
  * and how long it took.
  */
+
+import { childrenOf, type Expr, type RemoteExpr } from '../../lib/promql/index.ts';
 import type { DistributedPlan } from './distribute/distribute.ts';
 import { seriesOfEvery } from './distribute/every_series.ts';
 import type { QueryProfile } from './eval/profile.ts';
-import { childrenOf, type Expr, type RemoteExpr } from './parse/tree.ts';
 
 /** Deeper operators are left out, as a line says. */
 const depthMax = 100;

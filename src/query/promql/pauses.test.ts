@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Clock, systemClock } from '../../lib/base/index.ts';
 import { FloatHistogram, Labels, matchesAll, type SeriesColumns } from '../../lib/model/index.ts';
+import { MemoryLimitError, QueryTimeoutError } from '../../lib/promql/index.ts';
 import { Engine } from './engine.ts';
-import { MemoryLimitError, QueryTimeoutError } from './errors.ts';
 import type { Storage } from './types.ts';
 
 const samples = 2_000;

@@ -2,9 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { systemClock } from '../../lib/base/index.ts';
 import { Labels } from '../../lib/model/index.ts';
+import { MemoryLimitError, NodeMemoryError, queryMemory } from '../../lib/promql/index.ts';
 import { Engine } from './engine.ts';
-import { MemoryLimitError, NodeMemoryError } from './errors.ts';
-import { queryMemory } from './query_memory.ts';
 import { GivenStorage } from './testing/storage.ts';
 import type { EngineLimits } from './types.ts';
 

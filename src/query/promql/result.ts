@@ -1,5 +1,6 @@
 /** From columns to results. */
 
+import { seriesObjectBytes } from '../../formats/series/index.ts';
 import { endsStep, type Steps } from '../../lib/base/index.ts';
 import {
   type FloatHistogram,
@@ -8,12 +9,11 @@ import {
   labelSetBytes,
   sortByLabels,
 } from '../../lib/model/index.ts';
-import { ExecutionError } from './errors.ts';
-import { columnBytes, seriesObjectBytes } from './eval/column_bytes.ts';
+import { type Charge, ExecutionError } from '../../lib/promql/index.ts';
+import { columnBytes } from './eval/column_bytes.ts';
 import type { Grid } from './eval/grid.ts';
 import { sameLabelsetMessage, type Value, withoutMetadata } from './eval/values.ts';
 import { stepTimes, toColumns } from './eval/windows.ts';
-import type { Charge } from './query_memory.ts';
 import type { MatrixSeries, QueryValue, SampleVector, StepSeries } from './types.ts';
 
 /** The vector of an instant query, built from streamed series in evaluation order. */

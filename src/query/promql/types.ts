@@ -2,6 +2,7 @@
  * What the engine asks of its surroundings and what it answers: storage, ranges, limits, results, and the hooks
  * by which a distributed planner moves parts of a query elsewhere.
  */
+
 import type { Pace } from '../../lib/base/index.ts';
 import type {
   FloatHistogram,
@@ -10,13 +11,11 @@ import type {
   Lookups,
   Matcher,
   PartMemory,
+  PartsPlan,
   SampledRanges,
   SeriesColumns,
 } from '../../lib/model/index.ts';
-import type { Fragment } from './parse/tree.ts';
-
-/** What series have beside their times, as bits. Of `values` the stale markers are always needed, of `buckets` what they tell of resets. */
-export const Column = { values: 1, buckets: 2, startTimes: 4 } as const;
+import type { Fragment } from '../../lib/promql/index.ts';
 
 export interface SelectRequest {
   readonly matchers: readonly Matcher[];
@@ -72,15 +71,6 @@ export interface Storage {
   parts?(plan: PartsPlan): readonly Storage[];
   /** Divides a part that turned out too large. Empty if that is impossible. */
   split?(plan: SplitPlan): Promise<readonly Storage[]>;
-}
-
-export interface PartsPlan {
-  /** The matchers of each selector. */
-  readonly selections: readonly (readonly Matcher[])[];
-  /** The longest time range of samples that a series comes with. */
-  readonly spanMs: number;
-  /** A part with fewer series is not worth the work that each part takes. */
-  readonly seriesMin?: number;
 }
 
 export interface SplitPlan {

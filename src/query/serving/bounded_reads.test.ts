@@ -3,7 +3,6 @@ import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import type { Clock } from '../../lib/base/index.ts';
 import { Labels, WriteBatchBuilder } from '../../lib/model/index.ts';
-import { viewOf } from '../../storage/shards/testing/view_of.ts';
 import {
   dayMs,
   HistoryStore,
@@ -25,6 +24,7 @@ import { beginRead } from './cluster_reads.ts';
 import { federate } from './federation.ts';
 import { Lookups } from './lookups.ts';
 import type { LookupSpec } from './messages.ts';
+import { viewOf } from './testing/view_of.ts';
 
 /** One for each label set that is built or compared. */
 let work = 0;

@@ -13,9 +13,9 @@ test('a read that reaches its deadline times the query out, instead of leaving a
   const slow: Storage = {
     select: (_, signal) => once(signal, 'abort').then(() => Promise.reject(signal.reason)),
   };
-  const hosted = { view: () => slow } as never;
+  const open = () => slow as never;
   const view = { table: { version: 1 }, isAt: () => true, checkFresh: () => {} } as never;
-  const executions = new Executions({ engine, clock, log: silentLogger, hosted, view });
+  const executions = new Executions({ engine, clock, log: silentLogger, open, view });
   const payload = encodeSelect({ tableVersion: 1, deadlineMs: 300 }, { matchers: [], fromMs: 0, toMs: 1 }, 0);
   const request = { kind: 'select', shards: [0], payload, deadlineMs: 300 };
   const running = executions.run(request, new AbortController().signal);

@@ -2,10 +2,10 @@
 
 import { storedShard } from '../../cluster/index.ts';
 import { type Clock, CodedError, errorText, inSlices, type Logger, Pace } from '../../lib/base/index.ts';
-import type { Labels } from '../../lib/model/index.ts';
+import { type Labels, StaleTableError } from '../../lib/model/index.ts';
+import { collectingAfter } from '../../lib/promql/index.ts';
 import type { ChannelRequest } from '../../lib/rpc/index.ts';
-import type { ClusterView, HostedShards } from '../../storage/shards/index.ts';
-import { noTableError } from '../../storage/shards/index.ts';
+import { type ClusterView, noTableError } from '../../storage/shards/index.ts';
 import {
   decodeBatch,
   encodeBatch,
@@ -15,9 +15,9 @@ import {
   okResponse,
   okResponseInSteps,
   ShardReads,
-  StaleTableError,
 } from '../distributed/index.ts';
-import { collectingAfter, type Engine, QueryTimeoutError, type Storage } from '../promql/index.ts';
+import { type Engine, QueryTimeoutError, type Storage } from '../promql/index.ts';
+import type { ShardsView } from './shards_view.ts';
 
 type ShardsRequest = Pick<ChannelRequest, 'shards' | 'payload' | 'splits'>;
 
@@ -25,7 +25,7 @@ const tooLong = (): QueryTimeoutError => new QueryTimeoutError('expression evalu
 
 interface Deps {
   readonly engine: Engine;
-  readonly hosted: Pick<HostedShards, 'view'>;
+  readonly open: (shards: readonly number[]) => ShardsView;
   readonly view: ClusterView;
   readonly clock: Clock;
   readonly log: Logger;
@@ -73,8 +73,8 @@ export class Executions {
     deadlineMs: number,
     abort: AbortController,
   ): Promise<Uint8Array<ArrayBuffer>> {
-    const { engine, hosted, view, clock, log } = this.#deps;
-    const own = hosted.view(shards);
+    const { engine, open, view, clock, log } = this.#deps;
+    const own = open(shards);
     const stop = (): void => abort.abort(tooLong());
     let reads: ShardReads | undefined;
     let askedVersion = 0;

@@ -1,6 +1,7 @@
 /** Federation: the newest samples of the selected series over the cluster, as the federating server wants them written. */
+
+import { FederateBody } from '../../formats/remote/index.ts';
 import { errorText, inSlices } from '../../lib/base/index.ts';
-import { FederateBody } from '../../remote/protocol/index.ts';
 import type { FederateOutcome, FederateSpec } from '../../storage/shards/index.ts';
 import { selectInBatches } from '../distributed/index.ts';
 import { parseSelector } from '../promql/index.ts';

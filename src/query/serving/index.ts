@@ -17,3 +17,4 @@ export { type StatsJson, statsJson } from './query_stats.ts';
 export { RemoteReads } from './remote_reads.ts';
 export { type AskingQuery, RemoteReplicas } from './remote_replicas.ts';
 export type { SeriesCounts } from './series_counts.ts';
+export { ShardsView } from './shards_view.ts';

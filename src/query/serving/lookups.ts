@@ -4,6 +4,7 @@
  */
 import { endsStep, inSlices, type ReadBudget } from '../../lib/base/index.ts';
 import type { Labels } from '../../lib/model/index.ts';
+import { collectingAfter, MemoryScope } from '../../lib/promql/index.ts';
 import {
   type ClusterRead,
   type ExternalSources,
@@ -17,14 +18,7 @@ import {
   seriesPages,
   withExternalLabels,
 } from '../distributed/index.ts';
-import {
-  collectingAfter,
-  exprToJson,
-  MemoryScope,
-  parseSelector,
-  prettyExpr,
-  selectorsOf,
-} from '../promql/index.ts';
+import { exprToJson, parseSelector, prettyExpr, selectorsOf } from '../promql/index.ts';
 import { beginRead, type ReadDeps } from './cluster_reads.ts';
 import type { LookupSpec, ResponseMessage } from './messages.ts';
 import { SeriesCounter } from './series_counts.ts';

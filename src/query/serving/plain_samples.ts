@@ -1,4 +1,6 @@
 /** Remote read has no summaries, so downsampled points become the samples that the client's function needs. */
+
+import { RemoteRequestError, remoteErrorCodes } from '../../formats/remote/index.ts';
 import {
   pickPoints,
   pointsOf,
@@ -8,7 +10,6 @@ import {
   summarizedAfterMs,
   summaryAt,
 } from '../../lib/model/index.ts';
-import { RemoteRequestError, remoteErrorCodes } from '../../remote/protocol/index.ts';
 
 /** Of one series, which is expanded without a pause: two years at a 30 s interval. */
 const expandedSamplesMax = 2_200_000;

@@ -2,6 +2,7 @@
 
 import { type Clock, Pace } from '../../lib/base/index.ts';
 import { Labels, type Matcher, MatchType, metricNameLabel } from '../../lib/model/index.ts';
+import { collectingAfter } from '../../lib/promql/index.ts';
 import {
   type CoordinatedResult,
   Coordinator,
@@ -19,7 +20,6 @@ import {
   selectSeries,
 } from '../distributed/index.ts';
 import {
-  collectingAfter,
   type Engine,
   ExecutionError,
   type QueryValue,

@@ -2,8 +2,7 @@
  * The remote reads and federation requests that a worker serves. A streamed response reads its next batch of series only
  * when the client has taken the one before.
  */
-import { type Clock, CodedError, concatBytes, errorText, inSlices } from '../../lib/base/index.ts';
-import { type SeriesColumns, seriesWithin } from '../../lib/model/index.ts';
+
 import {
   decodeReadRequest,
   frames,
@@ -11,7 +10,10 @@ import {
   type ReadRequest,
   RemoteRequestError,
   SampledResponse,
-} from '../../remote/protocol/index.ts';
+} from '../../formats/remote/index.ts';
+import { type Clock, CodedError, concatBytes, errorText, inSlices } from '../../lib/base/index.ts';
+import { type SeriesColumns, seriesWithin } from '../../lib/model/index.ts';
+import { collectingAfter } from '../../lib/promql/index.ts';
 import type {
   FederateOutcome,
   FederateSpec,
@@ -20,7 +22,6 @@ import type {
   RemoteReadStart,
 } from '../../storage/shards/index.ts';
 import { type ClusterRead, selectInBatches } from '../distributed/index.ts';
-import { collectingAfter } from '../promql/index.ts';
 import { beginRead, type ReadDeps } from './cluster_reads.ts';
 import { federate } from './federation.ts';
 import { plainSamplesFor } from './plain_samples.ts';

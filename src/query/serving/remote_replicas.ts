@@ -1,30 +1,40 @@
 /** A query's access to the shards of the whole cluster: directly for this worker's own, over the peer channel for the rest. */
 
-import { adoptedMs, placementShard, storedShard } from '../../cluster/index.ts';
+import { adoptedMs, storedShard } from '../../cluster/index.ts';
 import { assert, type Clock } from '../../lib/base/index.ts';
-import { compileScope, Labels, type Matcher } from '../../lib/model/index.ts';
-import type { ClusterView, HostedShards, PeerChannel } from '../../storage/shards/index.ts';
-import { noTableError } from '../../storage/shards/index.ts';
-import { isSplitError } from '../../storage/tsdb/index.ts';
 import {
   type Assignment,
+  compileScope,
+  Labels,
+  type Matcher,
+  type NodeSet,
+  type PartsPlan,
+  placementShard,
+  type ShardsAt,
+  StaleTableError,
+  type UnevenRetention,
+} from '../../lib/model/index.ts';
+import {
+  type ClusterView,
+  type HostedShards,
+  noTableError,
+  type PeerChannel,
+} from '../../storage/shards/index.ts';
+import { isSplitError } from '../../storage/tsdb/index.ts';
+import {
   ExecuteKind,
   type NearReplicas,
-  type NodeSet,
   type OpenShards,
   pinnedShards,
   type Replicas,
   type Selectors,
   type SeriesPlacement,
-  type ShardsAt,
-  StaleTableError,
   scopedShards,
-  type UnevenRetention,
   withinScope,
   withScope,
 } from '../distributed/index.ts';
-import type { PartsPlan } from '../promql/index.ts';
 import type { QuerySpec } from './messages.ts';
+import { ShardsView } from './shards_view.ts';
 
 /** How long a query waits for a newer table before it tries again with what there is. */
 const newerTableMs = 1_000;
@@ -54,7 +64,7 @@ class OwnShards implements NearReplicas {
 
   open(shards: readonly number[], tableVersion: number): OpenShards {
     this.#view.checkFresh(tableVersion, shards);
-    const all = this.#hosted.view(shards);
+    const all = ShardsView.of(this.#hosted.readable(shards));
     return this.#scope === undefined ? all : scopedShards(all, this.#scope);
   }
 }

@@ -2,7 +2,7 @@
 
 import { endsStep, type Steps } from '../../lib/base/index.ts';
 import { type Labels, labelTextBytes } from '../../lib/model/index.ts';
-import type { Charge } from '../promql/index.ts';
+import type { Charge } from '../../lib/promql/index.ts';
 
 interface Count {
   readonly name: string;

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { Registry, silentLogger, systemClock, systemRandom } from '../../lib/base/index.ts';
-import { DiskFileTree } from '../disk/index.ts';
+import { DiskFileTree } from '../../lib/disk/index.ts';
 import { DirectoryStore } from '../objects/index.ts';
 import { BucketObjects } from './bucket_objects.ts';
 import { BucketClient } from './client.ts';

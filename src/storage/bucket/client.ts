@@ -11,7 +11,7 @@ import {
   type Registry,
   type Timer,
 } from '../../lib/base/index.ts';
-import { bucketReason } from '../../query/distributed/index.ts';
+import { bucketReason } from '../../lib/model/index.ts';
 import { ArchivedError, type Bucket } from '../objects/index.ts';
 import { BlockError, blockErrorCodes } from '../tsdb/index.ts';
 import { claimKey } from './manifest.ts';

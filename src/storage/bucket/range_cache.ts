@@ -2,7 +2,7 @@
 
 import { crc32 } from 'node:zlib';
 import type { Clock } from '../../lib/base/index.ts';
-import type { FileTree } from '../disk/index.ts';
+import type { FileTree } from '../../lib/disk/index.ts';
 
 /** A query reads a range several times in a row: the trailer, the index, and then pages. */
 const recentBytesMax = 16 << 20;

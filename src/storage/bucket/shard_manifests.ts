@@ -4,7 +4,7 @@
  */
 import { type BucketPointer, emptyPointer } from '../../cluster/index.ts';
 import { CodedError, errorText } from '../../lib/base/index.ts';
-import type { FileTree } from '../disk/index.ts';
+import type { FileTree } from '../../lib/disk/index.ts';
 import { type BucketState, type Deletion, isListed, rangesOf } from '../shards/index.ts';
 import {
   type BucketBlock,

@@ -8,7 +8,7 @@ import {
   type Problem,
   type Timer,
 } from '../../lib/base/index.ts';
-import { bucketReason } from '../../query/distributed/index.ts';
+import { bucketReason } from '../../lib/model/index.ts';
 import { blockErrorCodes } from '../tsdb/index.ts';
 import { DamagedObjectError } from './bucket_objects.ts';
 

@@ -2,9 +2,9 @@
 
 import { join } from 'node:path';
 import { Counter, Gauge, type Problem, Problems, type Registry } from '../../lib/base/index.ts';
+import { DiskFileTree, type FileTree } from '../../lib/disk/index.ts';
 import type { BucketAction, BucketOutcome, BucketReport } from '../../lib/model/index.ts';
 import type { ThreadLink } from '../../lib/runtime/index.ts';
-import { DiskFileTree, type FileTree } from '../disk/index.ts';
 import { type Bucket, DirectoryStore, openBucket } from '../objects/index.ts';
 import type { BucketState, StoreAction, StoreLayout } from '../shards/index.ts';
 import type { ShardReader } from '../tsdb/index.ts';

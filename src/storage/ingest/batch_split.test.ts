@@ -1,11 +1,13 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import fc from 'fast-check';
-import { emptyTable, type PlacementRule, placementShard, type ShardTable } from '../../cluster/index.ts';
+import { emptyTable, type ShardTable } from '../../cluster/index.ts';
 import {
   type BatchExemplar,
   FloatHistogram,
   Labels,
+  type PlacementRule,
+  placementShard,
   setStaleNaN,
   type WriteBatch,
 } from '../../lib/model/index.ts';

@@ -4,7 +4,7 @@
  * references in them. Metadata has no series, so it goes to the shard of its metric name.
  */
 
-import { placementShard, type ShardTable } from '../../cluster/index.ts';
+import type { ShardTable } from '../../cluster/index.ts';
 import { atOnce, endsStep, type Steps } from '../../lib/base/index.ts';
 import {
   type BatchMetadata,
@@ -16,6 +16,7 @@ import {
   type Labels,
   metricNameLabel,
   NumberedLabelSets,
+  placementShard,
   type WriteBatch,
   xxHash64Words,
 } from '../../lib/model/index.ts';

@@ -1,14 +1,16 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';
-import { placementShard, singleEntry, unsettledMs } from '../../cluster/index.ts';
+import { singleEntry } from '../../cluster/index.ts';
 import type { Logger } from '../../lib/base/index.ts';
 import {
   deltaStartTime,
   Labels,
+  placementShard,
   pointsOf,
   seriesOfPoints,
   unitePoints,
+  unsettledMs,
   WriteBatchBuilder,
 } from '../../lib/model/index.ts';
 import { VirtualClock } from '../../lib/runtime/testing/index.ts';

@@ -1,6 +1,7 @@
 /** The response to an OTLP request, given what was translated and what the shards have stored. */
+
+import type { DecodedRemoteWrite, TranslatedOtlp } from '../../formats/remote/index.ts';
 import { deltaStartTime, type Labels, metricNameLabel, type WriteBatch } from '../../lib/model/index.ts';
-import type { DecodedRemoteWrite, TranslatedOtlp } from '../../remote/protocol/index.ts';
 import type { RemoteWriteOutcome } from '../shards/index.ts';
 import { SampleVerdict } from '../tsdb/index.ts';
 import type { IngestOutcome } from './ingest_outcome.ts';

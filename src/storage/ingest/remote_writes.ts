@@ -2,15 +2,16 @@
  * Handles remote write requests in a worker: decodes them, routes the samples to their owners and reports the
  * outcome. One decoder per protocol caches the series of all senders.
  */
-import { errorText, FairPool, systemRandom } from '../../lib/base/index.ts';
-import { type WriteBatch, withOwnedMetadata } from '../../lib/model/index.ts';
+
 import {
   admission,
   type DecodedRemoteWrite,
   RemoteWrite2Decoder,
   RemoteWriteDecoder,
   type RemoteWriteMetrics,
-} from '../../remote/protocol/index.ts';
+} from '../../formats/remote/index.ts';
+import { errorText, FairPool, systemRandom } from '../../lib/base/index.ts';
+import { type WriteBatch, withOwnedMetadata } from '../../lib/model/index.ts';
 import type { RemoteWriteOutcome, RemoteWriteRequest } from '../shards/index.ts';
 import { SampleVerdict } from '../tsdb/index.ts';
 import type { IngestOutcome } from './ingest_outcome.ts';

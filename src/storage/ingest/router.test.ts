@@ -1,12 +1,17 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { placementShard, sampleEpoch, singleEntry } from '../../cluster/index.ts';
+import { sampleEpoch, singleEntry } from '../../cluster/index.ts';
 import { CodedError, seededRandom } from '../../lib/base/index.ts';
-import { deltaStartTime, Labels, type WriteBatch, WriteBatchBuilder } from '../../lib/model/index.ts';
+import {
+  deltaStartTime,
+  Labels,
+  placementShard,
+  type WriteBatch,
+  WriteBatchBuilder,
+} from '../../lib/model/index.ts';
 import type { MakeAsk } from '../../lib/runtime/index.ts';
 import { DeterministicScheduler, TestInbox } from '../../lib/runtime/testing/index.ts';
-import type { HostedShards, ShardMessage } from '../shards/index.ts';
-import { ClusterView } from '../shards/index.ts';
+import { ClusterView, type HostedShards, type ShardMessage } from '../shards/index.ts';
 import { inboxPeers, type PeerCall } from '../shards/testing/inbox_peers.ts';
 import type { AppendOutcome } from '../tsdb/index.ts';
 import { noVerdict } from './batch_split.ts';

@@ -5,7 +5,6 @@
  * has as out of order.
  */
 
-import { placementShard } from '../../cluster/index.ts';
 import {
   assert,
   type Clock,
@@ -17,14 +16,19 @@ import {
   type Random,
   silentLogger,
 } from '../../lib/base/index.ts';
-import { type Labels, type WriteBatch, WriteBatchBuilder } from '../../lib/model/index.ts';
-import type { ClusterView, HostedShards, PeerChannel } from '../shards/index.ts';
-import { actorErrorCodes, compressSamples, notOwnerError } from '../shards/index.ts';
+import { type Labels, placementShard, type WriteBatch, WriteBatchBuilder } from '../../lib/model/index.ts';
+import {
+  actorErrorCodes,
+  type ClusterView,
+  compressSamples,
+  type HostedShards,
+  notOwnerError,
+  type PeerChannel,
+} from '../shards/index.ts';
 import { type AppendOptions, type AppendOutcome, hasDeltas, splitError } from '../tsdb/index.ts';
 import { type BatchPart, BatchSplitter, noVerdict, Placer } from './batch_split.ts';
 import { EarlierTotals } from './earlier_totals.ts';
-import type { IngestOutcome } from './ingest_outcome.ts';
-import { addOutcome, emptyOutcome } from './ingest_outcome.ts';
+import { addOutcome, emptyOutcome, type IngestOutcome } from './ingest_outcome.ts';
 import { BatchCutter, ingestParts, shortSamplesMax } from './long_batch.ts';
 import { OwnerWatch } from './owner_watch.ts';
 import { Senders } from './senders/senders.ts';

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { emptyTable, placementShard } from '../../cluster/index.ts';
-import { Labels, type WriteBatch, WriteBatchBuilder } from '../../lib/model/index.ts';
-import { RemoteWriteDecoder } from '../../remote/protocol/index.ts';
-import { encodeRemoteWrite } from '../../remote/protocol/testing/encode_write.ts';
+import { emptyTable } from '../../cluster/index.ts';
+import { RemoteWriteDecoder } from '../../formats/remote/index.ts';
+import { encodeRemoteWrite } from '../../formats/remote/testing/encode_write.ts';
+import { Labels, placementShard, type WriteBatch, WriteBatchBuilder } from '../../lib/model/index.ts';
 import { BatchSplitter } from './batch_split.ts';
 
 const labelsOf = (id: number): Labels =>

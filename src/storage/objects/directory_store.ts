@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import { mkdir, open, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
-import { readRange, unlessMissing } from '../disk/index.ts';
+import { readRange, unlessMissing } from '../../lib/disk/index.ts';
 import type { Bucket, StoredObject } from './object_store.ts';
 
 export class DirectoryStore implements Bucket {

@@ -1,6 +1,6 @@
 import { type Decoder, decode } from '../../lib/config/index.ts';
 import type { MatcherSpec } from '../../lib/model/index.ts';
-import { parseSelector } from '../../query/promql/language.ts';
+import { parseSelector } from '../../lib/promql/index.ts';
 
 /** A PromQL series selector in a YAML file. `{}` is refused, since it is more likely a mistake than "everything". */
 export const selectorField: Decoder<readonly MatcherSpec[]> = decode.fromText<readonly MatcherSpec[]>(

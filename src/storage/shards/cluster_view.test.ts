@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { type ShardEntry, type ShardTable, singleEntry } from '../../cluster/index.ts';
+import { type Assignment, StaleTableError } from '../../lib/model/index.ts';
 import { VirtualClock } from '../../lib/runtime/testing/index.ts';
-import { type Assignment, StaleTableError } from '../../query/distributed/index.ts';
 import { ClusterView } from './cluster_view.ts';
 
 const entry = singleEntry;

@@ -12,8 +12,7 @@ import {
   splitCount,
 } from '../../cluster/index.ts';
 import { type Clock, CodedError, type Timer } from '../../lib/base/index.ts';
-import { descendantsOf } from '../../lib/model/index.ts';
-import { type Assignment, type NodeSet, StaleTableError } from '../../query/distributed/index.ts';
+import { type Assignment, descendantsOf, type NodeSet, StaleTableError } from '../../lib/model/index.ts';
 import { emptyPolicy, type Policy } from '../policy/index.ts';
 import { actorErrorCodes } from './errors.ts';
 import { KnownDeletions } from './known_deletions.ts';

@@ -13,10 +13,14 @@ import {
   Problems,
   type Registry,
 } from '../../lib/base/index.ts';
-import { type Matcher, PastChanges, type Split } from '../../lib/model/index.ts';
+import {
+  type Matcher,
+  type PartsPlan,
+  PastChanges,
+  type Split,
+  type UnevenRetention,
+} from '../../lib/model/index.ts';
 import type { ActorRef } from '../../lib/runtime/index.ts';
-import type { UnevenRetention } from '../../query/distributed/index.ts';
-import type { PartsPlan } from '../../query/promql/index.ts';
 import {
   type ActiveSeriesRequest,
   type Cardinality,
@@ -41,7 +45,6 @@ import { registerHeadMetrics } from './head_metrics.ts';
 import { migrationProblems } from './migration_problem.ts';
 import { ShardGroups, seriesCounter } from './shard_groups.ts';
 import type { ShardChange, ShardMessage } from './shard_messages.ts';
-import { ShardsView } from './shards_view.ts';
 import { splitProblems } from './split_problem.ts';
 import { StoreDamage } from './store_damage.ts';
 import {
@@ -67,6 +70,15 @@ export interface HostedShardsOptions {
   /** Decides on new series near the memory limit. */
   readonly reserve?: SeriesReserve | undefined;
   readonly quotas?: SeriesQuotas | undefined;
+}
+
+export interface ReadableShards {
+  readonly stores: readonly ShardReader[];
+  /** Why a shard has no store. */
+  readonly unopened: Map<number, string>;
+  readonly pastChanges: PastChanges;
+  readonly groups: ShardGroups;
+  readonly onRead: (range: TimeRange) => void;
 }
 
 interface Deps {
@@ -434,8 +446,8 @@ export class HostedShards {
     return own;
   }
 
-  /** The given shards, as far as they are here, as one thing to read. */
-  view(shards: readonly number[]): ShardsView {
+  /** The given shards, as far as they are here, for a query to read. */
+  readable(shards: readonly number[]): ReadableShards {
     const stores: ShardReader[] = [];
     const unopened = new Map<number, string>();
     // This runs over all shards for each small query, so it is kept minimal.
@@ -445,7 +457,7 @@ export class HostedShards {
       else if (this.#unopened.has(shard)) unopened.set(shard, this.#unopened.get(shard) as string);
     }
     const onRead = (range: TimeRange): void => this.damage.explainLosses(shards, range, unopened);
-    return new ShardsView(stores, unopened, this.#pastChanges, this.#groups, onRead);
+    return { stores, unopened, pastChanges: this.#pastChanges, groups: this.#groups, onRead };
   }
 
   /** Tries again what could not be opened. */

@@ -2,7 +2,7 @@ export { ClusterView } from './cluster_view.ts';
 export { compressSamples, decompressSamples } from './compressed_samples.ts';
 export { DeletionFence } from './deletion_fence.ts';
 export { actorErrorCodes, missedDeletionError, noTableError, notOwnerError } from './errors.ts';
-export { HostedShards } from './hosted_shards.ts';
+export { HostedShards, type ReadableShards } from './hosted_shards.ts';
 export { KeyPlacement } from './key_placement.ts';
 export { type Deletion, type DeletionList, rangesOf } from './known_deletions.ts';
 export type {
@@ -28,6 +28,7 @@ export type {
   RemoteWriteRequest,
 } from './remote_messages.ts';
 export { type RetentionReport, retentionReport, unevenRetention } from './retention_reports.ts';
+export { ShardGroups, seriesCounter } from './shard_groups.ts';
 export type { ShardMessage } from './shard_messages.ts';
 export { ShardSplitter } from './shard_splitter.ts';
 export { actOnStores, repeatDeletions } from './store_actions.ts';

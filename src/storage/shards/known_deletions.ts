@@ -1,5 +1,5 @@
 /** The cluster's deletions as a worker knows them. docs/design/deletion.md has the rules. */
-import { parseSelector } from '../../query/promql/index.ts';
+import { parseSelector } from '../../lib/promql/index.ts';
 import { assertDeletion, type DeletedRange } from '../tsdb/index.ts';
 
 /** Both ends of the range are deleted. */

@@ -1,8 +1,8 @@
 /** What the control thread asks of a worker for other programs: remote write, OTLP, remote read, federation. */
 
+import type { FederateFormat, OtlpBody, OtlpRules, WriteRules } from '../../formats/remote/index.ts';
 import type { SeriesScope } from '../../lib/model/index.ts';
 import type { ReplyTo } from '../../lib/runtime/index.ts';
-import type { FederateFormat, OtlpBody, OtlpRules, WriteRules } from '../../remote/protocol/index.ts';
 
 export interface RemoteWriteRequest extends WriteRules {
   /** As it came: a snappy block. */

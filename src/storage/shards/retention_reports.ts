@@ -1,6 +1,6 @@
 /** What each replica still has of the past, and the time ranges in which replicas differ because of retention or a loss. */
 import type { ShardTable } from '../../cluster/index.ts';
-import type { UnevenRetention } from '../../query/distributed/index.ts';
+import type { UnevenRetention } from '../../lib/model/index.ts';
 import type { Loss, StoreDirectory } from '../tsdb/index.ts';
 
 /** One store's part of the `retention` report. JSON has no Infinity, so the extreme safe integers stand for it. */

@@ -3,8 +3,7 @@
  * the counts rarely change, so the groups are cached.
  */
 import type { Clock } from '../../lib/base/index.ts';
-import type { Matcher } from '../../lib/model/index.ts';
-import type { PartsPlan } from '../../query/promql/index.ts';
+import type { Matcher, PartsPlan } from '../../lib/model/index.ts';
 import type { ShardReader } from '../tsdb/index.ts';
 
 type Groups = readonly (readonly number[])[];

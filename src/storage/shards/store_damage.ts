@@ -1,6 +1,6 @@
 /** What the stores of one worker have lost to damage, by shard. */
 import type { Clock } from '../../lib/base/index.ts';
-import { lostSamplesReason } from '../../query/distributed/index.ts';
+import { lostSamplesReason } from '../../lib/model/index.ts';
 import {
   formatRange,
   type Loss,

@@ -3,7 +3,7 @@
  * Pure; recomputed when either changes.
  */
 import { readersOf, type ShardEntry, type ShardTable } from '../../cluster/index.ts';
-import type { Assignment, ShardsAt, UnreachableShards } from '../../query/distributed/index.ts';
+import type { Assignment, ShardsAt, UnreachableShards } from '../../lib/model/index.ts';
 import { nearReaders } from './near_readers.ts';
 
 /** A query may use a table that was confirmed current this long ago. */

@@ -6,7 +6,7 @@
 import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { errorText } from '../../lib/base/index.ts';
-import { DiskFileTree, type FileTree } from '../disk/index.ts';
+import { DiskFileTree, type FileTree } from '../../lib/disk/index.ts';
 import {
   blocksPath,
   type EngineCapabilities,

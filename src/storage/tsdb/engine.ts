@@ -4,7 +4,7 @@
  * can't do well it says in its capabilities, so that nobody has to look at which engine it is.
  */
 import { join } from 'node:path';
-import type { FileTree } from '../disk/index.ts';
+import type { FileTree } from '../../lib/disk/index.ts';
 
 export type KeyOperation =
   | {

@@ -3,7 +3,7 @@
  * the others the end of their log may be torn; opening again is what makes them sound.
  */
 
-import type { FileTree } from '../disk/index.ts';
+import type { FileTree } from '../../lib/disk/index.ts';
 import type {
   EngineCapabilities,
   Entry,

@@ -6,7 +6,7 @@ import {
   printExpr,
   selectorsOf,
   walk,
-} from '../../query/promql/language.ts';
+} from '../../lib/promql/index.ts';
 
 function parsed(text: string): Expr | undefined {
   try {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { parseSelector } from '../../query/promql/language.ts';
+import { parseSelector } from '../../lib/promql/index.ts';
 import { compareStates, type State } from './state.ts';
 
 function state(health: string, query: string, alerts: Record<string, string>): State {

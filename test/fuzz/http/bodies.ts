@@ -3,11 +3,11 @@
  * overwhelm: small bodies that unpack to much, deep nesting, text that is no UTF-8.
  */
 import { gzipSync, zstdCompressSync } from 'node:zlib';
+import { encodeOtlp } from '../../../src/formats/remote/otlp/testing/encode.ts';
+import { encodeRemoteWrite } from '../../../src/formats/remote/testing/encode_write.ts';
 import { type Random, snappyCompress } from '../../../src/lib/base/index.ts';
 import { pick } from '../../../src/lib/base/testing/pick.ts';
 import { Labels, WriteBatchBuilder } from '../../../src/lib/model/index.ts';
-import { encodeOtlp } from '../../../src/remote/protocol/otlp/testing/encode.ts';
-import { encodeRemoteWrite } from '../../../src/remote/protocol/testing/encode_write.ts';
 import type { RawRequest } from '../../../src/server/api/testing/raw_http.ts';
 
 const bombBytes = 256 * 1024 * 1024;

@@ -1,8 +1,8 @@
 /** A virtual cluster in which one metric is written, deleted and written again. */
 import assert from 'node:assert/strict';
-import { ClusterApi, type NodeConnection, TransferClient } from '../../../src/bulk/transfer/index.ts';
 import { delay, errorText } from '../../../src/lib/base/index.ts';
 import { Labels, type SeriesColumns, WriteBatchBuilder } from '../../../src/lib/model/index.ts';
+import { ClusterApi, type NodeConnection, TransferClient } from '../../../src/storage/transfer/index.ts';
 import { hourMs, writeAll } from '../../transfer/samples.ts';
 import { type ClusterShape, VirtualCluster } from './cluster.ts';
 import type { VirtualNode } from './node.ts';

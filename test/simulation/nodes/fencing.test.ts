@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { placementShard } from '../../../src/cluster/index.ts';
-import { Labels, WriteBatchBuilder } from '../../../src/lib/model/index.ts';
+import { Labels, placementShard, WriteBatchBuilder } from '../../../src/lib/model/index.ts';
 import { VirtualCluster } from './cluster.ts';
 import type { VirtualNode } from './node.ts';
 

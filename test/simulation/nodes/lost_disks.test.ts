@@ -4,8 +4,8 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { placementShard, type RecoveryPlan } from '../../../src/cluster/index.ts';
-import { Labels, WriteBatchBuilder } from '../../../src/lib/model/index.ts';
+import type { RecoveryPlan } from '../../../src/cluster/index.ts';
+import { Labels, placementShard, WriteBatchBuilder } from '../../../src/lib/model/index.ts';
 import { alertmanagerFile, silence } from '../../alerting/incidents.ts';
 import { type ClusterShape, VirtualCluster } from './cluster.ts';
 import type { VirtualNode } from './node.ts';

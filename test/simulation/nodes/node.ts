@@ -6,6 +6,7 @@
 import { type LocalWorkers, type WorkerMessage, workerName } from '../../../src/actors/index.ts';
 import { type ClusterNode, startCluster } from '../../../src/cluster/cluster_node.ts';
 import { type ClusterOptions, emptyTable, identityOf, type ShardTable } from '../../../src/cluster/index.ts';
+import { decodeSeries } from '../../../src/formats/series/index.ts';
 import {
   CodedError,
   delay,
@@ -15,6 +16,7 @@ import {
   seededRandom,
 } from '../../../src/lib/base/index.ts';
 import {
+  bucketReason,
   encodeWriteBatch,
   type SeriesColumns,
   type SeriesScope,
@@ -30,10 +32,9 @@ import { remoteBackend } from '../../../src/node/wiring/backends.ts';
 import { createContext } from '../../../src/node/wiring/context.ts';
 import { type NodeServices, startServices } from '../../../src/node/wiring/services.ts';
 import { startWorker } from '../../../src/node/worker/start_worker.ts';
-import { bucketReason } from '../../../src/query/distributed/index.ts';
 import { ExecuteKind, encodeSelect } from '../../../src/query/distributed/payload.ts';
 import { openResponse } from '../../../src/query/distributed/response.ts';
-import { decodeSeries, type EvaluationRange } from '../../../src/query/promql/index.ts';
+import type { EvaluationRange } from '../../../src/query/promql/index.ts';
 import type { RemoteBackend } from '../../../src/server/api/index.ts';
 import type { IngestOutcome } from '../../../src/storage/ingest/ingest_outcome.ts';
 import type { ApiResponse } from '../../peers/compare.ts';

@@ -1,7 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { placementShard, sampleEpoch } from '../../../src/cluster/index.ts';
-import { type Labels, LabelsBuilder, WriteBatchBuilder } from '../../../src/lib/model/index.ts';
+import { sampleEpoch } from '../../../src/cluster/index.ts';
+import {
+  type Labels,
+  LabelsBuilder,
+  placementShard,
+  WriteBatchBuilder,
+} from '../../../src/lib/model/index.ts';
 import { VirtualCluster } from './cluster.ts';
 import type { VirtualNode } from './node.ts';
 

@@ -1,8 +1,8 @@
 /** Pushed groups change just before the node that stores them stops. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Gateway } from '../../../src/collect/pushgateway/index.ts';
 import { Labels, WriteBatchBuilder } from '../../../src/lib/model/index.ts';
+import type { Gateway } from '../../../src/services/pushgateway/index.ts';
 import { VirtualCluster } from './cluster.ts';
 import type { VirtualNode } from './node.ts';
 

@@ -3,9 +3,9 @@ import { test } from 'node:test';
 import { fromBinary } from '@bufbuild/protobuf';
 import { WriteRequestSchema } from '../../../proto/gen/prometheus/remote_pb.ts';
 import { snappyUncompress } from '../../../src/lib/base/index.ts';
-import { Endpoint } from '../../../src/remote/client/endpoint.ts';
+import { Endpoint } from '../../../src/remote/endpoint.ts';
 // Workers import it lazily, and loading files takes real time.
-import '../../../src/remote/client/index.ts';
+import '../../../src/remote/index.ts';
 import { VirtualCluster } from './cluster.ts';
 
 const firstSeed = Number(process.env['TORCHRING_SEED'] ?? 4);

@@ -3,7 +3,6 @@ import assert from 'node:assert/strict';
 import { type NotifyRequest, parseAlertmanagerConfig } from '../../../src/alerts/alertmanager/index.ts';
 import type { PreviewView, ReplaySpec } from '../../../src/alerts/replay/index.ts';
 import { Progress } from '../../../src/bulk/migrate/index.ts';
-import { ClusterApi, type NodeConnection, TransferClient } from '../../../src/bulk/transfer/index.ts';
 import { backfillRules } from '../../../src/cli/rules/backfill.ts';
 import { CodedError } from '../../../src/lib/base/index.ts';
 import {
@@ -12,6 +11,7 @@ import {
   type RuleAuthor,
   WriteBatchBuilder,
 } from '../../../src/lib/model/index.ts';
+import { ClusterApi, type NodeConnection, TransferClient } from '../../../src/storage/transfer/index.ts';
 import { type ClusterShape, VirtualCluster } from './cluster.ts';
 import type { VirtualNode } from './node.ts';
 

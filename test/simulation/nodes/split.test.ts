@@ -7,11 +7,11 @@ import { createBackup, restoreSamples } from '../../../src/bulk/backup/index.ts'
 import { Repository } from '../../../src/bulk/backup/repository.ts';
 import { snappyUncompress } from '../../../src/lib/base/index.ts';
 import { Labels, placementShard } from '../../../src/lib/model/index.ts';
-import { Endpoint } from '../../../src/remote/client/endpoint.ts';
+import { Endpoint } from '../../../src/remote/endpoint.ts';
 import { StoreSplitter } from '../../../src/storage/tsdb/split/store_splitter.ts';
 import { batchOf } from '../../../src/storage/tsdb/testing/fixtures.ts';
 // Workers import it lazily, and loading files takes real time.
-import '../../../src/remote/client/index.ts';
+import '../../../src/remote/index.ts';
 import { dayMs, sampledSeries } from '../../../src/storage/tsdb/testing/history_store.ts';
 import { longestGap } from '../../replication/target_watch.ts';
 import { hurt } from './injuries.ts';

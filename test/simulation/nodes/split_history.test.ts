@@ -1,16 +1,16 @@
 /** Stored history across a split: pushdown, older clients, a forgotten split, and the work of idle or uneven stores. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { Labels, placementShard } from '../../../src/lib/model/index.ts';
+import { ExecuteKind } from '../../../src/query/distributed/index.ts';
+import { Executions } from '../../../src/query/serving/index.ts';
+import type { RetentionReport } from '../../../src/storage/shards/index.ts';
 import {
   type ClusterInfo,
   decodeMessage,
   encodeMessage,
   type Responses,
-} from '../../../src/bulk/transfer/protocol.ts';
-import { Labels, placementShard } from '../../../src/lib/model/index.ts';
-import { ExecuteKind } from '../../../src/query/distributed/index.ts';
-import { Executions } from '../../../src/query/serving/index.ts';
-import type { RetentionReport } from '../../../src/storage/shards/index.ts';
+} from '../../../src/storage/transfer/protocol.ts';
 import { Block } from '../../../src/storage/tsdb/block/block.ts';
 import { encodeBlock, PortableBlock } from '../../../src/storage/tsdb/index.ts';
 import { dayMs, sampledSeries } from '../../../src/storage/tsdb/testing/history_store.ts';

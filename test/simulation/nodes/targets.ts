@@ -1,10 +1,9 @@
 /** The targets of a virtual cluster, which see who scrapes them when. */
 
-import { placementShard } from '../../../src/cluster/index.ts';
 import type { HttpClient } from '../../../src/collect/scrape/index.ts';
 import { scrapeConfig, targetAt } from '../../../src/collect/scrape/testing/fixtures.ts';
 import { delay } from '../../../src/lib/base/index.ts';
-import { isStaleNaN, type SeriesColumns } from '../../../src/lib/model/index.ts';
+import { isStaleNaN, placementShard, type SeriesColumns } from '../../../src/lib/model/index.ts';
 import type { Series } from '../../replication/client.ts';
 import type { Host } from './network.ts';
 

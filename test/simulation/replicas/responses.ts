@@ -6,7 +6,7 @@
 import type { GroupNode } from '../../../src/cluster/control/group_node.ts';
 import type { ShardTable } from '../../../src/cluster/ring/shard_table.ts';
 import type { Clock } from '../../../src/lib/base/index.ts';
-import { type Assignment, StaleTableError } from '../../../src/query/distributed/index.ts';
+import { type Assignment, StaleTableError } from '../../../src/lib/model/index.ts';
 import { ClusterView } from '../../../src/storage/shards/cluster_view.ts';
 import { Violation } from '../checkers/checker.ts';
 import type { SimCluster } from '../sim_cluster.ts';

@@ -1,7 +1,8 @@
 /** An export as Prometheus blocks: one per UTC day, or several that overlap when a day has many series. */
+
+import { BlockWriter } from '../../../formats/prometheus_files/index.ts';
 import type { Clock } from '../../../lib/base/index.ts';
 import type { SeriesColumns } from '../../../lib/model/index.ts';
-import { BlockWriter } from '../../prometheus_files/index.ts';
 import type { ExportOutput } from './output.ts';
 
 /** Bounds the memory. Prometheus merges overlapping blocks when it compacts. */

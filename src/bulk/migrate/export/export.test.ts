@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { systemClock } from '../../../lib/base/index.ts';
 import { Labels } from '../../../lib/model/index.ts';
-import type { Selection, TransferClient } from '../../transfer/index.ts';
+import type { Selection, TransferClient } from '../../../storage/transfer/index.ts';
 import { Progress } from '../progress.ts';
 import { temporaryDirectory } from '../testing/sources.ts';
 import { exportSamples } from './export.ts';

@@ -1,10 +1,10 @@
 /** `torchring export`: reads the cluster day by day and writes OpenMetrics text or Prometheus blocks. */
 import { createWriteStream, existsSync, mkdirSync, openSync } from 'node:fs';
 import { join } from 'node:path';
+import type { TimeRange } from '../../../formats/prometheus_files/index.ts';
 import { type Clock, errorText } from '../../../lib/base/index.ts';
 import { type Placement, Summary, summaryAt } from '../../../lib/model/index.ts';
-import type { TimeRange } from '../../prometheus_files/index.ts';
-import type { Selection, TransferClient } from '../../transfer/index.ts';
+import type { Selection, TransferClient } from '../../../storage/transfer/index.ts';
 import { dayMs } from '../import/source.ts';
 import { counted, type Progress, roughDuration } from '../progress.ts';
 import { BlockOutput } from './block_output.ts';

@@ -2,8 +2,9 @@
  * After a job's placement has changed, a series can be in several shards, which are read in any order of time. Readers
  * of text drop out-of-order samples, so such series are held back and merged at the end of the day.
  */
+
+import { RecordSample } from '../../../formats/prometheus_files/index.ts';
 import type { Placement, SeriesColumns } from '../../../lib/model/index.ts';
-import { RecordSample } from '../../prometheus_files/index.ts';
 import { SeriesSorter } from '../import/series_sorter.ts';
 import { dayMs } from '../import/source.ts';
 import { spillBytesDefault } from '../import/spill.ts';

@@ -1,7 +1,13 @@
 /** The blocks of a Prometheus directory as parts. Overlapping blocks are merged, so a part has each sample once. */
+
+import {
+  type Block,
+  damageText,
+  type SeriesEntry,
+  type TimeRange,
+} from '../../../formats/prometheus_files/index.ts';
 import { ByteReader } from '../../../lib/base/index.ts';
 import type { SeriesColumns } from '../../../lib/model/index.ts';
-import { type Block, damageText, type SeriesEntry, type TimeRange } from '../../prometheus_files/index.ts';
 import { DayReader } from './day_reader.ts';
 import { periodsOf, type SourceDay } from './periods.ts';
 import { type Scope, shareOf } from './scope.ts';

@@ -1,7 +1,7 @@
 /** What the user is told about the blocks of a directory or a bucket. */
 
+import type { BlockMeta } from '../../../formats/prometheus_files/index.ts';
 import { formatDuration } from '../../../lib/model/index.ts';
-import type { BlockMeta } from '../../prometheus_files/index.ts';
 import { counted, shownTime } from '../progress.ts';
 import type { Covering } from './coverage.ts';
 import type { Scope } from './scope.ts';

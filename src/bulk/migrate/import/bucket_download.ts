@@ -1,7 +1,8 @@
 /** Copies files of a block from a bucket into temporary files. */
 import { closeSync, ftruncateSync, openSync, writeFileSync } from 'node:fs';
-import { type Bucket, mapAhead } from '../../backup/index.ts';
-import { Block, damageText, type OnDamage, SourceFile } from '../../prometheus_files/index.ts';
+import { Block, damageText, type OnDamage, SourceFile } from '../../../formats/prometheus_files/index.ts';
+import type { Bucket } from '../../../storage/objects/index.ts';
+import { mapAhead } from '../../backup/index.ts';
 import { type ListedBlock, removedError } from './bucket_listing.ts';
 import { temporaryFileError, withTemporaryPath } from './temporary_file.ts';
 

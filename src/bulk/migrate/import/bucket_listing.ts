@@ -1,6 +1,5 @@
 /** Finds the blocks in a bucket of Thanos, or in one tenant's folder of a bucket of Mimir. */
 import { posix } from 'node:path';
-import { type Bucket, mapAhead } from '../../backup/index.ts';
 import {
   Block,
   type BlockMeta,
@@ -8,7 +7,9 @@ import {
   deletionMarksOf,
   isBlockName,
   parseMeta,
-} from '../../prometheus_files/index.ts';
+} from '../../../formats/prometheus_files/index.ts';
+import type { Bucket } from '../../../storage/objects/index.ts';
+import { mapAhead } from '../../backup/index.ts';
 import { counted, type Progress } from '../progress.ts';
 import type { Findings } from './findings.ts';
 

@@ -4,8 +4,8 @@
  */
 import { statfsSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import type { Bucket } from '../../backup/index.ts';
-import { type Block, chunkFileName } from '../../prometheus_files/index.ts';
+import { type Block, chunkFileName } from '../../../formats/prometheus_files/index.ts';
+import type { Bucket } from '../../../storage/objects/index.ts';
 import { type Progress, shownBytes } from '../progress.ts';
 import { type BlockPart, BlockParts } from './block_parts.ts';
 import { describeBlocks, warnAboutDownsampled, warnAboutMarked, warnAboutReplicas } from './block_report.ts';

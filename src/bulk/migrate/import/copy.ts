@@ -1,7 +1,7 @@
 /** Writes the parts of a source to the cluster and verifies that it has them. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Clock } from '../../../lib/base/index.ts';
-import type { SeriesWriter, TransferClient, WriteCounts } from '../../transfer/index.ts';
+import type { SeriesWriter, TransferClient, WriteCounts } from '../../../storage/transfer/index.ts';
 import { type Progress, shownBytes } from '../progress.ts';
 import { countSamples } from './count.ts';
 import type { Findings } from './findings.ts';

@@ -1,5 +1,5 @@
-import type { TimeRange } from '../../prometheus_files/index.ts';
-import type { TransferClient } from '../../transfer/index.ts';
+import type { TimeRange } from '../../../formats/prometheus_files/index.ts';
+import type { TransferClient } from '../../../storage/transfer/index.ts';
 
 const countsInFlight = 4;
 

@@ -1,5 +1,5 @@
 /** Thanos keeps the same history at up to three resolutions. Each time is imported from the finest that has it. */
-import type { BlockMeta, TimeRange } from '../../prometheus_files/index.ts';
+import type { BlockMeta, TimeRange } from '../../../formats/prometheus_files/index.ts';
 
 export type Covering<T> = T & {
   /** The times to import from the block, ascending. */

@@ -1,6 +1,12 @@
 /** Reads one group's series from the blocks of whole days, so that each sample comes once. A series comes once for its raw samples and once for its downsampled ones. */
+
+import {
+  type Block,
+  Samples,
+  type SeriesEntry,
+  type TimeRange,
+} from '../../../formats/prometheus_files/index.ts';
 import { compareBytes, type Labels, type SeriesColumns } from '../../../lib/model/index.ts';
-import { type Block, Samples, type SeriesEntry, type TimeRange } from '../../prometheus_files/index.ts';
 import { chunkPoints, downsampledColumns, type Point } from './downsampled.ts';
 import { mergeReplicas } from './replicas.ts';
 import type { Scope } from './scope.ts';

@@ -2,6 +2,8 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { BlockWriter } from '../../../formats/prometheus_files/index.ts';
+import { writeDownsampledBlock } from '../../../formats/prometheus_files/testing/downsampled_block.ts';
 import { seededRandom } from '../../../lib/base/index.ts';
 import {
   CounterResetHint,
@@ -12,8 +14,6 @@ import {
   Summary,
   summaryAt,
 } from '../../../lib/model/index.ts';
-import { BlockWriter } from '../../prometheus_files/index.ts';
-import { writeDownsampledBlock } from '../../prometheus_files/testing/downsampled_block.ts';
 import { metaOf } from '../testing/directories.ts';
 import { noProgress, temporaryDirectory, testScope } from '../testing/sources.ts';
 import { openPrometheus } from './prometheus_source.ts';

@@ -3,6 +3,8 @@
  * its last sample, which Thanos does not keep. For a counter it follows from the aggregates. For other series the point has the
  * window's average, which is what Thanos returns.
  */
+
+import type { AggregateChunk, AggregateWindow, TimeRange } from '../../../formats/prometheus_files/index.ts';
 import {
   CounterResetHint,
   type FloatHistogram,
@@ -14,7 +16,6 @@ import {
   sliceSummaries,
   summaryFields,
 } from '../../../lib/model/index.ts';
-import type { AggregateChunk, AggregateWindow, TimeRange } from '../../prometheus_files/index.ts';
 
 export interface Point {
   readonly timeMs: number;

@@ -1,6 +1,7 @@
 /** What reading a source reveals and the user must be told. */
+
+import type { OnDamage } from '../../../formats/prometheus_files/index.ts';
 import type { Labels } from '../../../lib/model/index.ts';
-import type { OnDamage } from '../../prometheus_files/index.ts';
 
 export class Findings {
   /** The first reason for each block or file. */

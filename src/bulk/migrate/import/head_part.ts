@@ -7,7 +7,7 @@ import {
   readRecord,
   type SourceFile,
   segmentRecords,
-} from '../../prometheus_files/index.ts';
+} from '../../../formats/prometheus_files/index.ts';
 import { counted } from '../progress.ts';
 import type { Scope } from './scope.ts';
 import type { SeriesSorter } from './series_sorter.ts';

@@ -1,8 +1,8 @@
 /** `torchring import`: reads a source, reports what it found, writes it to the cluster and verifies the result. */
 import { resolve } from 'node:path';
 import { type Clock, errorText } from '../../../lib/base/index.ts';
-import { type Bucket, openBucket, type S3Options } from '../../backup/index.ts';
-import type { TransferClient } from '../../transfer/index.ts';
+import { type Bucket, openBucket, type S3Options } from '../../../storage/objects/index.ts';
+import type { TransferClient } from '../../../storage/transfer/index.ts';
 import { counted, type Progress, shownTime } from '../progress.ts';
 import { openBucketSource } from './bucket_source.ts';
 import { Copy } from './copy.ts';

@@ -6,6 +6,7 @@ import {
   plainExposition,
   SampleNumber,
 } from '../../../collect/scrape/index.ts';
+import { RecordSample } from '../../../formats/prometheus_files/index.ts';
 import { ByteReader, ByteWriter, errorText } from '../../../lib/base/index.ts';
 import {
   ByteTable,
@@ -15,7 +16,6 @@ import {
   setNormalNaN,
   writeLabels,
 } from '../../../lib/model/index.ts';
-import { RecordSample } from '../../prometheus_files/index.ts';
 import type { SourceDay } from './periods.ts';
 import type { Scope } from './scope.ts';
 import type { SeriesSorter } from './series_sorter.ts';

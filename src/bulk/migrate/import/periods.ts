@@ -2,7 +2,9 @@
  * Divides a source's days into the periods that are imported together. A block costs a request, a file and several syncs
  * whatever its size, so days with few samples per shard are sent as the long blocks that compaction would make of them.
  */
-import { type BlockSpan, blockLengthMaxMs, compactedLengthsMs } from '../../transfer/index.ts';
+
+import { blockLengthMaxMs } from '../../../storage/transfer/index.ts';
+import { type BlockSpan, compactedLengthsMs } from '../../../storage/tsdb/index.ts';
 import type { Destination } from './scope.ts';
 import { dayMs, dayName, groupCount } from './source.ts';
 

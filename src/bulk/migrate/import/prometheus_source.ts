@@ -1,6 +1,7 @@
 /** A Prometheus data directory, snapshot or block as the source of an import. */
+
+import { DataDirectory } from '../../../formats/prometheus_files/index.ts';
 import { errorText } from '../../../lib/base/index.ts';
-import { DataDirectory } from '../../prometheus_files/index.ts';
 import type { Progress } from '../progress.ts';
 import { BlockParts } from './block_parts.ts';
 import { describeBlocks, warnAboutDownsampled, warnAboutMarked, warnAboutReplicas } from './block_report.ts';

@@ -3,8 +3,9 @@
  * their clocks differ, so interleaving them doubles the samples and makes counters fall. The first replica is therefore
  * used wherever it has samples, and the others only fill its gaps.
  */
+
+import { Samples } from '../../../formats/prometheus_files/index.ts';
 import { isStaleNaN } from '../../../lib/model/index.ts';
-import { Samples } from '../../prometheus_files/index.ts';
 
 /** A distance of more than this many intervals between two samples is a gap. */
 const gapIntervals = 1.5;

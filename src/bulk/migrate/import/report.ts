@@ -1,6 +1,6 @@
 /** What an import tells the user before it starts and when it has ended. */
 import { formatDuration } from '../../../lib/model/index.ts';
-import type { TransferClient, WriteCounts } from '../../transfer/index.ts';
+import type { TransferClient, WriteCounts } from '../../../storage/transfer/index.ts';
 import { counted, grouped, roughDuration, shownTime } from '../progress.ts';
 import type { Findings } from './findings.ts';
 import type { Scope } from './scope.ts';

@@ -1,6 +1,7 @@
 /** Decides which series and samples of a source are imported, and under which labels. */
 
 import { formatOpenMetricsFloat } from '../../../collect/scrape/index.ts';
+import type { BlockMeta, TimeRange } from '../../../formats/prometheus_files/index.ts';
 import {
   compareBytes,
   type Labels,
@@ -9,9 +10,8 @@ import {
   matchesAll,
   parseFloatText,
 } from '../../../lib/model/index.ts';
-import { parseSelector } from '../../../query/promql/language.ts';
-import type { BlockMeta, TimeRange } from '../../prometheus_files/index.ts';
-import type { ClusterInfo } from '../../transfer/index.ts';
+import { parseSelector } from '../../../lib/promql/index.ts';
+import type { ClusterInfo } from '../../../storage/transfer/index.ts';
 import type { Findings } from './findings.ts';
 import { groupCount } from './source.ts';
 

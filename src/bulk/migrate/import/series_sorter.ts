@@ -1,5 +1,14 @@
 /** Turns samples that arrive in any order of series, as in a WAL or a text file, into whole series, in bounded memory. */
 import { crc32 } from 'node:zlib';
+import {
+  Cursor,
+  damageText,
+  type HeadChunk,
+  type RecordSample,
+  readChunk,
+  Samples,
+  type TimeRange,
+} from '../../../formats/prometheus_files/index.ts';
 import { ByteReader, ByteWriter } from '../../../lib/base/index.ts';
 import {
   type Labels,
@@ -10,15 +19,6 @@ import {
   writeHistogram,
   writeLabels,
 } from '../../../lib/model/index.ts';
-import {
-  Cursor,
-  damageText,
-  type HeadChunk,
-  type RecordSample,
-  readChunk,
-  Samples,
-  type TimeRange,
-} from '../../prometheus_files/index.ts';
 import { Spill } from './spill.ts';
 
 /** A record is its kind, the reference of its series, the length of its payload and the payload. */

@@ -1,6 +1,6 @@
 /** What an import reads from: samples in the order that the cluster stores best, period by period and shard by shard. */
 import type { SeriesColumns } from '../../../lib/model/index.ts';
-import type { BlockSpan } from '../../transfer/index.ts';
+import type { BlockSpan } from '../../../storage/tsdb/index.ts';
 
 export const dayMs = 86_400_000;
 /** A series' group is its shard modulo this. */

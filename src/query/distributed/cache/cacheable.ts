@@ -1,5 +1,5 @@
 /** Decides which range queries can be cached: a step must depend neither on the query's range nor on later samples. */
-import { type DurationNode, type Expr, walk } from '../../promql/language.ts';
+import { type DurationNode, type Expr, walk } from '../../../lib/promql/index.ts';
 
 const ofTheRange: ReadonlySet<string> = new Set(['start', 'end', 'range']);
 

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { type Clock, seededRandom, systemClock } from '../../../lib/base/index.ts';
 import { Labels, PastChanges } from '../../../lib/model/index.ts';
+import { parseExpr } from '../../../lib/promql/index.ts';
 import type { MatrixSeries, QueryResult } from '../../promql/index.ts';
-import { parseExpr } from '../../promql/language.ts';
 import { isCacheable } from './cacheable.ts';
 import { RangeCache } from './range_cache.ts';
 

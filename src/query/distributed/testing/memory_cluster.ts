@@ -4,6 +4,7 @@
  */
 import { Pace, type Random, systemClock } from '../../../lib/base/index.ts';
 import {
+  type Assignment,
   compareBytes,
   type FoldKind,
   Folds,
@@ -13,25 +14,19 @@ import {
   type PastChangeList,
   PastChanges,
   type SeriesColumns,
+  type ShardsAt,
+  StaleTableError,
+  type UnreachableShards,
 } from '../../../lib/model/index.ts';
 import { Engine, type SelectRequest } from '../../promql/index.ts';
 import { GivenStorage } from '../../promql/testing/storage.ts';
 import { combineResponses } from '../combine.ts';
-import { StaleTableError } from '../errors.ts';
 import { execute } from '../executor.ts';
 import type { ExemplarSeries } from '../exemplars.ts';
 import type { LocalShards } from '../local_shards.ts';
 import { joinRepeated } from '../merge.ts';
 import { ExecuteKind, type LookupRequest, matcherSets } from '../payload.ts';
-import type {
-  Assignment,
-  NearReplicas,
-  OpenShards,
-  Replicas,
-  SeriesPlacement,
-  ShardsAt,
-  UnreachableShards,
-} from '../replicas.ts';
+import type { NearReplicas, OpenShards, Replicas, SeriesPlacement } from '../replicas.ts';
 import { decodeBatch, encodeBatch, isBatch } from '../request_batches.ts';
 import { errorResponse, okResponse, type Unreadable } from '../response.ts';
 

@@ -1,11 +1,15 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import fc from 'fast-check';
+import {
+  decodeLabelSets,
+  decodeSeries,
+  encodeLabelSets,
+  encodeSeries,
+} from '../../../formats/series/index.ts';
 import { atOnce, ByteFormatError } from '../../../lib/base/index.ts';
 import { FloatHistogram, Labels, type SeriesColumns, setStaleNaN } from '../../../lib/model/index.ts';
-import { decodeLabelSets, encodeLabelSets } from './label_table.ts';
 import { decodePartial } from './partial.ts';
-import { decodeSeries, encodeSeries } from './series.ts';
 
 const labels = fc
   .dictionary(fc.stringMatching(/^[a-c]{1,2}$/), fc.string({ minLength: 1, maxLength: 4 }))

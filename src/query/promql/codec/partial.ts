@@ -11,26 +11,28 @@
  * A state is written and read by its own class in eval/aggregate, in columns (columns.ts).
  */
 
-import { atOnce, ByteFormatError, ByteReader, ByteWriter, type Steps } from '../../../lib/base/index.ts';
-import type { Labels } from '../../../lib/model/index.ts';
-import type { PartialAggregate } from '../distribute/partial.ts';
-import { AggregateState } from '../eval/aggregate/aggregate_state.ts';
-import type { ReadContext, Setup } from '../eval/aggregate/group_state.ts';
-import { stateKinds } from '../eval/aggregate/states.ts';
-import { cellBytes, seriesObjectBytes } from '../eval/column_bytes.ts';
-import type { PairNote } from '../eval/pair_notes.ts';
-import { endsSeriesStep } from '../eval/values.ts';
-import type { AggregateOp } from '../parse/tree.ts';
-import type { SampleStats } from '../types.ts';
-import { readNumbers, writeNumbers } from './columns.ts';
 import {
   boundedCount,
   checkVersion,
   readLabelTable,
   readLabelTableInSteps,
+  readNumbers,
+  seriesObjectBytes,
   writeLabelTable,
   writeLabelTableInSteps,
-} from './label_table.ts';
+  writeNumbers,
+} from '../../../formats/series/index.ts';
+import { atOnce, ByteFormatError, ByteReader, ByteWriter, type Steps } from '../../../lib/base/index.ts';
+import type { Labels } from '../../../lib/model/index.ts';
+import type { AggregateOp } from '../../../lib/promql/index.ts';
+import type { PartialAggregate } from '../distribute/partial.ts';
+import { AggregateState } from '../eval/aggregate/aggregate_state.ts';
+import type { ReadContext, Setup } from '../eval/aggregate/group_state.ts';
+import { stateKinds } from '../eval/aggregate/states.ts';
+import { cellBytes } from '../eval/column_bytes.ts';
+import type { PairNote } from '../eval/pair_notes.ts';
+import { endsSeriesStep } from '../eval/values.ts';
+import type { SampleStats } from '../types.ts';
 
 const partialVersion = 3;
 /** Written only for results with pair notes, which few queries have, so that older nodes can read all others. */

@@ -5,11 +5,17 @@
  *     version, varint steps, label table, then per series: varint runs, then per run:
  *     varint steps without a value before it, varint length, the value as a 64-bit float
  */
+
+import {
+  boundedCount,
+  checkVersion,
+  readLabelTable,
+  writeLabelTable,
+} from '../../../formats/series/index.ts';
 import { ByteFormatError, ByteReader, ByteWriter } from '../../../lib/base/index.ts';
 import { PartMemory } from '../../../lib/model/index.ts';
 import { gridOf } from '../eval/grid.ts';
 import type { MatrixSeries, QueryRange, QueryValue, StepMatrix } from '../types.ts';
-import { boundedCount, checkVersion, readLabelTable, writeLabelTable } from './label_table.ts';
 
 const sideVersion = 1;
 /** Every worker that holds data decodes the side, without a pause. */

@@ -4,15 +4,15 @@
  * with the fragment.
  */
 import { metadataLabels } from '../../../lib/model/index.ts';
-import { SeriesApartError } from '../errors.ts';
-import { typeOf } from '../parse/check.ts';
 import {
   type AggregateExpr,
   type BinaryExpr,
   type Expr,
   HistogramUse,
   type RemoteExpr,
-} from '../parse/tree.ts';
+  SeriesApartError,
+  typeOf,
+} from '../../../lib/promql/index.ts';
 import type { QueryRange, RemoteSource, StepMatrix, Storage } from '../types.ts';
 import { wrappedStorage } from '../wrapped_storage.ts';
 import { everySeries } from './every_series.ts';

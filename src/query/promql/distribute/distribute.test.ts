@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { parseExpr } from '../parse/parser.ts';
-import { printExpr } from '../parse/print.ts';
+import { parseExpr, printExpr } from '../../../lib/promql/index.ts';
 import { distribute } from './distribute.ts';
 
 const features = { experimentalFunctions: true, durationExpressions: true };

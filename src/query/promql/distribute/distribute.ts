@@ -4,21 +4,21 @@
  * partial aggregation, or alone if its result is no larger than its input. Each series is in one shard only, so
  * merging the partial results is exact.
  */
-import { QueryError } from '../errors.ts';
-import { useBelow } from '../eval/bucketless.ts';
-import { gridOf, queryTimes, subqueryGrid } from '../eval/grid.ts';
-import { printExpr } from '../parse/print.ts';
 import {
   type AggregateExpr,
   type Expr,
   type Fragment,
   HistogramUse,
+  printExpr,
+  QueryError,
   type Span,
   type SubqueryExpr,
   selectorsOf,
   type VectorSelector,
   walk,
-} from '../parse/tree.ts';
+} from '../../../lib/promql/index.ts';
+import { useBelow } from '../eval/bucketless.ts';
+import { gridOf, queryTimes, subqueryGrid } from '../eval/grid.ts';
 import type { QueryRange } from '../types.ts';
 import { type Join, mapJoins, sideLeaf } from './broadcast.ts';
 import { everySeries, seriesOfEvery } from './every_series.ts';

@@ -2,9 +2,14 @@
  * Expressions that give an empty vector at any time while their selectors match no series. Most alerting rules of a shared rule
  * set are about software that a site does not run, and one lookup then replaces the evaluation of many of them.
  */
-import { typeOf } from '../parse/check.ts';
-import { printExpr } from '../parse/print.ts';
-import { childrenOf, type DurationNode, type Expr, unwrapParens } from '../parse/tree.ts';
+import {
+  childrenOf,
+  type DurationNode,
+  type Expr,
+  printExpr,
+  typeOf,
+  unwrapParens,
+} from '../../../lib/promql/index.ts';
 
 export interface SelectorReach {
   /** The selector without modifiers. */

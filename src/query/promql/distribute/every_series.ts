@@ -2,7 +2,7 @@
  * Per-series expressions as fragments. Their result is the state of an aggregation that picks every series
  * (limit_ratio with ratio 1), so it is encoded and merged like any other.
  */
-import type { AggregateExpr, Expr } from '../parse/tree.ts';
+import type { AggregateExpr, Expr } from '../../../lib/promql/index.ts';
 
 /** All series of `expr`. */
 export function everySeries(expr: Expr): AggregateExpr {

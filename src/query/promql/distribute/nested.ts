@@ -3,9 +3,14 @@
  * place its series, each of its groups is whole in one shard and need not be sent.
  */
 import { MatchType } from '../../../lib/model/index.ts';
-import { SeriesApartError } from '../errors.ts';
-import { typeOf } from '../parse/check.ts';
-import { type AggregateExpr, type Expr, selectorsOf, walk } from '../parse/tree.ts';
+import {
+  type AggregateExpr,
+  type Expr,
+  SeriesApartError,
+  selectorsOf,
+  typeOf,
+  walk,
+} from '../../../lib/promql/index.ts';
 import type { Storage } from '../types.ts';
 import { wrappedStorage } from '../wrapped_storage.ts';
 import { aggregateRefusal, type MaySet } from './pushable.ts';

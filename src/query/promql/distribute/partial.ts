@@ -4,15 +4,14 @@
  */
 import { inSlices } from '../../../lib/base/index.ts';
 import { sortByLabels } from '../../../lib/model/index.ts';
+import { type AggregateExpr, type Fragment, lineAndColumn, unwrapParens } from '../../../lib/promql/index.ts';
 import { decodeSide } from '../codec/side.ts';
 import type { Engine, EvaluationOptions } from '../engine.ts';
-import { lineAndColumn } from '../errors.ts';
 import type { AggregateState, Pacing } from '../eval/aggregate/aggregate_state.ts';
 import { Annotations } from '../eval/annotations.ts';
 import { lastPairNotes, type PairNote } from '../eval/pair_notes.ts';
 import type { Sources } from '../eval/prefetch.ts';
 import { joinStats } from '../eval/sample_counts.ts';
-import { type AggregateExpr, type Fragment, unwrapParens } from '../parse/tree.ts';
 import type { QueryRange, RemoteResult, SampleStats, Storage } from '../types.ts';
 import { type Join, joinedStorage, mapJoins, sideLeaf, sideSource } from './broadcast.ts';
 import { everySeries, seriesOfEvery } from './every_series.ts';

@@ -4,8 +4,6 @@
  * (series that differ only in name share a shard), and label functions that set no placement label.
  */
 import { isValidLabelName, MatchType, metricNameLabel } from '../../../lib/model/index.ts';
-import { functionTable } from '../functions/table.ts';
-import { typeOf } from '../parse/check.ts';
 import {
   type AggregateExpr,
   type BinaryExpr,
@@ -15,9 +13,11 @@ import {
   type Expr,
   isSetOperator,
   remembered,
+  typeOf,
   unwrapParens,
   walk,
-} from '../parse/tree.ts';
+} from '../../../lib/promql/index.ts';
+import { functionTable } from '../functions/table.ts';
 
 /** Whether a fragment may set a label. */
 export type MaySet = (label: string) => boolean;

@@ -2,8 +2,7 @@
  * Warnings and infos of a query: texts with the position of the expression they are about. A text occurs once, with the
  * position at which it was said last, as in Prometheus.
  */
-import { lineAndColumn } from '../errors.ts';
-import type { Span } from '../parse/tree.ts';
+import { lineAndColumn, type Span } from '../../../lib/promql/index.ts';
 import { lastPairNotes, type PairNote } from './pair_notes.ts';
 import { RepairDetail } from './repair_detail.ts';
 

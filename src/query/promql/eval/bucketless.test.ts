@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
+import { withoutBuckets } from '../../../formats/series/index.ts';
 import { CounterResetHint, FloatHistogram, Labels } from '../../../lib/model/index.ts';
-import { parseExpr } from '../parse/parser.ts';
-import { bucketlessSelectors, withoutBuckets } from './bucketless.ts';
+import { parseExpr } from '../../../lib/promql/index.ts';
+import { bucketlessSelectors } from './bucketless.ts';
 
 function bucketless(text: string): string[] {
   return [...bucketlessSelectors(parseExpr(text))].map(({ matchers }) => String(matchers[0]?.value)).sort();

@@ -3,8 +3,7 @@
  * and nothing that looks at buckets. As in Prometheus they deliver histograms without buckets, so that buckets that don't
  * fit cause no notes. What the buckets tell of counter resets is kept as a hint.
  */
-import { CounterResetHint, FloatHistogram, type SeriesColumns } from '../../../lib/model/index.ts';
-import { childrenOf, type Expr, HistogramUse, type VectorSelector } from '../parse/tree.ts';
+import { childrenOf, type Expr, HistogramUse, type VectorSelector } from '../../../lib/promql/index.ts';
 
 const readsTotals: ReadonlySet<string> = new Set(['histogram_count', 'histogram_sum', 'histogram_avg']);
 const readsBuckets: ReadonlySet<string> = new Set([
@@ -36,24 +35,4 @@ export function bucketlessSelectors(
     for (const child of childrenOf(node)) open.push({ node: child, use });
   }
   return found;
-}
-
-/** The same samples, histograms with their totals alone. */
-export function withoutBuckets(series: SeriesColumns): SeriesColumns {
-  if (series.histograms === undefined) return series;
-  let previous: FloatHistogram | undefined;
-  const histograms = series.histograms.map((histogram) => {
-    if (histogram === null || histogram.isStale) return histogram;
-    const { schema, count, sum } = histogram;
-    const counterResetHint = hintOf(histogram, previous);
-    previous = histogram.withHint(counterResetHint);
-    return new FloatHistogram({ schema, count, sum, counterResetHint });
-  });
-  return { ...series, histograms };
-}
-
-function hintOf(histogram: FloatHistogram, previous: FloatHistogram | undefined): CounterResetHint {
-  const { Unknown, Reset, NotReset } = CounterResetHint;
-  if (histogram.counterResetHint !== Unknown || previous === undefined) return histogram.counterResetHint;
-  return histogram.detectReset(previous) ? Reset : NotReset;
 }

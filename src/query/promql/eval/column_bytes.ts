@@ -1,11 +1,10 @@
 /** Estimates of the memory that evaluated series take. */
+import { seriesObjectBytes } from '../../../formats/series/index.ts';
 import type { StepSeries } from '../types.ts';
 import { histogramSize } from './values.ts';
 
 /** A value at a step, and the byte that marks it present. */
 export const cellBytes = 9;
-/** A series with two typed arrays, without their elements and its labels. */
-export const seriesObjectBytes = 250;
 /** The objects of a histogram, without its buckets. */
 const histogramObjectBytes = 600;
 

@@ -5,9 +5,15 @@
 
 import { type Clock, Pace } from '../../../lib/base/index.ts';
 import type { SeriesColumns } from '../../../lib/model/index.ts';
-import { type QueryError, TooManySamplesError } from '../errors.ts';
-import type { Expr, Fragment, VectorSelector } from '../parse/tree.ts';
-import { type Charge, MemoryScope } from '../query_memory.ts';
+import {
+  type Charge,
+  type Expr,
+  type Fragment,
+  MemoryScope,
+  type QueryError,
+  TooManySamplesError,
+  type VectorSelector,
+} from '../../../lib/promql/index.ts';
 import type { RemoteResult, SampleStats } from '../types.ts';
 import type { Annotations } from './annotations.ts';
 import type { Grid, QueryTimes } from './grid.ts';

@@ -7,7 +7,7 @@ import {
   summarizedAfterMs,
   summaryAt,
 } from '../../../lib/model/index.ts';
-import type { Span } from '../parse/tree.ts';
+import type { Span } from '../../../lib/promql/index.ts';
 import type { Annotations } from './annotations.ts';
 
 export const isDownsamplingInfo = (info: string): boolean => info.includes(' downsampled data');

@@ -5,9 +5,15 @@
 
 import { inSlices } from '../../../lib/base/index.ts';
 import type { FloatHistogram } from '../../../lib/model/index.ts';
-import { ExecutionError, QueryError } from '../errors.ts';
+import {
+  ExecutionError,
+  type Expr,
+  QueryError,
+  type RemoteExpr,
+  type UnaryExpr,
+  unwrapParens,
+} from '../../../lib/promql/index.ts';
 import { functionTable } from '../functions/table.ts';
-import { type Expr, type RemoteExpr, type UnaryExpr, unwrapParens } from '../parse/tree.ts';
 import type { StepSeries } from '../types.ts';
 import { evaluateAggregate } from './aggregate/aggregate.ts';
 import { evaluateBinary } from './binary/binary.ts';

@@ -3,15 +3,16 @@
  * milliseconds. Windows are open on the left and closed on the right, as in Prometheus 3.
  */
 import type { Lookups } from '../../../lib/model/index.ts';
-import { TooManySamplesError } from '../errors.ts';
-import { type DurationContext, resolveDuration } from '../parse/durations.ts';
-import type {
-  AtModifier,
-  DurationNode,
-  MatrixSelector,
-  SubqueryExpr,
-  VectorSelector,
-} from '../parse/tree.ts';
+import {
+  type AtModifier,
+  type DurationContext,
+  type DurationNode,
+  type MatrixSelector,
+  resolveDuration,
+  type SubqueryExpr,
+  TooManySamplesError,
+  type VectorSelector,
+} from '../../../lib/promql/index.ts';
 import type { QueryRange } from '../types.ts';
 
 /** `steps` evaluation times from `startMs` on, `stepMs` apart; none when steps is 0. */

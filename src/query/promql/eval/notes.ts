@@ -2,7 +2,7 @@
  * What users are told about native histograms that could not be used as the expression asks, in Prometheus' words.
  */
 import { HistogramError, quoteGo } from '../../../lib/model/index.ts';
-import type { Span } from '../parse/tree.ts';
+import type { Span } from '../../../lib/promql/index.ts';
 import type { Annotations } from './annotations.ts';
 
 export type HistogramOperation = 'addition' | 'subtraction' | 'aggregation';

@@ -3,7 +3,7 @@
  * In a distributed evaluation that pair is known only after the merge, so each note carries its pair.
  */
 import type { Labels } from '../../../lib/model/index.ts';
-import type { Span } from '../parse/tree.ts';
+import type { Span } from '../../../lib/promql/index.ts';
 
 export interface Note {
   readonly severity: 'warning' | 'info';

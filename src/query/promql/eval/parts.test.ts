@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { systemClock } from '../../../lib/base/index.ts';
 import { Labels, type SeriesColumns } from '../../../lib/model/index.ts';
+import { MemoryLimitError } from '../../../lib/promql/index.ts';
 import { evaluatePartial } from '../distribute/partial.ts';
 import { Engine } from '../engine.ts';
-import { MemoryLimitError } from '../errors.ts';
 import { GivenStorage } from '../testing/storage.ts';
 import type { QueryResult, SampleStats, Storage } from '../types.ts';
 

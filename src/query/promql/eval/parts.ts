@@ -3,17 +3,18 @@
  * again, which is safe because no operator has seen it yet. Each batch reuses the memory of the one before.
  */
 import { PartMemory } from '../../../lib/model/index.ts';
-import { BatchTooLargeError } from '../errors.ts';
-import { functionTable } from '../functions/table.ts';
 import {
   type AggregateExpr,
+  BatchMemory,
+  BatchTooLargeError,
   type BinaryExpr,
+  batchBytesOf,
   type Expr,
   selectorsOf,
   unwrapParens,
   walk,
-} from '../parse/tree.ts';
-import { BatchMemory, batchBytesOf } from '../query_memory.ts';
+} from '../../../lib/promql/index.ts';
+import { functionTable } from '../functions/table.ts';
 import type { SelectRequest, Storage } from '../types.ts';
 import { stateKinds } from './aggregate/states.ts';
 import type { QueryContext } from './context.ts';

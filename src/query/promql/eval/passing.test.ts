@@ -3,8 +3,8 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import { systemClock } from '../../../lib/base/index.ts';
 import { Labels, type SeriesColumns } from '../../../lib/model/index.ts';
+import { ExecutionError } from '../../../lib/promql/index.ts';
 import { Engine } from '../engine.ts';
-import { ExecutionError } from '../errors.ts';
 import { GivenStorage } from '../testing/storage.ts';
 
 const limits = { samplesMax: 1e6, timeoutMs: 60_000, lookbackMs: 90_000 };

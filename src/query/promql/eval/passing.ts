@@ -6,7 +6,7 @@ import {
   labelCache,
   metadataLabels,
 } from '../../../lib/model/index.ts';
-import { ExecutionError } from '../errors.ts';
+import { ExecutionError } from '../../../lib/promql/index.ts';
 import type { StepSeries } from '../types.ts';
 import type { StepCells } from './step_columns.ts';
 import { hasSameMetadata, sameLabelsetMessage, withoutMetadata } from './values.ts';

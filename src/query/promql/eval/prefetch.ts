@@ -3,22 +3,25 @@
  * offset, `@`, range and enclosing subqueries reach. Selectors that ask for the same thing share one request.
  */
 
+import { Column, withoutBuckets } from '../../../formats/series/index.ts';
 import { inSlices, type Steps } from '../../../lib/base/index.ts';
 import { labelSetBytes, type SeriesColumns } from '../../../lib/model/index.ts';
-import { ExecutionError, QueryError } from '../errors.ts';
-import { foldKernels } from '../functions/fold_kernels.ts';
-import { resolveDuration } from '../parse/durations.ts';
 import {
   type AggregateExpr,
   type BinaryExpr,
+  type Charge,
+  ExecutionError,
   type Expr,
   type Fragment,
+  MemoryScope,
+  QueryError,
+  resolveDuration,
   type VectorSelector,
   walk,
-} from '../parse/tree.ts';
-import { type Charge, MemoryScope } from '../query_memory.ts';
-import { Column, type RemoteSource, type SelectRequest, type Storage } from '../types.ts';
-import { bucketlessSelectors, withoutBuckets } from './bucketless.ts';
+} from '../../../lib/promql/index.ts';
+import { foldKernels } from '../functions/fold_kernels.ts';
+import type { RemoteSource, SelectRequest, Storage } from '../types.ts';
+import { bucketlessSelectors } from './bucketless.ts';
 import { cellBytes, vectorBytes } from './column_bytes.ts';
 import type { QueryContext } from './context.ts';
 import { type Grid, instantReach, lookupsOf, rangeReach, subqueryGrid, type TimeRange } from './grid.ts';

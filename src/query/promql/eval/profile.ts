@@ -1,6 +1,6 @@
 /** What each operator of a running query gave and how long it took, for `explain`. */
 import type { Clock } from '../../../lib/base/index.ts';
-import type { Expr } from '../parse/tree.ts';
+import type { Expr } from '../../../lib/promql/index.ts';
 import type { SampleStats } from '../types.ts';
 
 export interface OperatorRun {

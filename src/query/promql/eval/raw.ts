@@ -7,8 +7,7 @@ import {
   seriesOfPoints,
   seriesWithin,
 } from '../../../lib/model/index.ts';
-import { ExecutionError } from '../errors.ts';
-import type { VectorSelector } from '../parse/tree.ts';
+import { ExecutionError, type VectorSelector } from '../../../lib/promql/index.ts';
 import type { Evaluator } from './context.ts';
 
 /** The fetched series of a selector. */

@@ -3,7 +3,7 @@
  * marker.
  */
 import { isStaleAt, isStaleNaN, type Labels, type SeriesColumns } from '../../../lib/model/index.ts';
-import type { VectorSelector } from '../parse/tree.ts';
+import type { VectorSelector } from '../../../lib/promql/index.ts';
 import type { StepSeries } from '../types.ts';
 import { dueNowAndThen, type Evaluator, type QueryContext } from './context.ts';
 import { DownsamplingNotes } from './downsampling_notes.ts';

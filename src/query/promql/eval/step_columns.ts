@@ -2,9 +2,11 @@
  * Output columns of operators. Kept columns are cut from larger buffers, since allocating a short typed array costs
  * more than filling it. Streamed series reuse one set of columns.
  */
-import { TooManySamplesError } from '../errors.ts';
+
+import { seriesObjectBytes } from '../../../formats/series/index.ts';
+import { TooManySamplesError } from '../../../lib/promql/index.ts';
 import type { StepSeries } from '../types.ts';
-import { cellBytes, columnBytes, seriesObjectBytes } from './column_bytes.ts';
+import { cellBytes, columnBytes } from './column_bytes.ts';
 import type { Evaluator } from './context.ts';
 import type { Coverage } from './step_windows.ts';
 

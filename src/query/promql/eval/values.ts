@@ -2,6 +2,8 @@
  * Values during evaluation: columns with one element per step. The caller of an evaluation owns its value, so
  * operators may overwrite the columns of their operands.
  */
+
+import { byteColumn, floatColumn } from '../../../formats/series/index.ts';
 import { endsStep, type Pace, type Steps } from '../../../lib/base/index.ts';
 import {
   type FloatHistogram,
@@ -12,9 +14,8 @@ import {
   metricNameLabel,
   withoutLabels,
 } from '../../../lib/model/index.ts';
-import { ExecutionError } from '../errors.ts';
+import { ExecutionError } from '../../../lib/promql/index.ts';
 import type { StepSeries } from '../types.ts';
-import { byteColumn, floatColumn } from './short_columns.ts';
 
 export interface ScalarValue {
   readonly type: 'scalar';

@@ -2,6 +2,8 @@
  * Range vectors: for each series and step the samples inside (end - range, end], shown to a kernel as a window
  * over the series' columns, without copying. Staleness markers are taken out once per series.
  */
+
+import { floatColumn } from '../../../formats/series/index.ts';
 import type { Steps } from '../../../lib/base/index.ts';
 import {
   CounterResetHint,
@@ -9,16 +11,20 @@ import {
   type SeriesColumns,
   summaryFields,
 } from '../../../lib/model/index.ts';
-import { ExecutionError } from '../errors.ts';
-import { resolveDuration } from '../parse/durations.ts';
-import { type Expr, type MatrixSelector, type SubqueryExpr, unwrapParens } from '../parse/tree.ts';
+import {
+  ExecutionError,
+  type Expr,
+  type MatrixSelector,
+  resolveDuration,
+  type SubqueryExpr,
+  unwrapParens,
+} from '../../../lib/promql/index.ts';
 import type { StepSeries } from '../types.ts';
 import { dueNowAndThen, type Evaluator } from './context.ts';
 import { DownsamplingNotes } from './downsampling_notes.ts';
 import { type Grid, lookupMs, type Shift, shiftOf, subqueryGrid } from './grid.ts';
 import { seriesOf, withoutStale } from './raw.ts';
 import { SampleCounts } from './sample_counts.ts';
-import { floatColumn } from './short_columns.ts';
 import type { StepCells } from './step_columns.ts';
 import { isWhole, type Taken } from './values.ts';
 

@@ -3,10 +3,10 @@
  * equality matchers imply.
  */
 import { type Labels, LabelsBuilder, MatchType, metricNameLabel } from '../../../lib/model/index.ts';
+import { type Expr, unwrapParens } from '../../../lib/promql/index.ts';
 import type { Evaluator } from '../eval/context.ts';
 import { isEmptyColumn, type VectorValue } from '../eval/values.ts';
 import type { RangeShape } from '../eval/windows.ts';
-import { type Expr, unwrapParens } from '../parse/tree.ts';
 import type { StepSeries } from '../types.ts';
 import { argument, checkExtension, type FunctionFamily } from './function.ts';
 import { allWindowed } from './windowed_series.ts';

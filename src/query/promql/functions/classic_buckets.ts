@@ -5,9 +5,9 @@
 
 import { endsStep, type Steps } from '../../../lib/base/index.ts';
 import { type Labels, LabelsMap, parseFloatText, withoutLabels } from '../../../lib/model/index.ts';
+import type { Span } from '../../../lib/promql/index.ts';
 import type { Annotations } from '../eval/annotations.ts';
 import { RepairDetail } from '../eval/repair_detail.ts';
-import type { Span } from '../parse/tree.ts';
 import type { StepSeries } from '../types.ts';
 
 const bucketLabel = 'le';

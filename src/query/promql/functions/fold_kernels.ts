@@ -1,8 +1,8 @@
 /** The range functions that can be computed from the fold of a window, with the same result as from its samples. */
 import { Fold, type FoldKind, type Folds } from '../../../lib/model/index.ts';
+import type { FunctionName } from '../../../lib/promql/index.ts';
 import type { Window } from '../eval/windows.ts';
 import { extrapolationBetween } from './extrapolation.ts';
-import type { FunctionName } from './signatures.ts';
 
 export interface FoldKernel {
   readonly kind: FoldKind;

@@ -5,7 +5,14 @@
 
 import { inSlices } from '../../../lib/base/index.ts';
 import { formatFloatG } from '../../../lib/model/index.ts';
-import { ExecutionError } from '../errors.ts';
+import {
+  type CallExpr,
+  ExecutionError,
+  type Expr,
+  type FunctionName,
+  type Span,
+  unwrapParens,
+} from '../../../lib/promql/index.ts';
 import type { Evaluator } from '../eval/context.ts';
 import type { MixedKernel } from '../eval/mixed_windows.ts';
 import { PassingNames } from '../eval/passing.ts';
@@ -20,10 +27,8 @@ import {
   type VectorValue,
 } from '../eval/values.ts';
 import { type Extension, type RangeShape, rangeSource, type WindowKernel } from '../eval/windows.ts';
-import { type CallExpr, type Expr, type Span, unwrapParens } from '../parse/tree.ts';
 import type { StepSeries } from '../types.ts';
 import type { ColumnKernel } from './column_kernels.ts';
-import type { FunctionName } from './signatures.ts';
 import type { SummaryUse } from './summarized_windows.ts';
 import { eachWindowed } from './windowed_series.ts';
 

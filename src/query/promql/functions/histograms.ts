@@ -12,7 +12,7 @@ import {
   metricNameLabel,
   quoteGo,
 } from '../../../lib/model/index.ts';
-import { ExecutionError } from '../errors.ts';
+import { type CallExpr, ExecutionError, isStepInvariant, type Span } from '../../../lib/promql/index.ts';
 import { vectorBytes } from '../eval/column_bytes.ts';
 import type { Evaluator } from '../eval/context.ts';
 import { SeriesNotes } from '../eval/notes.ts';
@@ -26,8 +26,6 @@ import {
   withoutEmpty,
   withoutMetadata,
 } from '../eval/values.ts';
-import { isStepInvariant } from '../parse/step_invariant.ts';
-import type { CallExpr, Span } from '../parse/tree.ts';
 import type { StepSeries } from '../types.ts';
 import {
   type BucketFamily,

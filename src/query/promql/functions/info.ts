@@ -5,13 +5,12 @@
 
 import { inSlices } from '../../../lib/base/index.ts';
 import { type Labels, LabelsBuilder, type Matcher, metricNameLabel } from '../../../lib/model/index.ts';
-import { ExecutionError } from '../errors.ts';
+import { ExecutionError, type VectorSelector } from '../../../lib/promql/index.ts';
 import { vectorBytes } from '../eval/column_bytes.ts';
 import type { Evaluator } from '../eval/context.ts';
 import { seriesOf } from '../eval/raw.ts';
 import { evaluateSelector } from '../eval/selector.ts';
 import { isEmptyColumn, mergeSameLabels, noHistograms, sameLabelsetMessage } from '../eval/values.ts';
-import type { VectorSelector } from '../parse/tree.ts';
 import type { StepSeries } from '../types.ts';
 import { argument, type FunctionFamily, type FunctionSpec } from './function.ts';
 

@@ -12,10 +12,9 @@ import {
   metadataLabels,
   metricNameLabel,
 } from '../../../lib/model/index.ts';
-import { ExecutionError, SeriesApartError } from '../errors.ts';
+import { type CallExpr, ExecutionError, SeriesApartError } from '../../../lib/promql/index.ts';
 import type { Evaluator } from '../eval/context.ts';
 import { mergeSameLabels, takeAll, type VectorValue, withLabels } from '../eval/values.ts';
-import type { CallExpr } from '../parse/tree.ts';
 import type { StepSeries } from '../types.ts';
 import { argument, type FunctionFamily, type FunctionSpec, stringArgument } from './function.ts';
 

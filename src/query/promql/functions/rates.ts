@@ -3,9 +3,9 @@
  * idelta of the last two samples, resets and changes.
  */
 import { quoteGo } from '../../../lib/model/index.ts';
+import type { CallExpr } from '../../../lib/promql/index.ts';
 import type { Evaluator } from '../eval/context.ts';
 import type { Extension, Window, WindowKernel } from '../eval/windows.ts';
-import type { CallExpr } from '../parse/tree.ts';
 import type { StepSeries } from '../types.ts';
 import { extrapolatedColumn, lastTwoColumn } from './column_kernels.ts';
 import { extrapolated, ofLastTwo } from './extrapolation.ts';

@@ -1,12 +1,11 @@
 /**
  * Trends of a window: least squares (deriv, predict_linear) and Holt's double exponential smoothing.
  */
-import { ExecutionError } from '../errors.ts';
+import { type CallExpr, ExecutionError } from '../../../lib/promql/index.ts';
 import type { Evaluator } from '../eval/context.ts';
 import { isInfinite, KahanSum } from '../eval/kahan.ts';
 import type { MixedKernel } from '../eval/mixed_windows.ts';
 import type { Window, WindowKernel } from '../eval/windows.ts';
-import type { CallExpr } from '../parse/tree.ts';
 import { type FunctionFamily, windowed } from './function.ts';
 
 interface Line {

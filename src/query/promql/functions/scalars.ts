@@ -2,10 +2,10 @@
  * Between scalars and vectors: scalar, vector, time, timestamp, pi, min_of, max_of, and the query's own times.
  */
 import { Labels } from '../../../lib/model/index.ts';
+import { unwrapParens } from '../../../lib/promql/index.ts';
 import type { Evaluator } from '../eval/context.ts';
 import { evaluateSelector } from '../eval/selector.ts';
 import { floatsOnly } from '../eval/values.ts';
-import { unwrapParens } from '../parse/tree.ts';
 import { argument, type FunctionFamily, type FunctionSpec, named, scalarColumns } from './function.ts';
 import { goMax, goMin } from './go_extrema.ts';
 

@@ -4,10 +4,9 @@
  */
 import { inSlices, sortInSteps } from '../../../lib/base/index.ts';
 import type { Labels } from '../../../lib/model/index.ts';
+import { type CallExpr, isStepInvariant } from '../../../lib/promql/index.ts';
 import type { Evaluator } from '../eval/context.ts';
 import { floatsOnly } from '../eval/values.ts';
-import { isStepInvariant } from '../parse/step_invariant.ts';
-import type { CallExpr } from '../parse/tree.ts';
 import type { StepSeries } from '../types.ts';
 import { argument, type FunctionFamily, type FunctionSpec, stringArgument } from './function.ts';
 import { compareNatural } from './natural_order.ts';

@@ -1,6 +1,8 @@
 /**
  * All functions of the language with their kernels. That every signature has one is checked by the compiler.
  */
+
+import type { FunctionName } from '../../../lib/promql/index.ts';
 import { absenceFunctions } from './absence.ts';
 import { dateFunctions } from './dates.ts';
 import { elementwiseFunctions } from './elementwise.ts';
@@ -12,7 +14,6 @@ import { overTimeFunctions } from './over_time.ts';
 import { rateFunctions } from './rates.ts';
 import { regressionFunctions } from './regression.ts';
 import { scalarFunctions } from './scalars.ts';
-import type { FunctionName } from './signatures.ts';
 import { sortFunctions } from './sorting.ts';
 
 export const functionTable: Readonly<Record<FunctionName, FunctionSpec>> = {

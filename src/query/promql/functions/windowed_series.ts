@@ -5,6 +5,7 @@
 
 import { assert, inSlices, type Steps } from '../../../lib/base/index.ts';
 import { Fold, type Folds } from '../../../lib/model/index.ts';
+import type { Expr, Span } from '../../../lib/promql/index.ts';
 import type { Evaluator } from '../eval/context.ts';
 import { DownsamplingNotes } from '../eval/downsampling_notes.ts';
 import { type MixedKernel, runMixedWindows } from '../eval/mixed_windows.ts';
@@ -23,7 +24,6 @@ import {
   Window,
   type WindowKernel,
 } from '../eval/windows.ts';
-import type { Expr, Span } from '../parse/tree.ts';
 import type { StepSeries } from '../types.ts';
 import type { ColumnKernel } from './column_kernels.ts';
 import { type FoldKernel, foldKernels } from './fold_kernels.ts';

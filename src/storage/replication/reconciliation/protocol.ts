@@ -1,7 +1,7 @@
 /** The `Replica` interface between nodes. docs/formats/reconciliation.md has the layout. */
 
+import { decodeSeries, encodeSeries } from '../../../formats/series/index.ts';
 import { ByteReader, ByteWriter, type Clock, CodedError, type Timer } from '../../../lib/base/index.ts';
-import { decodeSeries, encodeSeries } from '../../../query/promql/index.ts';
 import { decompressSamples } from '../../shards/index.ts';
 import {
   type Digests,

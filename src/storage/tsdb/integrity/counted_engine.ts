@@ -1,5 +1,5 @@
 /** An engine whose writes are numbered by a CommitCounter, and which reports the corruption that it runs into. */
-import { CommitCounter, type FileTree, isCorruption } from '../../disk/index.ts';
+import { CommitCounter, type FileTree, isCorruption } from '../../../lib/disk/index.ts';
 import {
   type EngineCapabilities,
   type Entry,

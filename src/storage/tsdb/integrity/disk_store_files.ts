@@ -21,7 +21,7 @@ import {
   type TableDamage,
   type TableInfo,
   unlessMissing,
-} from '../../disk/index.ts';
+} from '../../../lib/disk/index.ts';
 import { blocksPath, segmentPath, walPath } from '../engine.ts';
 import { type EngineName, engineNamed } from '../engines.ts';
 import { segmentFolders } from '../segments/segment_folders.ts';

@@ -1,6 +1,6 @@
 /** Copies every readable key of a damaged store to a new one. */
 
-import { isCorruption } from '../../disk/index.ts';
+import { isCorruption } from '../../../lib/disk/index.ts';
 import { behind, KeyKind } from '../block/keys.ts';
 import type { Entry, KeyOperation, OpenEngine, StoreEngine } from '../engine.ts';
 import { segmentEntries } from '../segments/segment_entries.ts';

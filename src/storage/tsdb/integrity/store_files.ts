@@ -1,5 +1,5 @@
 /** What damage handling needs from the disk besides the engine. The simulator has an implementation in memory. */
-import type { CommitMark, DamagedLog } from '../../disk/index.ts';
+import type { CommitMark, DamagedLog } from '../../../lib/disk/index.ts';
 import type { Finding, Incident, RepairRequest } from './incident.ts';
 
 /** Durably adds to the current incident and resolves with its id. Called before anything damaged is changed. */

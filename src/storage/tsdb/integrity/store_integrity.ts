@@ -5,7 +5,7 @@
  */
 
 import { type Clock, type Counter, errorText, type Logger, type Registry } from '../../../lib/base/index.ts';
-import { compactTime, type DamagedLog, isCorruption } from '../../disk/index.ts';
+import { compactTime, type DamagedLog, isCorruption } from '../../../lib/disk/index.ts';
 import { entriesOf, type KeyRange, type OpenEngine, type StoreEngine } from '../engine.ts';
 import { tsdbMetrics } from '../metrics.ts';
 import { reusedMetrics } from '../reused_metrics.ts';

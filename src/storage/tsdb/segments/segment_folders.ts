@@ -1,7 +1,7 @@
 /** The directories of a store's WAL segments: `wal/NUMBER`, with the files that belong to it as `wal/NUMBER.*`. */
 import { readdir, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { syncDirectory, unlessMissing } from '../../disk/index.ts';
+import { syncDirectory, unlessMissing } from '../../../lib/disk/index.ts';
 import { type SegmentFolders, segmentPath, walPath } from '../engine.ts';
 
 export function segmentFolders(storePath: string): SegmentFolders {

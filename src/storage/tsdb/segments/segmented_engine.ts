@@ -7,7 +7,7 @@
  * prefix of all writes. A key of a segment gets another value only after it was deleted.
  */
 import { type Clock, errorText, type Logger } from '../../../lib/base/index.ts';
-import type { FileTree } from '../../disk/index.ts';
+import type { FileTree } from '../../../lib/disk/index.ts';
 import { behind } from '../block/keys.ts';
 import {
   type EngineCapabilities,

@@ -3,7 +3,7 @@
  * lands in part, values that come back damaged or not at all, and slowness that a test holds by a gate.
  */
 
-import type { FileTree } from '../../disk/index.ts';
+import type { FileTree } from '../../../lib/disk/index.ts';
 import {
   type EngineCapabilities,
   type Entry,

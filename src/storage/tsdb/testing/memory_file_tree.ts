@@ -4,7 +4,7 @@ import { randomUUID } from 'node:crypto';
 import { glob, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { FileTree } from '../../disk/index.ts';
+import type { FileTree } from '../../../lib/disk/index.ts';
 import { blocksPath } from '../engine.ts';
 
 interface File {

@@ -1,5 +1,5 @@
 /** The files beside a store that lives in a MemoryDisk. */
-import type { CommitMark } from '../../disk/index.ts';
+import type { CommitMark } from '../../../lib/disk/index.ts';
 import type { Incident } from '../integrity/incident.ts';
 import type { RecordDamage, StoreFiles, StoreNotes } from '../integrity/store_files.ts';
 

@@ -3,7 +3,7 @@
  * What a killed owner still tries to write does not land.
  */
 
-import type { FileTree } from '../../disk/index.ts';
+import type { FileTree } from '../../../lib/disk/index.ts';
 import {
   type EngineCapabilities,
   type Entry,

@@ -1,12 +1,13 @@
 /** Imports, backups and restores, through the product's transfer client. */
+
+import { errorText } from '../../../../src/lib/base/index.ts';
+import type { SeriesColumns } from '../../../../src/lib/model/index.ts';
 import {
   ClusterApi,
   type NodeConnection,
   type SeriesWriter,
   TransferClient,
-} from '../../../../src/bulk/transfer/index.ts';
-import { errorText } from '../../../../src/lib/base/index.ts';
-import type { SeriesColumns } from '../../../../src/lib/model/index.ts';
+} from '../../../../src/storage/transfer/index.ts';
 import type { Clients } from './clients.ts';
 import { hourMs, metricName, minuteMs } from './features.ts';
 import type { ModelSeries, Sample } from './model.ts';

@@ -1,7 +1,7 @@
 /** What the clients of one history share: the modelled series, their loops, and the record of their requests. */
-import { placementShard } from '../../../../src/cluster/index.ts';
+
 import { errorText } from '../../../../src/lib/base/index.ts';
-import { Labels } from '../../../../src/lib/model/index.ts';
+import { Labels, placementShard } from '../../../../src/lib/model/index.ts';
 import type { VirtualCluster } from '../cluster.ts';
 import type { VirtualNode } from '../node.ts';
 import type { World } from '../world.ts';

@@ -1,7 +1,7 @@
 /** An operator who imports, backs up, deletes and restores series, spreads a job, and expires and downsamples history. */
 
 import { errorText } from '../../../../src/lib/base/index.ts';
-import { policyInForce } from '../../../../src/storage/limits/index.ts';
+import { policyInForce } from '../../../../src/services/limits/index.ts';
 import { scrub } from '../disk_faults.ts';
 import { useBucket } from './bucket_use.ts';
 import { type Backup, Bulk } from './bulk.ts';

@@ -1,7 +1,8 @@
 /** Samples as remote write and OTLP requests, which are repeated at random nodes until one gives a final response. */
+
+import { loadOtlp } from '../../../../src/formats/remote/index.ts';
+import { encodeRemoteWrite } from '../../../../src/formats/remote/testing/encode_write.ts';
 import { FloatHistogram, Labels, setStaleNaN, WriteBatchBuilder } from '../../../../src/lib/model/index.ts';
-import { loadOtlp } from '../../../../src/remote/protocol/index.ts';
-import { encodeRemoteWrite } from '../../../../src/remote/protocol/testing/encode_write.ts';
 import type { Permit, RemoteBackend, WriteResponse } from '../../../../src/server/api/index.ts';
 import type { Clients } from './clients.ts';
 import { metricName, replicaLabel } from './features.ts';

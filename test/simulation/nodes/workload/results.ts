@@ -1,7 +1,12 @@
 /** Reads the cluster in every way, and compares the results with the model. */
 
-import { placementShard } from '../../../../src/cluster/index.ts';
-import { isStaleAt, Labels, MatchType, type SeriesColumns } from '../../../../src/lib/model/index.ts';
+import {
+  isStaleAt,
+  Labels,
+  MatchType,
+  placementShard,
+  type SeriesColumns,
+} from '../../../../src/lib/model/index.ts';
 import type { VirtualNode } from '../node.ts';
 import type { Clients } from './clients.ts';
 import { dayMs, hourMs, metricName } from './features.ts';

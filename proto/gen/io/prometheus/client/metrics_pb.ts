@@ -29,7 +29,7 @@ export type MetricFamily = Message<"io.prometheus.client.MetricFamily"> & {
   help: string;
 
   /**
-   * An index into `metricTypes` in src/collect/pushgateway/group.ts.
+   * An index into `metricTypes` in src/services/pushgateway/group.ts.
    *
    * @generated from field: optional int32 type = 3;
    */

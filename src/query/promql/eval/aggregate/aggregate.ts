@@ -5,10 +5,15 @@
 
 import { inSlices } from '../../../../lib/base/index.ts';
 import { formatFloatG, isValidLabelName } from '../../../../lib/model/index.ts';
-import { ExecutionError } from '../../errors.ts';
-import { quote } from '../../parse/literals.ts';
-import type { AggregateExpr, AggregateOp, Span } from '../../parse/tree.ts';
-import { type Charge, MemoryScope } from '../../query_memory.ts';
+import {
+  type AggregateExpr,
+  type AggregateOp,
+  type Charge,
+  ExecutionError,
+  MemoryScope,
+  quote,
+  type Span,
+} from '../../../../lib/promql/index.ts';
 import type { StepSeries } from '../../types.ts';
 import type { Annotations } from '../annotations.ts';
 import type { Evaluator } from '../context.ts';

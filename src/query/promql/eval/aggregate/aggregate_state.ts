@@ -4,7 +4,7 @@
  */
 import { assert, type Steps } from '../../../../lib/base/index.ts';
 import { type Labels, LabelsMap, labelSetBytes } from '../../../../lib/model/index.ts';
-import type { AggregateExpr, AggregateOp } from '../../parse/tree.ts';
+import type { AggregateExpr, AggregateOp } from '../../../../lib/promql/index.ts';
 import type { StepSeries } from '../../types.ts';
 import type { Annotations } from '../annotations.ts';
 import { endsSeriesStep, type TakeSeries, takeAll } from '../values.ts';

@@ -3,10 +3,10 @@
  * text to its counts.
  */
 
+import { readNumbers, writeNumbers } from '../../../../formats/series/index.ts';
 import { ByteFormatError, type ByteWriter } from '../../../../lib/base/index.ts';
 import { formatFloat, type Labels, LabelsBuilder } from '../../../../lib/model/index.ts';
-import { readNumbers, writeNumbers } from '../../codec/columns.ts';
-import { TooManySamplesError } from '../../errors.ts';
+import { TooManySamplesError } from '../../../../lib/promql/index.ts';
 import type { StepSeries } from '../../types.ts';
 import { cellBytes } from '../column_bytes.ts';
 import {

@@ -1,10 +1,16 @@
 /**
  * count and group: floats and histograms alike, no more than presence matters. group gives 1 where there is anything.
  */
+
+import {
+  byteColumn,
+  everyStep,
+  floatColumn,
+  readNumbers,
+  writeNumbers,
+} from '../../../../formats/series/index.ts';
 import type { ByteWriter } from '../../../../lib/base/index.ts';
-import { readNumbers, writeNumbers } from '../../codec/columns.ts';
 import type { StepSeries } from '../../types.ts';
-import { byteColumn, everyStep, floatColumn } from '../short_columns.ts';
 import {
   type Finish,
   type GroupState,

@@ -2,10 +2,17 @@
  * min and max: NaN only when all values are NaN; of the two zeros max gives the positive one and min the negative, so
  * that the order of the series does not show.
  */
+
+import {
+  byteColumn,
+  floatColumn,
+  readNumbers,
+  readSteps,
+  writeNumbers,
+  writeSteps,
+} from '../../../../formats/series/index.ts';
 import type { ByteWriter } from '../../../../lib/base/index.ts';
-import { readNumbers, readSteps, writeNumbers, writeSteps } from '../../codec/columns.ts';
 import type { StepSeries } from '../../types.ts';
-import { byteColumn, floatColumn } from '../short_columns.ts';
 import {
   type Finish,
   type GroupState,

@@ -5,7 +5,7 @@
 
 import { endsStep, type Steps, sortInSteps } from '../../../../lib/base/index.ts';
 import type { Labels } from '../../../../lib/model/index.ts';
-import type { Charge } from '../../query_memory.ts';
+import type { Charge } from '../../../../lib/promql/index.ts';
 import type { StepSeries } from '../../types.ts';
 import { cellBytes } from '../column_bytes.ts';
 import { LabelPlace } from '../passing.ts';

@@ -4,11 +4,11 @@
  * outside the top k of the whole.
  */
 
+import { byteColumn, floatColumn } from '../../../../formats/series/index.ts';
 import { assert, type ByteWriter, type Steps } from '../../../../lib/base/index.ts';
 import type { Labels } from '../../../../lib/model/index.ts';
-import { MemoryScope } from '../../query_memory.ts';
+import { MemoryScope } from '../../../../lib/promql/index.ts';
 import type { StepSeries } from '../../types.ts';
-import { byteColumn, floatColumn } from '../short_columns.ts';
 import { endsSeriesStep, isEmptyColumn } from '../values.ts';
 import { ExtremeHeaps } from './extreme_heaps.ts';
 import { type Finish, type GroupState, noteIgnored, type ReadContext, type Setup } from './group_state.ts';

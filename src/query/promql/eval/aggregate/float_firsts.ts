@@ -2,12 +2,12 @@
  * Finds the first series of a group, in label order, that has a float at each step. Annotations need it when the input
  * also has histograms.
  */
+
+import { byteColumn, everyStep, readSharedSteps, writeSteps } from '../../../../formats/series/index.ts';
 import { ByteFormatError, type ByteWriter } from '../../../../lib/base/index.ts';
 import type { Labels } from '../../../../lib/model/index.ts';
-import { readSharedSteps, writeSteps } from '../../codec/columns.ts';
 import type { StepSeries } from '../../types.ts';
 import { LabelPlace } from '../passing.ts';
-import { byteColumn, everyStep } from '../short_columns.ts';
 import { isWhole } from '../values.ts';
 import type { ReadContext } from './group_state.ts';
 

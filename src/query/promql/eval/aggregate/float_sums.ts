@@ -3,11 +3,20 @@
  * that would overflow goes on at 2^-128 of its size: whether it comes back into range, or is a mean that never left it,
  * does then not depend on the order either. (Prometheus turns to a running mean in avg, and to Inf in sum.)
  */
+
+import {
+  byteColumn,
+  everyStep,
+  floatCells,
+  noSteps,
+  readNumbersInto,
+  readSharedSteps,
+  writeNumbers,
+  writeSteps,
+} from '../../../../formats/series/index.ts';
 import type { ByteWriter } from '../../../../lib/base/index.ts';
-import { noSteps, readNumbersInto, readSharedSteps, writeNumbers, writeSteps } from '../../codec/columns.ts';
 import type { StepSeries } from '../../types.ts';
 import { isInfinite, lostBits } from '../kahan.ts';
-import { byteColumn, everyStep, floatCells } from '../short_columns.ts';
 import { isEmptyColumn, isWhole } from '../values.ts';
 import type { ReadContext } from './group_state.ts';
 

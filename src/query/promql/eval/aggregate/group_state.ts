@@ -6,8 +6,7 @@
 
 import type { ByteReader, ByteWriter, Steps } from '../../../../lib/base/index.ts';
 import type { FloatHistogram, Labels } from '../../../../lib/model/index.ts';
-import type { AggregateExpr } from '../../parse/tree.ts';
-import type { Charge } from '../../query_memory.ts';
+import type { AggregateExpr, Charge } from '../../../../lib/promql/index.ts';
 import type { StepSeries } from '../../types.ts';
 import type { Annotations } from '../annotations.ts';
 import { isEmptyColumn } from '../values.ts';

@@ -1,9 +1,9 @@
 /** The histograms of a group: the total and the annotations of each step. */
 
+import { readSteps, writeSteps } from '../../../../formats/series/index.ts';
 import { ByteFormatError, type ByteReader, type ByteWriter } from '../../../../lib/base/index.ts';
 import { type FloatHistogram, HistogramTotal, type Labels } from '../../../../lib/model/index.ts';
-import { readSteps, writeSteps } from '../../codec/columns.ts';
-import type { Charge } from '../../query_memory.ts';
+import type { Charge } from '../../../../lib/promql/index.ts';
 import type { StepSeries } from '../../types.ts';
 import { histogramSize } from '../values.ts';
 import type { ReadContext } from './group_state.ts';

@@ -1,7 +1,8 @@
 /** Series that an aggregation picks, as bytes: labels travel apart. */
+
+import { readNumbers, readSteps, writeNumbers, writeSteps } from '../../../../formats/series/index.ts';
 import { ByteFormatError, type ByteReader, type ByteWriter, type Steps } from '../../../../lib/base/index.ts';
 import { type FloatHistogram, readSoundHistogram, writeHistogram } from '../../../../lib/model/index.ts';
-import { readNumbers, readSteps, writeNumbers, writeSteps } from '../../codec/columns.ts';
 import type { StepSeries } from '../../types.ts';
 import { endsSeriesStep, noHistograms } from '../values.ts';
 import type { ReadContext } from './group_state.ts';

@@ -2,8 +2,9 @@
  * quantile: all values of a step, interpolated between the two that are nearest in rank. The state is the values
  * themselves, so it is no smaller than the input.
  */
+
+import { readNumbers, readSteps, writeNumbers, writeSteps } from '../../../../formats/series/index.ts';
 import { ByteFormatError, type ByteWriter } from '../../../../lib/base/index.ts';
-import { readNumbers, readSteps, writeNumbers, writeSteps } from '../../codec/columns.ts';
 import type { StepSeries } from '../../types.ts';
 import { isEmptyColumn } from '../values.ts';
 import {

@@ -1,7 +1,7 @@
 /** Each aggregation's state: how it begins, and how it is read from bytes. */
 
 import type { Steps } from '../../../../lib/base/index.ts';
-import type { AggregateOp } from '../../parse/tree.ts';
+import type { AggregateOp } from '../../../../lib/promql/index.ts';
 import { CountValuesState } from './count_values.ts';
 import { CountState } from './counts.ts';
 import { ExtremumState } from './extrema.ts';

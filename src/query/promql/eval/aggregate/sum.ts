@@ -2,10 +2,11 @@
  * sum and avg, of floats and of histograms. A step that has both gives nothing and a warning, as does one whose
  * histograms have exponential and custom buckets.
  */
+
+import { byteColumn, floatColumn } from '../../../../formats/series/index.ts';
 import type { ByteWriter } from '../../../../lib/base/index.ts';
 import type { Labels } from '../../../../lib/model/index.ts';
 import type { StepSeries } from '../../types.ts';
-import { byteColumn, floatColumn } from '../short_columns.ts';
 import { noHistograms } from '../values.ts';
 import { FloatFirsts } from './float_firsts.ts';
 import { FloatSums } from './float_sums.ts';

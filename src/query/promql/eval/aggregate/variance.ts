@@ -4,8 +4,9 @@
  * Golub and LeVeque ("Updating formulae and a pairwise algorithm for computing sample variances", 1979). The mean is
  * compensated, so that values far from zero with little between them keep their digits whatever the partition.
  */
+
+import { readNumbers, readSteps, writeNumbers, writeSteps } from '../../../../formats/series/index.ts';
 import type { ByteWriter } from '../../../../lib/base/index.ts';
-import { readNumbers, readSteps, writeNumbers, writeSteps } from '../../codec/columns.ts';
 import type { StepSeries } from '../../types.ts';
 import { lostBits } from '../kahan.ts';
 import {

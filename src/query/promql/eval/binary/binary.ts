@@ -4,8 +4,7 @@
  */
 
 import { inSlices } from '../../../../lib/base/index.ts';
-import { ExecutionError } from '../../errors.ts';
-import { type BinaryExpr, isSetOperator } from '../../parse/tree.ts';
+import { type BinaryExpr, ExecutionError, isSetOperator } from '../../../../lib/promql/index.ts';
 import type { StepSeries } from '../../types.ts';
 import type { Evaluator, QueryContext } from '../context.ts';
 import { StepNotes } from '../pair_notes.ts';

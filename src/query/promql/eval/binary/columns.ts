@@ -1,5 +1,5 @@
 /** Binary operators over whole columns of floats. */
-import type { BinaryOperator } from '../../parse/tree.ts';
+import type { BinaryOperator } from '../../../../lib/promql/index.ts';
 import type { StepSeries } from '../../types.ts';
 import type { ColumnSource, StepCells } from '../step_columns.ts';
 import { isEmptyColumn, isWhole } from '../values.ts';

@@ -10,8 +10,7 @@ import {
   metricNameLabel,
   withoutLabels,
 } from '../../../../lib/model/index.ts';
-import type { VectorMatching } from '../../parse/tree.ts';
-import type { Charge } from '../../query_memory.ts';
+import type { Charge, VectorMatching } from '../../../../lib/promql/index.ts';
 import type { StepSeries } from '../../types.ts';
 
 export const defaultMatching: VectorMatching = {

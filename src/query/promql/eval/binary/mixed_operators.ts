@@ -2,7 +2,7 @@
  * Binary operators on elements of which at least one is a native histogram, and the operators that only histograms have.
  */
 import { CounterResetHint, type FloatHistogram } from '../../../../lib/model/index.ts';
-import type { BinaryOperator } from '../../parse/tree.ts';
+import type { BinaryOperator } from '../../../../lib/promql/index.ts';
 import type { StepSeries } from '../../types.ts';
 import { unlessIncompatible } from '../notes.ts';
 import type { Note } from '../pair_notes.ts';

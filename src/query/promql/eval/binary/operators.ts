@@ -2,7 +2,11 @@
  * The element operations of binary operators on floats, with Go's corner cases where JavaScript's differ.
  */
 import { assert } from '../../../../lib/base/index.ts';
-import { type BinaryOperator, type ComparisonOperator, isComparisonOperator } from '../../parse/tree.ts';
+import {
+  type BinaryOperator,
+  type ComparisonOperator,
+  isComparisonOperator,
+} from '../../../../lib/promql/index.ts';
 
 export type FloatOperation = (left: number, right: number) => number;
 export type FloatComparison = (left: number, right: number) => boolean;

@@ -15,18 +15,18 @@ import {
   type SeriesColumns,
   withoutLabels,
 } from '../../../../lib/model/index.ts';
-import { ExecutionError } from '../../errors.ts';
-import { functionTable } from '../../functions/table.ts';
-import { typeOf } from '../../parse/check.ts';
 import {
   type BinaryExpr,
+  type Charge,
+  ExecutionError,
   type Expr,
   isSetOperator,
+  typeOf,
   unwrapParens,
   type VectorMatching,
   type VectorSelector,
-} from '../../parse/tree.ts';
-import type { Charge } from '../../query_memory.ts';
+} from '../../../../lib/promql/index.ts';
+import { functionTable } from '../../functions/table.ts';
 import type { StepSeries } from '../../types.ts';
 import type { Evaluator, QueryContext } from '../context.ts';
 import { JoinedSeries, sourceLabels, withColumns } from '../passing.ts';

@@ -2,12 +2,12 @@
  * The set operators `and`, `or` and `unless` keep or drop each step of a series, depending on whether the
  * other side has a matching series at that step. They never change values.
  */
+
+import { byteColumn } from '../../../../formats/series/index.ts';
 import type { Steps } from '../../../../lib/base/index.ts';
 import { type LabelFunction, LabelsMap, labelSetBytes } from '../../../../lib/model/index.ts';
-import type { BinaryExpr } from '../../parse/tree.ts';
-import type { Charge } from '../../query_memory.ts';
+import type { BinaryExpr, Charge } from '../../../../lib/promql/index.ts';
 import type { StepSeries } from '../../types.ts';
-import { byteColumn } from '../short_columns.ts';
 import { endsSeriesStep, isEmptyColumn, isWhole, mergeSameLabels, type VectorValue } from '../values.ts';
 import { defaultMatching, matchLabels } from './matching.ts';
 

@@ -2,6 +2,8 @@
  * Arithmetic and comparison between two vectors: one-to-one, or many-to-one with group_left and group_right.
  * Pairs of series are found first, by match group, then each pair is computed over all steps at once.
  */
+
+import { byteColumn } from '../../../../formats/series/index.ts';
 import type { Steps } from '../../../../lib/base/index.ts';
 import {
   compareBytes,
@@ -12,13 +14,11 @@ import {
   metadataLabels,
   withoutLabels,
 } from '../../../../lib/model/index.ts';
-import { ExecutionError } from '../../errors.ts';
-import type { BinaryExpr, VectorMatching } from '../../parse/tree.ts';
+import { type BinaryExpr, ExecutionError, type VectorMatching } from '../../../../lib/promql/index.ts';
 import type { StepSeries } from '../../types.ts';
 import type { QueryContext } from '../context.ts';
 import { StepNotes } from '../pair_notes.ts';
 import type { LabelJoin } from '../passing.ts';
-import { byteColumn } from '../short_columns.ts';
 import { type StepCells, StepColumns } from '../step_columns.ts';
 import {
   anyPresent,

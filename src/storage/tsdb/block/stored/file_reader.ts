@@ -1,6 +1,6 @@
 /** Reads a block file by byte ranges. Its offset table is loaded on demand and lives in the block cache. */
 import { ByteFormatError, errorText } from '../../../../lib/base/index.ts';
-import { type FileTree, hasCode } from '../../../disk/index.ts';
+import { type FileTree, hasCode } from '../../../../lib/disk/index.ts';
 import { type BlockHeader, storedBytes } from '../block_header.ts';
 import type { ByteCache, Sized } from '../byte_cache.ts';
 import { damaged } from '../errors.ts';

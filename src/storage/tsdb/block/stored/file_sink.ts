@@ -1,5 +1,5 @@
 /** Writes a block file under its temporary name. It keeps no file open between writes. */
-import type { FileTree } from '../../../disk/index.ts';
+import type { FileTree } from '../../../../lib/disk/index.ts';
 import type { BlockHeader } from '../block_header.ts';
 import type { ByteCache } from '../byte_cache.ts';
 import { damaged } from '../errors.ts';

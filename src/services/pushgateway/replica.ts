@@ -1,0 +1,94 @@
+/** This node's replica of the groups: reading it, and writing it to storage unless a scrape job does. */
+
+import type { KeyedEntry } from '../../cluster/index.ts';
+import type { PushTakeover } from '../../collect/staleness/index.ts';
+import { errorText } from '../../lib/base/index.ts';
+import type { WriteBatch } from '../../lib/model/index.ts';
+import { PushError } from './errors.ts';
+import { decodeGroup, type Group, storageId } from './group.ts';
+import { removedGroupIds } from './removals.ts';
+import { Sampler } from './sampler.ts';
+import { ScrapingJobs, type ScrapingJobsDeps } from './scraping_jobs.ts';
+import { newPace } from './steps.ts';
+
+export interface ReplicaDeps extends ScrapingJobsDeps {
+  readonly intervalMs: () => number;
+  readonly append: (batch: WriteBatch) => Promise<void>;
+  readonly markLeftovers: (takeover: PushTakeover) => Promise<void>;
+}
+
+const catchUpDeadlineMs = 2_000;
+const problemCode = 'pushgateway_not_stored';
+
+function* decodeAll(entries: readonly KeyedEntry[]): Generator<Group> {
+  for (const { payload } of entries) yield decodeGroup(payload);
+}
+
+export class Replica {
+  readonly jobs: ScrapingJobs;
+  readonly #deps: ReplicaDeps;
+  readonly #sampler: Sampler;
+  #hasCaughtUp = false;
+  #isSampling = false;
+  #tableVersion: number | undefined;
+
+  constructor(deps: ReplicaDeps) {
+    this.#deps = deps;
+    this.jobs = new ScrapingJobs(deps);
+    this.#sampler = new Sampler({ ...deps, onTakeover: (times) => this.#markLeftovers(times) });
+  }
+
+  async #markLeftovers(times: Omit<PushTakeover, 'groupIds'>): Promise<void> {
+    const { cluster, clock, markLeftovers } = this.#deps;
+    const pace = newPace(clock);
+    const groupIds = removedGroupIds(cluster);
+    // Also the groups that have expired and are not removed yet.
+    for (const group of decodeAll([...cluster.keyed('push').entries()])) {
+      groupIds.push(storageId(group));
+      if (pace.due) await pace.pause();
+    }
+    if (groupIds.length > 0) await markLeftovers({ ...times, groupIds });
+  }
+
+  /** After a restart, the replica is an old snapshot that may contain deleted groups. */
+  #isUsable(): boolean {
+    const { cluster } = this.#deps;
+    this.#hasCaughtUp ||= cluster.readyForService && !cluster.isProvisional;
+    return this.#hasCaughtUp;
+  }
+
+  liveEntries(): KeyedEntry[] {
+    const nowMs = this.#deps.clock.nowMs();
+    return [...this.#deps.cluster.keyed('push').entries()].filter(({ expiresAtMs }) => expiresAtMs > nowMs);
+  }
+
+  /** Includes every acknowledged change, or is the last known state if no leader responds. */
+  async read(): Promise<Iterable<Group>> {
+    const { cluster } = this.#deps;
+    if (!cluster.isFrozen) await cluster.catchUp(catchUpDeadlineMs);
+    if (!this.#isUsable())
+      throw new PushError(503, 'this node has not caught up with the cluster since it started');
+    return decodeAll(this.liveEntries());
+  }
+
+  /** Called every second. Never rejects. */
+  async sample(): Promise<void> {
+    const { cluster } = this.#deps;
+    if (this.#isSampling || !this.#isUsable()) return;
+    this.#isSampling = true;
+    if (this.#tableVersion !== cluster.table()?.version) this.#sampler.takeOverAgain();
+    this.#tableVersion = cluster.table()?.version;
+    try {
+      if (this.jobs.isScraped) await this.#sampler.handOver();
+      else if (cluster.isLeader() || cluster.standIn() === cluster.nodeId)
+        await this.#sampler.write(this.liveEntries());
+      else this.#sampler.reset();
+      cluster.problems.clear(problemCode);
+    } catch (error) {
+      const message = `Failed to write pushed metrics to storage; retrying: ${errorText(error)}`;
+      cluster.problems.report({ code: problemCode, severity: 'warning', message });
+    } finally {
+      this.#isSampling = false;
+    }
+  }
+}

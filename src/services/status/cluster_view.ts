@@ -1,0 +1,79 @@
+/** The cluster as one node knows it, in the shape of `/api/v1/cluster`. */
+
+import { type ClusterNode, dataNodes, type Member } from '../../cluster/index.ts';
+import type { Clock } from '../../lib/base/index.ts';
+import { unsettledMs } from '../../lib/model/index.ts';
+import type { ClusterMemberView, ClusterState } from '../../server/api/index.ts';
+import { movementsOf } from './movements.ts';
+
+export type KnownCluster = Pick<
+  ClusterNode,
+  'nodeId' | 'leader' | 'isFrozen' | 'members' | 'controlMembers' | 'table' | 'group' | 'term'
+>;
+
+export function clusterView(
+  name: string,
+  cluster: KnownCluster,
+  notifier: string | undefined,
+  clock: Clock,
+): ClusterState {
+  const table = cluster.table();
+  const shards = table?.shards ?? [];
+  const owned = new Map<string, number>();
+  for (const { owner } of shards) owned.set(owner, (owned.get(owner) ?? 0) + 1);
+  const known = cluster.members().filter(({ state }) => state !== 'forgotten');
+  const statuses = new Map(cluster.controlMembers().map(({ id, status }) => [id, status]));
+  const members = known.map((member) => ({
+    ...memberView(member, clock),
+    status: statuses.get(member.meta.id) ?? 'active',
+    shards: owned.get(member.meta.id) ?? 0,
+  }));
+  return {
+    name,
+    self: cluster.nodeId,
+    leader: cluster.leader() ?? null,
+    frozen: cluster.isFrozen,
+    notifier: notifier ?? null,
+    version: table?.version ?? 0,
+    members: members.sort((a, b) => (a.id < b.id ? -1 : 1)),
+    controlGroup: controlGroup(cluster),
+    shards: shards.map((entry, shard) => {
+      const { owner, epoch, replicas, inSync } = entry;
+      return { shard, owner, epoch, holders: dataNodes(entry), replicas, inSync };
+    }),
+    movements: movementsOf(
+      shards,
+      known.filter(({ meta }) => !cluster.isFrozen || meta.lacksState !== true),
+    ),
+    placement: (table?.placement?.jobs ?? []).map(({ job, labels, mixedUntilMs }) => {
+      const isSettled = mixedUntilMs !== unsettledMs;
+      const mixedUntil = isSettled && mixedUntilMs > 0 ? new Date(mixedUntilMs).toISOString() : null;
+      return { job, labels, settled: isSettled, mixedUntil };
+    }),
+  };
+}
+
+function memberView(
+  { meta, state, sinceMs }: Member,
+  clock: Clock,
+): Omit<ClusterMemberView, 'status' | 'shards'> {
+  // A live node's gossip record changes often, so its start time is used instead.
+  const since = state === 'alive' ? meta.startedAtMs : clock.nowMs() - (clock.monotonicMs() - sinceMs);
+  return {
+    id: meta.id,
+    state,
+    since: new Date(since).toISOString(),
+    role: meta.role,
+    zone: meta.zone,
+    address: meta.advertiseAddress,
+    httpAddress: meta.httpAddress,
+    version: meta.version,
+    configHash: meta.configHash,
+  };
+}
+
+function controlGroup(cluster: KnownCluster): ClusterState['controlGroup'] {
+  const group = cluster.group();
+  if (group === undefined) return null;
+  return { id: group.groupId, term: cluster.term(), voters: [...group.voters].sort() };
+}

@@ -1,0 +1,17 @@
+export { blockLengthMaxMs } from './blocks.ts';
+export { TransferClient } from './client.ts';
+export { ClusterApi, type NodeConnection } from './cluster_api.ts';
+export type { ClusterState, StateItem, StateKeeper, StateOutcome } from './cluster_state.ts';
+export { coordinateTransfer } from './coordinator.ts';
+export {
+  type ClusterInfo,
+  type EntryUsage,
+  requestDeadlineMs,
+  type Selection,
+  type StoredRange,
+  shardOfRequest,
+  transferKind,
+  transferRequestType,
+} from './protocol.ts';
+export { type SeriesWriter, sliceOf, type WriteCounts } from './series_writer.ts';
+export { WorkerTransfers } from './worker_transfers.ts';
