@@ -127,7 +127,7 @@ async function* compactions(set: BlockSet, series: readonly FlushSeries[]): Asyn
   const beganMs = systemClock.monotonicMs();
   await set.compact(0);
   const spentMs = systemClock.monotonicMs() - beganMs;
-  yield { figure: 'joining two windows', value: (2 * samples * 1000) / spentMs, unit: 'samples/s' };
+  yield { figure: 'joining two blocks', value: (2 * samples * 1000) / spentMs, unit: 'samples/s' };
 }
 
 /** Excludes samples after the block. */

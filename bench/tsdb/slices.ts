@@ -86,7 +86,7 @@ async function* measure(path: string, series: number, shards: number): AsyncGene
   };
   for (let block = 1; block <= blocks; block++) {
     for (let k = 0; k < blockRangeMs / intervalMs; k++) await store.appendRound(set);
-    yield* watch.measure(`sealing window ${block}, ${of}`, flushAllHeads);
+    yield* watch.measure(`flushing block ${block}, ${of}`, flushAllHeads);
   }
   yield* watch.measure(`maintenance, ${of}`, () => store.directory.maintain());
   yield* watch.measure(`export, ${of}`, async () => {

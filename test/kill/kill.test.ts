@@ -15,6 +15,6 @@ for (const engine of engineNames) {
   test(`${engine}: what was acknowledged survives SIGKILL at any moment`, { skip: missing }, async () => {
     const { killedWhileWriting, blocksSeen } = await killRounds({ rounds, engine, random: seededRandom(7) });
     assert.ok(killedWhileWriting >= 2, `only ${killedWhileWriting} of ${rounds} kills hit a writer`);
-    assert.ok(blocksSeen > 0, 'windows were sealed under way');
+    assert.ok(blocksSeen > 0, 'blocks were flushed during the run');
   });
 }

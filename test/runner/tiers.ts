@@ -33,7 +33,7 @@ const slow = [
   'src/services/limits/allowances.test.ts',
   'src/node/storage/{storage_engine,store_mover}.test.ts',
   'src/query/promql/distribute/*',
-  'src/query/distributed/cache/range_cache.test.ts',
+  'src/query/distributed/cache/result_cache.test.ts',
   'src/remote/write/{position,requests}.test.ts',
   'src/storage/replication/reconciliation/reconciliation.test.ts',
   'src/lib/runtime/threads/threads.test.ts',

@@ -49,6 +49,7 @@ export type AlertLeaderMessage =
       readonly alerts: unknown;
       /** The fence of the rule group that sends the alerts. */
       readonly fence?: ShardFence | undefined;
+      /** The consumer, under its name on the wire. */
       readonly holder?: string | undefined;
       /** Sent by a former stand-in. Alerts that this leader received directly are newer. */
       readonly isHandoff?: boolean;
@@ -236,7 +237,7 @@ class AlertLeaderBehavior implements Behavior<AlertLeaderMessage> {
     context: ActorContext<AlertLeaderMessage>,
   ): void {
     const current = this.#ticket(context);
-    const { alerts: posted, fence, holder, isHandoff, ticket = current, replyTo } = message;
+    const { alerts: posted, fence, holder: consumer, isHandoff, ticket = current, replyTo } = message;
     if (ticket.issuer !== current.issuer || current.issuedMs - ticket.issuedMs > ticketLifetimeMs) {
       replyTo.fail(new CodedError('no_leader', 'the alerts reached the leader too late; send them again'));
       return;
@@ -254,7 +255,7 @@ class AlertLeaderBehavior implements Behavior<AlertLeaderMessage> {
       return;
     }
     const origin = {
-      ...(holder !== undefined && { holder }),
+      ...(consumer !== undefined && { consumer }),
       // Handed-over alerts are older than their post, so they must not overtake one that is on its way.
       ...(isHandoff !== true && { turn: ticket.issuedMs }),
     };

@@ -138,8 +138,14 @@ export class AlertService {
     this.#handoff = new LeaderHandoff({
       hasLeader: () => !this.#isStopped && deps.cluster.leader() !== undefined,
       sendOutcome: (outcome) => this.#askNotifier((replyTo) => ({ type: 'told', outcome, replyTo })),
-      sendAlerts: (alerts, holder) =>
-        this.#askNotifier((replyTo) => ({ type: 'alerts', alerts, holder, isHandoff: true, replyTo })),
+      sendAlerts: (alerts, consumer) =>
+        this.#askNotifier((replyTo) => ({
+          type: 'alerts',
+          alerts,
+          holder: consumer,
+          isHandoff: true,
+          replyTo,
+        })),
       clock: deps.clock,
       log: deps.log,
     });
@@ -348,7 +354,7 @@ export class AlertService {
   }
 
   /** Posts alerts to the leader. Rejects when nobody took them, or with `bad_alerts` when some are malformed. */
-  async post(alerts: unknown, fence?: ShardFence, holder?: string): Promise<void> {
+  async post(alerts: unknown, fence?: ShardFence, consumer?: string): Promise<void> {
     const isConfigured = this.#dispatching !== undefined;
     if (!isConfigured && (this.notifier === undefined || this.notifier === this.#deps.cluster.nodeId)) return;
     const leader = this.#deps.cluster.leader();
@@ -357,7 +363,7 @@ export class AlertService {
         const ticket = this.#needsTicket
           ? await ask<Ticket>((replyTo) => ({ type: 'ticket', replyTo }))
           : undefined;
-        await ask<void>((replyTo) => ({ type: 'alerts', alerts, fence, holder, ticket, replyTo }));
+        await ask<void>((replyTo) => ({ type: 'alerts', alerts, fence, holder: consumer, ticket, replyTo }));
       }, isConfigured);
       this.silentLeader.clear();
     } catch (error) {

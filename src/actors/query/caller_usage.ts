@@ -4,7 +4,7 @@ import type { SeriesScope } from '../../lib/model/index.ts';
 
 export interface Caller {
   readonly caller?: string | undefined;
-  readonly holder?: string | undefined;
+  readonly consumer?: string | undefined;
   readonly scope?: SeriesScope | undefined;
 }
 
@@ -27,14 +27,14 @@ const callersMax = 5_000;
 export class CallerUsage {
   readonly #clock: Pick<Clock, 'monotonicMs'>;
   readonly #callers = new Map<string, { name: string; scope: Caller['scope']; buckets: Bucket[] }>();
-  readonly #holders = new FairPool<string>();
+  readonly #consumers = new FairPool<string>();
 
   constructor(clock: Pick<Clock, 'monotonicMs'>) {
     this.#clock = clock;
   }
 
   add(
-    { caller = '', holder = '', scope }: Caller,
+    { caller = '', consumer = '', scope }: Caller,
     { samples = 0, queries = 0, querySeconds = 0 }: Partial<Counts>,
   ): void {
     const nowMs = this.#clock.monotonicMs();
@@ -49,8 +49,8 @@ export class CallerUsage {
       last.querySeconds += querySeconds;
     }
     this.#callers.set(key, { name: caller, scope, buckets });
-    this.#holders.set(key, holder);
-    for (const evicted of this.#holders.evictTo(callersMax)) this.#callers.delete(evicted);
+    this.#consumers.set(key, consumer);
+    for (const evicted of this.#consumers.evictTo(callersMax)) this.#callers.delete(evicted);
   }
 
   report(): CallerUse[] {

@@ -66,7 +66,7 @@ export class QueryAccounting {
     const turn = {
       queueSeconds: 0,
       caller: origin['httpRequest']?.['caller'],
-      holder: plain.holder,
+      consumer: plain.consumer,
       scope: plain.scope,
     };
     const finish = this.activity.begin({

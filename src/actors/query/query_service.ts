@@ -57,8 +57,8 @@ export class QueryService {
     this.#gate = new Gate({
       max: concurrencyMax,
       waitingMax: concurrencyMax * waitingPerRunningMax,
-      whenFull: (holder) => {
-        deps.onRefusal?.('query_queue', holder);
+      whenFull: (consumer) => {
+        deps.onRefusal?.('query_queue', consumer);
         return new CodedError(
           actorErrorCodes.tooManyQueries,
           'too many queries are waiting, try again later',
@@ -92,8 +92,8 @@ export class QueryService {
     });
   }
 
-  lookup(spec: LookupSpec, signal: AbortSignal, { caller, holder }: Caller = {}): Promise<ResponseMessage> {
-    const turn = { queueSeconds: 0, caller, holder, scope: spec.scope };
+  lookup(spec: LookupSpec, signal: AbortSignal, { caller, consumer }: Caller = {}): Promise<ResponseMessage> {
+    const turn = { queueSeconds: 0, caller, consumer, scope: spec.scope };
     const ask: Ask<ResponseMessage> =
       (id, { isTableOld }) =>
       (replyTo) => ({ type: 'lookup', id, spec: { ...spec, isTableOld }, replyTo });
@@ -120,15 +120,15 @@ export class QueryService {
   }
 
   /** Rejects with `too_many_queries`, QueryCanceledError, or QueryTimeoutError after `waitMs`. */
-  async #enter(signal: AbortSignal, waitMs: number, { holder }: Turn): Promise<void> {
+  async #enter(signal: AbortSignal, waitMs: number, { consumer }: Turn): Promise<void> {
     signal.throwIfAborted();
-    if (this.#gate.tryEnter(holder)) return;
+    if (this.#gate.tryEnter(consumer)) return;
     const waiting = new AbortController();
     const onAbort = (): void => waiting.abort(new QueryCanceledError('query queue'));
     const timer = this.#clock.after(waitMs, () => waiting.abort(new QueryTimeoutError('query queue')));
     signal.addEventListener('abort', onAbort, { once: true });
     try {
-      await this.#gate.enter(waiting.signal, holder);
+      await this.#gate.enter(waiting.signal, consumer);
     } finally {
       timer.cancel();
       signal.removeEventListener('abort', onAbort);
@@ -172,7 +172,7 @@ export class QueryService {
         signal.removeEventListener('abort', cancel);
       }
     } finally {
-      this.#gate.leave(turn.holder);
+      this.#gate.leave(turn.consumer);
       const querySeconds = (this.#clock.monotonicMs() - startedMs) / 1000 - queueSeconds;
       this.usage.add(turn, { queries: 1, querySeconds });
     }

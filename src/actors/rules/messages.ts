@@ -69,7 +69,7 @@ export type RuleSupportMessage =
   | {
       readonly type: 'post';
       readonly alerts: readonly PostedAlert[];
-      readonly holder: string | undefined;
+      readonly consumer: string | undefined;
       readonly fence: ShardFence;
       readonly replyTo: ReplyTo<void>;
     }

@@ -12,7 +12,7 @@ import {
   ruleGroupKey,
   selectorsOfOwners,
 } from '../../alerts/rules/index.ts';
-import { holderOfGroup, type RuleGroupStore, type StoredGroup } from '../../alerts/state/index.ts';
+import { consumerOfGroup, type RuleGroupStore, type StoredGroup } from '../../alerts/state/index.ts';
 import type { Clock, Problem, Timer } from '../../lib/base/index.ts';
 import { type AccessEntry, isSubscope, type RuleOwner, type SeriesScope } from '../../lib/model/index.ts';
 import type { RuleOptions } from './messages.ts';
@@ -101,7 +101,7 @@ export class RuleCatalog {
       sourceTenants: group.sourceTenants?.filter((one) => !this.#revokedTenants(stored).includes(one)),
       tenantLabel: this.tenantLabel ?? stored.tenantLabel,
       selectors: selectorsOfOwners(this.ownersOf(stored)),
-      holder: holderOfGroup(stored),
+      consumer: consumerOfGroup(stored),
     });
     return { ...group, file: apiFile(group.tenant, namespace), namespace, confinement };
   }

@@ -203,7 +203,7 @@ export class RuleGroups {
         hasOpenGaps: (name) => this.#hasOpenGaps(name),
         servingSinceMs: () => clock.nowMs() - clock.monotonicMs() + this.#configuredSinceMs,
       },
-      sendAlerts: (alerts) => this.#post(alerts, shared.fence, slot.group.config.confinement?.holder),
+      sendAlerts: (alerts) => this.#post(alerts, shared.fence, slot.group.config.confinement?.consumer),
     };
     const makeGroup = (): RuleGroup => {
       const { group, options } = slot;
@@ -241,9 +241,9 @@ export class RuleGroups {
     };
   }
 
-  #post(alerts: readonly PostedAlert[], fence: ShardFence, holder: string | undefined): Promise<void> {
+  #post(alerts: readonly PostedAlert[], fence: ShardFence, consumer: string | undefined): Promise<void> {
     return this.#deps.support.ask(
-      (replyTo) => ({ type: 'post', alerts, fence, holder, replyTo }),
+      (replyTo) => ({ type: 'post', alerts, fence, consumer, replyTo }),
       supportDeadlineMs,
     );
   }

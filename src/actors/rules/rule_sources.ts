@@ -95,14 +95,14 @@ export class RuleSources {
   within(
     confinement: Confinement | undefined,
   ): Pick<RuleGroupDeps, 'query' | 'queryBatch' | 'metricsRead' | 'append' | 'readSeries' | 'beginCharge'> {
-    const { reads, writes, holder } = confinement ?? {};
+    const { reads, writes, consumer } = confinement ?? {};
     // Raw reads cover the group's inputs and its own results.
     const rawScope = reads && writes && (isSubscope(writes, reads) ? reads : [...reads, ...writes]);
     return {
       query: async (expr, timeMs, signal, { file, name }, round) =>
         responseOf(
           await this.#accounting.one(
-            { ...this.#specAt(timeMs), expr, ...(reads && { scope: reads, holder }) },
+            { ...this.#specAt(timeMs), expr, ...(reads && { scope: reads, consumer }) },
             { ruleGroup: { file, name } },
             (turn, spec) =>
               this.#run(spec, turn, signal, (admitted) =>
@@ -154,9 +154,9 @@ export class RuleSources {
   ): Promise<R> {
     const { clock, whenServing } = this.#deps;
     const gate = this.#gate;
-    if (!gate.tryEnter(spec.holder)) {
+    if (!gate.tryEnter(spec.consumer)) {
       const startMs = clock.monotonicMs();
-      await gate.enter(signal, spec.holder);
+      await gate.enter(signal, spec.consumer);
       turn.queueSeconds = (clock.monotonicMs() - startMs) / 1000;
     }
     try {
@@ -167,7 +167,7 @@ export class RuleSources {
       // Alerts hold their state for as long as a split keeps this worker from reading.
       throw this.#deps.view.isSplitting && !signal.aborted ? new PartialDataError([errorText(error)]) : error;
     } finally {
-      gate.leave(spec.holder);
+      gate.leave(spec.consumer);
     }
   }
 

@@ -15,7 +15,11 @@ const mailboxMax = 65_536;
 export interface RuleSupportDeps {
   readonly cluster: Pick<ClusterNode, 'keyed' | 'propose' | 'table'>;
   readonly table: Pick<PresentTable, 'ready' | 'ageMs'>;
-  readonly sendAlerts: (alerts: readonly PostedAlert[], fence: ShardFence, holder?: string) => Promise<void>;
+  readonly sendAlerts: (
+    alerts: readonly PostedAlert[],
+    fence: ShardFence,
+    consumer?: string,
+  ) => Promise<void>;
   readonly logQuery: (record: QueryRecord) => void;
 }
 
@@ -40,7 +44,7 @@ class RuleSupportBehavior implements Behavior<RuleSupportMessage> {
         break;
       }
       case 'post':
-        settle(sendAlerts(message.alerts, message.fence, message.holder), message.replyTo);
+        settle(sendAlerts(message.alerts, message.fence, message.consumer), message.replyTo);
         break;
       case 'confirmTable':
         settle(this.#confirmTable(), message.replyTo);

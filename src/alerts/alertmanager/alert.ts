@@ -13,7 +13,7 @@ export interface StoredAlert {
   readonly timeout: boolean;
   readonly generatorUrl: string;
   /** The user or tenant that posted it. */
-  readonly holder?: string | undefined;
+  readonly consumer?: string | undefined;
   /** The place of its last report in this dispatcher's order of posts. Absent if it was restored or handed over. */
   readonly turn?: number | undefined;
 }

@@ -7,8 +7,8 @@ const allAlerts = { limit: 200_000 };
 const charactersPerAlert = 2_048;
 
 /** A user's large alert counts as several, which bounds their memory too. */
-function weightOf({ holder, labels, annotations, generatorUrl }: StoredAlert): number {
-  if (holder === undefined) return 1;
+function weightOf({ consumer, labels, annotations, generatorUrl }: StoredAlert): number {
+  if (consumer === undefined) return 1;
   const texts = [...labels.flat, ...Object.entries(annotations).flat(), generatorUrl];
   return Math.ceil(texts.reduce((sum, { length }) => sum + length, 1) / charactersPerAlert);
 }
@@ -45,15 +45,15 @@ export class AlertStore {
 
   /** The limit that this alert would exceed, if any. */
   exceededLimit(alert: StoredAlert, nowMs: number): 'total' | 'alertname' | undefined {
-    const { fingerprint, labels, holder = '' } = alert;
-    if (!this.#pool.admits(allAlerts, fingerprint, holder, weightOf(alert))) return 'total';
+    const { fingerprint, labels, consumer = '' } = alert;
+    if (!this.#pool.admits(allAlerts, fingerprint, consumer, weightOf(alert))) return 'total';
     const counted = this.#counted.get(labels.get('alertname'));
     const perName = { limit: this.#perAlertnameLimit };
-    if (counted === undefined || counted.admits(perName, fingerprint, holder)) return undefined;
+    if (counted === undefined || counted.admits(perName, fingerprint, consumer)) return undefined;
     for (const other of counted.keys()) {
       if (isResolved(this.#alerts.get(other) as StoredAlert, nowMs)) counted.delete(other);
     }
-    return counted.admits(perName, fingerprint, holder) ? undefined : 'alertname';
+    return counted.admits(perName, fingerprint, consumer) ? undefined : 'alertname';
   }
 
   /** Merges a report into the stored alert. Unchanged parts are shared, so a renewal leaves little garbage behind. */
@@ -74,11 +74,11 @@ export class AlertStore {
       };
     }
     this.#alerts.set(alert.fingerprint, alert);
-    this.#pool.set(alert.fingerprint, alert.holder ?? '', weightOf(alert));
+    this.#pool.set(alert.fingerprint, alert.consumer ?? '', weightOf(alert));
     if (this.#perAlertnameLimit > 0) {
       const name = alert.labels.get('alertname');
       const counted = this.#counted.get(name) ?? new FairPool();
-      counted.set(alert.fingerprint, alert.holder ?? '');
+      counted.set(alert.fingerprint, alert.consumer ?? '');
       this.#counted.set(name, counted);
     }
     return alert;

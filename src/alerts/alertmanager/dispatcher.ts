@@ -222,7 +222,7 @@ export class Dispatcher {
       if (limit === undefined) alerts.push(this.#accept(report, isFromRule, nowMs, effects));
       else {
         (limit === 'total' ? metrics?.limited : metrics?.limitedByName)?.inc();
-        this.#options.onRefusal?.(limit === 'total' ? 'alerts' : 'alerts_per_name', report.holder ?? '');
+        this.#options.onRefusal?.(limit === 'total' ? 'alerts' : 'alerts_per_name', report.consumer ?? '');
         const fields = { limit, alert: report.labels.get('alertname') };
         if (effects.length === 1) effects.push(warning('alert refused: too many alerts', fields));
       }
@@ -275,8 +275,8 @@ export class Dispatcher {
       return [];
     }
     const group = new AggregationGroup(route, labels, 0);
-    if (!this.#groups.add(group, alert.holder)) {
-      this.#options.onRefusal?.('alert_groups', alert.holder ?? '');
+    if (!this.#groups.add(group, alert.consumer)) {
+      this.#options.onRefusal?.('alert_groups', alert.consumer ?? '');
       this.#options.metrics?.limited.inc();
       return [warning('alert refused: too many aggregation groups', { groupsMax })];
     }

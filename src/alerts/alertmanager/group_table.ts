@@ -1,4 +1,4 @@
-/** The dispatcher's groups by ID, and the limit on their number. A group counts for the holder of its first alert. */
+/** The dispatcher's groups by ID, and the limit on their number. A group counts for the consumer of its first alert. */
 import { FairPool } from '../../lib/base/index.ts';
 import type { AggregationGroup } from './aggregation_group.ts';
 
@@ -8,8 +8,8 @@ export class GroupTable extends Map<string, AggregationGroup> {
   readonly #pool = new FairPool<string>();
 
   /** False if the limit refuses the group. */
-  add(group: AggregationGroup, holder = ''): boolean {
-    const isAdmitted = this.#pool.take({ limit: groupsMax }, group.id, holder);
+  add(group: AggregationGroup, consumer = ''): boolean {
+    const isAdmitted = this.#pool.take({ limit: groupsMax }, group.id, consumer);
     if (isAdmitted) this.set(group.id, group);
     return isAdmitted;
   }

@@ -32,7 +32,7 @@ export {
   SilenceNotFoundError,
 } from './errors.ts';
 export { fingerprint } from './fingerprint.ts';
-export { confinedHolderPrefix } from './inhibit.ts';
+export { confinedConsumerPrefix } from './inhibit.ts';
 export { parseMatcher } from './matcher_text.ts';
 export { compileMatchers } from './matchers.ts';
 export { type AlertmanagerMetrics, createAlertmanagerMetrics, registerStateMetrics } from './metrics.ts';

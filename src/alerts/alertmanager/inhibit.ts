@@ -21,12 +21,12 @@ function equalKey(labels: Labels, names: readonly string[]): string {
   return JSON.stringify(names.map((name) => labels.get(name)));
 }
 
-/** Begins the holder of alerts from confined rule groups. Such an alert mutes only those of the same holder. */
-export const confinedHolderPrefix = 'rules of ';
+/** Begins the consumer of alerts from confined rule groups. Such an alert mutes only those of the same consumer. */
+export const confinedConsumerPrefix = 'rules of ';
 
 export class Inhibitor {
   readonly #rules: readonly CompiledRule[];
-  /** The holders of confined alerts, by fingerprint. */
+  /** The consumers of confined alerts, by fingerprint. */
   readonly #confined = new Map<string, string>();
 
   constructor(rules: readonly InhibitRule[]) {
@@ -41,7 +41,8 @@ export class Inhibitor {
   /** Learns an alert, or its newer state. */
   put(alert: StoredAlert): void {
     if (isCanary(alert.labels)) return;
-    if (alert.holder?.startsWith(confinedHolderPrefix)) this.#confined.set(alert.fingerprint, alert.holder);
+    if (alert.consumer?.startsWith(confinedConsumerPrefix))
+      this.#confined.set(alert.fingerprint, alert.consumer);
     else this.#confined.delete(alert.fingerprint);
     for (const rule of this.#rules) {
       if (!matchesAll(rule.source, alert.labels)) continue;
@@ -68,8 +69,8 @@ export class Inhibitor {
       for (const source of rule.sources.get(equalKey(labels, rule.equal))?.values() ?? []) {
         if (isResolved(source, nowMs)) continue;
         if (bothSides && matchesAll(rule.target, source.labels)) continue;
-        const holder = this.#confined.get(source.fingerprint);
-        if (holder !== undefined && holder !== this.#confined.get(fingerprint(labels))) continue;
+        const consumer = this.#confined.get(source.fingerprint);
+        if (consumer !== undefined && consumer !== this.#confined.get(fingerprint(labels))) continue;
         return source.fingerprint;
       }
     }

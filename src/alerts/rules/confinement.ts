@@ -24,7 +24,7 @@ export interface Confinement {
   /** Those of the group's owners, without the tenant. */
   readonly selectors?: SeriesScope | undefined;
   /** Whose share of the shared limits the group uses. */
-  readonly holder?: string | undefined;
+  readonly consumer?: string | undefined;
 }
 
 export interface Restrictions {
@@ -33,12 +33,12 @@ export interface Restrictions {
   readonly tenant?: string | undefined;
   readonly sourceTenants?: readonly string[] | undefined;
   readonly selectors?: SeriesScope | undefined;
-  readonly holder?: string | undefined;
+  readonly consumer?: string | undefined;
 }
 
 /** Undefined if nothing restricts the group. */
 export function confinementOf(restrictions: Restrictions): Confinement | undefined {
-  const { tenantLabel: label, tenant, sourceTenants, selectors, holder = tenant } = restrictions;
+  const { tenantLabel: label, tenant, sourceTenants, selectors, consumer = tenant } = restrictions;
   const within = (tenants: readonly string[] | undefined): SeriesScope | undefined => {
     if (label === undefined || tenants === undefined) return selectors;
     // A scope needs a selector, so a group that has lost all its source tenants gets one that matches nothing.
@@ -55,7 +55,7 @@ export function confinementOf(restrictions: Restrictions): Confinement | undefin
       reads,
       writes: within(own),
       selectors,
-      holder,
+      consumer,
       ...(hasTenant && { tenant: { label, value: tenant } }),
     }
   );

@@ -11,17 +11,17 @@ import {
 } from '../alertmanager/index.ts';
 import { AlertRecords } from './alert_records.ts';
 
-const alertsOf = (holder: string, length: number, text = ''): StoredAlert[] =>
+const alertsOf = (consumer: string, length: number, text = ''): StoredAlert[] =>
   Array.from({ length }, (_, i) => ({
-    fingerprint: holder + i,
-    labels: Labels.fromRecord({ id: holder + i }),
+    fingerprint: consumer + i,
+    labels: Labels.fromRecord({ id: consumer + i }),
     annotations: { text },
     startsAtMs: 0,
     endsAtMs: 60_000,
     updatedAtMs: 0,
     timeout: false,
     generatorUrl: '',
-    holder,
+    consumer,
   }));
 
 const large = 'x'.repeat(400_000);
@@ -40,7 +40,7 @@ for (const [pool, count, text] of [
       silences: [],
       startDelayMs: 0,
       onQuorumLoss: 'hold',
-      onRefusal: (name, holder) => refused.add(`${name} ${holder}`),
+      onRefusal: (name, consumer) => refused.add(`${name} ${consumer}`),
     });
     dispatcher.step(
       { kind: 'alerts', alerts: [...alertsOf('shop', count, text), ...alertsOf('bank', 1, text)] },
@@ -58,5 +58,5 @@ test("a user's alerts do not push another's out of the replicated state", () => 
   state.apply({ kind: 'updateEntries', updates: new AlertRecords().updatesFor(alerts, [], 0) });
   const restored = new AlertRecords().restore({ entries: () => state.entries('alert') }, 0);
   assert.ok(restored.length < alerts.length);
-  assert.equal(restored[0]?.holder, 'bank');
+  assert.equal(restored[0]?.consumer, 'bank');
 });

@@ -29,7 +29,7 @@ type AlertRecord = readonly [
   timeout: boolean,
   generatorUrl: string,
   /** The Raft state machine reads this position when it evicts. */
-  holder?: string,
+  consumer?: string,
 ];
 
 interface Saved {
@@ -64,7 +64,7 @@ export class AlertRecords {
   restore(entries: Pick<KeyedEntries, 'entries'>, nowMs: number): StoredAlert[] {
     this.#saved.clear();
     return [...entries.entries()].map((entry) => {
-      const [ending, flat, annotations, startsAtMs, endsAtMs, updatedAtMs, timeout, generatorUrl, holder] =
+      const [ending, flat, annotations, startsAtMs, endsAtMs, updatedAtMs, timeout, generatorUrl, consumer] =
         readJson<AlertRecord>(entry);
       const labels = Labels.fromSortedFlat(flat);
       const alert = {
@@ -76,7 +76,7 @@ export class AlertRecords {
         updatedAtMs,
         timeout,
         generatorUrl,
-        ...(holder !== undefined && { holder }),
+        ...(consumer !== undefined && { consumer }),
       };
       this.#saved.set(entry.key, { alert, ending });
       // The previous leader's clock may have been ahead.
@@ -104,7 +104,7 @@ export class AlertRecords {
         updatedAtMs,
         timeout,
         generatorUrl,
-        ...(alert.holder === undefined ? ([] as const) : ([alert.holder] as const)),
+        ...(alert.consumer === undefined ? ([] as const) : ([alert.consumer] as const)),
       ];
       updates.push(putJson('alert', alert.fingerprint, record, neverMs));
     }

@@ -15,7 +15,7 @@ const retryMs = 500;
 interface Deps {
   readonly hasLeader: () => boolean;
   readonly sendOutcome: (outcome: Outcome) => Promise<void>;
-  readonly sendAlerts: (alerts: readonly PostedAlert[], holder?: string) => Promise<void>;
+  readonly sendAlerts: (alerts: readonly PostedAlert[], consumer?: string) => Promise<void>;
   readonly clock: Clock;
   readonly log: Logger;
 }
@@ -77,8 +77,8 @@ export class LeaderHandoff {
   async #sendAlerts(): Promise<void> {
     while (this.#alerts.size > 0) {
       const batch = [...this.#alerts.values()].slice(0, alertsPerPostMax);
-      for (const [holder, alerts] of Map.groupBy(batch, (alert) => alert.holder)) {
-        await this.#deps.sendAlerts(alerts.map(posted), holder);
+      for (const [consumer, alerts] of Map.groupBy(batch, (alert) => alert.consumer)) {
+        await this.#deps.sendAlerts(alerts.map(posted), consumer);
         for (const { fingerprint } of alerts) this.#alerts.delete(fingerprint);
       }
     }

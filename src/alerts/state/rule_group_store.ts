@@ -23,7 +23,7 @@ export interface StoredGroup {
 }
 
 /** Whose limits the group counts against. A restricted editor has one share, whichever tenants they name. */
-export const holderOfGroup = ({ owners, group }: StoredGroup): string | undefined =>
+export const consumerOfGroup = ({ owners, group }: StoredGroup): string | undefined =>
   owners?.map(({ name }) => name).join(', ') ?? group.tenant;
 
 const keyOf = ({ namespace, group }: StoredGroup): string =>
@@ -105,15 +105,15 @@ export class RuleGroupStore {
       throw refusal(
         `the group takes ${put.payload.length} bytes, and the limit is ${groupBytesMax}; split it`,
       );
-    const holder = holderOfGroup(groupOf(put));
+    const consumer = consumerOfGroup(groupOf(put));
     const held = [...this.#cluster.keyed(space).entries(), ...this.#pending].filter(
-      (entry) => holderOfGroup(groupOf(entry)) === holder,
+      (entry) => consumerOfGroup(groupOf(entry)) === consumer,
     );
     const after = [...new Map([...held, put].map((entry) => [entry.key, entry])).values()];
     // Concurrent requests at several nodes can pass the limit together. Their groups must stay editable.
     const hasTooMany = after.length > ownerLimits.entries && !held.some(({ key }) => key === put.key);
     if (hasTooMany || bytesOf(after) > Math.max(ownerLimits.bytes, bytesOf(held)))
-      throw overLimit(holder ?? 'unrestricted editors', ownerLimits);
+      throw overLimit(consumer ?? 'unrestricted editors', ownerLimits);
   }
 
   async #commit(updates: readonly EntryUpdate[]): Promise<void> {

@@ -199,7 +199,7 @@ export class ReplicatedRuleState implements SharedGroupState {
         putJson(
           'rule',
           prefix + digest(key),
-          { ...toSaved(alert), holder: this.#keys?.holder },
+          { ...toSaved(alert), holder: this.#keys?.consumer },
           nowMs + entryLifetimeMs,
         ),
       );

@@ -46,7 +46,7 @@ export class RuleStateKeys {
   /** The first parts of all keys that the group may have to read. */
   readonly namespaces: readonly string[];
   /** Whose entries are evicted first if they fill the space. */
-  readonly holder: string | undefined;
+  readonly consumer: string | undefined;
   readonly #legacy: readonly string[];
   readonly #namesakes: () => readonly IdentifiedGroup[];
 
@@ -58,7 +58,7 @@ export class RuleStateKeys {
     this.#namesakes = namesakes;
     const { namespace, tenant, confinement } = group.config;
     const legacyIds = (namespace ?? tenant) === undefined ? legacyGroupIds(group, namesakes()) : [];
-    this.holder = confinement?.holder;
+    this.consumer = confinement?.consumer;
     this.namespaces = [familyOf(group.config), ...legacyIds].map(digest);
   }
 

@@ -24,18 +24,18 @@ function world(countMax: number, isUpgraded = true) {
     clock,
     { countMax, sizeBytesMax: 0, retentionMs: 1_000 },
   );
-  const put = (holder: string, comment = '', fields = {}) => {
+  const put = (consumer: string, comment = '', fields = {}) => {
     const [startsAt, endsAt] = [0, 60_000].map((inMs) => new Date(clock.nowMs() + inMs).toISOString());
     return store.put(
       {
         matchers: [{ name: 'a', value: 'b', isRegex: false }],
         startsAt,
         endsAt,
-        createdBy: holder,
+        createdBy: consumer,
         comment,
         ...fields,
       },
-      holder,
+      consumer,
     );
   };
   return { state, clock, seen, store, put };

@@ -97,14 +97,14 @@ export class SilenceStore {
     }
   }
 
-  #hold({ key, payload }: KeyedEntry, holder = ''): void {
-    this.#count.set(key, holder);
-    this.#bytes.set(key, holder, payload.length);
+  #hold({ key, payload }: KeyedEntry, consumer = ''): void {
+    this.#count.set(key, consumer);
+    this.#bytes.set(key, consumer, payload.length);
   }
 
   /** A new silence, or an edit of an old one. Rejects with BadSilenceError, SilenceNotFoundError, ProposalError. */
-  async put(posted: unknown, holder?: string): Promise<string> {
-    const request = { ...parsePostedSilence(posted), holder };
+  async put(posted: unknown, consumer?: string): Promise<string> {
+    const request = { ...parsePostedSilence(posted), holder: consumer };
     return this.#commitWithinLimits(putSilence(this, request, this.#clock.nowMs(), randomUUID, this.#limits));
   }
 
@@ -152,12 +152,12 @@ export class SilenceStore {
     return { key: silence.id, payload, expiresAtMs: silence.endsAtMs + this.#limits.retentionMs };
   }
 
-  #refusalOf({ key, payload }: KeyedEntry, holder: string): string | undefined {
+  #refusalOf({ key, payload }: KeyedEntry, consumer: string): string | undefined {
     const ceiling = spaceLimitsAt(this.#cluster.hasVersion('0.4')).silence.entries;
     const limit = Math.min(this.#limits.countMax || silencesMax, silencesMax);
-    if (!this.#count.admits({ limit, ceiling }, key, holder))
+    if (!this.#count.admits({ limit, ceiling }, key, consumer))
       return `exceeded maximum number of silences: ${this.#count.used} (limit: ${limit})`;
-    if (this.#bytes.admits(totalBytes, key, holder, payload.length)) return undefined;
+    if (this.#bytes.admits(totalBytes, key, consumer, payload.length)) return undefined;
     return `exceeded maximum size of all silences: ${this.#bytes.used + payload.length} bytes (limit: ${totalBytes.limit} bytes)`;
   }
 
@@ -168,21 +168,21 @@ export class SilenceStore {
       throw new BadSilenceError(
         'acknowledgements need cluster version 0.4: finish the upgrade, or create a silence',
       );
-    const [entry, holder = ''] = [this.#entryOf(silence), silence.holder];
+    const [entry, consumer = ''] = [this.#entryOf(silence), silence.holder];
     if (entry.payload.length > entryBytesMax)
       throw new BadSilenceError(
         `silence exceeded maximum size: ${entry.payload.length} bytes (limit: ${entryBytesMax} bytes)`,
       );
     this.#catchUp();
     // Raft removes a silence some time after its retention has ended.
-    if (this.#refusalOf(entry, holder) !== undefined)
+    if (this.#refusalOf(entry, consumer) !== undefined)
       for (const old of this.#silences.values()) if (!this.#isRetained(old)) this.#read(old.id);
-    const refusal = this.#refusalOf(entry, holder);
+    const refusal = this.#refusalOf(entry, consumer);
     if (refusal !== undefined) {
-      this.#onRefusal?.('silences', holder);
+      this.#onRefusal?.('silences', consumer);
       throw new BadSilenceError(refusal);
     }
-    this.#hold(entry, holder);
+    this.#hold(entry, consumer);
     return this.#commit(change).finally(() => this.#read(change.id));
   }
 

@@ -37,8 +37,8 @@ export const spaceLimitsAt = (isFair: boolean): typeof spaceLimits => (isFair ? 
 
 const sizeOf = ({ key, payload }: KeyedEntry): number => key.length + payload.length;
 
-/** For the spaces that users can fill: the fields of the JSON payload, or of the JSON key, that name an entry's holder. */
-const holderFields: Partial<
+/** For the spaces that users can fill: the fields of the JSON payload, or of the JSON key, that name an entry's consumer. */
+const consumerFields: Partial<
   Record<EntrySpace, { of: 'payload' | 'key'; fields: readonly (string | number)[] }>
 > = {
   notification: { of: 'key', fields: [0] },
@@ -52,8 +52,8 @@ const holderFields: Partial<
 
 const decoder = new TextDecoder();
 
-export function holderOfEntry(space: EntrySpace, { key, payload }: KeyedEntry): string {
-  const { of, fields = [] } = holderFields[space] ?? {};
+export function consumerOfEntry(space: EntrySpace, { key, payload }: KeyedEntry): string {
+  const { of, fields = [] } = consumerFields[space] ?? {};
   try {
     const value = JSON.parse(of === 'key' ? key : decoder.decode(payload));
     return JSON.stringify(fields.map((field) => value[field]));
@@ -76,7 +76,7 @@ export class BoundedSpace {
   readonly #entries = new Map<string, KeyedEntry>();
   #bytes = 0;
   /** Built at the first eviction, since most spaces never fill up. */
-  #holders: FairPool<string> | undefined;
+  #consumers: FairPool<string> | undefined;
   #changed: Set<string> | undefined;
 
   constructor(space: EntrySpace) {
@@ -104,14 +104,14 @@ export class BoundedSpace {
     return { keys, mark: this.#changed };
   }
 
-  /** `isFair`: allow for reserves and evict from the largest holder, as all members do from cluster version 0.4. */
+  /** `isFair`: allow for reserves and evict from the largest consumer, as all members do from cluster version 0.4. */
   put(entry: KeyedEntry, isFair = false): void {
     const { entries, bytes = Number.POSITIVE_INFINITY } = spaceLimitsAt(isFair)[this.#space];
     if (this.#space === 'ruleGroup' && !this.#fits(entry, entries, bytes)) return;
     this.delete(entry.key);
     while (this.size >= entries || this.#bytes + sizeOf(entry) > bytes) {
       const evicted =
-        isFair && this.#space in holderFields ? this.#oldestOfLargest() : this.#nextToEvict()?.key;
+        isFair && this.#space in consumerFields ? this.#oldestOfLargest() : this.#nextToEvict()?.key;
       if (evicted === undefined) break;
       this.delete(evicted);
     }
@@ -128,18 +128,18 @@ export class BoundedSpace {
   }
 
   #oldestOfLargest(): string | undefined {
-    if (this.#holders === undefined) {
-      this.#holders = new FairPool();
+    if (this.#consumers === undefined) {
+      this.#consumers = new FairPool();
       for (const entry of this.values()) this.#hold(entry);
     }
-    return this.#holders.nextToEvict();
+    return this.#consumers.nextToEvict();
   }
 
   /** An entry weighs the larger of its shares of the two limits. */
   #hold(entry: KeyedEntry): void {
     const { entries, bytes } = this.#limits;
     const weight = bytes === undefined ? 1 : Math.max(sizeOf(entry), Math.floor(bytes / entries));
-    this.#holders?.set(entry.key, holderOfEntry(this.#space, entry), weight);
+    this.#consumers?.set(entry.key, consumerOfEntry(this.#space, entry), weight);
   }
 
   #noteChange(key: string): void {
@@ -161,13 +161,13 @@ export class BoundedSpace {
     if (entry === undefined) return;
     this.#entries.delete(key);
     this.#bytes -= sizeOf(entry);
-    this.#holders?.delete(key);
+    this.#consumers?.delete(key);
     this.#noteChange(key);
   }
 
   clear(): void {
     this.#entries.clear();
-    this.#holders = undefined;
+    this.#consumers = undefined;
     this.#changed = undefined;
     this.#bytes = 0;
   }

@@ -49,14 +49,14 @@ export interface WriterLease {
   close(): void;
 }
 
-interface Holder {
+interface Instance {
   readonly spec: WriterSpec;
   lastMs: number | undefined;
 }
 
 interface Running {
   /** Targets with equal labels are one writer, as are a group's rules with the same name. */
-  holders: Holder[];
+  instances: Instance[];
   /** The predecessor, whose description may differ. */
   former: Writer | undefined;
   isListed: boolean;
@@ -108,23 +108,23 @@ export class Staleness {
     const { id } = spec;
     this.#ending.get(id)?.abort();
     this.#ending.delete(id);
-    const holder: Holder = { spec, lastMs: undefined };
+    const instance: Instance = { spec, lastMs: undefined };
     const running = this.#running.get(id) ?? {
-      ...{ holders: [], former: undefined, isListed: false },
+      ...{ instances: [], former: undefined, isListed: false },
       ...{ searchesLeft: notStarted, firstMs: undefined },
     };
-    running.holders = [...running.holders, holder];
+    running.instances = [...running.instances, instance];
     this.#running.set(id, running);
     return {
       wrote: (timestampMs) => {
-        if (running.holders.includes(holder)) return this.#wrote(running, holder, timestampMs);
+        if (running.instances.includes(instance)) return this.#wrote(running, instance, timestampMs);
         this.#wroteAfterClose(spec);
         return undefined;
       },
       changed: () => {
         running.isListed = false;
       },
-      close: () => this.#close(running, holder),
+      close: () => this.#close(running, instance),
     };
   }
 
@@ -160,7 +160,7 @@ export class Staleness {
   received(shards: ReadonlySet<number>): void {
     this.review();
     for (const running of this.#running.values()) {
-      if (running.holders.some(({ spec }) => shards.has(spec.shard))) expectLeftovers(running);
+      if (running.instances.some(({ spec }) => shards.has(spec.shard))) expectLeftovers(running);
     }
   }
 
@@ -179,28 +179,28 @@ export class Staleness {
     );
   }
 
-  #close(running: Running, holder: Holder): void {
-    if (!running.holders.includes(holder)) return;
-    running.holders = running.holders.filter((other) => other !== holder);
-    if (running.holders.length > 0) {
-      if (holder.lastMs !== undefined) running.former = holder.spec.describe();
+  #close(running: Running, instance: Instance): void {
+    if (!running.instances.includes(instance)) return;
+    running.instances = running.instances.filter((other) => other !== instance);
+    if (running.instances.length > 0) {
+      if (instance.lastMs !== undefined) running.former = instance.spec.describe();
       expectLeftovers(running);
       return;
     }
-    const { id, shard, describe, isLocal = false } = holder.spec;
+    const { id, shard, describe, isLocal = false } = instance.spec;
     this.#running.delete(id);
     if (!isLocal && !this.#lists.owns(shard)) return;
     // A writer that has not run yet does not know its series.
-    const listed = holder.lastMs === undefined ? decodeWriter(this.#lists.get(shard, id) ?? '') : undefined;
+    const listed = instance.lastMs === undefined ? decodeWriter(this.#lists.get(shard, id) ?? '') : undefined;
     this.#end(listed ?? describe(), shard, isLocal);
   }
 
-  #wrote(running: Running, holder: Holder, timestampMs: number): Promise<unknown> | undefined {
-    holder.lastMs = timestampMs;
+  #wrote(running: Running, instance: Instance, timestampMs: number): Promise<unknown> | undefined {
+    instance.lastMs = timestampMs;
     running.firstMs ??= timestampMs;
     if (running.isListed && running.searchesLeft === 0) return undefined;
-    const writer = holder.spec.describe();
-    if (!running.isListed) this.#list(running, holder.spec, writer);
+    const writer = instance.spec.describe();
+    if (!running.isListed) this.#list(running, instance.spec, writer);
     const { former = writer } = running;
     const writers = searchText(former) === searchText(writer) ? [writer] : [writer, former];
     const untilMs = completedMs(running);
@@ -211,8 +211,8 @@ export class Staleness {
     if (isPast && running.searchesLeft !== notStarted) return undefined;
     running.searchesLeft = Math.min(running.searchesLeft, searchesAfterStart[writer.kind]) - (isPast ? 0 : 1);
     if (running.searchesLeft === 0) running.former = undefined;
-    const { exposes } = holder.spec;
-    const isAlone = exposes !== undefined && running.holders.length === 1;
+    const { exposes } = instance.spec;
+    const isAlone = exposes !== undefined && running.instances.length === 1;
     const successor = { completedMs: untilMs, firstMs: running.firstMs, ...(isAlone && { exposes }) };
     return Promise.allSettled(writers.map((one) => this.#markReplaced(one, successor)));
   }
@@ -310,9 +310,9 @@ export class Staleness {
   }
 }
 
-/** The newest run that all holders have completed or passed. */
-function completedMs({ holders }: Running): number | undefined {
-  const oldestMs = Math.min(...holders.map(({ lastMs }) => lastMs ?? Number.NEGATIVE_INFINITY));
+/** The newest run that all instances have completed or passed. */
+function completedMs({ instances }: Running): number | undefined {
+  const oldestMs = Math.min(...instances.map(({ lastMs }) => lastMs ?? Number.NEGATIVE_INFINITY));
   return Number.isFinite(oldestMs) ? oldestMs : undefined;
 }
 

@@ -18,7 +18,7 @@ export interface WriteRules {
   /** The scope that the sender's metadata is stored under. Absent: it is shared. */
   readonly metadataOwner?: SeriesScope | undefined;
   /** Whose share of the series caches the sender uses. */
-  readonly holder?: string | undefined;
+  readonly consumer?: string | undefined;
   /** The label that tells redundant senders apart. It becomes `senderLabel`. */
   readonly replicaLabel?: string | undefined;
 }

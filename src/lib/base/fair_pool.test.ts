@@ -6,17 +6,17 @@ import { Registry } from './metrics.ts';
 import { refusalReporter } from './pool_refusals.ts';
 import { Problems } from './problems.ts';
 
-/** Each holder in turn takes all that it can. */
-function shares(limits: PoolLimits, holders: readonly string[]): number[] {
+/** Each consumer in turn takes all that it can. */
+function shares(limits: PoolLimits, consumers: readonly string[]): number[] {
   const pool = new FairPool<object>();
-  return holders.map((holder) => {
+  return consumers.map((consumer) => {
     let taken = 0;
-    while (pool.take(limits, {}, holder)) taken++;
+    while (pool.take(limits, {}, consumer)) taken++;
     return taken;
   });
 }
 
-test('the first holder stops at the limit, and each further one leaves half of the reserve', () => {
+test('the first consumer stops at the limit, and each further one leaves half of the reserve', () => {
   assert.deepEqual(shares({ limit: 160 }, ['a', 'b', 'c', 'a', 'b']), [160, 20, 10, 0, 0]);
   assert.deepEqual(shares({ limit: 1 }, ['a', 'b', 'c']), [1, 1, 0]);
 });
@@ -26,12 +26,12 @@ test('a ceiling shortens the reserve, but not the limit', () => {
   assert.deepEqual(shares({ limit: 100, ceiling: 100 }, ['a', 'b']), [100, 0]);
 });
 
-test('the second largest holder is admitted although it holds more than the reserve', () => {
+test('the second largest consumer is admitted although it holds more than the reserve', () => {
   const pool = new FairPool<string>();
   pool.set('x', 'shop', 70);
   pool.set('y', 'root', 30);
   assert.deepEqual(
-    ['shop', 'root'].map((holder) => pool.admits({ limit: 100 }, 'z', holder)),
+    ['shop', 'root'].map((consumer) => pool.admits({ limit: 100 }, 'z', consumer)),
     [false, true],
   );
 });
@@ -45,7 +45,7 @@ test('an item over a lowered limit may be replaced, but not grow', () => {
   );
 });
 
-test('the largest holder loses its oldest item, and equal holders go by age', () => {
+test('the largest consumer loses its oldest item, and equal consumers go by age', () => {
   const pool = new FairPool<string>();
   for (const key of ['a1', 'b1', 'b2', 'b3', 'c1', 'b1']) pool.set(key, key.charAt(0));
   assert.deepEqual(pool.evictTo(0), ['b2', 'b3', 'a1', 'c1', 'b1']);

@@ -2,7 +2,7 @@
 import { FairPool } from './fair_pool.ts';
 
 export interface GateOptions {
-  /** Maximum number of holders, beyond which only callers with few enter; 0 means no limit. */
+  /** Maximum number of entries at a time, beyond which only callers with few enter; 0 means no limit. */
   readonly max: number;
   /** Per caller. Beyond `fullQueuesMax` times as many in all, the callers with the most are refused. */
   readonly waitingMax: number;
@@ -16,7 +16,7 @@ export class Gate {
   readonly #options: GateOptions;
   /** By caller; the one that was admitted longest ago comes first. */
   readonly #queues = new Map<string, Set<() => void>>();
-  readonly #holders = new FairPool<string>();
+  readonly #entries = new FairPool<string>();
   readonly #waiting = new FairPool<object>();
 
   constructor(options: GateOptions) {
@@ -24,10 +24,10 @@ export class Gate {
   }
 
   get inside(): number {
-    return this.#holders.used;
+    return this.#entries.used;
   }
 
-  /** The number of holders and waiters. */
+  /** The number of entries, inside and waiting. */
   get size(): number {
     return this.inside + this.#waiting.used;
   }
@@ -71,14 +71,14 @@ export class Gate {
     });
   }
 
-  /** Admits the waiting callers with the fewest holders. */
+  /** Admits the waiting callers with the fewest entries. */
   leave(caller = ''): void {
     this.#count(caller, -1);
-    const holders = (one: string): number => this.#holders.sizeOf(one);
+    const entries = (one: string): number => this.#entries.sizeOf(one);
     for (;;) {
       let next: string | undefined;
       for (const one of this.#queues.keys())
-        if (next === undefined || holders(one) < holders(next)) next = one;
+        if (next === undefined || entries(one) < entries(next)) next = one;
       const queue = next === undefined ? undefined : this.#queues.get(next);
       if (next === undefined || queue === undefined || !this.tryEnter(next)) return;
       this.#queues.delete(next);
@@ -90,13 +90,13 @@ export class Gate {
   #admits(caller: string): boolean {
     const { max } = this.#options;
     return (
-      max === 0 || this.#holders.admits({ limit: max }, caller, caller, this.#holders.sizeOf(caller) + 1)
+      max === 0 || this.#entries.admits({ limit: max }, caller, caller, this.#entries.sizeOf(caller) + 1)
     );
   }
 
   #count(caller: string, change: 1 | -1): void {
-    const holders = this.#holders.sizeOf(caller) + change;
-    if (holders > 0) this.#holders.set(caller, caller, holders);
-    else this.#holders.delete(caller);
+    const entries = this.#entries.sizeOf(caller) + change;
+    if (entries > 0) this.#entries.set(caller, caller, entries);
+    else this.#entries.delete(caller);
   }
 }

@@ -23,7 +23,7 @@ const poolTexts = {
 } as const;
 
 export type PoolName = keyof typeof poolTexts;
-export type OnRefusal = (pool: PoolName, holder: string) => void;
+export type OnRefusal = (pool: PoolName, consumer: string) => void;
 
 const listedMs = 5 * 60_000;
 const listedMax = 20;
@@ -58,11 +58,12 @@ function newReporter({ registry, clock, log }: Deps): OnRefusal {
       .filter(isRecent)
       .map((message): Problem => ({ code: 'pool_full', severity: 'warning', message })),
   );
-  return (pool, holder) => {
+  return (pool, consumer) => {
     counter.inc({ pool });
-    const who = holder === '' ? 'A source without a user or tenant' : JSON.stringify(holder.slice(0, 200));
+    const who =
+      consumer === '' ? 'A source without a user or tenant' : JSON.stringify(consumer.slice(0, 200));
     const message = `${who} was refused at the limit of ${poolTexts[pool]}`;
-    if (!isRecent(message)) log.warn({ pool, user: holder }, message);
+    if (!isRecent(message)) log.warn({ pool, user: consumer }, message);
     untilMs.set(message, clock.monotonicMs() + listedMs);
     listed.set(message, pool);
     for (const evicted of listed.evictTo(listedMax)) untilMs.delete(evicted);

@@ -55,8 +55,8 @@ class Cluster {
   #node(name: string, view: View, eagerKeys: readonly string[]): Node {
     const { system } = testWorld({ scheduler: this.scheduler, name });
     const link = new NodeLink(system, this.network.transport(name), name);
-    const holder: { node?: Node } = {};
-    const current = (): View => holder.node?.view ?? view;
+    const made: { node?: Node } = {};
+    const current = (): View => made.node?.view ?? view;
     const actors = system.virtual<Message>({
       kind: 'v',
       props: (key) => ({ create: () => this.#behavior(name, key), mailboxMax: 100 }),
@@ -71,8 +71,8 @@ class Cluster {
         deadlineMs: 5000,
       },
     });
-    holder.node = { name, actors, view };
-    return holder.node;
+    made.node = { name, actors, view };
+    return made.node;
   }
 
   #behavior(name: string, key: string): Behavior<Message> {

@@ -1,7 +1,7 @@
 /** Records in a space of the Raft log. Changes that are not committed yet, as without a quorum, apply on this node. */
 
 import { EntryQueue, putJson, readJson } from '../../alerts/state/index.ts';
-import { type ClusterNode, type EntrySpace, holderOfEntry, spaceLimits } from '../../cluster/index.ts';
+import { type ClusterNode, consumerOfEntry, type EntrySpace, spaceLimits } from '../../cluster/index.ts';
 import { type Clock, delay, FairPool } from '../../lib/base/index.ts';
 import type { SharedRecords } from '../../server/access/index.ts';
 
@@ -15,7 +15,7 @@ export class RaftRecords<T> implements SharedRecords<T> {
   readonly #clock: Clock;
   readonly #queue: EntryQueue;
   readonly #uncommitted = new Map<string, { readonly value: T | undefined }>();
-  readonly #holders = new FairPool<string>();
+  readonly #consumers = new FairPool<string>();
   #catchingUp: Promise<unknown> | undefined;
 
   /** `cluster` is undefined while the node starts. */
@@ -47,14 +47,14 @@ export class RaftRecords<T> implements SharedRecords<T> {
     const change = { value };
     this.#uncommitted.set(key, change);
     const update = value === undefined ? { space, remove: key } : putJson(space, key, value, expiresAtMs);
-    this.#holders.set(key, 'put' in update ? holderOfEntry(space, update.put) : '');
-    for (const evicted of this.#holders.evictTo(spaceLimits[space].entries))
+    this.#consumers.set(key, 'put' in update ? consumerOfEntry(space, update.put) : '');
+    for (const evicted of this.#consumers.evictTo(spaceLimits[space].entries))
       this.#uncommitted.delete(evicted);
     const ended = new AbortController();
     const committed = this.#queue.write([update]).then(() => {
       if (this.#uncommitted.get(key) !== change) return;
       this.#uncommitted.delete(key);
-      this.#holders.delete(key);
+      this.#consumers.delete(key);
     });
     // A change that can never be committed, because the node stops, stays local.
     await Promise.race([committed, delay(this.#clock, waitMs, ended.signal)]).catch(() => undefined);

@@ -139,8 +139,8 @@ export class Admin {
 
   async #everywhere(action: AdminAction): Promise<void> {
     const present = liveNodes(this.#cluster);
-    const holders = new Set(this.#cluster.table()?.shards.flatMap(dataNodes));
-    const away = [...holders].filter((id) => !present.includes(id)).map((id) => `node ${id} is down`);
+    const withData = new Set(this.#cluster.table()?.shards.flatMap(dataNodes));
+    const away = [...withData].filter((id) => !present.includes(id)).map((id) => `node ${id} is down`);
     throwFailed([...away, ...(await this.#attempt(action))]);
   }
 

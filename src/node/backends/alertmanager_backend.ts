@@ -94,15 +94,15 @@ export class NodeAlertmanagerBackend implements AlertmanagerBackend {
     return this.#parts.alerts.history.list(query);
   }
 
-  async postAlerts(alerts: readonly unknown[], holder?: string): Promise<void> {
+  async postAlerts(alerts: readonly unknown[], consumer?: string): Promise<void> {
     const { alerts: service } = this.#parts;
     if (!service.isConfigured)
       throw new CodedError('not_supported', 'this node has no --alertmanager.config.file');
-    await service.post(alerts, undefined, holder);
+    await service.post(alerts, undefined, consumer);
   }
 
-  async postCanaryAlerts(alerts: readonly unknown[], holder?: string): Promise<void> {
-    await this.postAlerts(alerts.map(asCanary), holder);
+  async postCanaryAlerts(alerts: readonly unknown[], consumer?: string): Promise<void> {
+    await this.postAlerts(alerts.map(asCanary), consumer);
   }
 
   async silences(filter: readonly string[]): Promise<unknown> {
@@ -116,9 +116,9 @@ export class NodeAlertmanagerBackend implements AlertmanagerBackend {
     return silenceView(found, this.#deps.clock.nowMs());
   }
 
-  async postSilence(silence: unknown, holder?: string): Promise<{ readonly silenceID: string }> {
+  async postSilence(silence: unknown, consumer?: string): Promise<{ readonly silenceID: string }> {
     await this.#checkAcknowledged(parsePostedSilence(silence));
-    return { silenceID: await this.#parts.silences.put(silence, holder) };
+    return { silenceID: await this.#parts.silences.put(silence, consumer) };
   }
 
   async #checkAcknowledged(request: SilenceRequest): Promise<void> {

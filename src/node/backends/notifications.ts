@@ -53,8 +53,8 @@ export class Notifications implements LiveNotifications {
   }
 
   /** Sends the active notifications, then every change, until the returned function is called. */
-  subscribe(listener: (notification: Notification) => void, holder = ''): (() => void) | undefined {
-    if (!this.#listeners.take({ limit: this.#listenersMax }, listener, holder)) return undefined;
+  subscribe(listener: (notification: Notification) => void, consumer = ''): (() => void) | undefined {
+    if (!this.#listeners.take({ limit: this.#listenersMax }, listener, consumer)) return undefined;
     this.#listenersCount.set(this.#listeners.used);
     for (const notification of this.#active.values()) listener(notification);
     return () => {

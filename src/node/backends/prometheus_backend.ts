@@ -181,7 +181,7 @@ export class NodeBackend implements PrometheusBackend {
     return {
       expr,
       ...range,
-      ...(options.holder !== undefined && { holder: options.holder }),
+      ...(options.consumer !== undefined && { consumer: options.consumer }),
       ...(options.scope && { scope: options.scope }),
       limits: {
         samplesMax,

@@ -72,8 +72,8 @@ export class NodeRemoteBackend implements RemoteBackend {
     const gate = new Gate({
       max: deps.limits.readsMax,
       waitingMax: readsWaitingMax,
-      whenFull: (holder) => {
-        deps.onRefusal?.('remote_read_queue', holder);
+      whenFull: (consumer) => {
+        deps.onRefusal?.('remote_read_queue', consumer);
         return new CodedError('too_many_reads', 'too many remote reads are waiting, try again later');
       },
     });
@@ -138,11 +138,11 @@ export class NodeRemoteBackend implements RemoteBackend {
     });
   }
 
-  #writeRules({ scope, tenant, holder }: Permit): WriteRules {
+  #writeRules({ scope, tenant, consumer }: Permit): WriteRules {
     return {
       scope,
       tenant,
-      holder,
+      consumer,
       metadataOwner: this.#deps.canOwnMetadata?.() === true ? scope : undefined,
     };
   }
@@ -155,8 +155,8 @@ export class NodeRemoteBackend implements RemoteBackend {
     return response;
   }
 
-  async read(body: Uint8Array, signal: AbortSignal, { scope, holder }: Permit = {}): Promise<ReadResponse> {
-    await this.#gate.enter(signal, holder);
+  async read(body: Uint8Array, signal: AbortSignal, { scope, consumer }: Permit = {}): Promise<ReadResponse> {
+    await this.#gate.enter(signal, consumer);
     const id = ++this.#lastId;
     let worker: ActorRef<WorkerMessage> | undefined;
     let isOver = false;
@@ -165,7 +165,7 @@ export class NodeRemoteBackend implements RemoteBackend {
       if (isOver) return;
       isOver = true;
       worker?.tell({ type: 'remoteReadEnd', id });
-      this.#gate.leave(holder);
+      this.#gate.leave(consumer);
     };
     signal.addEventListener('abort', end, { once: true });
     try {

@@ -68,12 +68,15 @@ test('a caller that fills its queue is refused, and others are still served', as
   };
   const listings = new RuleListings(() => parts, systemClock);
   const flood = Array.from({ length: 1010 }, () =>
-    listings.alerts(new AbortController().signal, { holder: 'a' }).then(
+    listings.alerts(new AbortController().signal, { consumer: 'a' }).then(
       () => 'served',
       ({ code }) => code,
     ),
   );
-  const others = [listings.rules({ ...all, holder: 'b' }, signal), listings.alerts(signal, { holder: 'c' })];
+  const others = [
+    listings.rules({ ...all, consumer: 'b' }, signal),
+    listings.alerts(signal, { consumer: 'c' }),
+  ];
   report.resolve({ items: [], warnings: [] });
   await Promise.all(others);
   assert.deepEqual([...new Set(await Promise.all(flood))], ['served', 'unavailable']);

@@ -29,18 +29,18 @@ export class RuleListings {
   }
 
   rules(filter: RulesFilter, signal: AbortSignal): Promise<Reply> {
-    const { scope, holder, excludeAlerts, type } = filter;
+    const { scope, consumer, excludeAlerts, type } = filter;
     const { ruleCatalog } = this.#parts();
     // Alerts decide which rules a restricted caller sees.
     const needsAlerts = type !== 'record' && (!excludeAlerts || scope !== undefined);
-    return this.#respond({ scope, holder, needsAlerts }, signal, function* (groups) {
+    return this.#respond({ scope, consumer, needsAlerts }, signal, function* (groups) {
       const visible = scope === undefined ? groups : yield* groupsIn(scope, groups, ruleCatalog.groups);
       return yield* jsonInSteps(rulesPage(visible, filter), ['groups', 'rules', 'alerts']);
     });
   }
 
-  alerts(signal: AbortSignal, { scope, holder }: Permit = {}): Promise<Reply> {
-    return this.#respond({ scope, holder, needsAlerts: true }, signal, function* (groups) {
+  alerts(signal: AbortSignal, { scope, consumer }: Permit = {}): Promise<Reply> {
+    return this.#respond({ scope, consumer, needsAlerts: true }, signal, function* (groups) {
       const all = distinctGroups(groups)
         .flatMap((group) => group.rules)
         .flatMap((rule): readonly AlertView[] => (rule.type === 'alerting' ? (rule.alerts ?? []) : []));
@@ -49,12 +49,12 @@ export class RuleListings {
   }
 
   async #respond(
-    { scope, holder, needsAlerts }: Permit & { readonly needsAlerts: boolean },
+    { scope, consumer, needsAlerts }: Permit & { readonly needsAlerts: boolean },
     signal: AbortSignal,
     encode: (groups: readonly RuleGroupView[]) => Steps<Uint8Array>,
   ): Promise<Reply> {
     const { reports, rules, ruleCatalog } = this.#parts();
-    await this.#gate.enter(signal, holder);
+    await this.#gate.enter(signal, consumer);
     try {
       const report = await reports.everywhere('rules', signal, { alerts: needsAlerts ? 'parts' : 'none' });
       const groups = rules.withLocalPaths(joinViewParts(report.items));
@@ -62,7 +62,7 @@ export class RuleListings {
       const data = await inSlices(encode(groups), new Pace(this.#clock, signal));
       return { data, warnings: [...report.warnings, ...missing], infos: [] };
     } finally {
-      this.#gate.leave(holder);
+      this.#gate.leave(consumer);
     }
   }
 }

@@ -9,7 +9,7 @@ import {
   ruleSupportProps,
 } from '../../actors/index.ts';
 import {
-  confinedHolderPrefix,
+  confinedConsumerPrefix,
   createAlertmanagerMetrics,
   registerStateMetrics,
 } from '../../alerts/alertmanager/index.ts';
@@ -53,10 +53,10 @@ export function wireAlerting(
   const unsent = flags.isShadow ? new UnsentAlerts(clock) : undefined;
   const sender = new AlertSender(endpoints, { clock, log, registry, unsent });
   const quorum = new QuorumWatch(cluster, clock, flags.minorityAlertDelayMs);
-  const rules = wireRules(context, table, quorum, (posted, fence, holder) => {
+  const rules = wireRules(context, table, quorum, (posted, fence, consumer) => {
     // Rule evaluation does not wait for external Alertmanagers.
     void sender.send(posted);
-    return alerts.post(posted, fence, holder && confinedHolderPrefix + holder);
+    return alerts.post(posted, fence, consumer && confinedConsumerPrefix + consumer);
   });
   const alerts: AlertService = new AlertService({
     system,
@@ -119,7 +119,7 @@ function wireRules(
   context: ClusterContext,
   table: PresentTable,
   quorum: QuorumWatch,
-  sendAlerts: (alerts: readonly PostedAlert[], fence: ShardFence, holder?: string) => Promise<void>,
+  sendAlerts: (alerts: readonly PostedAlert[], fence: ShardFence, consumer?: string) => Promise<void>,
 ): RuleManager {
   const { cluster, system, queryLog } = context;
   const logQuery = queryLog.write.bind(queryLog);

@@ -26,7 +26,7 @@ const forJoining = (request: SelectRequest): SelectRequest => ({
 });
 
 /** Reads raw series of some nodes' shards under one table. */
-export class HoldersStorage implements Storage {
+export class ReplicasStorage implements Storage {
   readonly #attempt: Attempt;
   readonly #sets: readonly ShardsAt[];
   readonly #limits: ReadLimits;
@@ -84,7 +84,7 @@ export class HoldersStorage implements Storage {
     const limits = isDivisible
       ? { ...this.#limits, memoryMax: batchBytesOf(this.#limits.memoryMax) }
       : this.#limits;
-    const storage = new HoldersStorage(this.#attempt, sets, limits);
+    const storage = new ReplicasStorage(this.#attempt, sets, limits);
     const fail = (error: unknown): never => {
       throw isDivisible && isMemoryError(error) ? new BatchTooLargeError() : error;
     };
@@ -118,7 +118,7 @@ export class ClusterStorage implements Storage {
     return this.#fanOut.underOneTable(signal, [request.matchers], async (attempt) => {
       const { whole, scattered } = attempt.assignment;
       const sets = [...whole, ...scattered];
-      const series = await new HoldersStorage(attempt, sets, this.#limits).select(asked, signal);
+      const series = await new ReplicasStorage(attempt, sets, this.#limits).select(asked, signal);
       attempt.tellNear(sets, textOf(request));
       return series;
     });

@@ -8,9 +8,9 @@ import type { CoordinatedResult } from './coordinated_result.ts';
 import { type CoordinatedQuery, Coordinator } from './coordinator.ts';
 import { IncompleteResultError } from './errors.ts';
 import {
-  type Holders,
   MemoryCluster,
   placedAnew,
+  type ShardReplicas,
   scatter,
   testEngine,
   testLimits,
@@ -210,8 +210,9 @@ const [one, two, three] = ['i1', 'i2', 'i3'].map(
 );
 const at = { ...range, endMs: range.startMs, instant: true };
 
-const shard = (...holders: readonly [string, readonly SeriesColumns[]][]): Holders => new Map(holders);
-const threeNodes = (): Holders[] => [
+const shard = (...replicas: readonly [string, readonly SeriesColumns[]][]): ShardReplicas =>
+  new Map(replicas);
+const threeNodes = (): ShardReplicas[] => [
   shard(['a', [one as SeriesColumns]]),
   shard(['b', [two as SeriesColumns]]),
   shard(['c', [three as SeriesColumns]]),
@@ -275,7 +276,7 @@ test('a subexpression that occurs several times is requested once', async () => 
   assert.deepEqual(cluster.calls, ['a partial 0']);
 });
 
-test('of a shard on the move raw series are joined, and a sample that both holders have counts once', async () => {
+test('of a shard on the move raw series are joined, and a sample that both replicas have counts once', async () => {
   const moving = [
     shard(['a', [one as SeriesColumns]], ['b', [one as SeriesColumns]]),
     ...threeNodes().slice(1),
@@ -474,7 +475,7 @@ test("the query's own errors are not taken for gaps, wherever they are found", a
 
 test('an explained query tells what each node did for it', async () => {
   const series = dataset(seededRandom(4));
-  const shards = series.map((one, i): Holders => new Map([[`n${i % 3}`, [one]]]));
+  const shards = series.map((one, i): ShardReplicas => new Map([[`n${i % 3}`, [one]]]));
   const cluster = new MemoryCluster(shards);
   cluster.nearNode = 'n0';
   const text = 'sum(temperature) + on () group_left () count(scalar(temperature) * temperature)';
@@ -495,7 +496,7 @@ test('an explained query tells what each node did for it', async () => {
 
 test("nodes do not send more than the query's memory limit", async () => {
   const series = dataset(seededRandom(3));
-  const shards = series.map((one, i): Holders => new Map([[`n${i % 3}`, [one]]]));
+  const shards = series.map((one, i): ShardReplicas => new Map([[`n${i % 3}`, [one]]]));
   const cluster = new MemoryCluster(shards);
   const execute = cluster.execute.bind(cluster);
   let sent = 0;

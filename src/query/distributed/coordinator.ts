@@ -27,7 +27,7 @@ import {
 } from '../promql/index.ts';
 import { withBroadcastSides } from './broadcast_sides.ts';
 import { isCacheable } from './cache/cacheable.ts';
-import { ClusterStorage, HoldersStorage } from './cluster_storage.ts';
+import { ClusterStorage, ReplicasStorage } from './cluster_storage.ts';
 import type { CoordinatedResult } from './coordinated_result.ts';
 import { IncompleteResultError } from './errors.ts';
 import { type ExternalSeries, withExternal } from './external_series.ts';
@@ -232,7 +232,7 @@ export class Coordinator {
     const { whole, scattered } = attempt.assignment;
     // What lies in this thread is aggregated here, too: without a message, and without encoding its state.
     const { near, far } = attempt.split(whole);
-    const storage = new HoldersStorage(attempt, [...scattered, ...near], limits);
+    const storage = new ReplicasStorage(attempt, [...scattered, ...near], limits);
     const [payloads, here] = await Promise.all([
       attempt.ask(far, request, signal),
       evaluatePartial(this.#engine, fragment.text, fragment, storage, signal, {

@@ -1,6 +1,6 @@
 export { isCacheable } from './cache/cacheable.ts';
-export { RangeCache } from './cache/range_cache.ts';
 export { requestPastChanges } from './cache/request_changes.ts';
+export { ResultCache } from './cache/result_cache.ts';
 export { combineResponses } from './combine.ts';
 export type { CoordinatedResult } from './coordinated_result.ts';
 export { type CoordinatedQuery, Coordinator } from './coordinator.ts';

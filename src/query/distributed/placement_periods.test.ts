@@ -44,7 +44,7 @@ const spreadAt =
 
 /** `ruleAt` gives the labels that placed the samples of the job `big`. A moving shard has every other sample on a second node. */
 function clusterOf(ruleAt: RuleAt, movingShard = -1): MemoryCluster {
-  const holders = Array.from({ length: shards }, (_, shard) => {
+  const replicas = Array.from({ length: shards }, (_, shard) => {
     const nodes = shard === movingShard ? ['n1', 'n2'] : [`n${shard % 3}`];
     const seriesOf = (node: number): SeriesColumns[] =>
       everything
@@ -58,7 +58,7 @@ function clusterOf(ruleAt: RuleAt, movingShard = -1): MemoryCluster {
         .filter(({ values }) => values.length > 0);
     return new Map(nodes.map((name, node) => [name, seriesOf(node)]));
   });
-  const cluster = new MemoryCluster(holders, 2);
+  const cluster = new MemoryCluster(replicas, 2);
   const mixed = [{ job: 'big', labels: ['pod'], changedMs, mixedUntilMs: changedMs + 12 * minute }];
   cluster.placed = { since: 1, rules: mixed, mixed, shardOf };
   return cluster;

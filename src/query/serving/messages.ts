@@ -15,7 +15,7 @@ export interface QueryLimits {
 
 export interface QuerySpec {
   /** Whose share of the queue and the result cache the query uses. */
-  readonly holder?: string | undefined;
+  readonly consumer?: string | undefined;
   readonly expr: string;
   readonly startMs: number;
   readonly endMs: number;

@@ -11,8 +11,8 @@ import {
   inPieces,
   isCacheable,
   plannedReads,
-  type RangeCache,
   type Replicas,
+  type ResultCache,
   requestPastChanges,
   retentionWarnings,
   runBatch,
@@ -43,12 +43,12 @@ export class Queries {
   readonly #replicasFor: (deadlineMs: number, query?: AskingQuery) => Replicas;
 
   readonly #clock: Clock;
-  readonly #cache: RangeCache;
+  readonly #cache: ResultCache;
 
   constructor(
     engine: Engine,
     replicasFor: (deadlineMs: number, query?: AskingQuery) => Replicas,
-    { clock, cache }: { readonly clock: Clock; readonly cache: RangeCache },
+    { clock, cache }: { readonly clock: Clock; readonly cache: ResultCache },
   ) {
     this.#engine = engine;
     this.#clock = clock;
@@ -194,7 +194,7 @@ export class Queries {
     return this.#cache.run(
       {
         key: `${isNear} ${lookbackMs} ${subqueryStepMs} ${JSON.stringify(spec.scope ?? [])} ${expr}`,
-        holder: spec.holder,
+        consumer: spec.consumer,
         startMs,
         endMs,
         stepMs,

@@ -1,19 +1,19 @@
 /** This worker's share of the node's range query cache, and its metrics. */
 
 import { type Clock, Counter, Gauge, type Registry } from '../../lib/base/index.ts';
-import { RangeCache } from '../distributed/index.ts';
+import { ResultCache } from '../distributed/index.ts';
 
 export function createQueryCache(
   bytesMax: number,
   { clock, registry }: { readonly clock: Clock; readonly registry: Registry },
-): RangeCache {
+): ResultCache {
   const steps = new Counter({
     name: 'torchring_query_cache_steps_total',
     help: 'Cacheable range query steps, by source: remembered (a cache hit) or computed.',
     labelNames: ['source'],
     registers: [registry],
   });
-  const cache = new RangeCache(bytesMax, {
+  const cache = new ResultCache(bytesMax, {
     clock,
     onAnswered: (remembered, all) => {
       steps.inc({ source: 'remembered' }, remembered);

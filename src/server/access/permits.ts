@@ -77,7 +77,7 @@ export function permitFor(
   const hasMatcher = role === 'responder' && label !== undefined && silenced.length > 0;
   return {
     ...(name !== undefined && { user: name }),
-    ...(caller !== undefined && { caller, holder: isRestricted ? name : caller }),
+    ...(caller !== undefined && { caller, consumer: isRestricted ? name : caller }),
     ...(scope && { scope }),
     ...(tenant && { tenant }),
     ...(isForRules && { author: authorOf(grants, label, value) }),

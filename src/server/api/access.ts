@@ -55,7 +55,7 @@ export interface Permit {
   /** Who asks, for query activity and usage: the user, the tenant or both. */
   readonly caller?: string | undefined;
   /** Whose share of the pools the request uses. A restricted user has one share, whichever tenants they name. */
-  readonly holder?: string | undefined;
+  readonly consumer?: string | undefined;
   /** The series that the caller may read or write. Absent: all. */
   readonly scope?: SeriesScope | undefined;
   /** For silences: matches the request's tenants. */

@@ -54,7 +54,7 @@ export interface TargetsFilter extends Scoped {
   readonly scrapePool?: string;
 }
 
-export interface RulesFilter extends Scoped, Pick<Permit, 'holder'> {
+export interface RulesFilter extends Scoped, Pick<Permit, 'consumer'> {
   readonly type?: 'alert' | 'record';
   readonly ruleNames: readonly string[];
   readonly ruleGroups: readonly string[];
@@ -97,7 +97,7 @@ export interface LiveNotifications {
    * Sends the active notifications and every change until the returned function is called. Undefined when there are
    * too many listeners.
    */
-  subscribe(listener: (notification: Notification) => void, holder: string): (() => void) | undefined;
+  subscribe(listener: (notification: Notification) => void, consumer: string): (() => void) | undefined;
 }
 
 /** Each operation runs on all nodes, and rejects with CodedError `unavailable`, naming the nodes where it failed. */
@@ -334,13 +334,13 @@ export interface AlertmanagerBackend {
   alertDelivery(query: AlertsQuery): Promise<unknown>;
   notifications(query: NotificationsQuery): Promise<unknown>;
   /** The list as posted, each an object with labels. The error message names the malformed alert. */
-  postAlerts(alerts: readonly unknown[], holder?: string): Promise<void>;
+  postAlerts(alerts: readonly unknown[], consumer?: string): Promise<void>;
   /** The same for alerts that must reach no receiver. */
-  postCanaryAlerts(alerts: readonly unknown[], holder?: string): Promise<void>;
+  postCanaryAlerts(alerts: readonly unknown[], consumer?: string): Promise<void>;
   silences(filter: readonly string[]): Promise<unknown>;
   silence(id: string): Promise<unknown>;
   /** The object as posted, with all required fields. */
-  postSilence(silence: unknown, holder?: string): Promise<{ readonly silenceID: string }>;
+  postSilence(silence: unknown, consumer?: string): Promise<{ readonly silenceID: string }>;
   expireSilence(id: string): Promise<void>;
   reload(): Promise<void>;
 }

@@ -6,7 +6,7 @@ import { Transform } from 'node:stream';
 import type { FastifyInstance } from 'fastify';
 import { FairPool } from '../../lib/base/index.ts';
 import { plainError } from './refusals.ts';
-import { holderOf, retryAfterSeconds, whenOver } from './request_pool.ts';
+import { consumerOf, retryAfterSeconds, whenOver } from './request_pool.ts';
 
 /**
  * Holds the routes that are added to `app` from now on to the budget. A body with a Content-Length is charged before it is
@@ -22,7 +22,7 @@ export function limitBodies(
   app.addHook('preParsing', (request, reply, body, done) => {
     // The client may have disconnected during authentication.
     if (request.raw.destroyed) return done(new Error('the client closed the connection'));
-    const holder = holderOf(request);
+    const consumer = consumerOf(request);
     let isOver = false;
     whenOver(reply, () => {
       isOver = true;
@@ -30,8 +30,8 @@ export function limitBodies(
     });
     const charge = (bytes: number): boolean => {
       if (isOver) return false;
-      if (pool.take(limits, request, holder, pool.sizeOf(request) + bytes)) return true;
-      app.onPoolRefusal?.('request_bodies', holder);
+      if (pool.take(limits, request, consumer, pool.sizeOf(request) + bytes)) return true;
+      app.onPoolRefusal?.('request_bodies', consumer);
       isOver = true;
       reply.header('retry-after', String(retryAfterSeconds));
       plainError(reply, 503, 'too many bytes are being received, try again later');

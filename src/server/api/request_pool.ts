@@ -16,8 +16,8 @@ export const retryAfterSeconds = 2;
 const probe = /\/-\/(healthy|ready|in-sync)$/;
 
 /** The user or tenant, or else the client's address. */
-export const holderOf = (request: FastifyRequest): string =>
-  permitOf(request).holder ?? (request.ip ?? '').replace(/^::ffff:/, '');
+export const consumerOf = (request: FastifyRequest): string =>
+  permitOf(request).consumer ?? (request.ip ?? '').replace(/^::ffff:/, '');
 
 /** Calls `release` when the response has ended or the client has gone, which may have happened during authentication. */
 export function whenOver({ raw, request }: FastifyReply, release: () => void): void {
@@ -53,10 +53,10 @@ export function limitRequests(app: FastifyInstance, limit: number, onRefusal: On
   app.addHook('onRequest', (request, reply, done) => {
     const { url = '', config } = request.routeOptions;
     if (probe.test(url) && (request.method === 'GET' || request.method === 'HEAD')) return done();
-    const [holder, role] = [holderOf(request), config.access?.role];
+    const [consumer, role] = [consumerOf(request), config.access?.role];
     const connection = connectionOf(request);
     const requests = inProgress.get(connection) ?? new Set();
-    if (requests.size > 0 || pool.take(limits, connection, `${kindOf(url, role)} ${holder}`)) {
+    if (requests.size > 0 || pool.take(limits, connection, `${kindOf(url, role)} ${consumer}`)) {
       inProgress.set(connection, requests.add(request));
       whenOver(reply, () => {
         requests.delete(request);
@@ -64,13 +64,13 @@ export function limitRequests(app: FastifyInstance, limit: number, onRefusal: On
       });
       return done();
     }
-    onRefusal('requests', holder);
+    onRefusal('requests', consumer);
     reply.header('retry-after', retryAfterSeconds);
     // Prometheus drops its samples at a 429, and retries a 503.
     plainError(
       reply,
       role === 'writer' ? 503 : 429,
-      `too many concurrent requests from ${holder} (--web.max-connections is ${limit}), try again later`,
+      `too many concurrent requests from ${consumer} (--web.max-connections is ${limit}), try again later`,
     );
   });
 }

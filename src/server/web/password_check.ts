@@ -55,7 +55,7 @@ export class PasswordCheck {
 
   #remember(key: string, user: string, isRight: boolean): void {
     this.#outcomes.set(key, isRight);
-    // All wrong guesses count as one holder, so they evict each other.
+    // All wrong guesses count as one consumer, so they evict each other.
     this.#remembered.set(key, isRight ? user : '');
     for (const evicted of this.#remembered.evictTo(rememberedMax)) this.#outcomes.delete(evicted);
   }

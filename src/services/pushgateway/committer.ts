@@ -44,7 +44,7 @@ export class Committer {
   readonly #log: Logger;
   readonly #onRefusal: OnRefusal | undefined;
   readonly #waiting: Waiting[] = [];
-  readonly #holders = new FairPool<object>();
+  readonly #consumers = new FairPool<object>();
   #current: { readonly term: number; readonly index: GroupIndex } | undefined;
   #isRunning = false;
   #nextSweepMs = 0;
@@ -58,15 +58,15 @@ export class Committer {
 
   /** The change is proposed in `term` or never, so that a delayed message cannot undo later changes. */
   async submit(change: Change, term: number): Promise<Outcome> {
-    const [place, holder = ''] = [{}, 'holder' in change ? change.holder : ''];
+    const [place, consumer = ''] = [{}, 'holder' in change ? change.holder : ''];
     if (!this.#leadsIn(term)) return { kind: 'retry' };
-    if (!this.#holders.take({ limit: waitingMax }, place, holder)) {
-      this.#onRefusal?.('push_queue', holder);
+    if (!this.#consumers.take({ limit: waitingMax }, place, consumer)) {
+      this.#onRefusal?.('push_queue', consumer);
       return { kind: 'retry' };
     }
     const outcome = new Promise<Outcome>((resolve) => this.#waiting.push({ change, term, resolve }));
     if (!this.#isRunning) void this.#drain();
-    return outcome.finally(() => this.#holders.delete(place));
+    return outcome.finally(() => this.#consumers.delete(place));
   }
 
   #leadsIn(term: number): boolean {

@@ -34,7 +34,7 @@ interface PushRequest {
   readonly contentType: string;
   readonly encoding: string;
   readonly ttl: string | undefined;
-  readonly holder?: string | undefined;
+  readonly consumer?: string | undefined;
 }
 
 const commitDeadlineMs = 15_000;
@@ -43,16 +43,16 @@ const retryMs = 100;
 /** Parsing and rendering need much memory, so only two of each run at a time. */
 function limiter(
   waitingMax: number,
-  onFull: (holder: string) => void,
-): <T>(run: () => Promise<T>, holder?: string) => Promise<T> {
-  const whenFull = (holder: string): Error => {
-    onFull(holder);
+  onFull: (consumer: string) => void,
+): <T>(run: () => Promise<T>, consumer?: string) => Promise<T> {
+  const whenFull = (consumer: string): Error => {
+    onFull(consumer);
     return new PushError(503, 'too many concurrent requests, try again later');
   };
   const gate = new Gate({ max: 2, waitingMax, whenFull });
-  return async (run, holder) => {
-    if (!gate.tryEnter(holder)) await gate.enter(new AbortController().signal, holder);
-    return run().finally(() => gate.leave(holder));
+  return async (run, consumer) => {
+    if (!gate.tryEnter(consumer)) await gate.enter(new AbortController().signal, consumer);
+    return run().finally(() => gate.leave(consumer));
   };
 }
 
@@ -64,16 +64,16 @@ function parseTtl(text: string): number {
   }
 }
 
-const encodePush = (labels: LabelPairs, families: StoredFamily[], { holder }: PushRequest): string =>
-  encodeGroup({ labels, families, pushedMs: 0, failedMs: 0, holder }).toString('base64');
+const encodePush = (labels: LabelPairs, families: StoredFamily[], { consumer }: PushRequest): string =>
+  encodeGroup({ labels, families, pushedMs: 0, failedMs: 0, holder: consumer }).toString('base64');
 
 /** The request methods reject with PushError. */
 export class Gateway {
   readonly committer: Committer;
   readonly replica: Replica;
   readonly #deps: Deps;
-  readonly #parsing = limiter(4_096, (holder) => this.#deps.onRefusal('push_queue', holder));
-  readonly #rendering = limiter(64, (holder) => this.#deps.onRefusal('push_read_queue', holder));
+  readonly #parsing = limiter(4_096, (consumer) => this.#deps.onRefusal('push_queue', consumer));
+  readonly #rendering = limiter(64, (consumer) => this.#deps.onRefusal('push_read_queue', consumer));
 
   constructor(deps: Deps) {
     this.#deps = deps;
@@ -83,12 +83,12 @@ export class Gateway {
 
   async push(given: PushRequest): Promise<void> {
     const limits = this.#deps.limits();
-    const request = limits.isFair === true ? given : { ...given, holder: undefined };
+    const request = limits.isFair === true ? given : { ...given, consumer: undefined };
     const labels = parseGroupingKey(request.path);
     const ttlMs = request.ttl === undefined ? this.#deps.ttlMs : parseTtl(request.ttl);
-    const settings = { ttlMs, limits, holder: request.holder };
+    const settings = { ttlMs, limits, holder: request.consumer };
     try {
-      const group = await this.#parsing(() => this.#parse(request, labels), request.holder);
+      const group = await this.#parsing(() => this.#parse(request, labels), request.consumer);
       await this.#commit({ kind: request.isReplace ? 'replace' : 'merge', group, ...settings });
     } catch (error) {
       if (error instanceof InconsistentPush) {

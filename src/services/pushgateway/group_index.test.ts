@@ -5,10 +5,10 @@ import { GroupIndex } from './group_index.ts';
 test('a user can store 12 MiB, and another can push beyond that once the Raft space has room', () => {
   const index = new GroupIndex();
   const payload = new Uint8Array(512 * 1024 - 8);
-  const put = (key: string, holder: string, isFair: boolean) => [
+  const put = (key: string, consumer: string, isFair: boolean) => [
     ...index.put(
       { key, payload, expiresAtMs: 1 },
-      { labels: [['job', key]], families: [], pushedMs: 0, failedMs: 0, holder },
+      { labels: [['job', key]], families: [], pushedMs: 0, failedMs: 0, holder: consumer },
       { groups: 100, series: 1_000, isFair },
     ),
   ];

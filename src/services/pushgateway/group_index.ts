@@ -17,7 +17,7 @@ import type { Steps } from './steps.ts';
 import { metricError } from './validate.ts';
 
 export interface PushLimits {
-  /** From cluster version 0.4: groups name their holder, and the Raft space has room for a reserve. */
+  /** From cluster version 0.4: groups name their consumer, and the Raft space has room for a reserve. */
   readonly isFair?: boolean;
   readonly groups: number;
   readonly series: number;
@@ -26,7 +26,7 @@ export interface PushLimits {
 const resources = ['groups', 'series', 'storedBytes', 'exposedBytes'] as const;
 type Usage = Record<(typeof resources)[number], number>;
 
-/** 12 MiB of metrics, and room for the holders' names. */
+/** 12 MiB of metrics, and room for the consumers' names. */
 const storedBytesMax = 13 * 1024 * 1024;
 
 function poolLimits({ groups, series, isFair = false }: PushLimits): Record<keyof Usage, PoolLimits> {
@@ -80,13 +80,13 @@ export class GroupIndex {
     const old = this.#groups.get(entry.key);
     const indexed = yield* this.#describe(entry, group, old);
     yield* this.#checkTypes(indexed, old);
-    const { holder = '' } = group;
-    if (limits !== undefined) this.#checkLimits(indexed, holder, poolLimits(limits));
+    const consumer = group.holder ?? '';
+    if (limits !== undefined) this.#checkLimits(indexed, consumer, poolLimits(limits));
     this.remove(entry.key);
     this.#groups.set(entry.key, indexed);
     for (const key of indexed.metricKeys) this.#metricKeys.add(key);
     this.#count(indexed, 1);
-    for (const resource of resources) this.#pools[resource].set(entry.key, holder, indexed.usage[resource]);
+    for (const resource of resources) this.#pools[resource].set(entry.key, consumer, indexed.usage[resource]);
   }
 
   /** Returns the group's storage ID, if it existed. */
@@ -173,14 +173,14 @@ export class GroupIndex {
   /** A push that adds nothing is accepted also after a limit has been lowered. */
   #checkLimits(
     { entry, usage }: IndexedGroup,
-    holder: string,
+    consumer: string,
     limits: Record<keyof Usage, PoolLimits>,
   ): void {
     for (const resource of resources) {
-      if (this.#pools[resource].admits(limits[resource], entry.key, holder, usage[resource])) continue;
+      if (this.#pools[resource].admits(limits[resource], entry.key, consumer, usage[resource])) continue;
       throw new PushError(
         429,
-        `the push would exceed ${holder === '' ? '' : 'your share of '}the limit of ${limits[resource].limit} ${limitNames[resource]}; delete unused groups or set a TTL`,
+        `the push would exceed ${consumer === '' ? '' : 'your share of '}the limit of ${limits[resource].limit} ${limitNames[resource]}; delete unused groups or set a TTL`,
       );
     }
   }

@@ -37,7 +37,7 @@ export class RemoteWrites {
   readonly #hashSeed = systemRandom().below(2 ** 32);
   /** By protocol, tenant and scope. */
   readonly #decoders = new Map<string, Decoder>();
-  readonly #holders = new FairPool<string>();
+  readonly #consumers = new FairPool<string>();
   readonly #limited = new FairPool<string>();
   readonly #cacheBytes: () => number;
 
@@ -85,7 +85,7 @@ export class RemoteWrites {
 
   #forget(keys: readonly string[]): void {
     for (const key of keys)
-      for (const index of [this.#decoders, this.#holders, this.#limited]) index.delete(key);
+      for (const index of [this.#decoders, this.#consumers, this.#limited]) index.delete(key);
   }
 
   #decoder(key: string, sender: Omit<RemoteWriteRequest, 'body'>): Decoder {
@@ -104,8 +104,8 @@ export class RemoteWrites {
           : new RemoteWrite2Decoder({ ...options, zeroSamples });
     }
     this.#decoders.set(key, decoder);
-    this.#holders.set(key, sender.holder ?? '');
-    this.#forget(this.#holders.evictTo(decodersMax));
+    this.#consumers.set(key, sender.consumer ?? '');
+    this.#forget(this.#consumers.evictTo(decodersMax));
     return decoder;
   }
 }

@@ -133,7 +133,7 @@ test('a replica that was down gets the records it missed, and then those that ca
 test('a full copy replaces records that were flushed, or that a deletion has overtaken', async (context) => {
   const matchers = [Matcher.create(MatchType.Equal, '__name__', 'new_70')];
   for (const [change, kind] of [
-    [(pair: Pair) => pair.stores[0].flushHead(), 'windowEnd'],
+    [(pair: Pair) => pair.stores[0].flushHead(), 'blockEnd'],
     [(pair: Pair) => pair.stores[0].delete(matchers, 0, Infinity), 'batch'],
   ] as const) {
     const pair = await Pair.open(context);
@@ -144,7 +144,7 @@ test('a full copy replaces records that were flushed, or that a deletion has ove
 });
 
 test('a frame that a busy replica could not store is sent again alone; a lost block starts over', async (context) => {
-  for (const [status, windows] of [
+  for (const [status, blocks] of [
     ['failed', 1],
     ['noBlock', 2],
   ] as const) {
@@ -152,7 +152,7 @@ test('a frame that a busy replica could not store is sent again alone; a lost bl
     await pair.miss(() => pair.stores[0].flushHead());
     pair.intercept = ([frame]) => (frame?.kind === 'piece' && pair.count('piece') === 1 ? status : undefined);
     await pair.assertCaughtUp();
-    assert.deepEqual([pair.count('window'), pair.count('piece')], [windows, 2]);
+    assert.deepEqual([pair.count('block'), pair.count('piece')], [blocks, 2]);
   }
 });
 
@@ -163,7 +163,7 @@ test('a block that the replica already has is sent by its header only', async (c
   const matchers = [Matcher.create(MatchType.Equal, '__name__', 'new_7210')];
   await pair.miss(() => pair.stores[0].delete(matchers, beginMs + 61_000, Infinity));
   await pair.assertCaughtUp();
-  assert.deepEqual([pair.count('window'), pair.count('piece')], [1, 0]);
+  assert.deepEqual([pair.count('block'), pair.count('piece')], [1, 0]);
 });
 
 test('a catch-up whose reads fail is tried again', async (context) => {
@@ -206,7 +206,7 @@ test('a handed-off batch loses what was deleted since it was read, and waits for
 });
 
 test('a deletion at any step of a full copy applies to the copied samples', async (context) => {
-  for (const step of ['window', 'piece', 'windowEnd', 'batch']) {
+  for (const step of ['block', 'piece', 'blockEnd', 'batch']) {
     const pair = await Pair.open(context);
     await pair.miss(() =>
       step === 'batch' ? pair.stores[0].applyDeletions([], 0) : pair.stores[0].flushHead(),
@@ -229,7 +229,7 @@ test('a block without deleted series is not copied again after a deletion', asyn
     for (const node of [pair.a, pair.b]) node.learnDeletion('new_7270');
   });
   await pair.assertCaughtUp();
-  assert.deepEqual([pair.count('window'), pair.count('piece')], [1, 0]);
+  assert.deepEqual([pair.count('block'), pair.count('piece')], [1, 0]);
 });
 
 test('a stalled copy delays neither a deletion nor a flush, and includes the flushed samples', async (context) => {

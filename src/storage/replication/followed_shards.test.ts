@@ -62,7 +62,7 @@ class World {
   readonly passed: string[] = [];
   isPassedOn = true;
   readonly #node = new ReplicaNode('b', this.scheduler, this.#store, async ([frame]) => {
-    if (frame?.kind === 'window') this.passed.push(`${Buffer.from(frame.bytes)}`);
+    if (frame?.kind === 'block') this.passed.push(`${Buffer.from(frame.bytes)}`);
     return encodeStatuses(new Map([[0, this.isPassedOn ? 'hasBlock' : 'stale']]));
   });
 
@@ -241,24 +241,24 @@ test('the owner accepts handed-off blocks from one node at a time, once all awai
   const take = (kind: ReplicaFrame['kind'], stream: number, name: string): Promise<string | undefined> =>
     world.take({ kind: 'handOver', epoch }, { kind, epoch, stream, bytes: Buffer.from(name) });
   world.table({});
-  assert.equal(await take('window', 7, 'a'), 'stale', 'as a replica');
+  assert.equal(await take('block', 7, 'a'), 'stale', 'as a replica');
   world.table({ owner: 'b', epoch: 3 });
-  assert.equal(await take('window', 7, 'a'), 'stale');
+  assert.equal(await take('block', 7, 'a'), 'stale');
   world.table({ owner: 'b', epoch: 4, holders: ['c'] });
   epoch = 4;
-  assert.equal(await take('window', 7, 'known'), 'hasBlock');
-  assert.equal(await take('window', 7, 'b'), 'ok');
-  assert.equal(await take('window', 8, 'c'), 'failed', 'another has its turn');
+  assert.equal(await take('block', 7, 'known'), 'hasBlock');
+  assert.equal(await take('block', 7, 'b'), 'ok');
+  assert.equal(await take('block', 8, 'c'), 'failed', 'another has its turn');
   assert.equal(await take('piece', 8, 'c'), 'noBlock');
   assert.equal(await take('piece', 7, 'b'), 'ok');
   assert.deepEqual(world.passed, []);
-  assert.equal(await take('windowEnd', 7, 'b'), 'ok');
+  assert.equal(await take('blockEnd', 7, 'b'), 'ok');
   assert.deepEqual(world.passed, ['b', 'b'], 'before and after it is stored');
-  assert.equal(await take('window', 8, 'c'), 'ok');
+  assert.equal(await take('block', 8, 'c'), 'ok');
   world.isPassedOn = false;
-  assert.equal(await take('windowEnd', 8, 'c'), 'noBlock');
-  assert.equal(await take('window', 9, 'd'), 'ok');
-  assert.equal(await take('window', 7, 'e'), 'failed');
+  assert.equal(await take('blockEnd', 8, 'c'), 'noBlock');
+  assert.equal(await take('block', 9, 'd'), 'ok');
+  assert.equal(await take('block', 7, 'e'), 'failed');
   world.scheduler.clock.advance(10_000);
-  assert.equal(await take('window', 7, 'e'), 'ok', 'a silent sender loses its turn');
+  assert.equal(await take('block', 7, 'e'), 'ok', 'a silent sender loses its turn');
 });

@@ -151,7 +151,7 @@ export class FrameReceiver {
     const block = this.#block;
     let status: FrameStatus = 'ok';
     try {
-      if (kind === 'window') {
+      if (kind === 'block') {
         if (block !== undefined && block.stream !== stream && nowMs - block.lastFrameMs < turnMs)
           return 'failed';
         // The sender has to apply the deletions up to the start of the intake. Later ones cover the block with tombstones.
@@ -164,7 +164,7 @@ export class FrameReceiver {
       }
       // The end frame may arrive twice.
       if (block?.stream !== stream)
-        return kind === 'windowEnd' && (await this.#store.hasBlock(bytes)) ? 'hasBlock' : 'noBlock';
+        return kind === 'blockEnd' && (await this.#store.hasBlock(bytes)) ? 'hasBlock' : 'noBlock';
       block.lastFrameMs = nowMs;
       noteStreamed(bytes.length);
       if (kind === 'piece') return await block.intake.put(bytes).then(() => 'ok');

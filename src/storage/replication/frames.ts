@@ -10,16 +10,16 @@ const frameKinds = [
   'definitions',
   'record',
   'batch',
-  'window',
+  'block',
   'piece',
-  'windowEnd',
+  'blockEnd',
   'handOver',
 ] as const;
 
 type FrameKind = (typeof frameKinds)[number];
 
 /** Frames that a block comes in. */
-export const blockKinds: ReadonlySet<FrameKind> = new Set(['window', 'piece', 'windowEnd']);
+export const blockKinds: ReadonlySet<FrameKind> = new Set(['block', 'piece', 'blockEnd']);
 
 export interface ReplicaFrame {
   readonly shard: number;
@@ -29,7 +29,7 @@ export interface ReplicaFrame {
   readonly stream: number;
   /**
    * `begin`: starts a stream, no payload. `definitions`: the labels of series IDs. `record`: a record of the owner's
-   * WAL. `batch`: older data, an encoded write batch under `dataEpoch`, merged at any age. `window`: the header of a
+   * WAL. `batch`: older data, an encoded write batch under `dataEpoch`, merged at any age. `block`: the header of a
    * block that follows in pieces; the end frame repeats it. All frames of a block share a stream that no other block
    * uses. `handOver`: the following frames are a handoff to the shard's owner, from a node that has known the series
    * placement since table version `dataEpoch`.

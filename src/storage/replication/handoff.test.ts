@@ -70,7 +70,7 @@ class World {
       control: this.control,
       random: seededRandom(1),
       peers: inboxPeers(this.control),
-      moves: { begin: () => undefined, leave: () => Promise.resolve() },
+      moves: { begin: () => undefined, awaitBudget: () => Promise.resolve() },
       queryTimeoutMs,
     },
   );
@@ -145,7 +145,7 @@ test('blocks are handed off unchanged, and skipped if the owner has them', async
     assert.equal(frame?.epoch, 4);
     message.replyTo.ok([encodeStatuses(new Map([[0, response]]))]);
   }
-  assert.deepEqual(sent, ['window a', 'window b', 'window b', 'piece b1', 'piece b2', 'windowEnd b']);
+  assert.deepEqual(sent, ['block a', 'block b', 'block b', 'piece b1', 'piece b2', 'blockEnd b']);
   assert.equal(await world.reports(), 1);
   assert.deepEqual(world.written, ['3@3']);
 });

@@ -39,7 +39,7 @@ interface Deps extends BlockDeps {
   readonly log: Logger;
   readonly registry: Registry;
   readonly control: ActorRef<ControlMessage>;
-  readonly moves: Pick<Moves, 'begin' | 'leave'>;
+  readonly moves: Pick<Moves, 'begin' | 'awaitBudget'>;
   /** How long a query may run, and so still read handed-off data. */
   readonly queryTimeoutMs: number;
   /** The shard's unsent remote write positions, for the owner to continue from. */
@@ -272,7 +272,7 @@ export class Handoff {
   async #giveBatch(shard: number, owner: string, batch: ExportedBatch, lastDeletion = 0): Promise<void> {
     const samples = batch.refs.length;
     const isOver = this.#watch(shard);
-    await this.#deps.moves.leave(shard, owner, samples);
+    await this.#deps.moves.awaitBudget(shard, owner, samples);
     if (isOver()) throw unavailable(`shard ${shard} has moved or was split`);
     const { limited } = await this.#router.write(shard, batch, { handOverEpoch: batch.epoch, lastDeletion });
     if (limited > 0) throw unavailable(`${owner} has no room for ${limited} samples now`);
@@ -283,7 +283,7 @@ export class Handoff {
   async handOffBlock(shard: number, copy: BlockCopy): Promise<void> {
     const { owner = '', epoch = 0 } = this.#view.table.shards[shard] ?? {};
     const isOver = this.#watch(shard);
-    const budget = (bytes: number): Promise<void> => this.#deps.moves.leave(shard, owner, 0, bytes);
+    const budget = (bytes: number): Promise<void> => this.#deps.moves.awaitBudget(shard, owner, 0, bytes);
     const route = { node: owner, shard, epoch, placedSince: this.#view.placedSince, isOver, budget };
     const lastDeletion = this.#view.deletions.appliedTo(copy);
     const delivery = await sendBlock(copy, { ...route, lastDeletion }, this.#deps);

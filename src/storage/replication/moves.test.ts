@@ -24,7 +24,7 @@ test('a transfer waits for its budget and reports its progress', async () => {
   ]);
   moves.begin(0, 'b');
   let isSent = false;
-  void moves.leave(0, 'b', 500, 5_000).then(() => {
+  void moves.awaitBudget(0, 'b', 500, 5_000).then(() => {
     isSent = true;
   });
   await scheduler.runFor(2_000);

@@ -7,7 +7,7 @@ import type { ActorRef } from '../../lib/runtime/index.ts';
 import type { ClusterView, ControlMessage, HostedShards } from '../shards/index.ts';
 
 /** Longer than any piece should wait; the transfer restarts then. */
-const leaveDeadlineMs = 600_000;
+const budgetDeadlineMs = 600_000;
 /** Estimated wire size of a sample, until some were sent. */
 const sampleBytesGuess = 20;
 /** A longer pause restarts the rate measurement. */
@@ -64,7 +64,7 @@ export class Moves {
   }
 
   /** Resolves when a piece of the shard may be sent; its size is estimated if unknown. */
-  async leave(
+  async awaitBudget(
     shard: number,
     to: string,
     samples: number,
@@ -73,7 +73,7 @@ export class Moves {
     const copies = this.#view.table.shards[shard]?.inSync.length ?? 0;
     await this.#control.ask<void>(
       (replyTo) => ({ type: 'mayMove', bytes, copies, replyTo }),
-      leaveDeadlineMs,
+      budgetDeadlineMs,
     );
     this.#add(this.#progress.get(keyOf(shard, to)), samples, bytes);
     if (samples > 0) this.#add(this.#sum, samples, bytes);

@@ -42,7 +42,7 @@ const nothingCopied = { resumedShards: 0, records: 0, wholeShards: 0, samples: 0
 export interface PeerDeps extends BlockDeps {
   readonly view: ClusterView;
   readonly control: ActorRef<ControlMessage>;
-  readonly moves: Pick<Moves, 'begin' | 'leave'>;
+  readonly moves: Pick<Moves, 'begin' | 'awaitBudget'>;
   readonly log: Logger;
   readonly catchUps: Counter;
   /** When this worker last split its shards, on the monotonic clock. */
@@ -101,7 +101,7 @@ export class ReplicaPeer {
 
   /** Resolves when the rate limit allows sending this much. */
   async budget(follower: Follower, { samples = 0, records = 0, bytes = 0 }: Partial<Copied>): Promise<void> {
-    await this.#deps.moves.leave(follower.shard, this.#node, samples, bytes);
+    await this.#deps.moves.awaitBudget(follower.shard, this.#node, samples, bytes);
     if (!this.#catchingUp.has(follower)) return;
     this.#copied.samples += samples;
     this.#copied.records += records;

@@ -51,7 +51,7 @@ export async function sendBlock(copy: BlockCopy, route: BlockRoute, deps: BlockD
       deps.clock,
       route.isOver,
     );
-  const begun = await send('window', copy.head);
+  const begun = await send('block', copy.head);
   if (begun !== 'ok') return begun;
   for await (const bytes of copy.pieces()) {
     await route.budget(bytes.length);
@@ -60,7 +60,7 @@ export async function sendBlock(copy: BlockCopy, route: BlockRoute, deps: BlockD
     if (delivery !== 'ok') return delivery;
   }
   // Release 0.3.0 recognizes a repeated end only without digests.
-  const ended = await send('windowEnd', (await copy.headWithDigests?.()) ?? copy.head, copy.head);
+  const ended = await send('blockEnd', (await copy.headWithDigests?.()) ?? copy.head, copy.head);
   return ended === 'hasBlock' ? 'ok' : ended;
 }
 

@@ -5,7 +5,7 @@ import { placeOf } from './log_matching.ts';
 
 export function quorumCommits(): Checker {
   /** The nodes that ever had an entry on disk, by index and term; a disk may be lost later. */
-  const holders = new Map<number, Set<string>>();
+  const storedBy = new Map<number, Set<string>>();
   const judged = new Set<number>();
   /** Every change of the voters that was written anywhere; a leader counts by one as soon as it has it. */
   const written = new Map<number, Config>();
@@ -18,7 +18,7 @@ export function quorumCommits(): Checker {
     judged.add(place);
     agreed = entry.voters ?? agreed;
     const later = [...written.values()].filter(({ index }) => index > entry.index);
-    const have = holders.get(place);
+    const have = storedBy.get(place);
     const suffices = [agreed, ...later.map(({ voters }) => voters)].some(
       (voters) => voters.filter((voter) => have?.has(voter)).length * 2 > voters.length,
     );
@@ -34,7 +34,7 @@ export function quorumCommits(): Checker {
         const place = placeOf(entry);
         const { index, voters } = entry;
         if (voters !== undefined) written.set(place, { index, voters });
-        holders.set(place, (holders.get(place) ?? new Set()).add(disk.bootstrap?.selfId ?? ''));
+        storedBy.set(place, (storedBy.get(place) ?? new Set()).add(disk.bootstrap?.selfId ?? ''));
       }
     },
     applied({ id, disk }, effect) {

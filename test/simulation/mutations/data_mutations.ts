@@ -50,9 +50,9 @@ export const dataMutations: readonly Mutation[] = [
     handOver('else await this.#giveBatch(shard, owner, part, lastDeletion);', ''),
   ),
   broken('resubmits within the out-of-order window only', handOver('handOverEpoch: batch.epoch, ', '')),
-  broken('resubmits no sealed windows', handOver('await this.handOffBlock(shard, part);', 'continue;')),
+  broken('resubmits no blocks', handOver('await this.handOffBlock(shard, part);', 'continue;')),
   broken(
-    'copies a shard without its sealed windows',
+    'copies a shard without its blocks',
     catchUp('let delivery: Delivery;', "if ('head' in part) continue; let delivery: Delivery;"),
   ),
   broken('resumes a log too late', stream("'probe', sequence)", "'probe', state.now.sequence)")),

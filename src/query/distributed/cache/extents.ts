@@ -1,4 +1,4 @@
-/** A cache of computed range query steps, by query. Its largest holder loses the least recently used. Pure. */
+/** A cache of computed range query steps, by query. Its largest consumer loses the least recently used. Pure. */
 
 import { atOnce, FairPool, type Steps } from '../../../lib/base/index.ts';
 import { lowerBound } from '../../../lib/model/index.ts';
@@ -35,7 +35,7 @@ function bytesOf({ series }: Pick<Extent, 'series'>): number {
 
 export class Extents {
   readonly bytesMax: number;
-  readonly #extents = new Map<string, { readonly extent: Extent; readonly holder: string }>();
+  readonly #extents = new Map<string, { readonly extent: Extent; readonly consumer: string }>();
   readonly #pool = new FairPool<string>();
 
   constructor(bytesMax: number) {
@@ -49,7 +49,7 @@ export class Extents {
   get(key: string): Extent | undefined {
     const found = this.#extents.get(key);
     if (found === undefined) return undefined;
-    this.#pool.set(key, found.holder, this.#pool.sizeOf(key));
+    this.#pool.set(key, found.consumer, this.#pool.sizeOf(key));
     return found.extent;
   }
 
@@ -59,12 +59,12 @@ export class Extents {
   }
 
   /** One that would take more than a quarter of the memory is not kept. */
-  set(key: string, extent: Extent, holder = ''): void {
+  set(key: string, extent: Extent, consumer = ''): void {
     this.delete(key);
     const bytes = bytesOf(extent) + key.length;
     if (bytes > this.bytesMax / 4) return;
-    this.#extents.set(key, { extent, holder });
-    this.#pool.set(key, holder, bytes);
+    this.#extents.set(key, { extent, consumer });
+    this.#pool.set(key, consumer, bytes);
     for (const evicted of this.#pool.evictTo(this.bytesMax)) this.#extents.delete(evicted);
   }
 

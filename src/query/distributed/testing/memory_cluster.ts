@@ -38,7 +38,7 @@ export const testEngine = (): Engine =>
   new Engine({ limits: testLimits, features: { experimentalFunctions: true }, clock: systemClock });
 
 /** For one shard, the series on each node. More than one node means that the shard is moving. */
-export type Holders = ReadonlyMap<string, readonly SeriesColumns[]>;
+export type ShardReplicas = ReadonlyMap<string, readonly SeriesColumns[]>;
 
 class SeriesShards extends GivenStorage implements LocalShards {
   readonly #labels: readonly Labels[];
@@ -102,10 +102,10 @@ const first = <T>(limit: number, values: T[]): T[] => (limit > 0 ? values.slice(
 export class MemoryCluster implements Replicas {
   readonly #engine: Engine;
   readonly #workers: number;
-  #shards: readonly Holders[];
+  #shards: readonly ShardReplicas[];
   #tableVersion = 1;
   /** What the coordinator knows of the table; nodes always know the newest. */
-  #known: { version: number; shards: readonly Holders[] };
+  #known: { version: number; shards: readonly ShardReplicas[] };
   /** Nodes that all members know to be down. */
   readonly away: Map<string, { readonly isSettled: boolean }> = new Map();
   /** Nodes that fail when they are asked, with what they fail. */
@@ -131,7 +131,7 @@ export class MemoryCluster implements Replicas {
   /** The asking thread is worker 0 of this node. */
   nearNode: string | undefined;
 
-  constructor(shards: readonly Holders[], workers = 1, engine: Engine = testEngine()) {
+  constructor(shards: readonly ShardReplicas[], workers = 1, engine: Engine = testEngine()) {
     this.#engine = engine;
     this.#shards = shards;
     this.#workers = workers;
@@ -139,7 +139,7 @@ export class MemoryCluster implements Replicas {
   }
 
   /** A new table; the coordinator hears of it when a node tells it that its own is old. */
-  move(shards: readonly Holders[]): void {
+  move(shards: readonly ShardReplicas[]): void {
     this.#tableVersion++;
     this.#shards = shards;
   }
@@ -151,10 +151,10 @@ export class MemoryCluster implements Replicas {
     const add = (to: Map<string, number[]>, node: string, shard: number): void => {
       to.set(node, [...(to.get(node) ?? []), shard]);
     };
-    for (const [shard, holders] of this.#known.shards.entries()) {
-      const living = [...holders.keys()].filter((node) => !this.away.has(node));
+    for (const [shard, replicas] of this.#known.shards.entries()) {
+      const living = [...replicas.keys()].filter((node) => !this.away.has(node));
       for (const node of living) add(living.length === 1 ? whole : scattered, node, shard);
-      for (const node of holders.keys()) if (this.away.has(node)) add(missing, node, shard);
+      for (const node of replicas.keys()) if (this.away.has(node)) add(missing, node, shard);
     }
     const list = (of: Map<string, number[]>): ShardsAt[] =>
       [...of].map(([nodeId, shards]) => ({ nodeId, shards }));
@@ -213,7 +213,7 @@ export class MemoryCluster implements Replicas {
     if (this.placed.mixed.some((mixed) => mixed.job === job)) return undefined;
     const isOf = ({ labels }: SeriesColumns): boolean =>
       labels.get('job') === job && labels.get('instance') === instance;
-    return this.#shards.findIndex((holders) => [...holders.values()].some((series) => series.some(isOf)));
+    return this.#shards.findIndex((replicas) => [...replicas.values()].some((series) => series.some(isOf)));
   }
 
   get near(): NearReplicas | undefined {
@@ -246,7 +246,7 @@ export class MemoryCluster implements Replicas {
 export function scatter(
   series: readonly SeriesColumns[],
   shape: { readonly nodes: number; readonly shards: number; readonly random: Random },
-): Holders[] {
+): ShardReplicas[] {
   const { nodes, shards, random } = shape;
   const lists = Array.from({ length: shards }, (): SeriesColumns[] => []);
   const places = new Map<string, number>();
@@ -269,11 +269,11 @@ export function scatter(
 }
 
 /** The shards after the series of a job have got other places: what is newer than `cutMs` lies in the next shard. */
-export function placedAnew(shards: readonly Holders[], job: string, cutMs: number): Holders[] {
+export function placedAnew(shards: readonly ShardReplicas[], job: string, cutMs: number): ShardReplicas[] {
   const before = ({ timestamps }: SeriesColumns): number => timestamps.filter((time) => time <= cutMs).length;
   const isOfJob = ({ labels }: SeriesColumns): boolean => labels.get('job') === job;
-  return shards.map((holders, shard) => {
-    const kept = [...holders].map(([node, list]): [string, readonly SeriesColumns[]] => {
+  return shards.map((replicas, shard) => {
+    const kept = [...replicas].map(([node, list]): [string, readonly SeriesColumns[]] => {
       return [node, list.map((one) => (isOfJob(one) ? part(one, 0, before(one)) : one))];
     });
     const from = shards.at(shard - 1) ?? new Map();

@@ -54,17 +54,17 @@ const everyAlert: AlertsQuery = {
 const forbidden = (message: string): ApiError => new ApiError('bad_data', message, { status: 403 });
 
 export function withPermit(backend: AlertmanagerBackend, permit: Permit): PermittedAlertmanager {
-  const { scope, user, holder } = permit;
+  const { scope, user, consumer } = permit;
   const postSilence = (silence: unknown): ReturnType<AlertmanagerBackend['postSilence']> =>
-    backend.postSilence(user === undefined ? silence : { ...(silence as object), createdBy: user }, holder);
+    backend.postSilence(user === undefined ? silence : { ...(silence as object), createdBy: user }, consumer);
   const all: PermittedAlertmanager = {
     status: () => backend.status(),
     alerts: (query) => backend.alerts(query),
     alertGroups: (query) => backend.alertGroups(query),
     alertDelivery: (query) => backend.alertDelivery(query),
     notifications: (query) => backend.notifications(query),
-    postAlerts: (alerts) => backend.postAlerts(admitAlerts(alerts as Alert[], permit), holder),
-    postCanaryAlerts: (alerts) => backend.postCanaryAlerts(admitAlerts(alerts as Alert[], permit), holder),
+    postAlerts: (alerts) => backend.postAlerts(admitAlerts(alerts as Alert[], permit), consumer),
+    postCanaryAlerts: (alerts) => backend.postCanaryAlerts(admitAlerts(alerts as Alert[], permit), consumer),
     silences: (filter) => backend.silences(filter),
     silence: (id) => backend.silence(id),
     postSilence,

@@ -14,7 +14,7 @@ const unreadBytesMax = 64 * 1024;
 export function registerNotificationRoutes(app: FastifyInstance, backend: PrometheusBackend): void {
   app.get('/notifications', needs.viewer, (_request, reply) => sendData(reply, backend.notifications.list()));
   app.get('/notifications/live', needs.viewer, (request, reply) => {
-    const { holder = '' } = permitOf(request);
+    const { consumer = '' } = permitOf(request);
     const { raw } = reply;
     const waiting: Notification[] = [];
     let isOpen = false;
@@ -23,10 +23,10 @@ export function registerNotificationRoutes(app: FastifyInstance, backend: Promet
       else if (raw.writableLength > unreadBytesMax) raw.destroy();
       else raw.write(`data: ${goJson(notification)}\n\n`);
     };
-    const unsubscribe = backend.notifications.subscribe(tell, holder);
+    const unsubscribe = backend.notifications.subscribe(tell, consumer);
     reply.headers({ 'content-type': 'text/event-stream', 'cache-control': 'no-cache' });
     if (unsubscribe === undefined) {
-      app.onPoolRefusal?.('live_notifications', holder);
+      app.onPoolRefusal?.('live_notifications', consumer);
       return reply.code(204).send();
     }
     reply.hijack();

@@ -148,8 +148,8 @@ export function registerStatusRoutes(
     await sendResponse(reply, await blaming('match_target', response));
   });
   app.get('/rules', needs.viewer, async (request, reply) => {
-    const { holder } = permitOf(request);
-    const filter = { ...rulesFilter(Params.of(request)), ...(holder !== undefined && { holder }) };
+    const { consumer } = permitOf(request);
+    const filter = { ...rulesFilter(Params.of(request)), ...(consumer !== undefined && { consumer }) };
     await sendResponse(reply, await backend.rules(scoped(filter, request), clientSignal(request, reply)));
   });
   app.get('/alerts', needs.viewer, async (request, reply) => {

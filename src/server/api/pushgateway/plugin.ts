@@ -20,7 +20,7 @@ interface PushgatewayBackend {
     contentType: string;
     encoding: string;
     ttl: string | undefined;
-    holder: string | undefined;
+    consumer: string | undefined;
   }): Promise<void>;
   delete(path: string): Promise<void>;
   wipe(): Promise<void>;
@@ -50,7 +50,7 @@ function sendError(error: unknown, reply: FastifyReply, bodyBytesMax: number): F
     return plainError(reply, 413, `the body exceeds --pushgateway.max-body-size (${bodyBytesMax} bytes)`);
   }
   const status = error instanceof ApiError ? (error.status ?? 500) : statusCode;
-  if (status === 429) reply.server.onPoolRefusal?.('pushed_groups', permitOf(reply.request).holder ?? '');
+  if (status === 429) reply.server.onPoolRefusal?.('pushed_groups', permitOf(reply.request).consumer ?? '');
   if (status === 503) reply.header('retry-after', retryAfterSeconds);
   return plainError(reply, status, errorText(error));
 }
@@ -81,7 +81,7 @@ function registerChanges(
     }
     await gateway.push({
       path,
-      holder: permitOf(request).holder,
+      consumer: permitOf(request).consumer,
       isReplace: method === 'PUT',
       body: (request.body as Buffer | undefined) ?? Buffer.alloc(0),
       contentType: contentTypes.get(request) ?? '',

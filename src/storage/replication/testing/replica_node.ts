@@ -40,7 +40,7 @@ export class ReplicaNode {
     };
     this.replication = new Replication(this.view, hosted, {
       ...{ ...shared, system, control: this.control, registry: this.registry },
-      moves: { begin: () => undefined, leave: () => Promise.resolve() },
+      moves: { begin: () => undefined, awaitBudget: () => Promise.resolve() },
       peers: {
         replicate: async (_, frames, encode) => {
           const payload = encode(frames).slice();

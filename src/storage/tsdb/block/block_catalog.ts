@@ -40,7 +40,7 @@ export class Generations {
 
   take(startMs: number): number {
     const generation = this.#next.get(startMs) ?? 0;
-    assert(generation <= generationMax, `the window at ${startMs} ms has too many generations`);
+    assert(generation <= generationMax, `the block at ${startMs} ms has too many generations`);
     this.#next.set(startMs, generation + 1);
     return generation;
   }

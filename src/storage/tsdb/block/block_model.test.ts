@@ -117,8 +117,8 @@ const flushing: fc.Arbitrary<BlockFlush> = fc
   })
   .map(({ at, rows, ...rest }) => {
     const startMs = at * blockRangeMs;
-    const inWindow = distinct(rows.map((one) => ({ ...one, t: startMs + one.t })));
-    return { kind: 'seal' as const, startMs, rows: inWindow, ...rest };
+    const inBlock = distinct(rows.map((one) => ({ ...one, t: startMs + one.t })));
+    return { kind: 'seal' as const, startMs, rows: inBlock, ...rest };
   });
 const receiving: fc.Arbitrary<Receiving> = fc
   .record({
@@ -127,11 +127,11 @@ const receiving: fc.Arbitrary<Receiving> = fc
   })
   .map(({ at, parts }) => {
     const startMs = at * blockRangeMs;
-    const inWindow = parts.map((part) => ({
+    const inBlock = parts.map((part) => ({
       ...part,
       rows: distinct(part.rows.map((one) => ({ ...one, t: startMs + one.t }))),
     }));
-    return { kind: 'receive' as const, startMs, parts: inWindow };
+    return { kind: 'receive' as const, startMs, parts: inBlock };
   });
 const nowMs = fc.integer({ min: 2, max: 5 * dayBlocks }).map((at) => at * blockRangeMs);
 const change: fc.Arbitrary<Change> = fc.oneof(

@@ -5,7 +5,7 @@ import type { BlockHeader } from './block_header.ts';
 import type { SeriesSource } from './block_writer.ts';
 
 export interface FlushRequest {
-  /** A multiple of `windowMs`; the block covers `windowMs` from there. */
+  /** A multiple of `blockRangeMs`; the block covers `blockRangeMs` from there. */
   readonly startMs: number;
   /** The highest epoch under which the samples were written. */
   readonly epoch: number;

@@ -107,7 +107,7 @@ test('what is compacted lies in a day, and leaves no sibling that it overlaps', 
         assert.ok(!overlap(a, b));
         assert.ok(
           (dayOf(a) + 1) * compactedBlockRangeMs + blockRangeMs > nowMs,
-          'a day that is over is one window',
+          'a day that is over is one block',
         );
       }
     }

@@ -39,9 +39,9 @@ export function blockKey(
 ): Uint8Array<ArrayBuffer> {
   const seconds = id.startMs / 1000;
   assert(shard >= 0 && shard <= shardMax, 'the shard of a key fits 16 bits');
-  assert(Number.isInteger(seconds), 'a window starts at a full second');
-  assert(seconds >= 0 && seconds <= startSecondsMax, "a window's start fits 40 bits");
-  assert(id.generation >= 0 && id.generation <= generationMax, "a window's generation fits 16 bits");
+  assert(Number.isInteger(seconds), 'a block starts at a full second');
+  assert(seconds >= 0 && seconds <= startSecondsMax, "a block's start fits 40 bits");
+  assert(id.generation >= 0 && id.generation <= generationMax, "a block's generation fits 16 bits");
   assert(number >= 0 && number <= 0xffff_ffff, 'the number of a key fits 32 bits');
   // Byte by byte: a DataView would give each of the thousands of keys of a query a buffer outside the heap.
   const key = new Uint8Array(blockKeyBytes);

@@ -53,5 +53,5 @@ export function lengthForAge(ageMs: number): number {
   return compactedLengthsMs.findLast((lengthMs) => lengthMs * 10 <= ageMs) ?? compactedBlockRangeMs;
 }
 
-assert(compactedBlockRangeMs % blockRangeMs === 0, 'joined windows hold whole windows');
+assert(compactedBlockRangeMs % blockRangeMs === 0, 'joined blocks hold whole blocks');
 assert(sliceBudgetMs < sliceMs, 'work pauses before the slice is over');

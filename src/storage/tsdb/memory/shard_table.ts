@@ -2,8 +2,8 @@
  * What the head knows about each shard. Numbers that appending touches stand in one array, a cache line per shard; the
  * rest is an object that comes with the shard's first series, so that an empty shard costs 64 bytes.
  *
- * An append finds its shard's "hot" window and epoch nearly always as the last one left them, and then has neither to
- * look at the floor nor to note that there are samples of that window and epoch: three comparisons in place of both.
+ * An append finds its shard's "hot" block range and epoch nearly always as the last one left them, and then has neither to
+ * look at the floor nor to note that there are samples of that block range and epoch: three comparisons in place of both.
  */
 import type { HeadCut } from './head_cut.ts';
 import type { OutOfOrderSamples } from './out_of_order_samples.ts';

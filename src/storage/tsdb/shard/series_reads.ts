@@ -2,7 +2,7 @@
 import { type Labels, Matcher, MatchType, type SeriesColumns } from '../../../lib/model/index.ts';
 import { type ShardParts, selectFromShard } from './shard_queries.ts';
 
-/** A place in a shard's deletions. Its holder finds all later ones through `next`; the others are garbage. */
+/** A place in a shard's deletions. A reader that keeps it finds all later ones through `next`; the others are garbage. */
 export interface DeletionCursor {
   next?: DeletionCursor & {
     readonly matchers: readonly Matcher[];

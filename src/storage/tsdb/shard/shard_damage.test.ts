@@ -141,7 +141,7 @@ async function examine(disk: MemoryDisk, exam: Examination, kind: string, damage
       `${missing} vanished silently`,
     );
     for (const error of refused) assertNamed(error);
-    assert.ok(refused.length <= 1, `${refused.length} windows can't be read`);
+    assert.ok(refused.length <= 1, `${refused.length} blocks can't be read`);
     await goOn(shard);
     await store.close();
     store = await openStore(disk, spy);

@@ -81,7 +81,7 @@ export class MemoryDisk {
     return keys.filter((key) => isLive(Buffer.from(key, 'hex')));
   }
 
-  #holderOf(key: string): Database {
+  #databaseOf(key: string): Database {
     const holds = ([number, { current }]: [number, Database]): boolean =>
       current.has(key) && this.#liveKeys(number, [key]).length > 0;
     return this.#database([...this.#databases].findLast(holds)?.[0]);
@@ -109,12 +109,12 @@ export class MemoryDisk {
   }
 
   /** The stored bytes themselves, so that a test can damage them. */
-  value(key: string, database: Database = this.#holderOf(key)): Uint8Array | undefined {
+  value(key: string, database: Database = this.#databaseOf(key)): Uint8Array | undefined {
     return database.current.get(key);
   }
 
   set(key: string, value: Uint8Array): void {
-    this.#holderOf(key).set(key, value);
+    this.#databaseOf(key).set(key, value);
   }
 
   /** Everything since the last sync is gone, except the changes of folders that `survives` picks. */
@@ -148,7 +148,7 @@ export class MemoryDisk {
     return this.keys.filter((key) => key >= from && key < to);
   }
 
-  delete(key: string, database: Database = this.#holderOf(key)): void {
+  delete(key: string, database: Database = this.#databaseOf(key)): void {
     database.set(key, undefined);
   }
 }

@@ -82,7 +82,7 @@ export class ArrayModel {
   follow(headers: readonly BlockHeader[], flushed: readonly Row[]): { gone: Block[]; hasCome: boolean } {
     const gone = this.blocks.filter(({ id }) => !headers.some((header) => idOf(header) === id));
     const come = headers.filter((header) => !this.blocks.some(({ id }) => id === idOf(header)));
-    assert.ok(come.length <= 1, 'a change makes one window');
+    assert.ok(come.length <= 1, 'a change makes one block');
     const kept = this.blocks.filter((block) => !gone.includes(block));
     const [header] = come;
     if (header === undefined) {

@@ -5,7 +5,7 @@ import { Labels, PastChanges } from '../../../lib/model/index.ts';
 import { parseExpr } from '../../../lib/promql/index.ts';
 import type { MatrixSeries, QueryResult } from '../../promql/index.ts';
 import { isCacheable } from './cacheable.ts';
-import { RangeCache } from './range_cache.ts';
+import { ResultCache } from './result_cache.ts';
 
 const minuteMs = 60_000;
 const seriesCount = 4;
@@ -17,7 +17,7 @@ class World {
   readonly #samples = labels.map(() => new Map<number, number>());
   /** One of two sources has the even series, the other the odd ones. */
   readonly places = [new PastChanges(), new PastChanges()];
-  readonly cache: RangeCache;
+  readonly cache: ResultCache;
   remembered = 0;
   hasWarning = false;
   /** Of steps before this time. */
@@ -29,7 +29,7 @@ class World {
     const onAnswered = (remembered: number): void => {
       this.remembered += remembered;
     };
-    this.cache = new RangeCache(bytesMax, { clock, onAnswered });
+    this.cache = new ResultCache(bytesMax, { clock, onAnswered });
   }
 
   write(series: number, timeMs: number, value: number): void {

@@ -16,23 +16,23 @@ const stepsMin = 8;
 export interface CachedRange {
   /** Queries with the same text mean the same, but for their range. */
   readonly key: string;
-  readonly holder?: string | undefined;
+  readonly consumer?: string | undefined;
   readonly startMs: number;
   readonly endMs: number;
   readonly stepMs: number;
 }
 
-export interface RangeCacheDeps {
+export interface ResultCacheDeps {
   readonly clock: Clock;
   /** Called with the number of cached steps and the total. */
   readonly onAnswered: (rememberedSteps: number, steps: number) => void;
 }
 
-export class RangeCache {
+export class ResultCache {
   readonly #extents: Extents;
-  readonly #deps: RangeCacheDeps;
+  readonly #deps: ResultCacheDeps;
 
-  constructor(bytesMax: number, deps: RangeCacheDeps) {
+  constructor(bytesMax: number, deps: ResultCacheDeps) {
     this.#extents = new Extents(bytesMax);
     this.#deps = deps;
   }
@@ -119,7 +119,7 @@ export class RangeCache {
       series = joined(series, within(known.series, lastMs + 1, youngerMs));
       extent = { marks, startMs: olderMs, endMs: youngerMs, series, infos };
     }
-    this.#extents.set(key, extent, range.holder);
+    this.#extents.set(key, extent, range.consumer);
   }
 }
 
