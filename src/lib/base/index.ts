@@ -1,7 +1,7 @@
 export { AssertionError, assert } from './assert.ts';
 export { ByteBudget } from './byte_budget.ts';
 export { ByteFormatError, ByteReader, ByteWriter, concatBytes } from './bytes.ts';
-export { type Clock, delay, systemClock, type Timer } from './clock.ts';
+export { type Clock, delay, pause, systemClock, type Timer } from './clock.ts';
 export { ClockSteps, wallOriginMs } from './clock_steps.ts';
 export { noteStreamed } from './dead_buffers.ts';
 export { CodedError, errorText } from './errors.ts';
@@ -29,6 +29,8 @@ export { ProtobufCursor, Wire } from './protobuf_cursor.ts';
 export { type Random, seededRandom, shuffle, systemRandom } from './random.ts';
 export { ChargedBytes, type PageOptions, type ReadBudget, SortedPage } from './read_budget.ts';
 export { type Observations, poolQuantiles, RecentSummary } from './recent_summary.ts';
+export { repeat } from './repeat.ts';
+export { type Backoff, backoffMs, retry } from './retry.ts';
 export { hostOfServerName, serverNameOf } from './server_name.ts';
 export { snappyCompress } from './snappy/compress.ts';
 export { SnappySizeError, snappyUncompress } from './snappy/uncompress.ts';

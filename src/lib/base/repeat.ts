@@ -1,0 +1,31 @@
+/** Periodic work on an injected clock. */
+import type { Clock, Timer } from './clock.ts';
+
+/**
+ * Calls `run` after each pause, until the result is cancelled, which also aborts the signal. If `run` returns a promise,
+ * the next pause begins when that settles, so runs never overlap. `run` must handle its own errors.
+ */
+export function repeat(
+  clock: Clock,
+  pauseMs: number | (() => number),
+  run: (signal: AbortSignal) => unknown,
+): Timer {
+  const cancelled = new AbortController();
+  let timer: Timer;
+  const schedule = (): void => {
+    if (cancelled.signal.aborted) return;
+    timer = clock.after(typeof pauseMs === 'number' ? pauseMs : pauseMs(), fire);
+  };
+  const fire = (): void => {
+    const running = run(cancelled.signal);
+    if (running instanceof Promise) void running.finally(schedule);
+    else schedule();
+  };
+  schedule();
+  return {
+    cancel() {
+      timer.cancel();
+      cancelled.abort();
+    },
+  };
+}
