@@ -475,7 +475,6 @@ export class ClusterNode {
       metrics: this.#metrics,
       log,
       unlisted,
-      canSplitSnapshots: () => this.hasVersion('0.4'),
     });
     const raft = { ...defaultRaftOptions, ...this.#options.raft };
     const settings = { nodeId, expect, hasSeeds: join.length > 0, shards, copies, raft };

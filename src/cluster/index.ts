@@ -1,6 +1,6 @@
 export { ClockMonitor, type ClockReading } from './clocks/clock_monitor.ts';
 export type { ClusterDeps, ClusterNode } from './cluster_node.ts';
-export { consumerOfEntry, spaceLimits, spaceLimitsAt } from './control/bounded_space.ts';
+export { consumerOfEntry, spaceLimits } from './control/bounded_space.ts';
 export {
   type BucketChange,
   type BucketClaim,

@@ -14,7 +14,6 @@ const retryMs = 1_000;
 interface Cluster {
   readonly isProvisional: boolean;
   table(): ShardTable | undefined;
-  hasVersion(version: '0.4'): boolean;
   propose(command: ControlCommand): Promise<void>;
 }
 
@@ -60,7 +59,6 @@ export class KnownSplits {
     this.#timer = undefined;
     if (missing === undefined || cluster.isProvisional || this.#isStopped) return;
     this.#timer = clock.after(retryMs, () => this.#repeatMissing());
-    if (!cluster.hasVersion('0.4')) return;
     cluster
       .propose({ kind: 'split', ...missing })
       .catch((error: unknown) => log.debug({ err: errorText(error) }, 'Failed to repeat a split; retrying'));

@@ -12,7 +12,7 @@ const snapshot = { lastIndex: 9, lastTerm: 1, voters: [], state };
 const message: RaftMessage = { from: 'a', to: 'b', term: 1, sentMs: 0, body: { kind: 'snapshot', snapshot } };
 
 /** Raft emits the snapshot during a call of the peer, again while it is queued, and again while it is being sent. */
-async function sentBatches(canSplit: boolean): Promise<RaftBatch[]> {
+async function sentBatches(): Promise<RaftBatch[]> {
   const batches: RaftBatch[] = [];
   const call = async (_address: string, _method: string, batch: RaftBatch) => {
     batches.push(batch);
@@ -22,7 +22,6 @@ async function sentBatches(canSplit: boolean): Promise<RaftBatch[]> {
     metrics: { raftCalls: { inc: () => undefined } } as never,
     log: silentLogger,
     unlisted: { incarnation: 0, hear: () => undefined },
-    canSplitSnapshots: () => canSplit,
   });
   assert.equal(outbox.answer('b', () => outbox.add(message)).length, 0);
   outbox.add(message);
@@ -33,7 +32,7 @@ async function sentBatches(canSplit: boolean): Promise<RaftBatch[]> {
 }
 
 test('a large snapshot is sent once, in parts, and arrives whole after an attempt that lost a part', async () => {
-  const batches = await sentBatches(true);
+  const batches = await sentBatches();
   const joiner = new SnapshotJoiner();
   assert.equal(batches.length, 3);
   assert.throws(() => batches.toSpliced(1, 1).map((batch) => joiner.join(batch)), /out of order/);
@@ -41,13 +40,5 @@ test('a large snapshot is sent once, in parts, and arrives whole after an attemp
   assert.deepEqual(
     received.map(({ body }) => body.kind === 'snapshot' && state.equals(body.snapshot.state)),
     [true],
-  );
-});
-
-test('before cluster version 0.4, a snapshot is sent whole', async () => {
-  const messages = (await sentBatches(false)).flatMap((batch) => batch.messages);
-  assert.deepEqual(
-    messages.map(({ body }) => body.case),
-    ['snapshot'],
   );
 });

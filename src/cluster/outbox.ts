@@ -27,7 +27,6 @@ export class PeerOutbox {
   readonly #metrics: ClusterMetrics;
   readonly #log: Logger;
   readonly #unlisted: Pick<UnlistedData, 'incarnation' | 'hear'>;
-  readonly #canSplitSnapshots: () => boolean;
   /** The peers that a large snapshot is being sent to. */
   readonly #restoring = new Set<string>();
   readonly #waiting = new Map<string, RaftMessage[]>();
@@ -42,10 +41,8 @@ export class PeerOutbox {
       readonly metrics: ClusterMetrics;
       readonly log: Logger;
       readonly unlisted: Pick<UnlistedData, 'incarnation' | 'hear'>;
-      readonly canSplitSnapshots: () => boolean;
     },
   ) {
-    this.#canSplitSnapshots = deps.canSplitSnapshots;
     this.#pool = pool;
     this.#addressOf = addressOf;
     this.#metrics = deps.metrics;
@@ -106,7 +103,7 @@ export class PeerOutbox {
       const isLarge = waiting.some(isLargeSnapshot);
       if (isLarge) this.#restoring.add(id);
       const replies: RaftMessage[] = [];
-      for (const batch of isLarge && this.#canSplitSnapshots() ? splitSnapshots(whole) : [whole]) {
+      for (const batch of isLarge ? splitSnapshots(whole) : [whole]) {
         const answer = await this.#pool.call(address, 'raft', batch, { deadlineMs: callDeadlineMs });
         this.#metrics.raftCalls.inc({ outcome: 'ok' });
         this.#unlisted.hear(id, Number(answer.unlistedIncarnation));

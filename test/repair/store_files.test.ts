@@ -1,4 +1,5 @@
 /** Real files of both engines, damaged while the store is closed. */
+
 import assert from 'node:assert/strict';
 import {
   cpSync,
@@ -21,6 +22,7 @@ import { DiskStoreFiles } from '../../src/storage/tsdb/integrity/disk_store_file
 import { StoreIntegrity } from '../../src/storage/tsdb/integrity/store_integrity.ts';
 import type { ShardStore } from '../../src/storage/tsdb/shard/shard_store.ts';
 import { openStoreDirectory, type StoreDirectory } from '../../src/storage/tsdb/shard/store_directory.ts';
+import { engineLayout } from '../../src/storage/tsdb/testing/engine_layout.ts';
 import { batchOf, type Row, storeOptions } from '../../src/storage/tsdb/testing/fixtures.ts';
 import { testedEngines } from '../../src/storage/tsdb/testing/tested_engines.ts';
 import { recordKey } from '../../src/storage/tsdb/wal/keys.ts';
@@ -41,11 +43,16 @@ interface Opened {
 }
 
 /** Opens the store, and once more if a scrub finds damage, as a worker does. */
-async function open(path: string, engine: EngineName, clock = new VirtualClock(nowMs)): Promise<Opened> {
+async function open(
+  path: string,
+  engine: EngineName,
+  clock = new VirtualClock(nowMs),
+  hasFiles = true,
+): Promise<Opened> {
   const options = storeOptions({ clock, openEngine: engineNamed(engine), snapshotSamplesMin: Infinity });
   const integrity = new StoreIntegrity(new DiskStoreFiles(path, engine), { ...options, clock });
   const directory = await integrity.retryAfterRepair(() =>
-    openStoreDirectory(path, { ...options, integrity, awaitsUpgrade: true }),
+    openStoreDirectory(path, { ...options, integrity, engineLayout: engineLayout(!hasFiles) }),
   );
   const shard = await directory.openShard(0).catch(() => undefined);
   await integrity.assess([0], { oldestMs: startMs, oldestInHeadMs: startMs + 2 * hourMs, nowMs });
@@ -61,8 +68,7 @@ async function open(path: string, engine: EngineName, clock = new VirtualClock(n
 /** A block of two hours in a table or in a file of its own, and two hours in the engine's WAL. */
 async function populate(path: string, engine: EngineName, hasFiles: boolean): Promise<void> {
   for (const half of [0, 1]) {
-    const { directory, shard } = await open(join(path, 'store-0'), engine);
-    if (hasFiles) await directory.migration.allow();
+    const { directory, shard } = await open(join(path, 'store-0'), engine, undefined, hasFiles);
     for (let step = (half * steps) / 2; step < ((half + 1) * steps) / 2; step++) {
       const timeMs = startMs + step * stepMs;
       const rows = Array.from(

@@ -135,17 +135,14 @@ test('a cluster that bootstraps from a directory of 128 shards and two empty nod
   for (const node of founders) await writer.assertComplete(node.url);
 });
 
-test('under --cluster.hold-version the directory stays readable for 0.3.0, and a split is refused', async (context) => {
+test('a restart and a joining node keep the number of shards, whatever their flags', async (context) => {
   const nodes = new TestNodes(context);
-  let node = await nodes.start({ name: 'node-1', flags: ['--cluster.shards=4', '--cluster.hold-version'] });
+  let node = await nodes.start({ name: 'node-1', flags: ['--cluster.shards=4'] });
   await node.ready();
-  const before = identityOf(node);
-  node = await restart(nodes, node, '--workers=3', '--cluster.hold-version', '--cluster.shards=8');
+  node = await restart(nodes, node, '--workers=3', '--cluster.shards=8');
   assert.match(node.logLines().join(), /Ignoring --cluster.shards/);
-  await assert.rejects(split(node), { code: 3, stdout: /cluster version is below 0\.4/ });
   const joiner = await nodes.start({ name: 'node-2', flags: [`--cluster.join=${node.clusterAddress}`] });
   await joiner.ready();
   assert.deepEqual([identityOf(joiner).shards, identityOf(joiner).formatVersion], [4, 1]);
-  await node.stop();
-  assert.deepEqual(identityOf(node), { ...before, formatVersion: 1, stores: 2 });
+  assert.equal(identityOf(node).shards, 4);
 });

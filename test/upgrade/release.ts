@@ -3,12 +3,12 @@ import { execFileSync } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-export const release = { version: '0.3.0', commit: 'f4bc698e28d94449368b6733dc23719468c348df' } as const;
+export const release = { version: '0.4.0', commit: '71f4206cc889d4a7ff75c85a4d18667d952de124' } as const;
 
 /** Its data still opens, but it cannot run beside this checkout. */
 export const refusedRelease = {
-  version: '0.2.0',
-  commit: '4fbe1a3c8bb6585bcf9d6880ac066487e0c654ba',
+  version: '0.3.0',
+  commit: 'f4bc698e28d94449368b6733dc23719468c348df',
 } as const;
 
 const root = join(import.meta.dirname, '../..');

@@ -32,7 +32,6 @@ class World {
   /** Of the node that was made last. */
   registry = new Registry();
   readonly transfers: string[] = [];
-  isUpgraded = true;
   /** How far the services' monotonic clocks have jumped, as after a pause. */
   pausedMs = 0;
   /** Delivers each envelope that was held back because it has the text `delayed`. */
@@ -70,7 +69,6 @@ class World {
         keyed: () => ({ get: () => undefined, entries: () => [] }),
         propose: async () => undefined,
         catchUp: async () => true,
-        hasVersion: () => this.isUpgraded,
         transferLeadership: async (to) => void this.transfers.push(to),
       },
       quorum: { mayActAlone: true, onChange: () => undefined },
@@ -174,16 +172,6 @@ test('a node that wakes from a pause does not forward alerts whose deadline has 
   await world.scheduler.runUntilSettled(posting).catch(() => undefined);
   await world.scheduler.runFor(100);
   assert.equal(await world.shown(a), 0);
-});
-
-test('no ticket is requested while the leader may run release 0.3.0', async () => {
-  const world = new World();
-  world.isUpgraded = false;
-  const [a, b] = [world.node('a'), world.node('b')];
-  world.elect('a');
-  await world.post(b);
-  assert.equal(await world.shown(a), 1);
-  assert.ok(!world.envelopes.some((text) => text.includes('ticket')));
 });
 
 test('a node without alertmanager.yml posts to a leader that has one, and notifies nobody if no node has one', async () => {

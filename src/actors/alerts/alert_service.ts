@@ -78,7 +78,6 @@ export interface AlertServiceDeps {
     | 'keyed'
     | 'propose'
     | 'catchUp'
-    | 'hasVersion'
     | 'proposer'
     | 'table'
     | 'transferLeadership'
@@ -373,10 +372,9 @@ export class AlertService {
     }
   }
 
-  /** Posts to this node's own dispatcher arrive in order, and release 0.3.0 issues no tickets. */
+  /** Posts to this node's own dispatcher arrive in order. */
   get #needsTicket(): boolean {
-    const { cluster } = this.#deps;
-    return this.notifier !== cluster.nodeId && cluster.hasVersion('0.4');
+    return this.notifier !== this.#deps.cluster.nodeId;
   }
 
   /** `leader` led when the request began. If it has had no dispatcher since, it lacks alertmanager.yml. */

@@ -7,10 +7,7 @@ import type { DiskMessage } from '../../storage/replication/index.ts';
 
 export const diskName = 'disk';
 
-type Cluster = Pick<
-  ClusterNode,
-  'nodeId' | 'propose' | 'table' | 'isProvisional' | 'diskState' | 'hasVersion'
->;
+type Cluster = Pick<ClusterNode, 'nodeId' | 'propose' | 'table' | 'isProvisional' | 'diskState'>;
 
 export function diskProps(cluster: Cluster): ActorProps<DiskMessage> {
   const refusingWorkers = new Set<number>();
@@ -30,11 +27,7 @@ export function diskProps(cluster: Cluster): ActorProps<DiskMessage> {
 /** To the cluster, damage is the same as a power loss: the node has valid samples, but perhaps not all of them. */
 async function reportLoss(cluster: Cluster, shards: readonly number[], splits: number): Promise<number> {
   const { nodeId } = cluster;
-  await cluster.propose(
-    cluster.hasVersion('0.4')
-      ? { kind: 'shardsDamaged', nodeId, shards, splits }
-      : { kind: 'powerLost', nodeId },
-  );
+  await cluster.propose({ kind: 'shardsDamaged', nodeId, shards, splits });
   const table = cluster.table();
   if (table === undefined || cluster.isProvisional)
     throw new CodedError('unavailable', 'there is no committed shard table');

@@ -117,7 +117,7 @@ export interface ReportFilter {
   readonly grants?: Grants;
   /** A selector that the labels of targets must pass. */
   readonly matchTarget?: string;
-  /** Of rules. Absent from release 0.3, which expects the alerts within their groups. */
+  /** Of rules. */
   readonly alerts?: 'none' | 'parts';
 }
 

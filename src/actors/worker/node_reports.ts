@@ -3,7 +3,6 @@
  * the requesting node merges them, and names the nodes that did not respond.
  */
 
-import { joinViewParts } from '../../alerts/rules/index.ts';
 import type { ClusterNode } from '../../cluster/index.ts';
 import { type Clock, CodedError, errorText, nextTurn, type Problem } from '../../lib/base/index.ts';
 import type { LocalWorkers } from '../control/local_workers.ts';
@@ -77,7 +76,7 @@ export class Reports {
     if (provider !== undefined) return [encoder.encode(JSON.stringify([await provider(filter)]))];
     switch (kind) {
       case 'rules':
-        return this.#ruleViews(filter);
+        return this.#rules.views(filter.alerts !== 'none');
       case 'problems':
         return this.#problems();
       case 'clock':
@@ -104,12 +103,6 @@ export class Reports {
       default:
         throw new CodedError('unknown_report', `there is no report ${JSON.stringify(kind)}`);
     }
-  }
-
-  async #ruleViews({ alerts }: ReportFilter): Promise<Uint8Array[]> {
-    const chunks = await this.#rules.views(alerts !== 'none');
-    if (alerts !== undefined) return chunks;
-    return [encoder.encode(JSON.stringify(joinViewParts(await this.#parse(chunks))))];
   }
 
   /** A worker that is busy or restarting must not hide the problems of the other threads. */

@@ -201,8 +201,6 @@ class WorkerBehavior implements Behavior<Message> {
       hasQuorum: hasTable && view.hasQuorum,
       allowsLongBlocks: hasTable,
     });
-    if (hasTable && view.hasVersion('0.4'))
-      for (const { migration } of this.#parts.hosted.directories) void migration.allow();
     this.#parts.limiter.update();
     connections.reconcile();
     replication.reconcile();

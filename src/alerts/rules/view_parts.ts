@@ -53,7 +53,7 @@ export function* encodeViewParts(listings: readonly GroupListing[]): Steps<Uint8
   return [...chunks, encoder.encode(JSON.stringify(parts))];
 }
 
-/** Adds the alerts to their groups, in place. A group from release 0.3 already has them. */
+/** Adds the alerts to their groups, in place. */
 export function joinViewParts(parts: readonly unknown[]): RuleGroupView[] {
   const groups: RuleGroupView[] = [];
   for (const part of parts as readonly (RuleGroupView | AlertPart)[]) {

@@ -48,7 +48,7 @@ function overLimit(whose: string, { entries, bytes = 0 }: typeof spaceLimits.rul
   );
 }
 
-type Cluster = Pick<ClusterNode, 'keyed' | 'propose' | 'catchUp' | 'hasVersion'>;
+type Cluster = Pick<ClusterNode, 'keyed' | 'propose' | 'catchUp'>;
 
 export class RuleGroupStore {
   readonly #cluster: Cluster;
@@ -117,11 +117,6 @@ export class RuleGroupStore {
   }
 
   async #commit(updates: readonly EntryUpdate[]): Promise<void> {
-    if (!this.#cluster.hasVersion('0.4'))
-      throw new CodedError(
-        'unavailable',
-        'the rules API needs cluster version 0.4; finish the upgrade of all nodes first',
-      );
     await this.#cluster.propose({ kind: 'updateEntries', updates }, deadlineMs);
   }
 }

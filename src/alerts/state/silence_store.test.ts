@@ -5,7 +5,7 @@ import { ControlState } from '../../cluster/testing/control_state.ts';
 import { VirtualClock } from '../../lib/runtime/testing/index.ts';
 import { SilenceStore } from './silence_store.ts';
 
-function world(countMax: number, isUpgraded = true) {
+function world(countMax: number) {
   const [state, clock, seen] = [new ControlState(), new VirtualClock(), { reads: 0 }];
   const counted = <T>(value: T): T => {
     seen.reads++;
@@ -18,7 +18,6 @@ function world(countMax: number, isUpgraded = true) {
         entries: () => Array.from(state.entries(space), counted),
         changesSince: (mark) => state.changesSince(space, mark),
       }),
-      hasVersion: () => isUpgraded,
       propose: async (command) => void state.apply(await command),
     },
     clock,
@@ -83,15 +82,14 @@ test('the Raft state holds more than 50,000 silences only from cluster version 0
   const put = (key: string) =>
     state.apply({ kind: 'setSilence', entry: { key, payload: new Uint8Array(), expiresAtMs: 1 } });
   for (let i = 0; i < 50_005; i++) put(`${i}`);
-  state.apply({ kind: 'raiseVersion', version: clusterVersions['0.4'] });
+  state.apply({ kind: 'raiseVersion', version: clusterVersions['0.5'] });
   put('reserve');
   restored.restore(state.snapshot());
   assert.equal([...restored.entries('silence')].length, 50_001);
 });
 
-test('an acknowledgement waits for cluster version 0.4, and is still one after a restore', async () => {
+test('an acknowledgement is still one after a restore', async () => {
   const fields = { acknowledges: { fingerprint: 'f', startsAt: new Date(5_000).toISOString() } };
-  await assert.rejects(world(10, false).put('shop', '', fields), /need cluster version 0.4/);
   const [first, second] = [world(10), world(10)];
   const id = await first.put('shop', '', fields);
   await second.store.restore(first.store.get(id) ?? {});

@@ -1,6 +1,6 @@
 /** Silences in the Raft state: read on any node, changed by a proposal. */
 import { randomUUID } from 'node:crypto';
-import { type ClusterNode, type KeyedEntry, spaceLimitsAt } from '../../cluster/index.ts';
+import { type ClusterNode, type KeyedEntry, spaceLimits } from '../../cluster/index.ts';
 import { type Clock, CodedError, FairPool, type OnRefusal } from '../../lib/base/index.ts';
 import {
   BadSilenceError,
@@ -32,7 +32,7 @@ function decode({ key, payload }: KeyedEntry): Silence {
 }
 
 export class SilenceStore {
-  readonly #cluster: Pick<ClusterNode, 'keyed' | 'propose' | 'hasVersion'>;
+  readonly #cluster: Pick<ClusterNode, 'keyed' | 'propose'>;
   readonly #clock: Clock;
   readonly #limits: SilenceLimits;
   readonly #onRefusal: OnRefusal | undefined;
@@ -44,7 +44,7 @@ export class SilenceStore {
   #mark: object | undefined;
 
   constructor(
-    cluster: Pick<ClusterNode, 'keyed' | 'propose' | 'hasVersion'>,
+    cluster: Pick<ClusterNode, 'keyed' | 'propose'>,
     clock: Clock,
     limits: SilenceLimits = defaultSilenceLimits,
     onRefusal?: OnRefusal,
@@ -153,7 +153,7 @@ export class SilenceStore {
   }
 
   #refusalOf({ key, payload }: KeyedEntry, consumer: string): string | undefined {
-    const ceiling = spaceLimitsAt(this.#cluster.hasVersion('0.4')).silence.entries;
+    const ceiling = spaceLimits.silence.entries;
     const limit = Math.min(this.#limits.countMax || silencesMax, silencesMax);
     if (!this.#count.admits({ limit, ceiling }, key, consumer))
       return `exceeded maximum number of silences: ${this.#count.used} (limit: ${limit})`;
@@ -163,11 +163,6 @@ export class SilenceStore {
 
   async #commitWithinLimits(change: SilenceChange): Promise<string> {
     const silence = change.put[0] as Silence;
-    // A leader of release 0.3.0 would take it for a plain silence, and mute the next incident too.
-    if (silence.acknowledges !== undefined && !this.#cluster.hasVersion('0.4'))
-      throw new BadSilenceError(
-        'acknowledgements need cluster version 0.4: finish the upgrade, or create a silence',
-      );
     const [entry, consumer = ''] = [this.#entryOf(silence), silence.holder];
     if (entry.payload.length > entryBytesMax)
       throw new BadSilenceError(

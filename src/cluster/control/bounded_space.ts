@@ -33,7 +33,7 @@ const earlierLimits: typeof spaceLimits = {
   push: { entries: 30_000, bytes: 12 * mebibyte },
 };
 
-export const spaceLimitsAt = (isFair: boolean): typeof spaceLimits => (isFair ? spaceLimits : earlierLimits);
+const spaceLimitsAt = (isFair: boolean): typeof spaceLimits => (isFair ? spaceLimits : earlierLimits);
 
 const sizeOf = ({ key, payload }: KeyedEntry): number => key.length + payload.length;
 

@@ -6,14 +6,18 @@
 import type { ControlMember } from './members.ts';
 
 /** The protocol number of each release whose formats a running member may lack. A released number never changes. */
-export const clusterVersions = { '0.4': 3 } as const;
+export const clusterVersions = { '0.5': 4 } as const;
 export type ClusterVersion = keyof typeof clusterVersions;
 
 /** The version of a cluster that has not committed one, and of releases 0.1.0 and 0.2.0. */
 export const oldestVersion = 1;
-/** That of release 0.3.0. Older nodes are refused, so every cluster may be raised to it. */
-export const previousVersion = 2;
-export const newestVersion: number = clusterVersions['0.4'];
+/** That of release 0.3.0, at which release 0.4.0 can hold a cluster. */
+export const version03 = 2;
+/** That of release 0.4.0. Log entries from before it are replayed by the rules of their time. */
+export const version04 = 3;
+/** Older nodes are refused, so every cluster may be raised to it. */
+export const previousVersion: number = version04;
+export const newestVersion: number = clusterVersions['0.5'];
 
 /** False for an unknown member. */
 export function memberHasVersion(

@@ -66,11 +66,10 @@ export interface NodeShards {
 }
 
 export type ControlCommand =
-  /** Requires cluster version 0.4. */
   | { readonly kind: 'updateBucket'; readonly change: BucketChange }
   /**
    * Doubles the shards if there are `from` of them. `rules` repeat a split that stored data has been through; the default
-   * is the rules in force. Requires cluster version 0.4.
+   * is the rules in force.
    */
   | { readonly kind: 'split'; readonly from: number; readonly rules?: readonly PlacementRule[] }
   /** Applies all updates atomically, or none if the fence's shard has another epoch.  */
@@ -107,7 +106,7 @@ export type ControlCommand =
   | { readonly kind: 'diskLost'; readonly nodeId: string; readonly version: number }
   /** The node may have lost its latest writes. Harmless however late it is applied. */
   | { readonly kind: 'powerLost'; readonly nodeId: string }
-  /** As `powerLost`, for these shards only. Requires cluster version 0.4. */
+  /** As `powerLost`, for these shards only. */
   | ({ readonly kind: 'shardsDamaged' } & NodeShards)
   /** No effect when it is refused; `refusalOf` gives the reason. */
   | { readonly kind: 'setMember'; readonly nodeId: string; readonly status: SettableStatus }

@@ -12,7 +12,7 @@ import { splitTable } from '../ring/split.ts';
 import { changeSync, withLastLeave, withoutDisk, withoutPower } from '../ring/sync_set.ts';
 import { BoundedSpace, type EntryChanges, spaceLimits } from './bounded_space.ts';
 import { applyBucketChange, type BucketChange, splitBucketPointers } from './bucket_entries.ts';
-import { clusterVersions, oldestVersion } from './cluster_version.ts';
+import { oldestVersion, version04 } from './cluster_version.ts';
 import {
   type ControlCommand,
   type EntrySpace,
@@ -49,7 +49,7 @@ const deletionVersion = 5;
 const spacesVersion = 6;
 /** With the cluster version. */
 const snapshotVersion = 7;
-/** Written only after a split, because release 0.3.0 cannot read it. */
+/** Written only after a split. */
 const splitsVersion = 8;
 /** Present in every snapshot version. */
 const firstSpaces = ['notification', 'silence'] as const;
@@ -191,7 +191,7 @@ export class ControlState {
     const committed = this.table?.splits?.find((split) => split.from === from);
     if (committed !== undefined) return this.#mixJobs(committed, rules ?? committed.rules);
     const table = this.table && splitTable(this.table, from, rules);
-    if (table === this.table || this.version < clusterVersions['0.4']) return [];
+    if (table === this.table || this.version < version04) return [];
     this.table = table;
     splitBucketPointers(this.#spaces.bucket);
     return ['table'];
@@ -255,7 +255,7 @@ export class ControlState {
   }
 
   #put(space: EntrySpace, entry: KeyedEntry): readonly ControlChange[] {
-    this.#spaces[space].put(entry, this.version >= clusterVersions['0.4']);
+    this.#spaces[space].put(entry, this.version >= version04);
     return [space];
   }
 

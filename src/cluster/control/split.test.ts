@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { halfOf, Labels, placementShard } from '../../lib/model/index.ts';
 import { emptyTable, singleEntry } from '../ring/shard_table.ts';
 import { splitTable, storedShard } from '../ring/split.ts';
-import { clusterVersions } from './cluster_version.ts';
+import { version04 } from './cluster_version.ts';
 import { type ControlCommand, decodeCommand, encodeCommand } from './commands.ts';
 import { ControlState } from './control_state.ts';
 
@@ -16,7 +16,7 @@ test('a split applies once, survives a snapshot, and widens reports that were in
     members: [],
   });
   assert.deepEqual(apply({ kind: 'split', from: 2 }), []);
-  apply({ kind: 'raiseVersion', version: clusterVersions['0.4'] });
+  apply({ kind: 'raiseVersion', version: version04 });
   for (let i = 0; i < 2; i++) apply({ kind: 'split', from: 2, rules: [{ job: 'j', labels: ['id'] }] });
   apply({ kind: 'holderFound', nodeId: 'c', shards: [0] });
   apply({ kind: 'holderFound', nodeId: 'd', shards: [1], splits: 1 });

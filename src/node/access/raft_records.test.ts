@@ -16,7 +16,6 @@ function replicated<T>(space: 'session' | 'audit', version: number) {
       propose: async (command) => {
         for (const each of [state, follower]) each.apply(command);
       },
-      hasVersion: () => true,
       catchUp: async () => true,
       isFrozen: false,
     }),
@@ -30,10 +29,7 @@ for (const [version, stays] of [
   ['0.3', false],
 ] as const) {
   test(`after 5,000 logins of another user, the admin's ${stays ? 'stays' : 'is evicted'} at cluster version ${version}`, async () => {
-    const { state, follower, records } = replicated<never>(
-      'session',
-      clusterVersions['0.4'] - (stays ? 0 : 1),
-    );
+    const { state, follower, records } = replicated<never>('session', stays ? 3 : 2);
     const sessions = new Sessions(records, systemClock);
     const logIn = (sha256: string) => sessions.begin({ via: 'token', sha256 });
     const admin = await logIn('admin');
@@ -46,7 +42,7 @@ for (const [version, stays] of [
 }
 
 test('10,000 failed requests push no change out of the audit log', async () => {
-  const { records } = replicated<never>('audit', clusterVersions['0.4']);
+  const { records } = replicated<never>('audit', clusterVersions['0.5']);
   const audit = new AuditLog({ records, nodeId: 'n', clock: systemClock, log: silentLogger });
   const entry = {
     user: 'shop',

@@ -7,12 +7,11 @@ import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import type { LocalWorkers } from '../../actors/index.ts';
 import { type ClusterNode, dataNodes, shardsMax } from '../../cluster/index.ts';
-import { CodedError, errorText, type Random } from '../../lib/base/index.ts';
+import { type Clock, CodedError, errorText, type Random } from '../../lib/base/index.ts';
 import type { BucketAction, BucketOutcome } from '../../lib/model/index.ts';
 import { workerOfShard } from '../../storage/shards/index.ts';
 import { requestDeadlineMs, shardOfRequest } from '../../storage/transfer/index.ts';
 import { copyIdentity } from '../storage/data_directory.ts';
-import { type Action03, type Deps03, deleteSeries03 } from './compat/delete_series_0_3.ts';
 import type { SeriesDeletion } from './series_deletion.ts';
 import {
   actOnStores,
@@ -32,13 +31,13 @@ const encoder = new TextEncoder();
 
 /** The wire form: a snapshot has a name, and each node knows its own directory. */
 type AdminAction =
-  | Action03
   | { readonly type: 'cleanTombstones' }
   | { readonly type: 'snapshot'; readonly name: string };
 
-type Members = Pick<ClusterNode, 'nodeId' | 'members' | 'controlMembers' | 'client' | 'table' | 'hasVersion'>;
+type Members = Pick<ClusterNode, 'nodeId' | 'members' | 'controlMembers' | 'client' | 'table'>;
 
-interface Deps extends Deps03 {
+interface Deps {
+  readonly clock: Clock;
   readonly isAdminAllowed: boolean;
   readonly random: Random;
   readonly seriesDeletion: Pick<SeriesDeletion, 'run'>;
@@ -59,13 +58,7 @@ export class Admin {
 
   /** Rejects with QueryError on a bad selector, and with CodedError `unavailable`. */
   deleteSeries(selectors: readonly string[], fromMs: number, toMs: number): Promise<void> {
-    const [cluster, deletion] = [this.#cluster, { selectors, fromMs, toMs }];
-    if (cluster.hasVersion('0.4')) return this.#deps.seriesDeletion.run(deletion);
-    return deleteSeries03(this.#newName(), deletion, {
-      ...this.#deps,
-      cluster,
-      attempt: (action) => this.#attempt(action),
-    });
+    return this.#deps.seriesDeletion.run({ selectors, fromMs, toMs });
   }
 
   /** Rejects with CodedError: `bad_data` if the action is refused. */
@@ -101,10 +94,6 @@ export class Admin {
     assertAdminAllowed(this.#deps.isAdminAllowed);
     const action = JSON.parse(decoder.decode(bytes)) as AdminAction;
     switch (action.type) {
-      case 'check':
-        return;
-      case 'delete':
-        return this.#deps.deletions03.make(action.key, action.deletion);
       case 'cleanTombstones':
         await actOnStores(this.#workers, action);
         return;

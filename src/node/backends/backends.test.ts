@@ -21,7 +21,6 @@ function silenceWorld(): { clock: VirtualClock; store: SilenceStore; proposals: 
   const store = new SilenceStore(
     {
       keyed: () => ({ get: (key) => entries.get(key), entries: () => entries.values() }),
-      hasVersion: () => true,
       propose: async (command) => {
         proposals++;
         if (command.kind === 'setSilence') entries.set(command.entry.key, command.entry);

@@ -21,7 +21,7 @@ function partsOf({ view, worker, capacity }: Changes, proposed: unknown[]): Spli
     status: { view: async () => ({ ...healthy, ...view }) as unknown as ClusterView },
     reports: { ofNode: async () => [{ workers, freeBytes: 120e6, idleWorkers: 0, ...capacity }] },
     cluster: {
-      ...{ hasVersion: () => true, members: () => [], hasUnlistedData: () => false },
+      ...{ members: () => [], hasUnlistedData: () => false },
       propose: async (command) => void proposed.push(command),
     },
   };

@@ -13,7 +13,7 @@ export interface SplitCapacity extends Pick<NodeSplitView, 'freeBytes' | 'idleWo
   readonly linkError?: string | undefined;
 }
 
-export type SplittingCluster = Pick<ClusterNode, 'hasVersion' | 'propose' | 'members' | 'hasUnlistedData'>;
+export type SplittingCluster = Pick<ClusterNode, 'propose' | 'members' | 'hasUnlistedData'>;
 
 export interface SplitParts {
   readonly cluster: SplittingCluster;
@@ -37,10 +37,6 @@ export async function planSplit({ cluster, status, reports }: SplitParts): Promi
   const obstacles = verdict.problems
     .filter(({ code }) => blockingProblems.has(code))
     .map(({ scope, nodes, reason }) => (scope === 'node' ? `${nodes.join(', ')}: ${reason}` : reason));
-  if (!cluster.hasVersion('0.4')) {
-    obstacles.push('The cluster version is below 0.4: upgrade all nodes, and remove --cluster.hold-version');
-    return { shards, transfers, obstacles, nodes: [] };
-  }
   if (2 * shards > shardsMax) obstacles.push(`A cluster can have at most ${shardsMax} shards`);
   if (transfers > 0) obstacles.push(`Shard transfers are pending: ${transfers}`);
   const withData = members.filter(

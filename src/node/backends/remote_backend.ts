@@ -50,8 +50,6 @@ export interface RemoteBackendDeps {
   readonly config: () => Pick<PrometheusConfig, 'global' | 'otlp'> | undefined;
   /** That of the policy in force. Throws CodedError `unavailable` while it is not known. */
   readonly replicaLabel?: () => string | undefined;
-  /** Whether every member can read metadata that is stored by its writer. */
-  readonly canOwnMetadata?: () => boolean;
   readonly onWritten?: (permit: Permit, samples: number) => void;
   readonly onRefusal?: OnRefusal;
   readonly clock: Clock;
@@ -143,7 +141,7 @@ export class NodeRemoteBackend implements RemoteBackend {
       scope,
       tenant,
       consumer,
-      metadataOwner: this.#deps.canOwnMetadata?.() === true ? scope : undefined,
+      metadataOwner: scope,
     };
   }
 

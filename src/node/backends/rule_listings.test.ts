@@ -38,7 +38,7 @@ async function nodeWithAlerts() {
   const cluster = { nodeId: 'a', members: () => [{ state: 'alive', meta: { id: 'a' } }] };
   const reports = new Reports(cluster as never, undefined as never, manager, systemClock);
   const parts = { reports, rules: manager, ruleCatalog: { groups: new Map() } };
-  return { reports, chunkSizes, listings: new RuleListings(() => parts, systemClock) };
+  return { chunkSizes, listings: new RuleListings(() => parts, systemClock) };
 }
 
 test('thousands of alerts travel in small chunks, and each is listed with its rule', async () => {
@@ -80,12 +80,6 @@ test('a caller that fills its queue is refused, and others are still served', as
   report.resolve({ items: [], warnings: [] });
   await Promise.all(others);
   assert.deepEqual([...new Set(await Promise.all(flood))], ['served', 'unavailable']);
-});
-
-test('a node of release 0.3 gets the alerts within their groups', async () => {
-  const { reports } = await nodeWithAlerts();
-  const chunks = await reports.local('rules', new TextEncoder().encode('{}'));
-  assert.deepEqual(byGroup(chunks.flatMap((chunk) => JSON.parse(textOf(chunk)))), expected);
 });
 
 test('a long response is encoded in steps, to the text of JSON.stringify', () => {

@@ -39,7 +39,6 @@ const group = (name = 'g', more: object = {}): string =>
 class Api {
   readonly state = new ControlState();
   readonly audited: string[] = [];
-  hasVersion = true;
   readonly #store = new RuleGroupStore({
     keyed: (space) => ({
       get: (key) => this.state.get(space, key),
@@ -48,7 +47,6 @@ class Api {
     }),
     propose: async (command) => void this.state.apply(await Promise.resolve(command)),
     catchUp: async () => true,
-    hasVersion: () => this.hasVersion,
   });
   readonly ruleCatalog = new RuleCatalog({
     store: this.#store,
@@ -212,8 +210,6 @@ test('a refused group changes nothing, and the response says why', async (contex
   ];
   for (const [text, expected] of cases) assert.match(await api.send('shop POST /n', text), expected);
   assert.match(await api.send('root POST /n', group('h'), { 'sec-fetch-site': 'cross-site' }), /^403/);
-  api.hasVersion = false;
-  assert.match(await api.send('root POST /n', group('h')), /^503 .*cluster version 0.4/);
   assert.deepEqual(api.state.snapshot(), before);
   assert.match(
     await (await new Api().start(context, false)).send('root GET'),

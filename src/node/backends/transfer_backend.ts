@@ -49,7 +49,7 @@ export function transferBackend(
       retentionMs: keptMs(nodeRetentionMs, longestRetentionMs(inForce), longestRetentionMs(policy)),
       nodeRetentionMs,
       retentionBytes,
-      ...(cluster.hasVersion('0.4') && { ruleAgesMs }),
+      ruleAgesMs,
     };
   };
   return async (request, audit) => {

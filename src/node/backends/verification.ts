@@ -43,8 +43,7 @@ function summed(node: string, workers: readonly ScrubStatus[]): NodeVerification
     progress: sum('progress') / workers.length,
     comparedShards: sum('comparedShards'),
     skippedShards: sum('skippedShards'),
-    // Release 0.3.0 does not report it.
-    bucketBlocks: sum('bucketBlocks') || 0,
+    bucketBlocks: sum('bucketBlocks'),
     findings: [...new Set(workers.flatMap(({ findings }) => findings))],
   };
 }

@@ -23,7 +23,6 @@ import {
 } from '../../lib/runtime/index.ts';
 import type { ReloadResult } from '../../server/api/index.ts';
 import { KeyPlacement } from '../../storage/shards/index.ts';
-import { hashAs03 } from './compat/job_digests.ts';
 import { type ConfigSummary, differences } from './config_summary.ts';
 import type { LoadedConfig } from './load_config.ts';
 
@@ -36,8 +35,8 @@ const reloadDeadlineMs = 60_000;
 /** The policy is no part of the configuration's hash, because nodes agree on it through Raft. */
 type Hashes = Pick<ReloadResult, 'configHash' | 'policyHash'>;
 
-const hashesOf = ({ hash, summary, prometheus, policy }: LoadedConfig, isUpgraded: boolean): Hashes => ({
-  configHash: isUpgraded ? hash : hashAs03(summary, prometheus),
+const hashesOf = ({ hash, policy }: LoadedConfig): Hashes => ({
+  configHash: hash,
   ...(Object.keys(policy).length > 0 && { policyHash: digestOf(policy) }),
 });
 
@@ -46,13 +45,12 @@ type Message =
       readonly type: 'summary';
       readonly replyTo: ReplyTo<Pick<LoadedConfig, 'hash' | 'summary'>>;
     }
-  /** Without `withPolicy`, release 0.3.0 responds in an older format. */
-  | { readonly type: 'reload'; readonly withPolicy: true; readonly replyTo: ReplyTo<Hashes> };
+  | { readonly type: 'reload'; readonly replyTo: ReplyTo<Hashes> };
 
 interface Deps {
   readonly cluster: Pick<
     ClusterNode,
-    'nodeId' | 'members' | 'controlMembers' | 'table' | 'subscribe' | 'problems' | 'hasVersion'
+    'nodeId' | 'members' | 'controlMembers' | 'table' | 'subscribe' | 'problems'
   >;
   readonly system: ActorSystem;
   readonly link: NodeLink;
@@ -101,12 +99,12 @@ export class ConfigAgreement {
   }
 
   #receive(message: Message): void {
-    const { cluster, config, reload } = this.#deps;
+    const { config, reload } = this.#deps;
     const { hash, summary } = config();
     if (message.type === 'summary') message.replyTo.ok({ hash, summary });
     else
       settle(
-        reload().then(() => hashesOf(config(), cluster.hasVersion('0.4'))),
+        reload().then(() => hashesOf(config())),
         message.replyTo,
       );
   }
@@ -135,7 +133,7 @@ export class ConfigAgreement {
     if (!isUp(member)) return { node, role, status: 'down', error: 'the node is down or unreachable' };
     try {
       const hashes = await this.#ref(node).ask<Hashes>(
-        (replyTo) => ({ type: 'reload', withPolicy: true, replyTo }),
+        (replyTo) => ({ type: 'reload', replyTo }),
         reloadDeadlineMs,
       );
       return { node, role, status: 'reloaded', ...hashes };

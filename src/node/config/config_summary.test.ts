@@ -1,8 +1,6 @@
 import assert from 'node:assert/strict';
 import { basename } from 'node:path';
 import test from 'node:test';
-import { digestOf } from '../../lib/config/index.ts';
-import { hashAs03 } from './compat/job_digests.ts';
 import { type ConfigSummary, differences } from './config_summary.ts';
 import { loadConfig } from './load_config.ts';
 
@@ -47,7 +45,7 @@ test('differences name the jobs and groups, the nodes, and what is not running',
   ]);
 });
 
-test('jobs from scrape_config_files are compared by their settings, except with release 0.3.0', async () => {
+test('jobs from scrape_config_files are compared by their settings', async () => {
   const loadWith = (directory: string, scheme: string) => {
     const readText = async (path: string): Promise<string> =>
       basename(path) === 'p.yml'
@@ -56,17 +54,10 @@ test('jobs from scrape_config_files are compared by their settings, except with 
     const paths = { prometheus: `${directory}/p.yml`, alertmanager: '' };
     return loadConfig(paths, { readText, glob: async (path) => [path] });
   };
-  const { summary: own, prometheus } = await loadWith('/a', 'http');
+  const { summary: own } = await loadWith('/a', 'http');
   const against = (other: ConfigSummary) => differences(new Map(Object.entries({ own, other })), () => 'own');
   assert.deepEqual(against((await loadWith('/b', 'http')).summary), []);
   assert.deepEqual(against((await loadWith('/a', 'https')).summary), [
     'scrape jobs [extra] differ between other and own',
   ]);
-  const of03: ConfigSummary = own.map(([kind, name, digest]) => [
-    kind,
-    name,
-    name === 'extra' ? digestOf('') : digest,
-  ]);
-  assert.deepEqual(against(of03), []);
-  assert.equal(hashAs03(own, prometheus), digestOf(of03));
 });

@@ -6,7 +6,6 @@ import type { AlertmanagerConfig } from '../../alerts/alertmanager/index.ts';
 import { groupsById, type RuleGroupConfig } from '../../alerts/rules/index.ts';
 import { digestOf } from '../../lib/config/index.ts';
 import type { Access } from '../../server/access/index.ts';
-import { isComparable } from './compat/job_digests.ts';
 import type { PrometheusConfig } from './config.ts';
 
 const namesShownMax = 15;
@@ -97,8 +96,8 @@ export function differences(
           },
         ];
       }
-      const versions = [...Map.groupBy(same.filter(isComparable), ({ digest }) => digest).values()].map(
-        (each) => listed(each.map(({ node }) => node).sort()),
+      const versions = [...Map.groupBy(same, ({ digest }) => digest).values()].map((each) =>
+        listed(each.map(({ node }) => node).sort()),
       );
       return versions.length > 1
         ? [{ kind, name, text: `differ between ${versions.sort().join(' and ')}` }]

@@ -19,7 +19,7 @@ import { syncDirectorySync } from '../../lib/disk/index.ts';
 import type { StoreLayout } from '../../storage/shards/index.ts';
 import type { EngineName } from '../../storage/tsdb/index.ts';
 
-/** Release 0.3.0 refuses version 2, in which it would look for shards in the wrong stores. */
+/** Version 2 has `storeOf`. */
 const formatVersions = { plain: 1, withMap: 2 } as const;
 export const identityFile = 'node.json';
 /** Marks a directory that was made in agent mode. Only there may an agent delete samples. */

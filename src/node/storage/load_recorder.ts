@@ -21,7 +21,7 @@ interface Deps {
   readonly workersWanted: number;
   /** Of the move at this start. */
   readonly failure: string | undefined;
-  readonly cluster: Pick<ClusterNode, 'table' | 'hasVersion' | 'subscribe' | 'problems'>;
+  readonly cluster: Pick<ClusterNode, 'table' | 'subscribe' | 'problems'>;
   readonly reports: Pick<Reports, 'here'>;
   readonly clock: Clock;
   readonly log: Logger;
@@ -40,12 +40,11 @@ export class LoadRecorder {
     cluster.problems.watch(() => this.#problems);
     let known: number | undefined;
     const follow = (): void => {
-      // Release 0.3.0 must find the directory as it left it.
-      const count = cluster.hasVersion('0.4') ? cluster.table()?.shards.length : undefined;
+      const count = cluster.table()?.shards.length;
       if (count !== known) this.#recordRegularly();
       known = count;
     };
-    this.#unsubscribe = cluster.subscribe({ onTable: follow, onMembers: follow });
+    this.#unsubscribe = cluster.subscribe({ onTable: follow });
   }
 
   /** Records once more, so call it before the workers stop. */

@@ -1,4 +1,5 @@
 /** Moves between real stores, with a crash and a full disk at every write. */
+
 import assert from 'node:assert/strict';
 import { cpSync, existsSync, globSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -15,6 +16,7 @@ import {
   OfflineStore,
   openStoreDirectory,
 } from '../../storage/tsdb/index.ts';
+import { engineLayout } from '../../storage/tsdb/testing/engine_layout.ts';
 import { diskError, FaultyDisk } from '../../storage/tsdb/testing/faulty_disk.ts';
 import {
   batchOf,
@@ -35,10 +37,10 @@ const load = [100_000, 0, 100_000, 0, 100_000, 0];
 const shards = [0, 2, 4];
 
 /** Each shard has a block with a tombstone, and a WAL with a deletion. Resolves with what a node reads. */
-async function fill(path: string, engine: EngineName = 'level', awaitsUpgrade = false): Promise<string[]> {
+async function fill(path: string, engine: EngineName = 'level', isInEngine = false): Promise<string[]> {
   const identity = openDataDirectory({ path, nodeId: 'a', clusterName: 'c', shards: 6, stores: 2, engine });
   for (const store of [0, 1]) {
-    const options = storeOptions({ awaitsUpgrade, openEngine: engineNamed(engine) });
+    const options = storeOptions({ engineLayout: engineLayout(isInEngine), openEngine: engineNamed(engine) });
     const directory = await openStoreDirectory(join(path, storeFolder(store)), options);
     for (const shard of store === 0 ? shards : []) {
       const opened = await directory.openShard(shard);
@@ -182,7 +184,7 @@ async function assertRefused(path: string, reason: RegExp, changes: Partial<Move
   assert.equal(readFileSync(join(path, 'node.json'), 'utf8'), before);
 }
 
-test('stores that release 0.3.0 must be able to read stay as they are', () =>
+test('stores with blocks in the engine stay as they are', () =>
   withFolder(async (path) => {
     await fill(path, 'level', true);
     await assertRefused(path, /store-0 has not finished its storage migration/);

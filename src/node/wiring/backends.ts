@@ -106,7 +106,6 @@ export function remoteBackend(
   return new NodeRemoteBackend({
     workers,
     features,
-    canOwnMetadata: () => node.services()?.cluster.hasVersion('0.4') === true,
     onWritten: (permit, samples) => node.services()?.queries.usage.add(permit, { samples }),
     onRefusal: refusalReporter({ clock, log, registry }),
     partialResponse: flags.queryPartialResponse,

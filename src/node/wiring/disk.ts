@@ -40,8 +40,7 @@ function keepDiskMarked(cluster: ClusterNode): () => void {
     isProposing = false;
   };
   const check = (): void => {
-    if (isProposing || cluster.isFrozen || cluster.table() === undefined || !cluster.hasVersion('0.4'))
-      return;
+    if (isProposing || cluster.isFrozen || cluster.table() === undefined) return;
     if (cluster.keyed('feature').get(diskMarkKey(nodeId)) !== undefined) return;
     isProposing = true;
     // Hooks run while Raft applies entries, which must finish first.

@@ -74,7 +74,6 @@ async function createGateway(context: ClusterContext, config: Config, refOf: Ref
     limits: () => ({
       groups: flags.pushgatewayGroupsMax,
       series: flags.pushgatewaySeriesMax,
-      isFair: cluster.hasVersion('0.4'),
     }),
     bodyBytesMax: flags.pushgatewayBodyBytesMax,
     ttlMs: flags.pushgatewayTtlMs,

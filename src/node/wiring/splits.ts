@@ -21,7 +21,7 @@ export function exchangeSplits({ cluster, clock, onStop }: ClusterContext, repor
     if (!cluster.isFrozen) return;
     timer = clock.after(pollMs, poll);
     for (const { state, meta } of cluster.members()) {
-      if (!isLiving(state) || meta.id === cluster.nodeId || !cluster.hasVersion('0.4')) continue;
+      if (!isLiving(state) || meta.id === cluster.nodeId) continue;
       reports.ofNode(meta.id, 'committedSplits').then(
         ([splits]) => cluster.splits.learn(splits as Split[]),
         () => undefined,

@@ -54,7 +54,7 @@ export function wireStorage(context: ClusterContext, onChange: () => void): Stor
     context.onStop(() => part.stop());
   }
   context.onStop(keepDeclared({ cluster, workers, clock, log }));
-  const admin = new Admin(cluster, workers, dataPath, { ...shared, deletions03, seriesDeletion });
+  const admin = new Admin(cluster, workers, dataPath, { ...shared, seriesDeletion });
   let ignored = 0;
   const deletions = (): DeletionList => {
     const { list } = seriesDeletion.log;

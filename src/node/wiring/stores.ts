@@ -52,7 +52,7 @@ export class NodeStores {
     this.#failure = failure;
     if (layout.storeOf === undefined && !this.existedAtStart)
       workers.onFirstTable = (table) => {
-        // Release 0.3.0 refuses a directory whose number differs from its flag, so only the default gives way before a split.
+        // A number that the operator chose gives way only to that of a cluster that has split.
         if (table.splits !== undefined || layout.shards === clusterFlags.clusterShards.initial)
           Object.assign(workers.layout, adoptFirstTable(flags.storagePath, table, log));
       };

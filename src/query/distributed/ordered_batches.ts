@@ -33,7 +33,7 @@ export async function* seriesPages(
   request: LookupRequest,
 ): AsyncGenerator<LookupResult<Labels>> {
   const fitting = Math.ceil((limits.memoryMax || Number.POSITIVE_INFINITY) / memoryPerListedSeries);
-  const limit = replicas.takesPages === true ? Math.min(fitting, pageSeriesMax) : 0;
+  const limit = Math.min(fitting, pageSeriesMax);
   let after: Labels | undefined;
   do {
     const memory = new BatchMemory(budget.charge);
@@ -55,11 +55,7 @@ export async function* selectInBatches(
   wholeBytesMax: number = batchBytesOf(read.limits.memoryMax),
 ): AsyncGenerator<SelectedSeries> {
   const bytesMax = batchBytesOf(read.limits.memoryMax);
-  const whole = await selectWithin(
-    read,
-    selection,
-    read.replicas.takesPages === true ? wholeBytesMax : undefined,
-  );
+  const whole = await selectWithin(read, selection, wholeBytesMax);
   if (whole !== undefined) {
     yield whole;
     whole.memory.release();

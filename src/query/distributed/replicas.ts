@@ -59,7 +59,7 @@ export interface SeriesPlacement {
   /** Default none. */
   readonly rules?: readonly JobRule[];
   readonly mixed: readonly MixedJob[];
-  /** Undefined unless every node can check what a plan assumes about the shards of its series. */
+  /** Lets the replicas check what a plan assumes about the shards of its series. Without it, a plan assumes nothing. */
   readonly shardOf?: ShardOf | undefined;
 }
 
@@ -69,8 +69,6 @@ export interface Replicas {
   readonly takesBatches?: boolean;
   /** Whether every node can evaluate a join with a broadcast side. Default false. */
   readonly takesJoins?: boolean;
-  /** Whether every node understands `LookupRequest.after` and matchers that list their values. Default false. */
-  readonly takesPages?: boolean;
   /** Where the asking thread has shards. */
   readonly near?: NearReplicas | undefined;
   /**

@@ -97,7 +97,6 @@ function worker(own: Partial<EngineLimits> = {}, hasRoom = true) {
       clock,
     );
   const replicas: Replicas = {
-    takesPages: true,
     near: { shardsOf: () => [0], groups: (shards) => [shards], open },
     assignment: () => ({
       tableVersion: 1,

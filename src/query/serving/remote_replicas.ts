@@ -118,10 +118,6 @@ export class RemoteReplicas implements Replicas {
     this.#deadlineMs = deadlineMs;
   }
 
-  get takesPages(): boolean {
-    return this.#view.hasVersion('0.4');
-  }
-
   /** Throws CodedError `shard_unavailable` while this node knows no table: an empty answer would pass for a whole one. */
   assignment(
     silent?: ReadonlyMap<string, unknown>,
@@ -179,9 +175,7 @@ export class RemoteReplicas implements Replicas {
       // A split changes it when it begins and when it ends.
       since: (placement?.since ?? 0) + splits + awaitedSplits,
       mixed: mixed.map((one) => ({ ...one, changedMs: adoptedMs(one) })),
-      shardOf: this.#view.hasVersion('0.4')
-        ? (series, labels) => storedShard(table, series, labels)
-        : undefined,
+      shardOf: (series, labels) => storedShard(table, series, labels),
       rules: placement?.jobs ?? [],
     };
   }

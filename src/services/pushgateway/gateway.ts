@@ -81,9 +81,8 @@ export class Gateway {
     this.replica = new Replica(deps);
   }
 
-  async push(given: PushRequest): Promise<void> {
+  async push(request: PushRequest): Promise<void> {
     const limits = this.#deps.limits();
-    const request = limits.isFair === true ? given : { ...given, consumer: undefined };
     const labels = parseGroupingKey(request.path);
     const ttlMs = request.ttl === undefined ? this.#deps.ttlMs : parseTtl(request.ttl);
     const settings = { ttlMs, limits, holder: request.consumer };

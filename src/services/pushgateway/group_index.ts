@@ -1,5 +1,5 @@
 /** The leader's index of all groups. It checks a push against the others in time proportional to the pushed group. */
-import { type KeyedEntry, spaceLimitsAt } from '../../cluster/index.ts';
+import { type KeyedEntry, spaceLimits } from '../../cluster/index.ts';
 import { FairPool, type PoolLimits } from '../../lib/base/index.ts';
 import { quoteGo } from '../../lib/model/index.ts';
 import { InconsistentPush, PushError } from './errors.ts';
@@ -17,8 +17,6 @@ import type { Steps } from './steps.ts';
 import { metricError } from './validate.ts';
 
 export interface PushLimits {
-  /** From cluster version 0.4: groups name their consumer, and the Raft space has room for a reserve. */
-  readonly isFair?: boolean;
   readonly groups: number;
   readonly series: number;
 }
@@ -29,8 +27,8 @@ type Usage = Record<(typeof resources)[number], number>;
 /** 12 MiB of metrics, and room for the consumers' names. */
 const storedBytesMax = 13 * 1024 * 1024;
 
-function poolLimits({ groups, series, isFair = false }: PushLimits): Record<keyof Usage, PoolLimits> {
-  const { entries, bytes = 0 } = spaceLimitsAt(isFair).push;
+function poolLimits({ groups, series }: PushLimits): Record<keyof Usage, PoolLimits> {
+  const { entries, bytes = 0 } = spaceLimits.push;
   return {
     groups: { limit: groups, ceiling: entries },
     series: { limit: series },

@@ -3,7 +3,6 @@ import type { IncomingHttpHeaders } from 'node:http';
 import type { ClusterNode } from '../../cluster/index.ts';
 import { jobHeader, jobIdOf, type ScrapeConfig } from '../../collect/scrape/settings.ts';
 import type { Clock, Logger } from '../../lib/base/index.ts';
-import { presumedJob } from './compat/unnamed_jobs.ts';
 
 export interface ScrapingJobsDeps {
   readonly cluster: ClusterNode;
@@ -27,7 +26,7 @@ export class ScrapingJobs {
     const { cluster, clock, log } = this.#deps;
     if (headers['user-agent']?.startsWith('Torchring/') !== true) return;
     const intervalsMs = this.#intervalsMs();
-    const job = String(headers[jobHeader] ?? (cluster.hasVersion('0.4') ? '' : presumedJob(intervalsMs)));
+    const job = String(headers[jobHeader] ?? '');
     const [intervalMs, jobs, nowMs] = [intervalsMs.get(job), this.#recorded(), Math.floor(clock.nowMs())];
     if (intervalMs === undefined || (jobs.get(job) ?? 0) > nowMs + 2 * intervalMs) return;
     jobs.set(job, nowMs + 3 * intervalMs);
@@ -49,9 +48,8 @@ export class ScrapingJobs {
     if (record === undefined) return new Map();
     const intervalsMs = this.#intervalsMs();
     const listed: unknown = JSON.parse(Buffer.from(record.payload).toString());
-    const jobs: [string, number][] = Array.isArray(listed)
-      ? listed
-      : [[presumedJob(intervalsMs), record.expiresAtMs]];
+    // The record of release 0.3.0 names no job.
+    const jobs: [string, number][] = Array.isArray(listed) ? listed : [];
     return new Map(
       jobs.filter(([job, untilMs]) => intervalsMs.has(job) && (cluster.isFrozen || untilMs > clock.nowMs())),
     );

@@ -16,8 +16,6 @@ export interface ClusterFacts {
   readonly lostVoters?: readonly string[];
   /** Live members whose own problems could not be read. */
   readonly silent?: readonly string[];
-  /** The cluster version does not allow a split yet. */
-  readonly cannotSplit?: boolean;
   /** This node's workers. The other nodes are assumed to have the same. */
   readonly workers?: { readonly count: number; readonly ofShard: (shard: number) => number };
 }
@@ -139,15 +137,13 @@ function underReplicated({ shards }: ClusterState, up: ReadonlySet<string>): Pro
   return [{ code: 'shards_under_replicated', severity: 'warning', message }];
 }
 
-function tooFewShards({ view: { members, shards }, workers, cannotSplit }: ClusterFacts): Problem[] {
+function tooFewShards({ view: { members, shards }, workers }: ClusterFacts): Problem[] {
   if (workers === undefined || shards.length === 0) return [];
   const nodes = members.filter((one) => isUp(one) && one.role === 'node' && one.status === 'active').length;
   const total = nodes * workers.count;
   // With enough shards, idle workers belong to new nodes that are still receiving theirs.
   if (shards.length >= total || 2 * shards.length > shardsMax) return [];
   const idle = total - new Set(shards.map(({ owner, shard }) => `${owner}/${workers.ofShard(shard)}`)).size;
-  // An upgrade must not raise a new alert whose remedy is refused.
-  if (cannotSplit === true && 2 * idle <= total) return [];
   const message = `The cluster has outgrown its ${shardCount(shards.length)}: ${idle} of its ${total} workers own none, so they scrape nothing`;
   return [{ code: 'too_few_shards', severity: 'warning', message }];
 }

@@ -16,7 +16,6 @@ function statusOfA(asked: string[]): ClusterStatus {
     leader: () => 'a',
     term: () => 1,
     catchUp: async () => true,
-    hasVersion: () => true,
     hasUnlistedData: () => false,
     recovery: { lostVoters: [] },
     members: () => [...'abc'].map((id) => ({ meta: { id, startedAtMs: 0 }, state: 'alive' }) as Member),

@@ -18,8 +18,7 @@ const catchUpMs = 1_000;
 
 interface Deps {
   readonly name: string;
-  readonly cluster: KnownCluster &
-    Pick<ClusterNode, 'catchUp' | 'hasUnlistedData' | 'hasVersion' | 'recovery'>;
+  readonly cluster: KnownCluster & Pick<ClusterNode, 'catchUp' | 'hasUnlistedData' | 'recovery'>;
   readonly reports: Pick<Reports, 'from' | 'ofNode'>;
   readonly notifier: () => string | undefined;
   readonly layout: StoreLayout;
@@ -74,7 +73,6 @@ export class ClusterStatus {
       unlisted: unlisted.map(({ meta }) => meta.id).filter((id) => expected.some((one) => one.id === id)),
       lostVoters: cluster.recovery.lostVoters,
       silent: nodes.filter((_, index) => lists[index] === undefined),
-      cannotSplit: !cluster.hasVersion('0.4'),
       workers: { count: layout.workers, ofShard: (shard) => workerOfShard(shard, layout) },
     });
     return { ...view, verdict };

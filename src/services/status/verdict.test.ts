@@ -111,20 +111,18 @@ test('the reason for a lost quorum names the voters that are down, and who notif
 });
 
 test('a cluster has outgrown its shards when its workers outnumber them', () => {
-  const problemsOf = (nodes: number, shardCount: number, owners = nodes, cannotSplit = false) => {
+  const problemsOf = (nodes: number, shardCount: number, owners = nodes) => {
     const members = Array.from({ length: nodes }, (_, index) => member(`n${index}`));
     const shards = Array.from({ length: shardCount }, (_, index) => {
       const owner = `n${Math.floor((index * owners) / shardCount)}`;
       return { shard: index, owner, epoch: 1, holders: [owner], replicas: [owner], inSync: [owner] };
     });
-    return verdict({ members, shards }, { cannotSplit, workers: { count: 8, ofShard: (index) => index % 8 } })
-      .problems;
+    return verdict({ members, shards }, { workers: { count: 8, ofShard: (index) => index % 8 } }).problems;
   };
   const [problem] = problemsOf(50, 128);
   assert.match(problem?.reason ?? '', /outgrown its 128 shards: 272 of its 400 workers own none/);
   assert.match(problem?.remedy ?? '', /torchring cluster split/);
   assert.equal(problemsOf(17, 128).length, 1);
-  assert.deepEqual(problemsOf(17, 128, 17, true), []);
   assert.deepEqual(problemsOf(16, 128), []);
   assert.deepEqual(problemsOf(50, 1024), []);
   assert.deepEqual(problemsOf(5, 128, 1), [], 'four nodes have just joined');

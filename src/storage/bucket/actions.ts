@@ -35,7 +35,6 @@ async function run(parts: BucketParts, action: BucketAction): Promise<BucketOutc
   const { settings, view, raft } = parts;
   if (settings.location === '') throw refusal('--storage.bucket.url is not set on this node');
   if (view.table.version === 0) throw new Error('the cluster has no shard table yet');
-  if (!view.hasVersion('0.4')) throw refusal('a bucket needs release 0.4.0 on all nodes');
   if (action.type === 'adopt') {
     const { pointers, notes } = await adoptBucket(parts, action.isConfirmed);
     return { ...outcomeOf(pointers), notes };

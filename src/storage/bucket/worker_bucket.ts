@@ -159,9 +159,7 @@ export class WorkerBucket {
   /** Undefined while nothing can be committed. */
   get #state(): BucketState | undefined {
     const { view } = this.#parts;
-    return view.table.version > 0 && view.hasQuorum && view.hasVersion('0.4') && view.clusterId !== ''
-      ? view.state.bucket
-      : undefined;
+    return view.table.version > 0 && view.hasQuorum && view.clusterId !== '' ? view.state.bucket : undefined;
   }
 
   async #announce(): Promise<void> {

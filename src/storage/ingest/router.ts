@@ -409,7 +409,7 @@ export class Router {
     const { bytes, stream } = this.#sent.encode(shard, batch, mayBeStored, options);
     const write = {
       shard,
-      batch: handOverEpoch === undefined ? bytes : compressSamples(bytes, this.#view),
+      batch: handOverEpoch === undefined ? bytes : compressSamples(bytes),
       epoch: handOverEpoch ?? 0,
       bypassOutOfOrder: handOverEpoch !== undefined,
       placedSince: this.#view.placedSince,

@@ -88,7 +88,7 @@ export class ReplicaPeer {
   }
 
   compress(samples: Uint8Array): Uint8Array {
-    return compressSamples(samples, this.#deps.view);
+    return compressSamples(samples);
   }
 
   async sendBlock(follower: Follower, copy: BlockCopy, isOver: () => boolean): Promise<Delivery> {

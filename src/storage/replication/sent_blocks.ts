@@ -42,12 +42,9 @@ export async function sendBlock(copy: BlockCopy, route: BlockRoute, deps: BlockD
     const responses = await deps.peers.replicate(node, [...prefix, frame], encodeFrames, { isBulk: true });
     return responses.map((response) => decodeStatuses(response).get(shard)).find(Boolean) ?? 'failed';
   };
-  const send = (kind: ReplicaFrame['kind'], bytes: Uint8Array, retried = bytes): Promise<Delivery> =>
+  const send = (kind: ReplicaFrame['kind'], bytes: Uint8Array): Promise<Delivery> =>
     retrying(
-      (attempt) =>
-        call(frameOf(target, kind, attempt === 1 ? bytes : retried, route.lastDeletion)).catch(
-          () => 'failed',
-        ),
+      () => call(frameOf(target, kind, bytes, route.lastDeletion)).catch(() => 'failed'),
       deps.clock,
       route.isOver,
     );
@@ -59,19 +56,18 @@ export async function sendBlock(copy: BlockCopy, route: BlockRoute, deps: BlockD
     noteStreamed(bytes.length);
     if (delivery !== 'ok') return delivery;
   }
-  // Release 0.3.0 recognizes a repeated end only without digests.
-  const ended = await send('blockEnd', (await copy.headWithDigests?.()) ?? copy.head, copy.head);
+  const ended = await send('blockEnd', (await copy.headWithDigests?.()) ?? copy.head);
   return ended === 'hasBlock' ? 'ok' : ended;
 }
 
 /** Repeats a frame that a busy receiver could not store in time, until `isOver`. */
 export async function retrying(
-  send: (attempt: number) => Promise<Delivery>,
+  send: () => Promise<Delivery>,
   clock: Clock,
   isOver: () => boolean,
 ): Promise<Delivery> {
   for (let attempt = 1; !isOver(); attempt++) {
-    const delivery = await send(attempt);
+    const delivery = await send();
     if ((delivery !== 'failed' && delivery !== 'unknownStream') || attempt === attemptsMax) return delivery;
     await delay(clock, retryMs * 2 ** (attempt - 1));
   }

@@ -233,7 +233,7 @@ class ShardActor implements Behavior<ReplicaMessage>, RunningReplica {
     this.#writes.set(id, write);
     try {
       this.#followCluster();
-      const bytes = record !== undefined && isBulk ? compressSamples(record, this.#deps.view) : record;
+      const bytes = record !== undefined && isBulk ? compressSamples(record) : record;
       this.#dispatch({ type: 'write', id, bytes, lastDeletion: this.#lastDeletion, mayWait });
     } catch (error) {
       this.#later(Promise.reject(error));

@@ -1,7 +1,6 @@
-/** Head samples of a copy, a handoff or a repair on the wire: in a zstd frame from cluster version 0.4 on. */
+/** Head samples of a copy, a handoff or a repair on the wire: in a zstd frame. */
 import { constants, zstdCompressSync, zstdDecompressSync } from 'node:zlib';
 import { ByteFormatError, errorText } from '../../lib/base/index.ts';
-import type { ClusterView } from './cluster_view.ts';
 
 /** The first byte of a zstd frame, and of no batch, WAL record or page of series. */
 const zstdMark = 0x28;
@@ -9,11 +8,8 @@ const bytesMin = 512;
 /** More is sent as it is, so that a receiver can bound what it unpacks. */
 const bytesMax = 64 << 20;
 
-export function compressSamples<Bytes extends Uint8Array>(
-  bytes: Bytes,
-  view: Pick<ClusterView, 'hasVersion'>,
-): Bytes | Uint8Array<ArrayBuffer> {
-  if (bytes.length < bytesMin || bytes.length > bytesMax || !view.hasVersion('0.4')) return bytes;
+export function compressSamples<Bytes extends Uint8Array>(bytes: Bytes): Bytes | Uint8Array<ArrayBuffer> {
+  if (bytes.length < bytesMin || bytes.length > bytesMax) return bytes;
   return new Uint8Array(zstdCompressSync(bytes, { params: { [constants.ZSTD_c_compressionLevel]: 1 } }));
 }
 

@@ -89,7 +89,7 @@ export type StoreAction =
   | { readonly type: 'prepareDeletion'; readonly deletion: Deletion; readonly nowMs: number }
   /** Responds when the deletions up to that number are on the disk. */
   | { readonly type: 'awaitDeletion'; readonly number: number }
-  /** A deletion without a number, as in release 0.3.0. */
+  /** A deletion without a number, which a cluster of version 0.3 left behind. */
   | ({ readonly type: 'delete' } & Deletion)
   | { readonly type: 'cleanTombstones' }
   /** `path` is a new directory's: each store is copied to a folder in it. */

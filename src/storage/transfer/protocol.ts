@@ -28,7 +28,7 @@ export interface ClusterInfo {
   readonly nodeRetentionMs?: number;
   readonly retentionBytes: number;
   /**
-   * The ages at which samples are deleted or downsampled. Present from cluster version 0.4, when a write or a count may span
+   * The ages at which samples are deleted or downsampled. Present from release 0.4.0, in which a write or a count may span
    * several days.
    */
   readonly ruleAgesMs?: readonly number[];

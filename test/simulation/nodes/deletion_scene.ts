@@ -29,9 +29,6 @@ export class DeletionScene {
     const { cluster } = scene;
     const run = async (): Promise<void> => {
       await cluster.start();
-      await cluster.until('the cluster version is raised', () =>
-        cluster.nodes.every((node) => node.cluster?.hasVersion('0.4')),
-      );
       await script(scene, ...cluster.nodes);
       assert.deepEqual(cluster.faults, []);
     };

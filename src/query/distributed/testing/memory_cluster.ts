@@ -120,7 +120,6 @@ export class MemoryCluster implements Replicas {
   onExecute: (nodeId: string) => void = () => undefined;
 
   takesJoins = true;
-  takesPages = true;
 
   /** Whether a node makes one partial aggregate of those of its workers. */
   combines = false;

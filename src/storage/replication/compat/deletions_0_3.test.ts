@@ -30,9 +30,6 @@ class World {
     const deletions = new Deletions03({
       cluster: {
         keyed: () => ({ get: (key) => this.entries.get(key), entries: () => this.entries.values() }),
-        propose: async (command) => {
-          if (command.kind === 'recordDeletion') this.entries.set(command.entry.key, command.entry);
-        },
         subscribe: (hooks) => {
           this.hooks = hooks;
           return () => undefined;
@@ -53,6 +50,11 @@ class World {
     return deletions;
   }
 
+  record(key: string, deletion: Deletion): void {
+    const payload = Buffer.from(JSON.stringify({ version: 1, deletion }));
+    this.entries.set(key, { key, payload, expiresAtMs: 99 });
+  }
+
   async table(): Promise<void> {
     this.hooks.onTable?.(emptyTable(1));
     await this.scheduler.runFor(0);
@@ -64,14 +66,13 @@ test('a node applies the deletions it missed exactly once, before it counts as c
   const first = world.start();
   await world.table();
   assert.equal(first.isBehind, false);
-  await first.make('one', deletion);
-  await first.record('one', deletion, 99);
+  world.record('one', deletion);
   world.hooks.onEntries?.('deletion');
   await world.scheduler.runFor(0);
-  assert.deepEqual(world.made, ['gone'], 'it has it from whoever asked');
+  assert.deepEqual(world.made, ['gone']);
   first.stop();
 
-  await first.record('two', { ...deletion, selectors: ['missed'] }, 99);
+  world.record('two', { ...deletion, selectors: ['missed'] });
   world.isFull = true;
   const second = world.start();
   await world.table();

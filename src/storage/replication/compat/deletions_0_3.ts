@@ -1,6 +1,6 @@
 /**
- * Deletions without a number: those of a cluster with release 0.3.0, and those that it left in the Raft group for nodes that
- * were down. Each is applied once on this node, before the node reports its data.
+ * Deletions without a number: those that a cluster of version 0.3 left in the Raft group for nodes that were down.
+ * Each is applied once on this node, before the node reports its data.
  */
 import { readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -11,13 +11,10 @@ import type { Deletion } from '../../shards/index.ts';
 const fileName = 'deletions.json';
 const formatVersion = 1;
 const retryMs = 2_000;
-/** Recent local deletions that the Raft group may still be told about. */
-const untoldMax = 100;
-const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
 interface Parts {
-  readonly cluster: Pick<ClusterNode, 'keyed' | 'propose' | 'subscribe'>;
+  readonly cluster: Pick<ClusterNode, 'keyed' | 'subscribe'>;
   /** Deletes locally. Rejects if that failed in part. */
   readonly perform: (deletion: Deletion) => Promise<void>;
   /** Called when no missed deletion is left. */
@@ -64,7 +61,7 @@ export class Deletions03 {
   }
 
   /** Deletes locally, unless that was already done under this key. Rejects as `perform` does. */
-  make(key: string, deletion: Deletion): Promise<void> {
+  #makeOnce(key: string, deletion: Deletion): Promise<void> {
     if (this.#made.has(key)) return Promise.resolve();
     const making = this.#making.get(key) ?? this.#make(key, deletion);
     this.#making.set(key, making);
@@ -81,12 +78,6 @@ export class Deletions03 {
     }
   }
 
-  /** Records the deletion in the Raft group until it expires, for nodes that missed it. Rejects with ProposalError. */
-  async record(key: string, deletion: Deletion, expiresAtMs: number): Promise<void> {
-    const payload = encoder.encode(JSON.stringify({ version: formatVersion, deletion }));
-    await this.#parts.cluster.propose({ kind: 'recordDeletion', entry: { key, payload, expiresAtMs } });
-  }
-
   #check(): void {
     this.#retry?.cancel();
     const missing = [...this.#parts.cluster.keyed('deletion').entries()].filter(
@@ -94,7 +85,7 @@ export class Deletions03 {
     );
     const made = missing.map(({ key, payload }) => {
       const { deletion } = JSON.parse(decoder.decode(payload)) as { readonly deletion: Deletion };
-      return this.make(key, deletion);
+      return this.#makeOnce(key, deletion);
     });
     if (made.length === 0) this.#setCaughtUp();
     else
@@ -113,11 +104,7 @@ export class Deletions03 {
     this.#parts.onCaughtUp();
   }
 
-  /** Drops the keys that the Raft group has forgotten. */
   #write(): void {
-    const group = this.#parts.cluster.keyed('deletion');
-    const untold = [...this.#made].filter((key) => group.get(key) === undefined);
-    for (const key of untold.slice(0, -untoldMax)) this.#made.delete(key);
     const text = JSON.stringify({ formatVersion, made: [...this.#made] });
     writeFileSync(`${this.#file}.new`, text, { flush: true });
     renameSync(`${this.#file}.new`, this.#file);

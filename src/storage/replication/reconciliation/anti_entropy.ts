@@ -124,7 +124,7 @@ export class AntiEntropy {
     const { deletions } = this.#deps.view;
     if (deletions.appliedTo(this.#deps.hosted.store(shard)) < deletions.last) throw missedDeletionError(self);
     const response = await this.#responder.respond(request, new LocalReplica(shard, this.#deps));
-    return request.method === 'series' ? compressSamples(response, this.#deps.view) : response;
+    return request.method === 'series' ? compressSamples(response) : response;
   }
 
   /** The caller makes the attempts. Differences are expected after a crash; otherwise they are logged and counted. */

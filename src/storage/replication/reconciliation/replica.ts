@@ -15,7 +15,7 @@ import {
 
 /** Replicas apply the retention time at different moments. */
 const expiryMarginMs = 10 * 60_000;
-/** In a cluster with release 0.3.0, an exchange between replicas that are applying a deletion would undo it. */
+/** An exchange with a replica that is applying a deletion without a number would undo it. */
 const deletionPauseMs = 60_000;
 
 export interface SliceDigests {

@@ -1,4 +1,4 @@
-/** A worker's part in the deletions of a cluster with release 0.3.0, which have no number and so no place among the writes. */
+/** A worker's part in the deletions that a cluster of version 0.3 left behind, which have no number and so no place among the writes. */
 import type { Clock } from '../../../lib/base/index.ts';
 import type { Deletion } from '../known_deletions.ts';
 import type { GuardedStore } from '../store_damage.ts';

@@ -70,7 +70,7 @@ export class BlockCopies {
   /** Whether there is the same block as a copied one. One that is unreadable or has a tombstone is not. */
   async has(head: Uint8Array): Promise<boolean> {
     const { startMs, epoch } = readHead(head);
-    // In a cluster with release 0.3.0, the sender may not have applied the deletion yet.
+    // If the deletion has no number, the sender may not have applied it yet.
     const mayLackDeletion = this.lastDeletion === 0 && epoch !== importedEpoch;
     const set = this.#set;
     const mayBeSame = (header: BlockHeader): boolean =>

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { test } from 'node:test';
 import { Matcher, MatchType } from '../../../lib/model/index.ts';
+import { engineLayout } from '../testing/engine_layout.ts';
 import { MemoryDisk } from '../testing/memory_engine.ts';
 import { copyBlocks, everything, inOrder, oneSeries, openSet, shown } from './testing/fixtures.ts';
 
@@ -9,7 +10,7 @@ const goldenPath = new URL('./testdata/window-index-v1.hex', import.meta.url);
 
 async function writtenDisk(): Promise<MemoryDisk> {
   const disk = new MemoryDisk();
-  const set = await openSet(disk, { format: { hasBlockFiles: false } });
+  const set = await openSet(disk, { engineLayout: engineLayout() });
   const series = [
     oneSeries({ __name__: 'up', job: 'a', zone: 'eu-1' }, [1000, 1], [16_000, 0]),
     oneSeries({ __name__: 'up', job: 'b', zone: 'eu-2' }, [1500, 1], [16_500, 1]),
@@ -100,7 +101,7 @@ async function refusal(sound: MemoryDisk, key: string, value: Uint8Array): Promi
 
 test('a page under the key of another is found out', async () => {
   const disk = new MemoryDisk();
-  const set = await openSet(disk, { format: { hasBlockFiles: false } });
+  const set = await openSet(disk, { engineLayout: engineLayout() });
   const labels = { __name__: 'm' };
   await set.flush({ startMs: 0, epoch: 1, series: [oneSeries(labels, [1, 1])] });
   await set.flush({ startMs: 0, epoch: 1, series: [oneSeries(labels, [2, 2])] });

@@ -3,11 +3,13 @@
  * exports, overlays, crashes, and a disk that fails or returns wrong data. Reads may fail while the disk misbehaves;
  * afterwards everything acknowledged is correct.
  */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { Matcher, MatchType } from '../../../lib/model/index.ts';
 import type { KeyOperation, StoreEngine } from '../engine.ts';
+import { engineLayout } from '../testing/engine_layout.ts';
 import { diskError, FaultyDisk } from '../testing/faulty_disk.ts';
 import { MemoryDisk } from '../testing/memory_engine.ts';
 import type { BlockSet } from './block_set.ts';
@@ -182,7 +184,7 @@ async function* interrupted(
 class World {
   readonly disk = new MemoryDisk();
   readonly faults: FaultyDisk = new FaultyDisk(this.disk.openEngine);
-  readonly format = { hasBlockFiles: false };
+  readonly layout = engineLayout();
   readonly model = new ArrayModel();
   #engine: StoreEngine | undefined;
   #set: BlockSet | undefined;
@@ -198,7 +200,7 @@ class World {
 
   async #open(): Promise<BlockSet> {
     this.#engine = await this.faults.openEngine('');
-    this.#set = await openSet(this.disk, { engine: this.#engine, format: this.format });
+    this.#set = await openSet(this.disk, { engine: this.#engine, engineLayout: this.layout });
     return this.#set;
   }
 
@@ -409,7 +411,7 @@ test('a set of blocks is what a plain array says, through every change, crash an
   const property = fc.asyncProperty(steps, fc.integer({ min: -10, max: 10 }), async (all, upgradeAt) => {
     const world = new World();
     for (const [i, [step, asked]] of all.entries()) {
-      world.format.hasBlockFiles = i >= upgradeAt;
+      world.layout.isOn = i < upgradeAt;
       await world.run(step);
       await world.check(asked);
     }

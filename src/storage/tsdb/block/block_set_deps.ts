@@ -4,13 +4,20 @@ import type { StoreEngine } from '../engine.ts';
 import type { History } from '../retention/history.ts';
 import type { BlockHeader } from './block_header.ts';
 import type { ByteCache } from './byte_cache.ts';
+import type { BlockId } from './keys.ts';
 import type { BlockMetrics } from './metrics.ts';
+import type { BlockSink } from './stored/contents.ts';
+
+/** For tests of old data: while it is on, a store writes blocks and its WAL into the main database, as releases before 0.4.0 did. */
+export interface EngineLayout {
+  isOn: boolean;
+  sink(shard: number, id: BlockId, engine: StoreEngine): BlockSink;
+}
 
 /** What the sets of one store share. */
 export interface BlockSetDeps {
   readonly engine: StoreEngine;
-  /** Without it, new blocks are files. */
-  readonly format?: { readonly hasBlockFiles: boolean };
+  readonly engineLayout?: EngineLayout | undefined;
   readonly cache: ByteCache;
   readonly clock: Clock;
   readonly log: Logger;

@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import type { Clock } from '../../../lib/base/index.ts';
 import { systemClock } from '../../../lib/base/index.ts';
 import { Matcher, MatchType } from '../../../lib/model/index.ts';
+import { engineLayout } from '../testing/engine_layout.ts';
 import { labelsOf, listedSeries } from '../testing/labels_of.ts';
 import { MemoryDisk } from '../testing/memory_engine.ts';
 import { sliceBudgetMs } from './limits.ts';
@@ -76,7 +77,7 @@ test('selections and lists of labels pause when their slice is over', async () =
 
 test('a block in the engine exists only once its header is written, which is last and synced', async () => {
   const disk = new MemoryDisk();
-  const set = await openSet(disk, { format: { hasBlockFiles: false } });
+  const set = await openSet(disk, { engineLayout: engineLayout() });
   await set.flush({ startMs: 0, epoch: 1, series });
   const synced = disk.writes.map(({ sync }) => sync);
   assert.deepEqual(synced, [...synced.slice(1).fill(false), true].slice(-synced.length));

@@ -4,7 +4,6 @@
  */
 import type { BlockHeader } from '../block/block_header.ts';
 import { blockKeyRange, KeyKind } from '../block/keys.ts';
-import { compactedBlockRangeMs } from '../block/limits.ts';
 import type { KeyRange, StoreEngine } from '../engine.ts';
 import { kindRange, WalKeyKind } from '../wal/keys.ts';
 import { joinedRanges } from './joined_ranges.ts';
@@ -21,9 +20,8 @@ export class FreedSpace {
     this.#truncated.add(shard);
   }
 
-  /** While blocks are still written to the engine, it soon compacts the range of a flushed one by itself. */
-  noteBlock(shard: number, header: BlockHeader, isMigrating: boolean): void {
-    if (header.file !== undefined || (!isMigrating && header.lengthMs < compactedBlockRangeMs)) return;
+  noteBlock(shard: number, header: BlockHeader): void {
+    if (header.file !== undefined) return;
     this.#ranges.push(
       blockKeyRange(shard, KeyKind.Index, header),
       blockKeyRange(shard, KeyKind.Page, header),

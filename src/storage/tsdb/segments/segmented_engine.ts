@@ -50,7 +50,7 @@ export interface SegmentedDeps {
   readonly openEngine: OpenEngine;
   readonly clock: Clock;
   readonly log: Logger;
-  /** False while release 0.3.0 must be able to read the store. */
+  /** See `EngineLayout`. */
   readonly writesSegments: () => boolean;
   /** Awaited before a missing segment is forgotten. */
   readonly onMissing: (number: number) => Promise<unknown>;

@@ -8,7 +8,6 @@ import type { BlockSet } from '../block/block_set.ts';
 import { isDamage } from '../block/errors.ts';
 import { isSplitError } from '../errors.ts';
 import type { GroupCommit } from '../group_commit.ts';
-import type { StoreFormat } from './store_format.ts';
 
 /** The engine gives back the space of moved blocks after this many bytes, which bounds the spare disk that is needed. */
 const reclaimBytes = 64 << 20;
@@ -24,7 +23,6 @@ export interface MigrationProgress {
 }
 
 interface Deps {
-  readonly format: StoreFormat;
   readonly sets: ReadonlyMap<number, BlockSet>;
   readonly commit: GroupCommit;
   readonly clock: Clock;
@@ -37,43 +35,30 @@ const isInEngine = ({ file }: BlockHeader): boolean => file === undefined;
 
 export class BlockMigration {
   readonly #deps: Deps;
-  #isAllowed = false;
   #failure: string | undefined;
 
   constructor(deps: Deps) {
     this.#deps = deps;
   }
 
-  /** From when this resolves, new blocks are files. If the disk refuses the write, the next round repeats it. */
-  async allow(): Promise<void> {
-    if (this.#isAllowed) return;
-    this.#isAllowed = true;
-    await this.#upgradeFormat().catch(() => undefined);
-  }
-
   get progress(): MigrationProgress {
-    const { format, sets } = this.#deps;
+    const { sets } = this.#deps;
     const headers = [...sets.values()].flatMap((set) => set.blocks());
-    const left = format.hasBlockFiles ? headers.filter(isInEngine) : [];
+    const left = headers.filter(isInEngine);
     const bytesLeft = left.reduce((sum, header) => sum + storedBytes(header), 0);
     return { blocks: headers.length, blocksLeft: left.length, bytesLeft, failure: this.#failure };
   }
 
   /** Logs a failure; the next round tries again. */
   async runRound(): Promise<void> {
-    const { format, commit, closing } = this.#deps;
+    const { commit, closing } = this.#deps;
     if (commit.isInTrouble) return;
     this.#failure = undefined;
     try {
-      if (this.#isAllowed) await this.#upgradeFormat();
-      if (format.hasBlockFiles) await this.#moveBlocks();
+      await this.#moveBlocks();
     } catch (error) {
       if (!closing.aborted && !isSplitError(error)) this.#noteFailure(error);
     }
-  }
-
-  #upgradeFormat(): Promise<void> {
-    return this.#deps.format.upgrade((operations) => this.#deps.commit.write(operations, { sync: true }));
   }
 
   /** In the order of the keys, so that the engine drops whole tables. */

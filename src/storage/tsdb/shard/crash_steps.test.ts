@@ -1,10 +1,12 @@
 /** Stops the disk before each write, sync, rename and removal of an operation, and checks what a restart finds. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { seededRandom } from '../../../lib/base/index.ts';
 import { VirtualClock } from '../../../lib/base/testing/virtual_clock.ts';
 import { Matcher, MatchType } from '../../../lib/model/index.ts';
 import type { OpenEngine } from '../engine.ts';
+import { engineLayout } from '../testing/engine_layout.ts';
 import { batchOf, printColumns, storeOptions } from '../testing/fixtures.ts';
 import { MemoryDisk } from '../testing/memory_engine.ts';
 import { TroubledDisk } from '../testing/troubled_engine.ts';
@@ -18,12 +20,12 @@ interface Opened {
   readonly shard: ShardStore;
 }
 
-async function open(openEngine: OpenEngine, nowMs: number): Promise<Opened> {
+async function open(openEngine: OpenEngine, nowMs: number, hasFiles = true): Promise<Opened> {
   const options = storeOptions({
     openEngine,
     clock: new VirtualClock(nowMs),
     retentionMs: 0,
-    awaitsUpgrade: true,
+    engineLayout: engineLayout(!hasFiles),
   });
   const directory = await openStoreDirectory('', options);
   return { directory, shard: await directory.openShard(1) };
@@ -32,8 +34,7 @@ async function open(openEngine: OpenEngine, nowMs: number): Promise<Opened> {
 /** Two blocks, a head, and a deletion in the first block that no compaction has applied. */
 async function populated(hasFiles: boolean): Promise<MemoryDisk> {
   const disk = new MemoryDisk();
-  const { directory, shard } = await open(disk.openEngine, 0);
-  if (hasFiles) await directory.migration.allow();
+  const { directory, shard } = await open(disk.openEngine, 0, hasFiles);
   for (const hour of [1, 3, 5]) {
     const nowMs = hour * hourMs;
     await shard.append(batchOf([{ i: 'a' }, nowMs, hour], [{ i: 'b' }, nowMs, -hour]), { epoch: 1, nowMs });
@@ -62,7 +63,7 @@ const operations = [
     name: 'the migration',
     hasFiles: false,
     blocks: 2,
-    run: ({ directory }: Opened) => directory.migration.allow().then(() => directory.maintain()),
+    run: ({ directory }: Opened) => directory.maintain(),
   },
 ];
 
@@ -111,7 +112,7 @@ for (const { name, hasFiles, blocks, run } of operations) {
   });
 }
 
-test('a store stays in the format of release 0.3.0 until the migration is allowed, and then reports its progress', async () => {
+test('the migration of blocks into files reports its progress', async () => {
   const disk = await populated(false);
   const { directory } = await open(disk.openEngine, 5 * hourMs);
   const state = (): unknown => [
@@ -119,9 +120,6 @@ test('a store stays in the format of release 0.3.0 until the migration is allowe
     disk.files.blockNames.length,
     directory.migration.progress.blocksLeft,
   ];
-  await directory.maintain();
-  assert.deepEqual(state(), [2, 0, 0]);
-  await directory.migration.allow();
   disk.files.isFull = true;
   await directory.maintain();
   assert.deepEqual(state(), [3, 0, 2]);

@@ -11,7 +11,7 @@ import { readSplitRecord, type SplitRecord, writeSplitRecord } from '../split/sp
 import { batchFrameVersion, decodeFrame } from '../wal/frame.ts';
 import { fitsSegment, kindRange, shardRange, syncMarker, WalKeyKind } from '../wal/keys.ts';
 import { RecordKind } from '../wal/record.ts';
-import { listShards, StoreFormat } from './store_format.ts';
+import { claimFormat, listShards } from './store_format.ts';
 
 /** Where the file system has no hard links, files are copied, and the caller must be able to stop in between. */
 const filesAtOnce = 16;
@@ -65,12 +65,12 @@ export class OfflineStore {
     return splits;
   }
 
-  /** Rejects if the store is, even in part, in the format of release 0.3.0. */
+  /** Rejects if the store still has blocks in the engine, as before release 0.4.0. */
   async assertMigrated(): Promise<void> {
-    let isMigrated = (await StoreFormat.open(this.#engine, this.#path, true)).hasBlockFiles;
+    await claimFormat(this.#engine, this.#path);
     for (const shard of await this.shards())
-      isMigrated &&= (await this.#engine.firstKey(blockKindRange(shard, KeyKind.Page))) === undefined;
-    if (!isMigrated) throw new Error(`${this.files.name} has not finished its storage migration`);
+      if ((await this.#engine.firstKey(blockKindRange(shard, KeyKind.Page))) !== undefined)
+        throw new Error(`${this.files.name} has not finished its storage migration`);
   }
 
   /** Losses are recorded per store, so a shard that left a damaged store would lose its warnings and its repair. */
@@ -90,7 +90,7 @@ export class OfflineStore {
 
   /** Gives a new store what all stores of a node have in common. */
   async initializeFrom(other: OfflineStore): Promise<void> {
-    await StoreFormat.open(this.#engine, this.#path, false);
+    await claimFormat(this.#engine, this.#path);
     const splits = await other.splits();
     if (splits.length > 0) await writeSplitRecord(this.#engine, { splits, firstIds: {}, walCopies: [] });
     await this.files.writeNote('deletions', await other.files.readNote('deletions'));

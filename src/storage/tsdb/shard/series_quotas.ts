@@ -28,7 +28,7 @@ export interface GroupUse {
   readonly allowance: number;
   /** An estimate of the series that are being refused. */
   readonly wanted: number;
-  /** The metrics with the most series at the last count. Absent from nodes of 0.3.0. */
+  /** The metrics with the most series at the last count. */
   readonly largest?: readonly MetricCount[];
 }
 

@@ -2,11 +2,13 @@
  * Damages or removes every stored value in turn: the store never returns a wrong sample, serves intact data or names
  * the damage, and keeps working.
  */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { CodedError, errorText } from '../../../lib/base/index.ts';
 import { VirtualClock } from '../../../lib/base/testing/virtual_clock.ts';
 import { Matcher, MatchType } from '../../../lib/model/index.ts';
+import { engineLayout } from '../testing/engine_layout.ts';
 import { batchOf, storeOptions } from '../testing/fixtures.ts';
 import { labelsOf } from '../testing/labels_of.ts';
 import { MemoryDisk } from '../testing/memory_engine.ts';
@@ -50,12 +52,12 @@ const damages: readonly Damage[] = [
   { name: 'nothing there', isGone: true, apply: () => undefined },
 ];
 
-function openStore(disk: MemoryDisk, spy: LogSpy): Promise<StoreDirectory> {
+function openStore(disk: MemoryDisk, spy: LogSpy, layout = engineLayout(false)): Promise<StoreDirectory> {
   const { openEngine } = disk;
   const clock = new VirtualClock(nowMs);
   const retentionMs = 1000 * hourMs;
   const conditions = { openEngine, clock, retentionMs, outOfOrderWindowMs: 20 * hourMs, log: spy.logger };
-  return openStoreDirectory('', storeOptions({ ...conditions, snapshotSamplesMin: 1, awaitsUpgrade: true }));
+  return openStoreDirectory('', storeOptions({ ...conditions, snapshotSamplesMin: 1, engineLayout: layout }));
 }
 
 /**
@@ -64,7 +66,8 @@ function openStore(disk: MemoryDisk, spy: LogSpy): Promise<StoreDirectory> {
  */
 async function populate(disk: MemoryDisk): Promise<string[]> {
   const written: string[] = [];
-  const store = await openStore(disk, new LogSpy());
+  const layout = engineLayout();
+  const store = await openStore(disk, new LogSpy(), layout);
   const shard = await store.openShard(number);
   const sender = new Sender(labelSets);
   const append = async (atMs: number, specs: readonly SampleSpec[], epoch = 1): Promise<void> => {
@@ -78,7 +81,7 @@ async function populate(disk: MemoryDisk): Promise<string[]> {
       .map((series) => ({ series, back: 0, value: (t / tickMs + series) % 9, start: series === 1 ? 1 : 0 }));
     await append(t, specs);
     // The older blocks stay in the engine.
-    if (isLast) await store.migration.allow();
+    layout.isOn = !isLast;
     await shard.maintain(t);
   }
   await append(beginMs + blockRangeMs, [{ series: 0, back: 0, value: 3, start: 0 }], 2);

@@ -5,7 +5,7 @@
 import type { KeyOperation, OpenEngine } from '../engine.ts';
 import { type SplitRecord, writeSplitRecord } from '../split/split_record.ts';
 import type { ShardStore } from './shard_store.ts';
-import { StoreFormat } from './store_format.ts';
+import { claimFormat } from './store_format.ts';
 
 /** Bytes that are written at a time. */
 const batchBytesMax = 1024 * 1024;
@@ -34,7 +34,7 @@ export async function copyStore(
     }
     // Each shard's snapshot has waited for its WAL copy.
     if (splits?.splits.length) await writeSplitRecord(engine, { ...splits, walCopies: [] });
-    await StoreFormat.open(engine, path, true);
+    await claimFormat(engine, path);
   } finally {
     await engine.close();
   }

@@ -52,7 +52,7 @@ import { Maintenance } from './maintenance.ts';
 import { ReplayLot } from './replay_lot.ts';
 import type { ShardStore } from './shard_store.ts';
 import { HeadSnapshotter, SnapshotPace } from './snapshotter.ts';
-import { listShards, StoreFormat } from './store_format.ts';
+import { claimFormat, listShards } from './store_format.ts';
 import type { StoreOptions, StoreSettings } from './store_options.ts';
 import { TsdbShard } from './tsdb_shard.ts';
 
@@ -97,7 +97,7 @@ export interface StoreDirectory {
   listShards(): Promise<number[]>;
   configure(settings: StoreSettings): void;
   follow(cluster: ClusterHistory): void;
-  readonly migration: Pick<BlockMigration, 'allow' | 'progress'>;
+  readonly migration: Pick<BlockMigration, 'progress'>;
   readonly splitter: Pick<StoreSplitter, 'record' | 'split' | 'copyWals' | 'sharedBytes'>;
   readonly stage: Pick<Stage, 'id' | 'beforeMs'>;
   readonly history: Pick<
@@ -124,18 +124,17 @@ export interface StoreDirectory {
 /** Opens or creates the folder. Throws StoreError (`store_open`) when it is in use or of an unknown version. */
 export async function openStoreDirectory(path: string, options: StoreOptions): Promise<StoreDirectory> {
   const { openEngine = openLevelEngine, integrity, clock = systemClock, log } = options;
-  let format: StoreFormat | undefined;
   const engine = await ReopenableEngine.open(path, () =>
     SegmentedEngine.open(path, {
       ...{ clock, log },
       openEngine: integrity?.guard(openEngine) ?? openEngine,
-      writesSegments: () => format?.hasBlockFiles === true,
+      writesSegments: () => options.engineLayout?.isOn !== true,
       onMissing: async (number) => integrity?.record(`WAL segment ${number} is missing`, [{ kind: 'tail' }]),
     }),
   );
   try {
-    format = await StoreFormat.open(engine, path, options.awaitsUpgrade === true);
-    return new EngineStoreDirectory(path, engine, format, await recoverSplitRecord(engine), options);
+    await claimFormat(engine, path);
+    return new EngineStoreDirectory(path, engine, await recoverSplitRecord(engine), options);
   } catch (error) {
     await engine.close();
     throw error;
@@ -181,13 +180,7 @@ class EngineStoreDirectory implements StoreDirectory {
   });
   #closed: Promise<void> | undefined;
 
-  constructor(
-    path: string,
-    engine: ReopenableEngine,
-    format: StoreFormat,
-    splits: SplitRecord,
-    options: StoreOptions,
-  ) {
+  constructor(path: string, engine: ReopenableEngine, splits: SplitRecord, options: StoreOptions) {
     const { fsync, log, registry } = options;
     this.#engine = engine;
     this.#options = options;
@@ -222,7 +215,7 @@ class EngineStoreDirectory implements StoreDirectory {
     this.#retentionBytes = options.retentionBytes ?? 0;
     this.#blockDeps = {
       engine,
-      format,
+      engineLayout: options.engineLayout,
       cache: new ByteCache(options.cacheBytes ?? cacheBytesDefault),
       clock,
       log,
@@ -230,14 +223,14 @@ class EngineStoreDirectory implements StoreDirectory {
       metrics: blockMetrics(registry),
       history: this.#rules,
       closing: this.#closing.signal,
-      onRetired: (shard, header) => this.#freed.noteBlock(shard, header, format.hasBlockFiles),
+      onRetired: (shard, header) => this.#freed.noteBlock(shard, header),
       onDamage: (shard) => options.integrity?.suspects.add(shard),
     };
     this.migration = new BlockMigration({
-      ...{ format, clock, log, sets: this.#blocks, commit: this.#commit, closing: this.#closing.signal },
+      ...{ clock, log, sets: this.#blocks, commit: this.#commit, closing: this.#closing.signal },
       reclaimSpace: () => this.#reclaimSpace(),
     });
-    this.splitter = this.#createSplitter(splits, format);
+    this.splitter = this.#createSplitter(splits);
     this.#snapshotPace = new SnapshotPace(
       clock,
       options.snapshotSamplesMin === undefined ? () => this.#headSamples() : undefined,
@@ -246,9 +239,9 @@ class EngineStoreDirectory implements StoreDirectory {
     this.#flushes = new Maintenance((shard) => shard.flushIfDue(clock.nowMs()), log);
   }
 
-  #createSplitter(record: SplitRecord, format: StoreFormat): StoreSplitter {
+  #createSplitter(record: SplitRecord): StoreSplitter {
     return new StoreSplitter(record, {
-      ...{ format, blockDeps: this.#blockDeps, closing: this.#closing.signal, commit: this.#commit },
+      ...{ blockDeps: this.#blockDeps, closing: this.#closing.signal, commit: this.#commit },
       ...{ head: this.#head, exemplars: this.#exemplars, shards: this.#shards, blocks: this.#blocks },
       openAll: async () => Promise.all((await this.listShards()).map((shard) => this.openShard(shard))),
       createShard: (blocks) => this.#createShard(blocks),
@@ -374,7 +367,7 @@ class EngineStoreDirectory implements StoreDirectory {
       await this.#enforceSize(this.#retentionBytes * this.sizeWeight);
     this.#logExpiry();
     await this.#saveTime();
-    await this.migration.runRound();
+    if (this.#blockDeps.engineLayout?.isOn !== true) await this.migration.runRound();
     await this.#reclaimSpace();
   }
 

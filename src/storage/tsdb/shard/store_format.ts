@@ -1,58 +1,30 @@
-/** The format version of a store. It stays at that of release 0.3.0 until the cluster can no longer go back to that release. */
+/** The format version of a store, and the shards that it has. */
 import { errorText } from '../../../lib/base/index.ts';
 import { mapAtOnce } from '../block/pace.ts';
-import type { KeyOperation, StoreEngine } from '../engine.ts';
+import type { StoreEngine } from '../engine.ts';
 import { StoreError, storeErrorCodes } from '../errors.ts';
 import { shardMax, shardOfKey, shardsFrom, storeKey } from '../wal/keys.ts';
 
-/** Blocks and the WAL are in the main database. */
-const previousVersion = 2;
-/** Blocks may be files, and the WAL may be in segments. Release 0.3.0 refuses such a store, in which it would miss samples. */
+/** Blocks may be files, and the WAL may be in segments. Before version 3, both are in the main database. */
 const currentVersion = 3;
 
 const shardsAtOnce = 64;
 const key = storeKey('V');
-const versionPut = (version: number): KeyOperation => ({ type: 'put', key, value: Uint8Array.of(version) });
 
-export class StoreFormat {
-  #version: number;
-
-  private constructor(version: number) {
-    this.#version = version;
+/** Raises an earlier version to that of this program. Throws StoreError (`store_open`). */
+export async function claimFormat(engine: StoreEngine, path: string): Promise<void> {
+  const value = await engine.get(key);
+  const found = value?.length === 1 ? value[0] : undefined;
+  if (found === currentVersion) return;
+  if (value !== undefined && (found === undefined || found < 1 || found > currentVersion)) {
+    const message = `the store in ${path} has format version ${found ?? 'unreadable'}, this program knows ${currentVersion}`;
+    throw new StoreError(storeErrorCodes.open, message);
   }
-
-  /** Reads the version and raises it as far as allowed. Throws StoreError (`store_open`). */
-  static async open(engine: StoreEngine, path: string, awaitsUpgrade: boolean): Promise<StoreFormat> {
-    const value = await engine.get(key);
-    const found = value?.length === 1 ? value[0] : undefined;
-    if (value !== undefined && (found === undefined || found < 1 || found > currentVersion)) {
-      const message = `the store in ${path} has format version ${found ?? 'unreadable'}, this program knows ${currentVersion}`;
-      throw new StoreError(storeErrorCodes.open, message);
-    }
-    const isCurrent =
-      !awaitsUpgrade ||
-      found === currentVersion ||
-      (await engine.segments.list()).length > 0 ||
-      (await shardsWithFiles(engine)).length > 0;
-    const version = isCurrent ? currentVersion : previousVersion;
-    try {
-      if (version !== found) await engine.write([versionPut(version)], true);
-    } catch (cause) {
-      const message = `cannot write to the store in ${path}: ${errorText(cause)}`;
-      throw new StoreError(storeErrorCodes.open, message, { cause });
-    }
-    return new StoreFormat(version);
-  }
-
-  get hasBlockFiles(): boolean {
-    return this.#version === currentVersion;
-  }
-
-  /** `write` must sync. */
-  async upgrade(write: (operations: readonly KeyOperation[]) => Promise<void>): Promise<void> {
-    if (this.hasBlockFiles) return;
-    await write([versionPut(currentVersion)]);
-    this.#version = currentVersion;
+  try {
+    await engine.write([{ type: 'put', key, value: Uint8Array.of(currentVersion) }], true);
+  } catch (cause) {
+    const message = `cannot write to the store in ${path}: ${errorText(cause)}`;
+    throw new StoreError(storeErrorCodes.open, message, { cause });
   }
 }
 

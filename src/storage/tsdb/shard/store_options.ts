@@ -2,6 +2,7 @@
 
 import type { Clock, Logger, Registry } from '../../../lib/base/index.ts';
 import type { PastChanges } from '../../../lib/model/index.ts';
+import type { EngineLayout } from '../block/block_set_deps.ts';
 import type { OpenEngine } from '../engine.ts';
 import type { FsyncPolicy } from '../group_commit.ts';
 import type { StoreIntegrity } from '../integrity/store_integrity.ts';
@@ -27,8 +28,7 @@ export interface StoreOptions extends Partial<StoreSettings> {
   readonly log: Logger;
   readonly registry: Registry;
   readonly clock?: Clock;
-  /** Keeps a store readable by release 0.3.0 until `migration.allow` is called. */
-  readonly awaitsUpgrade?: boolean;
+  readonly engineLayout?: EngineLayout;
   /** Whether the shard belongs to another store, so that what this one has of it must be ignored. */
   readonly isLeftover?: (shard: number) => boolean;
   readonly openEngine?: OpenEngine;

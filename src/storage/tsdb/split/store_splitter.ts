@@ -10,7 +10,6 @@ import { isDiskTrouble, splitError } from '../errors.ts';
 import type { GroupCommit } from '../group_commit.ts';
 import type { ExemplarRing } from '../memory/exemplar_ring.ts';
 import type { HeadStore } from '../memory/head_store.ts';
-import type { StoreFormat } from '../shard/store_format.ts';
 import type { TsdbShard } from '../shard/tsdb_shard.ts';
 import { syncMarker } from '../wal/keys.ts';
 import type { ShardWal } from '../wal/shard_wal.ts';
@@ -24,7 +23,6 @@ const shardsAtOnce = 64;
 interface Store {
   readonly blockDeps: BlockSetDeps;
   readonly closing: AbortSignal;
-  readonly format: StoreFormat;
   readonly commit: GroupCommit;
   readonly head: HeadStore;
   readonly exemplars: ExemplarRing;
@@ -136,9 +134,8 @@ export class StoreSplitter {
   }
 
   async #retire({ from }: Split): Promise<{ parents: TsdbShard[]; wals: Map<number, ShardWal> }> {
-    const { format, commit, shards, blocks, closing, openAll } = this.#store;
+    const { commit, shards, blocks, closing, openAll } = this.#store;
     closing.throwIfAborted();
-    await format.upgrade((operations) => commit.write(operations, { sync: true }));
     await this.lineage.copyWals();
     if (!this.isDividing) await openAll();
     this.#generation.retired.abort(splitError());

@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { waitMs } from '../../../../lib/base/testing/until.ts';
 import { Matcher, MatchType } from '../../../../lib/model/index.ts';
+import { engineLayout } from '../../testing/engine_layout.ts';
 import { listedSeries } from '../../testing/labels_of.ts';
 import { MemoryDisk } from '../../testing/memory_engine.ts';
 import { everything, inOrder, oneSeries, openSet, shown } from '../testing/fixtures.ts';
@@ -69,13 +70,13 @@ test('lost and damaged catalog entries are rebuilt with the precedence of their 
 });
 
 test('a moved block keeps its pending deletions, and a reader that began before the move finishes', async () => {
-  const [disk, format] = [new MemoryDisk(), { hasBlockFiles: false }];
-  const set = await openSet(disk, { format });
+  const [disk, layout] = [new MemoryDisk(), engineLayout()];
+  const set = await openSet(disk, { engineLayout: layout });
   const header = (await set.flush({ startMs: 0, epoch: 1, series })) ?? assert.fail();
   const copies = set.copies.except(new Set());
   const copy = (await copies.next()).value;
   await set.delete([Matcher.create(MatchType.Equal, 'job', 'a')], 0, 1000);
-  format.hasBlockFiles = true;
+  layout.isOn = false;
   await set.moveToFile(header);
   assert.ok((await copy.pieces().next()).value.length > header.pageBytes);
   await copies.return(undefined);

@@ -13,7 +13,6 @@ import type { BlockSetDeps } from '../block_set_deps.ts';
 import { damaged } from '../errors.ts';
 import { KeyKind, kindRange, nameOfId, parseBlockKey } from '../keys.ts';
 import { fileEntryKey, headerPut, isObsoleteMark } from './catalog_entry.ts';
-import { engineSink } from './compat/engine_sink.ts';
 import type { BlockSink } from './contents.ts';
 import { DeletionsFile } from './deletions_file.ts';
 import { clearEngineBlock, engineContents } from './engine_blocks.ts';
@@ -71,7 +70,8 @@ export class BlockStorage {
   }
 
   create(id: FileId): BlockSink {
-    if (this.#deps.format?.hasBlockFiles === false) return engineSink(this.shard, id, this.engine);
+    const { engineLayout } = this.#deps;
+    if (engineLayout?.isOn === true) return engineLayout.sink(this.shard, id, this.engine);
     return new FileSink(this.shard, id, this.engine.files, this.#deps.cache);
   }
 
@@ -130,8 +130,8 @@ export class BlockStorage {
 
   /** The deletion is already durable, so a failure is only logged. The next flush writes the copy. */
   async copyDeletions(hasTombstones: boolean): Promise<void> {
-    const { format, log } = this.#deps;
-    if (format?.hasBlockFiles === false || !(hasTombstones || this.deletions.hasNewRecords)) return;
+    const { engineLayout, log } = this.#deps;
+    if (engineLayout?.isOn === true || !(hasTombstones || this.deletions.hasNewRecords)) return;
     await this.deletions.save().catch((error: unknown) => {
       log.warn(
         { shard: this.shard, err: errorText(error) },

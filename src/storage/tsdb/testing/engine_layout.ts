@@ -1,14 +1,18 @@
-/** Writes a block into the engine, where release 0.3.0 looks for it. Used until the cluster version is 0.4. */
-import type { KeyOperation, StoreEngine } from '../../../engine.ts';
-import type { BlockHeader } from '../../block_header.ts';
-import { type BlockId, blockKey } from '../../keys.ts';
-import { type BlockSink, storedValue } from '../contents.ts';
-import { clearEngineBlock, engineContents } from '../engine_blocks.ts';
+/** Writes blocks into the engine as releases before 0.4.0 did, to test that their stores open. */
+
+import type { BlockHeader } from '../block/block_header.ts';
+import type { EngineLayout } from '../block/block_set_deps.ts';
+import { type BlockId, blockKey } from '../block/keys.ts';
+import { type BlockSink, storedValue } from '../block/stored/contents.ts';
+import { clearEngineBlock, engineContents } from '../block/stored/engine_blocks.ts';
+import type { KeyOperation, StoreEngine } from '../engine.ts';
 
 /** Values handed to the engine at once. */
 const batchBytes = 1 << 20;
 
-export function engineSink(shard: number, id: BlockId, engine: StoreEngine): BlockSink {
+export const engineLayout = (isOn = true): EngineLayout => ({ isOn, sink: engineSink });
+
+function engineSink(shard: number, id: BlockId, engine: StoreEngine): BlockSink {
   const contents = engineContents(shard, id, engine);
   let pending: KeyOperation[] = [];
   let pendingBytes = 0;
