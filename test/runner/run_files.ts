@@ -1,12 +1,13 @@
 /**
  * Runs a tier of the tests, or the given files, several at a time, and lists the slowest files.
- * Usage: npm test -- [--tier quick|core|slow|all] [--cores N] [--clusters N] [--seed N] [--no-skips] [FILE...]
+ * Usage: npm test -- [--tier quick|core|slow|all[,...]] [--cores N] [--clusters N] [--seed N] [--deadline SECONDS]
+ *   [--no-skips] [FILE...]
  */
 import { availableParallelism } from 'node:os';
 import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
-import { type FileResult, runFile } from './run_file.ts';
-import { startsProcesses, testFiles } from './tiers.ts';
+import { type FileResult, runBatch } from './run_batch.ts';
+import { batchesOf, isTier, startsProcesses, testFiles } from './tiers.ts';
 
 const slowestShown = 15;
 /** `--no-skips` tolerates what no installation can provide: a privilege, or IPv6. */
@@ -23,12 +24,15 @@ const { values, positionals } = parseArgs({
     // Clusters that share cores stall each other, and a stall causes real failovers.
     clusters: { type: 'string', default: '1' },
     seed: { type: 'string', default: process.env['TORCHRING_SEED'] ?? '1' },
+    deadline: { type: 'string', default: '900' },
     'no-skips': { type: 'boolean', default: false },
   },
 });
-const { tier } = values;
-if (tier !== 'quick' && tier !== 'core' && tier !== 'slow' && tier !== 'all')
-  throw new Error('--tier must be quick, core, slow or all');
+const wanted = values.tier.split(',');
+if (!wanted.every((tier) => tier === 'all' || isTier(tier)))
+  throw new Error('--tier must be quick, core, slow or all, or several of them with commas');
+const fileDeadlineMs = Number(values.deadline) * 1000;
+if (!(fileDeadlineMs > 0)) throw new Error('--deadline must be a positive number of seconds');
 const [cores, clusters] = [Math.floor(Number(values.cores)), Math.floor(Number(values.clusters))];
 if (!(cores >= 1 && clusters >= 1)) throw new Error('--cores and --clusters must be at least 1');
 if (!/^-?\d+$/.test(values.seed)) throw new Error('--seed must be an integer');
@@ -37,32 +41,45 @@ process.env['TORCHRING_SEED'] = values.seed;
 // Without it, every test process strips the types of the same modules again.
 process.env['NODE_COMPILE_CACHE'] ??= resolve('node_modules/.cache/tests');
 
-/** Each core has a lane. Only the first `clusters` lanes take files that start processes. */
+// Each batch listens for the exit, to end its process.
+process.setMaxListeners(0).on('SIGTERM', () => process.exit(143));
+
+/** There are more lanes than cores, because tests also wait: for disks and timers, and most of all for real nodes. */
 async function runAll(files: readonly string[]): Promise<FileResult[]> {
   const results: FileResult[] = [];
-  const drain = async (queue: string[]): Promise<void> => {
-    for (let file = queue.shift(); file !== undefined; file = queue.shift()) {
-      const result = await runFile(file);
-      results.push(result);
-      print(`[${results.length}/${files.length}] ${file}\n${result.report}`);
-    }
+  const onResult = (result: FileResult): void => {
+    results.push(result);
+    const seconds = Math.round(performance.now() / 1000);
+    print(`[${results.length}/${files.length}, ${seconds} s] ${result.file}\n${result.report}`);
   };
-  const withProcesses = files.filter(startsProcesses);
-  const computing = files.filter((file) => !startsProcesses(file));
-  const lanes = Array.from({ length: Math.max(cores, clusters) }, async (_, lane) => {
-    if (lane < clusters) await drain(withProcesses);
-    if (lane < cores) await drain(computing);
-  });
-  await Promise.all(lanes);
+  const lanes = (count: number, queue: string[][], isBackground: boolean): Promise<void>[] =>
+    Array.from({ length: count }, async () => {
+      for (let batch = queue.shift(); batch !== undefined; batch = queue.shift())
+        await runBatch(batch, { fileDeadlineMs, isBackground, onResult });
+    });
+  const alone = files.filter(startsProcesses).map((file) => [file]);
+  const shared = batchesOf(files.filter((file) => !startsProcesses(file)));
+  await Promise.all([...lanes(clusters, alone, false), ...lanes(cores + 1, shared, alone.length > 0)]);
   return results;
 }
 
-const results = await runAll(positionals.length > 0 ? positionals : testFiles(tier));
-const skips = results.flatMap((result) => result.skips);
+/** The summary repeats each reason, because a CI system may keep only the end of the output. */
+function failuresOf({ file, failures, earlier }: FileResult): string[] {
+  const after =
+    earlier.length > 0
+      ? `\n    It shared a process with ${earlier.length} earlier files, from ${earlier[0]} on.`
+      : '';
+  return failures.map(({ test, reason }) => `${file}: ${test}\n${reason.replace(/^/gm, '    ')}${after}`);
+}
+
+const results = await runAll([
+  ...new Set(positionals.length > 0 ? positionals : wanted.flatMap((tier) => testFiles(tier))),
+]);
+const skips = results.flatMap(({ file, skips }) => skips.map((skip) => ({ ...skip, file })));
 const forbidden = skips.filter((skip) => values['no-skips'] && !isUnavoidable(skip));
 const failures = [
-  ...results.flatMap((result) => result.failures),
-  ...forbidden.map(({ test, reason }) => `${test} was skipped: ${reason}`),
+  ...results.flatMap(failuresOf),
+  ...forbidden.map(({ file, test, reason }) => `${file}: ${test} was skipped: ${reason}`),
 ];
 const passed = results.reduce((sum, result) => sum + result.passed, 0);
 const skipped = skips.length - forbidden.length;
@@ -75,7 +92,7 @@ for (const { file, durationMs } of results
 }
 print('');
 for (const [reason, same] of Map.groupBy(skips, (skip) => skip.reason)) {
-  const files = new Set(same.map(({ test }) => test.slice(0, test.indexOf(': '))));
+  const files = new Set(same.map(({ file }) => file));
   print(`Skipped ${same.length} in ${[...files].join(', ')}\n    ${reason}`);
 }
 if (skips.length > 0) print('CONTRIBUTING.md says how to enable skipped tests.\n');

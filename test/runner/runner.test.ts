@@ -1,27 +1,37 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { longSuites } from './suites.ts';
-import { testFiles, tierOf } from './tiers.ts';
+import { batchesOf, testFiles, tierOf } from './tiers.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'torchring-runner-'));
 after(() => rmSync(directory, { recursive: true }));
 
-function run(bodies: readonly string[], ...flags: string[]): { status: number | null; stdout: string } {
+/** The runner takes its working directory for the repository, so files in src/ share a process and others do not. */
+function runIn(
+  folder: string,
+  bodies: readonly string[],
+  ...flags: string[]
+): { status: number | null; stdout: string } {
+  mkdirSync(join(directory, folder), { recursive: true });
   const files = bodies.map((body, i) => {
-    const file = join(directory, `${i}.mjs`);
-    writeFileSync(file, `import { after, test } from 'node:test';\n${body}`);
+    const file = join(folder, `${i}.mjs`);
+    writeFileSync(join(directory, file), `import { after, test } from 'node:test';\n${body}`);
     return file;
   });
   const env = { ...process.env, NODE_TEST_CONTEXT: undefined };
+  const cwd = files.length > 0 ? directory : undefined;
   return spawnSync(process.execPath, [join(import.meta.dirname, 'run.ts'), ...flags, ...files], {
     env,
+    cwd,
     encoding: 'utf8',
   });
 }
+
+const run = (bodies: readonly string[], ...flags: string[]) => runIn('src/part', bodies, ...flags);
 
 test('every file is in exactly one tier, and a new one under test/ is slow', () => {
   assert.deepEqual(
@@ -30,6 +40,14 @@ test('every file is in exactly one tier, and a new one under test/ is slow', () 
   );
   assert.ok(testFiles('quick').includes('test/scenario/processes.test.ts'));
   assert.deepEqual(['test/new/a.test.ts', 'src/new/a.test.ts'].map(tierOf), ['slow', 'quick']);
+});
+
+test('the shard store and the simulations of failover, partition and deletion run before a change lands', () => {
+  const risky = globSync([
+    'src/storage/tsdb/shard/*.test.ts',
+    'test/simulation/nodes/{failover,partition,deletion}.test.ts',
+  ]);
+  assert.deepEqual(new Set(risky.map(tierOf)), new Set(['core']));
 });
 
 test('a pattern that matches no file is an error, also within braces', () => {
@@ -41,22 +59,60 @@ test('files that start processes run one at a time, however many cores there are
   const lock = JSON.stringify(join(directory, 'lock'));
   const body = `import { mkdirSync, rmdirSync } from 'node:fs';
     test('a', (_, done) => { mkdirSync(${lock}); setTimeout(() => done(rmdirSync(${lock})), 300); });`;
-  assert.equal(run([body, body], '--cores=8').status, 0);
+  assert.equal(runIn('test/new', [body, body], '--cores=8').status, 0);
 });
 
-test('a failed test, a failed hook, a crash and a late error each fail the run', () => {
-  const bodies = [
-    "test('a', () => { throw new Error('first'); });",
-    "test('a', () => {}); after(() => { throw new Error('second'); });",
-    "test('a', () => process.kill(process.pid, 'SIGKILL'));",
-    "test('a', () => { setTimeout(() => { throw new Error('fourth'); }, 20); });",
-  ];
-  const { status, stdout } = run(bodies);
+test('files share a process by folder', () => {
+  const files = ['test/a/b/c.ts', 'src/a/b/c.ts', 'src/a/d.ts', 'test/a/e.ts'];
+  assert.deepEqual(batchesOf(files), [[files[0]], [files[3]], [files[1], files[2]]]);
+});
+
+test('files that share a process keep their hooks and environment variables to themselves', () => {
+  const first = `import { beforeEach } from 'node:test';
+    globalThis.seen = [];
+    beforeEach(() => seen.push('before'));
+    after(() => seen.push('after'));
+    test('a', () => { process.env.LEAKED = 'yes'; });`;
+  const second = "test('b', () => console.log([...seen, process.env.LEAKED ?? 'clean'].join()));";
+  const { status, stdout } = run([first, second]);
+  assert.equal(status, 0, stdout);
+  assert.match(stdout, /^before,after,clean$/m);
+});
+
+test('each kind of failure is attributed to its file, and the later files still run', () => {
+  const cases = [
+    ["test('a', () => { throw new Error('first'); });", /^a\n {4}Error: first\n/],
+    ["test('a', () => {}); after(() => { throw new Error('second'); });", /Error: second/],
+    ["test('a', () => { setTimeout(() => { throw new Error('third'); }, 20); });", /Error: third/],
+    ["test('a', () => { setTimeout(() => Promise.reject(new Error('fourth')), 20); });", /Error: fourth/],
+    ["test('a', () => {}); throw new Error('fifth');", /^loading\n {4}Error: fifth/],
+    ["import './absent.mjs';", /Cannot find module/],
+    ["test('a', () => process.kill(process.pid, 'SIGKILL'));", /^the process ended with SIGKILL/],
+    ["test('a', () => process.exit(0));", /^the process ended with exit code 0/],
+  ] as const;
+  const { status, stdout } = run([...cases.map(([body]) => body), "test('the last', () => {});"]);
   assert.equal(status, 1);
-  for (const i of bodies.keys()) assert.match(stdout, new RegExp(`^✖ .*/${i}\\.mjs: `, 'm'));
-  for (const message of ['first', 'second', 'fourth'])
-    assert.ok(stdout.includes(`Error: ${message}`), stdout);
-  assert.match(stdout.slice(stdout.indexOf('Slowest files:')), /0\.mjs: a\n {4}Error: first\n/);
+  const failures = stdout.slice(stdout.indexOf('Slowest files:')).split(/^✖ /m).slice(1);
+  assert.equal(failures.length, cases.length, stdout);
+  for (const [i, [, reason]] of cases.entries()) {
+    const prefix = `src/part/${i}.mjs: `;
+    assert.match(failures.find((text) => text.startsWith(prefix))?.slice(prefix.length) ?? stdout, reason);
+  }
+  assert.match(stdout, /^✔ the last/m);
+});
+
+test('a late error fails a file that runs alone, and names its test', () => {
+  const { status, stdout } = run([
+    "test('a', () => { setTimeout(() => { throw new Error('late'); }, 20); });",
+  ]);
+  assert.equal(status, 1);
+  assert.match(stdout, /^✖ src\/part\/0\.mjs: exit code 1\n {4}Error: Test "a" .*Error: late/m);
+});
+
+test('a file that keeps its process alive fails at the deadline', () => {
+  const { status, stdout } = run(["test('a', () => { setInterval(() => {}, 100); });"], '--deadline=1');
+  assert.equal(status, 1);
+  assert.match(stdout, /^✖ src\/part\/0\.mjs: not finished within 1 s/m);
 });
 
 test('a skip fails the run only with --no-skips', () => {

@@ -1,16 +1,21 @@
-/** Which tier a test file is in, and whether it starts real processes. */
+/** Which tier a test file is in, whether it starts real processes, and which files share its process. */
 import { globSync } from 'node:fs';
-import { matchesGlob } from 'node:path';
+import { dirname, matchesGlob } from 'node:path';
 
 export const tiers = {
   quick: 'Unit tests, released data and a real three-node cluster; the default',
-  core: 'The seeded simulators, and one test with real processes for each part of the product',
+  core: 'The shard store, the seeded simulators, and one test with real processes for each part of the product',
   slow: 'Every other test file: browsers, real processes and the real programs',
 } as const;
 
 export type Tier = keyof typeof tiers;
 
+export const isTier = (name: string): name is Tier => Object.hasOwn(tiers, name);
+
 const allTests = ['src/**/*.test.ts', 'ui/src/**/*.test.ts', 'test/**/*.test.ts'];
+
+/** The riskiest code: all of its tests run before a change lands, whatever their names. */
+const shard = 'src/storage/tsdb/shard/*';
 
 const quick = [
   'src/**',
@@ -39,8 +44,8 @@ const slow = [
   'src/lib/runtime/threads/threads.test.ts',
   'src/query/serving/downsampling.test.ts',
   'src/storage/tsdb/{engines,full_disk}.test.ts',
-  'src/storage/tsdb/{shard,split}/*',
-  'test/simulation/nodes/{alerting,alert_listings,bucket,bucket_reads,bucket_copies,clocks,connections,deletion,disk_faults,failover,label_cache,large_cluster,large_rule,last_of_two,lost_disks,partition,retention,series_limits,split,split_history,staleness}.test.ts',
+  'src/storage/tsdb/split/*',
+  'test/simulation/nodes/{alerting,alert_listings,bucket,bucket_reads,bucket_copies,clocks,connections,disk_faults,label_cache,large_cluster,large_rule,last_of_two,lost_disks,retention,series_limits,split,split_history,staleness}.test.ts',
 ];
 
 /** One file for each group of src/, and one for the UI. `test/scenario/processes.test.ts` covers the node as a whole. */
@@ -59,25 +64,42 @@ const parts = {
 
 const core = ['test/simulation/**', 'test/conformance/*', ...Object.values(parts)];
 
-/** These start no cluster of processes, so they run side by side. */
+/** These start no cluster that a stall would disturb, so they run side by side. */
 const computing = [
   'src/**',
   'ui/**',
   'test/{conformance,docs,runner,simulation,tidy}/**',
   'test/access/routes.test.ts',
   'test/fuzz/promql/*',
+  'test/upgrade/released_data.test.ts',
 ];
+
+/** These watch the heap or the threads of their process, so they do not share it. */
+const solitary = ['src/lib/base/memory.test.ts', 'src/lib/runtime/threads/threads.test.ts'];
 
 const matches = (file: string, patterns: readonly string[]): boolean =>
   patterns.some((pattern) => matchesGlob(file, pattern));
 
 export function tierOf(file: string): Tier {
+  if (matchesGlob(file, shard)) return 'core';
   if (matches(file, slow)) return 'slow';
   if (matches(file, quick)) return 'quick';
   return matches(file, core) ? 'core' : 'slow';
 }
 
 export const startsProcesses = (file: string): boolean => !matches(file, computing);
+
+/**
+ * The files of a top-level folder of src/ share a process, as do those of any other folder. The batches are the same in every
+ * run, and so is the effect of one test on another. Those under test/ and the large ones come first, because they take longest.
+ */
+export function batchesOf(files: readonly string[]): string[][] {
+  const batches = Map.groupBy(files, (file) =>
+    solitary.includes(file) ? file : (/^(src\/[^/]+|ui)\//.exec(file)?.[0] ?? dirname(file)),
+  );
+  const rank = ([first]: string[]): number => Number(first?.startsWith('test/'));
+  return [...batches.values()].sort((a, b) => rank(b) - rank(a) || b.length - a.length);
+}
 
 /** `{a,b}/c` gives `a/c` and `b/c`. */
 function alternatives(pattern: string): string[] {
@@ -86,18 +108,11 @@ function alternatives(pattern: string): string[] {
   return list.split(',').flatMap((one) => alternatives(pattern.replace(braces, one)));
 }
 
-/**
- * Those under test/ come first: a run should not end with one long file. Throws if a pattern matches no file, because a
- * renamed test would otherwise change its tier unnoticed.
- */
+/** Throws if a pattern matches no file, because a renamed test would otherwise change its tier unnoticed. */
 export function testFiles(tier: Tier | 'all', files: readonly string[] = globSync(allTests)): string[] {
-  const unused = [...quick, ...slow, ...core, ...computing]
+  const unused = [shard, ...quick, ...slow, ...core, ...computing, ...solitary]
     .flatMap(alternatives)
     .filter((pattern) => !files.some((file) => matchesGlob(file, pattern)));
   if (unused.length > 0) throw new Error(`test/runner/tiers.ts: no test file matches ${unused.join(', ')}`);
-  const rank = (file: string): number => Number(file.startsWith('test/'));
-  return files
-    .filter((file) => tier === 'all' || tierOf(file) === tier)
-    .sort()
-    .sort((a, b) => rank(b) - rank(a));
+  return files.filter((file) => tier === 'all' || tierOf(file) === tier).sort();
 }
