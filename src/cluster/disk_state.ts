@@ -3,7 +3,7 @@
  * memory, so that it can serve queries by the current table, but it acknowledges no entry and casts no vote.
  */
 
-import { type Clock, type Logger, Problems, type Registry, type Timer } from '../lib/base/index.ts';
+import { type Clock, type Logger, Problems, type Registry, repeat, type Timer } from '../lib/base/index.ts';
 import type { Member } from './gossip/types.ts';
 import type { ClusterStorage } from './storage/level_storage.ts';
 
@@ -41,7 +41,10 @@ export class DiskState {
     const { writer } = storage;
     if (writer === undefined || this.#isStopped) return;
     this.#setLogFailure(writer.failure);
-    this.#timer = this.#deps.clock.after(checkMs, () => void writer.retry().then(() => this.watch(storage)));
+    this.#timer = repeat(this.#deps.clock, checkMs, async (signal) => {
+      await writer.retry();
+      if (!signal.aborted) this.#setLogFailure(writer.failure);
+    });
   }
 
   setStoresWritable(areWritable: boolean): void {

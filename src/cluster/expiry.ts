@@ -1,5 +1,5 @@
 /** Removes expired entries. The leader commits the time, so that all nodes remove the same ones. */
-import type { Clock, Logger, Timer } from '../lib/base/index.ts';
+import { type Clock, type Logger, repeat, type Timer } from '../lib/base/index.ts';
 import { type ControlCommand, entrySpaces } from './control/commands.ts';
 import type { ControlState } from './control/control_state.ts';
 
@@ -23,8 +23,7 @@ export class Expiry {
 
   start(): void {
     const { clock, log, ledState, propose } = this.#deps;
-    this.#timer = clock.after(intervalMs, () => {
-      this.start();
+    this.#timer = repeat(clock, intervalMs, () => {
       const state = ledState();
       const nowMs = Math.floor(clock.confirmedMs?.() ?? clock.nowMs());
       if (state === undefined || !hasExpired(state, nowMs)) return;

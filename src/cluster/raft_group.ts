@@ -8,7 +8,7 @@ import {
   ProposeResponseSchema,
   ProposeResponse_Status as Status,
 } from '../../proto/gen/torchring/v1/raft_pb.ts';
-import type { Clock, Logger, Random, Timer } from '../lib/base/index.ts';
+import { type Clock, type Logger, type Random, repeat, type Timer } from '../lib/base/index.ts';
 import { ClusterFormatError } from '../lib/rpc/index.ts';
 import { decodeCommand } from './control/commands.ts';
 import type { ControlChange } from './control/control_state.ts';
@@ -81,6 +81,7 @@ export class RaftGroup {
 
   start(): void {
     this.#tick();
+    if (!this.#stopped) this.#timer = repeat(this.#deps.clock, tickMs, () => this.#tick());
   }
 
   /** Stops after the effects that are under way. */
@@ -190,7 +191,6 @@ export class RaftGroup {
       this.#isFrozen = this.node.isFrozen;
       this.#deps.hooks.onFrozen(this.#isFrozen);
     }
-    this.#timer = this.#deps.clock.after(tickMs, () => this.#tick());
   }
 
   #pump(): void {

@@ -1,5 +1,5 @@
 /** Agent mode: every replica deletes the samples that all destinations have been sent. */
-import { type Clock, errorText, type Logger, type Timer } from '../lib/base/index.ts';
+import { type Clock, errorText, type Logger, repeat, type Timer } from '../lib/base/index.ts';
 import type { HostedShards } from '../storage/shards/index.ts';
 import type { ShardReader } from '../storage/tsdb/index.ts';
 import type { AgentSettings } from './settings.ts';
@@ -14,26 +14,17 @@ interface Deps {
 /** Runs until the returned timer is cancelled. */
 export function deleteSentSamples({ minTimeMs, truncateIntervalMs }: AgentSettings, deps: Deps): Timer {
   const { hosted, clock, log } = deps;
-  let isStopped = false;
-  const round = async (): Promise<void> => {
+  return repeat(clock, truncateIntervalMs, async (signal) => {
     for (const shard of hosted.hosted) {
       const store = hosted.store(shard);
-      if (isStopped || store === undefined) continue;
+      if (signal.aborted || store === undefined) continue;
       const nowMs = Math.min(clock.nowMs(), clock.confirmedMs?.() ?? Number.POSITIVE_INFINITY);
       await hosted
         .change(shard, { type: 'expire', beforeMs: Math.min(nowMs - minTimeMs, deps.sentBeforeMs(store)) })
         .catch((error: unknown) => {
-          if (!isStopped)
+          if (!signal.aborted)
             log.warn({ shard, err: errorText(error) }, 'Failed to delete sent samples; retrying');
         });
     }
-    if (!isStopped) timer = clock.after(truncateIntervalMs, () => void round());
-  };
-  let timer = clock.after(truncateIntervalMs, () => void round());
-  return {
-    cancel() {
-      isStopped = true;
-      timer.cancel();
-    },
-  };
+  });
 }

@@ -38,6 +38,7 @@ import {
   type OnRefusal,
   type Problem,
   type Random,
+  retry,
 } from '../../lib/base/index.ts';
 import {
   type ActorRef,
@@ -408,15 +409,9 @@ export class AlertService {
       if (leftMs <= 0) throw new CodedError('no_leader', 'the leader was not reached in time');
       return this.#leaderRef().ask(message, Math.max(1, leftMs));
     };
-    for (;;) {
-      try {
-        return await exchange(ask);
-      } catch (error) {
-        const isWorthIt = waits && isLeaderless(error) && clock.monotonicMs() + leaderPauseMs < endMs;
-        if (!isWorthIt) throw error;
-      }
-      await delay(clock, leaderPauseMs);
-    }
+    const retryIf = (error: unknown): boolean =>
+      waits && isLeaderless(error) && clock.monotonicMs() + leaderPauseMs < endMs;
+    return retry(clock, { pauseMs: leaderPauseMs, retryIf }, () => exchange(ask));
   }
 
   /**

@@ -2,7 +2,7 @@
  * Lets a node that cannot reach a discovery source take the last result from a peer. A node offers lists of JSON items
  * by key, and sends them in pages.
  */
-import { type Clock, delay, type Random } from '../../lib/base/index.ts';
+import { type Backoff, backoffMs, type Clock, pause, type Random } from '../../lib/base/index.ts';
 import type { ActorSystem, NodeLink, ReplyTo } from '../../lib/runtime/index.ts';
 import { jsonMessages } from '../json_messages.ts';
 
@@ -12,7 +12,7 @@ const pageLength = 256 * 1024;
 const requestDeadlineMs = 5_000;
 /** A list that is being sent is kept this long after each page, so that changes do not restart the transfer. */
 const transferIdleMs = 2 * requestDeadlineMs;
-const pauseMsMax = 15_000;
+const backoff: Backoff = { firstMs: 250, maxMs: 15_000 };
 
 interface Message {
   readonly type: 'page';
@@ -69,8 +69,8 @@ export class PeerLists {
     const { clock, random, peers } = this.#deps;
     const goesOn = (): boolean => !signal.aborted && isWanted();
     // The source itself usually responds during the first pause.
-    for (let pauseMs = 250; goesOn(); pauseMs = Math.min(2 * pauseMs, pauseMsMax)) {
-      await delay(clock, pauseMs, signal).catch(() => undefined);
+    for (let round = 1; goesOn(); round++) {
+      await pause(clock, backoffMs(backoff, round), signal);
       const nodes = goesOn() ? [...peers()] : [];
       while (nodes.length > 0 && goesOn()) {
         const [node = ''] = nodes.splice(random.below(nodes.length), 1);

@@ -12,7 +12,7 @@ import {
   discoveryScope,
   type Publish,
 } from '../../collect/discovery/index.ts';
-import { delay, errorText, type Timer } from '../../lib/base/index.ts';
+import { errorText, pause, type Timer } from '../../lib/base/index.ts';
 import type { ActorSystem, NodeLink, VirtualActors } from '../../lib/runtime/index.ts';
 import { KeyPlacement } from '../../storage/shards/index.ts';
 import { jsonMessages } from '../json_messages.ts';
@@ -131,7 +131,7 @@ export class SharedDiscoveries {
           { err: errorText(error) },
           'The node that runs service discovery is not responding',
         );
-        await delay(this.#deps.clock, retryMs, signal).catch(() => undefined);
+        await pause(this.#deps.clock, retryMs, signal);
       }
     }
     standIn.relieve();

@@ -1,7 +1,7 @@
 /** Commits entry updates in order, batching those that queue up behind a commit, and retries until it is closed. */
 
 import type { EntryUpdate } from '../../cluster/index.ts';
-import { type Clock, CodedError, delay } from '../../lib/base/index.ts';
+import { type Clock, CodedError, retry } from '../../lib/base/index.ts';
 
 /** A Raft command holds 1 MiB. */
 const updateBytesMax = 1_000_000;
@@ -75,26 +75,16 @@ export class EntryQueue {
       const writes = this.#queued.splice(0);
       try {
         this.#closed.signal.throwIfAborted();
-        for (const batch of inBatches(writes.flatMap(({ updates }) => updates))) await this.#insist(batch);
+        // A commit fails while there is no quorum; the cluster logs that.
+        for (const batch of inBatches(writes.flatMap(({ updates }) => updates)))
+          await retry(this.#clock, { pauseMs: retryMs, signal: this.#closed.signal }, () =>
+            this.#commit(batch),
+          );
         for (const { resolve } of writes) resolve();
       } catch (error) {
         for (const { reject } of writes) reject(error);
       }
     }
     this.#isRunning = false;
-  }
-
-  async #insist(batch: readonly EntryUpdate[]): Promise<void> {
-    const { signal } = this.#closed;
-    for (;;) {
-      signal.throwIfAborted();
-      try {
-        await this.#commit(batch);
-        return;
-      } catch {
-        // There is no quorum at present; the cluster logs that.
-        await delay(this.#clock, retryMs, signal);
-      }
-    }
   }
 }

@@ -3,7 +3,7 @@
  * notifications.
  */
 
-import { type Clock, delay, errorText, type Logger } from '../../lib/base/index.ts';
+import { type Clock, errorText, type Logger, retry } from '../../lib/base/index.ts';
 import type { Outcome, StoredAlert } from '../alertmanager/index.ts';
 import type { PostedAlert } from '../rules/index.ts';
 import { UncommittedOutcomes } from './uncommitted_outcomes.ts';
@@ -58,20 +58,16 @@ export class LeaderHandoff {
 
   async #sendWithRetries(): Promise<void> {
     const { hasLeader, sendOutcome, clock, log } = this.#deps;
-    for (let attempt = 1; attempt <= attemptsMax && hasLeader(); attempt++) {
-      try {
-        await this.#sendAlerts();
-        await this.#outcomes.bring(sendOutcome);
-        return;
-      } catch (error) {
-        if (attempt < attemptsMax) await delay(clock, retryMs);
-        else
-          log.warn(
-            { err: errorText(error) },
-            'Failed to tell the leader about notifications sent without a quorum',
-          );
-      }
-    }
+    await retry(clock, { pauseMs: retryMs, attemptsMax }, async () => {
+      if (!hasLeader()) return;
+      await this.#sendAlerts();
+      await this.#outcomes.bring(sendOutcome);
+    }).catch((error: unknown) =>
+      log.warn(
+        { err: errorText(error) },
+        'Failed to tell the leader about notifications sent without a quorum',
+      ),
+    );
   }
 
   async #sendAlerts(): Promise<void> {

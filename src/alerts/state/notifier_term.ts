@@ -4,7 +4,7 @@
  */
 
 import type { ClusterNode, EntryUpdate, KeyedEntry } from '../../cluster/index.ts';
-import { type Clock, CodedError, delay, type Logger } from '../../lib/base/index.ts';
+import { type Clock, CodedError, type Logger, pause } from '../../lib/base/index.ts';
 import {
   deliveredOutcome,
   isPartlyDelivered,
@@ -188,7 +188,7 @@ export class NotifierTerm {
         lapse.cancel();
         lapse = clock.after(untilMs - clock.monotonicMs(), () => this.abort());
       }
-      await delay(clock, holdIntervalMs, signal).catch(() => undefined);
+      await pause(clock, holdIntervalMs, signal);
     }
     lapse.cancel();
   }

@@ -3,7 +3,7 @@
  * for one of the other kind, so at least one sees the other. Backups do not exclude each other.
  */
 import { randomUUID } from 'node:crypto';
-import type { Clock, Timer } from '../../lib/base/index.ts';
+import { type Clock, repeat, type Timer } from '../../lib/base/index.ts';
 import type { ObjectStore, StoredObject } from '../../storage/objects/index.ts';
 
 type LockKind = 'backup' | 'delete';
@@ -44,7 +44,10 @@ export class Lock {
       return false;
     }
     if (this.#kind === 'delete') for (const { key } of locks.filter(isExpired)) await this.#store.delete(key);
-    this.#renewLater();
+    this.#timer = repeat(this.#clock, renewMs, () => {
+      if (this.isHeld) this.#renewing = this.#renewing.then(() => this.#write()).catch(() => undefined);
+      else this.#timer?.cancel();
+    });
     return true;
   }
 
@@ -65,13 +68,5 @@ export class Lock {
     const nowMs = this.#clock.nowMs();
     await this.#store.put(this.#key, Buffer.from(`${new Date(nowMs).toISOString()}\n`));
     this.#renewedMs = nowMs;
-  }
-
-  #renewLater(): void {
-    this.#timer = this.#clock.after(renewMs, () => {
-      if (!this.isHeld) return;
-      this.#renewing = this.#renewing.then(() => this.#write()).catch(() => undefined);
-      this.#renewLater();
-    });
   }
 }

@@ -1,6 +1,6 @@
 /** The options of `torchring cluster drill`. */
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import { delay, errorText, systemClock } from '../../lib/base/index.ts';
+import { errorText, pause, systemClock } from '../../lib/base/index.ts';
 import { formatDuration, isValidLabelName, parseDuration } from '../../lib/model/index.ts';
 import type { Cli } from '../command.ts';
 import { addNames, httpConfigOption, urlOption } from '../options.ts';
@@ -54,7 +54,7 @@ async function run(values: DrillValues, command: Command, cli: Cli): Promise<num
         async during(tell) {
           const until = values.duration === undefined ? 'with Ctrl-C' : `after ${formatDuration(durationMs)}`;
           tell(`Stop, kill or disconnect nodes now. The drill ends ${until}`);
-          await delay(systemClock, durationMs, end.signal).catch(() => undefined);
+          await pause(systemClock, durationMs, end.signal);
           end.abort();
         },
       },

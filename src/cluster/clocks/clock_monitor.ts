@@ -6,6 +6,7 @@ import {
   type NodeClock,
   Problems,
   type Registry,
+  repeat,
   type Timer,
   wallOriginMs,
 } from '../../lib/base/index.ts';
@@ -61,7 +62,7 @@ export class ClockMonitor {
   }
 
   start(): void {
-    this.#timer = this.#deps.clock.after(tickMs, () => this.start());
+    this.#timer = repeat(this.#deps.clock, tickMs, () => this.check());
     this.check();
   }
 

@@ -1,6 +1,8 @@
 /** Requests to a provider's HTTP API, with a deadline, a size limit and retries when throttled. */
+
 import { promisify } from 'node:util';
 import { gunzip } from 'node:zlib';
+import { backoffMs, pause } from '../../lib/base/index.ts';
 import type { HttpClientConfig } from '../../lib/config/index.ts';
 import {
   BodyBeginning,
@@ -16,7 +18,7 @@ import {
 } from '../../lib/http/index.ts';
 import { ApiError } from './errors.ts';
 import type { DiscoveryDeps } from './refresh.ts';
-import { backoffMs, pause, withDeadline } from './waiting.ts';
+import { backoff, withDeadline } from './waiting.ts';
 
 const bodyBytesMax = 128 * 1024 * 1024;
 const errorLengthMax = 500;
@@ -74,7 +76,7 @@ export class ApiClient {
       });
       const { status, text } = response;
       if (request.successStatuses?.includes(status) ?? status === 200) return response;
-      const waitMs = retryAfterMs(response, clock.nowMs()) ?? backoffMs(attempt, random);
+      const waitMs = retryAfterMs(response, clock.nowMs()) ?? backoffMs(backoff, attempt, random);
       if (!throttledStatuses.includes(status) || attempt === attemptsMax || waitMs > retryAfterMsMax) {
         throw new ApiError(
           status,

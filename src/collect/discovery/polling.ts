@@ -1,11 +1,11 @@
 /** The common shape of mechanisms that list a provider's API at an interval. */
+import { pause } from '../../lib/base/index.ts';
 import type { HttpClientConfig } from '../../lib/config/index.ts';
 import { Labels } from '../../lib/model/index.ts';
 import { ApiClient } from './api_client.ts';
 import { type Meta, metaLabels } from './meta_labels.ts';
 import { type DiscoveryDeps, runRefreshLoop } from './refresh.ts';
 import type { Discovery, TargetGroup } from './target_group.ts';
-import { pause } from './waiting.ts';
 
 /** Building labels yields to gossip and Raft after this many objects. */
 const sliceSize = 250;

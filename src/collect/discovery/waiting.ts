@@ -1,19 +1,10 @@
-/** Deadlines, pauses and backoff for discovery providers. */
+/** Deadlines and backoff for discovery providers. */
 import { addAbortListener } from 'node:events';
-import { type Clock, delay, type Random } from '../../lib/base/index.ts';
+import type { Backoff, Clock } from '../../lib/base/index.ts';
 
 const timeoutMsDefault = 60_000;
-const backoffMsMax = 15_000;
 
-/** Resolves after `delayMs`, or as soon as the signal is aborted. */
-export const pause = (clock: Clock, delayMs: number, signal: AbortSignal): Promise<void> =>
-  delay(clock, Math.max(0, delayMs), signal).catch(() => undefined);
-
-/** Exponential, with jitter. */
-export function backoffMs(failures: number, random: Random): number {
-  const halfMs = Math.min(backoffMsMax, 250 * 2 ** failures) / 2;
-  return halfMs + random.below(halfMs);
-}
+export const backoff: Backoff = { firstMs: 500, maxMs: 15_000, jitter: [0.5, 1] };
 
 /** Rejects at the deadline or on abort, even if `work` ignores its signal, as credential libraries do. */
 export async function withDeadline<T>(

@@ -1,5 +1,5 @@
 /** Reads a writer's series and stores the markers, a few writers at a time, and retries while shards are unavailable. */
-import { type Clock, delay, errorText, Gate, type Logger } from '../../lib/base/index.ts';
+import { type Clock, errorText, Gate, type Logger, pause } from '../../lib/base/index.ts';
 import type { SeriesColumns, WriteBatch } from '../../lib/model/index.ts';
 import type { Search, SeriesRequest } from './ended_series.ts';
 import type { Writer } from './writer.ts';
@@ -59,7 +59,7 @@ export class MarkerJobs {
       }
       if (pauseMs === undefined) return;
       onRetry?.();
-      await delay(clock, pauseMs, signal).catch(() => undefined);
+      await pause(clock, pauseMs, signal);
     }
   }
 

@@ -3,7 +3,8 @@
  * start, would stay resident. While the heap is small enough for a collection to take tens of milliseconds, this
  * collects it sooner.
  */
-import type { Clock, Timer } from './clock.ts';
+import type { Clock } from './clock.ts';
+import { repeat } from './repeat.ts';
 
 const intervalMs = 2_000;
 /** Or half of the live size if that is more, since the cost of a collection grows with it. */
@@ -33,8 +34,7 @@ export function watchHeap({ clock, usedBytes, heldBytes, beginCollection, shrink
   let leastBytes = usedBytes();
   /** Set if the last check started a collection; otherwise 0. */
   let heldBeforeBytes = 0;
-  let timer: Timer;
-  const look = (): void => {
+  const timer = repeat(clock, intervalMs, () => {
     if (heldBeforeBytes - heldBytes() > emptiedBytesMax && usedBytes() <= shrunkBytesMax) shrink();
     heldBeforeBytes = 0;
     const bytes = usedBytes();
@@ -44,8 +44,6 @@ export function watchHeap({ clock, usedBytes, heldBytes, beginCollection, shrink
       beginCollection();
       leastBytes = bytes;
     }
-    timer = clock.after(intervalMs, look);
-  };
-  timer = clock.after(intervalMs, look);
+  });
   return () => timer.cancel();
 }

@@ -5,7 +5,7 @@
 import { readFile } from 'node:fs/promises';
 import { createSecureContext } from 'node:tls';
 import type { experimental } from '@grpc/grpc-js';
-import { type Clock, errorText, type Logger, type Timer } from '../base/index.ts';
+import { type Clock, errorText, type Logger, repeat, type Timer } from '../base/index.ts';
 
 export interface ClusterTlsFiles {
   readonly caFile: string;
@@ -59,19 +59,12 @@ export class TlsFileWatch implements experimental.CertificateProvider {
   /** Rejects when the files can't be used. To be stopped. */
   static async open(files: ClusterTlsFiles, deps: Deps): Promise<TlsFileWatch> {
     const watch = new TlsFileWatch(files, await readPems(files), deps);
-    watch.#lookLater();
+    watch.#timer = repeat(deps.clock, lookIntervalMs, () => watch.#look());
     return watch;
   }
 
   stop(): void {
     this.#timer?.cancel();
-    this.#timer = undefined;
-  }
-
-  #lookLater(): void {
-    this.#timer = this.#deps.clock.after(lookIntervalMs, () => {
-      void this.#look().then(() => this.#timer !== undefined && this.#lookLater());
-    });
   }
 
   /** Never rejects: a renewal may be half done, and the next poll tries again. */

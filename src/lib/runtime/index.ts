@@ -5,7 +5,7 @@ export { runtimeErrorCodes } from './errors.ts';
 export { NodeLink, type NodeTransport, type PayloadCodec } from './remote/node_link.ts';
 export { connectThread, type LinkPort, ThreadLink } from './remote/thread_link.ts';
 export { settle } from './settle.ts';
-export { backoffMs, type FailureDirective, type Supervision } from './supervision.ts';
+export type { FailureDirective, Supervision } from './supervision.ts';
 export { ActorSystem, type ActorSystemDeps } from './system.ts';
 export { runThread, type ThreadContext, type ThreadMain } from './threads/entry.ts';
 export { ThreadGroup, type ThreadGroupOptions } from './threads/thread_group.ts';

@@ -4,7 +4,7 @@ import { CodedError, delay, seededRandom } from '../base/index.ts';
 import type { ActorRef, ReplyTo } from './actor_ref.ts';
 import type { ActorContext, Behavior } from './behavior.ts';
 import { runtimeErrorCodes } from './errors.ts';
-import { backoffMs, RestartTracker, type Supervision } from './supervision.ts';
+import { RestartTracker, restartDelayMs, type Supervision } from './supervision.ts';
 import { testWorld } from './testing/harness.ts';
 
 type Job =
@@ -12,10 +12,11 @@ type Job =
   | { readonly type: 'ask'; readonly id: number; readonly ms: number; readonly replyTo: ReplyTo<number> }
   | { readonly type: 'boom'; readonly id: number };
 
-test('backoff doubles from its minimum to its maximum', () => {
-  const shape = { minMs: 100, maxMs: 1000, jitter: 0 };
-  const delays = [1, 2, 3, 4, 5, 6].map((restart) => backoffMs(restart, shape, seededRandom(1)));
-  assert.deepEqual(delays, [100, 200, 400, 800, 1000, 1000]);
+test('the restart delay doubles up to 10 s, with up to a fifth added', () => {
+  const delays = (next: number): number[] =>
+    [1, 2, 3, 4, 5].map((restart) => restartDelayMs(restart, 1_000, { next: () => next, below: () => 0 }));
+  assert.deepEqual(delays(0), [1_000, 2_000, 4_000, 8_000, 10_000]);
+  assert.deepEqual(delays(1), [1_200, 2_400, 4_800, 9_600, 12_000]);
 });
 
 test('more restarts than the limit within the window escalate, and the window forgets', () => {

@@ -3,7 +3,7 @@
  * stop, or escalate (the parent fails with the same error). Pure: time and randomness come in as arguments.
  * The strategies are Erlang/OTP's restart intensity joined with Akka's backoff supervisor.
  */
-import type { Random } from '../base/index.ts';
+import { backoffMs, type Random } from '../base/index.ts';
 
 export type FailureDirective = 'restart' | 'stop' | 'escalate';
 
@@ -22,14 +22,8 @@ export type FailureDecision =
   | { readonly action: 'restart'; readonly delayMs: number }
   | { readonly action: 'stop' | 'escalate' };
 
-/** delay(n) = min(maxMs, minMs × 2^(n-1)) × (1 + jitter × random) for the n-th restart in a window. */
-export function backoffMs(
-  restart: number,
-  shape: { minMs: number; maxMs: number; jitter: number },
-  random: Random,
-): number {
-  const grown = Math.min(shape.maxMs, shape.minMs * 2 ** Math.min(restart - 1, 50));
-  return grown * (1 + shape.jitter * random.next());
+export function restartDelayMs(restart: number, firstMs: number, random: Random): number {
+  return backoffMs({ firstMs, maxMs: 10_000, jitter: [1, 1.2] }, restart, random);
 }
 
 /** Remembers the restarts of one actor. */
@@ -48,7 +42,6 @@ export class RestartTracker {
     this.#restartsAtMs = this.#restartsAtMs.filter((atMs) => atMs > nowMs - windowMs);
     if (this.#restartsAtMs.length >= restartsMax) return { action: 'escalate' };
     this.#restartsAtMs.push(nowMs);
-    const shape = { minMs: backoffMinMs, maxMs: 10_000, jitter: 0.2 };
-    return { action: 'restart', delayMs: backoffMs(this.#restartsAtMs.length, shape, random) };
+    return { action: 'restart', delayMs: restartDelayMs(this.#restartsAtMs.length, backoffMinMs, random) };
   }
 }

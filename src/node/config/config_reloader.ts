@@ -10,6 +10,7 @@ import {
   type Logger,
   type Problem,
   problemKinds,
+  repeat,
   type Timer,
 } from '../../lib/base/index.ts';
 import { ConfigError } from '../../lib/config/index.ts';
@@ -146,16 +147,14 @@ export class ConfigReloader {
   /** Reloads from now on whenever a file has changed, and as long as the last reload failed. 0: never. */
   watch(intervalMs: number): void {
     if (intervalMs <= 0 || this.#isStopped) return;
-    this.#timer = this.#deps.clock.after(Math.max(lookIntervalMsMin, intervalMs), () => {
-      this.#look()
-        .catch((error: unknown) =>
-          this.#deps.log.error(
-            { err: errorText(error) },
-            'Failed to check the configuration files for changes',
-          ),
-        )
-        .finally(() => this.watch(intervalMs));
-    });
+    this.#timer = repeat(this.#deps.clock, Math.max(lookIntervalMsMin, intervalMs), () =>
+      this.#look().catch((error: unknown) =>
+        this.#deps.log.error(
+          { err: errorText(error) },
+          'Failed to check the configuration files for changes',
+        ),
+      ),
+    );
   }
 
   async #look(): Promise<void> {

@@ -5,7 +5,7 @@
  */
 import type { LocalWorkers } from '../../actors/index.ts';
 import type { ClusterNode } from '../../cluster/index.ts';
-import { type Clock, CodedError, delay, errorText, type Logger } from '../../lib/base/index.ts';
+import { type Clock, CodedError, delay, errorText, type Logger, pause } from '../../lib/base/index.ts';
 
 const requestDeadlineMs = 60_000;
 const catchUpMs = 5_000;
@@ -39,7 +39,7 @@ export function keepDeclared(parts: Parts): () => void {
           { err: errorText(error) },
           'Failed to report local data that the shard table does not list; retrying',
         );
-        await delay(clock, retryMs, stopped.signal).catch(() => undefined);
+        await pause(clock, retryMs, stopped.signal);
       }
     }
   };

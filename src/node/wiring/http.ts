@@ -1,6 +1,6 @@
 /** The node's HTTP listeners and the routes mounted on them. */
 import type { FastifyInstance } from 'fastify';
-import { delay, refusalReporter } from '../../lib/base/index.ts';
+import { pause, refusalReporter } from '../../lib/base/index.ts';
 import { AnchoredRegex } from '../../lib/model/index.ts';
 import { type AccessControl, accessRoutes, controlAccess } from '../../server/access/index.ts';
 import {
@@ -161,7 +161,7 @@ export class HttpServer {
   async close(): Promise<void> {
     const closed = new AbortController();
     const closing = Promise.all(this.#listeners.map((listener) => listener.close()));
-    const late = delay(this.#context.clock, requestsDeadlineMs, closed.signal).catch(() => undefined);
+    const late = pause(this.#context.clock, requestsDeadlineMs, closed.signal);
     try {
       await Promise.race([closing, late]);
     } finally {

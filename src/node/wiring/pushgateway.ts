@@ -3,7 +3,7 @@
  * the module when the first message arrives.
  */
 import { jsonMessages } from '../../actors/index.ts';
-import { CodedError, refusalReporter } from '../../lib/base/index.ts';
+import { CodedError, refusalReporter, repeat } from '../../lib/base/index.ts';
 import { encodeWriteBatch, type WriteBatch } from '../../lib/model/index.ts';
 import { type ActorRef, type ReplyTo, settle } from '../../lib/runtime/index.ts';
 import type { Change, Gateway, Outcome } from '../../services/pushgateway/index.ts';
@@ -51,14 +51,12 @@ export function wirePushgateway(context: ClusterContext, config: Config): () => 
     nodeId === cluster.nodeId ? own : link.remoteRef(nodeId, `/${kind}`, kind);
   if (!isEnabled) return gateway;
 
-  const tick = (): void => {
-    timer = clock.after(tickMs, tick);
+  const timer = repeat(clock, tickMs, () => {
     sample();
     // The node that writes the samples has no timer if it runs without the flags.
     const writer = cluster.standIn() ?? cluster.leader();
     if (writer !== undefined) refOf(writer).tell({ type: 'sample' });
-  };
-  let timer = clock.after(tickMs, tick);
+  });
   context.onStop(() => timer.cancel());
   return gateway;
 }

@@ -1,5 +1,5 @@
 /** Sizes the worker's label cache, and empties it now and then to drop the series and queries that have ended. */
-import { type Clock, Gauge, type Registry } from '../../lib/base/index.ts';
+import { type Clock, Gauge, type Registry, repeat } from '../../lib/base/index.ts';
 import { labelCache, labelCacheBytesDefault } from '../../lib/model/index.ts';
 
 /** The share of the memory limit for the caches of all workers. */
@@ -26,12 +26,10 @@ export function maintainLabelCache(
     },
   });
   let checks = 0;
-  const check = (): void => {
-    timer = clock.after(checkIntervalMs, check);
+  const timer = repeat(clock, checkIntervalMs, () => {
     if (++checks < checksPerLifetime && !labelCache.isFull) return;
     checks = 0;
     labelCache.clear();
-  };
-  let timer = clock.after(checkIntervalMs, check);
+  });
   return { stop: () => timer.cancel() };
 }

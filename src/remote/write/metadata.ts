@@ -1,7 +1,7 @@
 /** Type, help and unit of metrics: for each series in remote write 2.0, and sent periodically in 1.0. */
 
 import type { MetadataConfig } from '../../formats/remote/index.ts';
-import type { Clock, Logger, Timer } from '../../lib/base/index.ts';
+import { type Clock, type Logger, repeat, type Timer } from '../../lib/base/index.ts';
 import type { BatchMetadata } from '../../lib/model/index.ts';
 import type { Delivery } from './delivery.ts';
 import type { QueueMetrics } from './metrics.ts';
@@ -77,22 +77,11 @@ interface Deps {
 
 /** Runs until the returned timer is cancelled. */
 export function sendMetadataPeriodically(config: MetadataConfig, deps: Deps): Timer {
-  let timer: Timer | undefined;
-  let isStopped = !config.send;
-  const schedule = (): void => {
-    if (isStopped) return;
-    timer = deps.clock.after(Math.max(refreshGapMs, config.sendIntervalMs), () => {
-      // It only rejects when the client is closed.
-      sendMetadata(config, deps).then(schedule, () => undefined);
-    });
-  };
-  schedule();
-  return {
-    cancel() {
-      isStopped = true;
-      timer?.cancel();
-    },
-  };
+  if (!config.send) return { cancel: () => undefined };
+  // It only rejects when the client is closed.
+  const send = (): Promise<void> => sendMetadata(config, deps).catch(() => timer.cancel());
+  const timer = repeat(deps.clock, Math.max(refreshGapMs, config.sendIntervalMs), send);
+  return timer;
 }
 
 async function sendMetadata(

@@ -1,7 +1,7 @@
 /** Posts remote write requests and retries them as the specification says. */
 import { setMaxListeners } from 'node:events';
 import type { RemoteWriteConfig } from '../../formats/remote/index.ts';
-import { type Clock, delay, errorText, type Logger } from '../../lib/base/index.ts';
+import { backoffMs, type Clock, delay, errorText, type Logger } from '../../lib/base/index.ts';
 import { BodyBeginning, type Reply, retryAfterMs, statusText } from '../../lib/http/index.ts';
 import { Endpoint, type EndpointDeps } from '../endpoint.ts';
 import type { Counts } from './chunk.ts';
@@ -71,7 +71,7 @@ export class WriteClient {
   /** Retries without limit. Rejects only when the client is closed. */
   async post(protocol: Protocol, attempts: Attempts): Promise<FinalResponse | undefined> {
     const { minBackoffMs, maxBackoffMs } = this.#config.queueConfig;
-    let backoffMs = Math.max(1, minBackoffMs);
+    const backoff = { firstMs: Math.max(1, minBackoffMs), maxMs: Math.max(1, maxBackoffMs) };
     let attempt = 0;
     let unconfirmedLeft = attempts.unconfirmedMax ?? 0;
     try {
@@ -88,9 +88,10 @@ export class WriteClient {
         if (attempt++ === 0) this.#retrying++;
         this.#noteFailure(outcome.reason);
         const waitMs =
-          outcome.retryAfterMs === undefined ? backoffMs : Math.min(outcome.retryAfterMs, retryAfterMsMax);
+          outcome.retryAfterMs === undefined
+            ? backoffMs(backoff, attempt)
+            : Math.min(outcome.retryAfterMs, retryAfterMsMax);
         await delay(this.#clock, waitMs, this.#closed.signal);
-        backoffMs = Math.min(backoffMs * 2, Math.max(1, maxBackoffMs));
       }
     } finally {
       if (attempt > 0 && --this.#retrying === 0) {

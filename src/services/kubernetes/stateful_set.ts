@@ -9,7 +9,7 @@ import {
   type WatchedObjects,
   watchKubernetes,
 } from '../../collect/discovery/index.ts';
-import { type Clock, delay, type Logger, type Timer } from '../../lib/base/index.ts';
+import { type Clock, delay, type Logger, repeat, type Timer } from '../../lib/base/index.ts';
 import { Scaling, type StatefulSetSpec } from './scaling.ts';
 import type { KubernetesFlags } from './settings.ts';
 
@@ -53,19 +53,14 @@ export class StatefulSetFollower {
     };
     const access = kubernetesAccess(flags.kubernetesKubeconfig);
     this.#watch = watchKubernetes(access, resource, discoveryDeps, () => undefined, this.#stop.signal);
-    this.#schedule();
+    if (this.#stop.signal.aborted) return;
+    this.#timer = repeat(this.#context.clock, stepMs, () =>
+      this.#scaling.step(this.#watch?.error === undefined ? this.#spec : undefined),
+    );
   }
 
   get #spec(): StatefulSetSpec | undefined {
     return this.#watch?.objects.values().next().value?.spec;
-  }
-
-  #schedule(): void {
-    if (this.#stop.signal.aborted) return;
-    this.#timer = this.#context.clock.after(stepMs, () => {
-      const spec = this.#watch?.error === undefined ? this.#spec : undefined;
-      void this.#scaling.step(spec).then(() => this.#schedule());
-    });
   }
 
   /** The pod's termination grace period is the deadline. */

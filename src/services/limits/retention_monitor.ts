@@ -1,7 +1,7 @@
 /** Polls what retention has left on every node, and passes what follows from it to this node's workers. */
 import type { LocalWorkers } from '../../actors/index.ts';
 import type { ClusterNode } from '../../cluster/index.ts';
-import type { NodeClock, Timer } from '../../lib/base/index.ts';
+import { type NodeClock, repeat, type Timer } from '../../lib/base/index.ts';
 import { type RetentionReport, unevenRetention } from '../../storage/shards/index.ts';
 
 interface Deps {
@@ -30,9 +30,8 @@ export class RetentionMonitor {
 
   start(): void {
     const { clock, peers } = this.#deps;
-    this.#timer = clock.after(Math.max(intervalMinMs, peers().length * intervalPerPeerMs), () =>
-      this.start(),
-    );
+    const pauseMs = (): number => Math.max(intervalMinMs, peers().length * intervalPerPeerMs);
+    this.#timer = repeat(clock, pauseMs, () => this.#poll(() => true));
     this.#poll(() => true);
   }
 

@@ -2,7 +2,7 @@
 import type { LargeTarget, Reports } from '../../actors/index.ts';
 import { neverMs, putJson } from '../../alerts/state/index.ts';
 import { type ClusterNode, type EntryUpdate, spreadKey, spreadRules } from '../../cluster/index.ts';
-import { type Clock, errorText, type Logger, type Timer } from '../../lib/base/index.ts';
+import { type Clock, errorText, type Logger, repeat, type Timer } from '../../lib/base/index.ts';
 import { compileScope } from '../../lib/model/index.ts';
 import type { Policy } from '../../storage/policy/index.ts';
 import { policyInForce } from './policy_agreement.ts';
@@ -38,20 +38,15 @@ export class TargetSpreader {
   readonly #deps: Deps;
   /** Jobs that have been warned about. */
   readonly #warned = new Set<string>();
-  #timer: Timer | undefined;
+  readonly #timer: Timer;
 
   constructor(deps: Deps) {
     this.#deps = deps;
-    this.#schedule();
+    this.#timer = repeat(deps.clock, intervalMs, () => this.#run());
   }
 
   stop(): void {
-    this.#timer?.cancel();
-    this.#timer = undefined;
-  }
-
-  #schedule(): void {
-    this.#timer = this.#deps.clock.after(intervalMs, () => void this.#run());
+    this.#timer.cancel();
   }
 
   async #run(): Promise<void> {
@@ -62,7 +57,6 @@ export class TargetSpreader {
     } catch (error) {
       log.debug({ err: errorText(error) }, 'Failed to look for large targets; retrying');
     }
-    if (this.#timer !== undefined) this.#schedule();
   }
 
   async #updates(): Promise<EntryUpdate[]> {

@@ -2,7 +2,7 @@
  * Measures how much of the time this thread cannot run, as under a CPU limit, swapping or pauses of a virtual machine.
  * Gossip misses that: a node that runs for a moment every second refutes each suspicion in time.
  */
-import type { Clock, Problem, Timer } from '../../lib/base/index.ts';
+import { type Clock, type Problem, repeat, type Timer } from '../../lib/base/index.ts';
 
 const intervalMs = 500;
 const probesMax = 60;
@@ -18,12 +18,13 @@ export class StallWatch {
   /** A ring of the latest probes: 1 for each that ran late. */
   readonly #late = new Uint8Array(probesMax);
   #count = 0;
-  #timer: Timer | undefined;
+  readonly #timer: Timer;
 
   constructor(clock: Clock) {
     this.#clock = clock;
     this.#startMs = clock.monotonicMs();
-    this.#probe();
+    const untilDueMs = (): number => Math.ceil(this.#dueMs - clock.monotonicMs());
+    this.#timer = repeat(clock, untilDueMs, () => this.#probe());
   }
 
   get #dueMs(): number {
@@ -35,7 +36,6 @@ export class StallWatch {
     // A long stall covers several probes.
     for (; this.#dueMs <= nowMs; this.#count++)
       this.#late[this.#count % probesMax] = Number(nowMs - this.#dueMs > lateMs);
-    this.#timer = this.#clock.after(Math.ceil(this.#dueMs - nowMs), () => this.#probe());
   }
 
   problems(): Problem[] {
@@ -46,6 +46,6 @@ export class StallWatch {
   }
 
   stop(): void {
-    this.#timer?.cancel();
+    this.#timer.cancel();
   }
 }

@@ -1,6 +1,8 @@
 /** A worker's requests to the bucket: bounded in number and time, retried and counted. */
 
 import {
+  type Backoff,
+  backoffMs,
   type Clock,
   Counter,
   delay,
@@ -9,6 +11,7 @@ import {
   type Logger,
   type Random,
   type Registry,
+  repeat,
   type Timer,
 } from '../../lib/base/index.ts';
 import { bucketReason } from '../../lib/model/index.ts';
@@ -24,7 +27,7 @@ type Operation = 'get' | 'put' | 'list' | 'delete';
 /** `query` is for the small reads that a query waits for. */
 const deadlinesMs = { probe: 3_000, query: 10_000, queue: 60_000, bulk: 120_000, list: 1_800_000 } as const;
 const attemptsMax = { failed: 8, timedOut: 3, probe: 2 } as const;
-const firstPauseMs = 25;
+const backoff: Backoff = { firstMs: 25, jitter: [0.5, 1.5] };
 /** A request to a directory occupies a thread of the pool that the local disk needs too. */
 const requestsMax = { s3: 64, directory: 4 } as const;
 const waitTickMs = 50;
@@ -187,7 +190,7 @@ export class BucketClient {
           throw bucketError(reasonOf(error));
         }
       }
-      await delay(this.#clock, firstPauseMs * 2 ** (attempt - 1) * (0.5 + this.#random.next()));
+      await delay(this.#clock, backoffMs(backoff, attempt, this.#random));
     }
   }
 
@@ -255,14 +258,12 @@ export class BucketClient {
 /** Counts a request's time in timer ticks. A busy or paused thread misses ticks, so its own delay is not blamed on the bucket. */
 class Wait {
   ms = 0;
-  #timer: Timer;
+  readonly #timer: Timer;
 
   constructor(clock: Clock) {
-    const tick = (): void => {
+    this.#timer = repeat(clock, waitTickMs, () => {
       this.ms += waitTickMs;
-      this.#timer = clock.after(waitTickMs, tick);
-    };
-    this.#timer = clock.after(waitTickMs, tick);
+    });
   }
 
   end(): void {

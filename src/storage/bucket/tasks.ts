@@ -1,11 +1,14 @@
 /** Repeats a worker's background tasks, and keeps the failures that the operator has to know of. */
 import {
   AssertionError,
+  type Backoff,
+  backoffMs,
   type Clock,
   CodedError,
   errorText,
   type Logger,
   type Problem,
+  repeat,
   type Timer,
 } from '../../lib/base/index.ts';
 import { bucketReason } from '../../lib/model/index.ts';
@@ -13,7 +16,7 @@ import { blockErrorCodes } from '../tsdb/index.ts';
 import { DamagedObjectError } from './bucket_objects.ts';
 
 const tickMs = 2_000;
-const pauseMsMax = 60_000;
+const backoff: Backoff = { firstMs: tickMs, maxMs: 60_000 };
 /** Moves, elections and deletions make a task fail now and then. */
 const quietFailuresMax = 4;
 
@@ -27,7 +30,7 @@ export class Tasks {
   readonly #clock: Clock;
   readonly #log: Logger;
   readonly #failures = new Map<string, Failure>();
-  readonly #timers = new Map<object, Timer>();
+  readonly #timers: Timer[] = [];
   #isStopped = false;
 
   constructor(clock: Clock, log: Logger) {
@@ -38,10 +41,11 @@ export class Tasks {
   /** `run` must not reject. It runs again at once if it resolves with true. */
   repeat(run: () => Promise<boolean>, delayMs: number = tickMs): void {
     if (this.#isStopped) return;
-    this.#timers.set(
-      run,
-      this.#clock.after(delayMs, () => void run().then((hasMore) => this.repeat(run, hasMore ? 1 : tickMs))),
-    );
+    let pauseMs = delayMs;
+    const step = async (): Promise<void> => {
+      pauseMs = (await run()) ? 1 : tickMs;
+    };
+    this.#timers.push(repeat(this.#clock, () => pauseMs, step));
   }
 
   /** Skips the task for a growing time after each failure. Resolves with whether `run` resolved with true. */
@@ -65,7 +69,7 @@ export class Tasks {
       this.#failures.set(task, {
         count: count + 1,
         problem,
-        retryMs: this.#clock.monotonicMs() + Math.min(tickMs * 2 ** count, pauseMsMax),
+        retryMs: this.#clock.monotonicMs() + backoffMs(backoff, count + 1),
       });
       return false;
     }
@@ -84,7 +88,7 @@ export class Tasks {
 
   stop(): void {
     this.#isStopped = true;
-    for (const timer of this.#timers.values()) timer.cancel();
+    for (const timer of this.#timers) timer.cancel();
   }
 }
 

@@ -9,7 +9,7 @@ import {
   PutObjectCommand,
   S3Client,
 } from '@aws-sdk/client-s3';
-import { type Clock, delay, errorText } from '../../lib/base/index.ts';
+import { type Backoff, backoffMs, type Clock, delay, errorText } from '../../lib/base/index.ts';
 import { sigv4 } from '../../lib/config/index.ts';
 import { AwsCredentialsError, type AwsSigner, createAwsSigner } from '../../lib/http/index.ts';
 import { ArchivedError, type Bucket, type StoredObject } from './object_store.ts';
@@ -36,7 +36,7 @@ interface S3Failure extends Error {
 
 const attemptsMax = 10;
 const credentialsDeadlineMs = 120_000;
-const pauseMsMax = 20_000;
+const backoff: Backoff = { firstMs: 200, maxMs: 20_000 };
 /** Objects of these classes have to be restored in S3 before they can be read. */
 const archiveClasses: readonly unknown[] = ['GLACIER', 'DEEP_ARCHIVE'];
 const transientCodes: readonly unknown[] = [
@@ -211,7 +211,7 @@ class S3Store implements Bucket {
         )
           throw new Error(`cannot ${verb} ${object}: ${failureText(failure, region)}`);
       }
-      await delay(clock, Math.min(100 * 2 ** attempt, pauseMsMax), this.#closed.signal);
+      await delay(clock, backoffMs(backoff, attempt), this.#closed.signal);
     }
   }
 }

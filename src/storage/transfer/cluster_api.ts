@@ -1,5 +1,5 @@
 /** Calls the HTTP API of a cluster, and repeats a request through restarts and failovers, at the next node if there is one. */
-import { type Clock, delay, errorText } from '../../lib/base/index.ts';
+import { type Backoff, backoffMs, type Clock, delay, errorText } from '../../lib/base/index.ts';
 
 export interface ApiRequest {
   readonly method: 'GET' | 'POST';
@@ -24,7 +24,7 @@ export interface ClusterApiOptions {
   readonly waitMaxMs?: number | undefined;
 }
 
-const pauseMsMax = 2_000;
+const backoff: Backoff = { firstMs: 200, maxMs: 2_000 };
 const reportEveryMs = 10_000;
 /** Longer than a node works on a request. */
 const responseDeadlineMs = 150_000;
@@ -63,7 +63,7 @@ export class ClusterApi {
         onRetry?.(outcome);
       }
       this.#current = (node + 1) % this.#nodes.length;
-      await delay(clock, Math.min(100 * 2 ** attempt, pauseMsMax), this.#closed.signal);
+      await delay(clock, backoffMs(backoff, attempt), this.#closed.signal);
     }
   }
 

@@ -1,6 +1,6 @@
 /** Keeps the canary alert firing, as an outside Prometheus would, and watches it in the Alertmanager API. */
 import { failureText, get, type Request, type Response } from './connection.ts';
-import { type Context, repeat } from './context.ts';
+import { type Context, runEvery } from './context.ts';
 import { Flaps } from './flaps.ts';
 
 const api = '/alertmanager/api/v2';
@@ -44,7 +44,7 @@ export class CanaryAlert {
   }
 
   run(signal: AbortSignal): Promise<void> {
-    return repeat(this.#context.clock, lookMs, signal, () => this.step(signal));
+    return runEvery(this.#context.clock, lookMs, signal, () => this.step(signal));
   }
 
   async step(signal: AbortSignal): Promise<void> {

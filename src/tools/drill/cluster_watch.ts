@@ -1,7 +1,7 @@
 /** Shows what happens to the cluster during a drill, and keeps the endpoints current. */
 import type { ClusterView } from '../../server/api/index.ts';
 import { dataOf } from './connection.ts';
-import { type Context, repeat } from './context.ts';
+import { type Context, runEvery } from './context.ts';
 import { clusterRequest } from './endpoints.ts';
 
 const lookMs = 1_000;
@@ -22,9 +22,9 @@ export class ClusterWatch {
     const probe = (): Promise<unknown> =>
       Promise.all(endpoints.all.filter(({ isUp }) => !isUp).map((endpoint) => endpoint.probe(signal)));
     await Promise.all([
-      repeat(clock, lookMs, signal, () => this.#look(signal)),
-      repeat(clock, lookMs / 2, signal, probe),
-      discovers && repeat(clock, discoverMs, signal, () => endpoints.discover(this.view, signal)),
+      runEvery(clock, lookMs, signal, () => this.#look(signal)),
+      runEvery(clock, lookMs / 2, signal, probe),
+      discovers && runEvery(clock, discoverMs, signal, () => endpoints.discover(this.view, signal)),
     ]);
   }
 

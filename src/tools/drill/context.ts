@@ -1,5 +1,5 @@
 /** What the concurrent parts of a drill share. */
-import { type Clock, delay } from '../../lib/base/index.ts';
+import { type Clock, pause } from '../../lib/base/index.ts';
 import type { Endpoints } from './endpoints.ts';
 
 export interface Context {
@@ -13,12 +13,8 @@ export interface Context {
   readonly tell: (text: string) => void;
 }
 
-/** Resolves early when the signal is aborted. */
-export const pause = (clock: Clock, delayMs: number, signal: AbortSignal): Promise<void> =>
-  delay(clock, delayMs, signal).catch(() => undefined);
-
 /** Runs `step` until the signal is aborted, starting it at most once per interval. */
-export async function repeat(
+export async function runEvery(
   clock: Clock,
   intervalMs: number,
   signal: AbortSignal,

@@ -1,11 +1,11 @@
 /** A drill from start to end. It only writes, reads and watches; faults are the caller's business. */
 
-import type { Clock } from '../../lib/base/index.ts';
+import { type Clock, pause } from '../../lib/base/index.ts';
 import type { ClusterView } from '../../server/api/index.ts';
 import { type AlertOptions, CanaryAlert } from './alert.ts';
 import { ClusterWatch } from './cluster_watch.ts';
 import type { Connection } from './connection.ts';
-import { type Context, pause, repeat } from './context.ts';
+import { type Context, runEvery } from './context.ts';
 import { Endpoints } from './endpoints.ts';
 import { checkSelector, checkWrites, clusterTime, findCluster } from './preflight.ts';
 import { Reader } from './reader.ts';
@@ -96,7 +96,7 @@ async function observe(context: Context, view: ClusterView, options: DrillOption
     await alert.step(watching.signal);
     watchers.push(alert.run(watching.signal));
     const during = options.during(tell);
-    loops.push(repeat(clock, progressMs, load.signal, () => tell(progressText(current()))));
+    loops.push(runEvery(clock, progressMs, load.signal, () => tell(progressText(current()))));
     await Promise.race([during, Promise.all([...loops, ...watchers])]);
     load.abort();
     await Promise.all(loops);

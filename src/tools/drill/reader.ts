@@ -1,6 +1,7 @@
 /** Reads the acknowledged samples back: continuously during the drill, and all of them at every endpoint at its end. */
+import { pause } from '../../lib/base/index.ts';
 import { dataOf } from './connection.ts';
-import { type Context, pause, repeat } from './context.ts';
+import { type Context, runEvery } from './context.ts';
 import type { Endpoint } from './endpoints.ts';
 import { type Batch, missingSamples, type RawSeries, readRequest } from './samples.ts';
 import { type Audit, type QueryCounts, type QueryKind, queryKind } from './verdict.ts';
@@ -35,7 +36,7 @@ export class Reader {
   async run(signal: AbortSignal): Promise<void> {
     const { clock, endpoints } = this.#context;
     const inFlight = new Set<Promise<unknown>>();
-    await repeat(clock, intervalMs, signal, () => {
+    await runEvery(clock, intervalMs, signal, () => {
       if (this.#acknowledged.length === 0 || inFlight.size >= inFlightMax) return;
       const isRecent = this.#turn++ % 3 !== 2;
       const batches = isRecent ? this.#acknowledged.slice(-liveBatches) : this.#nextOlder();

@@ -1,7 +1,7 @@
 /** Finds the longest time between two scrapes of a target, from the timestamps of `up`. */
 import { Labels, parseDuration } from '../../lib/model/index.ts';
 import { dataOf, get, type Request, type Response } from './connection.ts';
-import { type Context, repeat } from './context.ts';
+import { type Context, runEvery } from './context.ts';
 import { type RawSeries, rawRequest } from './samples.ts';
 import type { ScrapeGap } from './verdict.ts';
 
@@ -84,7 +84,7 @@ export class ScrapeGaps {
     await this.#activeTargets(signal);
     const finder = new GapFinder(this.#intervals, this.#fromMs);
     let fromMs = this.#readFromMs;
-    await repeat(clock, liveIntervalMs, signal, async () => {
+    await runEvery(clock, liveIntervalMs, signal, async () => {
       const toMs = Math.min(nowMs() - storeDelayMs, fromMs + windowMs);
       if (toMs <= fromMs) return;
       const request = { ...rawRequest(this.#selector, fromMs, toMs, deadlineMs), signal };

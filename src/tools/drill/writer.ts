@@ -1,6 +1,7 @@
 /** Writes the canary samples in order, and repeats each write until it is acknowledged, as a remote write sender does. */
+import { pause } from '../../lib/base/index.ts';
 import { failureText } from './connection.ts';
-import { type Context, pause, repeat, seconds } from './context.ts';
+import { type Context, runEvery, seconds } from './context.ts';
 import { type Batch, writeRequest } from './samples.ts';
 
 const intervalMs = 250;
@@ -33,7 +34,7 @@ export class Writer {
   }
 
   async run(signal: AbortSignal): Promise<void> {
-    await repeat(this.#context.clock, intervalMs, signal, () => this.#writeNext(signal));
+    await runEvery(this.#context.clock, intervalMs, signal, () => this.#writeNext(signal));
     this.#longestMs = this.longestOutageMs;
     this.#waitingSinceMs = undefined;
   }

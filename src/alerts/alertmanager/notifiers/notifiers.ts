@@ -2,7 +2,15 @@
  * Executes the dispatcher's `notify` effects: finds the integration, retries with backoff until the deadline, and
  * updates metrics. Never rejects; the outcome goes back to the dispatcher.
  */
-import { type Clock, delay, errorText, type Logger, type Random } from '../../../lib/base/index.ts';
+import {
+  type Backoff,
+  backoffMs,
+  type Clock,
+  errorText,
+  type Logger,
+  pause,
+  type Random,
+} from '../../../lib/base/index.ts';
 import type { AlertmanagerConfig } from '../config.ts';
 import type { NotifyFailure, NotifyRequest } from '../effects.ts';
 import { type FailureReason, NotifyError } from '../errors.ts';
@@ -16,11 +24,7 @@ import { ServiceHttp } from './service_http.ts';
 import { NotificationTemplates } from './templates.ts';
 import { Throttle, ThrottledError } from './throttle.ts';
 
-const backoffFirstMs = 500;
-const backoffFactor = 1.5;
-const backoffMaxMs = 60_000;
-/** Jitter: each pause varies by this fraction in either direction. */
-const backoffSpread = 0.5;
+const backoff: Backoff = { firstMs: 500, factor: 1.5, maxMs: 60_000, jitter: [0.5, 1.5] };
 
 export interface NotifiersDeps {
   readonly clock: Clock;
@@ -132,7 +136,7 @@ export class Notifiers {
     failed: (attempt: number, error: NotifyError) => void,
   ): Promise<NotifyFailure | undefined> {
     const { clock, random } = this.#deps;
-    let pauseMs = backoffFirstMs;
+    let failures = 1;
     let last: NotifyError | undefined;
     for (let attempt = 1; ; attempt++) {
       try {
@@ -146,12 +150,11 @@ export class Notifiers {
         if (!last.retry || signal.aborted) return { reason: last.reason, message: last.message };
         failed(attempt, last);
       }
-      const spread = 1 - backoffSpread + 2 * backoffSpread * random.next();
-      const waitMs = Math.max(pauseMs * spread, last.retryAfterMs ?? 0);
+      const waitMs = Math.max(backoffMs(backoff, failures, random), last.retryAfterMs ?? 0);
       // The deadline or a shutdown may end the pause early; the loop condition handles both.
-      await delay(clock, waitMs, AbortSignal.any([signal, stop])).catch(() => undefined);
+      await pause(clock, waitMs, AbortSignal.any([signal, stop]));
       if (stop.aborted && !signal.aborted) return { reason: 'contextCanceled', message: last.message };
-      if (last.retryAfterMs === undefined) pauseMs = Math.min(backoffMaxMs, pauseMs * backoffFactor);
+      if (last.retryAfterMs === undefined) failures++;
     }
   }
 

@@ -1,10 +1,11 @@
 /** Blocking queries against Consul's HTTP API. */
+import { backoffMs, pause } from '../../../lib/base/index.ts';
 import { readSecret } from '../../../lib/http/index.ts';
 import { ApiClient, queryString } from '../api_client.ts';
 import type { ConsulSdConfig } from '../config/registries.ts';
 import { ProviderHealth } from '../health.ts';
 import type { DiscoveryDeps } from '../refresh.ts';
-import { backoffMs, pause } from '../waiting.ts';
+import { backoff } from '../waiting.ts';
 
 const waitMs = 120_000;
 /** Consul adds up to a sixteenth to the wait. */
@@ -74,7 +75,7 @@ export class ConsulClient {
         index = 0;
         metrics.providers.consulFailures.inc();
         health.fail(error);
-        await pause(clock, backoffMs(++failures, random), signal);
+        await pause(clock, backoffMs(backoff, ++failures, random), signal);
       }
     }
     health.clear();

@@ -1,9 +1,9 @@
 /** `consul_sd_configs`: follows the catalog, and the instances of each matching service. */
+import { pause } from '../../../lib/base/index.ts';
 import type { ConsulSdConfig } from '../config/registries.ts';
 import { metaLabels } from '../meta_labels.ts';
 import { Alarm, type DiscoveryDeps } from '../refresh.ts';
 import { type Discovery, type Publish, type TargetGroup, unreadGroup } from '../target_group.ts';
-import { pause } from '../waiting.ts';
 import { ConsulClient } from './client.ts';
 import { instanceMeta, type ServiceEntry } from './labels.ts';
 

@@ -1,11 +1,10 @@
 /** `kubernetes_sd_configs`: publishes the groups of the watched namespaces, in batches. */
 import { setMaxListeners } from 'node:events';
-import { assert, type Clock } from '../../../lib/base/index.ts';
+import { assert, type Clock, pause } from '../../../lib/base/index.ts';
 import type { KubernetesSdConfig } from '../config/kubernetes.ts';
 import { ProviderHealth } from '../health.ts';
 import { Alarm, type DiscoveryDeps } from '../refresh.ts';
 import type { Discovery, DiscoveryScope, TargetGroup } from '../target_group.ts';
-import { pause } from '../waiting.ts';
 import { ownNamespace } from './client.ts';
 import { NamespaceGroups } from './namespace_groups.ts';
 

@@ -1,13 +1,13 @@
 /** Mirrors a Kubernetes collection with a paged list and a watch. Subscribers to the same collection share one watch. */
 import { addAbortListener } from 'node:events';
 import { StringDecoder } from 'node:string_decoder';
-import { errorText } from '../../../lib/base/index.ts';
+import { backoffMs, errorText, pause } from '../../../lib/base/index.ts';
 import type { TakeChunk } from '../../../lib/http/index.ts';
 import { allPages, queryString } from '../api_client.ts';
 import { ApiError, hasStatus } from '../errors.ts';
 import { ProviderHealth } from '../health.ts';
 import type { DiscoveryDeps } from '../refresh.ts';
-import { backoffMs, pause } from '../waiting.ts';
+import { backoff } from '../waiting.ts';
 import { type KubernetesAccess, KubernetesClient } from './client.ts';
 import { type KubernetesObject, objectKey } from './objects.ts';
 
@@ -154,7 +154,7 @@ class SharedWatch implements WatchedObjects<KubernetesObject> {
           this.#recovered();
           this.#replace([]);
         } else if (!hasStatus(error, 410) || failures > 1) this.#failed(error);
-        await pause(clock, backoffMs(++failures, random), signal);
+        await pause(clock, backoffMs(backoff, ++failures, random), signal);
       }
     }
     await this.#client.close();

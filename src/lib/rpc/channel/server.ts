@@ -1,7 +1,7 @@
 /** The serving end of the channel. Requests run concurrently, and each is answered as soon as it is done. */
 import { promisify } from 'node:util';
 import { constants, zstdCompress } from 'node:zlib';
-import { type Clock, CodedError, type Timer } from '../../base/index.ts';
+import { type Clock, CodedError, repeat, type Timer } from '../../base/index.ts';
 import { idleMs } from './client.ts';
 import { chunkBytes, Framer, sizeOf } from './framer.ts';
 import { type ChannelRequest, decodeRequest, encodeFailure, messageTypes } from './messages.ts';
@@ -41,20 +41,15 @@ export class ChannelServer {
         onClose?.();
       },
     });
-    this.#closeIfOrphaned(clock);
+    // Clients close their idle pipes, but a machine that loses power does not.
+    this.#orphanCheck = repeat(clock, 2 * idleMs, () => {
+      if (!this.#hasHeard && this.#running.size === 0) this.close(closedError('the stream was idle'));
+      this.#hasHeard = false;
+    });
   }
 
   close(error: CodedError): void {
     this.#framer.close(error);
-  }
-
-  /** Clients close their idle pipes, but a machine that loses power does not. */
-  #closeIfOrphaned(clock: Clock): void {
-    this.#hasHeard = false;
-    this.#orphanCheck = clock.after(2 * idleMs, () => {
-      if (this.#hasHeard || this.#running.size > 0) this.#closeIfOrphaned(clock);
-      else this.close(closedError('the stream was idle'));
-    });
   }
 
   #onMessage(type: number, id: number, parts: Uint8Array[]): void {

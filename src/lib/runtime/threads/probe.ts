@@ -2,7 +2,7 @@
  * Asks a worker at intervals whether its event loop turns. Pure but for the clock: pings go out through `send`, pongs
  * come in through `pong`. A ping that is unanswered when the next is due counts as missed.
  */
-import type { Clock, Timer } from '../../base/index.ts';
+import { type Clock, repeat, type Timer } from '../../base/index.ts';
 
 export interface ProbeEvents {
   readonly send: (id: number) => void;
@@ -29,12 +29,11 @@ export class Probe {
   }
 
   start(): void {
-    this.#timer = this.#clock.after(this.#intervalMs, () => this.#tick());
+    this.#timer = repeat(this.#clock, this.#intervalMs, () => this.#tick());
   }
 
   stop(): void {
     this.#timer?.cancel();
-    this.#timer = undefined;
   }
 
   pong(id: number): void {
@@ -56,6 +55,5 @@ export class Probe {
       this.#id++;
       this.#events.send(this.#id);
     }
-    if (this.#timer !== undefined) this.start();
   }
 }

@@ -12,7 +12,7 @@ import {
   type Registry,
   type Timer,
 } from '../../base/index.ts';
-import { backoffMs } from '../supervision.ts';
+import { restartDelayMs } from '../supervision.ts';
 import { type ThreadMetrics, threadMetrics } from './metrics.ts';
 import { Probe } from './probe.ts';
 import type { FromThread, ThreadData, ToThread } from './protocol.ts';
@@ -213,7 +213,7 @@ class Thread<D> {
     const { clock, random, backoffMinMs = 200 } = this.#options;
     const settled = this.#ready && clock.monotonicMs() - this.#startedMs >= settledAfterMs;
     this.#crashes = settled ? 1 : this.#crashes + 1;
-    return backoffMs(this.#crashes, { minMs: backoffMinMs, maxMs: 10_000, jitter: 0.2 }, random);
+    return restartDelayMs(this.#crashes, backoffMinMs, random);
   }
 
   #restart(): void {
