@@ -207,7 +207,8 @@ export class BucketClient {
       );
     let timer = limit(deadlinesMs.queue);
     let slow: Timer | undefined;
-    let wait: Wait | undefined;
+    let ticks: Timer | undefined;
+    let waitedMs = 0;
     this.#running.add(abort);
     try {
       // Loading the S3 client takes seconds on a busy machine.
@@ -218,7 +219,8 @@ export class BucketClient {
       if (purpose === 'query') slow = this.#clock.after(deadlinesMs.probe, () => void this.probe(true));
       this.#counters.requests.inc({ operation });
       this.#countRequests(1);
-      if (purpose === 'query') wait = new Wait(this.#clock);
+      // A busy or paused thread misses ticks, so its own delay is not blamed on the bucket.
+      if (purpose === 'query') ticks = repeat(this.#clock, waitTickMs, () => (waitedMs += waitTickMs));
       const sent = send(bucket);
       const response = untilAborted(sent, signal);
       // A call to a hung file system keeps its thread beyond the deadline.
@@ -226,7 +228,7 @@ export class BucketClient {
         void (this.#isS3 ? response : sent).catch(() => undefined).then(() => this.#gate.leave());
       const result = await response;
       const atMs = this.#clock.monotonicMs();
-      if (wait !== undefined) this.latency = { meanMs: 0.8 * this.latency.meanMs + 0.2 * wait.ms, atMs };
+      if (ticks !== undefined) this.latency = { meanMs: 0.8 * this.latency.meanMs + 0.2 * waitedMs, atMs };
       if (result instanceof Uint8Array) this.#counters.bytes.inc({ operation }, result.length);
       return result;
     } catch (error) {
@@ -235,7 +237,7 @@ export class BucketClient {
     } finally {
       timer.cancel();
       slow?.cancel();
-      wait?.end();
+      ticks?.cancel();
       this.#running.delete(abort);
     }
   }
@@ -252,22 +254,6 @@ export class BucketClient {
     const hour = Math.floor(this.#clock.monotonicMs() / hourMs);
     this.#requestsByHour.set(hour, (this.#requestsByHour.get(hour) ?? 0) + count);
     for (const old of this.#requestsByHour.keys()) if (old <= hour - 24) this.#requestsByHour.delete(old);
-  }
-}
-
-/** Counts a request's time in timer ticks. A busy or paused thread misses ticks, so its own delay is not blamed on the bucket. */
-class Wait {
-  ms = 0;
-  readonly #timer: Timer;
-
-  constructor(clock: Clock) {
-    this.#timer = repeat(clock, waitTickMs, () => {
-      this.ms += waitTickMs;
-    });
-  }
-
-  end(): void {
-    this.#timer.cancel();
   }
 }
 

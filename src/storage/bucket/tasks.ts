@@ -39,9 +39,9 @@ export class Tasks {
   }
 
   /** `run` must not reject. It runs again at once if it resolves with true. */
-  repeat(run: () => Promise<boolean>, delayMs: number = tickMs): void {
+  repeat(run: () => Promise<boolean>): void {
     if (this.#isStopped) return;
-    let pauseMs = delayMs;
+    let pauseMs = tickMs;
     const step = async (): Promise<void> => {
       pauseMs = (await run()) ? 1 : tickMs;
     };
