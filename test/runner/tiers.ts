@@ -3,8 +3,8 @@ import { globSync } from 'node:fs';
 import { dirname, matchesGlob } from 'node:path';
 
 export const tiers = {
-  quick: 'Unit tests, released data and a real three-node cluster; the default',
-  core: 'The shard store, the seeded simulators, and one test with real processes for each part of the product',
+  quick: 'Unit tests and a real three-node cluster; the default',
+  core: 'The shard store, the simulators, released data, and real processes for each part of the product',
   slow: 'Every other test file: browsers, real processes and the real programs',
 } as const;
 
@@ -24,7 +24,6 @@ const quick = [
   'test/access/routes.test.ts',
   'test/scenario/processes.test.ts',
   'test/simulation/nodes/{power,rules}.test.ts',
-  'test/upgrade/released_data.test.ts',
 ];
 
 /** Exceptions from the other tiers: comparisons with the real programs, real timeouts, and runs that take minutes. */
@@ -62,7 +61,12 @@ const parts = {
   ui: 'test/ui/links.test.ts',
 };
 
-const core = ['test/simulation/**', 'test/conformance/*', ...Object.values(parts)];
+const core = [
+  'test/simulation/**',
+  'test/conformance/*',
+  'test/upgrade/released_data.test.ts',
+  ...Object.values(parts),
+];
 
 /** These start no cluster that a stall would disturb, so they run side by side. */
 const computing = [
