@@ -2,19 +2,20 @@
  * The cluster module's facade over gossip, the Raft group and the transport. It provides the members, the leader, the
  * shard table, calls to peers, and Raft proposals.
  */
-import { type Clock, type Logger, Problems, type Random, type Registry } from '../lib/base/index.ts';
+import { Problems } from '../lib/base/index.ts';
 import type { PlacementRule } from '../lib/model/index.ts';
 import { type Calls, PeerClient } from '../lib/rpc/index.ts';
 import { type ClusterVersion, clusterVersions, oldestVersion } from './control/cluster_version.ts';
 import type { ControlCommand, EntrySpace } from './control/commands.ts';
 import type { ControlChange } from './control/control_state.ts';
 import { type ControlMember, refusalOf, type SettableStatus } from './control/members.ts';
+import type { ClusterDeps } from './deps.ts';
 import { DiskReporter } from './disk_reporter.ts';
 import { DiskState } from './disk_state.ts';
 import { ProposalError, proposalErrorCodes } from './errors.ts';
 import { Expiry } from './expiry.ts';
 import { defaultGossipOptions } from './gossip/options.ts';
-import { isLiving, type Member } from './gossip/types.ts';
+import { isLiving, type Member, type MemberMeta } from './gossip/types.ts';
 import { nodeHandlers, type UpperHandlers } from './handlers.ts';
 import type { ClusterHooks, KeyedEntries } from './hooks.ts';
 import { KnownSplits } from './known_splits.ts';
@@ -33,6 +34,7 @@ import type { Group } from './raft/bootstrap_types.ts';
 import { defaultRaftOptions } from './raft/options.ts';
 import { RaftGroup, type RaftGroupHooks } from './raft_group.ts';
 import type { ShardTable } from './ring/shard_table.ts';
+import { StartAnnouncer, startingMembers } from './start_announcer.ts';
 import type { ClusterStorage } from './storage/level_storage.ts';
 import { openClusterStorage } from './storage/recovery.ts';
 import { Subscribers } from './subscribers.ts';
@@ -41,19 +43,6 @@ import { VoterChanges } from './voter_changes.ts';
 import { openGrpcTransport, type Transport } from './wire/transport.ts';
 
 const proposalDeadlineMs = 5_000;
-
-export interface ClusterDeps {
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly log: Logger;
-  readonly registry: Registry;
-  /** In place of the disk at `dataPath`. */
-  readonly storage?: ClusterStorage;
-  /** In place of sockets. */
-  readonly openTransport?: typeof openGrpcTransport;
-  /** The node contacts no peer until this resolves; the disk is read meanwhile. */
-  readonly ready?: Promise<unknown>;
-}
 
 interface Parts extends Transport {
   readonly storage: ClusterStorage;
@@ -410,7 +399,8 @@ export class ClusterNode {
 
   async start(): Promise<void> {
     const { clock, log, openTransport = openGrpcTransport } = this.#deps;
-    const handlers = nodeHandlers({ parts: () => this.#parts, upper: () => this.#upper });
+    const announcer = new StartAnnouncer(clock, this.#options.join);
+    const handlers = nodeHandlers({ parts: () => this.#parts, upper: () => this.#upper, announcer });
     const admission = new PeerAdmission({
       ...this.#deps,
       problems: this.problems,
@@ -435,15 +425,17 @@ export class ClusterNode {
         onChange: () => this.#tableChanged(),
       });
       const group = await this.#openGroup(storage, pool, unlisted);
-      await this.#deps.ready;
       this.#advertiseAddress = await startListener(server, this.#options, group.node, log);
-      const membership = new Membership(
+      const meta = (): MemberMeta =>
         ownMeta(this.#options, group, {
           advertiseAddress: this.#advertiseAddress,
           startedAtMs: clock.nowMs(),
           hasUnlistedData: unlisted.isThere,
           lacksState: disk.isFresh || !group.node.hadTableAtStart,
-        }),
+        });
+      await announcer.announceUntil(this.#deps.ready, meta(), pool);
+      const membership = new Membership(
+        meta(),
         this.#options.join,
         { ...defaultGossipOptions, ...this.#options.gossip },
         { ...this.#deps, pool, admission, metrics: this.#metrics, onChange: () => this.#membersChanged() },
@@ -517,7 +509,7 @@ export class ClusterNode {
     if (membership === undefined || group === undefined) return;
     const members = membership.members();
     const living = members.filter(({ state }) => state === 'alive' || state === 'suspect');
-    group.step({ kind: 'peers', peers: living.map(({ meta }) => meta) });
+    group.step({ kind: 'peers', peers: living.map(({ meta }) => meta), starting: startingMembers(members) });
     this.#provisional.updateSide();
     this.#subscribers.notify((hooks) => hooks.onMembers?.(members));
   }

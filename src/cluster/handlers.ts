@@ -5,6 +5,7 @@ import type { NodeHandlers } from '../lib/rpc/index.ts';
 import { TransportError, transportErrorCodes } from '../lib/rpc/index.ts';
 import type { Membership } from './membership.ts';
 import type { RaftGroup } from './raft_group.ts';
+import type { StartAnnouncer } from './start_announcer.ts';
 import type { UnlistedData } from './unlisted_data.ts';
 import { packetFromWire, responseToWire } from './wire/gossip_codec.ts';
 import { bootstrapFromWire, raftFromWire, raftResponseToWire } from './wire/raft_codec.ts';
@@ -23,6 +24,7 @@ export interface HandlerTargets {
   /** Undefined while the node starts or stops. */
   parts(): Parts | undefined;
   upper(): UpperHandlers;
+  readonly announcer: StartAnnouncer;
 }
 
 export function nodeHandlers(targets: HandlerTargets): NodeHandlers {
@@ -38,7 +40,8 @@ export function nodeHandlers(targets: HandlerTargets): NodeHandlers {
   };
   const snapshots = new SnapshotJoiner();
   return {
-    gossip: async (request) => responseToWire(parts().membership.receive(packetFromWire(request))),
+    gossip: async (request) =>
+      responseToWire(targets.announcer.packet ?? parts().membership.receive(packetFromWire(request))),
     raft: async (request, { from }) => {
       const { group, unlisted } = parts();
       const messages = raftFromWire(snapshots.join(request));

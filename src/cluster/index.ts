@@ -1,5 +1,5 @@
 export { ClockMonitor, type ClockReading } from './clocks/clock_monitor.ts';
-export type { ClusterDeps, ClusterNode } from './cluster_node.ts';
+export type { ClusterNode } from './cluster_node.ts';
 export { consumerOfEntry, spaceLimits } from './control/bounded_space.ts';
 export {
   type BucketChange,
@@ -18,6 +18,7 @@ export type { ControlMember, SettableStatus } from './control/members.ts';
 export { adoptedMs } from './control/placement_rules.ts';
 export { type LogReport, mostCompleteLog, type RecoveryPlan } from './control/recovery_plan.ts';
 export { spreadKey, spreadRules } from './control/spread_rules.ts';
+export type { ClusterDeps } from './deps.ts';
 export { ProposalError, proposalErrorCodes } from './errors.ts';
 export { isLiving, type Member, type MemberMeta, type MemberState, type NodeRole } from './gossip/types.ts';
 export type { UpperHandlers } from './handlers.ts';

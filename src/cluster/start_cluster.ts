@@ -2,7 +2,8 @@
  * Entry point of the cluster module. gRPC, Raft and gossip are loaded only when a node starts, so that shard workers,
  * which need only the shard table, do not carry them in their heaps.
  */
-import type { ClusterDeps, ClusterNode } from './cluster_node.ts';
+import type { ClusterNode } from './cluster_node.ts';
+import type { ClusterDeps } from './deps.ts';
 import type { ClusterOptions } from './options.ts';
 
 /**

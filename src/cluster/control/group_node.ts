@@ -77,7 +77,12 @@ export type GroupEvent =
   | { readonly kind: 'tick'; readonly nowMs: number }
   /** The first snapshot of a new generation. */
   | { readonly kind: 'recover'; readonly snapshot: Snapshot }
-  | { readonly kind: 'peers'; readonly peers: readonly GroupPeer[] }
+  /** `starting` has the members that are replaying their WAL, and until when to believe it, by the clock of the ticks. */
+  | {
+      readonly kind: 'peers';
+      readonly peers: readonly GroupPeer[];
+      readonly starting?: ReadonlyMap<string, number>;
+    }
   | { readonly kind: 'raft'; readonly groupId: string; readonly message: RaftMessage }
   | { readonly kind: 'bootstrap'; readonly message: BootstrapMessage };
 
@@ -140,6 +145,8 @@ export class GroupNode {
   #proposedVersion = 0;
   #raft: RaftCore | undefined;
   #peers: readonly GroupPeer[] = [];
+  #starting: ReadonlyMap<string, number> | undefined;
+  #nowMs = 0;
   #bootstrapPeers: readonly BootstrapPeer[] = [];
   #learners = '';
   #config: Config | undefined;
@@ -172,7 +179,12 @@ export class GroupNode {
       this.#bootstrapEffects.push({ kind: 'persist', record: this.#bootstrap.record });
     }
     const replaceTicks = (settings.replaceAfterMs ?? defaultReplaceAfterMs) / tickMs;
-    this.#keeper = new TableKeeper({ shards: settings.shards, copies: settings.copies ?? 1, replaceTicks });
+    this.#keeper = new TableKeeper(
+      { shards: settings.shards, copies: settings.copies ?? 1, replaceTicks },
+      {
+        isStarting: (id) => (this.#starting?.get(id) ?? 0) > this.#nowMs,
+      },
+    );
     this.#voterKeeper = new VoterKeeper(replaceTicks);
     if (this.#bootstrap.group !== undefined) this.#startRaft(this.#bootstrap.group);
   }
@@ -289,6 +301,7 @@ export class GroupNode {
         this.#raft?.recover(event.snapshot);
         break;
       case 'peers':
+        this.#starting = event.starting;
         this.#setPeers(event.peers);
         break;
       case 'raft':
@@ -402,6 +415,7 @@ export class GroupNode {
   }
 
   #tick(nowMs: number): void {
+    this.#nowMs = nowMs;
     this.#bootstrapEffects.push(...this.#bootstrap.step({ kind: 'tick', peers: this.#bootstrapPeers }));
     if (this.#raft === undefined) return;
     this.#raft.step({ kind: 'tick', nowMs });

@@ -15,8 +15,13 @@ class World {
   table: ShardTable | undefined;
   members: ControlMember[] = [];
 
+  readonly starting = new Set<string>();
+
   constructor(copies = 1) {
-    this.keeper = new TableKeeper({ shards: 8, copies, replaceTicks });
+    this.keeper = new TableKeeper(
+      { shards: 8, copies, replaceTicks },
+      { isStarting: (id) => this.starting.has(id) },
+    );
   }
 
   /** Ticks until a table is proposed; undefined after `ticksMax` without one. */
@@ -88,6 +93,33 @@ test('a replica that is down is replaced after the grace period, which a new lea
   assert.equal(world.hosts, 'a b');
 });
 
+test('the time in which a node replays its WAL does not count as down, but the time between failed starts does', () => {
+  const world = new World(2);
+  world.keeper.setAlive(facts(...voters));
+  world.next();
+  world.keeper.setAlive(facts('a', 'b'));
+  world.next();
+  assert.equal(world.next(replaceTicks / 2), undefined);
+  world.starting.add('c');
+  assert.equal(world.next(), undefined);
+  world.starting.clear();
+  assert.notEqual(world.next(replaceTicks / 2), undefined);
+  assert.equal(world.hosts, 'a b');
+});
+
+test('a temporary owner gives a shard back at the first tick after its replica has returned', () => {
+  const world = new World();
+  world.keeper.setAlive(facts(...voters));
+  world.next();
+  const owners = (): unknown => world.table?.shards.map(({ owner }) => owner);
+  const before = owners();
+  world.keeper.setAlive(facts('a', 'b'));
+  world.next();
+  world.keeper.setAlive(facts(...voters));
+  assert.equal(world.next(), 1);
+  assert.deepEqual(owners(), before);
+});
+
 test('former replicas are removed once all new ones are in sync', () => {
   const keeper = new TableKeeper({ shards: 8, copies: 2, replaceTicks });
   const state = new ControlState();
@@ -136,7 +168,7 @@ test('a draining member gives its shards away, unless nobody else is there', () 
   assert.equal(world.hosts, 'b c');
   world.keeper.setAlive(facts('a'));
   world.next();
-  assert.equal(world.hosts, 'a');
+  assert.ok(world.table?.shards.every(({ owner }) => owner === 'a'));
 });
 
 test('a witness that joins a quiet cluster becomes a member, though no shard moves', () => {

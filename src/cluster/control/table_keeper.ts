@@ -3,7 +3,7 @@
  * first table once all voters are up or enough time has passed. Counts ticks.
  */
 import { emptyTable, type ShardTable } from '../ring/shard_table.ts';
-import { computeTable, type RingMember, type Standing } from '../ring/table.ts';
+import { computeTable, hasTemporaryOwner, type RingMember, type Standing } from '../ring/table.ts';
 import type { ControlCommand } from './commands.ts';
 import { type ControlMember, type MemberFacts, withFacts } from './members.ts';
 
@@ -29,8 +29,17 @@ type LiveMember = MemberFacts & {
   readonly storedShards?: number;
 };
 
+/** What is known about members that are down. */
+export interface Absences {
+  /** It is replaying its WAL. That time does not count as down, but the time between failed starts does. */
+  isStarting(id: string): boolean;
+}
+
+const unexplained: Absences = { isStarting: () => false };
+
 export class TableKeeper {
   readonly #options: KeeperOptions;
+  readonly #absences: Absences;
   #alive: readonly LiveMember[] = [];
   #stillTicks = 0;
   #leadingTicks = 0;
@@ -43,8 +52,9 @@ export class TableKeeper {
   /** The same while no member is down, so that time changes nothing either. */
   #quiet: { readonly table: unknown; readonly members: unknown; readonly alive: unknown } | undefined;
 
-  constructor(options: KeeperOptions) {
+  constructor(options: KeeperOptions, absences: Absences = unexplained) {
     this.#options = options;
+    this.#absences = absences;
   }
 
   /** The live members, sorted by ID. */
@@ -91,7 +101,8 @@ export class TableKeeper {
     const known = withFacts(state.members, this.#alive);
     const members = this.#ringMembers(known);
     if (!members.some(({ standing }) => standing === 'present')) return undefined;
-    if (!this.#isTime(state.table === undefined, voters)) return undefined;
+    if (!this.#isTime(state.table === undefined, voters) && !this.#hasReturnedWithData(state.table))
+      return undefined;
     const previous = state.table ?? emptyTable(this.#firstShards());
     if (this.#proposedVersion > previous.version && this.#proposedTicks < proposalTicks) return undefined;
     const inputs = [
@@ -143,6 +154,14 @@ export class TableKeeper {
     return this.#stillTicks >= graceTicks && (!isFirst || this.#leadingTicks >= firstTableTicks);
   }
 
+  /** Such a replica starts a handoff of the whole shard to its temporary owner, unless the table changes first. */
+  #hasReturnedWithData(table: ShardTable | undefined): boolean {
+    const isAlive = (id: string): boolean => this.#alive.some((alive) => alive.id === id);
+    return (table?.shards ?? []).some(
+      (entry) => hasTemporaryOwner(entry, this.#options.copies) && entry.replicas.slice(1).some(isAlive),
+    );
+  }
+
   #ringMembers(members: readonly ControlMember[]): readonly RingMember[] {
     const stopping = new Set(this.#alive.filter(({ isStopping }) => isStopping).map(({ id }) => id));
     const ring = members
@@ -173,7 +192,8 @@ export class TableKeeper {
       if (this.#isShortOfSpace(id)) return status === 'active' ? 'expected' : 'lost';
       return status === 'active' ? 'present' : 'leaving';
     }
-    const since = this.#downSince.get(id) ?? this.#leadingTicks;
+    const pausedTicks = this.#absences.isStarting(id) ? 1 : 0;
+    const since = (this.#downSince.get(id) ?? this.#leadingTicks) + pausedTicks;
     this.#downSince.set(id, since);
     const isExpected = status === 'active' && this.#leadingTicks - since < this.#options.replaceTicks;
     return isExpected ? 'expected' : 'lost';

@@ -273,6 +273,49 @@ test('with no in-sync replica left another node takes over at once, and the unre
   assert.ok(taken > 0);
 });
 
+test('nodes that start in any order keep their replicas, and temporary owners hand off to them', () => {
+  const starts = fc
+    .record({ count: fc.integer({ min: 3, max: 9 }), copies: fc.integer({ min: 1, max: 3 }) })
+    .chain(({ count, copies }) =>
+      fc.record({
+        copies: fc.constant(copies),
+        zones: fc.constantFrom(0, 3),
+        order: fc.shuffledSubarray(names(count), { minLength: count }),
+        stopsInTurn: fc.boolean(),
+      }),
+    );
+  fc.assert(
+    fc.property(starts, ({ copies, zones, order, stopsInTurn }) => {
+      const without = (down: readonly string[]): RingMember[] =>
+        ring(order.length, { zones, ...Object.fromEntries(down.map((id) => [id, 'expected'])) });
+      const before = settled(bootstrapped(without([]), copies), without([]), copies);
+      let table = stopsInTurn ? computeTable(before, without(order.slice(0, 1)), copies) : before;
+      for (let up = 1; up <= order.length; up++) {
+        const down = order.slice(up);
+        const next = computeTable(table, without(down), copies);
+        assertSound(table, next, without(down), copies);
+        assertComesToRest(next, without(down), copies);
+        for (const [shard, { owner, replicas }] of next.shards.entries()) {
+          const former = before.shards[shard]?.replicas ?? [];
+          const temporary = former.every((id) => down.includes(id)) ? [owner] : [];
+          assert.deepEqual(replicas.toSorted(), [...former, ...temporary].sort());
+        }
+        table = next;
+      }
+    }),
+    { numRuns: 60 },
+  );
+});
+
+test('a temporary owner becomes a replica only in the place of a lost one', () => {
+  const replicas = ['node-3', 'node-1', 'node-2'];
+  const entry = { owner: 'node-3', epoch: 2, replicas, inSync: ['node-3'], holders: replicas.slice(1) };
+  const members = ring(3, { 'node-1': 'lost', 'node-2': 'expected' });
+  assert.deepEqual(computeTable({ version: 1, shards: [entry] }, members, 2).shards, [
+    { ...entry, replicas: ['node-3', 'node-2'] },
+  ]);
+});
+
 test('with several replicas a leaving node stays in sync until others have caught up, then it has nothing', () => {
   for (const copies of [2, 3]) {
     const before = bootstrapped(ring(5), copies);

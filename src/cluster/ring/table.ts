@@ -24,6 +24,9 @@ export interface RingMember {
  * Nobody waits for the data of non-members. Returns `previous` itself if nothing changes. With several replicas,
  * ownership moves only to a replica that has caught up. With one, ownership moves at once, and the former owner has a
  * pending handoff until it has sent its data.
+ *
+ * While all replicas of a shard are `expected`, a temporary owner takes its new samples. It is listed in addition to the
+ * replicas, and hands off to the first one that returns, so that the shard's history stays where it is.
  */
 export function computeTable(
   previous: ShardTable,
@@ -42,6 +45,11 @@ export function computeTable(
   const entries = shards.map((shard, i) => shard.next(sets[i] ?? [], owners[i] as string));
   const isSame = entries.every((entry, i) => entry === previous.shards[i]);
   return isSame ? previous : { version: previous.version + 1, shards: entries };
+}
+
+/** Whether the owner is one replica too many, and lacks data that another replica has. */
+export function hasTemporaryOwner({ replicas, holders }: ShardEntry, copies: number): boolean {
+  return replicas.length > copies && replicas.some((id) => holders.includes(id));
 }
 
 class Ring {
@@ -84,6 +92,7 @@ class ShardChange implements ShardNeed {
   readonly #copies: number;
   /** The live nodes that have every acknowledged write. */
   readonly #survivors: readonly string[];
+  readonly #isTemporary: boolean;
 
   constructor(entry: ShardEntry, ring: Ring, copies: number) {
     this.#entry = entry;
@@ -91,17 +100,19 @@ class ShardChange implements ShardNeed {
     this.#copies = copies;
     this.#survivors = entry.inSync.filter((id) => ring.is(id, 'present', 'leaving'));
     this.holders = [...new Set([...entry.inSync, ...entry.holders])];
+    this.#isTemporary = hasTemporaryOwner(entry, copies);
     this.kept = this.#keep();
   }
 
   #keep(): string[] {
     const survives = (id: string): boolean => this.#survivors.includes(id);
-    const present = this.#entry.replicas.filter((id) => this.#ring.is(id, 'present'));
+    const { owner, replicas } = this.#entry;
+    const present = replicas.filter((id) => this.#ring.is(id, 'present'));
     // A former replica may be the last that has everything.
     if (!present.some(survives)) present.unshift(...this.#presentSurvivors().slice(0, 1));
-    // Without a complete replica, there is no reason to wait for replicas that are down.
-    const expected = this.#entry.replicas.filter((id) => this.#ring.is(id, 'expected'));
-    return [...present, ...(this.#survivors.length > 0 ? expected : [])];
+    const kept = [...present, ...replicas.filter((id) => this.#ring.is(id, 'expected'))];
+    // A temporary owner comes last, so it stays only in the place of a lost replica.
+    return this.#isTemporary ? kept.sort((a, b) => Number(a === owner) - Number(b === owner)) : kept;
   }
 
   #presentSurvivors(): readonly string[] {
@@ -116,7 +127,8 @@ class ShardChange implements ShardNeed {
   /** Whether a complete replica keeps the shard, so that no data is on former replicas alone. */
   #goesOn(replicas: readonly string[]): boolean {
     const heirs = this.#survivors;
-    return this.#copies === 1 ? heirs.some((id) => replicas.includes(id)) : heirs.length > 0;
+    const movesAtOnce = this.#copies === 1 || this.#isTemporary;
+    return movesAtOnce ? heirs.some((id) => replicas.includes(id)) : heirs.length > 0;
   }
 
   ownerChoice(replicas: readonly string[]): OwnerChoice {
@@ -126,6 +138,10 @@ class ShardChange implements ShardNeed {
       const caughtUp = present.filter((id) => this.#survivors.includes(id));
       // No replica has caught up yet, so the leaving owner continues until one has.
       return { previous, candidates: caughtUp.length > 0 ? caughtUp : this.#survivors };
+    }
+    if (present.length === 0) {
+      const stays = this.#isTemporary && this.#ring.is(previous, 'present');
+      return { previous, candidates: stays ? [previous] : this.#ring.present };
     }
     const stale = present.filter((id) => before.includes(id));
     return { previous, candidates: stale.length > 0 ? stale : present };

@@ -24,6 +24,7 @@ import { shardsMax } from '../ring/split.ts';
 
 const textLengthMax = 512;
 const holdVersion = 'hold-version';
+const starting = 'starting';
 const portMax = 65_535;
 /** Bounds every 64-bit field: exact in a double, with room for refutations above a claimed incarnation. */
 const wholeMax: bigint = 2n ** 52n;
@@ -64,7 +65,10 @@ function metaToWire(meta: MemberMeta): Init<WireMeta> {
     isStopping: meta.isStopping === true,
     lacksState: meta.lacksState === true,
     storedShards: meta.storedShards ?? 0,
-    capabilities: meta.holdsVersion === true ? [holdVersion] : [],
+    capabilities: [
+      ...(meta.holdsVersion === true ? [holdVersion] : []),
+      ...(meta.isStarting === true ? [starting] : []),
+    ],
   };
 }
 
@@ -170,6 +174,7 @@ function metaFromWire(wire: WireMeta): MemberMeta {
     ...(wire.isDiskFull ? { isDiskFull: true } : {}),
     ...(wire.isStopping ? { isStopping: true } : {}),
     ...(wire.capabilities.includes(holdVersion) ? { holdsVersion: true } : {}),
+    ...(wire.capabilities.includes(starting) ? { isStarting: true } : {}),
     ...(wire.lacksState ? { lacksState: true } : {}),
     ...(wire.storedShards > 0 ? { storedShards: wire.storedShards } : {}),
     streamPorts,

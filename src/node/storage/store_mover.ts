@@ -13,7 +13,7 @@ import { OfflineStore, type OfflineStoreDeps } from '../../storage/tsdb/index.ts
 import { currentIdentity, layoutOf, type NodeIdentity, type writeIdentity } from './data_directory.ts';
 import type { StorePlan } from './store_plan.ts';
 
-/** No further shard is begun after this long, because the cluster replaces the replicas of a node that is down for five minutes. */
+/** No further shard is begun after this long, because the node's shards lack a replica until it has started. */
 const budgetMs = 120_000;
 const progressMs = 5_000;
 

@@ -138,7 +138,8 @@ export class VirtualNode {
 
   // ---- its lives
 
-  async start(): Promise<void> {
+  /** `replayMs` is how long the replay of the WAL seems to take. */
+  async start(replayMs = 0): Promise<void> {
     const { world, transports, targets } = this.#parts;
     const clock = new VirtualProcess(world, () => this.clockOffsetMs);
     const deps = { clock, random: seededRandom(world.random.below(2 ** 31)), log: this.#logger() };
@@ -159,6 +160,7 @@ export class VirtualNode {
     this.disk.hasLostPower = false;
     const cluster = await startCluster(options, {
       ...{ ...deps, registry, storage: this.disk.controlOf(clock) },
+      ...(replayMs > 0 && { ready: delay(clock, replayMs) }),
       openTransport: async ({ listenAddress }, handlers) =>
         transports.open({ id: this.id, process: clock }, listenAddress, handlers),
     });
