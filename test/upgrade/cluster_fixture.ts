@@ -21,13 +21,22 @@ downsampling: [{match: coarse, after: 10d, resolution: 1h}]
 grace_period: 0s
 `;
 
+/** The `preload` of a node whose clock shows `nowMs` at this moment. */
+export function clockAt(nodes: TestNodes, nowMs: number): URL {
+  const preload = new URL('../limits/fake_clock.ts', import.meta.url);
+  preload.searchParams.set(
+    'file',
+    nodes.file(`clock-${nodes.all.length}.offset`, String(nowMs - Date.now())),
+  );
+  return preload;
+}
+
 /** Only the nodes in `configured` get the policy file and the job's placement labels. */
 export async function startFixtureCluster(
   nodes: TestNodes,
   { nowMs, configured, program }: { nowMs: number; configured: readonly string[]; program: string },
 ): Promise<[TestNode, TestNode, TestNode]> {
-  const preload = new URL('../limits/fake_clock.ts', import.meta.url);
-  preload.searchParams.set('file', nodes.file('clock.offset', String(nowMs - Date.now())));
+  const preload = clockAt(nodes, nowMs);
   const users = [{ name: 'visitor', role: 'viewer', token_sha256: hash('sha256', loginToken) }];
   const common = [
     `--cluster.shards=${clusterShards}`,

@@ -1,12 +1,15 @@
 /** The contents of the data directories in `fixtures/`: what is written to a release, and what must be read back. */
 import assert from 'node:assert/strict';
-import { execFile } from 'node:child_process';
+import { execFile, execFileSync } from 'node:child_process';
+import { globSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
+import type { TestContext } from 'node:test';
 import { promisify } from 'node:util';
 import { waitMs } from '../../src/lib/base/testing/until.ts';
 import { FloatHistogram, Labels, type WriteBatch, WriteBatchBuilder } from '../../src/lib/model/index.ts';
 import { query } from '../harness/api.ts';
 import type { TestNode } from '../harness/node.ts';
+import { TestNodes } from '../harness/nodes.ts';
 
 export const fixturesDirectory: string = join(import.meta.dirname, 'fixtures');
 export const fixtureNode = 'released';
@@ -19,8 +22,30 @@ export const fixtureFlags: readonly string[] = [
 ];
 /** Since 0.2.0: a node with a pushed group. It is apart, because a push stores samples of the present. */
 export const fixturePushNode = 'pushed';
+/** Since 0.4.0: a node with the same samples that ran with `--cluster.hold-version`, and so has the formats of the release before. */
+export const fixtureHeldNode = 'held';
 /** Since 0.2.0: a backup of each node, in a directory with this suffix. */
 export const backupOf = (node: string): string => `${node}-backup`;
+
+export const archivesSince = (version: string): string[] =>
+  readdirSync(fixturesDirectory).filter((name) => name.localeCompare(version, 'en', { numeric: true }) >= 0);
+
+export function unpack(context: TestContext, archive: string): TestNodes {
+  const nodes = new TestNodes(context);
+  execFileSync('tar', ['-xzf', join(fixturesDirectory, archive), '-C', nodes.directory]);
+  return nodes;
+}
+
+export function untilBlocksAreFiles(node: TestNode): Promise<void> {
+  return node.waitFor('the blocks are files', async () => {
+    // This runs a round of maintenance, which otherwise comes once a minute.
+    await node.post('/api/v1/admin/tsdb/clean_tombstones');
+    return (
+      globSync('store-*/blocks/*/*.block', { cwd: node.data }).length > 0 &&
+      !(await node.hasProblem('storage_migrating'))
+    );
+  });
+}
 
 /** Six hours at 10 s, so that the older samples are in blocks and the newer ones in the head. */
 export const steps = 2_160;

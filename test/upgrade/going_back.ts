@@ -1,6 +1,5 @@
 /** `npm test -- --suite rollback`: an upgrade under `--cluster.hold-version` is undone and repeated. */
 import assert from 'node:assert/strict';
-import { globSync } from 'node:fs';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { freePorts } from '../../src/lib/base/testing/ports.ts';
@@ -57,8 +56,6 @@ class Backfill {
   }
 }
 
-const blockFiles = ({ data }: TestNode): string[] => globSync('store-*/blocks/*/*', { cwd: data });
-
 test(`a held upgrade goes back to ${release.version} with every sample, and a second upgrade completes`, async (context) => {
   const nodes = new TestNodes(context);
   const addresses = (await freePorts(3)).map((port) => `127.0.0.1:${port}`);
@@ -95,16 +92,15 @@ test(`a held upgrade goes back to ${release.version} with every sample, and a se
     );
     const { problems = [] } = await node.view();
     assert.match(problems.find(({ code }) => code === 'version_held')?.message ?? '', /on a keeps/);
-    assert.deepEqual(blockFiles(node), []);
   }
 
   await restartAll(released);
   await restartAll(currentProgram);
   for (const node of members) {
-    await node.waitFor('the blocks are files', async () => {
-      await node.post('/api/v1/admin/tsdb/clean_tombstones');
-      return blockFiles(node).length > 0 && !(await node.hasProblem('storage_migrating'));
-    });
+    await node.waitFor(
+      'the upgrade is complete',
+      async () => !(await node.hasProblem('upgrade_pending')) && !(await node.hasProblem('version_held')),
+    );
     await backfill.assertComplete(node);
   }
   assert.deepEqual(

@@ -47,10 +47,8 @@ for (const older of [release, refusedRelease])
     await importMetric('after');
     assert.deepEqual(await exported(), all);
     await run('backup', backups);
-    if (older === release) {
-      const policy = nodes.file('policy.yml', `retention: [{match: '{job="j"}', time: 1d}]`);
-      assert.match(await run('check', 'policy', policy), /\b80 series/);
-    }
+    const policy = nodes.file('policy.yml', `retention: [{match: '{job="j"}', time: 1d}]`);
+    assert.match(await run('check', 'policy', policy), /\b80 series/);
     for (const restoring of [program, currentProgram]) {
       assert.ok((await node.post('/api/v1/admin/tsdb/delete_series?match[]={job="j"}')).ok);
       assert.deepEqual(await exported(), []);

@@ -1,10 +1,8 @@
 import assert from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
-import { globSync, readdirSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { type TestContext, test } from 'node:test';
-import { currentProgram, type TestNode } from '../harness/node.ts';
-import { TestNodes } from '../harness/nodes.ts';
+import { test } from 'node:test';
+import { currentProgram } from '../harness/node.ts';
 import { write } from '../replication/client.ts';
 import { assertSilenceExists, fireAlert, startReceiver } from './alerting.ts';
 import {
@@ -17,6 +15,7 @@ import {
   writtenAtMs,
 } from './cluster_fixture.ts';
 import {
+  archivesSince,
   assertGroupExists,
   assertSamples,
   backupOf,
@@ -24,30 +23,14 @@ import {
   fixtureFlags,
   fixtureNode,
   fixturePushNode,
-  fixturesDirectory,
   metricsOfTenant,
   runCommand,
   steps,
+  unpack,
+  untilBlocksAreFiles,
 } from './fixture.ts';
 
-function unpack(context: TestContext, archive: string): TestNodes {
-  const nodes = new TestNodes(context);
-  execFileSync('tar', ['-xzf', join(fixturesDirectory, archive), '-C', nodes.directory]);
-  return nodes;
-}
-
-function untilBlocksAreFiles(node: TestNode): Promise<void> {
-  return node.waitFor('the blocks are files', async () => {
-    // This runs a round of maintenance, which otherwise comes once a minute.
-    await node.post('/api/v1/admin/tsdb/clean_tombstones');
-    return (
-      globSync('store-*/blocks/*/*.block', { cwd: node.data }).length > 0 &&
-      !(await node.hasProblem('storage_migrating'))
-    );
-  });
-}
-
-for (const archive of readdirSync(fixturesDirectory)) {
+for (const archive of archivesSince('0.1.0')) {
   test(`the released data directory ${archive} opens whole and accepts more samples`, async (context) => {
     const nodes = unpack(context, archive);
     const { flag, received } = await startReceiver(context, nodes);

@@ -135,7 +135,7 @@ test(`running ${refusedRelease.version} nodes are refused, and upgrade all at on
   await cluster.stop('a');
   await untilProblem(
     cluster.launch('a', currentProgram),
-    /runs release 0\.2\.0 or older.* to 0\.3\.0 first, or stop all nodes/,
+    /runs release 0\.3\.0 or older.* to 0\.4\.0 first, or stop all nodes/,
   );
   // The others go on without it.
   await cluster.traffic.served();
@@ -148,4 +148,23 @@ test(`running ${refusedRelease.version} nodes are refused, and upgrade all at on
   await cluster.replicated();
   await cluster.lead('a');
   await cluster.assertNothingLost();
+});
+
+test(`a ${release.version} cluster that is held at ${refusedRelease.version} is refused until its nodes restart without the flag`, async (context) => {
+  const cluster = new UpgradingCluster(context);
+  await cluster.start(program, ['--cluster.hold-version']);
+  await cluster.stop('a');
+  const a = cluster.launch('a', currentProgram, ['--cluster.hold-version']);
+  await untilProblem(a, /holds the cluster at version 0\.3.* without --cluster\.hold-version first/);
+  await cluster.traffic.served();
+
+  await cluster.traffic.stop();
+  for (const name of ['b', 'c'] as const) {
+    await cluster.stop(name);
+    await cluster.launch(name, program, ['--cluster.hold-version']).ready();
+  }
+  await a.ready();
+  for (const name of names) cluster.traffic.add(cluster.node(name));
+  await cluster.replicated();
+  await cluster.lead('a');
 });

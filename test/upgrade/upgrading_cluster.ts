@@ -47,7 +47,7 @@ export class UpgradingCluster {
       'rules.yml',
       'groups: [{name: g, rules: [{alert: Always, expr: vector(1), labels: {team: shop, site: eu}}]}]',
     );
-    // This alert fires once, and then only its state holds it. Release 0.2.0 keys two groups of one name by their files.
+    // This alert fires once, and then only its state holds it.
     const held = { alert: 'Held', expr: 'absent(ALERTS{alertname="Held"})', keep_firing_for: '1h' };
     nodes.file('more.yml', JSON.stringify({ groups: [{ name: 'g', rules: [held] }] }));
     this.writeConfig();
@@ -76,9 +76,10 @@ export class UpgradingCluster {
   }
 
   /** Starts a stopped node on `program`, and does not wait for it. */
-  launch(name: Name, program: string): TestNode {
+  launch(name: Name, program: string, withoutFlags: readonly string[] = []): TestNode {
     const { spec, ports } = this.node(name);
-    const node = this.nodes.add({ ...spec, program }, ports);
+    const flags = (spec.flags ?? []).filter((flag) => !withoutFlags.includes(flag));
+    const node = this.nodes.add({ ...spec, program, flags }, ports);
     node.start();
     return node;
   }

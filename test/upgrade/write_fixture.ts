@@ -2,13 +2,15 @@
 
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
+import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { type TestContext, test } from 'node:test';
+import { test } from 'node:test';
 import { waitMs } from '../../src/lib/base/testing/until.ts';
+import { bucketStatus, emptyCache } from '../bucket/bucket_cluster.ts';
 import type { TestNode } from '../harness/node.ts';
 import { TestNodes } from '../harness/nodes.ts';
 import { write } from '../replication/client.ts';
-import { createSilence, fireAlert, startReceiver } from './alerting.ts';
+import { createSilence, fireAlert, type Receiver, startReceiver } from './alerting.ts';
 import {
   assertHistory,
   clusterNames,
@@ -26,6 +28,7 @@ import {
   batchOf,
   deletion,
   fixtureFlags,
+  fixtureHeldNode,
   fixtureNode,
   fixturePushNode,
   fixturesDirectory,
@@ -34,6 +37,17 @@ import {
   steps,
 } from './fixture.ts';
 import { installRelease, release } from './release.ts';
+import {
+  acknowledge,
+  archivedText,
+  assertAcknowledged,
+  assertArchived,
+  assertRuleGroupRuns,
+  bucketFolder,
+  createRuleGroup,
+  splitNames,
+  startSplitCluster,
+} from './split_fixture.ts';
 
 const stepsPerBatch = 20;
 
@@ -41,8 +55,19 @@ const program = installRelease();
 
 const backUp = (node: TestNode): Promise<string> => runCommand(program, node, 'backup', backupOf(node.data));
 
-async function writeSingleNodes(context: TestContext, nodes: TestNodes): Promise<void> {
-  const { flag, received } = await startReceiver(context, nodes);
+async function writeSamples(node: TestNode, nearTheEnd?: () => Promise<void>): Promise<void> {
+  const lastBatch = steps - stepsPerBatch;
+  for (let step = 0; step < lastBatch; step += stepsPerBatch) {
+    if (step === steps - 12 * stepsPerBatch) await nearTheEnd?.();
+    assert.equal(await write(node.url, batchOf(step, step + stepsPerBatch)), 204);
+  }
+  await node.waitFor('blocks', async () => (await node.metric('prometheus_tsdb_blocks_loaded')) >= 2);
+  assert.equal((await node.post(`/api/v1/admin/tsdb/delete_series?${deletion}`)).status, 204);
+  assert.equal(await write(node.url, batchOf(lastBatch, steps)), 204);
+  await assertSamples(node, steps);
+}
+
+async function writeSingleNodes(nodes: TestNodes, { flag, received }: Receiver): Promise<void> {
   const node = await nodes.start({
     name: fixtureNode,
     flags: [...fixtureFlags, flag],
@@ -50,22 +75,10 @@ async function writeSingleNodes(context: TestContext, nodes: TestNodes): Promise
   });
   await node.ready();
   await fireAlert(node, 'Paged');
-  await node.waitFor('the notification', () => received.length > 0);
+  await node.waitFor('the notification', () => received.includes('firing Paged'));
   await createSilence(node);
 
-  const lastBatch = steps - stepsPerBatch;
-  for (let step = 0; step < lastBatch; step += stepsPerBatch)
-    assert.equal(await write(node.url, batchOf(step, step + stepsPerBatch)), 204);
-  await node.waitFor('blocks', async () => (await node.metric('prometheus_tsdb_blocks_loaded')) >= 2);
-  await node.waitFor(
-    'head snapshots',
-    async () => (await node.metric('torchring_tsdb_head_image_seconds_count')) > 0,
-  );
-  assert.equal((await node.post(`/api/v1/admin/tsdb/delete_series?${deletion}`)).status, 204);
-  // Too small for another head snapshot, so these samples are only in the WAL.
-  assert.equal(await write(node.url, batchOf(lastBatch, steps)), 204);
-  await assertSamples(node, steps);
-  context.diagnostic(`${await node.metric('torchring_tsdb_sealed_samples')} samples are in blocks`);
+  await writeSamples(node);
 
   const pushed = await nodes.start({ ...node.spec, name: fixturePushNode });
   await pushed.ready();
@@ -115,11 +128,53 @@ async function writeCluster(nodes: TestNodes): Promise<void> {
   assert.deepEqual([await first.stop(), await witness.stop()], [0, 0]);
 }
 
+async function writeHeldNode(nodes: TestNodes): Promise<void> {
+  const flags = [...fixtureFlags, '--cluster.hold-version'];
+  const node = await nodes.start({ name: fixtureHeldNode, flags, program });
+  await node.ready();
+  await writeSamples(node);
+  assert.ok(await node.hasProblem('version_held'));
+  assert.equal(await node.stop(), 0);
+}
+
+async function writeSplitCluster(nodes: TestNodes, { flag }: Receiver): Promise<void> {
+  mkdirSync(join(nodes.directory, bucketFolder));
+  const members = await startSplitCluster(nodes, { nowMs: writtenAtMs, program, flag });
+  const [left, right] = members;
+  await left.replicated(2);
+  await runCommand(program, left, 'import', 'openmetrics', nodes.file('archived.txt', archivedText()));
+  const isInBucket = async (): Promise<boolean> => {
+    await left.post('/api/v1/admin/tsdb/clean_tombstones');
+    const { bucketBlocks, pendingBytes } = await bucketStatus(left);
+    return bucketBlocks === 2 && pendingBytes === 0;
+  };
+  await left.waitFor('the blocks are in the bucket', isInBucket, 3 * waitMs, 1000);
+  await writeSamples(left, async () => {
+    await left.waitFor('the split', async () => (await left.post('/api/v1/cluster/split?shards=4')).ok);
+    await left.replicated(2);
+  });
+  await createRuleGroup(left);
+  await assertRuleGroupRuns(left);
+  await acknowledge(left);
+  await assertAcknowledged(left);
+  await assertArchived(left);
+  await backUp(left);
+  assert.deepEqual(await Promise.all([left.stop(), right.stop()]), [0, 0]);
+  for (const { data } of members) emptyCache(data);
+}
+
 test(`release ${release.version} writes its fixture`, async (context) => {
   const nodes = new TestNodes(context);
-  await Promise.all([writeSingleNodes(context, nodes), writeCluster(nodes)]);
+  const receiver = await startReceiver(context, nodes);
+  await Promise.all([
+    writeSingleNodes(nodes, receiver),
+    writeCluster(nodes),
+    writeHeldNode(nodes),
+    writeSplitCluster(nodes, receiver),
+  ]);
   const archive = join(fixturesDirectory, `${release.version}.tar.gz`);
   const contents = [fixtureNode, fixturePushNode].flatMap((name) => [name, backupOf(name)]);
   contents.push(...clusterNames, backupOf(clusterNames[0]), cookiesFile);
+  contents.push(fixtureHeldNode, ...splitNames, backupOf(splitNames[0]), bucketFolder);
   execFileSync('tar', ['-czf', archive, '--exclude=LOG*', '-C', nodes.directory, ...contents]);
 });
