@@ -10,7 +10,12 @@ export {
   draftsMax,
   emptyPointer,
 } from './control/bucket_entries.ts';
-export { type ClusterVersion, clusterVersions, memberHasVersion } from './control/cluster_version.ts';
+export {
+  type ClusterVersion,
+  clusterVersions,
+  memberHasVersion,
+  version04,
+} from './control/cluster_version.ts';
 export type { ControlCommand, EntrySpace, EntryUpdate, KeyedEntry, ShardFence } from './control/commands.ts';
 export { deletionKey, deletionNumber, lastDeletionNumber } from './control/deletion_entries.ts';
 export { castsVote, majorityVote } from './control/majority.ts';

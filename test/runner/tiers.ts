@@ -64,7 +64,7 @@ const parts = {
 const core = [
   'test/simulation/**',
   'test/conformance/*',
-  'test/upgrade/released_data.test.ts',
+  'test/upgrade/{held_data,released_data,split_data}.test.ts',
   ...Object.values(parts),
 ];
 

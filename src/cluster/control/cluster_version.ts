@@ -13,10 +13,11 @@ export type ClusterVersion = keyof typeof clusterVersions;
 export const oldestVersion = 1;
 /** That of release 0.3.0, at which release 0.4.0 can hold a cluster. */
 export const version03 = 2;
-/** That of release 0.4.0. Log entries from before it are replayed by the rules of their time. */
+/**
+ * That of release 0.4.0. Older nodes are refused, so every cluster may be raised to it. Log entries from before it are
+ * replayed by the rules of their time.
+ */
 export const version04 = 3;
-/** Older nodes are refused, so every cluster may be raised to it. */
-export const previousVersion: number = version04;
 export const newestVersion: number = clusterVersions['0.5'];
 
 /** False for an unknown member. */
@@ -47,6 +48,6 @@ export class AnnouncedVersions {
   common(members: readonly ControlMember[], voters: readonly string[]): number {
     const expected = members.filter(({ status }) => status !== 'forgotten').map(({ id }) => id);
     const ids = [...expected, ...voters, ...this.#alive];
-    return Math.min(newestVersion, ...ids.map((id) => this.#announced.get(id) ?? previousVersion));
+    return Math.min(newestVersion, ...ids.map((id) => this.#announced.get(id) ?? version04));
   }
 }
