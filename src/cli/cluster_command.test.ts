@@ -3,11 +3,18 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { type TestContext, test } from 'node:test';
-import { type Member, type MemberMeta, type ShardTable, singleEntry } from '../cluster/index.ts';
+import {
+  type KeyedEntries,
+  type Member,
+  type MemberMeta,
+  type ShardTable,
+  singleEntry,
+} from '../cluster/index.ts';
 import { VirtualClock } from '../lib/runtime/testing/index.ts';
 import type { ClusterMemberView, ClusterState, ClusterView } from '../server/api/index.ts';
 import { clusterView, type KnownCluster, verdictOf } from '../services/status/index.ts';
 import { type ClusterArguments, runCluster } from './cluster_command.ts';
+import { runWait } from './wait_command.ts';
 
 function member(id: string, changes: Partial<ClusterMemberView> = {}): ClusterMemberView {
   return {
@@ -62,6 +69,8 @@ test('the view shows owners, voters, transfers, and transfers that wait for a no
     leader: () => undefined,
     isFrozen: true,
     term: () => 4,
+    keyed: () => ({ get: () => undefined }) as unknown as KeyedEntries,
+    hasUnlistedData: () => false,
     members: () => [known('c', 'dead'), known('b', 'suspect'), known('a', 'alive')],
     controlMembers: () => [{ id: 'b', zone: '', role: 'node', status: 'draining' }],
     table: () => table,
@@ -118,18 +127,73 @@ test('a cluster is shown as tables or JSON, and the exit code says how it is', a
   assert.match(well.out, /^c: all is well\n\n2 nodes, led by a in term 3, 2 shards, table version 2\n/);
   const movement = { from: 'b', to: 'a', handover: false, waiting: false };
   const movements = [
-    { ...movement, shard: 0, progress: { bytesDone: 1e6, bytesTotal: 4e6, secondsLeft: 90 } },
+    {
+      ...movement,
+      shard: 0,
+      progress: { bytesDone: 1e6, bytesTotal: 4e6, bytesPerSecond: 2e5, secondsLeft: 90 },
+    },
     { ...movement, shard: 1, progress: { bytesDone: 0, bytesTotal: 11e6, secondsLeft: 90 } },
     { ...movement, shard: 2, to: 'c', progress: null },
   ];
   const moving = await run(context, [{ data: view({ movements }) }]);
-  assert.match(moving.out, /\nb +a +2 +1\.0 of 15 MB +1m30s +sending\nb +c +1 +- +- +queued\n$/);
+  assert.match(
+    moving.out,
+    /\nb +a +2 +1\.0 of 15 MB +0\.2 MB\/s +1m30s +sending\nb +c +1 +- +- +- +queued\n$/,
+  );
   const frozen = [{ data: view({ leader: null, frozen: true }) }];
   const ill = await run(context, frozen, (url) => ({ action: 'status', json: true, url }));
   assert.equal(ill.code, 3);
   assert.equal((JSON.parse(ill.out) as ClusterView).frozen, true);
   const shards = await run(context, frozen, (url) => ({ action: 'shards', json: false, url }));
   assert.match(shards.out, /\n1 +a +2 +b\n$/);
+});
+
+/** Runs `cluster wait` against these responses, of which the last repeats. A number is an HTTP status. */
+async function wait(responses: readonly (ClusterView | number)[]): Promise<[number, string[]]> {
+  const lines: string[] = [];
+  let [asked, nowMs] = [0, 0];
+  const ask = async () => {
+    const next = responses[Math.min(asked++, responses.length - 1)];
+    return typeof next === 'number'
+      ? { status: next, json: { error: 'not ready' }, line: '' }
+      : { status: 200, json: { data: next }, line: '' };
+  };
+  const after = (ms: number, run: () => void) => {
+    nowMs += ms;
+    setImmediate(run);
+    return { cancel: () => undefined };
+  };
+  const clock = { nowMs: () => nowMs, monotonicMs: () => nowMs, after };
+  const print = (text: string): void => void lines.push(text.trimEnd());
+  return [await runWait(10_000, { client: { ask }, clock, out: print, error: print }), lines];
+}
+
+test('wait names each obstacle once, and ends only after the cluster has stayed ready', async () => {
+  const withB = (changes: Partial<ClusterMemberView>) =>
+    view({ members: [member('a'), member('b', changes)] });
+  const moving = view({
+    movements: [{ shard: 0, from: 'a', to: 'b', handover: false, waiting: false, progress: null }],
+  });
+  const oneVoter = view({ controlGroup: { id: 'g', term: 3, voters: ['a'] } });
+  assert.deepEqual(
+    await wait([503, view(), moving, moving, withB({ hasUnlistedData: true }), oneVoter, view()]),
+    [
+      0,
+      [
+        'Waiting: not ready',
+        'Waiting: 1 shard transfer left',
+        'Waiting: b has yet to pass on the samples that it stored without a quorum',
+        'Waiting: The Raft group has 1 of 2 voters',
+        'All nodes are up and all replicas are in sync: the next node may be stopped',
+      ],
+    ],
+  );
+  const stopped = withB({ state: 'left', maintenanceUntil: '2030-01-01T00:00:00.000Z' });
+  const [code, lines] = await wait([view({ members: stopped.members, shards: [] })]);
+  assert.equal(code, 3);
+  assert.match(lines.at(-1) ?? '', /after waiting for 10s: b is down for maintenance/);
+  assert.equal((await wait([503]))[0], 1);
+  await assert.rejects(wait([401]), /authentication failed/);
 });
 
 test('a node that sends no verdict is reported as too old', async (context) => {

@@ -18,7 +18,9 @@ export function statusText(view: ClusterView, nowMs: number): string {
   const members = view.members.filter(({ status }) => status !== 'forgotten');
   const there = members.filter(isThere).length;
   // The list lacks members that have been down since all nodes restarted.
-  const down = verdict.problems.flatMap(({ code, nodes }) => (code === 'node_down' ? nodes : []));
+  const down = verdict.problems.flatMap(({ code, nodes }) =>
+    code === 'node_down' || code === 'node_maintenance' ? nodes : [],
+  );
   const all = new Set([...members.map(({ id }) => id), ...down]).size;
   const nodes = there === all ? count(there, 'node') : `${there} of ${count(all, 'node')}`;
   const led = leader === null ? 'no leader' : `led by ${leader}`;
@@ -45,7 +47,7 @@ export function membersText({ members, leader, controlGroup }: ClusterView, nowM
   const shown = members.filter((member) => member.status !== 'forgotten' || isThere(member));
   const rows = shown.map((member) => [
     member.id,
-    (stateWords[member.state] ?? member.state) + (member.status === 'active' ? '' : `, ${member.status}`),
+    stateText(member),
     ago(member.since, nowMs),
     member.id === leader ? 'leader' : (controlGroup?.voters.includes(member.id) ?? false) ? 'voter' : '-',
     String(member.shards),
@@ -54,6 +56,14 @@ export function membersText({ members, leader, controlGroup }: ClusterView, nowM
     member.version,
   ]);
   return table(['NODE', 'STATE', 'SINCE', 'RAFT', 'SHARDS', 'ZONE', 'HTTP', 'VERSION'], rows);
+}
+
+function stateText({ state, status, isStarting, maintenanceUntil }: ClusterMemberView): string {
+  return [
+    isStarting === true ? 'starting' : (stateWords[state] ?? state),
+    ...(status === 'active' ? [] : [status]),
+    ...(maintenanceUntil === undefined ? [] : [`maintenance until ${maintenanceUntil.replace(/\.\d+/, '')}`]),
+  ].join(', ');
 }
 
 export function shardsText({ shards }: ClusterView): string {
@@ -74,9 +84,9 @@ function movementsText({ movements }: ClusterView): string {
     const [{ from, to, waiting }] = moves as [MovementView];
     const hasStarted = moves.some(({ progress }) => progress !== null);
     const state = waiting ? 'waiting' : hasStarted ? 'sending' : 'queued';
-    return [from, to, String(moves.length), sentText(moves), timeLeft(moves), state];
+    return [from, to, String(moves.length), sentText(moves), rateText(moves), timeLeft(moves), state];
   });
-  return table(['DATA FROM', 'TO', 'SHARDS LEFT', 'SENT', 'TIME LEFT', 'STATE'], rows);
+  return table(['DATA FROM', 'TO', 'SHARDS LEFT', 'SENT', 'RATE', 'TIME LEFT', 'STATE'], rows);
 }
 
 function sentText(moves: readonly MovementView[]): string {
@@ -85,6 +95,12 @@ function sentText(moves: readonly MovementView[]): string {
   const done = known.reduce((sum, { bytesDone }) => sum + bytesDone, 0);
   const total = known.reduce((sum, { bytesDone, bytesTotal }) => sum + (bytesTotal ?? bytesDone), 0);
   return `${megabytes(done)} of ${megabytes(total)} MB`;
+}
+
+/** Each transfer reports the rate of its whole pair of nodes. */
+function rateText(moves: readonly MovementView[]): string {
+  const [rate] = moves.flatMap(({ progress }) => progress?.bytesPerSecond ?? []);
+  return rate === undefined ? '-' : `${megabytes(rate)} MB/s`;
 }
 
 const megabytes = (bytes: number): string => (bytes / 1e6).toFixed(bytes < 1e7 ? 1 : 0);

@@ -342,7 +342,9 @@ test('a node with an incompatible protocol version is refused, and both nodes lo
     );
   }
   pool.close();
-  const why = /no common protocol version: the caller speaks 4 to 5, the called node 1 to 3/;
+  const why = new RegExp(
+    `no common protocol version: the caller speaks ${protocolMax + 1} to ${protocolMax + 2}, the called node \\d to ${protocolMax}`,
+  );
   assert.equal(host.lines.filter((line) => /refused a call/.test(line) && why.test(line)).length, 1);
   assert.equal(
     guest.lines.filter((line) => /a peer refused this node/.test(line) && why.test(line)).length,

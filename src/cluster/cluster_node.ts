@@ -15,11 +15,13 @@ import { DiskState } from './disk_state.ts';
 import { ProposalError, proposalErrorCodes } from './errors.ts';
 import { Expiry } from './expiry.ts';
 import { defaultGossipOptions } from './gossip/options.ts';
+import { startingMembers } from './gossip/starting.ts';
 import { isLiving, type Member, type MemberMeta } from './gossip/types.ts';
 import { nodeHandlers, type UpperHandlers } from './handlers.ts';
 import type { ClusterHooks, KeyedEntries } from './hooks.ts';
 import { KnownSplits } from './known_splits.ts';
 import { startListener } from './listener.ts';
+import type { LogMark } from './lost_disk.ts';
 import { Membership } from './membership.ts';
 import { type ClusterMetrics, clusterMetrics } from './metrics.ts';
 import { type ClusterOptions, checkClusterOptions } from './options.ts';
@@ -34,7 +36,7 @@ import type { Group } from './raft/bootstrap_types.ts';
 import { defaultRaftOptions } from './raft/options.ts';
 import { RaftGroup, type RaftGroupHooks } from './raft_group.ts';
 import type { ShardTable } from './ring/shard_table.ts';
-import { StartAnnouncer, startingMembers } from './start_announcer.ts';
+import { StartAnnouncer } from './start_announcer.ts';
 import type { ClusterStorage } from './storage/level_storage.ts';
 import { openClusterStorage } from './storage/recovery.ts';
 import { Subscribers } from './subscribers.ts';
@@ -248,6 +250,12 @@ export class ClusterNode {
   get lostDisk(): DiskReporter['lostDisk'] {
     return this.#parts?.disk.lostDisk;
   }
+  /** How far this node's Raft log is on disk; undefined while that is unknown, or the committed table is not in use. */
+  get logMark(): LogMark | undefined {
+    const { group, storage } = this.#started();
+    if (this.#committed === undefined || storage.writer?.failure !== undefined) return undefined;
+    return { raftId: group.node.selfId, index: group.node.applied.index };
+  }
 
   /** Resolves when the command is committed and applied here. Rejects with ProposalError. */
   async propose(command: ControlCommand, deadlineMs: number = proposalDeadlineMs): Promise<void> {
@@ -443,7 +451,7 @@ export class ClusterNode {
       const calls = { pool, addressOf: (id: string) => this.#addressOf(id) };
       const proposer = new Proposer(this.nodeId, group, calls, { clock, metrics: this.#metrics });
       const recovery = new QuorumRecovery({ ...this.#deps, nodeId: this.nodeId, group, disk, membership });
-      this.problems.watch(() => recovery.problems());
+      this.problems.watch(() => [...recovery.problems(), ...disk.problems(group.node)]);
       this.#generation = group.node.generation;
       this.#parts = { storage, disk, unlisted, pool, server, membership, group, proposer, recovery };
     } catch (error) {
@@ -462,14 +470,14 @@ export class ClusterNode {
 
   #openGroup(storage: ClusterStorage, pool: Calls, unlisted: UnlistedData): Promise<RaftGroup> {
     const { clock, random, log } = this.#deps;
-    const { nodeId, expect, join, shards, copies } = this.#options;
+    const { nodeId, expect, join, shards, copies, replaceAfterMs } = this.#options;
     const outbox = new PeerOutbox(pool, (id) => this.#addressOf(id), {
       metrics: this.#metrics,
       log,
       unlisted,
     });
     const raft = { ...defaultRaftOptions, ...this.#options.raft };
-    const settings = { nodeId, expect, hasSeeds: join.length > 0, shards, copies, raft };
+    const settings = { nodeId, expect, hasSeeds: join.length > 0, shards, copies, replaceAfterMs, raft };
     return RaftGroup.open(settings, { clock, random, log, storage, outbox, hooks: this.#groupHooks() });
   }
 

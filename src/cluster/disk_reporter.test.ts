@@ -32,7 +32,7 @@ async function startFresh(entry: ShardEntry) {
   };
   const reporter: DiskReporter = await DiskReporter.open({ nodeId: 'a' }, deps);
   const state = { table: { version: 4, shards: [entry] }, get: () => undefined };
-  reporter.check({ isCurrent: true, hasToldOfDisk: false, state } as unknown as GroupNode);
+  reporter.check({ isCurrent: true, hasToldOfDisk: false, guard: {}, state } as unknown as GroupNode);
   return { command: await proposed.promise, warnings };
 }
 

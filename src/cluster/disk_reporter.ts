@@ -1,12 +1,12 @@
 /**
- * A node that returns with a new disk, or lost unsynced writes in a power failure, is still in the shard table as if
- * it had all its data. It reports the loss to the Raft group before it uses any table; otherwise it would serve
- * incomplete results.
+ * A node that returns with a new disk or an older copy of it, or lost unsynced writes in a power failure, is still in the
+ * shard table as if it had all its data. It reports the loss to the Raft group before it uses any table; otherwise it
+ * would serve incomplete results.
  */
-import { type Clock, errorText, type Logger } from '../lib/base/index.ts';
+import { type Clock, errorText, type Logger, type Problem } from '../lib/base/index.ts';
 import type { ControlCommand } from './control/commands.ts';
 import type { GroupNode } from './control/group_node.ts';
-import { type LostDisk, shardsLostWithDisk } from './lost_disk.ts';
+import { type LostDisk, shardsLostWithCopy, shardsLostWithDisk } from './lost_disk.ts';
 import type { ClusterOptions } from './options.ts';
 import type { ShardTable } from './ring/shard_table.ts';
 import type { ClusterStorage, Note } from './storage/level_storage.ts';
@@ -27,6 +27,9 @@ type Loss = Extract<Note, 'freshDisk' | 'lostPower'>;
 /** Long enough for every worker to record the loss. One that restarts later must not report an accepted loss again. */
 const lostDiskMs = 5 * 60_000;
 
+const wentBackShownMs = 60 * 60_000;
+const wentBack = 'This node was started from an older copy of its data directory: its Raft log went back';
+
 export class DiskReporter {
   readonly #nodeId: string;
   readonly #deps: Deps;
@@ -34,6 +37,8 @@ export class DiskReporter {
   readonly #losses: Loss[];
   #lostShards: readonly number[] = [];
   #lostDisk: LostDisk | undefined;
+  /** When the node had caught up after starting from an older copy. */
+  #wentBackMs: number | undefined;
   #isTelling = false;
   #isStopped = false;
 
@@ -81,8 +86,35 @@ export class DiskReporter {
     this.#isStopped = true;
   }
 
+  problems({ guard }: GroupNode): Problem[] {
+    const code = 'raft_log_went_back';
+    if (guard.abstains)
+      return [
+        {
+          code,
+          severity: 'error',
+          message: `${wentBack}. It does not vote until it has caught up with a leader`,
+        },
+      ];
+    const isRecent = this.#deps.clock.monotonicMs() < (this.#wentBackMs ?? -Infinity) + wentBackShownMs;
+    return isRecent ? [{ code, severity: 'warning', message: wentBack }] : [];
+  }
+
+  /** Its latest samples are gone, as after a power failure. */
+  #noteOlderCopy({ state: { table } }: GroupNode): void {
+    const { clock, log, storage } = this.#deps;
+    this.#wentBackMs = clock.monotonicMs();
+    log.warn(`${wentBack}; recovering the missing samples from other replicas`);
+    if (table !== undefined) this.#lostShards = shardsLostWithCopy(table, this.#nodeId);
+    if (!this.#losses.includes('lostPower')) this.#losses.push('lostPower');
+    storage.setNote('lostPower', true).catch((error: unknown) => {
+      log.warn({ err: errorText(error) }, 'Failed to record that the data directory is an older copy');
+    });
+  }
+
   /** To be called whenever something was applied. */
   check(node: GroupNode): void {
+    if (node.isCurrent && node.guard.hasGoneBack && this.#wentBackMs === undefined) this.#noteOlderCopy(node);
     if (this.#isTelling || !node.isCurrent) return;
     if (this.isFresh && node.hasToldOfDisk) this.#settle();
     if (this.isSettled || this.#isStopped) return;

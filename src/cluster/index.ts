@@ -18,6 +18,7 @@ export {
 } from './control/cluster_version.ts';
 export type { ControlCommand, EntrySpace, EntryUpdate, KeyedEntry, ShardFence } from './control/commands.ts';
 export { deletionKey, deletionNumber, lastDeletionNumber } from './control/deletion_entries.ts';
+export { maintenanceKey, setMaintenance } from './control/maintenance.ts';
 export { castsVote, majorityVote } from './control/majority.ts';
 export type { ControlMember, SettableStatus } from './control/members.ts';
 export { adoptedMs } from './control/placement_rules.ts';
@@ -25,6 +26,7 @@ export { type LogReport, mostCompleteLog, type RecoveryPlan } from './control/re
 export { spreadKey, spreadRules } from './control/spread_rules.ts';
 export type { ClusterDeps } from './deps.ts';
 export { ProposalError, proposalErrorCodes } from './errors.ts';
+export { startingMembers } from './gossip/starting.ts';
 export { isLiving, type Member, type MemberMeta, type MemberState, type NodeRole } from './gossip/types.ts';
 export type { UpperHandlers } from './handlers.ts';
 export type { ClusterHooks, KeyedEntries } from './hooks.ts';

@@ -1,9 +1,12 @@
 /**
  * Tells a node that has lost its disk from one that is new. The table can name either as a shard's only replica before
- * the node has seen it, so each node leaves a mark in the Raft group once it uses a table.
+ * the node has seen it, so each node leaves a mark in the Raft group once it uses a table. The mark also says how
+ * far the node's Raft log is, by which it later recognizes an older copy of its disk (`control/log_guard.ts`).
  */
 import type { ControlCommand } from './control/commands.ts';
 import type { ControlState } from './control/control_state.ts';
+import { nodeOf } from './raft/raft_id.ts';
+import type { ShardTable } from './ring/shard_table.ts';
 
 /** The shards with samples that only this node's former disk had, and when it noticed. */
 export interface LostDisk {
@@ -13,9 +16,32 @@ export interface LostDisk {
 
 export const diskMarkKey = (nodeId: string): string => `disk/${nodeId}`;
 
-export function markDisk(nodeId: string): ControlCommand {
-  const put = { key: diskMarkKey(nodeId), payload: new Uint8Array(), expiresAtMs: Number.MAX_SAFE_INTEGER };
+/** The disk with this Raft ID has the log up to this index. */
+export interface LogMark {
+  readonly raftId: string;
+  readonly index: number;
+}
+
+/** The payload is `RAFT_ID INDEX`, or empty. Release 0.4.0 ignores it. */
+export function markDisk(nodeId: string, mark?: LogMark): ControlCommand {
+  const payload = new TextEncoder().encode(mark === undefined ? '' : `${mark.raftId} ${mark.index}`);
+  const put = { key: diskMarkKey(nodeId), payload, expiresAtMs: Number.MAX_SAFE_INTEGER };
   return { kind: 'updateEntries', updates: [{ space: 'feature', put }] };
+}
+
+/** The index that this disk's log has reached at least; 0 if unknown. */
+export function markedIndex(state: Pick<ControlState, 'get'>, raftId: string): number {
+  const payload = state.get('feature', diskMarkKey(nodeOf(raftId)))?.payload;
+  const [marked, index] = new TextDecoder().decode(payload).split(' ');
+  return marked === raftId ? Number(index) : 0;
+}
+
+/** For a node with an older copy of its disk: the shards that it may have written to without another replica. */
+export function shardsLostWithCopy({ shards }: ShardTable, nodeId: string): number[] {
+  return shards.flatMap(({ replicas, inSync, holders }, shard) => {
+    const isNeeded = holders.includes(nodeId) || (inSync.length === 1 && inSync[0] === nodeId);
+    return isNeeded && !replicas.some((id) => id !== nodeId && holders.includes(id)) ? [shard] : [];
+  });
 }
 
 /** For a node with an empty disk. An owner that still awaits a handoff did not have the shard's history. */

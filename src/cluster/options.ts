@@ -34,6 +34,8 @@ export interface ClusterOptions {
   readonly hasStores?: boolean;
   /** Replicas of each shard, given enough nodes; 1 by default. The leader's value applies. */
   readonly copies?: number | undefined;
+  /** How long a node may be down before its replicas are rebuilt on others. The leader's value applies. */
+  readonly replaceAfterMs?: number;
   /** Directory of the Raft store. */
   readonly dataPath: string;
   /** The stores may lack what this node has acknowledged before this start. Default false. */

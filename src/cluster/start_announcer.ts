@@ -5,17 +5,10 @@
 import { type Clock, repeat } from '../lib/base/index.ts';
 import { type Calls, resolveAddresses } from '../lib/rpc/index.ts';
 import { seedAddressesMax } from './gossip/options.ts';
-import type { GossipPacket, Member, MemberMeta } from './gossip/types.ts';
+import type { GossipPacket, MemberMeta } from './gossip/types.ts';
 import { packetToWire } from './wire/gossip_codec.ts';
 
 const intervalMs = 5_000;
-const validMs = 30_000;
-
-/** The members that have announced a start, and when each claim lapses, on the monotonic clock. */
-export function startingMembers(members: readonly Member[]): ReadonlyMap<string, number> {
-  const starting = members.filter(({ meta }) => meta.isStarting === true);
-  return new Map(starting.map(({ meta, sinceMs }) => [meta.id, sinceMs + validMs]));
-}
 
 export class StartAnnouncer {
   /** Set during the start. It is also the response to all gossip, since a node that is a seed may have none itself. */

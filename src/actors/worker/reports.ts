@@ -84,7 +84,8 @@ export async function reportOf(
     case 'split':
       return [sources.splitter.status()];
     case 'moves':
-      return sources.moves.report();
+      // Its first shard tells this worker's reports from those of the others.
+      return sources.moves.report().map((move, _, all) => ({ ...move, worker: all[0]?.shard }));
     case 'cardinality':
       return cardinality(sources, filter.limit ?? 0);
   }

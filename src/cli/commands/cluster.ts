@@ -7,6 +7,7 @@ import { httpConfigOption, type QueriedNodeValues, queriedNode, urlOption } from
 import { runVerify } from '../verify_command.ts';
 import { registerBucket } from './cluster_bucket.ts';
 import { registerDrill } from './cluster_drill.ts';
+import { registerPlannedWork } from './cluster_planned.ts';
 import { registerRecover } from './cluster_recover.ts';
 import { registerReload } from './cluster_reload.ts';
 import { registerSplit } from './cluster_split.ts';
@@ -49,6 +50,7 @@ export function register(program: Command, cli: Cli): void {
         );
       });
   }
+  registerPlannedWork(cluster, cli);
   registerSplit(cluster, cli);
   registerReload(cluster, cli);
   registerRecover(cluster, cli);

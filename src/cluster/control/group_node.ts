@@ -30,6 +30,9 @@ import type {
 import { AnnouncedVersions, newestVersion, oldestVersion } from './cluster_version.ts';
 import { decodeCommand, encodeCommand, entrySpaces } from './commands.ts';
 import { type ControlChange, ControlState } from './control_state.ts';
+import { LogGuard } from './log_guard.ts';
+import { maintenanceKey } from './maintenance.ts';
+import { Replacements } from './replacements.ts';
 import { SilentPeers } from './silent_peers.ts';
 import { TableKeeper } from './table_keeper.ts';
 import { VoterKeeper } from './voter_keeper.ts';
@@ -66,6 +69,7 @@ export interface GroupPeer {
   readonly holdsVersion?: boolean;
   readonly isDiskFull?: boolean;
   readonly isStopping?: boolean;
+  readonly lacksState?: boolean;
   readonly storedShards?: number;
   /** Two members at one address: the older is gone, and gossip has not noticed yet. */
   readonly advertiseAddress: string;
@@ -133,12 +137,14 @@ export class GroupNode {
   /** This node's Raft ID, which identifies it together with its disk. */
   readonly selfId: string;
   readonly hadTableAtStart: boolean;
+  readonly guard: LogGuard;
   readonly #settings: GroupSettings;
   readonly #stored: StoredRaft;
   readonly #random: Random;
   readonly #bootstrap: Bootstrap;
   readonly #keeper: TableKeeper;
   readonly #voterKeeper: VoterKeeper;
+  readonly #replacements = new Replacements();
   readonly #silent = new SilentPeers();
   readonly #versions = new AnnouncedVersions();
   readonly #versionAtStart: number;
@@ -174,6 +180,8 @@ export class GroupNode {
     this.#versionAtStart = version;
     this.hadTableAtStart = hasTable;
     this.selfId = raftIdOf(settings.nodeId, stored.bootstrap) ?? newRaftId(settings.nodeId, random);
+    const { snapshot, entries } = stored.raft;
+    this.guard = new LogGuard(this.selfId, entries.at(-1)?.index ?? snapshot?.lastIndex ?? 0);
     this.#bootstrap = new Bootstrap({ ...settings, selfId: this.selfId }, stored.bootstrap, random);
     if (stored.bootstrap?.selfId !== this.selfId) {
       this.#bootstrapEffects.push({ kind: 'persist', record: this.#bootstrap.record });
@@ -183,6 +191,8 @@ export class GroupNode {
       { shards: settings.shards, copies: settings.copies ?? 1, replaceTicks },
       {
         isStarting: (id) => (this.#starting?.get(id) ?? 0) > this.#nowMs,
+        isUnderMaintenance: (id) => this.state.get('feature', maintenanceKey(id)) !== undefined,
+        formerOf: (shard, replica) => this.#replacements.formerOf(shard, replica),
       },
     );
     this.#voterKeeper = new VoterKeeper(replaceTicks);
@@ -307,6 +317,7 @@ export class GroupNode {
       case 'raft':
         // Messages for this node's previous Raft ID are dropped.
         if (event.groupId === this.groupId && event.message.to === this.selfId) {
+          if (!this.guard.admits(event.message, this.#raft?.voters.length ?? 0)) break;
           this.#raft?.step({ kind: 'message', message: event.message });
           if (event.message.body.kind === 'appendResponse')
             this.#silent.noteResponse(nodeOf(event.message.from));
@@ -333,8 +344,12 @@ export class GroupNode {
       if (effect.kind === 'born') this.#startRaft(effect.group);
     }
     this.#bootstrapEffects = [];
+    let logged: ControlState | undefined;
     for (const effect of this.#raft?.takeEffects() ?? []) {
-      if (effect.kind === 'leader') {
+      if (effect.kind === 'send') {
+        const message = this.guard.outgoing(effect.message, () => (logged ??= this.loggedState()));
+        if (message !== undefined) effects.push({ ...effect, message });
+      } else if (effect.kind === 'leader') {
         this.#keeper.reset();
         this.#proposedVersion = 0;
         effects.push({ ...effect, leader: this.leader });
@@ -354,11 +369,14 @@ export class GroupNode {
       this.state.restore(snapshot.state);
       this.#applied = { index: snapshot.lastIndex, term: snapshot.lastTerm };
       this.#disksKnownFrom = snapshot.lastIndex;
+      this.#replacements.observe(this.state.table);
+      if (this.isCurrent) this.guard.caughtUp(this.state);
       // Deletions come first, because the table makes other nodes read from this one.
       for (const change of ['deletion', 'table', 'members', ...entrySpaces] as const) changes.add(change);
       return changes;
     }
     for (const entry of effect.entries) this.#applyEntry(entry, changes);
+    if (this.isCurrent) this.guard.caughtUp(this.state);
     const { index } = this.#applied;
     if (
       this.#raft !== undefined &&
@@ -382,6 +400,7 @@ export class GroupNode {
     if (decoded.kind === 'powerLost' || decoded.kind === 'shardsDamaged')
       this.#disks.set(decoded.nodeId, index);
     for (const change of this.state.apply(decoded)) changes.add(change);
+    this.#replacements.observe(this.state.table, decoded.kind === 'setTable' ? decoded.members : undefined);
     // A transfer from an older term was meant for another leader.
     if (decoded.kind === 'transfer' && term === this.term) this.transfer(decoded.nodeId);
     if (decoded.kind === 'resign' && this.#isNews(index)) {
@@ -401,6 +420,7 @@ export class GroupNode {
 
   #noteDisk(nodeId: string, index: number): void {
     this.#disks.set(nodeId, index);
+    this.#replacements.forget(nodeId);
     // The log may contain the report of an earlier disk of this node. Only entries after catching up refer to the
     // current disk.
     if (nodeId === this.#settings.nodeId && this.#isNews(index)) this.#hasToldOfDisk = true;
@@ -426,6 +446,8 @@ export class GroupNode {
     if (isTurn) this.#observePeers(this.#raft);
     if ((isTurn || this.#resigning.size > 0) && this.leadsFully) this.#keepVoters(this.#raft);
     this.#leaderlessTicks = this.leader === undefined ? this.#leaderlessTicks + 1 : 0;
+    const isUp = (voter: string): boolean => this.#peers.some(({ raftId }) => raftId === voter);
+    this.guard.tick(this.leader === undefined && this.#raft.voters.every(isUp));
     if (!this.leadsFully) return;
     const voters = this.group?.voters ?? [];
     // First, so that a new cluster has its version before its first table.

@@ -26,6 +26,7 @@ export interface KeeperOptions {
 type LiveMember = MemberFacts & {
   readonly isDiskFull?: boolean;
   readonly isStopping?: boolean;
+  readonly lacksState?: boolean;
   readonly storedShards?: number;
 };
 
@@ -33,9 +34,17 @@ type LiveMember = MemberFacts & {
 export interface Absences {
   /** It is replaying its WAL. That time does not count as down, but the time between failed starts does. */
   isStarting(id: string): boolean;
+  /** It is not replaced, however long it is down. */
+  isUnderMaintenance(id: string): boolean;
+  /** The lost replica that this one is replacing, unless it has caught up. */
+  formerOf(shard: number, replica: string): string | undefined;
 }
 
-const unexplained: Absences = { isStarting: () => false };
+const unexplained: Absences = {
+  isStarting: () => false,
+  isUnderMaintenance: () => false,
+  formerOf: () => undefined,
+};
 
 export class TableKeeper {
   readonly #options: KeeperOptions;
@@ -52,16 +61,16 @@ export class TableKeeper {
   /** The same while no member is down, so that time changes nothing either. */
   #quiet: { readonly table: unknown; readonly members: unknown; readonly alive: unknown } | undefined;
 
-  constructor(options: KeeperOptions, absences: Absences = unexplained) {
+  constructor(options: KeeperOptions, absences: Partial<Absences> = {}) {
     this.#options = options;
-    this.#absences = absences;
+    this.#absences = { ...unexplained, ...absences };
   }
 
   /** The live members, sorted by ID. */
   setAlive(alive: readonly LiveMember[]): void {
     const isSame =
       alive.length === this.#alive.length &&
-      alive.every(({ id, zone, role, isDiskFull, isStopping, storedShards }, i) => {
+      alive.every(({ id, zone, role, isDiskFull, isStopping, lacksState, storedShards }, i) => {
         const before = this.#alive[i];
         return (
           id === before?.id &&
@@ -69,6 +78,7 @@ export class TableKeeper {
           role === before.role &&
           isDiskFull === before.isDiskFull &&
           isStopping === before.isStopping &&
+          lacksState === before.lacksState &&
           storedShards === before.storedShards
         );
       });
@@ -99,7 +109,7 @@ export class TableKeeper {
       state.table === quiet?.table && state.members === quiet?.members && this.#alive === quiet.alive;
     if (isQuiet) return undefined;
     const known = withFacts(state.members, this.#alive);
-    const members = this.#ringMembers(known);
+    const members = this.#ringMembers(known, state.table);
     if (!members.some(({ standing }) => standing === 'present')) return undefined;
     if (!this.#isTime(state.table === undefined, voters) && !this.#hasReturnedWithData(state.table))
       return undefined;
@@ -115,7 +125,10 @@ export class TableKeeper {
         this.#quiet = { table: state.table, members: state.members, alive: this.#alive };
       return undefined;
     }
-    let table = computeTable(previous, members, this.#options.copies);
+    let table = computeTable(previous, members, this.#options.copies, (shard, replica) => {
+      const former = this.#absences.formerOf(shard, replica);
+      return former === undefined || this.#lacksState(former) ? undefined : former;
+    });
     if (state.table === undefined) table = this.#withStoredData(table);
     // A witness is in no table, but must still be in the member list.
     if (table === previous && known !== state.members) table = { ...previous, version: previous.version + 1 };
@@ -162,14 +175,26 @@ export class TableKeeper {
     );
   }
 
-  #ringMembers(members: readonly ControlMember[]): readonly RingMember[] {
+  #lacksState(id: string): boolean {
+    return this.#alive.some((alive) => alive.id === id && alive.lacksState === true);
+  }
+
+  /** A replica that returns with an empty disk must first report what it has lost, which it tells by its pending handoffs. */
+  #hasLossToReport({ id, status }: ControlMember, table: ShardTable | undefined): boolean {
+    if (status !== 'active' || !this.#lacksState(id)) return false;
+    return (table?.shards ?? []).some(
+      (entry) => hasTemporaryOwner(entry, this.#options.copies) && entry.holders.includes(id),
+    );
+  }
+
+  #ringMembers(members: readonly ControlMember[], table: ShardTable | undefined): readonly RingMember[] {
     const stopping = new Set(this.#alive.filter(({ isStopping }) => isStopping).map(({ id }) => id));
     const ring = members
       .filter(({ role, status }) => role === 'node' && status !== 'forgotten')
       .map((member) => ({
         id: member.id,
         zone: member.zone,
-        standing: this.#standing(member),
+        standing: this.#hasLossToReport(member, table) ? 'expected' : this.#standing(member),
         isStopping: stopping.has(member.id),
       }));
     if (ring.some(({ standing }) => standing === 'present')) return ring;
@@ -195,7 +220,7 @@ export class TableKeeper {
     const pausedTicks = this.#absences.isStarting(id) ? 1 : 0;
     const since = (this.#downSince.get(id) ?? this.#leadingTicks) + pausedTicks;
     this.#downSince.set(id, since);
-    const isExpected = status === 'active' && this.#leadingTicks - since < this.#options.replaceTicks;
-    return isExpected ? 'expected' : 'lost';
+    const isRecent = this.#leadingTicks - since < this.#options.replaceTicks;
+    return status === 'active' && (isRecent || this.#absences.isUnderMaintenance(id)) ? 'expected' : 'lost';
   }
 }

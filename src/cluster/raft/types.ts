@@ -51,6 +51,8 @@ export type RaftBody =
       readonly lastTerm: number;
       /** Set for a leadership transfer (section 3.10): voters need not wait for the leader to fall silent. */
       readonly transfer: boolean;
+      /** The index that the receiver's log has reached before, by the sender's log. */
+      readonly markedIndex?: number;
     }
   | { readonly kind: 'voteResponse'; readonly preVote: boolean; readonly granted: boolean }
   | {

@@ -27,15 +27,20 @@ export interface RingMember {
  *
  * While all replicas of a shard are `expected`, a temporary owner takes its new samples. It is listed in addition to the
  * replicas, and hands off to the first one that returns, so that the shard's history stays where it is.
+ *
+ * `formerOf` names the lost replica that a new one is replacing. If that node is back first, it keeps its place.
  */
 export function computeTable(
   previous: ShardTable,
   members: readonly RingMember[],
   copies: number,
+  formerOf: (shard: number, replica: string) => string | undefined = () => undefined,
 ): ShardTable {
   const ring = new Ring(members);
   assert(ring.present.length > 0, 'a table needs a living member');
-  const shards = previous.shards.map((entry) => new ShardChange(entry, ring, copies));
+  const shards = previous.shards.map(
+    (entry, shard) => new ShardChange(entry, ring, copies, (id) => formerOf(shard, id)),
+  );
   const sets = placeReplicas(shards, ring, copies);
   const choices = shards.map((shard, i) => shard.ownerChoice(sets[i] ?? []));
   const owners = chooseOwners(
@@ -94,19 +99,24 @@ class ShardChange implements ShardNeed {
   readonly #survivors: readonly string[];
   readonly #isTemporary: boolean;
 
-  constructor(entry: ShardEntry, ring: Ring, copies: number) {
+  constructor(entry: ShardEntry, ring: Ring, copies: number, formerOf: (id: string) => string | undefined) {
     this.#entry = entry;
     this.#ring = ring;
     this.#copies = copies;
     this.#survivors = entry.inSync.filter((id) => ring.is(id, 'present', 'leaving'));
     this.holders = [...new Set([...entry.inSync, ...entry.holders])];
     this.#isTemporary = hasTemporaryOwner(entry, copies);
-    this.kept = this.#keep();
+    this.kept = this.#keep(entry.replicas.map((id) => this.#returned(formerOf(id)) ?? id));
   }
 
-  #keep(): string[] {
+  #returned(former: string | undefined): string | undefined {
+    const isBack = former !== undefined && this.#ring.is(former, 'present');
+    return isBack && !this.#entry.replicas.includes(former) ? former : undefined;
+  }
+
+  #keep(replicas: readonly string[]): string[] {
     const survives = (id: string): boolean => this.#survivors.includes(id);
-    const { owner, replicas } = this.#entry;
+    const { owner } = this.#entry;
     const present = replicas.filter((id) => this.#ring.is(id, 'present'));
     // A former replica may be the last that has everything.
     if (!present.some(survives)) present.unshift(...this.#presentSurvivors().slice(0, 1));

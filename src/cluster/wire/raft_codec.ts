@@ -25,10 +25,16 @@ function bodyToWire(body: RaftBody): WireBody {
   const wire = (value: unknown): WireBody => value as WireBody;
   switch (body.kind) {
     case 'voteRequest': {
-      const { preVote, lastIndex, lastTerm, transfer } = body;
+      const { preVote, lastIndex, lastTerm, transfer, markedIndex = 0 } = body;
       return wire({
         case: 'voteRequest',
-        value: { preVote, lastIndex: BigInt(lastIndex), lastTerm: BigInt(lastTerm), transfer },
+        value: {
+          preVote,
+          lastIndex: BigInt(lastIndex),
+          lastTerm: BigInt(lastTerm),
+          transfer,
+          markedIndex: BigInt(markedIndex),
+        },
       });
     }
     case 'voteResponse':
@@ -113,7 +119,8 @@ function bodyFromWire(body: WireBody): RaftBody {
     case 'voteRequest': {
       const { preVote, transfer } = body.value;
       const last = { lastIndex: Number(body.value.lastIndex), lastTerm: Number(body.value.lastTerm) };
-      return { kind: 'voteRequest', preVote, ...last, transfer };
+      const markedIndex = Number(body.value.markedIndex);
+      return { kind: 'voteRequest', preVote, ...last, transfer, ...(markedIndex > 0 && { markedIndex }) };
     }
     case 'voteResponse':
       return { kind: 'voteResponse', preVote: body.value.preVote, granted: body.value.granted };

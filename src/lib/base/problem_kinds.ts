@@ -27,6 +27,15 @@ export const problemKinds = {
     remedy:
       'Start the node again before you stop another. If it will not return, run "torchring cluster forget NODE".',
   },
+  node_starting: {
+    title: 'Node starting',
+    remedy: 'Wait for it with "torchring cluster wait". It keeps its replicas meanwhile.',
+  },
+  node_maintenance: {
+    title: 'Node under maintenance',
+    remedy:
+      'Start the node again before you stop another. To have it replaced, run "torchring cluster maintenance NODE --end".',
+  },
   node_unresponsive: {
     title: 'Node not responding',
     remedy: "If this lasts, check the node's CPU, memory and network.",
@@ -44,7 +53,7 @@ export const problemKinds = {
   shards_under_replicated: {
     title: 'Missing replicas',
     remedy:
-      'Stop no further node until the replicas have caught up. Those of a node that is down are replaced after five minutes.',
+      'Stop no further node until the replicas have caught up. Those of a node that is down are replaced after --cluster.replace-after.',
   },
   too_few_shards: {
     title: 'Too few shards',
@@ -165,6 +174,11 @@ export const problemKinds = {
   raft_log_unwritable: {
     title: 'Raft log unwritable',
     remedy: 'Free up space or fix the disk; no restart is needed.',
+  },
+  raft_log_went_back: {
+    title: 'Older copy of the data directory',
+    remedy:
+      'The node catches up by itself. If there is no quorum, start the other voters. If you restored no copy or snapshot, check the disk.',
   },
   raft_log_quarantined: {
     title: 'Raft log replaced',

@@ -1,12 +1,15 @@
 /** Operator actions on the cluster. Any node accepts them, and the Raft leader carries them out. */
 
-import { type ClusterNode, ProposalError, proposalErrorCodes } from '../../cluster/index.ts';
+import { type ClusterNode, ProposalError, proposalErrorCodes, setMaintenance } from '../../cluster/index.ts';
 import { CodedError, errorText } from '../../lib/base/index.ts';
 import type { ClusterAction } from '../../server/api/index.ts';
 
 const statuses = { drain: 'draining', undrain: 'active', forget: 'forgotten' } as const;
 
-export type ChangingCluster = Pick<ClusterNode, 'setMember' | 'transferLeadership'>;
+export type ChangingCluster = Pick<
+  ClusterNode,
+  'setMember' | 'transferLeadership' | 'controlMembers' | 'hasVersion' | 'propose'
+>;
 
 /**
  * Resolves once the change is committed, before any shard has moved, or once the node is the leader. Rejects with
@@ -18,9 +21,32 @@ export async function changeCluster(
   action: ClusterAction,
   nodeId: string,
 ): Promise<void> {
+  await committed(
+    action === 'transfer' ? cluster.transferLeadership(nodeId) : cluster.setMember(nodeId, statuses[action]),
+  );
+}
+
+/** Without `untilMs`, ends the maintenance. Rejects as `changeCluster` does. */
+export async function changeMaintenance(
+  cluster: ChangingCluster,
+  nodeId: string,
+  untilMs: number | undefined,
+): Promise<void> {
+  const status = cluster.controlMembers().find(({ id }) => id === nodeId)?.status;
+  if (status === undefined) throw new CodedError('bad_data', `the cluster has no member ${nodeId}`);
+  if (untilMs !== undefined && status !== 'active')
+    throw new CodedError('bad_data', `${nodeId} is ${status}, so it keeps no replicas: undrain it first`);
+  if (!cluster.hasVersion('0.5'))
+    throw new CodedError(
+      'bad_data',
+      'maintenance needs release 0.5.0 on every node, without --cluster.hold-version',
+    );
+  await committed(cluster.propose(setMaintenance(nodeId, untilMs)));
+}
+
+async function committed(change: Promise<void>): Promise<void> {
   try {
-    if (action === 'transfer') await cluster.transferLeadership(nodeId);
-    else await cluster.setMember(nodeId, statuses[action]);
+    await change;
   } catch (error) {
     if (!(error instanceof ProposalError)) throw error;
     const isRefused = error.code === proposalErrorCodes.refused;

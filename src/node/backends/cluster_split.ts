@@ -22,7 +22,15 @@ export interface SplitParts {
 }
 
 const blockingProblems: ReadonlySet<string> = new Set([
-  ...['awaiting_bootstrap', 'no_quorum', 'no_leader', 'node_down', 'node_stopped'],
+  ...[
+    'awaiting_bootstrap',
+    'no_quorum',
+    'no_leader',
+    'node_down',
+    'node_stopped',
+    'node_starting',
+    'node_maintenance',
+  ],
   ...['shards_under_replicated', 'replica_damaged', 'disk_full', 'split_stalled'],
 ]);
 

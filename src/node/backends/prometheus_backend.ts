@@ -42,7 +42,7 @@ import type { ClusterRecovery } from '../peers/cluster_recovery.ts';
 import { unreachableInfos } from '../peers/unreachable_nodes.ts';
 import { buildInfo } from '../version.ts';
 import { bucketStatus } from './bucket_status.ts';
-import { type ChangingCluster, changeCluster } from './cluster_changes.ts';
+import { type ChangingCluster, changeCluster, changeMaintenance } from './cluster_changes.ts';
 import { planSplit, type SplittingCluster, startSplit } from './cluster_split.ts';
 import { globalUrl } from './global_url.ts';
 import { jsonInSteps } from './json_in_steps.ts';
@@ -407,6 +407,11 @@ export class NodeBackend implements PrometheusBackend {
 
   changeCluster(action: ClusterAction, nodeId: string): Promise<void> {
     return changeCluster(this.#parts.cluster, action, nodeId);
+  }
+
+  setMaintenance(nodeId: string, forMs: number): Promise<void> {
+    const untilMs = forMs === 0 ? undefined : Math.ceil(this.#deps.clock.nowMs() + forMs);
+    return changeMaintenance(this.#parts.cluster, nodeId, untilMs);
   }
 
   metrics(): Promise<{ readonly contentType: string; readonly body: string }> {

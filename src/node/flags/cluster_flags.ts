@@ -1,5 +1,6 @@
 import type { NodeRole } from '../../cluster/index.ts';
 import { parseByteSize } from '../../lib/config/index.ts';
+import { parseDuration } from '../../lib/model/index.ts';
 import {
   identifier,
   identity,
@@ -36,6 +37,7 @@ export interface ClusterFlags {
   readonly clusterShards: number;
   readonly clusterReplicationFactor: number;
   readonly clusterMinInSync: number;
+  readonly clusterReplaceAfterMs: number;
   readonly clusterMaxMoveRate: number;
   readonly clusterOnQuorumLoss: 'notify' | 'hold';
   readonly clusterSecretFile: string;
@@ -163,12 +165,24 @@ export const clusterFlags: FlagsOf<ClusterFlags> = {
     initial: 1,
     parse: wholeNumber(1, nodesMax),
   },
+  clusterReplaceAfterMs: {
+    name: 'cluster.replace-after',
+    group: 'Cluster',
+    help: 'How long a node may be down before its replicas are rebuilt on other nodes. Use the same value on all nodes.',
+    value: 'duration',
+    initial: 300_000,
+    parse: (text) => {
+      const ms = parseDuration(text);
+      if (ms < 1_000) throw new Error('must be at least 1s');
+      return ms;
+    },
+  },
   clusterMaxMoveRate: {
     name: 'cluster.max-move-rate',
     group: 'Cluster',
     help: 'Maximum outbound shard transfer rate per second, such as 32MB. 0 means no limit.',
     value: 'size',
-    initial: 32 * 1024 ** 2,
+    initial: 512 * 1024 ** 2,
     parse: parseByteSize,
   },
   clusterOnQuorumLoss: {

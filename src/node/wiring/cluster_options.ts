@@ -38,6 +38,7 @@ export function clusterOptions({ flags, settings }: NodeContext, state: StartSta
     zone: state.zone,
     role: flags.clusterRole,
     copies: flags.clusterReplicationFactor,
+    replaceAfterMs: flags.clusterReplaceAfterMs,
     version,
     configHash: state.configHash,
     join: isOnlyPod ? [] : seedAddresses(flags),

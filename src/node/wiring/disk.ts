@@ -1,16 +1,19 @@
 /** Wires the workers' reports about their disks to the cluster, and stores and sends the samples in flight at shutdown. */
 import { diskName, diskProps } from '../../actors/index.ts';
 import { type ClusterNode, diskMarkKey, markDisk } from '../../cluster/index.ts';
+import { type Clock, repeat } from '../../lib/base/index.ts';
 import type { ClusterContext } from './context.ts';
 
+/** Of all nodes together, so that a large cluster marks less often. */
+const marksPerMinuteMax = 10;
 const drainDeadlineMs = 7_000;
 /** The next owner continues from the stored position, so flushing only spares the receiver some repeats. */
 const clusterFlushMs = 2_000;
 
 /** Wired last: storing a scrape needs the other services, so the drain is the first step of a shutdown. */
-export function wireDisk({ system, cluster, workers, flags, onStop }: ClusterContext): void {
+export function wireDisk({ system, cluster, workers, flags, clock, onStop }: ClusterContext): void {
   system.spawn(diskProps(cluster), diskName);
-  onStop(keepDiskMarked(cluster));
+  onStop(keepDiskMarked(cluster, clock));
   onStop(async () => {
     await Promise.allSettled(
       workers.running.map((worker) =>
@@ -32,21 +35,47 @@ export function wireDisk({ system, cluster, workers, flags, onStop }: ClusterCon
   });
 }
 
-/** A proposal that fails is repeated at the next change of the table, the members or the leader. */
-function keepDiskMarked(cluster: ClusterNode): () => void {
+/**
+ * Marks at the start and then periodically. A proposal that fails is repeated at the next change of the table, the
+ * members or the leader.
+ */
+function keepDiskMarked(cluster: ClusterNode, clock: Clock): () => void {
   const { nodeId } = cluster;
+  // The first mark may name the index that the log had before the start. The second is beyond it.
+  let marksDue = 2;
   let isProposing = false;
-  const done = (): void => {
-    isProposing = false;
-  };
   const check = (): void => {
-    if (isProposing || cluster.isFrozen || cluster.table() === undefined) return;
-    if (cluster.keyed('feature').get(diskMarkKey(nodeId)) !== undefined) return;
+    if (isProposing || marksDue === 0 || cluster.isFrozen || cluster.table() === undefined) return;
+    // A node that is alone has no other log to compare its own with.
+    const isAlone = cluster.controlMembers().length <= 1;
+    if (isAlone && cluster.keyed('feature').get(diskMarkKey(nodeId)) !== undefined) return;
+    const mark = cluster.logMark;
+    if (mark === undefined) return;
     isProposing = true;
     // Hooks run while Raft applies entries, which must finish first.
-    Promise.resolve(markDisk(nodeId))
+    Promise.resolve(markDisk(nodeId, isAlone ? undefined : mark))
       .then((command) => cluster.propose(command))
-      .then(done, done);
+      .then(
+        () => {
+          isProposing = false;
+          marksDue--;
+          check();
+        },
+        () => {
+          isProposing = false;
+        },
+      );
   };
-  return cluster.subscribe({ onTable: check, onMembers: check, onLeader: check });
+  let minutes = 0;
+  const timer = repeat(clock, 60_000, () => {
+    if (++minutes * marksPerMinuteMax < cluster.controlMembers().length) return;
+    minutes = 0;
+    marksDue ||= 1;
+    check();
+  });
+  const unsubscribe = cluster.subscribe({ onTable: check, onMembers: check, onLeader: check });
+  return () => {
+    timer.cancel();
+    unsubscribe();
+  };
 }

@@ -129,6 +129,12 @@ export interface ClusterMemberView {
   readonly version: string;
   /** Equal on nodes with the same configuration. */
   readonly configHash: string;
+  /** RFC 3339: until when it is not replaced. Absent unless it is under maintenance. */
+  readonly maintenanceUntil?: string;
+  /** Present while it replays its WAL. Its state is `left` then. */
+  readonly isStarting?: true;
+  /** Present until it has reported the samples that it stored without a quorum. */
+  readonly hasUnlistedData?: true;
 }
 
 /**
@@ -154,6 +160,8 @@ export interface MoveProgressView {
   readonly bytesDone: number;
   /** An estimate; null if the node only receives what it missed while it was down. */
   readonly bytesTotal: number | null;
+  /** Of all transfers between the two nodes together; null if nothing is being sent. Absent before release 0.5.0. */
+  readonly bytesPerSecond?: number | null;
   /** Estimated time until all transfers between the two nodes end; null if nothing is being sent. */
   readonly secondsLeft: number | null;
 }
@@ -280,6 +288,8 @@ export interface PrometheusBackend {
    * Rejects with CodedError: `bad_data` when the cluster's state forbids the change, `unavailable` without a leader.
    */
   changeCluster(action: ClusterAction, nodeId: string): Promise<void>;
+  /** Keeps a node from being replaced for that long from now; 0 ends that. Rejects as `changeCluster` does. */
+  setMaintenance(nodeId: string, forMs: number): Promise<void>;
   /** The progress of each node's scrub. `start` first starts one at full speed wherever none is running. */
   verifyCluster(start: boolean): Promise<readonly NodeVerification[]>;
   /** A BucketReport, summed over the nodes that are up. */

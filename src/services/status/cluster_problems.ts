@@ -10,6 +10,8 @@ export interface ClusterFacts {
   readonly nowMs: number;
   /** Active members that gossip does not know: down for over a day, or since all nodes restarted. */
   readonly unseen?: readonly string[];
+  /** For members that gossip does not know. */
+  readonly maintenanceUntil?: (id: string) => string | undefined;
   /** Members with samples from a time without a quorum, which may belong to any shard. */
   readonly unlisted?: readonly string[];
   /** Voters that have returned without their Raft logs. */
@@ -39,6 +41,8 @@ export function clusterProblems(facts: ClusterFacts): ClusterProblem[] {
     ...unavailableData(facts, up),
     ...view.members.flatMap((member) => memberProblem(member, facts) ?? []),
     ...unseen.map((member): ClusterProblem => {
+      const until = facts.maintenanceUntil?.(member);
+      if (until !== undefined) return downForMaintenance(member, until);
       const message = `${member} is down: it is a member, but no running node knows its address`;
       return { code: 'node_down', severity: 'error', message, member };
     }),
@@ -77,6 +81,11 @@ function noQuorum(
   return `No quorum, ${count}: shard placement and silences are frozen. ${paging}`;
 }
 
+function downForMaintenance(member: string, until: string): ClusterProblem {
+  const message = `${member} is down for maintenance, and keeps its replicas until ${until.replace(/\.\d+/, '')}`;
+  return { code: 'node_maintenance', severity: 'warning', message, member };
+}
+
 function memberProblem(one: ClusterMemberView, facts: ClusterFacts): ClusterProblem | undefined {
   const { id, state, status } = one;
   const problem = (code: Problem['code'], severity: Problem['severity'], text: string): ClusterProblem => ({
@@ -95,6 +104,9 @@ function memberProblem(one: ClusterMemberView, facts: ClusterFacts): ClusterProb
   // Never negative, because clocks differ.
   const downMs = Math.max(0, Math.round((facts.nowMs - Date.parse(one.since)) / 1000)) * 1000;
   const ago = `${formatDuration(downMs)} ago`;
+  if (one.isStarting === true)
+    return problem('node_starting', 'warning', `is replaying its WAL; it was started ${ago}`);
+  if (!isUp(one) && one.maintenanceUntil !== undefined) return downForMaintenance(id, one.maintenanceUntil);
   if (state === 'dead') return problem('node_down', 'error', `is down: it stopped responding ${ago}`);
   if (state === 'left') {
     return downMs < stoppedMsMax

@@ -17,6 +17,7 @@ function statusOfA(asked: string[]): ClusterStatus {
     term: () => 1,
     catchUp: async () => true,
     hasUnlistedData: () => false,
+    keyed: () => new Map(),
     recovery: { lostVoters: [] },
     members: () => [...'abc'].map((id) => ({ meta: { id, startedAtMs: 0 }, state: 'alive' }) as Member),
     controlMembers: () => Object.entries(statuses).map(([id, status]) => ({ id, status })),

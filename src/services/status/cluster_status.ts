@@ -4,10 +4,9 @@ import type { Reports } from '../../actors/index.ts';
 import type { ClusterNode } from '../../cluster/index.ts';
 import { type Clock, delay, type Problem } from '../../lib/base/index.ts';
 import type { ClusterState, ClusterView, Verdict } from '../../server/api/index.ts';
-import type { MoveReport } from '../../storage/replication/index.ts';
 import { type StoreLayout, workerOfShard } from '../../storage/shards/index.ts';
-import { clusterView, type KnownCluster } from './cluster_view.ts';
-import { withProgress } from './movements.ts';
+import { clusterView, type KnownCluster, maintenanceUntil } from './cluster_view.ts';
+import { type WorkerMoveReport, withProgress } from './movements.ts';
 import { verdictOf } from './verdict.ts';
 
 /** How long to wait for the senders' transfer progress. */
@@ -18,7 +17,7 @@ const catchUpMs = 1_000;
 
 interface Deps {
   readonly name: string;
-  readonly cluster: KnownCluster & Pick<ClusterNode, 'catchUp' | 'hasUnlistedData' | 'recovery'>;
+  readonly cluster: KnownCluster & Pick<ClusterNode, 'catchUp' | 'recovery'>;
   readonly reports: Pick<Reports, 'from' | 'ofNode'>;
   readonly notifier: () => string | undefined;
   readonly layout: StoreLayout;
@@ -41,7 +40,7 @@ export class ClusterStatus {
     const senders = new Set(state.movements.filter(({ waiting }) => !waiting).map(({ from }) => from));
     const live = state.members.filter((member) => member.state === 'alive').map(({ id }) => id);
     const [moves, view] = await Promise.all([
-      reports.from([...senders], 'moves', movesDeadlineMs) as Promise<readonly MoveReport[]>,
+      reports.from([...senders], 'moves', movesDeadlineMs) as Promise<readonly WorkerMoveReport[]>,
       this.#judge(state, live),
     ]);
     return { ...view, movements: withProgress(state.movements, moves) };
@@ -71,6 +70,7 @@ export class ClusterStatus {
       nowMs: clock.nowMs(),
       unseen: expected.filter(({ id, status }) => status !== 'drained' && !known.has(id)).map(({ id }) => id),
       unlisted: unlisted.map(({ meta }) => meta.id).filter((id) => expected.some((one) => one.id === id)),
+      maintenanceUntil: (id) => maintenanceUntil(cluster, id, clock),
       lostVoters: cluster.recovery.lostVoters,
       silent: nodes.filter((_, index) => lists[index] === undefined),
       workers: { count: layout.workers, ofShard: (shard) => workerOfShard(shard, layout) },

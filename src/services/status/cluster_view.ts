@@ -1,6 +1,12 @@
 /** The cluster as one node knows it, in the shape of `/api/v1/cluster`. */
 
-import { type ClusterNode, dataNodes, type Member } from '../../cluster/index.ts';
+import {
+  type ClusterNode,
+  dataNodes,
+  type Member,
+  maintenanceKey,
+  startingMembers,
+} from '../../cluster/index.ts';
 import type { Clock } from '../../lib/base/index.ts';
 import { unsettledMs } from '../../lib/model/index.ts';
 import type { ClusterMemberView, ClusterState } from '../../server/api/index.ts';
@@ -8,7 +14,16 @@ import { movementsOf } from './movements.ts';
 
 export type KnownCluster = Pick<
   ClusterNode,
-  'nodeId' | 'leader' | 'isFrozen' | 'members' | 'controlMembers' | 'table' | 'group' | 'term'
+  | 'nodeId'
+  | 'leader'
+  | 'isFrozen'
+  | 'members'
+  | 'controlMembers'
+  | 'table'
+  | 'group'
+  | 'term'
+  | 'keyed'
+  | 'hasUnlistedData'
 >;
 
 export function clusterView(
@@ -23,11 +38,22 @@ export function clusterView(
   for (const { owner } of shards) owned.set(owner, (owned.get(owner) ?? 0) + 1);
   const known = cluster.members().filter(({ state }) => state !== 'forgotten');
   const statuses = new Map(cluster.controlMembers().map(({ id, status }) => [id, status]));
-  const members = known.map((member) => ({
-    ...memberView(member, clock),
-    status: statuses.get(member.meta.id) ?? 'active',
-    shards: owned.get(member.meta.id) ?? 0,
-  }));
+  const starting = startingMembers(known);
+  const members = known.map((member): ClusterMemberView => {
+    const { id, startedAtMs } = member.meta;
+    const until = maintenanceUntil(cluster, id, clock);
+    const isStarting = (starting.get(id) ?? 0) > clock.monotonicMs();
+    return {
+      ...memberView(member, clock),
+      status: statuses.get(id) ?? 'active',
+      shards: owned.get(id) ?? 0,
+      // A node whose announcements have ended has failed to start, and was not stopped.
+      ...(starting.has(id) && !isStarting && { state: 'dead' }),
+      ...(isStarting && { isStarting, since: new Date(startedAtMs).toISOString() }),
+      ...(until !== undefined && { maintenanceUntil: until }),
+      ...(cluster.hasUnlistedData(member) && { hasUnlistedData: true }),
+    };
+  });
   return {
     name,
     self: cluster.nodeId,
@@ -51,6 +77,12 @@ export function clusterView(
       return { job, labels, settled: isSettled, mixedUntil };
     }),
   };
+}
+
+/** RFC 3339; undefined unless the node is under maintenance. */
+export function maintenanceUntil(cluster: KnownCluster, nodeId: string, clock: Clock): string | undefined {
+  const untilMs = cluster.keyed('feature').get(maintenanceKey(nodeId))?.expiresAtMs ?? 0;
+  return untilMs > clock.nowMs() ? new Date(untilMs).toISOString() : undefined;
 }
 
 function memberView(

@@ -35,8 +35,13 @@ test('owners send shards to new replicas, and nodes with a pending handoff send 
   );
   const sent = { from: 'a', to: 'b', bytesTotal: 100 };
   const progress = withProgress(movements, [
-    { ...sent, shard: 1, bytesDone: 40, secondsLeft: 3 },
-    { ...sent, shard: 9, bytesDone: 0, secondsLeft: 8 },
+    { ...sent, shard: 1, bytesDone: 40, secondsLeft: 3, worker: 1, bytesPerSecond: 20 },
+    { ...sent, shard: 5, bytesDone: 0, secondsLeft: 3, worker: 1, bytesPerSecond: 20 },
+    { ...sent, shard: 9, bytesDone: 0, secondsLeft: 8, worker: 9, bytesPerSecond: 20 },
   ]).map((movement) => movement.progress);
-  assert.deepEqual(progress, [{ bytesDone: 40, bytesTotal: 100, secondsLeft: 8 }, null, null]);
+  assert.deepEqual(progress, [
+    { bytesDone: 40, bytesTotal: 100, bytesPerSecond: 40, secondsLeft: 8 },
+    null,
+    null,
+  ]);
 });

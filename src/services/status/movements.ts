@@ -25,23 +25,36 @@ export function movementsOf(shards: ShardTable['shards'], members: readonly Memb
   });
 }
 
-/** Adds the senders' progress. A transfer ends when the sender's slowest worker is done. */
+/** Release 0.4.0 reports no rate and no worker. */
+export type WorkerMoveReport = Omit<MoveReport, 'bytesPerSecond'> & {
+  readonly bytesPerSecond?: number | null;
+  /** Equal in the reports of one worker, which all repeat its rate to a node. */
+  readonly worker?: number;
+};
+
+/** Adds the senders' progress. The rates of a sender's workers add up, and a transfer ends when the slowest is done. */
 export function withProgress(
   movements: readonly MovementView[],
-  reports: readonly MoveReport[],
+  reports: readonly WorkerMoveReport[],
 ): MovementView[] {
   const known = new Map(reports.map((report) => [keyOf(report), report]));
   const secondsLeft = new Map<string, number>();
-  for (const { from, to, secondsLeft: seconds } of reports) {
+  const rates = new Map<string, Map<number | undefined, number>>();
+  for (const { from, to, worker, bytesPerSecond, secondsLeft: seconds } of reports) {
     const pair = JSON.stringify([from, to]);
+    if (typeof bytesPerSecond === 'number')
+      rates.set(pair, (rates.get(pair) ?? new Map()).set(worker, bytesPerSecond));
     if (seconds !== null) secondsLeft.set(pair, Math.max(seconds, secondsLeft.get(pair) ?? 0));
   }
   return movements.map((movement) => {
     const report = known.get(keyOf(movement));
     if (report === undefined) return movement;
     const { bytesDone, bytesTotal, from, to } = report;
-    const seconds = secondsLeft.get(JSON.stringify([from, to])) ?? null;
-    return { ...movement, progress: { bytesDone, bytesTotal, secondsLeft: seconds } };
+    const pair = JSON.stringify([from, to]);
+    const seconds = secondsLeft.get(pair) ?? null;
+    const ofWorkers = [...(rates.get(pair)?.values() ?? [])];
+    const bytesPerSecond = ofWorkers.length === 0 ? null : ofWorkers.reduce((sum, rate) => sum + rate);
+    return { ...movement, progress: { bytesDone, bytesTotal, bytesPerSecond, secondsLeft: seconds } };
   });
 }
 

@@ -18,6 +18,7 @@ export interface ClusterShape extends NodeShape {
   readonly nodes: number;
   readonly shards: number;
   readonly copies: number;
+  readonly replaceAfterMs?: number;
   /** Default false. */
   readonly hasWitness?: boolean;
   /** Default none. */
@@ -115,7 +116,7 @@ export class VirtualCluster {
 
   /** A node more, yet to be started. */
   add(role: NodeRole): VirtualNode {
-    const { nodes, hasWitness, shards, copies } = this.shape;
+    const { nodes, hasWitness, shards, copies, replaceAfterMs } = this.shape;
     const expect = hasWitness === true ? nodes + 1 : nodes;
     const addressOf = (index: number): string => `10.0.0.${index + 1}:7946`;
     const listenAddress = addressOf(this.nodes.length);
@@ -123,6 +124,7 @@ export class VirtualCluster {
       ...{ nodeId: `node-${this.nodes.length + 1}`, role, listenAddress, expect, shards, copies },
       ...{ clusterName: 'c', secret: '', zone: '', version: '0', configHash: '', dataPath: '' },
       ...{ httpAddress: '', alertmanagerAddress: '' },
+      ...(replaceAfterMs !== undefined && { replaceAfterMs }),
       join: Array.from({ length: expect }, (_, i) => addressOf(i)).filter((seed) => seed !== listenAddress),
     };
     const node = new VirtualNode(options, { ...this.shape, ...this.#reloaded }, this.#parts);

@@ -1,15 +1,20 @@
-/** Restarts and maintenance move no replica. */
+/** Restarts and maintenance move no replica, and a node that starts from an older copy of its disk notices it. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { type ClusterNode, maintenanceKey } from '../../../src/cluster/index.ts';
+import { changeMaintenance } from '../../../src/node/backends/cluster_changes.ts';
 import { type ClusterShape, VirtualCluster } from './cluster.ts';
 import { ledgerBatch } from './ledger.ts';
 import type { VirtualNode } from './node.ts';
+import { VirtualProcess } from './world.ts';
 
 const instances = Array.from({ length: 32 }, (_, i) => `i${i}`);
 
 class Scene {
   readonly cluster: VirtualCluster;
   #writes = 0;
+  /** False if results must warn in the end. */
+  isComplete = true;
 
   constructor(shape: Partial<ClusterShape>) {
     const pace = { lateMs: 20, copyMs: 100, diskMs: 0 };
@@ -25,7 +30,7 @@ class Scene {
       await cluster.whole();
       await scene.write(cluster.node('node-1'));
       await script(scene);
-      await scene.assertComplete();
+      if (scene.isComplete) await scene.assertComplete();
     };
     return cluster.world.runUntil(run()).catch((error: unknown) => {
       throw new Error(`${error}\n${cluster.trace.slice(-80).join('\n')}`, { cause: error });
@@ -43,6 +48,26 @@ class Scene {
   async write(node: VirtualNode): Promise<void> {
     assert.equal((await node.ingest(ledgerBatch(instances, this.nowMs))).unavailable, 0);
     this.#writes++;
+  }
+
+  /** Stops the node, notes its Raft log and starts it again. Resolves with a function that puts that log back. */
+  async copyRaftLog(node: VirtualNode): Promise<() => Promise<void>> {
+    await node.stop();
+    const storage = node.disk.controlOf(new VirtualProcess(this.cluster.world));
+    const { hardState, entries } = await storage.load();
+    await node.start();
+    await this.cluster.pause(5_000);
+    await this.cluster.whole();
+    return () => storage.persist({ hardState, truncateFrom: 1, entries });
+  }
+
+  /** The nodes that report an older copy, with the severity. */
+  get wentBack(): string[] {
+    return this.cluster.nodes.flatMap(({ id, cluster }) =>
+      (cluster?.problems.list() ?? []).flatMap(({ code, severity }) =>
+        code === 'raft_log_went_back' ? `${id} ${severity}` : [],
+      ),
+    );
   }
 
   async assertComplete(): Promise<void> {
@@ -81,18 +106,122 @@ for (const [copies, order] of [
       }
       await cluster.whole();
       assert.deepEqual(scene.replicas, before);
+      assert.deepEqual(scene.wentBack, []);
     }));
 }
 
 test('a node keeps its replicas however long it replays its WAL', () =>
-  Scene.run({}, async (scene) => {
+  Scene.run({ replaceAfterMs: 20_000 }, async (scene) => {
     const { cluster, replicas: before } = scene;
     await Promise.all(cluster.nodes.map((node) => node.stop()));
-    const started = cluster.nodes.map((node, i) => node.start(i === 0 ? 400_000 : 0));
-    await cluster.pause(390_000);
+    const started = cluster.nodes.map((node, i) => node.start(i === 0 ? 100_000 : 0));
+    await cluster.pause(90_000);
     await scene.write(cluster.node('node-2'));
     assert.deepEqual(scene.replicas, before);
     await Promise.all(started);
     await cluster.whole();
     assert.deepEqual(scene.replicas, before);
   }));
+
+test('a node under maintenance is replaced only when that ends, also under a new leader', () =>
+  Scene.run({ nodes: 4, replaceAfterMs: 10_000 }, async (scene) => {
+    const { cluster, replicas: before } = scene;
+    const node = cluster.node(cluster.node('node-1').cluster?.leader() ?? '');
+    const own = node.cluster as ClusterNode;
+    await assert.rejects(changeMaintenance(own, 'node-9', scene.nowMs + 1_000), /no member node-9/);
+    await changeMaintenance(own, node.id, scene.nowMs + 50_000);
+    node.kill();
+    await cluster.pause(45_000);
+    assert.deepEqual(scene.replicas, before);
+    await cluster.until('the node is replaced', () => !scene.replicas.flat().includes(node.id));
+    await node.start();
+  }));
+
+test('the copy to a replacement is cancelled when the old replica returns first', () =>
+  Scene.run({ nodes: 4, replaceAfterMs: 10_000 }, async (scene) => {
+    const { cluster, replicas: before } = scene;
+    const node = cluster.node('node-1');
+    await node.stop();
+    await cluster.pause(3_000);
+    Object.assign(cluster.world.pace, { copyMs: 600_000 });
+    await cluster.until('the node is replaced', () => !scene.replicas.flat().includes(node.id));
+    const isCopied = (shard: number): boolean => cluster.table.shards[shard]?.inSync.length === 2;
+    await cluster.pause(3_000);
+    const pending = [...before.keys()].filter(
+      (shard) => !isCopied(shard) && before[shard]?.includes(node.id),
+    );
+    assert.ok(pending.length >= 3);
+    await node.start();
+    await cluster.pause(5_000);
+    for (const shard of pending) assert.deepEqual(scene.replicas[shard], before[shard]);
+    scene.isComplete = false;
+  }));
+
+for (const nodes of [2, 3]) {
+  test(`one of ${nodes} nodes starts from an older copy, reports it and catches up`, () =>
+    Scene.run({ nodes }, async (scene) => {
+      const node = scene.cluster.node('node-1');
+      const restore = await scene.copyRaftLog(node);
+      node.kill();
+      await restore();
+      await node.start();
+      await scene.cluster.pause(20_000);
+      assert.deepEqual(scene.wentBack, ['node-1 warning']);
+      assert.deepEqual(node.disk.losses, []);
+    }));
+}
+
+test('a node with an older copy elects no leader that lacks an entry which it had acknowledged', () =>
+  Scene.run({}, async (scene) => {
+    const { cluster } = scene;
+    const [copied, behind, complete] = cluster.nodes as [VirtualNode, VirtualNode, VirtualNode];
+    const restore = await scene.copyRaftLog(copied);
+    await behind.stop();
+    await cluster.pause(5_000);
+    await changeMaintenance(complete.cluster as ClusterNode, behind.id, scene.nowMs + 3_600_000);
+    for (const node of [copied, complete]) node.kill();
+    await restore();
+    await Promise.all([copied.start(), behind.start()]);
+    await cluster.pause(30_000);
+    assert.equal(behind.cluster?.leader(), undefined);
+    assert.deepEqual(scene.wentBack, ['node-1 error']);
+    await complete.start();
+    await cluster.whole();
+    assert.ok(behind.cluster?.keyed('feature').get(maintenanceKey(behind.id)));
+    assert.equal(
+      await complete.query('ledger[1d]', scene.nowMs),
+      undefined,
+      'it was the last in sync of some shards',
+    );
+    scene.isComplete = false;
+  }));
+
+test('a cluster in which most nodes start from older copies elects the node with the newest log', () =>
+  Scene.run({}, async (scene) => {
+    const { cluster } = scene;
+    const restores = [];
+    for (const node of cluster.nodes.slice(0, 2)) restores.push(await scene.copyRaftLog(node));
+    for (const node of cluster.nodes) node.kill();
+    for (const restore of restores) await restore();
+    await Promise.all(cluster.nodes.map((node) => node.start()));
+    await cluster.pause(30_000);
+    assert.deepEqual(scene.wentBack, ['node-1 warning', 'node-2 warning']);
+  }));
+
+for (const kind of ['an older copy', 'an empty disk']) {
+  test(`results warn after the only replica of a shard returns with ${kind}`, () =>
+    Scene.run({ copies: 1 }, async (scene) => {
+      const { cluster } = scene;
+      const node = cluster.node('node-1');
+      const restore = await scene.copyRaftLog(node);
+      node.kill();
+      await cluster.pause(10_000);
+      if (kind === 'an empty disk') node.loseDisk();
+      else await restore();
+      await node.start();
+      await cluster.pause(10_000);
+      await cluster.whole();
+      assert.equal(await cluster.node('node-2').query('ledger[1d]', scene.nowMs), undefined);
+      scene.isComplete = false;
+    }));
+}

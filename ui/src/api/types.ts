@@ -155,6 +155,8 @@ export interface Member {
   httpAddress: string;
   version: string;
   configHash: string;
+  maintenanceUntil?: string;
+  isStarting?: true;
 }
 
 export interface Shard {
@@ -171,7 +173,12 @@ export interface Movement {
   to: string;
   handover: boolean;
   waiting: boolean;
-  progress: { bytesDone: number; bytesTotal: number | null; secondsLeft: number | null } | null;
+  progress: {
+    bytesDone: number;
+    bytesTotal: number | null;
+    bytesPerSecond?: number | null;
+    secondsLeft: number | null;
+  } | null;
 }
 
 export interface Verdict {

@@ -124,7 +124,8 @@ export type MemberMeta = Message<"torchring.v1.MemberMeta"> & {
   streamPorts: number[];
 
   /**
-   * "hold-version" if it runs with --cluster.hold-version. Release 0.3.0 relays this list, but would drop a new field.
+   * "hold-version" if it runs with --cluster.hold-version, "starting" while it replays its WAL.
+   * Release 0.3.0 relays this list, but would drop a new field.
    *
    * @generated from field: repeated string capabilities = 19;
    */

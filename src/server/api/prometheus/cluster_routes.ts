@@ -1,12 +1,34 @@
 /** /api/v1/cluster: one node's view of the cluster, and operator actions, which any node accepts. */
 
 import type { FastifyInstance } from 'fastify';
+import { parseDuration } from '../../../lib/model/index.ts';
 import { auditNotes, needs } from '../access.ts';
 import { clusterActions, type PrometheusBackend } from '../backend.ts';
 import { assertSameOrigin } from '../cross_origin.ts';
 import { ApiError } from '../errors.ts';
 import { Params } from '../params.ts';
 import { sendData } from '../respond.ts';
+
+const maintenanceMsMax = 30 * 86_400_000;
+
+function nodeIdOf(params: Params): string {
+  const id = params.text('id');
+  if (id === undefined || id === '') throw new ApiError('bad_data', 'no id parameter provided');
+  return id;
+}
+
+function maintenanceMs(text: string): number {
+  try {
+    const ms = parseDuration(text);
+    if (ms <= maintenanceMsMax) return ms;
+  } catch {
+    // Reported below.
+  }
+  throw new ApiError(
+    'bad_data',
+    'invalid parameter "for": must be a duration of at most 30d, or 0s to end the maintenance',
+  );
+}
 
 /** Changes return 204 once the Raft group has committed them, and 400 if it refused. */
 export function registerClusterRoutes(app: FastifyInstance, backend: PrometheusBackend): void {
@@ -43,6 +65,12 @@ export function registerClusterRoutes(app: FastifyInstance, backend: PrometheusB
     await backend.startSplit(Number(shards));
     return reply.code(204).send();
   });
+  app.post('/cluster/maintenance', needs.admin('maintenance'), async (request, reply) => {
+    const params = Params.of(request);
+    params.checkForm();
+    await backend.setMaintenance(nodeIdOf(params), maintenanceMs(params.text('for') ?? ''));
+    return reply.code(204).send();
+  });
   for (const action of clusterActions) {
     app.route({
       ...needs.admin(action),
@@ -51,9 +79,7 @@ export function registerClusterRoutes(app: FastifyInstance, backend: PrometheusB
       handler: async (request, reply) => {
         const params = Params.of(request);
         params.checkForm();
-        const id = params.text('id');
-        if (id === undefined || id === '') throw new ApiError('bad_data', 'no id parameter provided');
-        await backend.changeCluster(action, id);
+        await backend.changeCluster(action, nodeIdOf(params));
         return reply.code(204).send();
       },
     });

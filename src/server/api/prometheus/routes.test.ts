@@ -236,4 +236,8 @@ test('cluster changes are passed on, and refusals and missing IDs are reported',
   const error = (text: string): string => `400 {"status":"error","errorType":"bad_data","error":"${text}"}`;
   assert.equal(await post('undrain?id=x'), error('the cluster has no member x'));
   assert.equal(await post('undrain'), error('no id parameter provided'));
+  assert.equal(await post('maintenance?id=a&for=2h'), '204 ');
+  assert.deepEqual(calls.at(-1), { method: 'maintenance', args: ['a', 7_200_000] });
+  for (const time of ['', 'soon', '-1h', '31d'])
+    assert.match(await post(`maintenance?id=a&for=${time}`), /^400 .*at most 30d/);
 });

@@ -165,6 +165,8 @@ function fakeBackend(overrides: Partial<PrometheusBackend> = {}): Fake {
       shardCount: 1,
       lostShards: [],
     }),
+    setMaintenance: async (nodeId, forMs) =>
+      void calls.push({ method: 'maintenance', args: [nodeId, forMs] }),
     changeCluster: async (action, nodeId) => {
       calls.push({ method: action, args: [nodeId] });
       if (nodeId === 'x') throw new CodedError('bad_data', 'the cluster has no member x');

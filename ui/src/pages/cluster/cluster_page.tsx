@@ -140,7 +140,7 @@ function Problems({ verdict, isCurrent }: { verdict: Verdict; isCurrent: boolean
 function MoveProgress({ move: { from, to, waiting, progress } }: { move: Route }) {
   if (waiting || !progress)
     return <span className="muted">{waiting ? 'Waiting for a node that is down' : 'Queued'}</span>;
-  const { bytesDone, bytesTotal, secondsLeft } = progress;
+  const { bytesDone, bytesTotal, bytesPerSecond, secondsLeft } = progress;
   return (
     <div className="toolbar">
       {bytesTotal ? (
@@ -151,6 +151,7 @@ function MoveProgress({ move: { from, to, waiting, progress } }: { move: Route }
         />
       ) : null}
       {formatBytes(bytesDone)} {bytesTotal ? `of about ${formatBytes(bytesTotal)}` : 'sent'}
+      {bytesPerSecond ? `, ${formatBytes(bytesPerSecond)}/s` : null}
       {secondsLeft !== null && `, ${formatDuration(Math.ceil(secondsLeft) * 1000, 2)} left`}
     </div>
   );

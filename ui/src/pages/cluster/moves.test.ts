@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { routesOf } from './moves.ts';
 
 test('moves are one row for each pair of nodes', () => {
-  const progress = { bytesDone: 1, bytesTotal: 10, secondsLeft: 7 };
+  const progress = { bytesDone: 1, bytesTotal: 10, bytesPerSecond: 3, secondsLeft: 7 };
   const moves = Array.from({ length: 86 }, (_, shard) => ({
     shard,
     from: 'a',
@@ -19,7 +19,7 @@ test('moves are one row for each pair of nodes', () => {
       shards: 80,
       handoffs: 1,
       waiting: false,
-      progress: { bytesDone: 2, bytesTotal: 20, secondsLeft: 7 },
+      progress: { bytesDone: 2, bytesTotal: 20, bytesPerSecond: 3, secondsLeft: 7 },
     },
     { from: 'a', to: 'c', shards: 6, handoffs: 0, waiting: false, progress: null },
   ]);

@@ -19,7 +19,8 @@ export function routesOf(movements: Movement[]): Route[] {
     const progress = {
       bytesDone: sum(started.map(({ bytesDone }) => bytesDone)),
       bytesTotal: sum(started.map(({ bytesDone, bytesTotal }) => bytesTotal ?? bytesDone)) || null,
-      // Each transfer reports the time for its whole pair of nodes.
+      // Each transfer reports the rate and the time of its whole pair of nodes.
+      bytesPerSecond: started.find(({ bytesPerSecond }) => bytesPerSecond)?.bytesPerSecond ?? null,
       secondsLeft: started.find(({ secondsLeft }) => secondsLeft !== null)?.secondsLeft ?? null,
     };
     return {

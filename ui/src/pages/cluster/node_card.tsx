@@ -15,6 +15,7 @@ const states = {
   suspect: ['warn', 'suspect', 'Suspected'],
   dead: ['bad', 'down', 'Went down'],
   left: ['neutral', 'stopped', 'Stopped'],
+  starting: ['warn', 'starting', 'Started'],
 } as const;
 
 export function NodeCard({
@@ -29,7 +30,7 @@ export function NodeCard({
   usage?: NodeUsage;
 }) {
   const { id, role, zone, status } = member;
-  const [tone, state, event] = states[member.state];
+  const [tone, state, event] = states[member.isStarting ? 'starting' : member.state];
   const details = [
     zone,
     role === 'witness' ? role : 'data node',
@@ -47,6 +48,11 @@ export function NodeCard({
           <Status tone={tone}>{state}</Status>
         </Group>
         <p className="muted">{details.filter(Boolean).join(' · ')}</p>
+        {member.maintenanceUntil && (
+          <p>
+            <Status tone="warn">maintenance</Status> ends <RelativeTime time={member.maintenanceUntil} />
+          </p>
+        )}
       </div>
       <Stats
         values={{

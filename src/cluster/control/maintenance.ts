@@ -1,0 +1,14 @@
+/** A node under maintenance is not replaced while it is down. That is a Raft entry, which ends by expiring. */
+import type { ControlCommand } from './commands.ts';
+
+export const maintenanceKey = (nodeId: string): string => `maintenance/${nodeId}`;
+
+/** Without `untilMs`, ends the maintenance. Only a leader of cluster version 0.5 acts on it. */
+export function setMaintenance(nodeId: string, untilMs: number | undefined): ControlCommand {
+  const key = maintenanceKey(nodeId);
+  const update =
+    untilMs === undefined
+      ? { remove: key }
+      : { put: { key, payload: new Uint8Array(), expiresAtMs: untilMs } };
+  return { kind: 'updateEntries', updates: [{ space: 'feature', ...update }] };
+}
