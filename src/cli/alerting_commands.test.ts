@@ -112,10 +112,22 @@ test('test rules passes a correct file and explains each kind of failure', async
     ['value: 1', 'value: 2', /expr: "job:up", time: 0s/],
     ['sum:4', 'sum:5', /expr: "latency"/],
     ['sum:4', 'summ:4', /test.yml:15.*summ/],
-    ['0x2', '0x99999999999', /test.yml:7.*more than/],
+    ['0x2', '0x2 1+ax9', /test.yml:7.*not a number/],
     ['expr: latency', 'expr: rate(latency)', /err: .*range vector/],
   ] as const)
     await expectRun(['test', 'rules', file('test.yml', ruleTests.replace(from, to))], 1, message);
+});
+
+test('test rules keeps the last definition of a series, and expands only what is evaluated', async () => {
+  const text = `tests:
+- input_series:
+  - {series: x, values: 1 1 1}
+  - {series: x, values: '2'}
+  - {series: y, values: 1+1x99999999999}
+  promql_expr_test:
+  - {expr: 'sum_over_time(x[9m])', eval_time: 2m, exp_samples: [{value: 2}]}
+  - {expr: y, eval_time: 2m, exp_samples: [{labels: y, value: 3}]}`;
+  await expectRun(['test', 'rules', file('test.yml', text)], 0, /SUCCESS/);
 });
 
 test('test rules selects tests by name and writes JUnit XML', async () => {

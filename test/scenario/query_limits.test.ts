@@ -137,7 +137,11 @@ test('statistics, plans, the query log and rules that record histograms', async 
   );
   assert.match(all.data?.explain ?? '', /\[pushed down\].* remote: series=12 samples=\d+/);
   const some = await ask(url, 'sum(ops_total)', { stats: '1' });
-  assert.deepEqual(Object.keys(some.data?.stats?.samples ?? {}), ['totalQueryableSamples', 'peakSamples']);
+  assert.deepEqual(Object.keys(some.data?.stats?.samples ?? {}), [
+    'totalQueryableSamples',
+    'samplesRead',
+    'peakSamples',
+  ]);
   const calls = some.data?.stats?.nodes ?? [];
   assert.ok(calls.every(({ expr, pushedDown }) => pushedDown && expr === 'sum(ops_total)'));
   const read = (all.data?.stats?.nodes ?? []).flatMap(({ shards }) => shards);

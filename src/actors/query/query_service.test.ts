@@ -163,7 +163,7 @@ test('a finished query is counted and reported with its statistics and queue tim
   assert.match(await world.registry.metrics(), /^prometheus_engine_queries 2$/m);
   const [query] = await world.queries();
   world.clock.advance(250);
-  const samples = { totalSamples: 7, peakSamples: 3, peakShared: 0, series: 1, workMs: 1 };
+  const samples = { totalSamples: 7, samplesRead: 4, peakSamples: 3, peakShared: 0, series: 1, workMs: 1 };
   const timings = { preparation: 0.1, evaluation: 0.2, sorting: 0.05 };
   query?.replyTo.ok({ ...response, stats: { samples, timings } });
   await first;
@@ -174,8 +174,8 @@ test('a finished query is counted and reported with its statistics and queue tim
   assert.deepEqual(
     world.records.map((record) => [record.spec.expr, record.origin, record.error, record.stats.samples]),
     [
-      ['up', origin, undefined, { totalQueryableSamples: 7, peakSamples: 3 }],
-      ['late', {}, 'too much', { totalQueryableSamples: 0, peakSamples: 0 }],
+      ['up', origin, undefined, { totalQueryableSamples: 7, samplesRead: 4, peakSamples: 3 }],
+      ['late', {}, 'too much', { totalQueryableSamples: 0, samplesRead: 0, peakSamples: 0 }],
     ],
   );
   assert.equal(world.records[0]?.stats.timings.innerEvalTime, 0.15);
@@ -184,4 +184,5 @@ test('a finished query is counted and reported with its statistics and queue tim
   assert.match(metrics, /^prometheus_engine_queries 0$/m);
   assert.match(metrics, /^prometheus_engine_queries_concurrent_max 1$/m);
   assert.match(metrics, /^prometheus_engine_query_samples_total 7$/m);
+  assert.match(metrics, /^prometheus_engine_query_samples_read_total 4$/m);
 });

@@ -2,7 +2,7 @@
 
 import { supportedMechanisms } from '../../collect/discovery/index.ts';
 import { functionSignatures } from '../../lib/promql/index.ts';
-import { autoReloads, engineFeatures } from './features.ts';
+import { autoReloads, countsSteps, engineFeatures } from './features.ts';
 import type { NodeFlags } from './flags.ts';
 
 export type FeatureList = Readonly<Record<string, Readonly<Record<string, boolean>>>>;
@@ -50,6 +50,7 @@ export function featureList(flags: NodeFlags): FeatureList {
       anchored: engine.extendedRangeSelectors === true,
       delayed_name_removal: engine.delayedNameRemoval === true,
       fill: engine.fillModifiers === true,
+      per_step_stats: countsSteps(flags.enableFeatures),
       smoothed: engine.extendedRangeSelectors === true,
     },
     promql_functions: Object.fromEntries(functions),

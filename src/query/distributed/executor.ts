@@ -86,7 +86,10 @@ export async function execute(
         countsSteps,
         sides,
       });
-      return inSlices(encodePartialInSteps(partial), engine.budgetFor(signal, limits).pace);
+      // A coordinator of 0.4 cannot decode the samples read.
+      const { samplesRead: _, ...known } = partial.samples;
+      const samples = part.value.countsReads ? partial.samples : known;
+      return inSlices(encodePartialInSteps({ ...partial, samples }), engine.budgetFor(signal, limits).pace);
     }
     case 'series':
     case 'labelNames':

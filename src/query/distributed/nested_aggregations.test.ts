@@ -55,6 +55,7 @@ async function isPushedWhole(expr: string, canCheck = true): Promise<boolean> {
   const got = await run(false);
   assert.deepEqual(rowsOf(got), rowsOf(expected), expr);
   assert.equal(got.stats.samples.totalSamples, expected.stats.samples.totalSamples, expr);
+  assert.equal(got.stats.samples.samplesRead, expected.stats.samples.samplesRead, expr);
   return (await run(true)).explain?.includes('not pushed down') === false;
 }
 

@@ -46,6 +46,7 @@ export function* appended(
   const samples = {
     ...(a.peakSamples > b.peakSamples ? a : b),
     totalSamples: a.totalSamples + b.totalSamples,
+    samplesRead: (a.samplesRead ?? 0) + (b.samplesRead ?? 0),
     workMs: a.workMs + b.workMs,
   };
   const total = (part: keyof typeof later.stats.timings): number =>

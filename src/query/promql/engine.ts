@@ -273,8 +273,8 @@ export class Engine {
         isUrgent: limits.isEssential,
         profile: options.profile,
       });
-      const perStep = options.countsSteps === true ? new Float64Array(grid.steps) : undefined;
-      const evaluator = new TreeEvaluator(context, grid, new SampleCounts(perStep));
+      const counts = new SampleCounts(options.countsSteps === true ? grid.steps : undefined);
+      const evaluator = new TreeEvaluator(context, grid, counts);
       const timings = new RunTimings(this.#clock);
       const plan = planReads(expr, grid, context);
       const fetch = async (sources: Sources, batch: BatchOptions): Promise<void> => {
@@ -354,7 +354,8 @@ async function evaluateInstant(run: Run, atMs: number, nextPart: NextPart): Prom
 async function evaluateWindow(node: Expr, { evaluator, timings, context }: Run): Promise<QueryValue> {
   const inner = new SampleCounts();
   const range = await evaluateRange(node, evaluator, inner);
-  evaluator.counts.addAt(0, inner.total);
+  evaluator.counts.queried.addAt(0, inner.queried.total);
+  evaluator.counts.read.addAt(0, inner.read.total);
   const { extension } = range;
   const series: MatrixSeries[] = [];
   for (const { labels, dropName, timestamps, values, histograms, summaries } of range.series) {

@@ -7,6 +7,7 @@ export class QueryMetrics {
   readonly samples: Counter;
   readonly logEnabled: Gauge;
   readonly logFailures: Counter;
+  readonly #samplesRead: Counter;
   readonly #durations: RecentSummary;
 
   constructor(registry: Registry, concurrencyMax: number) {
@@ -24,6 +25,11 @@ export class QueryMetrics {
     this.samples = new Counter({
       name: 'prometheus_engine_query_samples_total',
       help: 'The total number of samples loaded by all queries.',
+      registers,
+    });
+    this.#samplesRead = new Counter({
+      name: 'prometheus_engine_query_samples_read_total',
+      help: 'The total number of samples read by all queries. A sample in several windows of a range counts once.',
       registers,
     });
     this.logEnabled = new Gauge({
@@ -47,6 +53,7 @@ export class QueryMetrics {
   /** Records an evaluated query. */
   evaluated({ timings, samples }: StatsJson): void {
     this.samples.inc(samples.totalQueryableSamples);
+    this.#samplesRead.inc(samples.samplesRead);
     this.#durations.of('queue_time').observe(timings.execQueueTime);
     this.#durations.of('prepare_time').observe(timings.queryPreparationTime);
     this.#durations.of('inner_eval').observe(timings.innerEvalTime);

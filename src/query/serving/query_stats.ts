@@ -20,6 +20,8 @@ export interface StatsJson {
   readonly samples: {
     readonly totalQueryableSamplesPerStep?: readonly (readonly [number, number])[];
     readonly totalQueryableSamples: number;
+    readonly samplesReadPerStep?: readonly (readonly [number, number])[];
+    readonly samplesRead: number;
     readonly peakSamples: number;
   };
 }
@@ -33,11 +35,9 @@ export function statsJson(
 ): StatsJson {
   const { preparation, evaluation, sorting } = stats?.timings ?? noTimings;
   const evalTotalTime = stats === undefined ? otherSeconds : preparation + evaluation;
-  const perStep = stats?.samples.samplesPerStep;
-  const steps =
-    perStep === undefined
-      ? undefined
-      : Array.from(perStep, (n, i) => [(startMs + i * stepMs) / 1000, n] as const);
+  const { samplesPerStep, readPerStep } = stats?.samples ?? {};
+  const points = (perStep: Float64Array): (readonly [number, number])[] =>
+    Array.from(perStep, (n, i) => [(startMs + i * stepMs) / 1000, n] as const);
   return {
     timings: {
       evalTotalTime: nanoseconds(evalTotalTime),
@@ -48,8 +48,10 @@ export function statsJson(
       execTotalTime: nanoseconds(queueSeconds + evalTotalTime),
     },
     samples: {
-      ...(steps === undefined ? {} : { totalQueryableSamplesPerStep: steps }),
+      ...(samplesPerStep && { totalQueryableSamplesPerStep: points(samplesPerStep) }),
       totalQueryableSamples: stats?.samples.totalSamples ?? 0,
+      ...(readPerStep && { samplesReadPerStep: points(readPerStep) }),
+      samplesRead: stats?.samples.samplesRead ?? 0,
       peakSamples: stats?.samples.peakSamples ?? 0,
     },
   };

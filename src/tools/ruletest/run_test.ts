@@ -11,6 +11,7 @@ import { errorText, silentLogger, systemClock } from '../../lib/base/index.ts';
 import { formatDuration, Labels, quoteGo } from '../../lib/model/index.ts';
 import { Engine, type EngineFeatures } from '../../query/promql/index.ts';
 import { alertMismatch, sampleMismatch } from './compare.ts';
+import type { Point } from './series_line.ts';
 import type { AlertCase, QueryCase, RuleTest, TestFile } from './test_file.ts';
 import { TestStorage } from './test_storage.ts';
 
@@ -25,6 +26,7 @@ interface RunOptions {
 
 const limits = { samplesMax: 50_000_000, timeoutMs: 100_000, lookbackMs: 300_000 };
 const evaluationsMax = 10_000_000;
+const seriesPointsMax = 10_000_000;
 
 /** Resolves with one description per failure. */
 export function runRuleTest(test: RuleTest, options: RunOptions): Promise<string[]> {
@@ -38,12 +40,17 @@ class TestRun {
   readonly #engine: Engine;
   readonly #groups: readonly RuleGroup[];
   readonly #failures: string[] = [];
+  /** The series that have points left, by their labels. */
+  readonly #input = new Map<string, { readonly labels: Labels; readonly points: Iterator<Point> }>();
   #loadedPoints = 0;
 
   constructor(test: RuleTest, options: RunOptions) {
     const { file, features, groups } = options;
     this.#test = test;
     this.#options = options;
+    // As in promtool, the last definition of a series replaces the others.
+    for (const { labels, points } of test.series)
+      this.#input.set(labels.key(), { labels, points: points[Symbol.iterator]() });
     this.#engine = new Engine({
       limits,
       features,
@@ -124,9 +131,18 @@ class TestRun {
     const intervalMs = this.#test.intervalMs || this.#options.file.evaluationIntervalMs;
     const from = this.#loadedPoints;
     this.#loadedPoints = Math.floor(elapsedMs / intervalMs) + 1;
-    for (const { labels, points } of this.#test.series) {
-      for (const [i, point] of points.slice(from, this.#loadedPoints).entries()) {
-        this.#storage.add(labels, this.#test.startMs + (from + i) * intervalMs, point);
+    for (const [key, { labels, points }] of this.#input) {
+      for (let i = from; i < this.#loadedPoints; i++) {
+        const next = points.next();
+        if (next.done === true) {
+          this.#input.delete(key);
+          break;
+        }
+        if (i === seriesPointsMax)
+          throw new Error(
+            `${labels} has more than ${seriesPointsMax} points before eval_time; raise interval`,
+          );
+        this.#storage.add(labels, this.#test.startMs + i * intervalMs, next.value);
       }
     }
   }

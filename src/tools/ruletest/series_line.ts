@@ -23,7 +23,7 @@ export interface SeriesLine {
   readonly startOffsets?: readonly number[];
 }
 
-/** More points than this from one line are refused. */
+/** `parsePoints` refuses more. */
 const pointsMax = 1_000_000;
 
 export class ScriptError extends Error {
@@ -73,13 +73,26 @@ export function parseSeriesLine(text: string): SeriesLine {
 
 export function parsePoints(text: string): Point[] {
   const points: Point[] = [];
-  for (const token of tokens(text)) {
-    for (const point of expand(token)) {
-      points.push(point);
-      if (points.length > pointsMax) throw new ScriptError(`more than ${pointsMax} points`);
-    }
+  for (const point of parseSequence(text)) {
+    points.push(point);
+    if (points.length > pointsMax) throw new ScriptError(`more than ${pointsMax} points`);
   }
   return points;
+}
+
+/** Checks the whole text at once, and expands it only as far as it is iterated. */
+export function parseSequence(text: string): Iterable<Point> {
+  const runs = tokens(text).map(parseRun);
+  return {
+    *[Symbol.iterator]() {
+      for (const { first, count, next } of runs) {
+        for (let i = 0, point = first; i < count; i++) {
+          if (i > 0 && next !== undefined) point = next(point);
+          yield point;
+        }
+      }
+    },
+  };
 }
 
 /** Milliseconds in the expanding notation, NaN for `_`. */
@@ -113,26 +126,26 @@ function tokens(text: string): string[] {
 const none: Point = { kind: 'none' };
 const stale: Point = { kind: 'stale' };
 
-function expand(token: string): Point[] {
-  if (Number(/x(\d+)$/.exec(token)?.[1]) > pointsMax) throw new ScriptError(`more than ${pointsMax} points`);
+/** The points of one token. Without `next`, they are all the same. */
+interface Run {
+  readonly first: Point;
+  readonly count: number;
+  readonly next?: (previous: Point) => Point;
+}
+
+function parseRun(token: string): Run {
   const repeat = /^(_|stale)(?:x(\d+))?$/.exec(token);
-  if (repeat !== null) {
-    const count = repeat[2] === undefined ? 1 : Number(repeat[2]);
-    return new Array<Point>(count).fill(repeat[1] === '_' ? none : stale);
-  }
-  if (token.startsWith('{{')) return expandHistograms(token);
+  if (repeat !== null) return { first: repeat[1] === '_' ? none : stale, count: Number(repeat[2] ?? 1) };
+  if (token.startsWith('{{')) return parseHistogramRun(token);
   const series = /^(.+?)(?:([+-])([0-9.a-zA-Z]+?(?:e[+-]?\d+)?))?x(\d+)$/.exec(token);
-  if (series === null) return [{ kind: 'float', value: float(token) }];
+  if (series === null) return { first: { kind: 'float', value: float(token) }, count: 1 };
   const [, startText, sign, deltaText, countText] = series;
-  const start = float(startText ?? '');
   const delta = deltaText === undefined ? 0 : float(deltaText) * (sign === '-' ? -1 : 1);
-  const points: Point[] = [];
-  let value = start;
-  for (let i = 0; i <= Number(countText); i++) {
-    points.push({ kind: 'float', value });
-    value += delta;
-  }
-  return points;
+  return {
+    first: { kind: 'float', value: float(startText ?? '') },
+    count: Number(countText) + 1,
+    next: (point) => (point.kind === 'float' ? { kind: 'float', value: point.value + delta } : point),
+  };
 }
 
 function float(text: string): number {
@@ -141,22 +154,24 @@ function float(text: string): number {
   return value;
 }
 
-function expandHistograms(token: string): Point[] {
+function parseHistogramRun(token: string): Run {
   const match = /^\{\{(.*?)\}\}(?:([+-])\{\{(.*?)\}\})?(?:x(\d+))?$/.exec(token);
   if (match === null) throw new ScriptError(`bad histogram ${token}`);
   const [, startText = '', sign, deltaText, countText] = match;
   const hintNamed = startText.includes('counter_reset_hint');
-  let histogram = parseHistogram(startText);
-  const points: Point[] = [{ kind: 'histogram', histogram, hintNamed }];
-  const delta = deltaText === undefined ? undefined : parseHistogram(deltaText);
-  for (let i = 0; i < Number(countText ?? 0); i++) {
-    if (delta !== undefined) {
-      const sum = sign === '-' ? histogram.sub(delta) : histogram.add(delta);
-      histogram = sum.histogram.withHint(histogram.counterResetHint);
-    }
-    points.push({ kind: 'histogram', histogram, hintNamed });
-  }
-  return points;
+  const first: Point = { kind: 'histogram', histogram: parseHistogram(startText), hintNamed };
+  const count = Number(countText ?? 0) + 1;
+  if (deltaText === undefined) return { first, count };
+  const delta = parseHistogram(deltaText);
+  const next = (point: Point): Point => {
+    if (point.kind !== 'histogram') return point;
+    const { histogram } = point;
+    const sum = sign === '-' ? histogram.sub(delta) : histogram.add(delta);
+    return { ...point, histogram: sum.histogram.withHint(histogram.counterResetHint) };
+  };
+  // Histograms that cannot be added are reported with their line.
+  if (count > 1) next(first);
+  return { first, count, next };
 }
 
 const hints: Readonly<Record<string, CounterResetHint>> = {

@@ -2,7 +2,7 @@
 import { dirname } from 'node:path';
 import { decode, decodeYaml } from '../../lib/config/index.ts';
 import { type FloatHistogram, Labels, parseTimestamp } from '../../lib/model/index.ts';
-import { type Point, parseMetric, parsePoints, type SeriesLine } from './series_line.ts';
+import { type Point, parseMetric, parsePoints, parseSequence } from './series_line.ts';
 
 const { field, string, bool, float, duration, list, map, object, fromText } = decode;
 
@@ -29,12 +29,17 @@ export interface QueryCase {
   readonly samples: readonly Sample[];
 }
 
+interface InputSeries {
+  readonly labels: Labels;
+  readonly points: Iterable<Point>;
+}
+
 export interface RuleTest {
   readonly name: string;
   /** Between input samples; 0 means the evaluation interval. */
   readonly intervalMs: number;
   readonly startMs: number;
-  readonly series: readonly SeriesLine[];
+  readonly series: readonly InputSeries[];
   readonly alertCases: readonly AlertCase[];
   readonly queryCases: readonly QueryCase[];
   readonly externalLabels: Readonly<Record<string, string>>;
@@ -64,8 +69,8 @@ const histogram = fromText<FloatHistogram | undefined>(undefined, (text) => {
   return point.histogram;
 });
 
-const inputSeries = object<Pick<SeriesLine, 'labels' | 'points'>>(
-  { labels: field('series', metric), points: field('values', fromText<readonly Point[]>([], parsePoints)) },
+const inputSeries = object<InputSeries>(
+  { labels: field('series', metric), points: field('values', fromText<Iterable<Point>>([], parseSequence)) },
   ({ labels }, report) => {
     if (labels.size === 0) report('series is required', 'series');
   },

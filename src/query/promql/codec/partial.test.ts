@@ -25,7 +25,8 @@ async function partialOf(
   const range = { startMs: 0, endMs: (steps - 1) * 60_000, stepMs: 60_000 };
   const options = { countsSteps: true };
   const partial = await evaluatePartial(engine, text, range, new GivenStorage(series), never, options);
-  return { ...partial, samples: { ...partial.samples, workMs: 1.5 } };
+  const { samplesRead: _, readPerStep: __, ...samples } = partial.samples;
+  return { ...partial, samples: { ...samples, workMs: 1.5 } };
 }
 
 const histogram = new FloatHistogram({
@@ -100,6 +101,20 @@ test('bytes grow with groups and steps, not with series', async () => {
   }
   const bytes = encodePartial(await partialOf('topk(3, x)', series(300), 50)).length;
   assert.ok(bytes <= 200 + 3 * (50 * 8 + 20), `topk: ${bytes} bytes`);
+});
+
+test('the samples read are sent only if they are present, so that 0.4 can decode the rest', async () => {
+  const partial = await partialOf('sum(x)', [columnsOf({ name: 'x', group: 'a', samples: [1, 2] }, 0)], 2);
+  const old = { totalSamples: 9, peakSamples: 1, peakShared: 0, series: 1, workMs: 1 };
+  const steps = { samplesPerStep: Float64Array.of(4, 5) };
+  const read = { samplesRead: 5, readPerStep: Float64Array.of(4, 1) };
+  for (const samples of [
+    old,
+    { ...old, ...steps },
+    { ...old, samplesRead: 5 },
+    { ...old, ...steps, ...read },
+  ])
+    assert.deepEqual(decodePartial(encodePartial({ ...partial, samples })).samples, samples);
 });
 
 test('a payload with too many cells is refused before memory is allocated', async () => {

@@ -4,7 +4,7 @@
  *     version, op, startMs, stepMs (64-bit floats), varint steps, texts of warnings and infos, in version 4 notes of pairs,
  *     varints of the samples looked at, the most held at once, of these the shared ones, the series read; ms of work (64-bit
  *     float),
- *     1 and a varint of the samples looked at for each step, or 0,
+ *     flags: with 1 a varint of the samples looked at for each step, with 2 a varint of the samples read, with both also of each step,
  *     1 and the parameter of all steps or 0, the label that values become,
  *     varint groups, table of the groups' labels and then of all members' labels, per group: dropName, state
  *
@@ -226,15 +226,21 @@ function readPairNotes(reader: ByteReader): PairNote[] {
   }));
 }
 
+const hasSteps = 1;
+const hasReads = 2;
+
 function writeSamples(writer: ByteWriter, samples: SampleStats): void {
-  const { totalSamples, peakSamples, peakShared, series, workMs, samplesPerStep } = samples;
+  const { totalSamples, peakSamples, peakShared, series, workMs, samplesPerStep, samplesRead } = samples;
   writer.varint(totalSamples);
   writer.varint(peakSamples);
   writer.varint(peakShared);
   writer.varint(series);
   writer.f64(workMs);
-  writer.u8(samplesPerStep === undefined ? 0 : 1);
+  writer.u8((samplesPerStep === undefined ? 0 : hasSteps) | (samplesRead === undefined ? 0 : hasReads));
   for (const count of samplesPerStep ?? []) writer.varint(count);
+  if (samplesRead === undefined) return;
+  writer.varint(samplesRead);
+  for (const step of samplesPerStep?.keys() ?? []) writer.varint(samples.readPerStep?.[step] ?? 0);
 }
 
 function readSamples(reader: ByteReader, steps: number): SampleStats {
@@ -247,8 +253,13 @@ function readSamples(reader: ByteReader, steps: number): SampleStats {
   };
   if (totals.peakShared > totals.peakSamples || !(totals.workMs >= 0))
     throw new ByteFormatError('counts of samples that can not be');
-  if (reader.u8() === 0) return totals;
-  const samplesPerStep = new Float64Array(steps);
-  for (let step = 0; step < steps; step++) samplesPerStep[step] = reader.varint();
-  return { ...totals, samplesPerStep };
+  const flags = reader.u8();
+  if (flags > (hasSteps | hasReads)) throw new ByteFormatError('unknown counts of samples');
+  const perStep = (): Float64Array => Float64Array.from({ length: steps }, () => reader.varint());
+  return {
+    ...totals,
+    ...((flags & hasSteps) !== 0 && { samplesPerStep: perStep() }),
+    ...((flags & hasReads) !== 0 && { samplesRead: reader.varint() }),
+    ...(flags === (hasSteps | hasReads) && { readPerStep: perStep() }),
+  };
 }

@@ -164,11 +164,10 @@ export class QueryContext extends Pace {
   }
 
   /** The query's statistics so far, including an evaluator's counts. */
-  stats({ total, perStep }: SampleCounts): SampleStats {
+  stats(counts: SampleCounts): SampleStats {
     const { peak, peakShared } = this.#held;
     const workMs = this.#clock.monotonicMs() - this.#startedMs;
-    const stats = { totalSamples: total, peakSamples: peak, peakShared, series: this.#series, workMs };
-    return perStep === undefined ? stats : { ...stats, samplesPerStep: perStep };
+    return { ...counts.stats, peakSamples: peak, peakShared, series: this.#series, workMs };
   }
 
   countSeries(series: number): void {

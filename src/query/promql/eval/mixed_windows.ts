@@ -75,6 +75,7 @@ export function* runMixedWindows(
   let windowMax = 0;
   let size = 0;
   let read = 0;
+  let countedTo = 0;
   for (let step = 0; step < grid.steps; step++) {
     if (read >= samplesBetweenPauses) {
       read = 0;
@@ -86,7 +87,11 @@ export function* runMixedWindows(
     read += size;
     if (size > windowMax) windowMax = size;
     if (size === 0) continue;
-    counts.addAt(step, size);
+    counts.queried.addAt(step, size);
+    // The size of all samples up to the window's end.
+    const end = floats.to + (sizes[histograms.to] as number);
+    if (range.isSubquery !== true) counts.read.addAt(step, Math.min(size, end - countedTo));
+    countedTo = end;
     for (let i = 0; i < args.length; i++) stepArgs[i] = args[i]?.[step] as number;
     const result = kernel(window, stepArgs, notes);
     if (result === undefined) continue;

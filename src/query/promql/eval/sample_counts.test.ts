@@ -75,6 +75,36 @@ test('samples are counted as Prometheus counts them, at each step and in all, an
   }
 });
 
+test('a sample counts as read at the first step that needs it', async () => {
+  const read: readonly [query: string, perStep: number[]][] = [
+    ['1', [0, 0, 0]],
+    ['sum(c)', [3, 3, 3]],
+    ['c @ 600', [3, 0, 0]],
+    ['rate(c[5m])', [15, 3, 3]],
+    ['rate(c[5m] @ 600)', [15, 0, 0]],
+    ['mad_over_time(c[5m])', [15, 3, 3]],
+    ['sum_over_time(c[20s] offset 30s)', [0, 0, 0]],
+    ['sum_over_time(c[30s])', [3, 3, 3]],
+    ['rate(h[5m])', [10, 2, 2].map((n) => n * histogramSamples)],
+    ['sum_over_time(c[4m:1m])', [12, 3, 3]],
+    ['sum_over_time(c[4m:1m] offset 2m)', [12, 3, 3]],
+    ['sum_over_time(c[4m:1m] @ 600)', [12, 0, 0]],
+    ['max_over_time(rate(c[5m])[2m:1m])', [18, 3, 3]],
+    // Inner steps between two windows are left out.
+    ['sum_over_time(c[20s:10s])', [6, 6, 6]],
+  ];
+  for (const [query, perStep] of read) {
+    const total = perStep.reduce((a, b) => a + b);
+    const { samplesRead, readPerStep = [] } = await counted(query);
+    assert.deepEqual([samplesRead, [...readPerStep]], [total, perStep], query);
+    const { stats } = await engine.evaluate(query, range, { storage: storage() }, never);
+    assert.equal(stats.samples.samplesRead, total, query);
+  }
+  const sparse = { ...range, endMs: 16 * minuteMs, stepMs: 3 * minuteMs };
+  const { stats } = await engine.evaluate('rate(c[2m])', sparse, { storage: storage() }, never);
+  assert.equal(stats.samples.samplesRead, 18);
+});
+
 test('windows that are a result count once, of a subquery what its steps look at', async () => {
   const at = { ...range, startMs: range.endMs, instant: true };
   assert.deepEqual(

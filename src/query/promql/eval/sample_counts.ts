@@ -1,21 +1,22 @@
 /**
- * Counts the samples that a query reads, as Prometheus does: each value of a selector at each step, the whole range
- * of a range selector at each step, and of a subquery only what its ranges cover. A histogram counts by its size.
+ * Counts the samples of a query as Prometheus does. The *queried* ones are each value of a selector at each step, the whole
+ * range of a range selector at each step, and of a subquery only what its ranges cover. The *read* ones count a sample of a range
+ * only at the first step that has it, and of a subquery what its selectors read. A histogram counts by its size.
  * Whole columns are counted at once, and single steps only on request.
  */
 import type { SampleStats, StepSeries } from '../types.ts';
+import type { Grid } from './grid.ts';
 import { histogramSize } from './values.ts';
 
-export class SampleCounts {
+class Tally {
   total = 0;
-  /** One element a step of the query. */
+  /** One element a step. */
   readonly perStep: Float64Array | undefined;
 
-  constructor(perStep?: Float64Array) {
-    this.perStep = perStep;
+  constructor(steps: number | undefined) {
+    this.perStep = steps === undefined ? undefined : new Float64Array(steps);
   }
 
-  /** So many at one step. */
   addAt(step: number, samples: number): void {
     this.total += samples;
     if (this.perStep !== undefined) this.perStep[step] = (this.perStep[step] as number) + samples;
@@ -33,24 +34,88 @@ export class SampleCounts {
     }
   }
 
-  /** Windows over floats, samples `from[step] <= i < to[step]`, which are `count` over all steps. */
-  addWindows(from: Int32Array, to: Int32Array, count: number): void {
-    this.total += count;
+  addAll(total: number, steps: Float64Array | undefined): void {
+    this.total += total;
     const { perStep } = this;
-    if (perStep === undefined) return;
-    for (let step = 0; step < perStep.length; step++) {
-      perStep[step] = (perStep[step] as number) + (to[step] as number) - (from[step] as number);
+    if (perStep === undefined || steps === undefined) return;
+    for (let step = 0; step < perStep.length; step++)
+      perStep[step] = (perStep[step] as number) + (steps[step] ?? 0);
+  }
+}
+
+/** Windows over floats, with the samples `from[step] <= i < to[step]`. */
+interface CountedWindows {
+  readonly from: Int32Array;
+  readonly to: Int32Array;
+  readonly samples: number;
+  readonly distinctSamples: number;
+}
+
+type Counted = Pick<SampleStats, 'totalSamples' | 'samplesPerStep' | 'samplesRead' | 'readPerStep'>;
+
+export class SampleCounts {
+  readonly queried: Tally;
+  readonly read: Tally;
+
+  /** A tally with a number of steps also counts each of them. */
+  constructor(steps?: number, readSteps: number | undefined = steps) {
+    this.queried = new Tally(steps);
+    this.read = new Tally(readSteps);
+  }
+
+  /** Samples that one step reads and uses. */
+  addAt(step: number, samples: number): void {
+    this.queried.addAt(step, samples);
+    this.read.addAt(step, samples);
+  }
+
+  addWindows(windows: CountedWindows, areRead: boolean): void {
+    const { queried, read } = this;
+    if (queried.perStep === undefined && read.perStep === undefined) {
+      queried.total += windows.samples;
+      if (areRead) read.total += windows.distinctSamples;
+      return;
+    }
+    const { from, to } = windows;
+    for (let step = 0, readTo = 0; step < from.length; step++) {
+      const first = from[step] as number;
+      const end = to[step] as number;
+      if (end === first) continue;
+      queried.addAt(step, end - first);
+      if (areRead) read.addAt(step, end - Math.max(first, readTo));
+      readTo = end;
     }
   }
 
   /** Adds another worker's counts for the same query and steps. */
-  addStats({ totalSamples, samplesPerStep }: SampleStats): void {
-    this.total += totalSamples;
-    const { perStep } = this;
-    if (perStep === undefined || samplesPerStep === undefined) return;
-    for (let step = 0; step < perStep.length; step++) {
-      perStep[step] = (perStep[step] as number) + (samplesPerStep[step] ?? 0);
+  addStats({ totalSamples, samplesPerStep, samplesRead = 0, readPerStep }: Counted): void {
+    this.queried.addAll(totalSamples, samplesPerStep);
+    this.read.addAll(samplesRead, readPerStep);
+  }
+
+  /**
+   * Adds what a subquery has read on the grid `inner`. Each inner step counts at the first of `windows` that has it, and not at all
+   * between two of them. `windows` are the right edges.
+   */
+  addSubquery({ read }: SampleCounts, inner: Grid, windows: Grid, rangeMs: number): void {
+    let rest = read.total;
+    for (const [i, samples] of read.perStep?.entries() ?? []) {
+      const timeMs = inner.startMs + i * inner.stepMs;
+      const step = Math.max(0, Math.ceil((timeMs - windows.startMs) / windows.stepMs));
+      if (timeMs > windows.startMs + step * windows.stepMs - rangeMs) this.read.addAt(step, samples);
+      rest -= samples;
     }
+    this.read.addAt(0, rest);
+  }
+
+  get stats(): Counted {
+    const { queried, read } = this;
+    return {
+      totalSamples: queried.total,
+      samplesRead: read.total,
+      ...(queried.perStep && { samplesPerStep: queried.perStep }),
+      ...(read.perStep && { readPerStep: read.perStep }),
+    };
   }
 }
 
@@ -106,15 +171,17 @@ export interface HeldMark {
 /** Merges the counts of two workers that read different series for one part of a query. */
 export function joinStats(a: SampleStats, b: SampleStats): SampleStats {
   const peakShared = Math.max(a.peakShared, b.peakShared);
-  const counts = new SampleCounts(a.samplesPerStep === undefined ? undefined : a.samplesPerStep.slice());
-  counts.total = a.totalSamples;
+  const counts = new SampleCounts(a.samplesPerStep?.length);
+  counts.addStats(a);
   counts.addStats(b);
+  const { totalSamples, samplesPerStep } = counts.stats;
   return {
-    totalSamples: counts.total,
+    ...(a.samplesRead === undefined && b.samplesRead === undefined
+      ? { totalSamples, ...(samplesPerStep && { samplesPerStep }) }
+      : counts.stats),
     peakSamples: a.peakSamples - a.peakShared + b.peakSamples - b.peakShared + peakShared,
     peakShared,
     series: a.series + b.series,
     workMs: a.workMs + b.workMs,
-    ...(counts.perStep === undefined ? {} : { samplesPerStep: counts.perStep }),
   };
 }

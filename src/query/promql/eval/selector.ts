@@ -67,7 +67,10 @@ async function eachSelected(
   let taken: Taken;
   const takeStepped = (series: StepSeries, count: number): void => {
     if (count === 0) return;
-    evaluator.counts.addSeries(series, count);
+    const { queried, read } = evaluator.counts;
+    queried.addSeries(series, count);
+    if (shift.atMs === undefined) read.addSeries(series, count);
+    else read.addAt(0, Math.ceil(count / grid.steps));
     context.hold(count);
     taken = take(series);
   };

@@ -156,6 +156,17 @@ export class StepWindows {
     return this.#samples;
   }
 
+  /** The samples that are in any window. */
+  get distinctSamples(): number {
+    const { from, to, firstStep, endStep } = this;
+    if (endStep <= firstStep) return 0;
+    let samples = (to[endStep - 1] as number) - (from[firstStep] as number);
+    if (this.#grid.stepMs <= this.rangeMs) return samples;
+    for (let step = firstStep + 1; step < endStep; step++)
+      samples -= Math.max(0, (from[step] as number) - (to[step - 1] as number));
+    return samples;
+  }
+
   get lastCount(): number {
     const last = this.to.length - 1;
     return last < 0 ? 0 : (this.to[last] as number) - (this.from[last] as number);

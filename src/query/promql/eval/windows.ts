@@ -43,6 +43,8 @@ export interface RangeShape {
   readonly extension?: Extension;
   /** How far beyond the range an extended window looks. */
   readonly lookbackMs: number;
+  /** Its samples are computed, so they do not count as read. */
+  readonly isSubquery?: boolean;
 }
 
 export interface RangeVector extends RangeShape {
@@ -159,9 +161,13 @@ export function rangeSource(expr: Expr, evaluator: Evaluator): RangeSource {
     isRaw: false,
     each: async (take) => {
       if (grid.steps === 0) return;
+      const { counts, grid: outer } = evaluator;
+      const hasGaps = outer.steps > 1 && outer.stepMs > range.rangeMs;
+      const inner = new SampleCounts(undefined, hasGaps || counts.read.perStep ? grid.steps : undefined);
       await evaluator.context.insideSubquery(() =>
-        evaluator.on(grid).each(node.expr, (one) => take(withoutResetHints(toColumns(one, times)))),
+        evaluator.on(grid, inner).each(node.expr, (one) => take(withoutResetHints(toColumns(one, times)))),
       );
+      counts.addSubquery(inner, grid, { ...outer, startMs: lookupMs(outer, range.shift, 0) }, range.rangeMs);
     },
   };
 }
@@ -195,6 +201,7 @@ function subqueryShape(
     lookbackMs: options.lookbackMs,
     shift: shiftOf(node, times),
     rangeMs: resolveDuration(node.range, times, 'positive'),
+    isSubquery: true,
   };
   return { range, grid, times: stepTimes(grid) };
 }
@@ -273,6 +280,7 @@ export function* runWindows(
   let windowMax = 0;
   let count = 0;
   let read = 0;
+  let countedTo = 0;
   for (let step = 0; step < grid.steps; step++) {
     if (read >= samplesBetweenPauses) {
       read = 0;
@@ -282,7 +290,9 @@ export function* runWindows(
     read += window.count;
     if (window.count > windowMax) windowMax = window.count;
     if (window.count === 0) continue;
-    counts.addAt(step, window.count);
+    counts.queried.addAt(step, window.count);
+    if (range.isSubquery !== true) counts.read.addAt(step, window.to - Math.max(window.from, countedTo));
+    countedTo = window.to;
     for (let i = 0; i < args.length; i++) stepArgs[i] = args[i]?.[step] as number;
     if (!kernel(window, stepArgs)) continue;
     values[step] = window.result;
