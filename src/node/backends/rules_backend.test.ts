@@ -3,11 +3,12 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import fc from 'fast-check';
 import Fastify from 'fastify';
-import { parse } from 'yaml';
+import { parse, stringify } from 'yaml';
 import { RuleCatalog, RuleEditor } from '../../actors/index.ts';
+import type { RuleGroupView } from '../../alerts/rules/index.ts';
 import { RuleGroupStore } from '../../alerts/state/index.ts';
 import { ControlState } from '../../cluster/testing/control_state.ts';
-import { systemClock as clock, Registry, silentLogger } from '../../lib/base/index.ts';
+import { atOnce, systemClock as clock, Registry, silentLogger } from '../../lib/base/index.ts';
 import { scopeText } from '../../lib/model/index.ts';
 import {
   type Access,
@@ -18,10 +19,12 @@ import {
   ruleOwners,
   sha256,
 } from '../../server/access/index.ts';
-import { httpServerOptions, prometheusApi } from '../../server/api/index.ts';
+import { httpServerOptions, prometheusApi, type RulesFilter } from '../../server/api/index.ts';
 import { WebSettings } from '../../server/web/index.ts';
 import { ruleFileChecks } from '../config/config_files.ts';
 import { rulesBackend } from './rules_backend.ts';
+import { rulesPage } from './rules_page.ts';
+import { groupsIn } from './scoped_views.ts';
 
 const users = {
   root: { role: 'admin' },
@@ -38,6 +41,8 @@ const group = (name = 'g', more: object = {}): string =>
 
 class Api {
   readonly state = new ControlState();
+  /** What the workers report. */
+  running: RuleGroupView[] = [];
   readonly audited: string[] = [];
   readonly #store = new RuleGroupStore({
     keyed: (space) => ({
@@ -73,7 +78,14 @@ class Api {
     } as never);
     const rules = rulesBackend({} as never, { services: () => this } as never);
     const others = {
-      backend: { remote: {} },
+      backend: {
+        remote: {},
+        rules: async (filter: RulesFilter) => {
+          const { scope } = filter;
+          const visible = scope ? atOnce(groupsIn(scope, this.running, new Map())) : this.running;
+          return { data: Buffer.from(JSON.stringify(rulesPage(visible, filter))) };
+        },
+      },
       remoteWrite: { acceptedMessages: [] },
       otlp: {},
       registry: new Registry(),
@@ -154,6 +166,82 @@ test('groups are created, read and deleted as the clients of Mimir expect, and c
   await api.send('root POST /n', group('g', { partial_response_strategy: 'WARN' }));
   assert.deepEqual(await api.read('root GET /n/g'), JSON.parse(group('g', { partial_data: 'evaluate' })));
   assert.deepEqual(await api.read('root GET /n/g', { 'user-agent': 'Grafana/12' }), JSON.parse(group()));
+});
+
+const grafana = { 'user-agent': 'Grafana/12.1.0' };
+
+test('Grafana sees the groups of files and operator objects, and cannot change them', async (context) => {
+  const api = await new Api().start(context);
+  const rule = (team: string) => ({ alert: 'Down', expr: 'up == 0', for: '1m', labels: { team } });
+  const rules = ['shop', 'bank'].map((team) => ({
+    type: 'alerting',
+    name: 'Down',
+    query: 'up == 0',
+    duration: 60,
+    labels: { team },
+  }));
+  api.running = [
+    { file: '/etc/r.yml', name: 'f', interval: 30, rules },
+    { file: 'ns/object', source: 'operator', name: 'o', interval: 30, rules },
+    { file: 'n', source: 'api', tenant: 'eu', name: 'foreign', interval: 30, rules },
+    { file: 'n', source: 'api', name: 'deleted', interval: 30, rules },
+  ] as never;
+  const shown = (name: string) => ({ name, interval: '30s', rules: [rule('shop'), rule('bank')] });
+  await api.send('root POST /n', group(), grafana);
+  assert.deepEqual(await api.read('root GET', grafana), {
+    n: [JSON.parse(group()), shown('foreign')],
+    '/etc/r.yml': [shown('f')],
+    'ns/object': [shown('o')],
+  });
+  assert.deepEqual(await api.read('shop GET /%2Fetc%2Fr.yml/f', grafana), {
+    ...shown('f'),
+    rules: [rule('shop')],
+  });
+  assert.deepEqual(await api.read('root GET'), { n: [JSON.parse(group())] });
+  const before = api.state.snapshot();
+  for (const [line, body, reason] of [
+    ['POST /%2Fetc%2Fr.yml', group('f'), 'comes from the rule file /etc/r.yml'],
+    ['POST /%2Fetc%2Fr.yml', group('renamed'), 'comes from the rule file /etc/r.yml'],
+    ['DELETE /ns%2Fobject/o', undefined, 'comes from the Kubernetes object ns/object'],
+    ['POST /n', group('foreign'), 'belongs to another tenant'],
+  ])
+    assert.match(await api.send(`root ${line}`, body, grafana), new RegExp(`^403 .*read-only.*${reason}`));
+  assert.deepEqual(api.state.snapshot(), before);
+  assert.match(await api.send('root DELETE /n/g', undefined, grafana), /^202/);
+});
+
+test('Grafana gets only fields that it knows, and saving keeps the others', async (context) => {
+  const api = await new Api().start(context);
+  const hidden = {
+    labels: { team: 'shop', page: 'no' },
+    limit: 5,
+    query_offset: '1m',
+    partial_data: 'evaluate',
+  };
+  await api.send('root POST /n', group('g', hidden));
+  const rules = [{ alert: 'Down', expr: 'up == 0', labels: hidden.labels }];
+  assert.deepEqual(await api.read('root GET /n/g', grafana), { name: 'g', rules });
+  const added = { record: 'r', expr: 'up' };
+  let last: object = added;
+  for (const [namespace, name] of [
+    ['n', 'g'],
+    ['moved', 'renamed'],
+  ]) {
+    const text = stringify({ name, interval: '2m', rules: [...rules, last] }, { version: '1.1' });
+    last = { ...added, labels: { ...hidden.labels } };
+    assert.match(await api.send(`root POST /${namespace}`, text, grafana), /^202/);
+    assert.deepEqual(await api.read(`root GET /${namespace}/${name}`), {
+      name,
+      interval: '2m',
+      ...hidden,
+      rules: [{ alert: 'Down', expr: 'up == 0' }, added],
+    });
+  }
+  assert.match(
+    await api.send('root POST /n', group(), grafana),
+    /^400 the label team belongs to the whole group/,
+  );
+  assert.match(await api.send('root POST /n', 'text', grafana), /^400/);
 });
 
 test('texts are read back unchanged', async (context) => {

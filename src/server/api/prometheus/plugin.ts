@@ -88,16 +88,8 @@ function registerCors(app: FastifyInstance, origin: PrometheusApiOptions['corsOr
  * httpServerOptions.
  */
 export const prometheusApi: FastifyPluginAsync<PrometheusApiOptions> = async (app, options) => {
-  const {
-    backend,
-    clock,
-    remoteWrite,
-    otlp,
-    corsOrigin,
-    registry,
-    rules,
-    isRulesApiEnabled: isEnabled = false,
-  } = options;
+  const { backend, clock, remoteWrite, otlp, corsOrigin, registry, rules } = options;
+  const isEnabled = options.isRulesApiEnabled ?? false;
   registerBodyParsers(app);
   countRequests(app, registry);
   if (options.metricUse !== undefined) countMetricUse(app, options.metricUse);
@@ -151,7 +143,13 @@ export const prometheusApi: FastifyPluginAsync<PrometheusApiOptions> = async (ap
     { prefix: '/prometheus/api/v1' },
   );
   if (rules !== undefined)
-    await app.register(rulerRoutes, { backend: rules, isEnabled, clock, prefix: '/prometheus/config/v1' });
+    await app.register(rulerRoutes, {
+      backend: rules,
+      running: (filter, signal) => backend.rules(filter, signal),
+      isEnabled,
+      clock,
+      prefix: '/prometheus/config/v1',
+    });
   refuseTheRest();
 };
 

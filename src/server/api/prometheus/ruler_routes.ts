@@ -11,6 +11,7 @@ import { ApiError, statusOfError } from '../errors.ts';
 import { plainError, statusOf } from '../refusals.ts';
 import { clientSignal, sendJson } from '../respond.ts';
 import type { RulePath, RulesBackend } from '../rules_backend.ts';
+import { GrafanaRules, type RunningRules } from './grafana_rules.ts';
 
 /** A group is parsed on the control thread. */
 const bodyBytesMax = 128 * 1024;
@@ -20,12 +21,22 @@ const noGroup = 'group does not exist';
 
 interface RulerOptions {
   readonly backend: RulesBackend;
+  readonly running: RunningRules;
   readonly isEnabled: boolean;
   readonly clock: Clock;
 }
 
 const authorOf = (request: FastifyRequest): RuleAuthor => permitOf(request).author ?? {};
 const pathOf = (request: FastifyRequest): RulePath => request.params as RulePath;
+
+function grafanaOf(
+  request: FastifyRequest,
+  reply: FastifyReply,
+  { backend, running }: RulerOptions,
+): GrafanaRules | undefined {
+  if (request.headers['user-agent']?.startsWith('Grafana/') !== true) return undefined;
+  return new GrafanaRules(backend, running, permitOf(request), clientSignal(request, reply));
+}
 
 /** A label with replaced characters would miss its route, so other encodings are refused. */
 function bodyText(request: FastifyRequest): string {
@@ -56,7 +67,7 @@ export const rulerRoutes: FastifyPluginAsync<RulerOptions> = async (app, options
       );
   });
   registerReads(app, options);
-  registerChanges(app, options.backend);
+  registerChanges(app, options);
 };
 
 function sendFailure(reply: FastifyReply, error: unknown): FastifyReply {
@@ -97,21 +108,19 @@ function toYaml(value: unknown): string {
   );
 }
 
-function registerReads(app: FastifyInstance, { backend, clock }: RulerOptions): void {
+function registerReads(app: FastifyInstance, options: RulerOptions): void {
+  const { backend, clock } = options;
   const wantsJson = (request: FastifyRequest): boolean => request.headers.accept === 'application/json';
   const sendYaml = (reply: FastifyReply, text: string): FastifyReply =>
     reply.header('content-type', 'application/yaml').send(Buffer.from(text));
-  const find = async (request: FastifyRequest): ReturnType<RulesBackend['list']> => {
-    const groups = await backend.list(authorOf(request), pathOf(request));
-    // Grafana refuses the whole response if it has a field that Mimir lacks.
-    if (request.headers['user-agent']?.startsWith('Grafana/') !== true) return groups;
-    return groups.map((group) => ({ ...group, document: { ...group.document, partial_data: undefined } }));
-  };
+  const find = (request: FastifyRequest, reply: FastifyReply): ReturnType<RulesBackend['list']> =>
+    grafanaOf(request, reply, options)?.list(pathOf(request)) ??
+    backend.list(authorOf(request), pathOf(request));
   for (const url of ['/rules', '/rules/:namespace']) {
     app.get(url, needs.ruleViewer, async (request, reply) => {
       const pace = new Pace(clock, clientSignal(request, reply));
       const namespaces = Array.from(
-        Map.groupBy(await find(request), ({ namespace }) => namespace),
+        Map.groupBy(await find(request, reply), ({ namespace }) => namespace),
         ([name, groups]) => [name, groups.map(({ document }) => document)] as const,
       );
       if (wantsJson(request)) return sendJson(reply, JSON.stringify(Object.fromEntries(namespaces)));
@@ -127,7 +136,7 @@ function registerReads(app: FastifyInstance, { backend, clock }: RulerOptions): 
     });
   }
   app.get('/rules/:namespace/:group', needs.ruleViewer, async (request, reply) => {
-    const [found] = await find(request);
+    const [found] = await find(request, reply);
     if (found === undefined) throw new ApiError('not_found', noGroup);
     return wantsJson(request)
       ? sendJson(reply, JSON.stringify(found.document))
@@ -135,7 +144,8 @@ function registerReads(app: FastifyInstance, { backend, clock }: RulerOptions): 
   });
 }
 
-function registerChanges(app: FastifyInstance, backend: RulesBackend): void {
+function registerChanges(app: FastifyInstance, options: RulerOptions): void {
+  const { backend } = options;
   const accept = (request: FastifyRequest, reply: FastifyReply, path: RulePath): FastifyReply => {
     const parts = Object.entries({ tenant: authorOf(request).tenant, ...path }).filter(([, value]) => value);
     auditNotes.set(request, { subject: parts.map((part) => part.join('=')).join(' ') });
@@ -143,12 +153,15 @@ function registerChanges(app: FastifyInstance, backend: RulesBackend): void {
   };
   app.post('/rules/:namespace', needs.editor('save_rule_group'), async (request, reply) => {
     const { namespace = '' } = pathOf(request);
-    const group = await backend.save(authorOf(request), namespace, bodyText(request));
+    const text = bodyText(request);
+    const completed = await grafanaOf(request, reply, options)?.complete(namespace, text);
+    const group = await backend.save(authorOf(request), namespace, completed ?? text);
     return accept(request, reply, { namespace, group });
   });
   for (const url of ['/rules/:namespace', '/rules/:namespace/:group']) {
     app.delete(url, needs.editor('delete_rule_groups'), async (request, reply) => {
       const path = pathOf(request);
+      await grafanaOf(request, reply, options)?.assertDeletable(path);
       if ((await backend.delete(authorOf(request), path)) > 0) return accept(request, reply, path);
       throw new ApiError('not_found', path.group === undefined ? 'group namespace does not exist' : noGroup);
     });
