@@ -194,6 +194,7 @@ test('a huge target is stored whole and lets others in meanwhile', { timeout: 12
   const alone = { control: undefined as never, peers: undefined as never, moves: undefined as never };
   const replication = new Replication(view, hosted, {
     ...alone,
+    onAhead: () => undefined,
     system,
     clock,
     random: seededRandom(1),

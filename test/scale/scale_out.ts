@@ -32,8 +32,6 @@ const sentText = 'Replica caught up';
 /** Slow enough to be interrupted. */
 const slowly = ['--cluster.max-move-rate=400KB'];
 const faultsShown = 8;
-/** Series without their names would be the same ones, so they can't be counted at once. */
-const storedExpr = 'sum(sum_over_time(scrape_samples_scraped[2h])) + sum(count_over_time(preloaded[2h]))';
 
 class ScaleOut {
   readonly #cluster: ProcessCluster;
@@ -89,19 +87,15 @@ class ScaleOut {
 
   /** Each of the newcomers' shares is sent once, or has to be sent back once: that is what can't be less. */
   async #step(what: string, change: () => Promise<void>): Promise<void> {
-    const [stored, sentBefore, complete, incomplete] = [
-      await this.#stored(),
-      this.#sent(),
-      this.#complete,
-      this.#incomplete,
-    ];
+    const { shards } = await clusterView(this.#next().url);
+    const [sentBefore, complete, incomplete] = [this.#sent(), this.#complete, this.#incomplete];
     const beganMs = performance.now();
     await change();
     const seconds = ((performance.now() - beganMs) / 1000).toFixed(1);
-    const ideal = (stored * copies * this.#options.newcomers) / this.#cluster.nodes.length;
+    const ideal = (shards.length * copies * this.#options.newcomers) / this.#cluster.nodes.length;
     const ratio = (this.#sent() - sentBefore) / ideal;
     this.#options.report(
-      `${what}: ${seconds} s, ${ratio.toFixed(2)} times the samples sent that have to be elsewhere; ` +
+      `${what}: ${seconds} s, ${ratio.toFixed(2)} times the shards sent that have to be elsewhere; ` +
         `${this.#complete - complete} complete answers, ${this.#incomplete - incomplete} that say what they lack`,
     );
     if (!this.#options.kills && ratio > 1.3)
@@ -117,23 +111,11 @@ class ScaleOut {
     }
   }
 
-  /** All samples that there are, before anything moves. */
-  async #stored(): Promise<number> {
-    return until(
-      'the number of samples',
-      async () => {
-        const response = await query(this.#next().url, storedExpr);
-        return response.status === 'success' ? Number(response.data.result[0]?.value[1]) : undefined;
-      },
-      { withinMs: changeMs },
-    );
-  }
-
   #sent(): number {
     const lines = this.#cluster.nodes.flatMap((node) => node.logLines());
     return lines
       .filter((line) => line.includes(sentText))
-      .reduce((sum, line) => sum + Number(/ samples=(\d+)/.exec(line)?.[1] ?? 0), 0);
+      .reduce((sum, line) => sum + Number(/ wholeShards=(\d+)/.exec(line)?.[1] ?? 0), 0);
   }
 
   /**

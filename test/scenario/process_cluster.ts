@@ -114,6 +114,16 @@ export class ProcessNode implements ScenarioNode {
     };
   }
 
+  /** The node must be stopped, both now and for the returned function, which puts the copy back. */
+  copyDisk(): () => void {
+    const kept = `${this.#data}-copy`;
+    cpSync(this.#data, kept, { recursive: true });
+    return () => {
+      rmSync(this.#data, { recursive: true });
+      renameSync(kept, this.#data);
+    };
+  }
+
   /** The node must be stopped. */
   loseDisk(): void {
     rmSync(this.#data, { recursive: true });

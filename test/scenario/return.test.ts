@@ -6,12 +6,6 @@ import { cluster as clusterView, query, settledTime } from '../harness/api.ts';
 import { allCopied, untilUp } from './main_job.ts';
 import { ProcessCluster, type ProcessNode } from './process_cluster.ts';
 
-/** Generous: the machine may be busy. */
-const changeMs = 60_000;
-/** A replica that was not in sync this long ago cannot know what others missed. */
-const memoryMs = 32_000;
-/** Since then a node may have been in sync. */
-const beginTexts = ['Node started', 'Removed a lagging replica', 'Replica joined the in-sync set'];
 const sentText = 'Replica caught up';
 
 let cluster: ProcessCluster;
@@ -21,23 +15,6 @@ before(async () => {
 });
 
 after(() => cluster.close());
-
-/**
- * A node that has just started knows only of shards that were empty then, and on a busy machine replicas may have
- * lagged.
- */
-async function allWereInSync(nodes: readonly ProcessNode[]): Promise<void> {
-  await until(
-    'nobody new or late for a while',
-    () => {
-      const lines = nodes.flatMap((node) => node.logLines());
-      const begins = lines.filter((line) => beginTexts.some((text) => line.includes(text)));
-      const times = begins.map((line) => Date.parse(/^time=(\S+)/.exec(line)?.[1] ?? ''));
-      return Promise.resolve(times.every((timeMs) => Date.now() - timeMs > memoryMs) ? true : undefined);
-    },
-    { withinMs: 3 * changeMs + memoryMs },
-  );
-}
 
 /** The sum of a field over all that the nodes have sent to others that lacked something. */
 function sent(nodes: readonly ProcessNode[], field: string): number {
@@ -62,17 +39,16 @@ async function scrapes(
   return Number(response.data.result[0]?.value[1] ?? 0);
 }
 
-test('a node that was down for seconds catches up without a shard being copied', async (context) => {
+test('a node that was down for seconds catches up without a shard being copied', async () => {
   try {
     const [first, second, third] = cluster.nodes;
     assert.ok(first !== undefined && second !== undefined && third !== undefined);
     await untilUp(cluster);
-    await allWereInSync(cluster.nodes);
     const fromSeconds = await settledTime(third.url);
     await allCopied(cluster);
     const others = [first, third];
-    const samplesBefore = sent(others, 'samples');
-    const recordsBefore = sent(others, 'records');
+    const wholeBefore = sent(others, 'wholeShards');
+    const resumedBefore = sent(others, 'resumedShards');
 
     await second.kill();
     const inFlight = { fromSeconds, toSeconds: Date.now() / 1000 };
@@ -82,10 +58,8 @@ test('a node that was down for seconds catches up without a shard being copied',
     });
     await second.start();
     await allCopied(cluster);
-    const records = sent(others, 'records') - recordsBefore;
-    context.diagnostic(`${records} records were sent`);
-    assert.ok(records > 0);
-    assert.equal(sent(others, 'samples') - samplesBefore, 0);
+    assert.ok(sent(others, 'resumedShards') > resumedBefore);
+    assert.equal(sent(others, 'wholeShards'), wholeBefore);
 
     const atSeconds = await settledTime(third.url);
     const expected = await until('a complete answer', () => scrapes(third, inFlight, atSeconds));

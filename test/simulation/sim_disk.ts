@@ -51,6 +51,13 @@ export class SimDisk {
     return this.#entries.at(-1)?.term ?? this.#snapshot?.lastTerm ?? 0;
   }
 
+  copy(): SimDisk {
+    const copy = new SimDisk(this.#forgetful);
+    [copy.#bootstrap, copy.#hardState, copy.#snapshot] = [this.#bootstrap, this.#hardState, this.#snapshot];
+    copy.#entries = [...this.#entries];
+    return copy;
+  }
+
   load(): StoredRaft {
     return { hardState: this.#hardState, snapshot: this.#snapshot, entries: [...this.#entries] };
   }

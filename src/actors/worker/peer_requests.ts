@@ -35,6 +35,8 @@ interface Parts {
   readonly executions: Pick<Executions, 'run'>;
   /** Applies replication frames, and skips those of other workers' shards. */
   readonly replicate: (frames: Uint8Array) => Promise<Uint8Array>;
+  /** Compares stamps, for shards of that number of splits. */
+  readonly probe: (request: Uint8Array, splits: number) => Promise<Uint8Array>;
   /** Responds to an anti-entropy request. */
   readonly compare: (request: Uint8Array) => Promise<Uint8Array>;
   readonly control: ActorRef<ControlMessage>;
@@ -61,8 +63,11 @@ export class PeerRequests {
   async #route(request: ChannelRequest, context: RequestContext): Promise<readonly Uint8Array[]> {
     const { view, hosted, peers, clock } = this.#parts;
     const { splits = 0 } = request;
-    if (!view.isAt(splits)) await view.awaitSplits(splits, context.signal);
-    if (!view.isAt(splits)) throw splitError();
+    // Nodes that start together compare their stamps before either has a table.
+    if (!view.isAt(splits) && request.kind !== requestKinds.probe) {
+      await view.awaitSplits(splits, context.signal);
+      if (!view.isAt(splits)) throw splitError();
+    }
     if (request.shards.every((shard) => hosted.isMine(shard))) return [await this.#handle(request, context)];
     const responses = await peers.toOwnWorkers(request, context.signal);
     const bytes = responses.reduce((sum, { length }) => sum + length, 0);
@@ -78,6 +83,8 @@ export class PeerRequests {
         return this.#append(request);
       case requestKinds.replicate:
         return this.#replicate(request);
+      case requestKinds.probe:
+        return this.#parts.probe(request.payload, request.splits ?? 0);
       case compareKind:
         return deletionFence.pass(() => compare(request.payload), request.lastDeletion);
       default:

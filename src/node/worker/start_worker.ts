@@ -160,18 +160,18 @@ export async function startWorker(
   const select = selector(replicasFor, engine);
   const router = new Router(view, hosted, peers, clock, random, select, minInSync, log);
   const { timeoutMs: queryTimeoutMs, memoryMax = 0 } = limits;
-  const moves = new Moves(view, hosted, control, clock);
+  const moves = new Moves(view, hosted, shared);
   const notesOf = (store: ShardReader) => remoteStorage.handoffNotes(store).concat(writerNotes(store));
   const handOver = new Handoff(view, hosted, router, { ...shared, peers, moves, queryTimeoutMs, notesOf });
-  const replication = new Replication(view, hosted, { ...shared, system, moves, peers });
-  const shareBlock = blockSharer(view, hosted, handOver);
+  const sharding = { ...shared, view, hosted, peers, shareBlock: blockSharer(view, hosted, handOver) };
+  const replication = new Replication(view, hosted, { ...sharding, system, moves, onAhead: handOver.offer });
   const resendNotes = (times: Float64Array) => remoteStorage.resendNotes(times);
-  const antiEntropy = new AntiEntropy({ ...shared, view, hosted, router, peers, shareBlock, resendNotes });
-  const cache = createQueryCache((settings.queryCacheBytes ?? 0) / layout.workers, { clock, registry });
+  const antiEntropy = new AntiEntropy({ ...sharding, router, resendNotes });
+  const cache = createQueryCache((settings.queryCacheBytes ?? 0) / layout.workers, shared);
   const parts = {
     ...{ connections, replication, antiEntropy, moves, bucket },
     splitter: new ShardSplitter({ ...shared, view, hosted, replication }),
-    repair: startRepair(index, settings, { ...deps, ...shared, view, hosted, antiEntropy, disk, bucket }),
+    repair: startRepair(index, settings, { ...deps, ...sharding, antiEntropy, disk, bucket }),
     ...{ view, hosted, router, handOver, deletionFence: new DeletionFence(view, hosted, clock) },
     ...startScraping({ ...deps, ...shared, system, view, hosted, router, replicasFor, engine }, settings),
     queries: new Queries(engine, replicasFor, { clock, cache }),
@@ -236,6 +236,7 @@ function servePeers(
     received: new ReceivedWrites(view, hosted, router, clock),
     executions: new Executions({ ...parts, open: (shards) => ShardsView.of(hosted.readable(shards)) }),
     replicate: (frames) => followed.take(frames),
+    probe: (request, splits) => followed.probe(request, splits),
     compare: (request) => antiEntropy.answer(request),
   });
 }

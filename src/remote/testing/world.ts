@@ -12,6 +12,7 @@ import {
   type ShardStore,
 } from '../../storage/tsdb/index.ts';
 import { batchOf, storeOptions } from '../../storage/tsdb/testing/fixtures.ts';
+import { followRecords } from '../../storage/tsdb/testing/following.ts';
 import { MemoryDisk } from '../../storage/tsdb/testing/memory_engine.ts';
 import { RemoteWriter } from '../write/remote_writer.ts';
 
@@ -103,8 +104,7 @@ export class TestNode {
       const { batch, epoch } = batches.batchOf(record);
       await follower.append(batch, { epoch, isReplica: true });
     };
-    for (const record of this.store.definitions()) void send(record);
-    this.store.setReplicator(send);
+    void followRecords(this.store, send);
   }
 
   /** Stops sending and replicating without storing a position. */

@@ -33,7 +33,7 @@ test('owners send shards to new replicas, and nodes with a pending handoff send 
       [3, 'b', 'a', true, false],
     ],
   );
-  const sent = { from: 'a', to: 'b', bytesTotal: 100 };
+  const sent = { from: 'a', to: 'b', bytesTotal: 100, bytesPerSecond: 20 };
   const progress = withProgress(movements, [
     { ...sent, shard: 1, bytesDone: 40, secondsLeft: 3, worker: 1, bytesPerSecond: 20 },
     { ...sent, shard: 5, bytesDone: 0, secondsLeft: 3, worker: 1, bytesPerSecond: 20 },

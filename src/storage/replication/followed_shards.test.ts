@@ -8,15 +8,15 @@ import {
   type AppendOptions,
   type AppendOutcome,
   type BlockCopy,
+  type BlockOptions,
   emptyOutcome,
   openStoreDirectory,
-  type PassOn,
   type ShardStore,
 } from '../tsdb/index.ts';
 import { batchOf, type Row, storeOptions } from '../tsdb/testing/fixtures.ts';
 import { MemoryDisk } from '../tsdb/testing/memory_engine.ts';
 import { decodeStatuses, encodeFrames, encodeStatuses, type ReplicaFrame } from './frames.ts';
-import { ReplicaNode } from './testing/replica_node.ts';
+import { ReplicaNode, syncWithoutData } from './testing/replica_node.ts';
 
 const beginMs = 1_700_000_000_000;
 
@@ -47,13 +47,17 @@ class World {
     shard: 0,
     stats: () => ({ series: this.series }),
     setReplicator: () => undefined,
-    definitions: () => [],
+    metadata: () => new Map(),
+    lastSequence: 0,
+    ...syncWithoutData,
     append: (_: WriteBatch, options: AppendOptions) => {
+      options.precondition?.();
+      options.onAdmitted?.(emptyOutcome());
       this.appends.push({ ...Promise.withResolvers<AppendOutcome>(), ...options });
       return this.appends.at(-1)?.promise;
     },
     hasBlock: async (head: Uint8Array) => `${Buffer.from(head)}` === 'known',
-    receiveBlock: async (head: Uint8Array, passOn?: PassOn) => {
+    receiveBlock: async (head: Uint8Array, { passOn }: BlockOptions) => {
       if (`${Buffer.from(head)}` === 'known') return undefined;
       return { put: async () => undefined, end: () => passOn?.({ head } as BlockCopy) };
     },
@@ -92,12 +96,12 @@ class World {
     return decodeStatuses(await statuses).get(0);
   }
 
-  /** What the shard was told to append: the epochs, with `late` for handed-off data. */
+  /** What the shard was told to append: the epochs, with `handed off` for what it does not take as a follower. */
   appended(outcome: Partial<ReturnType<typeof emptyOutcome>> | Error = {}): string[] {
-    return this.appends.splice(0).map(({ resolve, reject, epoch, bypassOutOfOrder }) => {
+    return this.appends.splice(0).map(({ resolve, reject, epoch, isReplica }) => {
       if (outcome instanceof Error) reject(outcome);
       else resolve({ ...emptyOutcome(), ...outcome });
-      return `${epoch}${bypassOutOfOrder ? ' late' : ''}`;
+      return `${epoch}${isReplica ? '' : ' handed off'}`;
     });
   }
 }
@@ -113,7 +117,7 @@ test('records are appended in their order, and acknowledged when all are stored'
     { bytes: plain },
   );
   await world.turn();
-  assert.deepEqual(world.appended(), ['1', '7 late', '1']);
+  assert.deepEqual(world.appended(), ['1', '7', '1']);
   assert.equal(await taken, 'ok');
 });
 
@@ -154,8 +158,23 @@ test('samples that hit a limit or failed to be written are not acknowledged', as
     const taken = world.take({ kind: 'begin' }, { bytes: defining });
     await world.turn();
     world.appended(outcome);
-    assert.equal(await taken, 'failed');
+    assert.equal(await taken, 'unknownStream');
+    assert.equal(await world.take({ bytes: plain }), 'unknownStream', 'the stream has ended');
   }
+});
+
+test('a numbered frame is stored once, and not after a gap', async () => {
+  const world = new World();
+  world.table({});
+  const frames = [
+    { kind: 'begin', bytes: Uint8Array.of(0), place: { index: 0 } },
+    { bytes: defining, place: { index: 1 } },
+  ] as const;
+  const taken = [world.take(...frames), world.take(...frames)];
+  await world.turn();
+  assert.deepEqual([world.appended(), await Promise.all(taken)], [['1'], ['ok', 'ok']]);
+  assert.equal(await world.take({ bytes: plain, place: { index: 3 } }), 'unknownStream');
+  assert.deepEqual(world.appended(), []);
 });
 
 test('records of a past epoch, or of a shard that this node does not replicate, are refused', async () => {
@@ -253,7 +272,7 @@ test('the owner accepts handed-off blocks from one node at a time, once all awai
   assert.equal(await take('piece', 7, 'b'), 'ok');
   assert.deepEqual(world.passed, []);
   assert.equal(await take('blockEnd', 7, 'b'), 'ok');
-  assert.deepEqual(world.passed, ['b', 'b'], 'before and after it is stored');
+  assert.deepEqual(world.passed, ['b']);
   assert.equal(await take('block', 8, 'c'), 'ok');
   world.isPassedOn = false;
   assert.equal(await take('blockEnd', 8, 'c'), 'noBlock');

@@ -1,9 +1,10 @@
 /** Passes the frames from other nodes to this worker's ShardActors, unless they come from a former owner. */
 import { type Clock, CodedError, type Logger } from '../../lib/base/index.ts';
 import type { ClusterView, HostedShards } from '../shards/index.ts';
-import { warnUnstored } from './frame_receiver.ts';
+import { warnUnstored } from './block_receiver.ts';
 import { blockKinds, decodeFrames, encodeStatuses, type FrameStatus, type ReplicaFrame } from './frames.ts';
 import type { Replication } from './replication.ts';
+import { emptyReplica, type Probe, type ProbeResult, respondToProbes } from './sync/probe.ts';
 
 /** A second less than the owner waits: after a timeout it sends the frames of all shards again. */
 const responseDeadlineMs = 4_000;
@@ -11,6 +12,8 @@ const responseDeadlineMs = 4_000;
 const storeDeadlineMs = 3_600_000;
 /** How long the table may take that the sender has already. */
 const newerTableMs = 1_000;
+
+type Shards = Pick<HostedShards, 'host' | 'isMine' | 'hasData' | 'splits'>;
 
 interface Deps {
   readonly clock: Clock;
@@ -20,12 +23,12 @@ interface Deps {
 
 export class FollowedShards {
   readonly #view: ClusterView;
-  readonly #hosted: Pick<HostedShards, 'host' | 'isMine'>;
+  readonly #hosted: Shards;
   readonly #deps: Deps;
   /** Shards that are still storing records, or blocks, after the response deadline. Retries would only add to them. */
   readonly #clogged = new Set<string>();
 
-  constructor(view: ClusterView, hosted: Pick<HostedShards, 'host' | 'isMine'>, deps: Deps) {
+  constructor(view: ClusterView, hosted: Shards, deps: Deps) {
     this.#view = view;
     this.#hosted = hosted;
     this.#deps = deps;
@@ -41,6 +44,20 @@ export class FollowedShards {
       }),
     );
     return encodeStatuses(statuses);
+  }
+
+  /** Resolves with the encoded results for this worker's shards, if its stores have that number of splits. */
+  probe(request: Uint8Array, splits: number): Promise<Uint8Array> {
+    const hosted = this.#hosted;
+    return respondToProbes(request, async (probe: Probe) => {
+      const { shard, purpose } = probe;
+      if (!hosted.isMine(shard) || hosted.splits.length !== splits || this.#view.isSplitting)
+        return undefined;
+      if (purpose !== 'handoff' && !hosted.hasData(shard)) return emptyReplica;
+      await hosted.host(shard);
+      const actor = this.#deps.replication.actors.get(shard);
+      return actor?.ask<ProbeResult>((replyTo) => ({ type: 'probe', probe, replyTo }), responseDeadlineMs);
+    });
   }
 
   async #takeAll(shard: number, frames: ReplicaFrame[]): Promise<FrameStatus> {

@@ -1,20 +1,10 @@
-/** Stores the frames that a ShardActor receives: records and blocks from the owner, or blocks handed off to the owner. */
+/** Stores the frames that a ShardActor receives: from the owner, or from a node that hands off to the owner. */
 
-import { type Clock, CodedError, errorText, type Logger, noteStreamed } from '../../lib/base/index.ts';
-import { decodeWriteBatch } from '../../lib/model/index.ts';
-import { runtimeErrorCodes } from '../../lib/runtime/index.ts';
-import type { ClusterView } from '../shards/index.ts';
-import { decompressSamples } from '../shards/index.ts';
-import {
-  type AppendOutcome,
-  type BlockCopy,
-  type BlockIntake,
-  isSplitError,
-  type PassOn,
-  ReplicaBatches,
-  type ShardStore,
-} from '../tsdb/index.ts';
+import { ByteReader, type Logger } from '../../lib/base/index.ts';
+import { type BlockCopy, hasStamp, readStampVector, type ShardStore } from '../tsdb/index.ts';
+import { BlockReceiver, warnUnstored } from './block_receiver.ts';
 import { blockKinds, type FrameStatus, type ReplicaFrame } from './frames.ts';
+import { type InboundDeps, InboundStream } from './inbound_stream.ts';
 
 /** A replica that was down for long receives thousands of records at once; other work gets a turn after this many. */
 const appendsAtOnce = 250;
@@ -24,156 +14,132 @@ const knownPerActiveMax = 4;
 /** How long another node's handoff waits for a silent sender. */
 const handoffTurnMs = 10_000;
 
-interface Deps {
-  readonly view: ClusterView;
-  readonly clock: Clock;
+interface Deps extends InboundDeps {
   readonly log: Logger;
-  /** Sends a block to the followers, before and after it `isStored`. */
-  readonly passOn: (copy: BlockCopy, isStored: boolean) => Promise<void>;
-}
-
-export function warnUnstored(log: Logger, shard: number, error: unknown): void {
-  const code = error instanceof CodedError ? error.code : undefined;
-  // The store has logged that its disk refuses writes.
-  if (code === 'store_failed') return;
-  // The node is stopping, or the shard has left it.
-  if (code === runtimeErrorCodes.stopped || isSplitError(error)) return;
-  log.warn({ shard, err: errorText(error) }, 'Failed to store replicated samples');
+  /** Sends a block to the followers that writes wait for. */
+  readonly passOn: (copy: BlockCopy) => Promise<void>;
+  /** Resolves when they have everything that is here. */
+  readonly barrier: () => Promise<void>;
 }
 
 export class FrameReceiver {
   readonly #store: ShardStore;
   readonly #deps: Deps;
-  #stream: { readonly number: number; readonly batches: ReplicaBatches; seriesMax: number } | undefined;
-  /** The store takes one block at a time. */
-  #block: { readonly intake: BlockIntake; readonly stream: number; lastFrameMs: number } | undefined;
-  /** The handed-off block, once the followers have it. */
-  #passedOn: BlockCopy | undefined;
+  readonly #blocks: BlockReceiver;
+  #stream: InboundStream | undefined;
+  #seriesMax = knownSeriesMin;
 
   constructor(store: ShardStore, deps: Deps) {
     this.#store = store;
     this.#deps = deps;
+    this.#blocks = new BlockReceiver(store, deps);
   }
 
   /** Resolves when the frames are in the WAL. Of a block's frames, the last decides the status. */
   async take(frames: readonly ReplicaFrame[]): Promise<FrameStatus> {
     const [first, ...rest] = frames;
+    if (first?.kind === 'handOver') return this.#takeHandedOff(first, rest);
+    const stored: Promise<unknown>[] = [];
     let status: FrameStatus = 'ok';
-    if (first?.kind === 'handOver') {
-      for (const frame of rest) status = await this.#takeHandedOff(frame, first.dataEpoch);
-      return status;
-    }
-    const appends: Promise<AppendOutcome>[] = [];
     let isUnknown = false;
     for (const frame of frames) {
-      const append = blockKinds.has(frame.kind) ? undefined : this.#append(frame);
-      if (blockKinds.has(frame.kind)) status = await this.#takeBlock(frame, 0);
-      // A later frame may begin the next stream, so the rest is read anyway.
-      if (append === 'unknownStream') isUnknown = true;
-      if (append === undefined || append === 'unknownStream') continue;
-      // It may fail when nothing awaits it any more.
-      append.catch(() => undefined);
-      if (appends.push(append) % appendsAtOnce === 0) await append;
+      if (blockKinds.has(frame.kind))
+        status = await this.#blocks.take(frame, 0, { origin: frame.place === undefined ? {} : 'none' });
+      else if (frame.kind === 'begin') isUnknown = !this.#begin(frame) || isUnknown;
+      else {
+        // A later frame may begin the next stream, so the rest is read anyway.
+        const stream = this.#streamOf(frame);
+        isUnknown ||= stream === undefined;
+        if (stream === undefined) continue;
+        const taken = this.#takeInto(stream, frame);
+        if (stored.push(taken) % appendsAtOnce === 0 || stream.applied < stream.received)
+          isUnknown = !(await taken) || isUnknown;
+      }
     }
-    if (isUnknown) return 'unknownStream';
-    const outcomes = await Promise.all(appends);
+    if (isUnknown || (await Promise.all(stored)).includes(false)) return 'unknownStream';
     this.#forgetGoneSeries();
-    return outcomes.some(({ limited }) => limited > 0) ? 'failed' : status;
+    return status;
   }
 
-  #append({
-    kind,
-    stream,
-    bytes,
-    dataEpoch,
-    lastDeletion = 0,
-  }: ReplicaFrame): Promise<AppendOutcome> | 'unknownStream' | undefined {
-    const nowMs = this.#deps.clock.nowMs();
-    if (kind === 'begin') {
-      this.#stream = { number: stream, batches: new ReplicaBatches(), seriesMax: knownSeriesMin };
-      return undefined;
+  /** False if this replica no longer has the stamps that it reported. */
+  #begin({ stream, place, bytes }: ReplicaFrame): boolean {
+    if (place !== undefined) {
+      // The message has arrived twice.
+      if (this.#stream?.number === stream) return true;
+      this.#store.syncTarget.startStamping();
+      const { stamps } = this.#store.syncSource;
+      const reported = [...readStampVector(new ByteReader(bytes))];
+      if (!reported.every(([writer, number]) => hasStamp(stamps, { writer, number }))) return false;
     }
-    const missedDeletions = () => this.#deps.view.deletions.after(lastDeletion);
-    if (kind === 'batch')
-      return this.#store.append(decodeWriteBatch(decompressSamples(bytes)), {
-        epoch: dataEpoch,
-        nowMs,
-        bypassOutOfOrder: true,
-        missedDeletions,
-      });
-    if (this.#stream?.number !== stream) return 'unknownStream';
-    try {
-      const { batch, epoch } = this.#stream.batches.batchOf(decompressSamples(bytes));
-      return this.#store.append(batch, { epoch, nowMs, isReplica: true, missedDeletions });
-    } catch (error) {
-      if (!(error instanceof CodedError) || error.code !== 'bad_batch') throw error;
-      warnUnstored(this.#deps.log, this.#store.shard, error);
-      return 'unknownStream';
-    }
+    this.#stream = new InboundStream(stream, this.#store, this.#deps);
+    this.#seriesMax = knownSeriesMin;
+    return true;
   }
 
-  /** The owner begins a stream with its active series when it hears that this one is unknown. */
-  #forgetGoneSeries(): void {
+  #streamOf({ stream: number, kind, place }: ReplicaFrame): InboundStream | undefined {
     const stream = this.#stream;
-    if (stream === undefined || stream.batches.seriesCount < stream.seriesMax) return;
-    stream.seriesMax = Math.max(knownSeriesMin, this.#store.stats().series * knownPerActiveMax);
-    if (stream.batches.seriesCount >= stream.seriesMax) this.#stream = undefined;
+    if (stream?.number === number) return (place?.index ?? 0) <= stream.received ? stream : undefined;
+    // Release 0.4.0 sends batches outside its streams.
+    return kind === 'batch' && place === undefined
+      ? new InboundStream(number, this.#store, this.#deps)
+      : undefined;
   }
 
-  /** Like a record, a handed-off block is acknowledged once all awaited followers have it. */
-  async #takeHandedOff(frame: ReplicaFrame, placedSince: number): Promise<FrameStatus> {
-    const { view, passOn } = this.#deps;
-    const isOwner = (): boolean =>
-      view.owns(frame.shard) && view.table.shards[frame.shard]?.epoch === frame.epoch;
+  /** Resolves with whether the frame is stored. If not, the stream has ended. */
+  #takeInto(stream: InboundStream, frame: ReplicaFrame): Promise<boolean> {
+    const isRepeated = frame.place !== undefined && frame.place.index < stream.received;
+    return (isRepeated ? stream.last : stream.take(frame)).then(
+      () => true,
+      (error: unknown) => {
+        if (this.#stream === stream) {
+          this.#stream = undefined;
+          warnUnstored(this.#deps.log, frame.shard, error);
+        }
+        return false;
+      },
+    );
+  }
+
+  /** The owner begins another stream when it hears that this one is unknown. */
+  #forgetGoneSeries(): void {
+    const known = this.#stream?.batches.seriesCount ?? 0;
+    if (known < this.#seriesMax) return;
+    this.#seriesMax = Math.max(knownSeriesMin, this.#store.stats().series * knownPerActiveMax);
+    if (known >= this.#seriesMax) this.#stream = undefined;
+  }
+
+  /** Like a write, what is handed off is acknowledged once all awaited followers have it. */
+  async #takeHandedOff(
+    { shard, epoch, dataEpoch: placedSince }: ReplicaFrame,
+    frames: readonly ReplicaFrame[],
+  ): Promise<FrameStatus> {
+    const { view, passOn, barrier } = this.#deps;
+    const isOwner = (): boolean => view.owns(shard) && view.table.shards[shard]?.epoch === epoch;
     if (!isOwner()) return 'stale';
     // Queries with this node's table would treat series as complete that now span two shards.
     if (view.isProvisional || placedSince > view.placedSince) return 'failed';
-    const status = await this.#takeBlock(frame, handoffTurnMs, async (received) => {
-      const copy = { ...received, lastDeletion: frame.lastDeletion ?? 0 };
-      await passOn(copy, false);
-      this.#passedOn = copy;
-    });
-    const passedOn = this.#passedOn;
-    this.#passedOn = undefined;
-    if (passedOn !== undefined && status === 'ok') await passOn(passedOn, true);
-    // A block accepted as a former owner, or without followers, does not count.
+    const stream = new InboundStream(0, this.#store, this.#deps, true);
+    const stored: Promise<unknown>[] = [];
+    let status: FrameStatus = 'ok';
+    for (const frame of frames) {
+      const { kind, lastDeletion = 0 } = frame;
+      if (!isOwner()) return 'stale';
+      if (blockKinds.has(kind))
+        status = await this.#blocks.take(frame, handoffTurnMs, {
+          passOn: (copy) => passOn({ ...copy, lastDeletion }),
+        });
+      else if (kind !== 'begin') {
+        const taken = stream.take(frame);
+        // It may fail when nothing awaits it any more.
+        taken.catch(() => undefined);
+        if (stored.push(taken) % appendsAtOnce === 0 || stream.applied < stream.received) await taken;
+      }
+    }
+    await Promise.all(stored);
+    const last = frames.at(-1)?.kind;
+    if (last !== 'block' && last !== 'piece') await barrier();
+    // What a former owner has accepted, or one without followers, does not count.
     if (!isOwner()) return 'stale';
     return view.isProvisional ? 'failed' : status;
-  }
-
-  /** The sender of another block keeps its turn until it has been silent for `turnMs`. */
-  async #takeBlock(
-    { shard, stream, kind, bytes, lastDeletion = 0 }: ReplicaFrame,
-    turnMs: number,
-    passOn?: PassOn,
-  ): Promise<FrameStatus> {
-    const nowMs = this.#deps.clock.monotonicMs();
-    const block = this.#block;
-    let status: FrameStatus = 'ok';
-    try {
-      if (kind === 'block') {
-        if (block !== undefined && block.stream !== stream && nowMs - block.lastFrameMs < turnMs)
-          return 'failed';
-        // The sender has to apply the deletions up to the start of the intake. Later ones cover the block with tombstones.
-        const isBehind = (): boolean => lastDeletion < this.#deps.view.deletions.appliedTo(this.#store);
-        if (isBehind()) return (await this.#store.hasBlock(bytes)) ? 'hasBlock' : 'noBlock';
-        const intake = await this.#store.receiveBlock(bytes, passOn);
-        if (intake !== undefined && isBehind()) return 'noBlock';
-        if (intake !== undefined) this.#block = { intake, stream, lastFrameMs: nowMs };
-        return intake === undefined ? 'hasBlock' : 'ok';
-      }
-      // The end frame may arrive twice.
-      if (block?.stream !== stream)
-        return kind === 'blockEnd' && (await this.#store.hasBlock(bytes)) ? 'hasBlock' : 'noBlock';
-      block.lastFrameMs = nowMs;
-      noteStreamed(bytes.length);
-      if (kind === 'piece') return await block.intake.put(bytes).then(() => 'ok');
-      await block.intake.end(bytes);
-    } catch (error) {
-      warnUnstored(this.#deps.log, shard, error);
-      status = 'noBlock';
-    }
-    if (this.#block?.stream === stream) this.#block = undefined;
-    return status;
   }
 }

@@ -3,6 +3,7 @@
  * node makes one call for a hundred records.
  */
 import { ByteReader, ByteWriter, CodedError } from '../../lib/base/index.ts';
+import { type ForeignOrigin, readStamp, writeStamp } from '../tsdb/index.ts';
 
 /** The index is the wire value. */
 const frameKinds = [
@@ -14,9 +15,13 @@ const frameKinds = [
   'piece',
   'blockEnd',
   'handOver',
+  'headPart',
+  'blockMark',
+  'merge',
+  'adopt',
 ] as const;
 
-type FrameKind = (typeof frameKinds)[number];
+export type FrameKind = (typeof frameKinds)[number];
 
 /** Frames that a block comes in. */
 export const blockKinds: ReadonlySet<FrameKind> = new Set(['block', 'piece', 'blockEnd']);
@@ -28,16 +33,20 @@ export interface ReplicaFrame {
   /** The owner picks a new one whenever the receiver has to forget its series IDs. */
   readonly stream: number;
   /**
-   * `begin`: starts a stream, no payload. `definitions`: the labels of series IDs. `record`: a record of the owner's
+   * `begin`: starts a stream, with the stamps that the receiver has reported. `definitions`: the labels of series IDs. `record`: a record of the owner's
    * WAL. `batch`: older data, an encoded write batch under `dataEpoch`, merged at any age. `block`: the header of a
    * block that follows in pieces; the end frame repeats it. All frames of a block share a stream that no other block
    * uses. `handOver`: the following frames are a handoff to the shard's owner, from a node that has known the series
-   * placement since table version `dataEpoch`.
+   * placement since table version `dataEpoch`. `headPart`: series with their chunks. `blockMark`: the time range of
+   * blocks that are sent beside the stream. `merge`: the sender's stamps, all of which the receiver now has. `adopt`:
+   * the same, and they stand for the receiver's data from before the upgrade too.
    */
   readonly kind: FrameKind;
   readonly dataEpoch: number;
   /** Of a record, batch or block: the number of the last deletion that was applied to its samples. Default 0. */
   readonly lastDeletion?: number;
+  /** From cluster version 0.5: the frame's place in its stream, from 0, and the stamp that stands for its samples. */
+  readonly place?: ({ readonly index: number } & ForeignOrigin) | undefined;
   readonly bytes: Uint8Array;
 }
 
@@ -54,6 +63,8 @@ export type FrameStatus = (typeof frameStatuses)[number];
 const formatVersion = 1;
 /** In a frame's kind: `lastDeletion` follows. */
 const deletionFlag = 0x80;
+/** In a frame's kind: `place` follows. */
+const placeFlag = 0x40;
 
 /** Reused for most messages, including the pieces of blocks; larger ones get a buffer of their own. */
 const shared = new ByteWriter(1 << 14);
@@ -61,10 +72,10 @@ const sharedBytesMax = 1 << 19;
 
 const noBytes = new Uint8Array();
 
-type Target = Pick<ReplicaFrame, 'shard' | 'epoch' | 'stream'>;
+export type FrameTarget = Pick<ReplicaFrame, 'shard' | 'epoch' | 'stream'>;
 
 export function frameOf(
-  target: Target,
+  target: FrameTarget,
   kind: FrameKind,
   bytes: Uint8Array = noBytes,
   lastDeletion = 0,
@@ -82,17 +93,18 @@ export function frameOf(
 
 /** The result is valid until the next call. */
 export function encodeFrames(frames: readonly ReplicaFrame[]): Uint8Array<ArrayBuffer> {
-  const size = frames.reduce((sum, { bytes }) => sum + bytes.length + 40, 8);
+  const size = frames.reduce((sum, { bytes }) => sum + bytes.length + 64, 8);
   const writer = size > sharedBytesMax ? new ByteWriter(size) : shared;
   writer.reset();
   writer.u8(formatVersion);
   writer.varint(frames.length);
-  for (const { shard, epoch, stream, kind, dataEpoch, lastDeletion, bytes } of frames) {
+  for (const { shard, epoch, stream, kind, dataEpoch, lastDeletion, place, bytes } of frames) {
     writer.varint(shard);
     writer.varint(epoch);
     writer.varint(stream);
-    writer.u8(frameKinds.indexOf(kind) | (lastDeletion ? deletionFlag : 0));
+    writer.u8(frameKinds.indexOf(kind) | (lastDeletion ? deletionFlag : 0) | (place ? placeFlag : 0));
     if (lastDeletion) writer.varint(lastDeletion);
+    if (place) writePlace(writer, place);
     writer.varint(dataEpoch);
     writer.block(bytes);
   }
@@ -106,13 +118,14 @@ export function decodeFrames(bytes: Uint8Array): ReplicaFrame[] {
     for (let left = reader.varint(); left > 0; left--) {
       const [shard, epoch, stream] = [reader.varint(), reader.varint(), reader.varint()];
       const bits = reader.u8();
-      const kind = named(frameKinds, bits & ~deletionFlag);
+      const kind = named(frameKinds, bits & ~(deletionFlag | placeFlag));
       const lastDeletion = (bits & deletionFlag) === 0 ? 0 : reader.varint();
       frames.push({
         shard,
         epoch,
         stream,
         kind,
+        ...((bits & placeFlag) !== 0 && { place: readPlace(reader) }),
         dataEpoch: reader.varint(),
         lastDeletion,
         bytes: reader.block(),
@@ -120,6 +133,19 @@ export function decodeFrames(bytes: Uint8Array): ReplicaFrame[] {
     }
     return frames;
   });
+}
+
+type Place = NonNullable<ReplicaFrame['place']>;
+
+function writePlace(into: ByteWriter, { index, stamp, isStamped }: Place): void {
+  into.varint(index);
+  into.u8(stamp === undefined ? 0 : isStamped === true ? 2 : 1);
+  if (stamp !== undefined) writeStamp(into, stamp);
+}
+
+function readPlace(reader: ByteReader): Place {
+  const [index, kind] = [reader.varint(), reader.u8()];
+  return { index, stamp: kind === 0 ? undefined : readStamp(reader), isStamped: kind === 2 };
 }
 
 export function encodeStatuses(statuses: ReadonlyMap<number, FrameStatus>): Uint8Array<ArrayBuffer> {

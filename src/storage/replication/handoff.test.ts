@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { Registry } from 'prom-client';
-import { singleEntry } from '../../cluster/index.ts';
+import { clusterVersions, singleEntry } from '../../cluster/index.ts';
 import { CodedError, seededRandom, silentLogger } from '../../lib/base/index.ts';
 import { Labels, WriteBatchBuilder } from '../../lib/model/index.ts';
 import { DeterministicScheduler, TestInbox } from '../../lib/runtime/testing/index.ts';
@@ -12,6 +12,7 @@ import type { BlockCopy, ExportedBatch, ShardStore } from '../tsdb/index.ts';
 import { decodeFrames, encodeStatuses, type FrameStatus } from './frames.ts';
 import { Handoff } from './handoff.ts';
 
+const version04 = clusterVersions['0.5'] - 1;
 const queryTimeoutMs = 120_000;
 
 function batch(epoch: number, value: number): ExportedBatch {
@@ -20,7 +21,7 @@ function batch(epoch: number, value: number): ExportedBatch {
   return { epoch, ...builder.finish() };
 }
 
-/** Node a with data of shard 0. */
+/** Node a with data of shard 0. The cluster is held at version 0.4, where the test can play the owner by its writes. */
 class World {
   readonly scheduler = new DeterministicScheduler(1);
   readonly view = new ClusterView('a', 1, this.scheduler.clock);
@@ -38,7 +39,7 @@ class World {
       isMine: () => true,
       store: () => {
         const samples = this.data.length;
-        return { stats: () => ({ samples }), copy: () => this.data } as unknown as ShardStore;
+        return { shard: 0, stats: () => ({ samples }), copy: () => this.data } as unknown as ShardStore;
       },
       change: async (_, { type }) => {
         if (type === 'barrier') return void this.events.push('settled');
@@ -70,7 +71,7 @@ class World {
       control: this.control,
       random: seededRandom(1),
       peers: inboxPeers(this.control),
-      moves: { begin: () => undefined, awaitBudget: () => Promise.resolve() },
+      moves: { expect: () => undefined, awaitBudget: () => Promise.resolve() },
       queryTimeoutMs,
     },
   );
@@ -85,7 +86,12 @@ class World {
   ): void {
     const others = holders.filter((holder) => holder !== owner);
     const entry = singleEntry(owner, epoch, others);
-    this.view.update({ self: 'a', table: { version: ++this.#version, shards: [entry] }, live });
+    this.view.update({
+      self: 'a',
+      version: version04,
+      table: { version: ++this.#version, shards: [entry] },
+      live,
+    });
     this.handOver.check();
   }
 
@@ -134,15 +140,15 @@ test('blocks are handed off unchanged, and skipped if the owner has them', async
   world.data = [block('a'), block('b'), batch(3, 3)];
   world.table('b', 4, ['b', 'a']);
   const sent: string[] = [];
-  const responses: readonly FrameStatus[] = ['hasBlock', 'failed', 'ok', 'ok', 'ok', 'hasBlock'];
+  const responses: readonly FrameStatus[] = ['hasBlock', 'failed', 'ok', 'ok', 'hasBlock'];
   for (const response of responses) {
     await world.scheduler.runFor(200);
     const [message] = world.control.takeAll();
     assert.ok(message?.type === 'replicate' && message.nodeId === 'b');
-    const [handOver, frame] = decodeFrames(message.frames);
+    const [handOver, ...frames] = decodeFrames(message.frames);
     assert.equal(handOver?.kind, 'handOver');
-    sent.push(`${frame?.kind} ${Buffer.from(frame?.bytes ?? [])}`);
-    assert.equal(frame?.epoch, 4);
+    sent.push(...frames.map(({ kind, bytes }) => `${kind} ${Buffer.from(bytes)}`));
+    assert.equal(frames[0]?.epoch, 4);
     message.replyTo.ok([encodeStatuses(new Map([[0, response]]))]);
   }
   assert.deepEqual(sent, ['block a', 'block b', 'block b', 'piece b1', 'piece b2', 'blockEnd b']);
@@ -263,9 +269,9 @@ test('local data that the shard table does not list is declared and then handed 
 test('nothing counts as declared under an old or provisional table', async () => {
   const world = new World();
   const table = { version: 7, shards: [singleEntry('a', 4)] };
-  world.view.update({ self: 'a', table, live: ['a'], isProvisional: true });
+  world.view.update({ self: 'a', version: version04, table, live: ['a'], isProvisional: true });
   await assert.rejects(world.handOver.declareAll(7, 1), { code: 'shard_unavailable' });
-  world.view.update({ self: 'a', table, live: ['a', 'b'] });
+  world.view.update({ self: 'a', version: version04, table, live: ['a', 'b'] });
   await assert.rejects(world.handOver.declareAll(8, 1), { code: 'shard_unavailable' });
   world.view.update({
     self: 'a',
@@ -324,7 +330,13 @@ test('records stored for an owner without a quorum are handed off, whatever was 
   const table = (holders: readonly string[], version: number): void => {
     const entry = { ...singleEntry('b', 4, holders), replicas: ['b', 'a'] };
     const unlisted = ['a'];
-    world.view.update({ self: 'a', table: { version, shards: [entry] }, live: ['a', 'b'], unlisted });
+    world.view.update({
+      self: 'a',
+      version: version04,
+      table: { version, shards: [entry] },
+      live: ['a', 'b'],
+      unlisted,
+    });
     world.handOver.check();
   };
   table(['a'], 7);
@@ -356,7 +368,12 @@ test('a replica that has completed its handoff is reported once', async () => {
   world.table('b', 4, ['b', 'a']);
   assert.equal(await world.reports(), 1);
   const entry = { ...singleEntry('b', 4), replicas: ['b', 'a'] };
-  world.view.update({ self: 'a', table: { version: 99, shards: [entry] }, live: ['a', 'b'] });
+  world.view.update({
+    self: 'a',
+    version: version04,
+    table: { version: 99, shards: [entry] },
+    live: ['a', 'b'],
+  });
   world.handOver.check();
   assert.equal(await world.reports(), 0);
 });

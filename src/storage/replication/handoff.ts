@@ -1,7 +1,7 @@
 /**
- * Hands off the data of shards that another node owns now: blocks unchanged, and the rest as writes under their
- * original epoch. Both merge at any age. Once the owner has acknowledged a whole shard, the Raft group is told to
- * stop reading it here. The local data is deleted later, after every query that may still read it.
+ * Hands off what a shard's owner lacks. If the table lists the handoff, the Raft group is then told to stop reading the shard
+ * here, and a node that is no replica deletes its data after every query that may still read it. A replica also hands off
+ * records that were never acknowledged, without the table.
  */
 
 import { dataNodes, type ShardEntry } from '../../cluster/index.ts';
@@ -19,11 +19,14 @@ import type { Router } from '../ingest/index.ts';
 import type { ClusterView, ControlMessage, HostedShards } from '../shards/index.ts';
 import { actorErrorCodes, isListed } from '../shards/index.ts';
 import type { BlockCopy, ExportedBatch, ShardReader } from '../tsdb/index.ts';
+import { handOffAll } from './compat/handoff_0_4.ts';
 import { assertDeletable } from './invariants.ts';
 import type { Moves } from './moves.ts';
-import { type BlockDeps, sendBlock } from './sent_blocks.ts';
+import { OwnerSync } from './sync/owner_sync.ts';
+import { type BlockDeps, sendBlock } from './sync/sent_blocks.ts';
 
-const samplesPerBatch = 20_000;
+/** About what a sample takes in a batch. */
+const sampleBytes = 20;
 /** Most shards are small, and each takes several round trips. */
 const shardsAtOnce = 4;
 /** How long a query may outlive its timeout. */
@@ -39,7 +42,7 @@ interface Deps extends BlockDeps {
   readonly log: Logger;
   readonly registry: Registry;
   readonly control: ActorRef<ControlMessage>;
-  readonly moves: Pick<Moves, 'begin' | 'awaitBudget'>;
+  readonly moves: Pick<Moves, 'expect' | 'awaitBudget'>;
   /** How long a query may run, and so still read handed-off data. */
   readonly queryTimeoutMs: number;
   /** The shard's unsent remote write positions, for the owner to continue from. */
@@ -62,6 +65,8 @@ export class Handoff {
   readonly #given = new Map<number, number>();
   /** Shards that are being handed off, unless this node has owned them since. */
   readonly #giving = new Set<number>();
+  /** Shards of which this replica has records that the owner lacks. */
+  readonly #offered = new Set<number>();
   #isReporting = false;
   #timesShared = 0;
   /** Shards for which the table lists a pending handoff from this node. */
@@ -103,6 +108,16 @@ export class Handoff {
       timer.cancel();
       this.#deletions.delete(shard);
     }
+    this.#startRounds();
+  }
+
+  /** This replica has samples that its owner may lack. */
+  readonly offer = (shard: number): void => {
+    this.#offered.add(shard);
+    this.#startRounds();
+  };
+
+  #startRounds(): void {
     this.#isStale = true;
     if (this.#isRunning || this.#isStopped) return;
     this.#isRunning = true;
@@ -159,7 +174,7 @@ export class Handoff {
     if (this.#view.isProvisional || this.#view.isSplitting) return;
     await this.#declare();
     const isDue = (shard: number): boolean =>
-      this.#isHolder(shard) && this.#hasLiveOwner(shard) && !this.#isGiven(shard);
+      this.#hasLiveOwner(shard) && (this.#isHolder(shard) ? !this.#isGiven(shard) : this.#offered.has(shard));
     const shards = [...this.#view.table.shards.keys()].filter((shard) => this.#hosted.isMine(shard));
     const waiting = shards.filter(isDue).values();
     const giveSome = async (): Promise<void> => {
@@ -235,22 +250,18 @@ export class Handoff {
 
   async #give(shard: number): Promise<void> {
     const epoch = this.#epochOf(shard);
+    this.#offered.delete(shard);
     // The table may have changed since the shards were listed.
     if (this.#view.owns(shard)) return;
-    this.#giving.add(shard);
+    const isPending = this.#isHolder(shard);
+    if (isPending) this.#giving.add(shard);
     const isOver = this.#watch(shard);
     const owner = this.#view.table.shards[shard]?.owner ?? '';
-    this.#deps.moves.begin(shard, owner);
     try {
       await this.#hosted.change(shard, { type: 'barrier' });
       const store = this.#hosted.store(shard);
-      const lastDeletion = this.#view.deletions.appliedTo(store);
-      const notes = store === undefined ? [] : (this.#deps.notesOf?.(store) ?? []);
-      for await (const part of store?.copy(samplesPerBatch) ?? []) {
-        if (isOver()) return;
-        if ('head' in part) await this.handOffBlock(shard, part);
-        else await this.#giveBatch(shard, owner, part, lastDeletion);
-      }
+      const notes = store === undefined || !isPending ? [] : (this.#deps.notesOf?.(store) ?? []);
+      if (store !== undefined && !isOver()) await this.#send(store, owner, isOver);
       // A retired store may have ended its copy early.
       if (isOver()) return;
       // Notes follow the samples that they refer to.
@@ -262,17 +273,35 @@ export class Handoff {
         });
     } catch (error) {
       if (isOver()) return;
-      this.#deps.log.warn({ shard, err: errorText(error) }, 'Handoff failed; retrying');
+      if (!isPending) this.#offered.add(shard);
+      this.#deps.log[isPending ? 'warn' : 'debug'](
+        { shard, err: errorText(error) },
+        'Handoff failed; retrying',
+      );
       this.#lookAgainLater();
       return;
     }
     if (this.#giving.delete(shard)) this.#given.set(shard, epoch);
   }
 
+  #send(store: ShardReader, owner: string, isOver: () => boolean): Promise<void> {
+    const [view, hosted, { shard }] = [this.#view, this.#hosted, store];
+    const route = { isOver, sendBlock: (copy: BlockCopy) => this.handOffBlock(shard, copy) };
+    if (view.hasVersion('0.5')) {
+      const onSamples = (samples: number): void => this.#samples.inc(samples);
+      return new OwnerSync(store, { ...this.#deps, ...route, view, hosted, onSamples }).run();
+    }
+    const lastDeletion = view.deletions.appliedTo(store);
+    return handOffAll(store, {
+      ...route,
+      sendBatch: (batch) => this.#giveBatch(shard, owner, batch, lastDeletion),
+    });
+  }
+
   async #giveBatch(shard: number, owner: string, batch: ExportedBatch, lastDeletion = 0): Promise<void> {
     const samples = batch.refs.length;
     const isOver = this.#watch(shard);
-    await this.#deps.moves.awaitBudget(shard, owner, samples);
+    await this.#deps.moves.awaitBudget(shard, owner, { cargo: 'head', bytes: samples * sampleBytes });
     if (isOver()) throw unavailable(`shard ${shard} has moved or was split`);
     const { limited } = await this.#router.write(shard, batch, { handOverEpoch: batch.epoch, lastDeletion });
     if (limited > 0) throw unavailable(`${owner} has no room for ${limited} samples now`);
@@ -283,7 +312,8 @@ export class Handoff {
   async handOffBlock(shard: number, copy: BlockCopy): Promise<void> {
     const { owner = '', epoch = 0 } = this.#view.table.shards[shard] ?? {};
     const isOver = this.#watch(shard);
-    const budget = (bytes: number): Promise<void> => this.#deps.moves.awaitBudget(shard, owner, 0, bytes);
+    const budget = (bytes: number): Promise<void> =>
+      this.#deps.moves.awaitBudget(shard, owner, { cargo: 'blocks', bytes });
     const route = { node: owner, shard, epoch, placedSince: this.#view.placedSince, isOver, budget };
     const lastDeletion = this.#view.deletions.appliedTo(copy);
     const delivery = await sendBlock(copy, { ...route, lastDeletion }, this.#deps);

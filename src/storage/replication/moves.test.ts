@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
+import { Registry } from '../../lib/base/index.ts';
 import { DeterministicScheduler, TestInbox } from '../../lib/runtime/testing/index.ts';
 import type { ControlMessage } from '../shards/index.ts';
 import { ClusterView } from '../shards/index.ts';
@@ -14,17 +15,24 @@ test('a transfer waits for its budget and reports its progress', async () => {
   const view = new ClusterView('a', 2, scheduler.clock);
   const shard = { owner: 'a', epoch: 1, replicas: ['a', 'b'], inSync: ['a'], holders: [] };
   view.update({ self: 'a', live: ['a', 'b'], table: { version: 1, shards: [shard, shard] } });
-  const store = { stats: () => ({ samples: 1000 }) } as unknown as ShardStore;
-  const moves = new Moves(view, { isMine: () => true, store: () => store }, control, scheduler.clock);
+  const store = {
+    stats: () => ({ blocksBytes: 5_000 }),
+    syncSource: { headSamples: 2_000 },
+  } as unknown as ShardStore;
+  const moves = new Moves(
+    view,
+    { isMine: () => true, store: () => store },
+    { control, clock: scheduler.clock, registry: new Registry() },
+  );
   const left = (): unknown[] =>
     moves.report().map((move) => [move.shard, move.bytesDone, move.bytesTotal, move.secondsLeft]);
   assert.deepEqual(left(), [
-    [0, 0, 20_000, null],
-    [1, 0, 20_000, null],
+    [0, 0, 10_000, null],
+    [1, 0, 10_000, null],
   ]);
-  moves.begin(0, 'b');
+  moves.expect(0, 'b', 10_000, true);
   let isSent = false;
-  void moves.awaitBudget(0, 'b', 500, 5_000).then(() => {
+  void moves.awaitBudget(0, 'b', { cargo: 'head', bytes: 5_000 }).then(() => {
     isSent = true;
   });
   await scheduler.runFor(2_000);
@@ -38,6 +46,7 @@ test('a transfer waits for its budget and reports its progress', async () => {
     [0, 5_000, 10_000, 6],
     [1, 0, 10_000, 6],
   ]);
+  assert.equal(moves.report()[0]?.bytesPerSecond, 2_500);
   await scheduler.runFor(10_000);
   assert.deepEqual(left()[1], [1, 0, 10_000, null], 'nothing is sent any more');
 });

@@ -1,15 +1,14 @@
 /**
- * This worker's outbound shard transfers. Each piece first gets budget from the control thread, and is counted for
+ * This worker's outbound shard transfers. Each message first gets budget from the control thread, and is counted for
  * the progress report.
  */
-import type { Clock } from '../../lib/base/index.ts';
+import { type Clock, Counter, type Registry } from '../../lib/base/index.ts';
 import type { ActorRef } from '../../lib/runtime/index.ts';
 import type { ClusterView, ControlMessage, HostedShards } from '../shards/index.ts';
+import { type Cargo, headBytesPerSample } from './sync/sync.ts';
 
-/** Longer than any piece should wait; the transfer restarts then. */
+/** Longer than any message should wait; the transfer restarts then. */
 const budgetDeadlineMs = 600_000;
-/** Estimated wire size of a sample, until some were sent. */
-const sampleBytesGuess = 20;
 /** A longer pause restarts the rate measurement. */
 const pauseMs = 5_000;
 
@@ -19,10 +18,19 @@ export interface MoveReport {
   readonly from: string;
   readonly to: string;
   readonly bytesDone: number;
-  /** Estimated from the sample count; null if the node only receives the records it missed. */
+  /** An estimate; null while the shard waits behind others of which that node has lacked only some records. */
   readonly bytesTotal: number | null;
   /** Until this worker has sent everything for that node, at the current rate; null without a rate. */
   readonly secondsLeft: number | null;
+  /** Of all that this worker sends to that node; null during a pause. */
+  readonly bytesPerSecond: number | null;
+}
+
+export interface MoveMessage {
+  readonly cargo: Cargo;
+  readonly bytes: number;
+  /** Writes wait for it, so the rate limit does not apply. */
+  readonly isUrgent?: boolean;
 }
 
 interface Pace {
@@ -32,105 +40,115 @@ interface Pace {
 }
 
 interface Progress {
-  samples: number;
   bytes: number;
+  bytesTotal: number;
+}
+
+interface Deps {
+  readonly control: ActorRef<ControlMessage>;
+  readonly clock: Clock;
+  readonly registry: Registry;
 }
 
 export class Moves {
   readonly #view: Pick<ClusterView, 'self' | 'table'>;
   readonly #hosted: Pick<HostedShards, 'isMine' | 'store'>;
-  readonly #control: ActorRef<ControlMessage>;
-  readonly #clock: Clock;
+  readonly #deps: Deps;
+  readonly #sent: Counter<'kind'>;
   /** By shard and node; the next report drops finished entries. */
   readonly #progress = new Map<string, Progress>();
   readonly #paces = new Map<string, Pace>();
-  readonly #sum: Progress = { samples: 0, bytes: 0 };
+  /** Nodes whose last transfer began with records. Their other shards probably do too. */
+  readonly #returning = new Set<string>();
 
   constructor(
     view: Pick<ClusterView, 'self' | 'table'>,
     hosted: Pick<HostedShards, 'isMine' | 'store'>,
-    control: ActorRef<ControlMessage>,
-    clock: Clock,
+    deps: Deps,
   ) {
     this.#view = view;
     this.#hosted = hosted;
-    this.#control = control;
-    this.#clock = clock;
+    this.#deps = deps;
+    this.#sent = new Counter({
+      name: 'torchring_replication_sync_bytes_total',
+      help: 'Bytes sent to replicas and owners that lacked them, by kind: WAL records, head or blocks.',
+      labelNames: ['kind'],
+      registers: [deps.registry],
+    });
+    for (const kind of ['records', 'head', 'blocks']) this.#sent.inc({ kind }, 0);
   }
 
-  /** The transfer starts from the beginning. */
-  begin(shard: number, to: string): void {
-    this.#progress.set(keyOf(shard, to), { samples: 0, bytes: 0 });
+  /** About so many more bytes will be sent. */
+  expect(shard: number, to: string, bytes: number, isWholeShard: boolean): void {
+    const progress = this.#progress.get(keyOf(shard, to));
+    if (isWholeShard) this.#returning.delete(to);
+    else if (progress === undefined) this.#returning.add(to);
+    const done = progress?.bytes ?? 0;
+    this.#progress.set(keyOf(shard, to), { bytes: done, bytesTotal: Math.round(done + bytes) });
   }
 
-  /** Resolves when a piece of the shard may be sent; its size is estimated if unknown. */
-  async awaitBudget(
-    shard: number,
-    to: string,
-    samples: number,
-    bytes: number = samples * sampleBytesGuess,
-  ): Promise<void> {
+  /** Resolves when the message may be sent. */
+  async awaitBudget(shard: number, to: string, { cargo, bytes, isUrgent }: MoveMessage): Promise<void> {
+    const { control, clock } = this.#deps;
     const copies = this.#view.table.shards[shard]?.inSync.length ?? 0;
-    await this.#control.ask<void>(
-      (replyTo) => ({ type: 'mayMove', bytes, copies, replyTo }),
-      budgetDeadlineMs,
-    );
-    this.#add(this.#progress.get(keyOf(shard, to)), samples, bytes);
-    if (samples > 0) this.#add(this.#sum, samples, bytes);
-    this.#notePace(to, bytes);
+    if (isUrgent !== true)
+      await control.ask<void>((replyTo) => ({ type: 'mayMove', bytes, copies, replyTo }), budgetDeadlineMs);
+    this.#sent.inc({ kind: cargo }, bytes);
+    const progress = this.#progress.get(keyOf(shard, to));
+    if (progress !== undefined) progress.bytes += bytes;
+    const nowMs = clock.monotonicMs();
+    const pace = this.#paceOf(to) ?? { sinceMs: nowMs, bytes: 0 };
+    this.#paces.set(to, { sinceMs: pace.sinceMs, lastMs: nowMs, bytes: pace.bytes + bytes });
   }
 
-  #add(progress: Progress | undefined, samples: number, bytes: number): void {
-    if (progress === undefined) return;
-    progress.samples += samples;
-    progress.bytes += bytes;
-  }
-
-  #notePace(to: string, bytes: number): void {
-    const nowMs = this.#clock.monotonicMs();
-    let pace = this.#paces.get(to);
-    if (pace === undefined || nowMs - pace.lastMs > pauseMs) {
-      pace = { sinceMs: nowMs, lastMs: nowMs, bytes: 0 };
-      this.#paces.set(to, pace);
-    }
-    pace.lastMs = nowMs;
-    pace.bytes += bytes;
+  #paceOf(to: string): Pace | undefined {
+    const pace = this.#paces.get(to);
+    return pace !== undefined && this.#deps.clock.monotonicMs() - pace.lastMs <= pauseMs ? pace : undefined;
   }
 
   /** All transfers that the current table requires of this worker. */
   report(): MoveReport[] {
     const { self, table } = this.#view;
-    const listed = new Set<string>();
-    const moves: Omit<MoveReport, 'secondsLeft'>[] = [];
-    for (const [shard, { owner, replicas, inSync, holders }] of table.shards.entries()) {
-      if (!this.#hosted.isMine(shard)) continue;
+    const moves = table.shards.flatMap(({ owner, replicas, inSync, holders }, shard) => {
+      if (!this.#hosted.isMine(shard)) return [];
       const lacking = owner === self ? replicas.filter((node) => !inSync.includes(node)) : [];
-      for (const to of holders.includes(self) ? [owner] : lacking) {
-        listed.add(keyOf(shard, to));
-        moves.push(this.#reportOf(shard, to));
-      }
-    }
+      return (holders.includes(self) ? [owner] : lacking).map((to) => this.#bytesOf(shard, to));
+    });
+    const listed = new Set(moves.map(({ shard, to }) => keyOf(shard, to)));
     for (const key of this.#progress.keys()) if (!listed.has(key)) this.#progress.delete(key);
+    for (const node of this.#returning)
+      if (!moves.some(({ to }) => to === node)) this.#returning.delete(node);
     const left = new Map<string, number>();
     for (const { to, bytesDone, bytesTotal } of moves)
       left.set(to, (left.get(to) ?? 0) + (bytesTotal ?? bytesDone) - bytesDone);
-    return moves.map((move) => ({ ...move, secondsLeft: this.#secondsFor(move.to, left.get(move.to) ?? 0) }));
+    return moves.map((move) => {
+      const bytesPerSecond = this.#rateTo(move.to);
+      const secondsLeft = bytesPerSecond && Math.ceil((left.get(move.to) ?? 0) / bytesPerSecond);
+      return { ...move, from: self, bytesPerSecond, secondsLeft };
+    });
   }
 
-  #reportOf(shard: number, to: string): Omit<MoveReport, 'secondsLeft'> {
-    const { samples, bytes } = this.#progress.get(keyOf(shard, to)) ?? { samples: 0, bytes: 0 };
-    const left = Math.max(0, (this.#hosted.store(shard)?.stats().samples ?? 0) - samples);
-    const sampleBytes = this.#sum.samples === 0 ? sampleBytesGuess : this.#sum.bytes / this.#sum.samples;
-    const bytesTotal = bytes > 0 && samples === 0 ? null : Math.round(bytes + left * sampleBytes);
-    return { shard, from: this.#view.self, to, bytesDone: bytes, bytesTotal };
+  #bytesOf(shard: number, to: string): Pick<MoveReport, 'shard' | 'to' | 'bytesDone' | 'bytesTotal'> {
+    const progress = this.#progress.get(keyOf(shard, to));
+    if (progress !== undefined)
+      return {
+        shard,
+        to,
+        bytesDone: progress.bytes,
+        bytesTotal: Math.max(progress.bytes, progress.bytesTotal),
+      };
+    const store = this.#hosted.store(shard);
+    const whole =
+      (store?.stats().blocksBytes ?? 0) + (store?.syncSource.headSamples ?? 0) * headBytesPerSample;
+    return { shard, to, bytesDone: 0, bytesTotal: this.#returning.has(to) ? null : Math.round(whole) };
   }
 
-  #secondsFor(to: string, bytes: number): number | null {
-    const nowMs = this.#clock.monotonicMs();
-    const pace = this.#paces.get(to);
-    if (pace === undefined || nowMs - pace.lastMs > pauseMs) return null;
-    const seconds = Math.max(1, (nowMs - pace.sinceMs) / 1000);
-    return Math.ceil((bytes * seconds) / pace.bytes);
+  #rateTo(to: string): number | null {
+    const pace = this.#paceOf(to);
+    if (pace === undefined) return null;
+    return (
+      Math.ceil(pace.bytes / Math.max(1, (this.#deps.clock.monotonicMs() - pace.sinceMs) / 1000)) || null
+    );
   }
 }
 

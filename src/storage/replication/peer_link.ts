@@ -83,8 +83,8 @@ export class PeerLink {
   }
 
   /** Resolves with `ok`, or with the outcome of the first frame that was not stored. */
-  async sendAll(frames: readonly ReplicaFrame[]): Promise<Delivery> {
-    const deliveries = await Promise.all(frames.map((frame) => this.send(frame)));
+  async sendAll(frames: readonly ReplicaFrame[], mayWait = false): Promise<Delivery> {
+    const deliveries = await Promise.all(frames.map((frame) => this.send(frame, mayWait)));
     return deliveries.find((delivery) => delivery !== 'ok') ?? 'ok';
   }
 

@@ -1,34 +1,27 @@
 /**
  * What the shards that a worker owns share towards one other node: the link, the replica timeout, the Raft proposals, and
- * the turns of their catch-ups.
+ * the turns of their syncs.
  */
 
 import { proposalErrorCodes } from '../../cluster/index.ts';
 import { type Clock, CodedError, type Counter, delay, errorText, type Logger } from '../../lib/base/index.ts';
 import type { ActorRef } from '../../lib/runtime/index.ts';
 import type { ClusterView, ControlMessage } from '../shards/index.ts';
-import { compressSamples } from '../shards/index.ts';
 import type { BlockCopy } from '../tsdb/index.ts';
-import { encodeFrames } from './frames.ts';
-import {
-  type CatchUp,
-  type Effect,
-  type Event,
-  type Follower,
-  isAwaited,
-  isInSync,
-} from './machine/state.ts';
-import { needsCatchUp } from './machine/stream.ts';
-import type { Moves } from './moves.ts';
+import { encodeFrames, type ReplicaFrame } from './frames.ts';
+import { isCaughtUp, needsSync } from './machine/progress.ts';
+import { type Effect, type Event, type Follower, isAwaited, isInSync } from './machine/state.ts';
+import type { MoveMessage, Moves } from './moves.ts';
 import { type Delivery, PeerLink } from './peer_link.ts';
 import type { RunningReplica } from './replica_messages.ts';
-import { type BlockDeps, sendBlock } from './sent_blocks.ts';
+import { type Probe, type ProbeResult, resultFor, sendProbes } from './sync/probe.ts';
+import { type BlockDeps, type BlockRoute, sendBlock, sendBulk } from './sync/sent_blocks.ts';
 
 /** A replica that rejoins right after a timeout is overloaded rather than down, so its timeout doubles. */
 const timeoutMs = { first: 2_000, max: 8_000, resetAfter: 5 * 60_000 } as const;
 /**
  * A replica that has not responded since a split gets the longest timeout, for at most this long. It may still be dividing its
- * stores, and would need a full copy after a removal.
+ * stores.
  */
 const afterSplitMs = 30_000;
 const proposalDeadlineMs = 10_000;
@@ -37,12 +30,12 @@ const catchUpsAtOnce = 8;
 /** While catch-ups go on, joins are collected for this long, because each sends all nodes a new table. */
 const joinPauseMs = 2_000;
 
-const nothingCopied = { resumedShards: 0, records: 0, wholeShards: 0, samples: 0, bytes: 0 };
+const nothingCopied = { resumedShards: 0, wholeShards: 0, bytes: 0 };
 
 export interface PeerDeps extends BlockDeps {
   readonly view: ClusterView;
   readonly control: ActorRef<ControlMessage>;
-  readonly moves: Pick<Moves, 'begin' | 'awaitBudget'>;
+  readonly moves: Pick<Moves, 'expect' | 'awaitBudget'>;
   readonly log: Logger;
   readonly catchUps: Counter;
   /** When this worker last split its shards, on the monotonic clock. */
@@ -66,7 +59,9 @@ export class ReplicaPeer {
   #joinedMs = Number.NEGATIVE_INFINITY;
   /** The shard with the fewest replicas is last. */
   #waiting: Followed[] = [];
-  readonly #catchingUp = new Set<Follower>();
+  /** The followers that have a turn, and whether they are sent the whole shard. */
+  readonly #catchingUp = new Map<Follower, boolean>();
+  #probes: { readonly list: Probe[]; readonly results: Promise<Map<number, ProbeResult>> } | undefined;
   #roundSinceMs: number | undefined;
   /** What the current round of catch-ups has sent. */
   #copied: Copied = { ...nothingCopied };
@@ -87,25 +82,43 @@ export class ReplicaPeer {
     });
   }
 
-  compress(samples: Uint8Array): Uint8Array {
-    return compressSamples(samples);
+  /** The probes of one turn of the event loop share a request. */
+  async probe(probe: Probe): Promise<ProbeResult> {
+    const list: Probe[] = [];
+    this.#probes ??= {
+      list,
+      results: delay(this.clock, 0).then(() => {
+        this.#probes = undefined;
+        return sendProbes(list, { peers: this.#deps.peers, node: this.#node });
+      }),
+    };
+    this.#probes.list.push(probe);
+    return resultFor(probe.shard, this.#node, await this.#probes.results);
   }
 
-  async sendBlock(follower: Follower, copy: BlockCopy, isOver: () => boolean): Promise<Delivery> {
-    const budget = (bytes: number): Promise<void> => this.budget(follower, { bytes });
-    const lastDeletion = this.#deps.view.deletions.appliedTo(copy);
-    const delivery = await sendBlock(copy, { ...follower, lastDeletion, isOver, budget }, this.#deps);
-    if (delivery === 'ok' && this.#catchingUp.has(follower)) this.#copied.samples += copy.samples;
-    return delivery;
+  sendBulk(frames: readonly ReplicaFrame[], isOver: () => boolean): Promise<Delivery> {
+    return sendBulk(this.#node, frames, isOver, this.#deps);
+  }
+
+  sendBlock(
+    follower: Follower,
+    copy: BlockCopy,
+    route: Pick<BlockRoute, 'isOver' | 'budget'>,
+  ): Promise<Delivery> {
+    const { view } = this.#deps;
+    const [lastDeletion, isStamped] = [view.deletions.appliedTo(copy), view.hasVersion('0.5')];
+    return sendBlock(copy, { ...follower, ...route, lastDeletion, isStamped }, this.#deps);
+  }
+
+  expect(follower: Follower, bytes: number, isWholeShard: boolean): void {
+    this.#deps.moves.expect(follower.shard, this.#node, bytes, isWholeShard);
+    if (isWholeShard && this.#catchingUp.has(follower)) this.#catchingUp.set(follower, true);
   }
 
   /** Resolves when the rate limit allows sending this much. */
-  async budget(follower: Follower, { samples = 0, records = 0, bytes = 0 }: Partial<Copied>): Promise<void> {
-    await this.#deps.moves.awaitBudget(follower.shard, this.#node, samples, bytes);
-    if (!this.#catchingUp.has(follower)) return;
-    this.#copied.samples += samples;
-    this.#copied.records += records;
-    this.#copied.bytes += bytes;
+  async budget(follower: Follower, message: MoveMessage): Promise<void> {
+    await this.#deps.moves.awaitBudget(follower.shard, this.#node, message);
+    if (this.#catchingUp.has(follower)) this.#copied.bytes += message.bytes;
   }
 
   /** Tells the followers on this node how it stands, if that can change anything for them. */
@@ -119,12 +132,11 @@ export class ReplicaPeer {
     const isJoinDue = this.#catchingUp.size === 0 || nowMs - this.#joinedMs >= joinPauseMs;
     const mayJoin = isUp && !isLate && this.link.isReachable && isJoinDue;
     for (const { state, actor, follower } of followed) {
-      const isSteady =
-        isInSync(state, follower) && follower.isComplete && follower.leavingUntilMs === undefined;
-      const isConcerned = isAwaited(state, follower) ? isLate || !isSteady : mayJoin && follower.isComplete;
+      const isSteady = isInSync(state, follower) && isCaughtUp(follower) && follower.leaving === undefined;
+      const isConcerned = isAwaited(state, follower) ? isLate || !isSteady : mayJoin && isCaughtUp(follower);
       if (isConcerned) actor.tell({ type: 'event', event: { type: 'tick', follower, isLate, mayJoin } });
     }
-    const lagging = isUp ? followed.filter(({ state, follower }) => needsCatchUp(state, follower)) : [];
+    const lagging = isUp ? followed.filter(({ state, follower }) => needsSync(state, follower)) : [];
     this.#waiting = lagging.filter(({ follower }) => !this.#catchingUp.has(follower));
     this.#waiting.sort((a, b) => b.state.entry.inSync.length - a.state.entry.inSync.length);
     this.#startCatchUps();
@@ -133,7 +145,7 @@ export class ReplicaPeer {
   #isLate(followed: readonly Followed[], nowMs: number): boolean {
     const usualMs = nowMs - this.#timeout.setAtMs > timeoutMs.resetAfter ? timeoutMs.first : this.#timeout.ms;
     const isLate = followed.some(({ state, follower }) => {
-      const sinceMs = follower.records.find(({ write }) => write !== undefined)?.write?.sinceMs ?? nowMs;
+      const sinceMs = follower.writes[0]?.sinceMs ?? nowMs;
       const limitMs = sinceMs < this.#dividingUntilMs ? timeoutMs.max : usualMs;
       return nowMs - sinceMs > limitMs && (isInSync(state, follower) || follower.joining !== undefined);
     });
@@ -174,23 +186,23 @@ export class ReplicaPeer {
   }
 
   /** After a failure, the turn stays free until the next tick. */
-  endCatchUp(follower: Follower, by: CatchUp['phase'] | undefined): void {
+  endSync(follower: Follower, isDone: boolean): void {
+    const isWholeShard = this.#catchingUp.get(follower);
     this.#catchingUp.delete(follower);
-    if (by === undefined) return;
-    this.#copied[by === 'copy' ? 'wholeShards' : 'resumedShards']++;
+    if (!isDone || isWholeShard === undefined) return;
+    this.#copied[isWholeShard ? 'wholeShards' : 'resumedShards']++;
     this.#deps.catchUps.inc();
     this.#startCatchUps();
   }
 
   #startCatchUps(): void {
-    for (const follower of this.#catchingUp) if (follower.isClosed) this.#catchingUp.delete(follower);
+    for (const follower of this.#catchingUp.keys()) if (follower.isClosed) this.#catchingUp.delete(follower);
     while (this.#catchingUp.size < catchUpsAtOnce) {
       const next = this.#waiting.pop();
       if (next === undefined) break;
-      const event: Event = { type: 'catchUp', follower: next.follower };
+      const event: Event = { type: 'turn', follower: next.follower };
       if (next.follower.isClosed || next.actor.tell({ type: 'event', event }) !== 'queued') continue;
-      this.#deps.moves.begin(next.state.shard, this.#node);
-      this.#catchingUp.add(next.follower);
+      this.#catchingUp.set(next.follower, false);
       this.#roundSinceMs ??= this.clock.monotonicMs();
     }
     if (this.#catchingUp.size > 0 || this.#roundSinceMs === undefined) return;

@@ -4,15 +4,9 @@ import { CodedError } from '../../lib/base/index.ts';
 import { WriteBatchBuilder } from '../../lib/model/index.ts';
 import { DeterministicScheduler } from '../../lib/runtime/testing/index.ts';
 import type { ControlMessage } from '../shards/index.ts';
-import {
-  type ExportedBatch,
-  FatalStoreError,
-  type Replicate,
-  type ShardStore,
-  StoreError,
-} from '../tsdb/index.ts';
+import { FatalStoreError, type Replicate, type ShardStore, StoreError } from '../tsdb/index.ts';
 import { encodeStatuses, type FrameStatus } from './frames.ts';
-import { ReplicaNode } from './testing/replica_node.ts';
+import { ReplicaNode, syncWithoutData } from './testing/replica_node.ts';
 
 type Change = Extract<ControlMessage, { type: 'changeInSync' }>;
 
@@ -23,8 +17,8 @@ class World {
   peer: FrameStatus | undefined = 'ok';
   readonly changes: Change[] = [];
   readonly settled: string[] = [];
-  exports = 0;
-  data: readonly ExportedBatch[] = [];
+  /** Syncs that have begun. */
+  probes = 0;
   appendError: Error | undefined;
   #replicate: Replicate | undefined;
   readonly #store = {
@@ -34,22 +28,26 @@ class World {
     },
     append: async () => {
       if (this.appendError !== undefined) throw this.appendError;
-      await this.#replicate?.(new Uint8Array(1), false);
+      await this.#replicate?.(new Uint8Array(1), {});
     },
-    definitions: () => [],
     metadata: () => new Map(),
     lastSequence: 1,
-    recordsSince: () => Promise.resolve(undefined),
-    copy: () => {
-      this.exports++;
-      return this.data;
-    },
+    ...syncWithoutData,
   } as unknown as ShardStore;
   readonly node = new ReplicaNode('a', this.scheduler, this.#store, async () => {
     if (this.peer === undefined) throw new CodedError('unavailable', 'b is down');
     return encodeStatuses(new Map([[0, this.peer]]));
   });
   readonly table = this.node.table.bind(this.node);
+
+  constructor() {
+    const { probed } = this.node;
+    this.node.probed = async (request) => {
+      this.probes++;
+      if (this.peer === undefined) throw new CodedError('unavailable', 'b is down');
+      return probed(request);
+    };
+  }
 
   /** `settled` lists it once it is acknowledged or has failed. */
   append(name: string): void {
@@ -123,7 +121,7 @@ test('a lagging replica is caught up, awaited, and then proposed to join', async
   const world = newOwner();
   world.table({ inSync: ['a'] });
   await world.pass(1_000);
-  assert.deepEqual([world.exports, world.changes.length], [1, 1]);
+  assert.deepEqual([world.probes, world.changes.length], [1, 1]);
   world.peer = undefined;
   world.append('one');
   await world.pass(500);
@@ -165,13 +163,12 @@ test('a worker that starts as owner awaits replicas whose join it may have propo
   assert.deepEqual(world.asked(), ['+b']);
 });
 
-test('while a node gets everything of one shard it can still be taken out of another', async () => {
+test('a node whose sync keeps failing can still be removed from the in-sync set', async () => {
   const world = newOwner();
-  world.data = [{ epoch: 1, ...new WriteBatchBuilder().finish() }];
   world.table({ inSync: ['a'] });
   world.peer = undefined;
   await world.pass(1_000);
-  assert.equal(world.exports, 1);
+  assert.ok(world.probes > 0);
   // Another way to be awaited than by joining: the leader's table has it in sync.
   world.table({});
   world.append('one');

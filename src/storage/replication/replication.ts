@@ -5,6 +5,7 @@ import { Counter, Gauge, type Registry, type Timer } from '../../lib/base/index.
 import type { ActorRef, ActorSystem } from '../../lib/runtime/index.ts';
 import type { ClusterView, HostedShards } from '../shards/index.ts';
 import { assertTableFollows } from './invariants.ts';
+import { isCaughtUp } from './machine/progress.ts';
 import { isInSync } from './machine/state.ts';
 import type { ReplicaMessage, RunningReplica } from './replica_messages.ts';
 import { type Followed, type PeerDeps, ReplicaPeer } from './replica_peer.ts';
@@ -18,6 +19,8 @@ type Shards = Pick<HostedShards, 'startActors' | 'store' | 'isMine' | 'host'>;
 interface Deps extends Omit<PeerDeps, 'view' | 'catchUps'> {
   readonly system: Pick<ActorSystem, 'spawn' | 'kill'>;
   readonly registry: Registry;
+  /** The shard has samples that its owner may lack. */
+  readonly onAhead: (shard: number) => void;
 }
 
 export class Replication {
@@ -66,6 +69,7 @@ export class Replication {
       ...{ view, log: deps.log, running: this.#running, inheritedEpochs: this.#inheritedEpochs },
       peer: (node: string) => this.#peer(node),
       sentRecords,
+      onAhead: deps.onAhead,
     };
     hosted.startActors((store) => {
       const actor = deps.system.spawn(shardProps(store, actorDeps), `shard-${store.shard}`);
@@ -107,7 +111,7 @@ export class Replication {
   get isInSyncSetAccurate(): boolean {
     const current = [...this.#running].filter(({ state }) => state.cluster === this.#view.state);
     const isAccurate = ({ state, follower }: Followed): boolean =>
-      follower.isComplete || !isInSync(state, follower);
+      isCaughtUp(follower) || !isInSync(state, follower);
     return current.length === this.actors.size && this.#followed().every(isAccurate);
   }
 
@@ -141,7 +145,7 @@ export class Replication {
     return followed;
   }
 
-  /** Ticks go on while there is a peer. A follower whose stream is paused has none until the first tick. */
+  /** Ticks go on while there is a peer. */
   #tickLater(): void {
     if (this.#isStopped) return;
     this.#tickTimer ??= this.#deps.clock.after(tickMs, () => {
@@ -161,7 +165,7 @@ export class Replication {
   #samplePositions(): void {
     this.#sampleTimer = this.#deps.clock.after(samplePositionsMs, () => {
       for (const { actor } of this.#running) actor.tell({ type: 'event', event: { type: 'samplePosition' } });
-      this.#samplePositions();
+      if (this.#view.table.version === 0 || !this.#view.hasVersion('0.5')) this.#samplePositions();
     });
   }
 }

@@ -8,19 +8,33 @@
  * WAL disagree is escalated, and so is an actor that keeps failing: the worker restarts and replays the WAL.
  */
 
-import { CodedError, type Counter, delay, errorText, type Logger } from '../../lib/base/index.ts';
+import { sampleEpoch } from '../../cluster/index.ts';
+import {
+  AssertionError,
+  CodedError,
+  type Counter,
+  delay,
+  errorText,
+  type Logger,
+} from '../../lib/base/index.ts';
 import { WriteBatchBuilder } from '../../lib/model/index.ts';
 import type { ActorContext, ActorProps, ActorRef, Behavior, ReplyTo } from '../../lib/runtime/index.ts';
 import {
   actorErrorCodes,
   type ClusterView,
-  compressSamples,
   missedDeletionError,
   notOwnerError,
   tableValidMs,
 } from '../shards/index.ts';
-import { type BlockCopy, FatalStoreError, type ShardStore } from '../tsdb/index.ts';
-import { runCatchUp } from './catch_up.ts';
+import {
+  type BlockCopy,
+  BlockError,
+  FatalStoreError,
+  type ReplicateOptions,
+  type ShardStore,
+  StoreError,
+} from '../tsdb/index.ts';
+import { positionOf } from './compat/wal_positions_0_4.ts';
 import { FrameReceiver } from './frame_receiver.ts';
 import { frameOf } from './frames.ts';
 import {
@@ -29,13 +43,15 @@ import {
   type Event,
   type Follower,
   isAwaited,
+  isInSync,
+  type OfStream,
   type ReplicaState,
-  type Sent,
 } from './machine/state.ts';
 import { step } from './machine/step.ts';
-import type { Delivery } from './peer_link.ts';
 import type { ReplicaMessage, RunningReplica } from './replica_messages.ts';
 import type { ReplicaPeer } from './replica_peer.ts';
+import { FollowerSync } from './sync/follower_sync.ts';
+import type { Probe, ProbeResult } from './sync/probe.ts';
 
 type Operation = Extract<ReplicaMessage, { replyTo: unknown }>;
 
@@ -43,6 +59,7 @@ const heldMax = 1024;
 /** These add no samples, so they also run when the disk has refused a deletion. */
 const independentOfDeletions: ReadonlySet<Operation['type']> = new Set([
   'barrier',
+  'probe',
   'compact',
   'expire',
   'deleteAll',
@@ -57,6 +74,8 @@ export interface ShardActorDeps {
   readonly inheritedEpochs: Map<number, number>;
   readonly peer: (node: string) => ReplicaPeer;
   readonly sentRecords: Counter;
+  /** The shard has samples that its owner may lack. */
+  readonly onAhead: (shard: number) => void;
 }
 
 class ShardActor implements Behavior<ReplicaMessage>, RunningReplica {
@@ -67,6 +86,11 @@ class ShardActor implements Behavior<ReplicaMessage>, RunningReplica {
   #receiver!: FrameReceiver;
   readonly #writes = new Map<number, PromiseWithResolvers<void>>();
   #lastWrite = 0;
+  /** Of each follower, the last. */
+  readonly #syncs = new WeakMap<Follower, FollowerSync>();
+  /** The streams whose followers have taken the block that is being added. */
+  #hasBlock: ReadonlySet<number> = new Set();
+  #isStamping = false;
   /** Defined while deletions are being applied: the operations that wait for them. */
   #held: Operation[] | undefined;
 
@@ -83,8 +107,12 @@ class ShardActor implements Behavior<ReplicaMessage>, RunningReplica {
     const { view, log, running } = this.#deps;
     this.#context = context;
     this.state = createState(this.#store.shard, view.self, context.random.below(2 ** 47));
-    const passOn = this.#passOn.bind(this);
-    this.#receiver = new FrameReceiver(this.#store, { view, log, clock: context.clock, passOn });
+    this.#receiver = new FrameReceiver(this.#store, {
+      ...{ view, log, clock: context.clock },
+      passOn: (copy) => this.#passOnAhead(copy),
+      barrier: () => this.#store.barrier(),
+      onAhead: () => this.#deps.onAhead(this.#store.shard),
+    });
     running.add(this);
     this.#followCluster();
     this.#applyDeletions();
@@ -190,10 +218,14 @@ class ShardActor implements Behavior<ReplicaMessage>, RunningReplica {
       }
       case 'frames':
         return this.#receiver.take(change.frames);
+      case 'probe':
+        return Promise.resolve(this.#compare(change.probe));
+      case 'checkpoint':
+        return Promise.resolve(this.#store.syncTarget.checkpoint(change.sequence, change.stamp));
       case 'addBlock':
         return this.#addBlock({ lastDeletion: this.#lastDeletion, ...change.copy });
       case 'shareBlock':
-        return this.#passOn(change.copy, false);
+        return this.#passOn(change.copy);
       case 'saveNotes':
         return this.#store.append(new WriteBatchBuilder().finish(), {
           epoch: change.epoch,
@@ -214,27 +246,41 @@ class ShardActor implements Behavior<ReplicaMessage>, RunningReplica {
     }
   }
 
+  #compare({ shard, purpose, stamps }: Probe): ProbeResult {
+    const { syncSource: source, syncTarget: target } = this.#store;
+    const own = purpose === 'handoff' && this.#deps.view.owns(shard) ? target.ownStamp(true) : undefined;
+    const isAhead = source.missing(stamps) !== undefined;
+    if (isAhead && purpose === 'follow') this.#deps.onAhead(shard);
+    return { stamps: new Map(source.stamps), isAhead, own };
+  }
+
   /** Comes before every message and record, so that none is handled under an older table than the worker's. */
   #followCluster(): void {
-    const cluster = this.#deps.view.state;
+    const { view, inheritedEpochs } = this.#deps;
+    const { syncTarget, shard, splits } = this.#store;
     // The halves of a split shard start before their table arrives.
-    if (cluster === this.state.cluster || this.#store.splits > this.#deps.view.splits) return;
-    const inheritedEpoch = this.#deps.inheritedEpochs.get(this.state.shard);
-    this.#dispatch({ type: 'cluster', cluster, inheritedEpoch });
+    if (view.state === this.state.cluster || splits > view.splits) return;
+    if (view.table.version > 0 && view.hasVersion('0.5')) syncTarget.startStamping();
+    if (syncTarget.isStamping && !this.#isStamping) this.#dispatch({ type: 'stamping' });
+    this.#isStamping = syncTarget.isStamping;
+    if (sampleEpoch(this.state.entry) !== view.sampleEpoch(shard)) syncTarget.endWriter();
+    this.#dispatch({ type: 'cluster', cluster: view.state, inheritedEpoch: inheritedEpochs.get(shard) });
+    // An idle follower needs its peer's ticks too.
+    for (const node of this.state.followers?.keys() ?? []) this.#deps.peer(node);
     // Without followers the store need not copy its records.
     this.#store.setReplicator(this.state.followers && this.#write);
   }
 
   /** Resolves when a write may be acknowledged. The store calls it for each WAL record, so it must not throw. */
-  readonly #write = (record?: Uint8Array, mayWait = false, isBulk = false): Promise<void> => {
+  readonly #write = (bytes?: Uint8Array, options?: ReplicateOptions): Promise<void> => {
     if (!this.#deps.running.has(this))
       return Promise.reject(notOwnerError(this.state.shard, this.#deps.view.self));
     const [id, write] = [++this.#lastWrite, Promise.withResolvers<void>()];
     this.#writes.set(id, write);
     try {
       this.#followCluster();
-      const bytes = record !== undefined && isBulk ? compressSamples(record) : record;
-      this.#dispatch({ type: 'write', id, bytes, lastDeletion: this.#lastDeletion, mayWait });
+      const record = bytes && { ...options, bytes, lastDeletion: this.#lastDeletion };
+      this.#dispatch({ type: 'write', id, record, hasBlock: this.#hasBlock });
     } catch (error) {
       this.#later(Promise.reject(error));
     }
@@ -242,12 +288,17 @@ class ShardActor implements Behavior<ReplicaMessage>, RunningReplica {
   };
 
   #dispatch(event: Event): void {
-    const now = { monotonicMs: this.#context.clock.monotonicMs(), sequence: this.#store.lastSequence };
+    const { lastSequence: sequence, syncTarget } = this.#store;
+    const now = {
+      monotonicMs: this.#context.clock.monotonicMs(),
+      sequence,
+      isStamping: syncTarget.isStamping,
+    };
     for (const effect of step(this.state, event, now)) this.#perform(effect);
   }
 
   /** The event comes back as a message, unless this incarnation has ended. A rejection fails the actor. */
-  #later(event: Promise<Event>): void {
+  #later(event: Promise<Event | undefined>): void {
     this.#context.pipe(event, asMessage, asFailure);
   }
 
@@ -257,36 +308,24 @@ class ShardActor implements Behavior<ReplicaMessage>, RunningReplica {
       this.#writes.delete(effect.id);
       if (effect.type === 'acknowledge') write?.resolve();
       else write?.reject(notOwnerError(this.state.shard, this.#deps.view.self));
-    } else if (effect.type === 'catchUpEnded')
-      this.#deps.peer(effect.follower.node).endCatchUp(effect.follower, effect.by);
+    } else if (effect.type === 'syncEnded')
+      this.#deps.peer(effect.follower.node).endSync(effect.follower, effect.isDone);
     else this.#later(this.#outcomeOf(effect));
   }
 
-  async #outcomeOf(effect: Exclude<Effect, { id: number } | { type: 'catchUpEnded' }>): Promise<Event> {
-    const { peer, log } = this.#deps;
+  async #outcomeOf(
+    effect: Exclude<Effect, { id: number } | { type: 'syncEnded' }>,
+  ): Promise<Event | undefined> {
+    const { peer } = this.#deps;
     const { shard } = this.state;
     switch (effect.type) {
       case 'send':
-        return { ...effect, type: 'delivered', delivery: await this.#send(effect) };
+        return this.#send(effect);
+      case 'sync':
+        return this.#sync(effect);
       case 'propose':
         await peer(effect.follower.node).propose(effect);
         return { ...effect, type: 'proposed' };
-      case 'catchUp': {
-        const { follower, catchUp } = effect;
-        const failed = (error: unknown): 'failed' => {
-          const fields = { node: follower.node, shard, err: errorText(error) };
-          if (!follower.isClosed) log.warn(fields, 'Failed to copy shards to a replica; retrying');
-          return 'failed';
-        };
-        const result = await runCatchUp(
-          this.#store,
-          follower,
-          catchUp,
-          peer(follower.node),
-          this.#lastDeletion,
-        ).catch(failed);
-        return { type: 'catchUpResult', follower, result };
-      }
       case 'fenceProbe': {
         const probe = frameOf({ shard, epoch: effect.fence.epoch, stream: 0 }, 'begin');
         return { ...effect, delivery: await peer(effect.node).link.send(probe) };
@@ -297,20 +336,45 @@ class ShardActor implements Behavior<ReplicaMessage>, RunningReplica {
     }
   }
 
-  #send({ follower: { node, shard, epoch }, stream, record }: Sent): Promise<Delivery> {
-    const { link } = this.#deps.peer(node);
-    const target = { shard, epoch, stream };
-    if (record === undefined) {
-      const definitions = this.#store.definitions().map((bytes) => frameOf(target, 'definitions', bytes));
-      return link.sendAll([frameOf(target, 'begin'), ...definitions]);
+  /** A sync that succeeds tells the machine itself, in the step in which it finds that the queue has the rest. */
+  async #sync({ follower, stream }: OfStream): Promise<Event | undefined> {
+    const { view, log, peer } = this.#deps;
+    const sync = new FollowerSync({
+      ...{ store: this.#store, view, peer: peer(follower.node), follower, stream },
+      position: positionOf(this.state, follower),
+      isAwaited: () => isAwaited(this.state, follower),
+      onBehind: () => this.#dispatch({ type: 'behind', follower, stream }),
+      onSynced: (sequence) => this.#dispatch({ type: 'synced', follower, stream, sequence }),
+    });
+    this.#syncs.set(follower, sync);
+    try {
+      if (await sync.run()) return undefined;
+    } catch (error) {
+      if (error instanceof AssertionError) throw error;
+      // Nodes that stop, move or lag are expected; a store that cannot be read is not.
+      const level = sync.isOver() || !isStoreFault(error) ? 'debug' : 'warn';
+      const fields = { node: follower.node, shard: follower.shard, err: errorText(error) };
+      log[level](fields, 'Failed to copy shards to a replica; retrying');
     }
-    this.#deps.sentRecords.inc();
-    return link.send(frameOf(target, 'record', record.bytes, record.lastDeletion), record.mayWait);
+    return { type: 'failed', follower, stream };
+  }
+
+  async #send({ records, isFirst, ...sent }: Extract<Effect, { type: 'send' }>): Promise<Event> {
+    const { follower } = sent;
+    const frames = (this.#syncs.get(follower) as FollowerSync).framesOf(records, isFirst);
+    // A follower can join only while nothing is in flight, so its records are not held for batching.
+    const mayWait = !isFirst && records[0]?.mayWait === true && isInSync(this.state, follower);
+    this.#deps.sentRecords.inc(records.length);
+    const delivery = await this.#deps.peer(follower.node).link.sendAll(frames, mayWait);
+    return delivery === 'ok' ? { ...sent, type: 'stored' } : { ...sent, type: 'failed' };
   }
 
   async #addBlock(copy: BlockCopy): Promise<void> {
-    await this.#passOn(copy, false);
-    const intake = await this.#store.receiveBlock(copy.head);
+    const hasBlock = await this.#passOn(copy);
+    const passOn = async (): Promise<void> => {
+      this.#hasBlock = hasBlock;
+    };
+    const intake = await this.#store.receiveBlock(copy.head, { passOn });
     // The followers have applied that deletion to the block, and this replica may not.
     if (copy.lastDeletion !== this.#lastDeletion)
       throw new CodedError(actorErrorCodes.unavailable, 'series were deleted while the block was stored');
@@ -318,28 +382,41 @@ class ShardActor implements Behavior<ReplicaMessage>, RunningReplica {
       for await (const piece of copy.pieces()) await intake.put(piece);
       await intake.end();
     }
-    await this.#passOn(copy, true);
+    await this.#store.barrier();
+  }
+
+  async #passOnAhead(copy: BlockCopy): Promise<void> {
+    this.#hasBlock = await this.#passOn(copy);
   }
 
   /**
-   * Sends a block to the awaited followers: before it is stored here, when it rejects unless they take it, and again
-   * once it `isStored`, for those that have become awaited meanwhile. The others get it with their catch-up.
+   * Sends a block to the awaited followers, and rejects unless they take it. Resolves with their streams. The others get
+   * it with their next sync.
    */
-  async #passOn(copy: BlockCopy, isStored: boolean): Promise<void> {
+  async #passOn(copy: BlockCopy): Promise<ReadonlySet<number>> {
     await this.#write();
+    const streams = new Set<number>();
     const pass = async (follower: Follower): Promise<void> => {
+      const [peer, { progress }] = [this.#deps.peer(follower.node), follower];
       const isOver = (): boolean => follower.isClosed || !isAwaited(this.state, follower);
-      const delivery = await this.#deps.peer(follower.node).sendBlock(follower, copy, isOver);
-      if (delivery === 'ok' || delivery === 'hasBlock') return;
-      const reason = `${follower.node} did not accept a block: ${delivery}`;
-      if (isStored) this.#dispatch({ type: 'blockMissed', follower });
-      else if (isAwaited(this.state, follower)) throw new CodedError(actorErrorCodes.unavailable, reason);
+      const budget = (bytes: number): Promise<void> => peer.budget(follower, { cargo: 'blocks', bytes });
+      const delivery = await peer.sendBlock(follower, copy, { isOver, budget });
+      if (delivery === 'ok' || delivery === 'hasBlock') {
+        if (progress.name !== 'idle') streams.add(progress.stream);
+      } else if (isAwaited(this.state, follower))
+        throw new CodedError(
+          actorErrorCodes.unavailable,
+          `${follower.node} did not accept a block: ${delivery}`,
+        );
     };
     await Promise.all(Array.from(this.state.followers?.values() ?? [], pass));
+    return streams;
   }
 }
 
-const asMessage = (event: Event): ReplicaMessage => ({ type: 'event', event });
+const isStoreFault = (error: unknown): boolean =>
+  !(error instanceof CodedError) || error instanceof StoreError || error instanceof BlockError;
+const asMessage = (event: Event | undefined): ReplicaMessage => ({ type: 'event', ...(event && { event }) });
 const asFailure = (error: unknown): ReplicaMessage => ({ type: 'failed', error });
 
 export function shardProps(store: ShardStore, deps: ShardActorDeps): ActorProps<ReplicaMessage> {

@@ -27,6 +27,7 @@ import {
   type ClusterHistory,
   copyStore,
   type FsyncPolicy,
+  type Loss,
   type OpenEngine,
   openStoreDirectory,
   type SeriesQuotas,
@@ -160,6 +161,7 @@ export class HostedShards {
     hosted.#noteSplits();
     await hosted.#openAll(shards.flat());
     await hosted.damage.assess((shard) => hosted.store(shard));
+    for (const store of hosted.#stores.values()) hosted.#distrustStamps(store, ['detected']);
     for (const directory of hosted.directories) await directory.confirmTime();
     return hosted;
   }
@@ -338,7 +340,9 @@ export class HostedShards {
     if (directory === undefined) throw new RangeError(`shard ${shard} belongs to another worker`);
     const store = await directory.openShard(shard);
     if (this.#isDividing || store.isRetired) throw splitError();
-    if (!this.#stores.has(shard)) this.#add(store);
+    if (this.#stores.has(shard)) return;
+    if (this.#unopened.has(shard)) this.#distrustStamps(store, ['detected', 'repairing']);
+    this.#add(store);
   }
 
   #add(store: ShardStore): void {
@@ -358,6 +362,16 @@ export class HostedShards {
       shard,
       this.#openAll([shard]).then(() => this.opening.delete(shard)),
     );
+  }
+
+  /** Whether the shard is open, or has data here that could not be opened. */
+  hasData(shard: number): boolean {
+    return this.#stores.has(shard) || this.#unopened.has(shard);
+  }
+
+  #distrustStamps(store: ShardStore, states: readonly Loss['state'][]): void {
+    if (this.damage.losses.some(({ shard, state }) => shard === store.shard && states.includes(state)))
+      store.syncTarget.forgetStamps();
   }
 
   store(shard: number): ShardReader | undefined {

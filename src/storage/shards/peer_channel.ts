@@ -17,6 +17,13 @@ const storeDeadlineMs = 5_000;
 
 type Responses = readonly Uint8Array[];
 
+interface ReplicateOptions {
+  readonly isBulk?: boolean;
+  readonly kind?: string;
+  readonly splits?: number;
+  readonly deadlineMs?: number;
+}
+
 export class PeerChannel {
   readonly #view: ClusterView;
   readonly #connections: WorkerConnections;
@@ -45,12 +52,13 @@ export class PeerChannel {
     nodeId: string,
     frames: readonly Frame[],
     encode: (frames: readonly Frame[]) => Uint8Array,
-    { isBulk = false }: { readonly isBulk?: boolean } = {},
+    { isBulk = false, ...overrides }: ReplicateOptions = {},
   ): Promise<Responses> {
     const byWorker = Map.groupBy(frames, ({ shard }) => this.#connections.to(nodeId, shard));
     const responses = Array.from(byWorker, ([client, group]) => {
       const shards = [...new Set(group.map(({ shard }) => shard))];
-      return client.request(this.#storeRequest(requestKinds.replicate, shards, encode(group), !isBulk));
+      const request = this.#storeRequest(requestKinds.replicate, shards, encode(group), !isBulk);
+      return client.request({ ...request, ...overrides });
     });
     return (await Promise.all(responses)).flat();
   }

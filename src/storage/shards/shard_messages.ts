@@ -1,7 +1,7 @@
 /** The changes of a shard. Its ShardActor (src/storage/replication/shard_actor.ts) starts them in the order in which they arrive. */
 import type { Matcher, SeriesColumns, WriteBatch } from '../../lib/model/index.ts';
 import type { ReplyTo } from '../../lib/runtime/index.ts';
-import type { AppendOptions, AppendOutcome, BlockCopy } from '../tsdb/index.ts';
+import type { AppendOptions, AppendOutcome, BlockCopy, Stamp } from '../tsdb/index.ts';
 
 export type ShardChange =
   /** Stores a block on the owner and its in-sync replicas. */
@@ -19,6 +19,8 @@ export type ShardChange =
     }
   /** Stores the notes of the shard's observer, which are remote write's positions, without a sample. */
   | { readonly type: 'saveNotes'; readonly epoch: number }
+  /** The owner has confirmed that its stamp stands for everything that this replica had at the sequence. */
+  | { readonly type: 'checkpoint'; readonly sequence: number; readonly stamp: Stamp }
   /** Deletes older samples ahead of the retention time. */
   | { readonly type: 'expire'; readonly beforeMs: number }
   /** `barrier` changes nothing: it is answered once every earlier append has reached the store. */

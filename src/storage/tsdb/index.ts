@@ -1,6 +1,6 @@
 export type { Block } from './block/block.ts';
 export type { BlockCopy, BlockIntake } from './block/block_copy.ts';
-export type { BlockHeader } from './block/block_header.ts';
+export { type BlockHeader, storedBytes } from './block/block_header.ts';
 export type { BucketBlock } from './block/bucket_blocks.ts';
 export { fitWhenOverlapping } from './block/compaction_plan.ts';
 export { BlockError, blockErrorCodes, isBucketError } from './block/errors.ts';
@@ -63,6 +63,7 @@ export { IdTable } from './shard/id_table.ts';
 export type { ShardObserver } from './shard/observer.ts';
 export { OfflineStore, type OfflineStoreDeps } from './shard/offline_store.ts';
 export { ReplicaBatches } from './shard/replica_batches.ts';
+export type { Replicate, ReplicateOptions } from './shard/replicate.ts';
 export { SentRecords } from './shard/sent_records.ts';
 export {
   type Census,
@@ -81,9 +82,9 @@ export type { StoredSeries } from './shard/shard_scan.ts';
 export type { ShardSlice } from './shard/shard_slices.ts';
 export type {
   AppendOptions,
+  BlockOptions,
   ExemplarSeries,
   PassOn,
-  Replicate,
   ShardReader,
   ShardStats,
   ShardStore,
@@ -96,6 +97,7 @@ export {
   type StoreOptions,
   type StoreSettings,
 } from './shard/store_directory.ts';
+export type { PreparedRecord, StreamRecords } from './shard/stream_records.ts';
 export {
   type AppendOutcome,
   countVerdict,
@@ -103,3 +105,14 @@ export {
   SampleVerdict,
 } from './shard/verdicts.ts';
 export type { NewSeries, SampleParts } from './wal/record.ts';
+export type { ForeignOrigin, Missing } from './wal/stamp_log.ts';
+export {
+  hasStamp,
+  noStamps,
+  readStamp,
+  readStampVector,
+  type Stamp,
+  type StampVector,
+  writeStamp,
+  writeStampVector,
+} from './wal/stamps.ts';

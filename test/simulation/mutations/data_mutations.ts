@@ -6,8 +6,8 @@ const inSource =
   (find: string, replace: string): Edit => ({ file: `../${file}.ts`, find, replace });
 const owner = inSource('storage/replication/machine/step');
 const follower = inSource('storage/replication/followed_shards');
-const stream = inSource('storage/replication/machine/stream');
-const catchUp = inSource('storage/replication/catch_up');
+const progress = inSource('storage/replication/machine/progress');
+const sync = inSource('storage/replication/sync/sync');
 const handOver = inSource('storage/replication/handoff');
 const scrapes = inSource('actors/scrape/scrape_manager');
 const tableView = inSource('storage/shards/table_view');
@@ -15,10 +15,7 @@ const tableView = inSource('storage/shards/table_view');
 const broken = (name: string, ...edits: readonly Edit[]): Mutation => ({ name: `data: ${name}`, edits });
 
 export const dataMutations: readonly Mutation[] = [
-  broken(
-    'acknowledges before replication',
-    owner('isAwaited(state, follower) ? write : undefined', 'undefined'),
-  ),
+  broken('acknowledges before replication', progress('if (isAwaited(state, follower)) {', 'if (false) {')),
   {
     ...broken(
       'skips fencing',
@@ -33,34 +30,33 @@ export const dataMutations: readonly Mutation[] = [
       'if (isLate) return release(state, follower); const isMember = isInSync(state, follower);',
     ),
     // The ledger has to notice, not the assertion.
-    stream('check(state, !isInSync(state, follower), ', 'check(state, true, '),
+    progress('check(state, !isInSync(state, follower), ', 'check(state, true, '),
   ),
   broken(
-    'a replica joins before it is level',
-    owner('isComplete && follower.inFlight === 0', 'true'),
-    inSource('storage/replication/replica_peer')('mayJoin && follower.isComplete', 'mayJoin'),
+    'a replica joins before it has caught up',
+    inSource('storage/replication/sync/follower_sync')('await sync.send(missing);', 'break;'),
   ),
   broken('hands a shard over to who is not level', {
     file: 'ring/table.ts',
     find: 'present.filter((id) => this.#survivors.includes(id));',
     replace: 'present;',
   }),
+  broken('hands off nothing', handOver('await this.#send(store, owner, isOver);', ';')),
   broken(
-    'drops a resubmission',
-    handOver('else await this.#giveBatch(shard, owner, part, lastDeletion);', ''),
+    'hands off within the out-of-order window only',
+    inSource('storage/replication/inbound_stream')('{ bypassOutOfOrder: true }', '{}'),
   ),
-  broken('resubmits within the out-of-order window only', handOver('handOverEpoch: batch.epoch, ', '')),
-  broken('resubmits no blocks', handOver('await this.handOffBlock(shard, part);', 'continue;')),
+  broken('syncs no blocks', sync('await this.#route.sendBlock(copy);', '')),
+  broken('syncs no head', sync('await this.#sendHead();', '')),
   broken(
-    'copies a shard without its blocks',
-    catchUp('let delivery: Delivery;', "if ('head' in part) continue; let delivery: Delivery;"),
+    'resumes the WAL too late',
+    inSource('storage/tsdb/wal/stamp_log')('- stamp.number + 1);', '- stamp.number + 2);'),
   ),
-  broken('resumes a log too late', stream("'probe', sequence)", "'probe', state.now.sequence)")),
-  broken('acknowledges a sample that comes again because the owner has it', {
-    file: '../storage/tsdb/shard/tsdb_shard.ts',
-    find: 'if (this.#replicate === undefined) return undefined;',
-    replace: 'return undefined;',
-  }),
+  broken('sends the whole shard after every outage', sync('source.isOldest(from);', 'true;')),
+  broken(
+    'trusts an older copy of its disk',
+    inSource('storage/replication/repair/start_check')('result.isAhead && ', 'false && '),
+  ),
   broken('stays in sync without its disk', {
     file: 'control/control_state.ts',
     find: 'withoutDisk(entry, command.nodeId)',

@@ -51,6 +51,8 @@ export class VirtualCluster {
   table: ShardTable = { version: 0, shards: [] };
   /** Until then, on the monotonic clock, a recovery had given up the only replicas of some shards. */
   shardsGoneUntilMs = -1;
+  /** Counts the tables that have given a shard a new replica. */
+  placements = 0;
   #forkedUntilMs = -1;
   #apartMs = 0;
   #reloaded: VirtualConfig = {};
@@ -254,6 +256,11 @@ export class VirtualCluster {
       if (text !== before[shard]) this.note(`table ${table.version} S${shard} ${text}`);
     if (table.shards.some(({ owner }, shard) => this.table.shards[shard]?.inSync.includes(owner) === false))
       this.#forkedUntilMs = Number.POSITIVE_INFINITY;
+    const isPlaced = ({ replicas }: ShardEntry, shard: number): boolean =>
+      replicas.some(
+        (id) => this.table.shards[shard % this.table.shards.length]?.replicas.includes(id) !== true,
+      );
+    if (table.shards.some(isPlaced)) this.placements++;
     this.table = table;
   }
 }

@@ -7,6 +7,7 @@ import type { Loss, OpenEngine, StoreEngine } from '../../../src/storage/tsdb/in
 import { MemoryDisk } from '../../../src/storage/tsdb/testing/memory_engine.ts';
 import { interceptedFiles, MemoryFileTree } from '../../../src/storage/tsdb/testing/memory_file_tree.ts';
 import { MemoryStoreFiles } from '../../../src/storage/tsdb/testing/memory_store_files.ts';
+import { parseRecordKey } from '../../../src/storage/tsdb/wal/keys.ts';
 import { SimDisk } from '../sim_disk.ts';
 import { never, type VirtualProcess, type World } from './world.ts';
 
@@ -24,6 +25,18 @@ export class VirtualDisk {
 
   constructor(world: World) {
     this.#world = world;
+  }
+
+  /** As a snapshot of the volume has it. */
+  copy(): VirtualDisk {
+    const copy = new VirtualDisk(this.#world);
+    for (const [path, store] of this.#stores) copy.#stores.set(path, store.copy());
+    for (const [path, files] of this.#files) copy.#files.set(path, files.copy());
+    for (const name of this.bucketFiles.names)
+      copy.bucketFiles.set(name, this.bucketFiles.contents(name).slice());
+    copy.#control = this.#control.copy();
+    for (const note of this.#notes) copy.#notes.add(note);
+    return copy;
   }
 
   cutPower(): void {
@@ -124,18 +137,28 @@ export class VirtualDisk {
               return store.segments.remove(number);
             }),
         },
-        files: interceptedFiles(store.files, () =>
-          this.#write(process, () => undefined, this.stalledUntilMs),
+        files: this.#counted(
+          interceptedFiles(store.files, () => this.#write(process, () => undefined, this.stalledUntilMs)),
         ),
         write: (operations, sync) => {
           // No scenario reads them, and a large cluster would keep gigabytes.
           store.writes.length = 0;
+          for (const one of operations)
+            if (one.type === 'put' && parseRecordKey(one.key)) this.#world.bytes.written += one.value.length;
           return this.#write(process, () => write(operations, sync), this.stalledUntilMs);
         },
         clear: (range) => (process.hasEnded ? never() : clear(range)),
       };
       return Object.assign(engine, changes);
     };
+  }
+
+  #counted(files: FileTree): FileTree {
+    const write: FileTree['write'] = (name, offset, parts) => {
+      for (const { length } of parts) this.#world.bytes.written += length;
+      return files.write(name, offset, parts);
+    };
+    return { ...files, write };
   }
 
   /** The Raft store, all of whose writes are synced. */

@@ -4,6 +4,7 @@
  * - every result without a warning, and every backup, agrees with the model (workload/model.ts);
  * - after each round every node gives such a result, and every replica agrees with the model;
  * - soon after the last round the replicas are equal, also in what was never acknowledged;
+ * - an outage moves about as many bytes as were missed;
  * - every scrape that a surviving node completed is stored;
  * - targets have one scraper while nodes reach each other, keep their offsets, get no stale markers, and miss little.
  */
@@ -15,6 +16,7 @@ import { longestGap } from '../../replication/target_watch.ts';
 import { type ClusterShape, VirtualCluster } from './cluster.ts';
 import { diskFaults, scrub } from './disk_faults.ts';
 import { clockFaults, hurt, type Injury, losses, moves, passingInjuries } from './injuries.ts';
+import { addBallast, watchMovedBytes } from './moved_bytes.ts';
 import type { VirtualNode } from './node.ts';
 import { type ServedScrape, scrapeIntervalMs } from './targets.ts';
 import { Clients, spreadJob } from './workload/clients.ts';
@@ -44,10 +46,23 @@ export interface HistoryResult {
 const queryPauseMsMax = 3_000;
 const agreeMs = 10_000;
 const splitShardsMax = 16;
+/** After these a node lacks only what was written meanwhile. */
+const keepsData: readonly Injury[] = [
+  ...passingInjuries,
+  ...clockFaults,
+  'cutPower',
+  'fillDisk',
+  'restartAll',
+  'restoreCopy',
+];
 
 export function drawHistory(seed: number, rounds = 1): HistoryOptions {
   const random = seededRandom(~seed);
   const nodes = pick(random, [2, 2, 3, 3, 3, 4, 5]);
+  // A sequence of its own, so that the other draws of known seeds stay.
+  const restarts = seededRandom(seed * 7919);
+  const orRestart = (injuries: Injury[]): Injury[] =>
+    restarts.below(4) === 0 ? [pick<Injury>(restarts, ['restartAll', 'restoreCopy'])] : injuries;
   const round = (): Injury[] => {
     if (nodes > 2 && random.below(12) === 0) return ['oversleep'];
     if (nodes > 2 && random.below(12) === 0) return ['recover'];
@@ -63,7 +78,7 @@ export function drawHistory(seed: number, rounds = 1): HistoryOptions {
     hasWitness: nodes === 2 && random.below(2) === 0,
     copies: Math.min(nodes, pick(random, [2, 2, 2, 3])),
     workers: pick(random, [1, 1, 1, 2]),
-    rounds: Array.from({ length: rounds }, round).flatMap((injuries) =>
+    rounds: Array.from({ length: rounds }, () => orRestart(round())).flatMap((injuries) =>
       random.below(5) === 0 ? [injuries, [pick(random, diskFaults)]] : [injuries],
     ),
     liftsPolicy: random.below(6) === 0,
@@ -125,6 +140,10 @@ class History {
     await clients.settle();
     await this.#operator.prepare();
     await startSenders(clients);
+    await addBallast(
+      cluster,
+      [...cluster.table.shards.keys()].filter((shard) => shard !== clients.pastShard),
+    );
     if (clients.pastShard !== undefined) startFlushes(clients, clients.pastShard);
     if (clients.has('deltas')) startDeltas(clients);
     if (clients.has('pairs')) await startPair(clients);
@@ -171,6 +190,7 @@ class History {
     const cluster = this.#cluster;
     const { world } = cluster;
     const startMs = world.clock.nowMs();
+    const checkMovedBytes = watchMovedBytes(cluster);
     const victims = shuffle([...cluster.nodes], world.random);
     await Promise.all([
       ...injuries.map(async (injury, i) => {
@@ -183,11 +203,12 @@ class History {
     await cluster.until('all targets are scraped', () => cluster.targets.areScrapedSince(repairedMs));
     await this.#clients.settle();
     cluster.note('====== whole');
+    if (injuries.every((injury) => keepsData.includes(injury))) checkMovedBytes();
     await cluster.pause(1);
     await this.#checkNodes(cluster.withData, [world.oneOf(queryKinds)]);
     await checkReplicas(this.#clients);
     if (cluster.targets.count === 0) return;
-    if (injuries.length === 1) await this.#checkScrapes(startMs);
+    if (injuries.length === 1 && injuries[0] !== 'restartAll') await this.#checkScrapes(startMs);
     // A wrong clock shifts the timestamps, and a full disk refuses scrapes.
     const mayLose: readonly Injury[] = [...clockFaults, ...diskFaults];
     if (!injuries.some((injury) => mayLose.includes(injury))) await this.#checkStored(startMs);

@@ -1,6 +1,7 @@
 /** What is done to the nodes of a virtual cluster. Each is over, and the node runs again, when it resolves. */
 
 import type { SettableStatus } from '../../../src/cluster/index.ts';
+import { shuffle } from '../../../src/lib/base/index.ts';
 import type { VirtualCluster } from './cluster.ts';
 import { type diskFaults, injureDisk } from './disk_faults.ts';
 import type { VirtualNode } from './node.ts';
@@ -18,6 +19,8 @@ export type Injury =
   | (typeof passingInjuries | typeof moves | typeof losses | typeof diskFaults)[number]
   | (typeof clockFaults)[number]
   | 'oversleep'
+  | 'restartAll'
+  | 'restoreCopy'
   | 'recover'
   | 'loseAlone';
 
@@ -26,7 +29,6 @@ type Injure = (cluster: VirtualCluster, node: VirtualNode) => Promise<void>;
 /** Too short to be missed, about as long as that takes, or long enough for the others to go on without it. */
 function awhile(cluster: VirtualCluster): Promise<void> {
   const { world } = cluster;
-  // Longer than owners search their WAL to catch up a replica.
   if (world.random.below(10) === 0) return cluster.pause(world.between(35_000, 50_000));
   return cluster.pause(
     world.between(
@@ -84,6 +86,34 @@ const injure: Readonly<Record<Injury, Injure>> = {
   restart: away((node) => node.stop()),
   cutPower: away((node) => node.cutPower()),
   loseDisk: away((node) => node.loseDisk()),
+  /** The copy is a snapshot of the running or the stopped node. Often the node is back before it is missed. */
+  restoreCopy: async (cluster, node) => {
+    const isStopped = cluster.world.random.below(2) === 0;
+    if (isStopped) await node.stop();
+    const copy = node.disk.copy();
+    if (isStopped) await node.start();
+    await awhile(cluster);
+    await cluster.whole();
+    await awhile(cluster);
+    await cluster.whole();
+    node.kill();
+    node.disk = copy;
+    await cluster.pause(cluster.world.between(0, cluster.world.oneOf([500, 15_000])));
+    await node.start();
+  },
+  restartAll: async (cluster) => {
+    const { world, nodes } = cluster;
+    const isClean = world.random.below(3) > 0;
+    await Promise.all(
+      nodes.map((node) =>
+        cluster.pause(world.between(0, 300)).then(() => (isClean ? node.stop() : node.kill())),
+      ),
+    );
+    for (const node of shuffle([...nodes], world.random)) {
+      await cluster.pause(world.between(0, world.oneOf([1_000, 15_000])));
+      await node.start();
+    }
+  },
   // Sometimes long enough for retention to run.
   stepClock: (cluster, node) =>
     withWrongClock(cluster, node, () => cluster.pause(cluster.world.between(2_000, 70_000))),

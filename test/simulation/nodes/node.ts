@@ -164,11 +164,14 @@ export class VirtualNode {
       openTransport: async ({ listenAddress }, handlers) =>
         transports.open({ id: this.id, process: clock }, listenAddress, handlers),
     });
-    const moves = { take: () => delay(clock, world.between(0, world.pace.copyMs)) };
+    const take = (bytes: number): Promise<void> => {
+      world.bytes.moved += bytes;
+      return delay(clock, world.between(0, world.pace.copyMs));
+    };
     const services = startServices({
       ...context,
       cluster,
-      moves,
+      moves: { take },
       externalUrl: `http://${this.id}:9090`,
       notify: async (request, signal) => {
         await delay(clock, world.between(1, 20));

@@ -22,6 +22,8 @@ export class World {
   readonly pace: Pace;
   readonly clock: VirtualClock;
   readonly random: Random;
+  /** Sent by syncs that no write waits for; and of WAL records and block files on all disks. */
+  readonly bytes: { moved: number; written: number } = { moved: 0, written: 0 };
   /** Sees what the actors of a control thread and a worker send each other. */
   onActorFrames: ((frames: readonly unknown[]) => void) | undefined;
   /** Messages between threads so far: while there are new ones time stands still. */

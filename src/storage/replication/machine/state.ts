@@ -1,23 +1,9 @@
 /** The state, events and effects of one replica's replication. docs/design/replication.md has the rules. */
 import type { ShardEntry } from '../../../cluster/index.ts';
 import type { ClusterState } from '../../shards/index.ts';
+import type { ReplicateOptions } from '../../tsdb/index.ts';
+import type { WalPositions } from '../compat/wal_positions_state.ts';
 import type { Delivery } from '../peer_link.ts';
-
-interface Absence {
-  /** The node has all records of this replica's WAL up to here; undefined if that is unknown. */
-  sequence: number | undefined;
-  readonly disk: number;
-  /** Since when the table lists it as in sync again. */
-  backSinceMs: number | undefined;
-}
-
-export interface WalPositions {
-  /** Oldest first. The first is the newest one older than the margin, if there is one. */
-  samples: readonly Now[];
-  /** The in-sync replicas, each with the disk it had when it joined. */
-  inSync: ReadonlyMap<string, number>;
-  readonly absent: Map<string, Absence>;
-}
 
 /** An append that is acknowledged when nothing is left to wait for. */
 export interface Write {
@@ -26,24 +12,39 @@ export interface Write {
   waitsFor: number;
 }
 
-export interface LoggedRecord {
+export interface LiveRecord extends ReplicateOptions {
   readonly bytes: Uint8Array;
-  /** The WAL's last sequence when it was appended. */
-  readonly sequence: number;
   /** The shard's last deletion at that moment. */
   readonly lastDeletion: number;
 }
 
-export interface SentRecord extends LoggedRecord {
-  readonly mayWait: boolean;
-  /** Set while an append waits for this follower to store the record. */
-  write: Write | undefined;
-  /** `held`: it is sent once the follower has caught up. */
-  status: 'sent' | 'held' | 'stored';
-  attempts: number;
+export interface QueuedRecord extends LiveRecord {
+  /** The WAL's last sequence when it was appended. */
+  readonly sequence: number;
+  /** The ID of its write. */
+  readonly write: number;
 }
 
-/** Another replica of the shard, as the owner sees it during one epoch. */
+/**
+ * What the owner sends a follower. It goes from `idle` to `syncing` to `replicating`, and back to `idle` after any failure.
+ * Each sync begins a new stream, and events about an earlier one are ignored.
+ */
+export type Progress =
+  /** Nothing is sent, and nothing is known about what the follower has. */
+  | { readonly name: 'idle' }
+  /** One sync compares the stamps and sends what is missing. Live records are only queued. */
+  | { readonly name: 'syncing'; readonly stream: number; behindSinceMs: number | undefined }
+  /** The follower has been sent everything, and gets each record at once. Once confirmed, it lacks only the queue. */
+  | { readonly name: 'replicating'; readonly stream: number; confirmedMs: number | undefined };
+
+/**
+ * Another replica of the shard, as the owner sees it during one epoch.
+ *
+ * Invariants:
+ * 1. `queue` has every record with samples after `queuedAfter`, in WAL order.
+ * 2. A write in `writes` ends only when the follower has confirmed everything up to it, or is no longer awaited.
+ * 3. It is proposed for the in-sync set only while it is `replicating`, confirmed lately, and has an empty queue.
+ */
 export interface Follower {
   readonly node: string;
   readonly shard: number;
@@ -52,32 +53,19 @@ export interface Follower {
   disk: number;
   /** Events about a closed follower are ignored. */
   isClosed: boolean;
-  /** A stream begins with the definitions of the series IDs that its records use. */
-  stream: number;
-  isBegun: boolean;
-  /** In WAL order, from the first that is not known to be stored. */
-  records: SentRecord[];
-  inFlight: number;
-  /** It has everything except the frames in flight. */
-  isComplete: boolean;
-  catchUp: CatchUp | undefined;
-  /** How many catch-ups from the WAL in a row named a series that it did not know. */
-  unknownStreams: number;
+  progress: Progress;
+  readonly queue: QueuedRecord[];
+  queuedBytes: number;
+  queuedAfter: number;
+  /** In the order of their IDs. */
+  readonly writes: Write[];
+  lastWrite: number;
+  /** The last sequence that it is known to have. Used only while it has no stamps. */
+  storedThrough: number | undefined;
   /** Its join was proposed under that table version. `isUnsure`: or may have been, before a restart. */
   joining: { readonly version: number; readonly atMs: number; readonly isUnsure: boolean } | undefined;
-  /** Its removal was proposed, and it may serve queries by the old table until then; Infinity while that is pending. */
-  leavingUntilMs: number | undefined;
-}
-
-export interface CatchUp {
-  phase: 'probe' | 'wal' | 'copy';
-  /** The follower has the WAL up to here. */
-  sequence: number;
-  /** Records appended while a WAL page is sent, to follow it in order. Undefined if too many: the next page has them. */
-  appended: LoggedRecord[] | undefined;
-  appendedBytes: number;
-  /** The follower has missed something that this catch-up does not include. */
-  isSpoiled: boolean;
+  /** Its removal was proposed. Once that is committed, it may serve queries by the old table until `untilMs`. */
+  leaving: { readonly untilMs: number | undefined } | undefined;
 }
 
 /** Former replicas that may still serve queries without the owner's new writes. */
@@ -95,7 +83,7 @@ export interface ReplicaState {
   followers: Map<string, Follower> | undefined;
   hasOwned: boolean;
   fence: Fence | undefined;
-  /** Undefined unless this replica is in sync. */
+  /** Undefined unless this replica was in sync before it had stamps. */
   positions: WalPositions | undefined;
   lastStream: number;
   /** The inputs of the current step, and its effects so far. */
@@ -107,6 +95,7 @@ export interface Now {
   readonly monotonicMs: number;
   /** Of the WAL's last record. */
   readonly sequence: number;
+  readonly isStamping: boolean;
 }
 
 /** What holds for a follower's node across all shards of the worker. */
@@ -116,39 +105,37 @@ export interface PeerStatus {
   readonly mayJoin: boolean;
 }
 
-/** `gone`: the missed records have left the WAL. */
-export type CatchUpResult =
-  | Delivery
-  | 'gone'
-  | { readonly throughSequence: number; readonly isAtEnd: boolean };
-
-/** A frame of a follower's stream: a record, or else the stream's beginning. */
-export interface Sent {
+export interface OfStream {
   readonly follower: Follower;
   readonly stream: number;
-  readonly record: SentRecord | undefined;
+}
+
+/** Live frames, with which the follower has everything up to that write and that sequence. */
+export interface Sent extends OfStream {
+  readonly throughWrite: number;
+  readonly throughSequence: number;
 }
 
 export type Event =
   /** `inheritedEpoch`: one in which an earlier life of this replica may have proposed joins. */
   | { readonly type: 'cluster'; readonly cluster: ClusterState; readonly inheritedEpoch: number | undefined }
-  /** Without `bytes`, it waits for the fence only. */
+  /** Without a record, it waits for the fence only. `hasBlock`: the streams whose followers were sent the record's block. */
   | {
       readonly type: 'write';
       readonly id: number;
-      readonly bytes: Uint8Array | undefined;
-      readonly lastDeletion?: number;
-      readonly mayWait?: boolean;
+      readonly record: LiveRecord | undefined;
+      readonly hasBlock?: ReadonlySet<number>;
     }
-  | ({ readonly type: 'delivered'; readonly delivery: Delivery } & Sent)
-  | ({ readonly type: 'resend' } & Sent)
+  | ({ readonly type: 'stored' } & Sent)
+  | ({ readonly type: 'failed' | 'behind' } & OfStream)
+  | ({ readonly type: 'synced'; readonly sequence: number } & OfStream)
   | ({ readonly type: 'tick'; readonly follower: Follower } & PeerStatus)
   /** A proposal was committed or has failed; the table shows whether it took effect. */
   | { readonly type: 'proposed'; readonly follower: Follower; readonly joins: boolean }
-  | { readonly type: 'catchUp'; readonly follower: Follower }
-  | { readonly type: 'catchUpResult'; readonly follower: Follower; readonly result: CatchUpResult }
-  /** The shard has got a block that the follower did not. */
-  | { readonly type: 'blockMissed'; readonly follower: Follower }
+  /** `turn`: for a follower that no write waits for. `retry`: for one that they do. */
+  | { readonly type: 'turn' | 'retry'; readonly follower: Follower }
+  /** The store has started to give stamps, so all streams begin again. */
+  | { readonly type: 'stamping' }
   /** Without `delivery`, the node is to be probed again. */
   | {
       readonly type: 'fenceProbe';
@@ -163,17 +150,17 @@ export type Event =
 export type Effect =
   | { readonly type: 'acknowledge'; readonly id: number }
   | { readonly type: 'reject'; readonly id: number }
-  | ({ readonly type: 'send' } & Sent)
+  /** `isFirst`: these end the sync. */
+  | ({ readonly type: 'send'; readonly records: readonly QueuedRecord[]; readonly isFirst: boolean } & Sent)
   | {
       readonly type: 'propose';
       readonly follower: Follower;
       readonly joins: boolean;
       readonly version: number;
     }
-  /** Carries out the follower's current catch-up phase. */
-  | { readonly type: 'catchUp'; readonly follower: Follower; readonly catchUp: CatchUp }
-  /** `by` is the last phase if it succeeded. */
-  | { readonly type: 'catchUpEnded'; readonly follower: Follower; readonly by: CatchUp['phase'] | undefined }
+  | ({ readonly type: 'sync' } & OfStream)
+  /** Frees the follower's turn, if it had one. */
+  | { readonly type: 'syncEnded'; readonly follower: Follower; readonly isDone: boolean }
   | { readonly type: 'fenceProbe'; readonly fence: Fence; readonly node: string }
   | { readonly type: 'after'; readonly delayMs: number; readonly event: Event };
 
@@ -184,7 +171,7 @@ export function createState(shard: number, self: string, firstStream: number): R
   return {
     ...{ shard, entry: noEntry, cluster: { self, table: { version: 0, shards: [] }, live: [] } },
     ...{ followers: undefined, hasOwned: false, fence: undefined, positions: undefined },
-    ...{ lastStream: firstStream, now: { monotonicMs: 0, sequence: 0 }, effects: [] },
+    ...{ lastStream: firstStream, now: { monotonicMs: 0, sequence: 0, isStamping: false }, effects: [] },
   };
 }
 
@@ -192,7 +179,7 @@ export const isInSync = ({ entry }: ReplicaState, { node }: Follower): boolean =
 
 /** Whether writes wait for the follower. */
 export const isAwaited = (state: ReplicaState, follower: Follower): boolean =>
-  isInSync(state, follower) || follower.joining !== undefined || follower.leavingUntilMs !== undefined;
+  isInSync(state, follower) || follower.joining !== undefined || follower.leaving !== undefined;
 
 export const diskOf = ({ cluster }: ReplicaState, node: string): number => cluster.disks?.get(node) ?? 0;
 

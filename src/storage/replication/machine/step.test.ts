@@ -2,21 +2,13 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import type { ShardEntry } from '../../../cluster/index.ts';
 import { seededRandom } from '../../../lib/base/index.ts';
-import type { Delivery } from '../peer_link.ts';
-import {
-  type CatchUpResult,
-  createState,
-  type Effect,
-  type Event,
-  type Follower,
-  type Sent,
-} from './state.ts';
+import { createState, type Effect, type Event, type Follower } from './state.ts';
 import { step } from './step.ts';
 
 /** Owner a of a shard with follower b. Writes are numbered from 1, and each has one record. */
 class Owner {
   readonly state = createState(0, 'a', 0);
-  readonly now = { monotonicMs: 0, sequence: 0 };
+  readonly now = { monotonicMs: 0, sequence: 0, isStamping: true };
   readonly settled: string[] = [];
   /** The effects that have not been carried out. */
   effects: Effect[] = [];
@@ -46,8 +38,10 @@ class Owner {
     this.step({ type: 'cluster', cluster, inheritedEpoch: undefined });
   }
 
-  write(): void {
-    this.step({ type: 'write', id: ++this.now.sequence, bytes: new Uint8Array(1) });
+  write(isBlock = false): void {
+    const record = { bytes: new Uint8Array(1), lastDeletion: 0, isLogged: true };
+    const blockRange = isBlock ? { blockRange: { fromMs: 0, toMs: 1 } } : {};
+    this.step({ type: 'write', id: ++this.now.sequence, record: { ...record, ...blockRange } });
   }
 
   take<T extends Effect['type']>(type: T): (Effect & { type: T })[] {
@@ -56,15 +50,11 @@ class Owner {
     return taken;
   }
 
-  /** Responds to the frames in flight, and returns them as `record/stream`. */
-  deliver(delivery: Delivery | ((sent: Sent) => Delivery)): string[] {
-    return this.take('send').map((sent) => {
-      this.step({
-        ...sent,
-        type: 'delivered',
-        delivery: typeof delivery === 'string' ? delivery : delivery(sent),
-      });
-      return `${sent.record?.sequence ?? 'begin'}/${sent.stream}`;
+  /** Responds to the frames in flight, and returns their records as `sequences/stream`. */
+  deliver(...outcomes: ('stored' | 'failed')[]): string[] {
+    return this.take('send').map((sent, i) => {
+      this.step({ ...sent, type: outcomes[i] ?? 'stored' } as Event);
+      return `${sent.records.map(({ sequence }) => sequence)}/${sent.stream}`;
     });
   }
 
@@ -78,111 +68,103 @@ class Owner {
     return this.take('propose').map(({ joins }) => (joins ? 'join' : 'leave'));
   }
 
-  /** Ends the pending phase of a catch-up, or starts one, and returns the next phase. */
-  catchUp(result?: CatchUpResult): string | undefined {
-    const { follower } = this;
-    this.step(
-      result === undefined ? { type: 'catchUp', follower } : { type: 'catchUpResult', follower, result },
-    );
-    return this.take('catchUp')[0]?.catchUp.phase;
+  /** Ends the sync that has begun: the follower has everything up to that sequence. */
+  sync(sequence: number | 'failed'): void {
+    const [sync = assert.fail('no sync has begun')] = this.take('sync');
+    this.step(sequence === 'failed' ? { ...sync, type: 'failed' } : { ...sync, type: 'synced', sequence });
+  }
+
+  turn(): void {
+    this.step({ type: 'turn', follower: this.follower });
   }
 }
 
-test('definitions come first, and a write waits for all earlier records', () => {
+test('an in-sync follower is synced at once, and writes wait until it has confirmed what was queued', () => {
   const owner = new Owner();
   owner.write();
+  owner.write();
+  assert.deepEqual([owner.deliver(), owner.settled], [[], []]);
+  owner.sync(0);
   owner.write();
   assert.deepEqual(
-    owner.deliver(({ record }) => (record?.sequence === 1 ? 'failed' : 'ok')),
-    ['begin/1', '1/1', '2/1'],
+    [owner.deliver(), owner.settled],
+    [
+      ['1,2/1', '3/1'],
+      ['1', '2', '3'],
+    ],
   );
-  assert.deepEqual(owner.settled, []);
+});
+
+test('after a failure later confirmations do not count, and a new stream continues where the follower is', () => {
+  const owner = new Owner();
+  owner.sync(0);
+  for (let i = 0; i < 3; i++) owner.write();
+  owner.deliver('stored', 'stored', 'failed', 'stored');
+  assert.deepEqual(owner.settled, ['1']);
   owner.runTimers();
-  owner.deliver('ok');
-  assert.deepEqual(owner.settled, ['1', '2']);
+  owner.sync(2);
+  assert.deepEqual([owner.deliver(), owner.settled], [['3/2'], ['1', '2', '3']]);
 });
 
-test('a follower that does not know the stream gets the definitions again, once', () => {
-  const owner = new Owner();
-  owner.deliver('ok');
-  owner.write();
-  owner.write();
-  owner.deliver('unknownStream');
-  assert.deepEqual(owner.deliver('ok'), ['begin/2', '1/2', '2/2']);
-  assert.deepEqual(owner.settled, ['1', '2']);
-});
-
-test('a follower that is too slow to store a record gets it again without the definitions', () => {
-  const owner = new Owner();
-  owner.deliver('ok');
-  owner.write();
-  owner.deliver('failed');
-  owner.runTimers();
-  assert.deepEqual([owner.deliver('ok'), owner.settled], [['1/1'], ['1']]);
-});
-
-test('a lost record is waited for until the follower has left, and is caught up from the WAL', () => {
+test('a silent follower is waited for until it has left, and joins again after a sync', () => {
   const owner = new Owner();
   owner.write();
-  owner.deliver('lost');
-  assert.deepEqual([owner.tick(), owner.tick()], [['leave'], []]);
+  owner.sync('failed');
+  assert.deepEqual([owner.tick(true), owner.tick(true)], [['leave'], []]);
   owner.table({ inSync: ['a'], lastLeave: 2 });
+  owner.sync('failed');
   owner.step({ type: 'proposed', follower: owner.follower, joins: false });
   owner.now.monotonicMs += 999;
   assert.deepEqual([owner.tick(), owner.settled], [[], []], 'it may still serve queries');
   owner.now.monotonicMs += 1;
   assert.deepEqual([owner.tick(), owner.settled], [[], ['1']]);
   owner.write();
-  assert.deepEqual([owner.deliver('ok'), owner.settled], [[], ['1', '2']], 'the WAL keeps what it misses');
-  assert.deepEqual([owner.catchUp(), owner.catchUp('ok')], ['probe', 'wal']);
-  assert.equal(owner.catchUp({ throughSequence: 1, isAtEnd: false }), 'wal');
+  owner.runTimers();
+  assert.deepEqual([owner.take('sync'), owner.follower.queue, owner.settled], [[], [], ['1', '2']]);
+  owner.turn();
   owner.write();
-  assert.equal(owner.catchUp({ throughSequence: 2, isAtEnd: true }), undefined);
+  owner.sync(2);
   assert.deepEqual(owner.tick(), [], 'frames are in flight');
-  assert.deepEqual([owner.deliver('ok'), owner.tick()], [['begin/2', '3/2'], ['join']]);
+  assert.deepEqual([owner.deliver(), owner.tick()], [['3/3'], ['join']]);
 });
 
-test('a write that waits for a lagging follower is acknowledged when that has caught up', () => {
+test('an in-sync follower that is far behind is removed, although no write waits', () => {
   const owner = new Owner();
-  owner.deliver('ok');
-  assert.deepEqual(owner.tick(true), ['leave']);
-  owner.table({ inSync: ['a'], lastLeave: 2 });
-  owner.step({ type: 'blockMissed', follower: owner.follower });
-  owner.write();
-  assert.deepEqual([owner.catchUp(), owner.catchUp('ok'), owner.catchUp('gone')], ['probe', 'wal', 'copy']);
-  owner.deliver('ok');
-  owner.catchUp('ok');
-  assert.deepEqual(owner.settled, []);
-  assert.deepEqual([owner.deliver('ok'), owner.settled], [['1/2'], ['1']]);
+  owner.now.monotonicMs += 10_000;
+  assert.deepEqual(owner.tick(), [], 'it has not responded yet');
+  owner.step({ type: 'behind', follower: owner.follower, stream: 1 });
+  owner.now.monotonicMs += 2_001;
+  assert.deepEqual(owner.tick(), ['leave']);
 });
 
-test('a copy that fails, or during which a record is lost, does not count', () => {
+test('a follower joins only soon after it has responded', () => {
   const owner = new Owner(['a']);
-  owner.deliver('ok');
-  assert.deepEqual([owner.catchUp(), owner.catchUp('failed'), owner.tick()], ['copy', undefined, []]);
-  owner.catchUp();
-  owner.write();
-  owner.deliver('lost');
-  assert.deepEqual([owner.catchUp('ok'), owner.tick()], [undefined, []]);
-  assert.deepEqual([owner.catchUp(), owner.catchUp('ok'), owner.tick()], ['copy', undefined, ['join']]);
+  owner.turn();
+  owner.sync(0);
+  owner.deliver();
+  owner.now.monotonicMs += 5_001;
+  assert.deepEqual([owner.tick(), owner.follower.progress.name], [[], 'idle']);
+});
+
+test('the record of a block goes only to a follower that was sent the block', () => {
+  const owner = new Owner();
+  owner.sync(0);
+  owner.deliver();
+  owner.write(true);
+  assert.deepEqual([owner.deliver(), owner.settled], [[], []]);
+  assert.throws(
+    () => owner.sync(0),
+    /invariant violated in shard 0: live records follow a sync without a gap/,
+  );
 });
 
 test('a change of owner fails the waiting writes, and nothing is sent again', () => {
   const owner = new Owner();
   owner.write();
-  owner.deliver('stale');
+  owner.sync('failed');
   owner.table({ owner: 'b', epoch: 2 });
   owner.runTimers();
-  assert.deepEqual([owner.deliver('ok'), owner.settled], [[], ['no 1']]);
-});
-
-test('a violated invariant throws', () => {
-  const owner = new Owner(['a']);
-  owner.catchUp();
-  assert.throws(
-    () => owner.catchUp(),
-    /invariant violated in shard 0: a follower gets one catch-up at a time/,
-  );
+  assert.deepEqual([owner.take('sync'), owner.settled], [[], ['no 1']]);
 });
 
 /** A follower and a Raft group that act on the owner's effects late, out of order or not at all. */
@@ -190,25 +172,18 @@ function runHistory(seed: number): { acknowledged: number; joins: number } {
   const random = seededRandom(seed);
   const owner = new Owner();
   const stored = new Set<number>();
-  const store = (from: number, through: number): void => {
-    for (let sequence = from; sequence <= through; sequence++) stored.add(sequence);
-  };
-  const startedAt = new Map<Effect, number>();
   let [entry, version, joins] = [{ inSync: ['a', 'b'], lastLeave: 0 }, 1, 0];
   const carryOut = (effect: Effect, succeeds: boolean): void => {
     if (effect.type === 'after') owner.step(effect.event);
     if (effect.type === 'send') {
-      if (succeeds && effect.record !== undefined) stored.add(effect.record.sequence);
-      const failure = (['failed', 'unknownStream', 'lost'] as const)[random.below(3)] ?? 'lost';
-      owner.step({ ...effect, type: 'delivered', delivery: succeeds ? 'ok' : failure });
+      if (succeeds) for (const { sequence } of effect.records) stored.add(sequence);
+      owner.step(succeeds ? { ...effect, type: 'stored' } : { ...effect, type: 'failed' });
     }
-    if (effect.type === 'catchUp') {
-      const { phase, sequence } = effect.catchUp;
-      const throughSequence = startedAt.get(effect) ?? 0;
-      if (succeeds && phase !== 'probe') store(sequence + 1, throughSequence);
-      const success = phase === 'wal' ? { throughSequence, isAtEnd: true } : 'ok';
-      const failure = phase === 'wal' && random.below(2) === 0 ? 'gone' : 'failed';
-      owner.step({ type: 'catchUpResult', follower: effect.follower, result: succeeds ? success : failure });
+    if (effect.type === 'sync') {
+      const { queuedAfter } = effect.follower;
+      const sequence = queuedAfter + random.below(owner.now.sequence - queuedAfter + 1);
+      for (let one = 1; succeeds && one <= sequence; one++) stored.add(one);
+      owner.step(succeeds ? { ...effect, type: 'synced', sequence } : { ...effect, type: 'failed' });
     }
     if (effect.type !== 'propose') return;
     if (succeeds && (!effect.joins || entry.lastLeave <= effect.version)) {
@@ -223,14 +198,16 @@ function runHistory(seed: number): { acknowledged: number; joins: number } {
     const { follower, effects } = owner;
     const choice = random.below(12);
     owner.now.monotonicMs += random.below(100);
-    if (choice === 0) owner.write();
+    if (choice === 0) owner.write(random.below(10) === 0);
     else if (choice === 1)
       owner.step({ type: 'tick', follower, isLate: random.below(10) === 0, mayJoin: true });
-    else if (choice === 2 && follower.catchUp === undefined) owner.step({ type: 'catchUp', follower });
-    else if (choice > 6)
-      for (const effect of effects.splice(random.below(effects.length + 1), 1))
-        carryOut(effect, random.below(5) > 0);
-    for (const effect of owner.effects) if (!startedAt.has(effect)) startedAt.set(effect, owner.now.sequence);
+    else if (choice === 2) owner.turn();
+    else if (choice > 4) {
+      // The link keeps live frames in their order.
+      const drawn = random.below(effects.length + 1);
+      const at = effects[drawn]?.type === 'send' ? effects.findIndex(({ type }) => type === 'send') : drawn;
+      for (const effect of effects.splice(at, 1)) carryOut(effect, random.below(5) > 0);
+    }
     const lacking = owner.settled.filter((id) => entry.inSync.includes('b') && !stored.has(Number(id)));
     assert.deepEqual(lacking, [], `seed ${seed}, step ${i}: an in-sync follower lacks acknowledged writes`);
   }

@@ -5,25 +5,30 @@
  */
 import type { ShardEntry } from '../../../cluster/index.ts';
 import { tableValidMs } from '../../shards/index.ts';
+import { samplePosition, updatePositions } from '../compat/wal_positions_0_4.ts';
 import { check } from '../invariants.ts';
+import {
+  addRecord,
+  becomeIdle,
+  becomeReplicating,
+  becomeSyncing,
+  close,
+  needsSync,
+  newFollower,
+  onStored,
+  release,
+  skipBlock,
+} from './progress.ts';
 import type { Effect, Event, Fence, Follower, Now, PeerStatus, ReplicaState } from './state.ts';
 import { diskOf, endWait, isAwaited, isInSync, isUnlisted, noEntry } from './state.ts';
-import {
-  close,
-  markIncomplete,
-  onCatchUpResult,
-  onDelivered,
-  openStream,
-  release,
-  resend,
-  sendRecord,
-  startCatchUp,
-} from './stream.ts';
-import { samplePosition, updatePositions } from './wal_positions.ts';
 
 /** A join that does not show in the table by then is proposed again. */
 const joinRetryMs = 5_000;
 const fenceRetryMs = 20;
+/** An in-sync replica that lacks more than the queue is removed if its sync takes longer. */
+const behindMsMax = 2_000;
+/** A follower of an idle shard may have been given another disk since it last responded. */
+const confirmationMsMax = 5_000;
 
 type EventOf<T> = Extract<Event, { type: T }>;
 
@@ -40,6 +45,8 @@ function applyToReplica(state: ReplicaState, event: Exclude<Event, { follower: F
   if (event.type === 'write') onWrite(state, event);
   else if (event.type === 'cluster') onCluster(state, event);
   else if (event.type === 'samplePosition') samplePosition(state);
+  else if (event.type === 'stamping')
+    for (const follower of state.followers?.values() ?? []) becomeIdle(state, follower, 0);
   else if (event.type === 'stop')
     for (const follower of state.followers?.values() ?? []) close(state, follower);
   else if (event.fence !== state.fence) return;
@@ -49,29 +56,44 @@ function applyToReplica(state: ReplicaState, event: Exclude<Event, { follower: F
 
 function applyToFollower(state: ReplicaState, event: Extract<Event, { follower: Follower }>): void {
   const { follower } = event;
-  if (event.type === 'delivered') onDelivered(state, event, event.delivery);
-  else if (event.type === 'resend') resend(state, event);
-  else if (event.type === 'tick') onTick(state, follower, event);
-  else if (event.type === 'catchUp') startCatchUp(state, follower);
-  else if (event.type === 'catchUpResult') onCatchUpResult(state, follower, event.result);
-  else if (event.type === 'blockMissed') markIncomplete(follower);
-  else if (!event.joins && follower.leavingUntilMs === Infinity)
-    follower.leavingUntilMs = state.now.monotonicMs + tableValidMs;
+  const { progress } = follower;
+  if ('stream' in event) {
+    if (progress.name !== 'idle' && progress.stream === event.stream) applyToStream(state, event);
+  } else if (event.type === 'tick') onTick(state, follower, event);
+  else if (event.type === 'proposed') {
+    if (!event.joins && follower.leaving !== undefined && follower.leaving.untilMs === undefined)
+      follower.leaving = { untilMs: state.now.monotonicMs + tableValidMs };
+  } else if (event.type === 'retry') syncIfAwaited(state, follower);
+  else if (needsSync(state, follower)) becomeSyncing(state, follower);
+  else state.effects.push({ type: 'syncEnded', follower, isDone: false });
 }
 
-function onWrite(
-  state: ReplicaState,
-  { id, bytes, lastDeletion = 0, mayWait = false }: EventOf<'write'>,
-): void {
+function applyToStream(state: ReplicaState, event: Extract<Event, { stream: number }>): void {
+  const { follower } = event;
+  if (event.type === 'stored') onStored(state, event);
+  else if (event.type === 'synced') becomeReplicating(state, follower, event.sequence);
+  else if (event.type === 'failed') becomeIdle(state, follower);
+  else if (follower.progress.name === 'syncing') follower.progress.behindSinceMs ??= state.now.monotonicMs;
+}
+
+function syncIfAwaited(state: ReplicaState, follower: Follower): void {
+  if (follower.progress.name === 'idle' && isAwaited(state, follower)) becomeSyncing(state, follower);
+}
+
+function onWrite(state: ReplicaState, { id, record, hasBlock }: EventOf<'write'>): void {
   const { followers, fence, now } = state;
   const write = { id, sinceMs: now.monotonicMs, waitsFor: fence === undefined ? 1 : 2 };
   fence?.writes.push(write);
-  if (bytes !== undefined && followers !== undefined) {
-    const record = { bytes, sequence: now.sequence, lastDeletion };
+  if (record !== undefined && followers !== undefined) {
+    const queued = { ...record, sequence: now.sequence, write: id };
     for (const follower of followers.values()) {
-      // A follower can join only while nothing is in flight, so its records are not held for batching.
-      const mayBatch = mayWait && isInSync(state, follower);
-      sendRecord(state, follower, record, isAwaited(state, follower) ? write : undefined, mayBatch);
+      const { progress } = follower;
+      if (
+        record.blockRange !== undefined &&
+        (progress.name === 'idle' || hasBlock?.has(progress.stream) !== true)
+      )
+        skipBlock(state, follower);
+      addRecord(state, follower, queued, write);
     }
   }
   endWait(state, write);
@@ -111,17 +133,22 @@ function updateFollowers(state: ReplicaState, isInherited: boolean): void {
     followers.delete(node);
   }
   for (const node of nodes) {
-    let follower = followers.get(node);
-    if (follower === undefined) {
-      follower = openStream(state, node, entry.inSync.includes(node) && !isUnlisted(state));
-      if (isInherited) follower.joining = { version: cluster.table.version, atMs: 0, isUnsure: true };
-      followers.set(node, follower);
-    }
+    const known = followers.get(node);
+    const follower = known ?? newFollower(state, node);
+    followers.set(node, follower);
+    if (known === undefined && isInSync(state, follower) && !isUnlisted(state))
+      follower.storedThrough = state.now.sequence;
+    if (known === undefined && isInherited)
+      follower.joining = { version: cluster.table.version, atMs: 0, isUnsure: true };
     if (isInSync(state, follower) || (entry.lastLeave ?? 0) > (follower.joining?.version ?? 0))
       follower.joining = undefined;
-    if (!isInSync(state, follower) && follower.disk !== diskOf(state, node)) markIncomplete(follower);
+    if (!isInSync(state, follower) && follower.disk !== diskOf(state, node)) {
+      follower.storedThrough = undefined;
+      becomeIdle(state, follower);
+    }
     follower.disk = diskOf(state, node);
     if (!isAwaited(state, follower)) release(state, follower);
+    else if (follower.joining?.isUnsure !== true) syncIfAwaited(state, follower);
   }
   state.followers = followers.size > 0 || state.fence !== undefined ? followers : undefined;
   state.hasOwned ||= state.followers !== undefined;
@@ -129,22 +156,29 @@ function updateFollowers(state: ReplicaState, isInherited: boolean): void {
 
 function onTick(state: ReplicaState, follower: Follower, { isLate, mayJoin }: PeerStatus): void {
   const nowMs = state.now.monotonicMs;
-  const { joining, isComplete, node } = follower;
-  if (follower.leavingUntilMs === Infinity) return;
-  if (follower.leavingUntilMs !== undefined && follower.leavingUntilMs <= nowMs) {
-    follower.leavingUntilMs = undefined;
+  const { joining, progress, node } = follower;
+  if (follower.leaving !== undefined) {
+    if (follower.leaving.untilMs === undefined) return;
+    if (follower.leaving.untilMs <= nowMs) follower.leaving = undefined;
     if (!isAwaited(state, follower)) release(state, follower);
   }
   const isMember = isInSync(state, follower);
   const { version } = state.cluster.table;
-  if ((isMember || joining !== undefined) && (isLate || !isComplete || joining?.isUnsure === true)) {
-    if (isMember) follower.leavingUntilMs = Infinity;
+  const isBehind = progress.name === 'syncing' && nowMs - (progress.behindSinceMs ?? nowMs) > behindMsMax;
+  if ((isMember || joining !== undefined) && (isLate || isBehind || joining?.isUnsure === true)) {
+    if (isMember) follower.leaving = { untilMs: undefined };
     state.effects.push({ type: 'propose', follower, joins: false, version });
     return;
   }
-  const isCaughtUp = isComplete && follower.inFlight === 0;
+  const confirmedMs =
+    progress.name === 'replicating' && follower.queue.length === 0 ? progress.confirmedMs : undefined;
   const isDue = joining === undefined || nowMs - joining.atMs > joinRetryMs;
-  if (!mayJoin || !isCaughtUp || !isDue || isMember || state.entry.holders.includes(node)) return;
+  if (!mayJoin || confirmedMs === undefined || !isDue || isMember || state.entry.holders.includes(node))
+    return;
+  if (nowMs - confirmedMs > confirmationMsMax) {
+    becomeIdle(state, follower, 0);
+    return;
+  }
   // From now on writes wait for it, since the join may be committed at any time.
   follower.joining = { version, atMs: nowMs, isUnsure: false };
   state.effects.push({ type: 'propose', follower, joins: true, version });

@@ -1,7 +1,6 @@
 /**
- * Starts this worker's reconciliations and responds to those of other nodes. A replica reconciles the minutes before its
- * start or a change of owner, since records in flight are on some replicas only and nobody repeats a scrape. An owner
- * reconciles each quarter of an hour. The scrub reconciles the whole retention.
+ * Starts this worker's reconciliations and responds to those of other nodes. They audit the sync: an owner reconciles each quarter
+ * of an hour, and the scrub the whole retention.
  */
 
 import {
@@ -12,7 +11,7 @@ import {
   type Random,
   type Registry,
 } from '../../../lib/base/index.ts';
-import { type BatchMetadata, descendantsOf, WriteBatchBuilder } from '../../../lib/model/index.ts';
+import { descendantsOf } from '../../../lib/model/index.ts';
 import {
   compressSamples,
   type HostedShards,
@@ -20,19 +19,12 @@ import {
   missedDeletionError,
   type PeerChannel,
 } from '../../shards/index.ts';
-import {
-  compactedBlockRangeMs,
-  digestSliceMs,
-  formatRange,
-  sliceAt,
-  type TimeRange,
-} from '../../tsdb/index.ts';
+import { digestSliceMs, formatRange, sliceAt, type TimeRange } from '../../tsdb/index.ts';
+import { type CrashDeps, type CrashRange, CrashRanges } from '../compat/crash_ranges_0_4.ts';
 import { compareKind, decodeRequest, RemoteReplica, Responder } from './protocol.ts';
 import { Reconciliation, type ReconciliationDeps } from './reconciliation.ts';
 import { LocalReplica } from './replica.ts';
 
-/** How much older than a shard's newest sample one in flight may be: a slow scrape that waited for a replica. */
-const inFlightMs = 120_000;
 /** A quarter of an hour is compared this long after its end. */
 const settleMs = 5 * 60_000;
 /** A new owner starts this far back. */
@@ -46,22 +38,18 @@ const jobsPerShardMax = 8;
 /** A replica may have to decode a day of samples, or to send its block. */
 const requestDeadlineMs = 120_000;
 
-interface Job {
+interface Job extends CrashRange {
   readonly trigger: keyof typeof retryMs;
   readonly reconciliation: Reconciliation;
-  readonly range: TimeRange;
-  /** After a start: the other replicas that have stayed in sync since then, and so have copied nothing from this one. */
-  independent: readonly string[];
   attempts: number;
   dueMs: number;
 }
 
 export interface AntiEntropyDeps
-  extends Pick<ReconciliationDeps, 'view' | 'router' | 'shareBlock' | 'clock'> {
+  extends Pick<ReconciliationDeps, 'view' | 'router' | 'shareBlock' | 'clock'>,
+    Pick<CrashDeps, 'resendNotes'> {
   readonly hosted: ReconciliationDeps['hosted'] & Pick<HostedShards, 'hosted' | 'isMine' | 'splits'>;
   readonly peers: Pick<PeerChannel, 'execute'>;
-  /** The notes that make remote write send samples with these timestamps. */
-  readonly resendNotes?: (times: Float64Array) => readonly BatchMetadata[];
   readonly random: Random;
   readonly log: Logger;
   readonly registry: Registry;
@@ -73,11 +61,8 @@ export class AntiEntropy {
   readonly #metrics: Record<'compared' | 'differences' | 'merged', Counter>;
   readonly #stopped = new AbortController();
   readonly #jobs = new Set<Job>();
-  /** Each shard's newest timestamp at the start, before a catch-up could add any. */
-  readonly #replayedMs: Map<number, number>;
-  /** By shard, of the last committed table. */
-  #epochs: readonly number[] | undefined;
-  /** The number of splits that the shards of the jobs and of `#replayedMs` reflect. */
+  readonly #crashes: CrashRanges;
+  /** The number of splits that the shards of the jobs reflect. */
   #splits: number;
   /** By owned shard, where the next quarter-hourly range begins. */
   readonly #nextFromMs = new Map<number, number>();
@@ -87,7 +72,7 @@ export class AntiEntropy {
     this.#deps = deps;
     this.#splits = deps.hosted.splits.length;
     this.#responder = new Responder(deps.clock);
-    this.#replayedMs = new Map(deps.hosted.hosted.map((shard) => [shard, this.#newestMs(shard)]));
+    this.#crashes = new CrashRanges(deps);
     const counter = (name: string, help: string): Counter =>
       new Counter({ name, help, registers: [deps.registry] });
     this.#metrics = {
@@ -132,7 +117,7 @@ export class AntiEntropy {
     const { compared, differences, merged } = this.#metrics;
     return new Reconciliation(shard, range, {
       ...this.#deps,
-      router: isAfterCrash ? this.#resendingRouter() : this.#deps.router,
+      router: isAfterCrash ? this.#crashes.resendingRouter : this.#deps.router,
       replicaOn: (node) => this.#replicaOn(node, shard),
       onCompared: () => compared.inc(),
       onMerged: (samples) => merged.inc(samples),
@@ -145,18 +130,6 @@ export class AntiEntropy {
     });
   }
 
-  /**
-   * An owner may return from a crash with samples that no other node has, and take the shard back with the remote write
-   * position of its substitute. They are then duplicates to it, which it would never send.
-   */
-  #resendingRouter(): ReconciliationDeps['router'] {
-    const { router, resendNotes } = this.#deps;
-    return {
-      write: (shard, batch, options) =>
-        router.write(shard, { ...batch, metadata: resendNotes?.(batch.timestamps) ?? [] }, options),
-    };
-  }
-
   /** To be called every second, one call at a time. */
   async tick(): Promise<void> {
     const { view, clock } = this.#deps;
@@ -167,7 +140,8 @@ export class AntiEntropy {
       ({ trigger }) => trigger,
     );
     this.#followSplits();
-    this.#addAfterCrash();
+    for (const { shard, range, independent } of this.#crashes.take())
+      this.#add('crash', shard, range, independent);
     this.#addPeriodic();
     for (const job of [
       ...(due.get('crash') ?? []),
@@ -190,18 +164,9 @@ export class AntiEntropy {
     if (result === 'equal' || result === 'partial' || job.attempts >= attemptsMax) this.#jobs.delete(job);
   }
 
-  /** Without an independent replica, no comparison shows which samples only this one had: remote write repeats them all. */
   async #reconcile(job: Job, inSync: readonly string[]): ReturnType<Reconciliation['attempt']> {
-    const { router, resendNotes } = this.#deps;
-    const { range, reconciliation } = job;
-    const independent = job.independent.filter((node) => inSync.includes(node));
-    if (independent.length === 0 && job.independent.length > 0) {
-      const metadata = resendNotes?.(Float64Array.of(range.fromMs, range.toMs)) ?? [];
-      const batch = { ...new WriteBatchBuilder().finish(), metadata };
-      if (metadata.length > 0) await router.write(reconciliation.shard, batch, { handOverEpoch: 0 });
-    }
-    job.independent = independent;
-    return reconciliation.attempt();
+    await this.#crashes.resendIfAlone(job, inSync);
+    return job.reconciliation.attempt();
   }
 
   #add(trigger: Job['trigger'], shard: number, range: TimeRange, independent: readonly string[] = []): void {
@@ -210,7 +175,7 @@ export class AntiEntropy {
     );
     if (same.length >= jobsPerShardMax) this.#jobs.delete(same[0] as Job);
     const reconciliation = this.reconciliation(shard, range, trigger === 'crash');
-    this.#jobs.add({ trigger, reconciliation, range, independent, attempts: 0, dueMs: 0 });
+    this.#jobs.add({ trigger, shard, reconciliation, range, independent, attempts: 0, dueMs: 0 });
   }
 
   /** What was still to be compared for a shard is compared for each of its halves. */
@@ -221,32 +186,9 @@ export class AntiEntropy {
     for (const { trigger, reconciliation, range, independent } of [...this.#jobs])
       for (const half of descendantsOf(reconciliation.shard, later).slice(1))
         this.#add(trigger, half, range, independent);
-    for (const times of [this.#replayedMs, this.#nextFromMs])
-      for (const [shard, timeMs] of [...times])
-        for (const half of descendantsOf(shard, later)) times.set(half, timeMs);
-  }
-
-  #addAfterCrash(): void {
-    const { view, hosted, clock } = this.#deps;
-    const nowMs = clock.nowMs();
-    const add = (shard: number, newestMs: number, untilMs: number, independent?: string[]): void => {
-      if (newestMs < 0) return;
-      let fromMs = Math.max(0, Math.floor(Math.min(newestMs, nowMs) - inFlightMs));
-      // An idle shard has only blocks. Their stored digests cover a whole day, while a few minutes would have to be decoded.
-      if (independent === undefined && hosted.store(shard)?.stats().series === 0)
-        fromMs -= fromMs % compactedBlockRangeMs;
-      this.#add('crash', shard, { fromMs, toMs: Math.ceil(Math.max(newestMs, untilMs)) }, independent);
-    };
-    // An owner may also lack what it sent to its replicas just before it crashed.
-    for (const [shard, newestMs] of this.#replayedMs) {
-      const others = view.table.shards[shard]?.inSync.filter((node) => node !== view.self);
-      add(shard, newestMs, view.owns(shard) ? nowMs : newestMs, others);
-    }
-    this.#replayedMs.clear();
-    const epochs = view.table.shards.map(({ epoch }) => epoch);
-    for (const shard of this.#epochs === undefined ? [] : hosted.hosted)
-      if (epochs[shard] !== this.#epochs?.[shard]) add(shard, this.#newestMs(shard), nowMs);
-    this.#epochs = epochs;
+    this.#crashes.followSplits(later);
+    for (const [shard, timeMs] of [...this.#nextFromMs])
+      for (const half of descendantsOf(shard, later)) this.#nextFromMs.set(half, timeMs);
   }
 
   #addPeriodic(): void {
@@ -259,10 +201,6 @@ export class AntiEntropy {
       if (fromMs < endMs) this.#add('periodic', shard, { fromMs, toMs: endMs - 1 });
       this.#nextFromMs.set(shard, endMs);
     }
-  }
-
-  #newestMs(shard: number): number {
-    return this.#deps.hosted.store(shard)?.stats().maxTimeMs ?? Number.NEGATIVE_INFINITY;
   }
 
   #replicaOn(nodeId: string, shard: number): ReturnType<ReconciliationDeps['replicaOn']> {

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
+import { clusterVersions } from '../../../cluster/index.ts';
 import { Registry, seededRandom, silentLogger } from '../../../lib/base/index.ts';
 import { VirtualClock } from '../../../lib/base/testing/virtual_clock.ts';
 import {
@@ -20,6 +21,7 @@ import {
   type StoreDirectory,
 } from '../../tsdb/index.ts';
 import { batchOf, printColumns, type Row, storeOptions } from '../../tsdb/testing/fixtures.ts';
+import { followRecords } from '../../tsdb/testing/following.ts';
 import { dayMs, importSeries, matching, sampledSeries } from '../../tsdb/testing/history_store.ts';
 import { MemoryDisk } from '../../tsdb/testing/memory_engine.ts';
 import { AntiEntropy } from './anti_entropy.ts';
@@ -107,12 +109,13 @@ class Pair {
     return pair;
   }
 
-  table(inSync = ['a', 'b'], epoch = 1): void {
+  table(inSync = ['a', 'b'], epoch = 1, version: number = clusterVersions['0.5']): void {
     const table = {
       version: ++this.#tableVersion,
       shards: [{ owner: 'a', epoch, replicas: ['a', 'b'], inSync, holders: [] }],
     };
-    for (const { view } of [this.a, this.b]) view.update({ self: view.self, table, live: ['a', 'b'] });
+    for (const { view } of [this.a, this.b])
+      view.update({ self: view.self, version, table, live: ['a', 'b'] });
   }
 
   #start(node: Node): void {
@@ -145,8 +148,8 @@ class Pair {
 
   /** Appends at the owner, which replicates its WAL records. */
   async #write(batch: WriteBatch, epoch: number): ReturnType<ShardStore['append']> {
-    const records = this.a.store.definitions();
-    this.a.store.setReplicator((record) => void records.push(record));
+    const records: Uint8Array[] = [];
+    void followRecords(this.a.store, (record) => void records.push(record));
     const outcome = await this.a.store.append(batch, { epoch, nowMs, bypassOutOfOrder: true });
     this.a.store.setReplicator(undefined);
     const stream = new ReplicaBatches();
@@ -342,11 +345,11 @@ test('the owner reconciles each quarter of an hour once, five minutes after its 
   assert.equal(pair.requests, 4);
 });
 
-test('a replica reconciles the last two minutes after its start and after a change of epoch', async () => {
+test('at cluster version 0.4, a replica reconciles the last two minutes after its start and after a change of epoch', async () => {
   const pair = await Pair.open({ stepMs: minuteMs });
   for (const epoch of [1, 2]) {
     await pair.a.append(batchOf(extra(nowMs - minuteMs - epoch)));
-    pair.table(['a', 'b'], epoch);
+    pair.table(['a', 'b'], epoch, clusterVersions['0.5'] - 1);
     await pair.tick(4, pair.b);
     assert.ok(await pair.areEqual());
   }

@@ -1,9 +1,16 @@
 /**
  * Follows the samples that this worker's stores lost, from detection to repair. Until the Raft group has taken the node
- * out of those shards' in-sync sets, the worker gets no committed table, so it serves no query and takes no write.
+ * out of those shards' in-sync sets, the worker gets no committed table, so it serves no query and takes no write. The same holds
+ * for shards that the start finds behind their other replicas.
  */
 
-import { emptyTable, type LostDisk, type ShardEntry, type ShardTable } from '../../../cluster/index.ts';
+import {
+  clusterVersions,
+  emptyTable,
+  type LostDisk,
+  type ShardEntry,
+  type ShardTable,
+} from '../../../cluster/index.ts';
 import {
   type Clock,
   delay,
@@ -20,10 +27,12 @@ import {
   type ClusterView,
   type HostedShards,
   isListed,
+  type PeerChannel,
   repeatDeletions,
 } from '../../shards/index.ts';
 import { formatRange, type Incident, type Loss, type StoreIntegrity } from '../../tsdb/index.ts';
 import type { DiskMessage } from './messages.ts';
+import { shardsBehind, startProbes } from './start_check.ts';
 
 const reportDeadlineMs = 10_000;
 const retryMs = 500;
@@ -34,6 +43,7 @@ const queryWaitMs = 5_000;
 interface Deps {
   readonly view: ClusterView;
   readonly disk: ActorRef<DiskMessage>;
+  readonly peers: Pick<PeerChannel, 'replicate'>;
   readonly clock: Clock;
   readonly log: Logger;
   readonly registry: Registry;
@@ -53,7 +63,7 @@ function nextLossState(state: Loss['state'], entry: ShardEntry, self: string): L
 export class LossTracker {
   readonly #hosted: HostedShards;
   readonly #deps: Deps;
-  #isReported: boolean;
+  #isReported = false;
   #hasRecordedDisk = false;
   #reporting: Promise<void> | undefined;
   #latest: ClusterState | undefined;
@@ -61,7 +71,6 @@ export class LossTracker {
   constructor(hosted: HostedShards, deps: Deps) {
     this.#hosted = hosted;
     this.#deps = deps;
-    this.#isReported = !hosted.damage.losses.some(({ state }) => state === 'detected');
     Problems.of(deps.registry).watch(() => this.problems());
     const gauge: Gauge<'state'> = new Gauge({
       name: 'torchring_tsdb_damaged_shards',
@@ -80,17 +89,33 @@ export class LossTracker {
     this.#latest = state;
     if (state.lostDisk !== undefined && isCommitted(state)) this.#recordLostDisk(state.lostDisk);
     // Without a quorum the worker goes on, and results name the lost range.
-    if (!isCommitted(state)) follow(state);
-    else if (this.#isReported) {
+    if (!isCommitted(state)) {
+      follow(state);
+      return;
+    }
+    if (!this.#isReported && this.#reporting === undefined)
+      this.#isReported = this.#damaged.length + this.#probes(state).size === 0;
+    if (this.#isReported) {
       follow(state);
       this.#advance(state);
-    } else {
-      follow({ ...state, table: emptyTable(state.table.shards.length) });
-      this.#reporting ??= this.#report().then(
-        () => this.onCluster(this.#latest ?? state, follow),
-        () => undefined,
-      );
+      return;
     }
+    // A provisional table stays in force, so that its scrapes go on.
+    if (this.#damaged.length > 0 || !this.#deps.view.isProvisional)
+      follow({ ...state, table: emptyTable(state.table.shards.length) });
+    this.#reporting ??= this.#report(state).then(
+      () => this.onCluster(this.#latest ?? state, follow),
+      () => undefined,
+    );
+  }
+
+  get #damaged(): number[] {
+    return [...shardsOf(this.#hosted.damage.losses.filter(({ state }) => state === 'detected'))];
+  }
+
+  #probes(state: ClusterState): ReturnType<typeof startProbes> {
+    const hasStamps = (state.version ?? Number.POSITIVE_INFINITY) >= clusterVersions['0.5'];
+    return hasStamps ? startProbes(state, this.#hosted) : new Map();
   }
 
   /** Delays `run` while a table is being withheld, so that the first queries after a start do not fail. */
@@ -112,10 +137,17 @@ export class LossTracker {
   }
 
   /** Rejects only when the worker stops. */
-  async #report(): Promise<void> {
-    const { disk, clock, log, signal } = this.#deps;
-    const shards = [...shardsOf(this.#hosted.damage.losses.filter(({ state }) => state === 'detected'))];
-    const splits = this.#hosted.splits.length;
+  async #report(first: ClusterState): Promise<void> {
+    const { disk, clock, log, signal, peers } = this.#deps;
+    const [damaged, splits] = [this.#damaged, this.#hosted.splits.length];
+    const behind = await shardsBehind(this.#probes(first), this.#hosted, peers);
+    const shards = [...new Set([...damaged, ...behind])];
+    if (behind.length > 0)
+      log.info(
+        { shards: behind.length },
+        'Other replicas have samples that this node lacks; leaving their in-sync sets',
+      );
+    this.#isReported = shards.length === 0;
     let version: number | undefined;
     while (!this.#isReported) {
       try {

@@ -5,14 +5,27 @@ import { Registry, seededRandom, silentLogger } from '../../../lib/base/index.ts
 import type { WriteBatch } from '../../../lib/model/index.ts';
 import { type ActorRef, ActorSystem } from '../../../lib/runtime/index.ts';
 import { type DeterministicScheduler, TestInbox } from '../../../lib/runtime/testing/index.ts';
-import { ClusterView, type ControlMessage, type ShardMessage } from '../../shards/index.ts';
+import { ClusterView, type ControlMessage, type PeerChannel, type ShardMessage } from '../../shards/index.ts';
 import type { AppendOutcome, ShardStore } from '../../tsdb/index.ts';
 import { FollowedShards } from '../followed_shards.ts';
 import { decodeFrames, type ReplicaFrame } from '../frames.ts';
 import { Replication } from '../replication.ts';
+import { emptyReplica, respondToProbes } from '../sync/probe.ts';
 
 /** Resolves with the encoded statuses. */
 export type Peer = (frames: readonly ReplicaFrame[], payload: Uint8Array) => Promise<Uint8Array>;
+
+/** For a fake store, which has nothing to sync. */
+export const syncWithoutData: object = {
+  barrier: () => Promise.resolve(),
+  syncTarget: { isStamping: true, startStamping: () => {}, endWriter: () => {}, ownStamp: () => undefined },
+  syncSource: {
+    stamps: new Map(),
+    missing: () => undefined,
+    metadataRecord: () => new Uint8Array(),
+    stream: () => ({ prepare: (record: Uint8Array) => ({ record }), follow: () => {} }),
+  },
+};
 
 export class ReplicaNode {
   readonly view: ClusterView;
@@ -23,6 +36,14 @@ export class ReplicaNode {
   /** The errors with which the actor has given up. */
   readonly escalated: unknown[] = [];
   actor!: ActorRef<ShardMessage>;
+  /** The cluster version; default: that of this release. */
+  clusterVersion: number | undefined;
+  /** Responds to the node's probes. */
+  probed: (request: Uint8Array) => Promise<Uint8Array> = (request) =>
+    respondToProbes(request, async () => emptyReplica);
+  /** How often the node has found that its owner lacks samples. */
+  timesAhead = 0;
+  readonly peers: Pick<PeerChannel, 'replicate'>;
   #version = 0;
 
   constructor(self: string, scheduler: DeterministicScheduler, store: ShardStore, peer: Peer) {
@@ -30,7 +51,10 @@ export class ReplicaNode {
     const onEscalated = (_: string, error: unknown): void => void this.escalated.push(error);
     const system = new ActorSystem({ ...shared, scheduler, name: self, onEscalated });
     this.view = new ClusterView(self, 1, scheduler.clock);
-    const hosted: ConstructorParameters<typeof Replication>[1] = {
+    const hosted: ConstructorParameters<typeof Replication>[1] &
+      ConstructorParameters<typeof FollowedShards>[1] = {
+      splits: [],
+      hasData: () => true,
       isMine: () => true,
       store: () => store,
       host: async () => ({ store, actor: this.actor }),
@@ -38,15 +62,18 @@ export class ReplicaNode {
         this.actor = start(store);
       },
     };
-    this.replication = new Replication(this.view, hosted, {
-      ...{ ...shared, system, control: this.control, registry: this.registry },
-      moves: { begin: () => undefined, awaitBudget: () => Promise.resolve() },
-      peers: {
-        replicate: async (_, frames, encode) => {
-          const payload = encode(frames).slice();
-          return [await peer(decodeFrames(payload), payload)];
-        },
+    this.peers = {
+      replicate: async (_, frames, encode, options) => {
+        const payload = encode(frames).slice();
+        return [
+          await (options?.kind === undefined ? peer(decodeFrames(payload), payload) : this.probed(payload)),
+        ];
       },
+    };
+    this.replication = new Replication(this.view, hosted, {
+      ...{ ...shared, system, control: this.control, registry: this.registry, peers: this.peers },
+      moves: { expect: () => undefined, awaitBudget: () => Promise.resolve() },
+      onAhead: () => this.timesAhead++,
     });
     this.followed = new FollowedShards(this.view, hosted, { ...shared, replication: this.replication });
   }
@@ -55,7 +82,8 @@ export class ReplicaNode {
   table(entry: Partial<ShardEntry>, live: readonly string[] = ['a', 'b'], isProvisional = false): void {
     const shard = { owner: 'a', epoch: 1, replicas: ['a', 'b'], inSync: ['a', 'b'], holders: [], ...entry };
     const table = { version: ++this.#version, shards: [shard] };
-    this.view.update({ self: this.view.self, table, live, isProvisional });
+    const version = this.clusterVersion;
+    this.view.update({ self: this.view.self, table, live, isProvisional, ...(version && { version }) });
     this.replication.reconcile();
   }
 
@@ -66,9 +94,9 @@ export class ReplicaNode {
     this.replication.reconcile();
   }
 
-  append(batch: WriteBatch, lastDeletion?: number): Promise<AppendOutcome> {
+  append(batch: WriteBatch, lastDeletion?: number, bypassOutOfOrder = false): Promise<AppendOutcome> {
     return this.actor.ask(
-      (replyTo) => ({ type: 'append', batch, epoch: 1, bypassOutOfOrder: false, lastDeletion, replyTo }),
+      (replyTo) => ({ type: 'append', batch, epoch: 1, bypassOutOfOrder, lastDeletion, replyTo }),
       600_000,
     );
   }

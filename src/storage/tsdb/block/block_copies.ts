@@ -35,13 +35,13 @@ export class BlockCopies {
   }
 
   /**
-   * The blocks that `copied` has not; puts them into `copied`. One with a pending deletion is encoded again without the
+   * The wanted blocks that `copied` has not; puts them into `copied`. One with a pending deletion is encoded again without the
    * deleted samples.
    */
-  except(copied: Set<BlockHeader>): AsyncGenerator<BlockCopy> {
+  except(copied: Set<BlockHeader>, isWanted = (_: BlockHeader): boolean => true): AsyncGenerator<BlockCopy> {
     const set = this.#set;
     return this.#each(
-      (header) => !copied.has(header),
+      (header) => !copied.has(header) && isWanted(header),
       async function* (block, pace) {
         const { header } = block;
         await spareIfUntouched(block, set.deletions, pace);

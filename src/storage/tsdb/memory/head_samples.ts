@@ -85,6 +85,14 @@ export class HeadSamples {
     if (!isSorted) this.#fillEpochs(slot, page, i, into);
   }
 
+  /** Only the out-of-order samples, with their epochs, in no order. */
+  readOutOfOrder(slot: number, into: SampleColumn): void {
+    into.clear();
+    const { frozen, outOfOrder } = this.#state(this.#series.page(slot), slot & pageMask);
+    for (const all of [frozen, outOfOrder])
+      all.get(slot)?.readInto(into, Number.NEGATIVE_INFINITY, Number.POSITIVE_INFINITY);
+  }
+
   /** As `readAll`, but only what was written under an epoch. */
   readEpoch(
     slot: number,

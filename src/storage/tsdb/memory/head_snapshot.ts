@@ -4,8 +4,11 @@
  * as a WAL has them. docs/formats/wal-frame.md draws the parts.
  */
 import { ByteFormatError, ByteReader, ByteWriter } from '../../../lib/base/index.ts';
-import type { FloatHistogram } from '../../../lib/model/index.ts';
+import type { FloatHistogram, Labels } from '../../../lib/model/index.ts';
+import type { HeadPart } from '../wal/head_part.ts';
 import { snapshotKindMin } from '../wal/record.ts';
+import type { ChunkSnapshotWriter } from './chunk_snapshot.ts';
+import type { HeadExport } from './head_export.ts';
 import type { HeadIndex } from './head_index.ts';
 import { type HeadSamples, OutOfOrder } from './head_samples.ts';
 import { SampleColumn } from './sample_column.ts';
@@ -17,6 +20,9 @@ import { StepChunks } from './step_chunks.ts';
 const partBytes: number = 32 * 1024;
 /** Series passed over between two steps. */
 const seriesPerStep = 1024;
+
+/** About what a sample takes that is sent by itself. */
+const looseSampleBytes = 20;
 
 const PartKind = { series: snapshotKindMin, blocks: snapshotKindMin + 1 } as const;
 const StepFlag = { epochs: 1, starts: 2 } as const;
@@ -82,25 +88,103 @@ export class HeadSnapshots {
           continue;
         }
         if (page.tailCount[i] === 0) continue;
-        body.varsint(id - previousId);
+        this.#writeSeries(slot, id - previousId, chunks, body);
         previousId = id;
-        body.varint(page.epoch[i] as number);
-        this.#writeSteps(slot, body);
-        chunks.write(page, i, body);
       }
       if (body.length === 0) {
         yield undefined;
         continue;
       }
       part.reset();
-      part.u8(PartKind.series);
-      chunks.finish(part);
-      part.raw(body.bytes.subarray(0, body.length));
+      writeSeriesPart(chunks, body, part);
       yield part;
     }
     part.reset();
     this.#writeBlocks(shard, part);
     yield part;
+  }
+
+  refs(shard: number): Uint32Array {
+    return this.#index.refs(shard);
+  }
+
+  /**
+   * A shard's series for another replica, in parts of about `bytesMax` that are complete in themselves and lent until the next
+   * step. `onLoose` gets histograms and out-of-order samples in the same step, because a later one may find them in the chunks.
+   */
+  *transfer(
+    shard: number,
+    bytesMax: number,
+    onLoose: (samples: HeadExport) => void,
+  ): Generator<HeadPart, void> {
+    const { series } = this.#index;
+    const [body, part, column] = [new ByteWriter(), new ByteWriter(), new SampleColumn()];
+    const refs = this.#index.refs(shard);
+    for (let k = 0; k < refs.length; ) {
+      const chunks = this.#samples.chunks.snapshotWriter();
+      const labels: Labels[] = [];
+      let [oldestMs, newestMs, looseCount] = [Number.POSITIVE_INFINITY, Number.NEGATIVE_INFINITY, 0];
+      chunks.begin();
+      body.reset();
+      const stepEnd = Math.min(refs.length, k + seriesPerStep);
+      for (; k < stepEnd && body.length + looseCount * looseSampleBytes < bytesMax; k++) {
+        const slot = series.slotOf(refs[k] as number);
+        const [page, i] = [slot < 0 ? undefined : series.page(slot), slot & pageMask];
+        if (page?.shard[i] !== shard) continue;
+        const extras = page.extras[i] as number;
+        if ((extras & notPlain) !== 0) looseCount += this.#exportLoose(slot, extras, column, onLoose);
+        if ((extras & SeriesExtra.histograms) !== 0 || page.tailCount[i] === 0) continue;
+        labels.push(this.#index.labels(slot));
+        oldestMs = Math.min(oldestMs, this.#samples.chunks.oldestMs(page, i));
+        newestMs = Math.max(newestMs, page.newestMs(i));
+        this.#writeSeries(slot, 1, chunks, body);
+      }
+      part.reset();
+      writeSeriesPart(chunks, body, part);
+      body.reset();
+      this.#writeBlocks(shard, body);
+      const parts = [part, body].map(({ bytes, length }) => bytes.subarray(0, length));
+      yield { series: labels, oldestMs, newestMs, chunks: parts };
+    }
+  }
+
+  /** Returns the number of samples. */
+  #exportLoose(
+    slot: number,
+    extras: number,
+    column: SampleColumn,
+    onLoose: (samples: HeadExport) => void,
+  ): number {
+    if ((extras & SeriesExtra.histograms) === 0) this.#samples.readOutOfOrder(slot, column);
+    else
+      this.#samples.readAll(
+        slot,
+        Number.NEGATIVE_INFINITY,
+        Number.POSITIVE_INFINITY,
+        OutOfOrder.both,
+        column,
+      );
+    const { times, values, epochs, count } = column;
+    const [histograms, startTimes] = [column.takeHistograms(), this.#samples.startTimes(slot, column)];
+    onLoose({
+      labels: this.#index.labels(slot),
+      epoch: 0,
+      epochs,
+      times,
+      values,
+      count,
+      histograms,
+      startTimes,
+    });
+    return count;
+  }
+
+  #writeSeries(slot: number, idStep: number, chunks: ChunkSnapshotWriter, into: ByteWriter): void {
+    const page = this.#index.series.page(slot);
+    into.varsint(idStep);
+    into.varint(page.epoch[slot & pageMask] as number);
+    this.#writeSteps(slot, into);
+    chunks.write(page, slot & pageMask, into);
   }
 
   /** All samples of the series that `parts` has left out, out-of-order ones too, in a form that an append can take. */
@@ -201,6 +285,12 @@ export class HeadSnapshots {
         this.#index.table.noteBlock(shard, startMs, reader.varint());
     }
   }
+}
+
+function writeSeriesPart(chunks: ChunkSnapshotWriter, body: ByteWriter, into: ByteWriter): void {
+  into.u8(PartKind.series);
+  chunks.finish(into);
+  into.raw(body.bytes.subarray(0, body.length));
 }
 
 function readSteps(reader: ByteReader): { epochs: StepChunks | undefined; starts: StepChunks | undefined } {

@@ -66,6 +66,10 @@ export async function flushCut(parts: FlushParts, cut: HeadCut, throughSequence:
 async function flushBlocks(parts: FlushParts, cut: HeadCut, throughSequence: number): Promise<void> {
   const { head, log, blocks } = parts;
   const groups = cut.blocks(blockRangeMs);
+  const [first, last] = [groups[0], groups.at(-1)];
+  if (first === undefined || last === undefined) return;
+  log.stamps.markBlocks({ fromMs: first.startMs, toMs: last.startMs + blockRangeMs - 1 }, false);
+  if (log.stamps.isStarted) await log.settled();
   for (const [i, { startMs, epoch }] of groups.entries()) {
     if (!parts.isCurrent()) throw new Overtaken();
     const isLast = i === groups.length - 1;

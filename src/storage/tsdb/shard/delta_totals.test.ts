@@ -11,6 +11,7 @@ import {
   WriteBatchBuilder,
 } from '../../../lib/model/index.ts';
 import { storeOptions } from '../testing/fixtures.ts';
+import { followRecords } from '../testing/following.ts';
 import { MemoryDisk } from '../testing/memory_engine.ts';
 import { ReplicaBatches } from './replica_batches.ts';
 import { openStoreDirectory } from './store_directory.ts';
@@ -79,8 +80,7 @@ test('totals continue on a replica that takes over, and after a restart, whateve
       const { batch, epoch } = batches.batchOf(record);
       await store.append(batch, { epoch, nowMs, isReplica: true });
     };
-    for (const record of owner.store.definitions()) void send(record);
-    owner.store.setReplicator(send);
+    void followRecords(owner.store, send);
   };
   replicate();
   const deltas = Array.from({ length: 60 }, (_, i): [number, number] => [i, random.below(10)]);

@@ -20,6 +20,8 @@ interface Deps {
 
 interface ReceivingShard {
   raiseFloor(floorMs: number): Promise<void>;
+  /** Resolves when a crash can no longer leave the block unnoticed. */
+  onArriving(header: BlockHeader): Promise<void> | undefined;
   onStored(header: BlockHeader): void;
   requestMaintenance(): void;
 }
@@ -35,8 +37,10 @@ export async function receiveBlock(
   if (deps.blocks.copies.lastDeletion > 0) deps.commit.assertReady();
   const { blocks, pastChanges, clock } = deps;
   return blocks.receive(head, {
-    before: async ({ startMs, lengthMs, maxTimeMs, epoch }, copy) => {
+    before: async (header, copy) => {
+      const { startMs, lengthMs, maxTimeMs, epoch } = header;
       await passOn?.(copy);
+      await shard.onArriving(header);
       // It loses to every sample in the head anyway, and writers may still be sending samples of its range.
       if (epoch === importedEpoch) return;
       // A block from a replica whose clock is ahead must not raise the floor above the present.

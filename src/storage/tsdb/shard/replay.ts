@@ -9,7 +9,9 @@ import type { BatchMetadata, Labels, Matcher } from '../../../lib/model/index.ts
 import type { ExemplarRing } from '../memory/exemplar_ring.ts';
 import type { HeadStore } from '../memory/head_store.ts';
 import { Verdict } from '../memory/verdict.ts';
+import type { HeadPart } from '../wal/head_part.ts';
 import type { NewSeries, RecordSink, ReplayColumns } from '../wal/record.ts';
+import { samplesOfPart, takeChunks } from './head_parts.ts';
 import { IdTable } from './id_table.ts';
 import { setMetadata } from './observer.ts';
 import type { ReplayLot } from './replay_lot.ts';
@@ -85,6 +87,33 @@ export class HeadReplay implements RecordSink {
     this.#mayHaveEmptySeries = true;
     const refOf = (id: number): number => this.#refOf(this.#numbers.get(id));
     if (this.#head.snapshots.take(part, { shard: this.#shard, fromMs, refOf })) this.#hasStartTimes = true;
+  }
+
+  headPart(part: HeadPart, firstId: number, fromMs: number): void {
+    if (part.newestMs < fromMs) return;
+    const [head, shard] = [this.#head, this.#shard];
+    const numbers = part.series.map((_, i) => this.#numbers.get(firstId + i));
+    this.#mayHaveEmptySeries = true;
+    // A series may have left the head before the part came, with samples that are replayed all the same.
+    const isNew = (labels: Labels, i: number): boolean =>
+      this.#refs[numbers[i] as number] === unmade && head.find(shard, labels) < 0;
+    const refs = part.series.every(isNew) ? numbers.map((number) => this.#refOf(number)) : [unknown];
+    if (refs.every((ref) => ref >= 0)) {
+      if (takeChunks(head, part, { shard, fromMs, refs })) this.#hasStartTimes = true;
+      return;
+    }
+    for (const { id, epoch, count, times, values, startTimes } of samplesOfPart(part, firstId)) {
+      const first = times.subarray(0, count).findIndex((timeMs) => timeMs >= fromMs);
+      if (first < 0) continue;
+      this.samples(epoch, {
+        ...{
+          count: count - first,
+          ids: new Uint32Array(count).fill(id),
+          startTimes: startTimes?.subarray(first),
+        },
+        ...{ times: times.subarray(first), values: values.subarray(first) },
+      });
+    }
   }
 
   define(id: number, labels: Labels): void {

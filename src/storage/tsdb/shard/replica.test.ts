@@ -6,6 +6,7 @@ import { Labels, Matcher, MatchType, type WriteBatch, WriteBatchBuilder } from '
 import { StoreError, storeErrorCodes } from '../errors.ts';
 import { FaultyDisk } from '../testing/faulty_disk.ts';
 import { batchOf, storeOptions } from '../testing/fixtures.ts';
+import { followRecords } from '../testing/following.ts';
 import { MemoryDisk } from '../testing/memory_engine.ts';
 import { printSamples, readAll } from '../testing/read_back.ts';
 import { beginMs, floats, histograms, hourMs, labelSets, tickMs } from '../testing/shard_commands.ts';
@@ -74,8 +75,7 @@ async function follow(owner: ShardStore, replica: ShardStore, nowMs: () => numbe
     const outcome = await replica.append(batch, { epoch, nowMs: nowMs(), isReplica: true });
     assert.equal(outcome.firstError, undefined);
   };
-  owner.setReplicator(take);
-  await Promise.all(owner.definitions().map(take));
+  await followRecords(owner, take);
 }
 
 /** An owner and a replica that follows it. */

@@ -3,19 +3,11 @@
  * them. All are encoded in the caller's writer.
  */
 import type { ByteWriter } from '../../../lib/base/index.ts';
-import {
-  type BatchMetadata,
-  type FloatHistogram,
-  isStaleAt,
-  type Labels,
-  type WriteBatch,
-} from '../../../lib/model/index.ts';
+import { type FloatHistogram, isStaleAt, type Labels, type WriteBatch } from '../../../lib/model/index.ts';
+import type { LooseSamples } from '../memory/head_snapshot.ts';
 import type { HeadStore } from '../memory/head_store.ts';
-import { encodeSamples, type NewSeries, noSamples, type SampleParts } from '../wal/record.ts';
+import { encodeSamples, noSamples, type SampleParts } from '../wal/record.ts';
 import { SampleVerdict } from './verdicts.ts';
-
-/** Series that one record defines: some hundred KB. */
-const seriesMax = 4096;
 
 /** The bytes written so far. */
 export function copyOf({ bytes, length }: ByteWriter): Uint8Array<ArrayBuffer> {
@@ -67,25 +59,23 @@ export function repeatedRecord(
   });
 }
 
-/** Series definitions and metadata, without samples. */
-export function definitionRecords(
-  payload: ByteWriter,
-  series: Iterable<NewSeries>,
-  metadata: ReadonlyMap<string, BatchMetadata>,
-): Uint8Array<ArrayBuffer>[] {
-  const records: Uint8Array<ArrayBuffer>[] = [];
-  let newSeries: NewSeries[] = [];
-  for (const one of series) {
-    newSeries.push(one);
-    if (newSeries.length < seriesMax) continue;
-    records.push(recordOf(payload, { ...noSamples, newSeries }));
-    newSeries = [];
-  }
-  records.push(recordOf(payload, { ...noSamples, newSeries, metadata: [...metadata.values()] }));
-  return records;
+export function looseRecord({
+  id,
+  epoch,
+  count,
+  times,
+  values,
+  histograms,
+  startTimes,
+}: LooseSamples): SampleParts {
+  return {
+    ...{ epoch, newSeries: [], count, ids: new Uint32Array(count).fill(id), times, values },
+    ...(histograms === undefined ? {} : { histograms }),
+    ...(startTimes === undefined ? {} : { startTimes }),
+  };
 }
 
-function recordOf(payload: ByteWriter, parts: SampleParts): Uint8Array<ArrayBuffer> {
+export function recordOf(payload: ByteWriter, parts: SampleParts): Uint8Array<ArrayBuffer> {
   payload.reset();
   encodeSamples(payload, parts);
   return copyOf(payload);

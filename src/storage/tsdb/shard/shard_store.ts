@@ -11,17 +11,20 @@ import type {
 import type { BlockCopy, BlockIntake } from '../block/block_copy.ts';
 import type { Cardinality } from '../cardinality.ts';
 import type { Entry } from '../engine.ts';
-import type { RecordPage } from '../wal/record_pages.ts';
+import type { ForeignOrigin, RecordOrigin } from '../wal/stamp_log.ts';
 import type { DeletedRange } from './deletions.ts';
 import type { ExportedBatch } from './export.ts';
 import type { Extent } from './extents.ts';
 import type { ShardObserver } from './observer.ts';
+import type { Replicate } from './replicate.ts';
 import type { SeriesReads } from './series_reads.ts';
 import type { ShardBucket } from './shard_bucket.ts';
 import type { LabelSource } from './shard_labels.ts';
 import type { SelectOptions } from './shard_queries.ts';
 import type { ShardScan } from './shard_scan.ts';
 import type { ShardSlicer } from './shard_slices.ts';
+import type { SyncSource } from './sync_source.ts';
+import type { SyncTarget } from './sync_target.ts';
 import type { AppendOutcome } from './verdicts.ts';
 
 export interface AppendOptions {
@@ -54,18 +57,22 @@ export interface AppendOptions {
   readonly isRuleResult?: boolean;
   /** Runs in the same step as the append. If it throws, nothing is stored. */
   readonly precondition?: (() => void) | undefined;
+  /** Runs in the same step, once the samples are in the head. */
+  readonly onAdmitted?: ((outcome: AppendOutcome) => void) | undefined;
+  /** For a batch from the owner. Without it, this replica is the writer. */
+  readonly origin?: ForeignOrigin | undefined;
   /** For a batch from another replica: the deletions that it has missed, at the moment when it is stored. */
   readonly missedDeletions?: (() => readonly DeletedRange[]) | undefined;
   /** No client waits: the append may take up to 250 ms longer, so that the WAL is written less often. */
   readonly mayWait?: boolean;
 }
 
-/**
- * Sends a record to the shard's other replicas. The result resolves when they have it and all earlier ones. It may
- * reject, and then so does the append, whose samples are kept anyway; it must not throw. `mayWait`: no client waits
- * for the append. `isBulk`: the record has samples of a handoff or a repair.
- */
-export type Replicate = (record: Uint8Array, mayWait: boolean, isBulk?: boolean) => Promise<void> | undefined;
+export interface BlockOptions {
+  /** Gets the block before it becomes readable, and may reject it. */
+  readonly passOn?: PassOn | undefined;
+  /** Of the record that stands for the block. Default `own`. `none`: the sender's stream brings that record. */
+  readonly origin?: RecordOrigin | 'none';
+}
 
 /** Forwards a block to the other replicas. */
 export type PassOn = (copy: BlockCopy) => Promise<void>;
@@ -97,6 +104,8 @@ export type ShardReader = Omit<
   ShardStore,
   | 'append'
   | 'setReplicator'
+  | 'barrier'
+  | 'syncTarget'
   | 'receiveBlock'
   | 'delete'
   | 'applyDeletions'
@@ -132,19 +141,12 @@ export interface ShardStore {
    * sent again under epoch 0, since a previous owner may have crashed before sending them. Undefined stops it.
    */
   setReplicator(replicate: Replicate | undefined): void;
-  /**
-   * Records without samples that define all series and metadata, for a replica that starts to follow. Taken in one
-   * synchronous step.
-   */
-  definitions(): Uint8Array[];
+  /** Resolves when everything here is in the WAL, and on the replicas that writes wait for. */
+  barrier(): Promise<void>;
+  readonly syncSource: SyncSource;
+  readonly syncTarget: SyncTarget;
   /** Of the WAL's last record, 0 when there was none. */
   readonly lastSequence: number;
-  /**
-   * The records after that sequence, as `setReplicator` delivered them, in pages of about `bytesMax`, up to the last
-   * record at the time of the call. Undefined if some have left the WAL or samples were deleted since. Rejects with
-   * StoreError.
-   */
-  recordsSince(sequence: number, bytesMax: number): Promise<RecordPage | undefined>;
   /**
    * Series sorted by labels, samples with fromMs <= t <= toMs; series without samples in range are left out. Rejects
    * with BlockError (`window_damaged`) when something that the result needs can't be read. What lies in memory alone is given at once.
@@ -195,10 +197,9 @@ export interface ShardStore {
   copyBlocks(fromMs: number, toMs: number): AsyncIterable<BlockCopy>;
   /**
    * Starts receiving a block from another replica's `copy`, given its header; undefined if the same block is here.
-   * `passOn` gets it before it becomes readable, and may reject it. Rejects with BlockError (`window_damaged`) if
-   * the header can't be read.
+   * Rejects with BlockError (`window_damaged`) if the header can't be read.
    */
-  receiveBlock(head: Uint8Array, passOn?: PassOn): Promise<BlockIntake | undefined>;
+  receiveBlock(head: Uint8Array, options?: BlockOptions): Promise<BlockIntake | undefined>;
   /** Whether the same block is here. */
   hasBlock(head: Uint8Array): Promise<boolean>;
   /** The shard's keys and values as they are at the first step, for the empty store at `path`. Links its block files there. */

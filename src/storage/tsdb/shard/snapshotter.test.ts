@@ -136,12 +136,14 @@ test('records after a head snapshot, including deletions, are replayed', async (
 test('other replicas can still fetch the records that a head snapshot covers', async () => {
   const scene = new Scene();
   const shard = await scene.open();
+  shard.syncTarget.startStamping();
   await fill(shard);
   const { lastSequence } = shard;
   const again = await scene.open();
   assert.equal(again.lastSequence, lastSequence);
   for (const missed of [10, lastSequence]) {
-    const page = await again.recordsSince(lastSequence - missed, Number.POSITIVE_INFINITY);
+    const missing = again.syncSource.missing(new Map(), lastSequence - missed) ?? assert.fail();
+    const page = await again.syncSource.records(missing, Number.POSITIVE_INFINITY);
     assert.equal(page?.records.length, missed);
   }
   await scene.close();

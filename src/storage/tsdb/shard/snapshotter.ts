@@ -4,10 +4,10 @@
  */
 import type { ByteWriter, Clock, Pace } from '../../../lib/base/index.ts';
 import type { ExemplarRing } from '../memory/exemplar_ring.ts';
-import type { LooseSamples } from '../memory/head_snapshot.ts';
 import type { HeadStore } from '../memory/head_store.ts';
 import { encodeSamples, noSamples, type RecordExemplar, type SampleParts } from '../wal/record.ts';
 import type { ShardWal } from '../wal/shard_wal.ts';
+import { looseRecord } from './replica_records.ts';
 
 /** Fewer samples are replayed from the WAL in no time. */
 const samplesMinDefault = 8192;
@@ -181,7 +181,7 @@ function* looseRecords(
   { shard, head, exemplars }: SnapshotParts,
   refs: readonly number[],
 ): Generator<SampleParts> {
-  for (const one of head.snapshots.loose(refs)) yield recordOf(one);
+  for (const one of head.snapshots.loose(refs)) yield looseRecord(one);
   const all: RecordExemplar[] = [];
   for (const { labels, exemplars: own } of exemplars.select(shard, [[]], -Infinity, Infinity)) {
     const ref = head.find(shard, labels);
@@ -191,17 +191,4 @@ function* looseRecords(
   if (all.length === 0) return;
   all.sort((a, b) => a.timestampMs - b.timestampMs);
   yield { ...noSamples, exemplars: all };
-}
-
-function recordOf({ id, epoch, count, times, values, histograms, startTimes }: LooseSamples): SampleParts {
-  return {
-    epoch,
-    newSeries: [],
-    count,
-    ids: new Uint32Array(count).fill(id),
-    times,
-    values,
-    ...(histograms === undefined ? {} : { histograms }),
-    ...(startTimes === undefined ? {} : { startTimes }),
-  };
 }

@@ -3,29 +3,36 @@ import { errorText } from '../../../lib/base/index.ts';
 import { mapAtOnce } from '../block/pace.ts';
 import type { StoreEngine } from '../engine.ts';
 import { StoreError, storeErrorCodes } from '../errors.ts';
-import { shardMax, shardOfKey, shardsFrom, storeKey } from '../wal/keys.ts';
+import { shardMax, shardOfKey, shardsFrom, stampedFormat, stampsKey, storeKey } from '../wal/keys.ts';
 
 /** Blocks may be files, and the WAL may be in segments. Before version 3, both are in the main database. */
-const currentVersion = 3;
+const filesVersion = 3;
+/** Shards may have stamps. A store gets this version with the first ones, so that a held cluster can go back. */
+const currentVersion = 4;
 
 const shardsAtOnce = 64;
 const key = storeKey('V');
 
-/** Raises an earlier version to that of this program. Throws StoreError (`store_open`). */
+/** Raises an earlier version to that of release 0.4.0. Throws StoreError (`store_open`). */
 export async function claimFormat(engine: StoreEngine, path: string): Promise<void> {
   const value = await engine.get(key);
   const found = value?.length === 1 ? value[0] : undefined;
-  if (found === currentVersion) return;
+  if (found === filesVersion || found === currentVersion) return;
   if (value !== undefined && (found === undefined || found < 1 || found > currentVersion)) {
     const message = `the store in ${path} has format version ${found ?? 'unreadable'}, this program knows ${currentVersion}`;
     throw new StoreError(storeErrorCodes.open, message);
   }
   try {
-    await engine.write([{ type: 'put', key, value: Uint8Array.of(currentVersion) }], true);
+    await engine.write([{ type: 'put', key, value: Uint8Array.of(filesVersion) }], true);
   } catch (cause) {
     const message = `cannot write to the store in ${path}: ${errorText(cause)}`;
     throw new StoreError(storeErrorCodes.open, message, { cause });
   }
+}
+
+/** For a shard that was copied from another store. */
+export async function claimFormatOf(shard: number, engine: StoreEngine): Promise<void> {
+  if ((await engine.get(stampsKey(shard))) !== undefined) await engine.write([stampedFormat], true);
 }
 
 /** The shards that have a key or a file, ascending. */

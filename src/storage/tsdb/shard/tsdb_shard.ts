@@ -5,18 +5,16 @@
  * Reads take the head and the list of blocks in one synchronous step.
  */
 
-import { assert, delay, type Pace } from '../../../lib/base/index.ts';
+import { delay, type Pace } from '../../../lib/base/index.ts';
 import type { BatchMetadata, Labels, Matcher, SeriesColumns, WriteBatch } from '../../../lib/model/index.ts';
 import type { BlockCopy, BlockIntake } from '../block/block_copy.ts';
-import type { BlockHeader } from '../block/block_header.ts';
 import { blockRangeMs, importedEpoch, isLong } from '../block/limits.ts';
 import { storagePace } from '../block/pace.ts';
 import type { Cardinality } from '../cardinality.ts';
 import type { Entry } from '../engine.ts';
-import { splitError } from '../errors.ts';
+import { StoreError, splitError, storeErrorCodes } from '../errors.ts';
 import { DamagedSnapshotError } from '../wal/head_snapshot_store.ts';
-import { encodeSamples } from '../wal/record.ts';
-import type { RecordPage } from '../wal/record_pages.ts';
+import { encodeSamples, noSamples } from '../wal/record.ts';
 import type { RecordOptions, ShardWal } from '../wal/shard_wal.ts';
 import type { Flushed } from '../wal/state.ts';
 import { assertEpoch, oldestOf } from './admission.ts';
@@ -24,14 +22,15 @@ import { dropped, flushCut } from './block_flush.ts';
 import { Changes } from './changes.ts';
 import { assertRoomForTombstones, type DeletedRange, deleteRanges, withoutRanges } from './deletions.ts';
 import { hasDeltas, withTotals } from './delta_totals.ts';
-import { type ExportedBatch, exportHead } from './export.ts';
+import { copyShard, type ExportedBatch } from './export.ts';
 import { type Extent, extentsOf } from './extents.ts';
 import { acceptFlushedRetry } from './flushed_retries.ts';
 import { type ShardObserver, withNotes } from './observer.ts';
 import { receiveBlock } from './received_blocks.ts';
 import { HeadReplay } from './replay.ts';
 import type { ReplayLot } from './replay_lot.ts';
-import { copyOf, definitionRecords, repeatedRecord } from './replica_records.ts';
+import { copyOf, recordOf, repeatedRecord } from './replica_records.ts';
+import type { Replicate } from './replicate.ts';
 import { SeriesReads } from './series_reads.ts';
 import { ShardBucket } from './shard_bucket.ts';
 import { ShardCounts } from './shard_counts.ts';
@@ -41,15 +40,10 @@ import { keptFromMs, labelSourceOf, type SelectOptions, seriesOfShard } from './
 import { ShardScan } from './shard_scan.ts';
 import { ShardSlicer } from './shard_slices.ts';
 import { statsOfShard } from './shard_stats.ts';
-import type {
-  AppendOptions,
-  ExemplarSeries,
-  PassOn,
-  Replicate,
-  ShardStats,
-  ShardStore,
-} from './shard_store.ts';
+import type { AppendOptions, BlockOptions, ExemplarSeries, ShardStats, ShardStore } from './shard_store.ts';
 import { ShardTime } from './shard_time.ts';
+import { SyncSource } from './sync_source.ts';
+import { SyncTarget } from './sync_target.ts';
 import type { AppendOutcome } from './verdicts.ts';
 
 /** Compactions of one shard in one round of maintenance. */
@@ -63,6 +57,8 @@ export class TsdbShard implements ShardStore {
   readonly slicer: ShardSlicer;
   readonly bySeries: SeriesReads;
   readonly bucket: ShardBucket;
+  readonly syncSource: SyncSource;
+  readonly syncTarget: SyncTarget;
   observer: ShardObserver | undefined;
   /** The last round of maintenance ended before compaction was done. */
   isCompactionDue = false;
@@ -74,8 +70,6 @@ export class TsdbShard implements ShardStore {
   /** WAL ids of series that are gone and whose definitions may still be on the disk. */
   #gone: number[] = [];
   incarnation = 0;
-  /** The WAL sequence at the last deletion or received block: records up to here do not describe the shard's contents. */
-  #unloggedThrough = 0;
   #isFlushing = false;
   #flushed: Promise<void> | undefined;
   /** A flush failed: the floor may not be on the disk, and the samples below it may be in no block. */
@@ -97,6 +91,22 @@ export class TsdbShard implements ShardStore {
     this.bySeries = new SeriesReads(shard, deps);
     this.#counts = new ShardCounts(deps.metrics);
     this.#time = new ShardTime(shard, deps, deps.clock.nowMs());
+    this.syncSource = new SyncSource(shard, deps);
+    this.syncTarget = new SyncTarget(
+      {
+        shard,
+        assertWritable: () => this.#assertWritable(),
+        write: (newestMs, encode, options) => this.#write(0, newestMs, encode, options),
+        onHeadPart: (nowMs) => this.#time.noteAppend(nowMs),
+      },
+      deps,
+    );
+  }
+
+  #assertWritable(): void {
+    this.#deps.commit.assertReady();
+    if (this.isRetired) throw splitError();
+    if (this.#isEraseDue) throw new StoreError(storeErrorCodes.failed, 'the shard is being deleted');
   }
 
   /** Rebuilds the head; to be called once, before anything else. Rejects with what the engine throws. */
@@ -121,6 +131,7 @@ export class TsdbShard implements ShardStore {
     this.#deps.blocks.copies.lastDeletion = log.replayedDeletion;
     this.#gone = replay.unmadeIds();
     this.#deps.snapshotter.note(replay.replayed);
+    this.syncTarget.accountForBlocks();
   }
 
   /** Ends all changes, for a split. Resolves with the WAL once it has everything. May be called again after a rejection. */
@@ -140,8 +151,6 @@ export class TsdbShard implements ShardStore {
     for (const [metric, one] of parent.#metadata) this.#metadata.set(metric, one);
     this.#isCutOpen = parent.#isCutOpen;
     this.#time.deltasAtMs = parent.#time.deltasAtMs;
-    // Earlier records have samples of both halves.
-    this.#unloggedThrough = log.lastSequence;
     this.#counts.inherit(head.stats(this.shard).series);
     snapshotter.note(head.stats(this.shard).samples);
   }
@@ -179,11 +188,19 @@ export class TsdbShard implements ShardStore {
     // A duplicate that raises a sample's epoch is logged too, and may now win over a block's value.
     if (admitted !== undefined) this.#deps.pastChanges.note(oldestOf(batch.timestamps), options.nowMs);
     const isBulk = options.bypassOutOfOrder === true;
-    if (parts !== undefined) {
-      const encode = (): void => encodeSamples(this.#deps.payload, parts);
+    const logged = this.syncTarget.toLog(parts, options.origin, outcome);
+    options.onAdmitted?.(outcome);
+    if (logged !== undefined) {
+      const encode = (): void => encodeSamples(this.#deps.payload, logged.parts);
       const mayWait = options.mayWait === true;
-      const written = this.#write(options.epoch, newestMs, encode, { mayWait });
-      const replicated = this.#replicate?.(copyOf(this.#deps.payload), mayWait, isBulk);
+      const written = this.#write(options.epoch, newestMs, encode, { mayWait, origin: logged.origin });
+      const stamp = log.stamps.lastOwn;
+      const replicated = this.#replicate?.(copyOf(this.#deps.payload), {
+        mayWait,
+        isBulk,
+        isLogged: true,
+        stamp,
+      });
       const repeated = outcome.duplicates > 0 ? this.#repeat(batch, outcome, isBulk) : undefined;
       const throttled = this.#maintainIfDue(options.nowMs);
       await (replicated === undefined ? written : Promise.all([written, replicated, repeated]));
@@ -210,18 +227,15 @@ export class TsdbShard implements ShardStore {
     this.#replicate = replicate;
   }
 
-  definitions(): Uint8Array[] {
-    const { head, payload } = this.#deps;
-    return definitionRecords(payload, head.liveSince(this.shard, 0), this.#metadata);
+  async barrier(): Promise<void> {
+    await Promise.all([
+      this.#deps.log.settled(),
+      this.#replicate?.(recordOf(this.#deps.payload, noSamples), {}),
+    ]);
   }
 
   get lastSequence(): number {
     return this.#deps.log.lastSequence;
-  }
-
-  async recordsSince(sequence: number, bytesMax: number): Promise<RecordPage | undefined> {
-    const page = await this.#deps.log.recordsSince(this.#deps.engine, sequence, bytesMax);
-    return sequence < this.#unloggedThrough ? undefined : page;
   }
 
   /**
@@ -231,7 +245,7 @@ export class TsdbShard implements ShardStore {
   #repeat(batch: WriteBatch, { verdicts }: AppendOutcome, isBulk: boolean): Promise<void> | undefined {
     if (this.#replicate === undefined) return undefined;
     const { head, payload } = this.#deps;
-    return this.#replicate(repeatedRecord(payload, batch, verdicts, head, this.shard), false, isBulk);
+    return this.#replicate(repeatedRecord(payload, batch, verdicts, head, this.shard), { isBulk });
   }
 
   select(
@@ -299,13 +313,10 @@ export class TsdbShard implements ShardStore {
   }
 
   applyDeletions(ranges: readonly DeletedRange[], lastDeletion?: number): Promise<void> {
-    const { head, log } = this.#deps;
+    const { head } = this.#deps;
     if (this.isRetired) return Promise.reject(splitError());
     const own = { shard: this.shard, bySeries: this.bySeries, write: this.#write.bind(this) };
-    const apply = (): Promise<void> => {
-      this.#unloggedThrough = Math.max(this.#unloggedThrough, log.lastSequence);
-      return deleteRanges({ ...this.#deps, ...own }, ranges, lastDeletion);
-    };
+    const apply = (): Promise<void> => deleteRanges({ ...this.#deps, ...own }, ranges, lastDeletion);
     if (!this.#isEraseDue && ranges.every(({ matchers }) => this.matchCount(matchers) === 0)) return apply();
     // During a flush, the deleted samples might or might not be in the new block.
     return this.#headChanges.make(async () => {
@@ -316,15 +327,8 @@ export class TsdbShard implements ShardStore {
     });
   }
 
-  async *copy(samplesMax: number): AsyncGenerator<ExportedBatch | BlockCopy> {
-    assert(samplesMax >= 1, `batches of at most ${samplesMax} samples`);
-    const { head, blocks } = this.#deps;
-    const copied = new Set<BlockHeader>();
-    // The second pass has the blocks that were written during the first.
-    for (let pass = 0; pass < 2; pass++) yield* blocks.copies.except(copied);
-    yield* exportHead(this.shard, head, samplesMax);
-    // Samples leave the head only after their block has appeared.
-    yield* blocks.copies.except(copied);
+  copy(samplesMax: number): AsyncGenerator<ExportedBatch | BlockCopy> {
+    return copyShard(this.shard, this.#deps, samplesMax);
   }
 
   async *copyBlocks(fromMs: number, toMs: number): AsyncGenerator<BlockCopy> {
@@ -335,14 +339,17 @@ export class TsdbShard implements ShardStore {
     else yield* blocks.copies.except(new Set(outside));
   }
 
-  receiveBlock(head: Uint8Array, passOn?: PassOn): Promise<BlockIntake | undefined> {
+  receiveBlock(
+    head: Uint8Array,
+    { passOn, origin = 'own' }: BlockOptions = {},
+  ): Promise<BlockIntake | undefined> {
     if (this.isRetired) return Promise.reject(splitError());
     return receiveBlock(this.#deps, head, passOn, {
       raiseFloor: (floorMs) => this.#changeHead(() => this.#raiseFloor(floorMs)),
       requestMaintenance: () => void this.#deps.requestMaintenance(this),
+      onArriving: (header) => (origin === 'none' ? undefined : this.syncTarget.expectBlock(header)),
       onStored: (header) => {
-        // A replica that has all records still lacks this block.
-        this.#unloggedThrough = this.#deps.log.lastSequence + 1;
+        if (origin !== 'none') this.syncTarget.logBlock(header, origin, this.#replicate);
         if (header.epoch !== importedEpoch && !this.bucket.isRecalled(header))
           this.observer?.blockReceived(header.minTimeMs, header.maxTimeMs);
       },
@@ -509,7 +516,10 @@ export class TsdbShard implements ShardStore {
     } catch (cause) {
       throw this.#deps.commit.stop(cause);
     }
-    return this.#deps.log.append(epoch, newestMs, this.#deps.payload, more);
+    return this.#deps.log.append(epoch, newestMs, this.#deps.payload, {
+      ...more,
+      lastDeletion: this.lastDeletion,
+    });
   }
 
   /** Flushes what is older than `floorMs`, and what came out of order or was left behind by a round that failed. */

@@ -16,6 +16,15 @@ export class MemoryStoreFiles implements StoreFiles {
 
   readonly segments: Map<number, MemoryStoreFiles> = new Map();
 
+  copy(): MemoryStoreFiles {
+    const copy = new MemoryStoreFiles();
+    for (const [id, incident] of this.incidents) copy.incidents.set(id, structuredClone(incident));
+    for (const [number, files] of this.segments) copy.segments.set(number, files.copy());
+    Object.assign(copy.#notes, structuredClone(this.#notes));
+    copy.mark = this.mark.slice();
+    return copy;
+  }
+
   segment(number: number): MemoryStoreFiles {
     const files = this.segments.get(number) ?? new MemoryStoreFiles();
     this.segments.set(number, files);

@@ -19,6 +19,7 @@ const snapshotPartKeyBytes = 11;
 const deletionMark = 0x64; // 'd'
 const flushedMark = 0x66; // 'f', for the floor
 const gapsMark = 0x67; // 'g'
+const stampsMark = 0x72; // 'r', for replication
 const splitsMark = 0x73; // 's'
 const metadataMark = 0x6d; // 'm'
 /** Series ids and epochs have 32 bits. */
@@ -111,6 +112,13 @@ export function lastDeletionKey(shard: number): Uint8Array<ArrayBuffer> {
   return key;
 }
 
+/** The stamps that the shard has, and where its records came from. */
+export function stampsKey(shard: number): Uint8Array<ArrayBuffer> {
+  const key = kindKey(shard, WalKeyKind.State, 4);
+  key[3] = stampsMark;
+  return key;
+}
+
 /** The last sequence before each split. */
 export function splitSequencesKey(shard: number): Uint8Array<ArrayBuffer> {
   const key = kindKey(shard, WalKeyKind.State, 4);
@@ -160,6 +168,9 @@ export function shardOfKey(key: Uint8Array): number {
 export function storeKey(letter: string): Uint8Array<ArrayBuffer> {
   return new Uint8Array([0xff, 0xff, letter.charCodeAt(0)]);
 }
+
+/** Written with a shard's stamps. Release 0.4.0 refuses such a store, whose WAL it would take for damaged. */
+export const stampedFormat: KeyOperation = { type: 'put', key: storeKey('V'), value: Uint8Array.of(4) };
 
 /** An entry whose only purpose is to be written with a sync, which carries everything before it to the disk. */
 export const syncMarker: KeyOperation = { type: 'put', key: storeKey('S'), value: new Uint8Array(0) };

@@ -171,7 +171,7 @@ test('property: a damaged record is refused as such or read as another, never wo
       for (const [at, value] of changes) damaged[at % payload.length] = value;
       try {
         const read = reader.read(damaged);
-        if (read.kind === 'deletion') return;
+        if (read.kind !== 'samples') return;
         const { columns } = read;
         assert.ok(columns.ids.subarray(0, columns.count).every((one) => one >= 1));
         assert.ok(columns.times.subarray(0, columns.count).every(Number.isSafeInteger));

@@ -1,6 +1,6 @@
 /**
  * What a WAL record says, and how it is written: the samples that one batch brought, with the series that are named
- * for the first time, or a deletion. docs/formats/wal-frame.md draws it; record_reader.ts reads it. Nothing is
+ * for the first time, a deletion, or a part of another replica's head. docs/formats/wal-frame.md draws it; record_reader.ts reads it. Nothing is
  * allocated per sample.
  */
 import { assert, type ByteWriter } from '../../../lib/base/index.ts';
@@ -17,10 +17,11 @@ import {
 import { writeIds, writeTimes } from './columns.ts';
 import { type NewSeries, writeDefinitions } from './definitions.ts';
 import { writeHalves } from './halves.ts';
+import type { HeadPart } from './head_part.ts';
 
 export type { NewSeries } from './definitions.ts';
 
-export const RecordKind = { Samples: 1, Deletion: 2 } as const;
+export const RecordKind = { Samples: 1, Deletion: 2, HeadPart: 3 } as const;
 /** Kinds from here on are those of parts of a head snapshot, which alone knows what is in them. */
 export const snapshotKindMin = 0x10;
 
@@ -91,6 +92,8 @@ export interface RecordSink {
    * for bytes that can't be such.
    */
   snapshot(part: Uint8Array, fromMs: number): void;
+  /** Its series are defined, from `firstId` on. The samples from `fromMs` on count. Throws ByteFormatError. */
+  headPart(part: HeadPart, firstId: number, fromMs: number): void;
   exemplar(id: number, labels: Labels, value: number, timestampMs: number): void;
   metadata(metadata: BatchMetadata): void;
   deletion(matchers: readonly Matcher[], fromMs: number, toMs: number): void;
@@ -144,6 +147,13 @@ export function encodeDeletion(into: ByteWriter, { matchers, fromMs, toMs }: Del
     into.text(name);
     into.text(value);
   }
+}
+
+/** The part's series have the IDs from `firstId` on. */
+export function encodeHeadPartRecord(into: ByteWriter, firstId: number, part: Uint8Array): void {
+  into.u8(RecordKind.HeadPart);
+  into.varint(firstId);
+  into.raw(part);
 }
 
 function writeExemplars(into: ByteWriter, exemplars: readonly RecordExemplar[]): void {

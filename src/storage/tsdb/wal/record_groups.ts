@@ -67,11 +67,10 @@ export class RecordGroups {
     );
   }
 
-  /** Where the record is; undefined when it is gone. */
-  find(sequence: number): RecordPosition | undefined {
-    const block = this.#blocks.findLast(({ firstSequence }) => firstSequence <= sequence);
-    if (block === undefined || sequence >= block.firstSequence + block.count) return undefined;
-    return { epoch: block.epoch, sequence };
+  /** The first record at or after the sequence that is still there. */
+  firstFrom(sequence: number): RecordPosition | undefined {
+    const block = this.#blocks.find(({ firstSequence, count }) => firstSequence + count > sequence);
+    return block && { epoch: block.epoch, sequence: Math.max(sequence, block.firstSequence) };
   }
 
   /** All of them as they are now; none grows any more. */

@@ -1,40 +1,46 @@
-/** Records read back from the WAL while it is written, as a replica gets them that has missed some. */
+/** Records read back from the WAL while it is written, for a replica that lacks them. */
 import { entriesOf, type StoreEngine } from '../engine.ts';
 import { decodeFrame, frameVersion } from './frame.ts';
-import { kindRange, parseRecordKey, type RecordPosition, recordKey, WalKeyKind } from './keys.ts';
-import { RecordKind } from './record.ts';
+import { kindRange, parseRecordKey, recordKey, WalKeyKind } from './keys.ts';
+import type { RecordGroups } from './record_groups.ts';
 
 export interface RecordPage {
-  /** Sample records in WAL order, in the format of docs/formats/wal-frame.md without their frames. */
-  readonly records: readonly Uint8Array[];
-  /** Sequence of the last one, where the next page begins. */
+  /** In WAL order, in the format of docs/formats/wal-frame.md without their frames. */
+  readonly records: readonly { readonly sequence: number; readonly payload: Uint8Array }[];
+  /** The next page begins after this one. */
   readonly throughSequence: number;
+  /** Some records up to there have left the WAL, because their samples were flushed or have expired. */
+  readonly hasGaps: boolean;
 }
 
 /**
- * The records from `first` to `throughSequence`, limited to `bytesMax` but at least one. Undefined if one of them is
- * gone, unreadable or a deletion: a replica that missed it needs more than sample records.
+ * The records in a range of sequences, all of which are written, up to `bytesMax` but at least one. Undefined if one that
+ * should be there cannot be read.
  */
 export async function readRecordPage(
-  engine: StoreEngine,
-  shard: number,
-  first: RecordPosition,
-  throughSequence: number,
+  { engine, shard, groups }: { engine: StoreEngine; shard: number; groups: RecordGroups },
+  { from, through }: { readonly from: number; readonly through: number },
   bytesMax: number,
 ): Promise<RecordPage | undefined> {
-  const records: Uint8Array[] = [];
-  let bytes = 0;
-  let next = first.sequence;
+  const first = groups.firstFrom(from);
+  if (first === undefined || first.sequence > through)
+    return { records: [], throughSequence: through, hasGaps: true };
+  const records: RecordPage['records'][number][] = [];
+  const isListedBefore = (sequence: number): boolean =>
+    (groups.firstFrom(next)?.sequence ?? Infinity) < sequence;
+  let [next, bytes, hasGaps] = [from, 0, false];
   const range = { from: recordKey(shard, first), to: kindRange(shard, WalKeyKind.Record).to };
-  for await (const [key, value] of entriesOf(engine, range, { limit: throughSequence - next + 1 })) {
-    const frame = decodeFrame(key, value);
-    if (parseRecordKey(key)?.sequence !== next || !frame.ok || frame.version !== frameVersion)
-      return undefined;
-    if (frame.payload[0] !== RecordKind.Samples) return undefined;
-    records.push(frame.payload);
+  for await (const [key, value] of entriesOf(engine, range, { limit: through - first.sequence + 1 })) {
+    const [sequence, frame] = [parseRecordKey(key)?.sequence ?? 0, decodeFrame(key, value)];
+    if (sequence > through) break;
+    if (sequence < next || !frame.ok || frame.version !== frameVersion) return undefined;
+    if (sequence > next && isListedBefore(sequence)) return undefined;
+    hasGaps ||= sequence > next;
+    records.push({ sequence, payload: frame.payload });
     bytes += frame.payload.length;
-    next++;
-    if (bytes >= bytesMax) return { records, throughSequence: next - 1 };
+    next = sequence + 1;
+    if (bytes >= bytesMax) return { records, throughSequence: sequence, hasGaps };
   }
-  return next > throughSequence ? { records, throughSequence } : undefined;
+  if (isListedBefore(through + 1)) return undefined;
+  return { records, throughSequence: through, hasGaps: hasGaps || next <= through };
 }

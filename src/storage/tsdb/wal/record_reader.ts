@@ -17,6 +17,7 @@ import {
 import { ColumnReader, readIds, readTimes } from './columns.ts';
 import { type NewSeries, readDefinitions } from './definitions.ts';
 import { readHalves } from './halves.ts';
+import { decodeHeadPart, type HeadPart } from './head_part.ts';
 import { idMax } from './keys.ts';
 import {
   type Deletion,
@@ -75,7 +76,14 @@ export interface DeletionRecord extends Deletion {
   readonly kind: 'deletion';
 }
 
-export type WalRecord = SamplesRecord | DeletionRecord;
+export interface HeadPartRecord {
+  readonly kind: 'headPart';
+  readonly part: HeadPart;
+  readonly firstId: number;
+  readonly newestMs: number;
+}
+
+export type WalRecord = SamplesRecord | DeletionRecord | HeadPartRecord;
 
 export class RecordReader {
   readonly #columns = new RecordColumns();
@@ -86,6 +94,7 @@ export class RecordReader {
     const kind = reader.u8();
     if (kind === RecordKind.Samples) return this.#readSamples(reader, payload);
     if (kind === RecordKind.Deletion) return readDeletion(reader);
+    if (kind === RecordKind.HeadPart) return readHeadPartRecord(payload);
     throw new ByteFormatError(`kind ${kind} of record is not known`);
   }
 
@@ -133,6 +142,34 @@ export class RecordReader {
     const highestId = definitions.reduce((highest, one) => Math.max(highest, one.id), usedId);
     return { kind: 'samples', epoch, definitions, columns, exemplars, metadata, highestId, newestMs };
   }
+}
+
+/** Throws ByteFormatError. */
+export function readHeadPartRecord(payload: Uint8Array): HeadPartRecord {
+  const reader = new ByteReader(payload.subarray(1));
+  const firstId = reader.varint();
+  const part = decodeHeadPart(reader.raw(reader.remaining));
+  if (firstId < 1 || firstId + part.series.length > idMax) throw new ByteFormatError(`series id ${firstId}`);
+  return { kind: 'headPart', part, firstId, newestMs: part.newestMs };
+}
+
+/** Removes the other samples from the columns. */
+export function keepSamples(columns: RecordColumns, isKept: (id: number, place: number) => boolean): void {
+  const { ids, times, values, histograms, startTimes, count } = columns;
+  let kept = 0;
+  for (let i = 0; i < count; i++) {
+    if (!isKept(ids[i] as number, i)) continue;
+    if (kept !== i) {
+      ids[kept] = ids[i] as number;
+      times[kept] = times[i] as number;
+      values.copyWithin(kept, i, i + 1);
+      if (histograms !== undefined) histograms[kept] = histograms[i] ?? null;
+      if (startTimes !== undefined) startTimes[kept] = startTimes[i] as number;
+    }
+    kept++;
+  }
+  columns.count = kept;
+  if (kept < count) histograms?.splice(kept);
 }
 
 /** Returns the highest id. */

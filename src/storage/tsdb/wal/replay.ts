@@ -21,18 +21,21 @@ import {
   parseRecordKey,
   type RecordPosition,
   recordKey,
+  stampsKey,
   WalKeyKind,
 } from './keys.ts';
 import type { WalMetrics } from './metrics.ts';
 import { RecordKind, type RecordSink, snapshotKindMin } from './record.ts';
 import { isExpired, type RecordGroup, type RecordGroups } from './record_groups.ts';
-import { type RecordColumns, RecordReader, type SamplesRecord, type WalRecord } from './record_reader.ts';
+import { keepSamples, RecordReader, type SamplesRecord, type WalRecord } from './record_reader.ts';
+import type { StampState } from './stamp_state.ts';
 import {
   type Flushed,
   initialState,
   readDefinitionsValue,
   readMetadataValue,
   readNumber,
+  readStampsValue,
   readState,
   type WalState,
 } from './state.ts';
@@ -82,6 +85,7 @@ export class WalReplay {
   /** Describes the first unexplained gap in the sequence of records. */
   gap: string | undefined;
   lastDeletion = 0;
+  stamps: StampState | undefined;
   #knownGapsThrough = 0;
   #damageText = '';
   #cut: Cut | undefined;
@@ -187,7 +191,14 @@ export class WalReplay {
   async #readState(): Promise<void> {
     const { engine, shard } = this.#deps;
     const [key, gapsKey, deletionKey] = [flushedKey(shard), knownGapsKey(shard), lastDeletionKey(shard)];
-    const [value, gaps, deletion] = await engine.getMany([key, gapsKey, deletionKey]);
+    const [value, gaps, deletion, stamps] = await engine.getMany([
+      key,
+      gapsKey,
+      deletionKey,
+      stampsKey(shard),
+    ]);
+    if (stamps !== undefined)
+      this.stamps = this.#undamaged(stampsKey(shard), () => readStampsValue(stampsKey(shard), stamps));
     if (deletion !== undefined)
       this.lastDeletion = this.#undamaged(deletionKey, () => readNumber(deletionKey, deletion)) ?? 0;
     if (gaps !== undefined)
@@ -305,7 +316,7 @@ export class WalReplay {
     this.#lastSequence = Math.max(this.#lastSequence, position.sequence);
     this.#keyEpoch = Math.max(this.#keyEpoch, position.epoch);
     // A deletion is needed for as long as anything older than its end may be in a record before it.
-    const newestMs = record.kind === 'samples' ? record.newestMs : Math.min(record.toMs, this.#newestMs);
+    const newestMs = record.kind === 'deletion' ? Math.min(record.toMs, this.#newestMs) : record.newestMs;
     this.#newestMs = Math.max(this.#newestMs, newestMs);
     this.#blocks.add(position, newestMs, bytes);
   }
@@ -315,6 +326,13 @@ export class WalReplay {
     if (record.kind === 'deletion') {
       this.#lost.deleted(record.fromMs, record.toMs);
       sink.deletion(record.matchers, record.fromMs, record.toMs);
+      return;
+    }
+    if (record.kind === 'headPart') {
+      const { part, firstId } = record;
+      this.#meet(firstId + part.series.length - 1);
+      for (const [i, labels] of part.series.entries()) this.#define(firstId + i, labels);
+      sink.headPart(part, firstId, this.#flushedBeforeMs(sequence));
       return;
     }
     this.#meet(record.highestId);
@@ -330,20 +348,13 @@ export class WalReplay {
   /** Takes out what is flushed, and what belongs to no series. */
   #leaveOut({ columns }: SamplesRecord, sequence: number): void {
     const flushedBeforeMs = this.#flushedBeforeMs(sequence);
-    const { ids, times, count } = columns;
-    let kept = 0;
-    for (let i = 0; i < count; i++) {
-      const timeMs = times[i] as number;
-      if (timeMs < flushedBeforeMs) continue;
-      if (!this.#known.has(ids[i] as number)) {
-        if ((ids[i] as number) >= this.#deps.firstId) this.#lost.add(timeMs);
-        continue;
-      }
-      if (kept !== i) moveSample(columns, i, kept);
-      kept++;
-    }
-    columns.count = kept;
-    if (kept < count) columns.histograms?.splice(kept);
+    const { times } = columns;
+    keepSamples(columns, (id, i) => {
+      if ((times[i] as number) < flushedBeforeMs) return false;
+      if (this.#known.has(id)) return true;
+      if (id >= this.#deps.firstId) this.#lost.add(times[i] as number);
+      return false;
+    });
   }
 
   /** Older samples of a record are in blocks, or deleted. */
@@ -393,6 +404,7 @@ export class WalReplay {
       const record = readable(() => reader.read(frame.payload));
       if (record === undefined) break;
       if (record.kind === 'samples') this.#meet(record.highestId);
+      if (record.kind === 'headPart') this.#meet(record.firstId + record.part.series.length - 1);
     }
     return ids;
   }
@@ -446,15 +458,6 @@ class LostSamples {
     this.#minMs = Number.POSITIVE_INFINITY;
     this.#maxMs = Number.NEGATIVE_INFINITY;
   }
-}
-
-function moveSample(columns: RecordColumns, from: number, to: number): void {
-  const { ids, times, values, histograms, startTimes } = columns;
-  ids[to] = ids[from] as number;
-  times[to] = times[from] as number;
-  values.copyWithin(to, from, from + 1);
-  if (histograms !== undefined) histograms[to] = histograms[from] ?? null;
-  if (startTimes !== undefined) startTimes[to] = startTimes[from] as number;
 }
 
 function readable<T>(read: () => T): T | undefined {

@@ -5,6 +5,7 @@
  * is written down before. Everything is written through the store's group commit, so it reaches the disk in the order
  * of the calls.
  */
+import { randomInt } from 'node:crypto';
 import type { ByteWriter, Logger } from '../../../lib/base/index.ts';
 import type { BatchMetadata, Labels } from '../../../lib/model/index.ts';
 import type { Entry, KeyOperation, KeyRange, StoreEngine } from '../engine.ts';
@@ -21,6 +22,8 @@ import {
   recordKey,
   recordKeyBytes,
   splitSequencesKey,
+  stampedFormat,
+  stampsKey,
   WalKeyKind,
 } from './keys.ts';
 import type { WalMetrics } from './metrics.ts';
@@ -28,6 +31,7 @@ import type { RecordSink } from './record.ts';
 import { type RecordGroup, RecordGroups, rangesOf } from './record_groups.ts';
 import { type RecordPage, readRecordPage } from './record_pages.ts';
 import { type Cut, WalReplay } from './replay.ts';
+import { type RecordOrigin, StampLog } from './stamp_log.ts';
 import {
   definitionsOperation,
   type Flushed,
@@ -36,6 +40,7 @@ import {
   metadataOperation,
   readSplitSequences,
   splitSequencesOperation,
+  stampsOperation,
   stateOperation,
   type WalState,
 } from './state.ts';
@@ -49,6 +54,10 @@ const batchGroupsMax = 16;
 const deadDefinitionsMin = 4096;
 
 export interface RecordOptions extends WriteOptions {
+  /** Default `empty`. */
+  readonly origin?: RecordOrigin;
+  /** The shard's last deletion. Default 0. */
+  readonly lastDeletion?: number;
   /** Other operations to include in the same write. */
   readonly alongside?: readonly KeyOperation[];
   /** For a deletion: receives a copy of the record, which is stored in the same database as the deletion's number. */
@@ -82,6 +91,7 @@ export class ShardWal {
   readonly #onDamage: ShardWalDeps['onDamage'];
   readonly #blocks = new RecordGroups();
   readonly snapshot: HeadSnapshotStore;
+  readonly stamps: StampLog;
   readonly lineage: WalLineage | undefined;
   /** Records that may still be on the disk, for the next time that some go. */
   #leftBehind: readonly RecordGroup[] = [];
@@ -118,6 +128,14 @@ export class ShardWal {
     this.lineage = deps.lineage;
     this.#takeFrame = (bytes) => deps.commit.frames.take(bytes);
     this.snapshot = new HeadSnapshotStore(shard, deps.commit);
+    this.stamps = new StampLog({
+      newWriter: () => randomInt(1, 2 ** 48),
+      // A failure shows in the writes behind it.
+      save: (state) =>
+        void deps.commit
+          .write([stampedFormat, stampsOperation(shard, state)], { mayWait: true, isKept: true })
+          .catch(() => undefined),
+    });
   }
 
   /** Total of all records' keys and values. */
@@ -142,6 +160,15 @@ export class ShardWal {
   /** The sequence of the last appended record; 0 if there is none. */
   get lastSequence(): number {
     return this.#lastSequence;
+  }
+
+  /** Of the oldest record; Infinity if there is none. */
+  get firstSequence(): number {
+    return this.#blocks.firstFrom(0)?.sequence ?? Number.POSITIVE_INFINITY;
+  }
+
+  bytesSince(sequence: number): number {
+    return this.bytes - this.#blocks.bytesThrough(sequence - 1);
   }
 
   get flushed(): Flushed {
@@ -208,10 +235,21 @@ export class ShardWal {
     this.#undefinedOnDisk = replay.undefinedOnDisk;
     this.#metadata = replay.metadata;
     this.#countBytes();
+    const { stamps, state, lastSequence } = replay;
+    if (stamps === undefined) this.stamps.forget(lastSequence, lastSequence > state.deletedThrough);
+    else this.stamps.load(stamps, lastSequence);
+    if (replay.cut !== undefined || replay.gap !== undefined || replay.damagedKeys.length > 0)
+      this.forgetStamps();
     // Before anything is appended: a snapshot must not stand for other records than those that it was made of.
     if (this.#isSnapshotDamaged) await unlessInTrouble(this.snapshot.clear());
     if (replay.cut !== undefined) await this.#cut(replay.cut);
     await this.#reportDamage(replay);
+  }
+
+  /** The shard has data that no stamp stands for, and may lack some that its stamps stood for. */
+  forgetStamps(): void {
+    this.stamps.forget(this.#lastSequence, true);
+    this.stamps.save();
   }
 
   /** In place of `replay`, for a half of a split shard: continues the parent's WAL, without its head snapshot. */
@@ -227,6 +265,7 @@ export class ShardWal {
     this.#definitionCount = parent.#definitionCount;
     this.#deadDefinitions = (parent.#deadDefinitions + parent.#definitionCount) >>> 1;
     this.#metadata = new Map(parent.#metadata);
+    this.stamps.continueFrom(parent.stamps);
     this.#countBytes();
   }
 
@@ -277,7 +316,8 @@ export class ShardWal {
     this.#blocks.add(position, newestMs, key.length + value.length);
     this.#countBytes();
     this.#metrics.walRecords.inc();
-    const { alongside = [], onDeletion } = options;
+    const { alongside = [], onDeletion, origin = 'empty', lastDeletion = 0 } = options;
+    this.stamps.note(sequence, origin, lastDeletion);
     onDeletion?.([key.slice(), value.slice()]);
     const put = { type: 'put', key, value } as const;
     await this.#writeDefining([onDeletion ? { ...put, isForMain: true } : put, ...alongside], options);
@@ -288,21 +328,14 @@ export class ShardWal {
     return this.#commit.write([]);
   }
 
-  /**
-   * The records after `sequence` up to the present one, as far as `bytesMax` allows; waits for what is being logged. Undefined
-   * when some are gone, or a deletion is among them.
-   */
-  async recordsSince(
+  /** See `readRecordPage`. Waits for what is being logged, or copied after a split. */
+  async readRecords(
     engine: StoreEngine,
-    sequence: number,
+    range: { readonly from: number; readonly through: number },
     bytesMax: number,
   ): Promise<RecordPage | undefined> {
-    const throughSequence = this.#lastSequence;
-    if (sequence >= throughSequence) return { records: [], throughSequence };
-    const first = this.#blocks.find(sequence + 1);
-    if (first === undefined) return undefined;
-    await this.settled();
-    return readRecordPage(engine, this.#shard, first, throughSequence, bytesMax);
+    await Promise.all([this.settled(), this.lineage?.copied()]);
+    return readRecordPage({ engine, shard: this.#shard, groups: this.#blocks }, range, bytesMax);
   }
 
   /** To be written in one with the last block of a round of flushing; `truncate` is to follow. */
@@ -372,6 +405,7 @@ export class ShardWal {
   beginDeleteAll(): void {
     this.forget();
     this.#incarnation++;
+    this.stamps.forget(this.#lastSequence, false);
     this.#undefinedOnDisk = [];
     this.#metadata = new Map();
     this.#leftBehind = [];
@@ -383,7 +417,11 @@ export class ShardWal {
 
   /** Writes that the deletion that has begun is so, in one synced write with `alongside`. */
   writeDeleted(alongside: readonly KeyOperation[]): Promise<void> {
-    return this.#commit.write([...alongside, stateOperation(this.#shard, this.#state)], { sync: true });
+    const state = [
+      { type: 'del', key: stampsKey(this.#shard) } as const,
+      stateOperation(this.#shard, this.#state),
+    ];
+    return this.#commit.write([...alongside, ...state], { sync: true });
   }
 
   /** Deletes all keys of a WAL that counts no more. */

@@ -116,6 +116,8 @@ class SmallHead implements RecordSink {
 
   snapshot(): void {}
 
+  headPart(): void {}
+
   exemplar(): void {}
 
   metadata(): void {}

@@ -14,7 +14,9 @@ import {
   lastDeletionKey,
   metadataKey,
   splitSequencesKey,
+  stampsKey,
 } from './keys.ts';
+import { decodeStampState, encodeStampState, type StampState } from './stamp_state.ts';
 
 /** Samples older than the floor in records up to the sequence are in blocks, or deleted. */
 export interface Flushed {
@@ -96,6 +98,13 @@ export function readSplitSequences(shard: number, value: Uint8Array | undefined)
       sequences.push(reader.varint());
   return sequences;
 }
+
+export const stampsOperation = (shard: number, state: StampState): KeyOperation =>
+  framed(stampsKey(shard), encodeStampState(state));
+
+/** Throws ByteFormatError. */
+export const readStampsValue = (key: Uint8Array, value: Uint8Array): StampState =>
+  read(key, value, decodeStampState);
 
 export function definitionsOperation(
   shard: number,

@@ -17,6 +17,7 @@ import { GroupCommit } from '../../group_commit.ts';
 import { tsdbMetrics } from '../../metrics.ts';
 import { ReopenableEngine } from '../../reopenable_engine.ts';
 import { LogSpy } from '../../testing/trouble_suite.ts';
+import type { HeadPart } from '../head_part.ts';
 import { walMetrics } from '../metrics.ts';
 import {
   encodeDeletion,
@@ -62,6 +63,10 @@ export class TextSink implements RecordSink {
 
   snapshot(part: Uint8Array, fromMs: number): void {
     this.lines.push(`image ${Buffer.from(part).toString('hex')} from ${fromMs}`);
+  }
+
+  headPart({ series }: HeadPart, firstId: number, fromMs: number): void {
+    this.lines.push(`head part of ${series.length} series from ${firstId} on, from ${fromMs}`);
   }
 
   exemplar(id: number, labels: Labels, value: number, timestampMs: number): void {

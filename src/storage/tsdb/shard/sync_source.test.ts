@@ -6,6 +6,7 @@ import { batchOf, storeOptions } from '../testing/fixtures.ts';
 import { MemoryDisk } from '../testing/memory_engine.ts';
 import { printSamples, readAll } from '../testing/read_back.ts';
 import { beginMs } from '../testing/shard_commands.ts';
+import { noStamps } from '../wal/stamps.ts';
 import { ReplicaBatches } from './replica_batches.ts';
 import type { ShardStore } from './shard_store.ts';
 import { openStoreDirectory } from './store_directory.ts';
@@ -38,20 +39,19 @@ async function catchUp(
   sequence: number,
   bytesMax: number,
 ): Promise<number | undefined> {
-  const batches = new ReplicaBatches();
-  const take = async (record: Uint8Array): Promise<void> => {
-    const { batch, epoch } = batches.batchOf(record);
-    await replica.append(batch, { epoch, nowMs: beginMs, isReplica: true });
-  };
-  for (const record of owner.definitions()) await take(record);
+  const [{ syncSource: source }, batches] = [owner, new ReplicaBatches()];
+  const stream = source.stream(true);
   let count = 0;
-  for (let from = sequence; from < owner.lastSequence; ) {
-    const page = await owner.recordsSince(from, bytesMax);
-    if (page === undefined) return undefined;
-    assert.ok(page.throughSequence > from);
-    for (const record of page.records) await take(record);
+  for (let missing = source.missing(noStamps, sequence); missing !== undefined; ) {
+    const page = await source.records(missing, bytesMax);
+    if (page === undefined || page.hasGaps) return undefined;
+    for (const { definitions, record } of page.records.map(({ bytes }) => stream.prepare(bytes)))
+      for (const bytes of definitions === undefined ? [record] : [definitions, record]) {
+        const { batch, epoch } = batches.batchOf(bytes);
+        await replica.append(batch, { epoch, nowMs: beginMs, isReplica: true });
+      }
     count += page.records.length;
-    from = page.throughSequence;
+    missing = source.missing(noStamps, page.throughSequence);
   }
   return count;
 }
@@ -66,27 +66,28 @@ for (const bytesMax of [1, 200, 1 << 20]) {
       assert.equal(await catchUp(owner, replica, left, bytesMax), 50);
       await Promise.all(last);
       assert.deepEqual(printSamples(await readAll(replica)), printSamples(await readAll(owner)));
-      assert.deepEqual(await owner.recordsSince(owner.lastSequence, bytesMax), {
-        records: [],
-        throughSequence: owner.lastSequence,
-      });
+      assert.equal(await catchUp(owner, replica, owner.lastSequence, bytesMax), 0);
     }));
 }
 
-test('records are unavailable once flushed from the WAL, or after a deletion', () =>
+test('records stay available across a deletion, and flushed ones name the range of their blocks', () =>
   withStores(async (owner, replica) => {
     for (let minute = 0; minute < 40; minute++) await scrape(owner, minute);
     const early = owner.lastSequence - 20;
     await owner.delete([Matcher.create(MatchType.Equal, '__name__', 'a')], beginMs, beginMs);
-    assert.equal(await owner.recordsSince(early, 1), undefined);
-    assert.equal(await catchUp(owner, replica, owner.lastSequence, 1), 0);
-    const outOfOrder = owner.lastSequence;
+    assert.equal(await catchUp(owner, replica, early, 1), 20);
     for (let minute = 40; minute < 200; minute++) await scrape(owner, minute);
-    assert.equal((await owner.recordsSince(outOfOrder, 1))?.records.length, 1);
     await owner.flushHead();
-    assert.equal(await owner.recordsSince(outOfOrder, 1), undefined);
+    assert.equal(await catchUp(owner, replica, early, 1), undefined);
+    const { syncSource: source } = owner;
+    const blocks = source.blockHeaders(source.blockRangesSince(early, true));
+    assert.equal(
+      blocks.reduce((sum, { samples }) => sum + samples, 0),
+      399,
+    );
     await scrape(owner, 400);
-    assert.equal((await owner.recordsSince(owner.lastSequence - 1, 1))?.records.length, 1);
+    assert.deepEqual(source.blockRangesSince(owner.lastSequence, true), []);
+    assert.equal(await catchUp(owner, replica, owner.lastSequence - 1, 1), 1);
   }));
 
 test("closing a store ends a handoff's read", async () => {
@@ -109,7 +110,7 @@ test('records that are still being written are waited for', async () => {
   const { promise, resolve } = Promise.withResolvers<void>();
   disk.gate = promise;
   const appended = scrape(owner, 0);
-  const page = owner.recordsSince(0, 1);
+  const page = owner.syncSource.records(owner.syncSource.missing(noStamps) ?? assert.fail(), 1);
   await new Promise((done) => setImmediate(done));
   resolve();
   assert.equal((await page)?.records.length, 1);

@@ -1,21 +1,24 @@
 /**
- * Every in-sync replica notes where its own WAL was shortly before another left the in-sync set, so that as owner it can
- * send the records since then instead of the whole shard.
+ * Until the cluster version is 0.5, a follower has no stamps. Every in-sync replica therefore notes where its own WAL was shortly
+ * before another left the in-sync set, so that as owner it can send the records since then instead of the whole shard.
  */
-import { diskOf, isUnlisted, type ReplicaState, type WalPositions } from './state.ts';
+import type { Follower, ReplicaState } from '../machine/state.ts';
+import { diskOf, isUnlisted } from '../machine/state.ts';
+import type { WalPositions } from './wal_positions_state.ts';
 
 /** A record that a node never confirmed may be this much older than the table that removed the node. */
 const marginMs = 30_000;
 
-/** The record up to which a node that left has everything; undefined if that is unknown. */
-export function missedSince(state: ReplicaState, node: string): number | undefined {
+/** The record up to which the follower has everything; undefined if that is unknown. */
+export function positionOf(state: ReplicaState, { node, storedThrough }: Follower): number | undefined {
+  if (storedThrough !== undefined) return storedThrough;
   const absence = state.positions?.absent.get(node);
   // A node that returns with another disk has nothing.
   return absence?.disk === diskOf(state, node) ? absence.sequence : undefined;
 }
 
 export function samplePosition({ positions, now }: ReplicaState): void {
-  if (positions === undefined) return;
+  if (positions === undefined || now.isStamping) return;
   const samples = [...positions.samples, now];
   const first = samples.findLastIndex(({ monotonicMs }) => now.monotonicMs - monotonicMs >= marginMs);
   positions.samples = samples.slice(Math.max(0, first));
@@ -27,6 +30,10 @@ export function updatePositions(state: ReplicaState): void {
   if (!entry.inSync.includes(state.cluster.self)) {
     // From now on this replica receives records out of their acknowledged order.
     state.positions = undefined;
+    return;
+  }
+  if (now.isStamping) {
+    forgetReturned(state);
     return;
   }
   state.positions ??= { samples: [now], inSync: new Map(), absent: new Map() };
@@ -50,6 +57,13 @@ export function updatePositions(state: ReplicaState): void {
   }
 }
 
+/** With stamps, a position serves only until its node is in sync again. */
+function forgetReturned({ positions, entry }: ReplicaState): void {
+  for (const node of positions?.absent.keys() ?? [])
+    if (entry.inSync.includes(node) || ![...entry.replicas, ...entry.holders].includes(node))
+      positions?.absent.delete(node);
+}
+
 function noteLeft(
   state: ReplicaState,
   { samples: [oldest], absent }: WalPositions,
@@ -62,7 +76,6 @@ function noteLeft(
   absent.delete(node);
   // Before the first record nothing can have been missed.
   if (oldest === undefined || (oldest.sequence > 0 && nowMs - oldest.monotonicMs < marginMs)) return;
-  const unconfirmed = state.followers?.get(node)?.records.find(({ status }) => status !== 'stored');
-  const sequence = Math.min(oldest.sequence, (unconfirmed?.sequence ?? Infinity) - 1);
+  const sequence = Math.min(oldest.sequence, state.followers?.get(node)?.storedThrough ?? Infinity);
   absent.set(node, { sequence, disk, backSinceMs: undefined });
 }

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { CodedError, type Logger } from '../../lib/base/index.ts';
 import { runtimeErrorCodes } from '../../lib/runtime/index.ts';
-import { warnUnstored } from './frame_receiver.ts';
+import { warnUnstored } from './block_receiver.ts';
 
 test('records that arrive while a replica stops are no warning', () => {
   const warned: unknown[] = [];

@@ -1,0 +1,68 @@
+/** Takes in the blocks that a ShardActor receives, one at a time. */
+import { type Clock, CodedError, errorText, type Logger, noteStreamed } from '../../lib/base/index.ts';
+import { runtimeErrorCodes } from '../../lib/runtime/index.ts';
+import type { ClusterView } from '../shards/index.ts';
+import { type BlockIntake, type BlockOptions, isSplitError, type ShardStore } from '../tsdb/index.ts';
+import type { FrameStatus, ReplicaFrame } from './frames.ts';
+
+interface Deps {
+  readonly view: ClusterView;
+  readonly clock: Clock;
+  readonly log: Logger;
+}
+
+export function warnUnstored(log: Logger, shard: number, error: unknown): void {
+  const code = error instanceof CodedError ? error.code : undefined;
+  // The store has logged that its disk refuses writes.
+  if (code === 'store_failed') return;
+  // The node is stopping, or the shard has left it.
+  if (code === runtimeErrorCodes.stopped || isSplitError(error)) return;
+  log.warn({ shard, err: errorText(error) }, 'Failed to store replicated samples');
+}
+
+export class BlockReceiver {
+  readonly #store: ShardStore;
+  readonly #deps: Deps;
+  #block: { readonly intake: BlockIntake; readonly stream: number; lastFrameMs: number } | undefined;
+
+  constructor(store: ShardStore, deps: Deps) {
+    this.#store = store;
+    this.#deps = deps;
+  }
+
+  /** The sender of another block keeps its turn until it has been silent for `turnMs`. */
+  async take(
+    { shard, stream, kind, bytes, lastDeletion = 0 }: ReplicaFrame,
+    turnMs: number,
+    options: BlockOptions,
+  ): Promise<FrameStatus> {
+    const nowMs = this.#deps.clock.monotonicMs();
+    const block = this.#block;
+    let status: FrameStatus = 'ok';
+    try {
+      if (kind === 'block') {
+        if (block !== undefined && block.stream !== stream && nowMs - block.lastFrameMs < turnMs)
+          return 'failed';
+        // The sender has to apply the deletions up to the start of the intake. Later ones cover the block with tombstones.
+        const isBehind = (): boolean => lastDeletion < this.#deps.view.deletions.appliedTo(this.#store);
+        if (isBehind()) return (await this.#store.hasBlock(bytes)) ? 'hasBlock' : 'noBlock';
+        const intake = await this.#store.receiveBlock(bytes, options);
+        if (intake !== undefined && isBehind()) return 'noBlock';
+        if (intake !== undefined) this.#block = { intake, stream, lastFrameMs: nowMs };
+        return intake === undefined ? 'hasBlock' : 'ok';
+      }
+      // The end frame may arrive twice.
+      if (block?.stream !== stream)
+        return kind === 'blockEnd' && (await this.#store.hasBlock(bytes)) ? 'hasBlock' : 'noBlock';
+      block.lastFrameMs = nowMs;
+      noteStreamed(bytes.length);
+      if (kind === 'piece') return await block.intake.put(bytes).then(() => 'ok');
+      await block.intake.end(bytes);
+    } catch (error) {
+      warnUnstored(this.#deps.log, shard, error);
+      status = 'noBlock';
+    }
+    if (this.#block?.stream === stream) this.#block = undefined;
+    return status;
+  }
+}

@@ -1,0 +1,115 @@
+/** Builds the frames of one stream to another replica, numbered so that the receiver notices a gap. */
+import { ByteWriter } from '../../../lib/base/index.ts';
+import { encodeWriteBatch } from '../../../lib/model/index.ts';
+import { compressSamples } from '../../shards/index.ts';
+import {
+  type ExportedBatch,
+  type PreparedRecord,
+  type ShardReader,
+  type Stamp,
+  type StampVector,
+  type StreamRecords,
+  type TimeRange,
+  writeStampVector,
+} from '../../tsdb/index.ts';
+import { type FrameKind, type FrameTarget, frameOf, type ReplicaFrame } from '../frames.ts';
+
+export interface StreamOptions extends FrameTarget {
+  /** The stamps that the receiver has reported. Undefined for a stream in the format of release 0.4.0. */
+  readonly peerStamps: StampVector | undefined;
+  /** Of an owner: a stamp that stands for everything that it has now. */
+  readonly ownStamp?: () => Stamp | undefined;
+}
+
+export interface OutboundRecord {
+  readonly stamp?: Stamp | undefined;
+  readonly lastDeletion: number;
+  readonly isBulk?: boolean | undefined;
+  readonly blockRange?: TimeRange | undefined;
+}
+
+export class OutboundStream {
+  readonly options: StreamOptions;
+  readonly #store: ShardReader;
+  readonly #records: StreamRecords;
+  #frames: ReplicaFrame[] = [];
+  #index = 0;
+  /** Of the frames that have not been taken. */
+  bytes = 0;
+  /** Of all records and batches. */
+  samples = 0;
+
+  constructor(store: ShardReader, options: StreamOptions) {
+    this.options = options;
+    this.#store = store;
+    this.#records = store.syncSource.stream(options.ownStamp !== undefined);
+    this.#add('begin', options.peerStamps && encodeStamps(options.peerStamps));
+  }
+
+  get isStamped(): boolean {
+    return this.options.peerStamps !== undefined;
+  }
+
+  /** The frames since the last call. */
+  take(): ReplicaFrame[] {
+    const frames = this.#frames;
+    [this.#frames, this.bytes] = [[], 0];
+    return frames;
+  }
+
+  /** The results have to be passed to `record`, in their order. */
+  prepare(record: Uint8Array): PreparedRecord {
+    return this.#records.prepare(record);
+  }
+
+  record(
+    { definitions, record, samples = 0 }: PreparedRecord,
+    { stamp, lastDeletion, isBulk, blockRange }: OutboundRecord,
+  ): void {
+    this.samples += samples;
+    if (definitions !== undefined) this.#add('definitions', definitions);
+    if (blockRange !== undefined && this.isStamped) this.blockMark(blockRange, stamp);
+    else this.#add('record', isBulk === true ? compressSamples(record) : record, lastDeletion, stamp);
+  }
+
+  headPart(bytes: Uint8Array, lastDeletion: number): void {
+    this.#add('headPart', bytes, lastDeletion);
+  }
+
+  batch(batch: ExportedBatch, lastDeletion: number): void {
+    this.samples += batch.refs.length;
+    this.#add('batch', compressSamples(encodeWriteBatch(batch)), lastDeletion, undefined, batch.epoch);
+  }
+
+  blockMark({ fromMs, toMs }: TimeRange, stamp?: Stamp): void {
+    const range = new ByteWriter(16);
+    range.f64(fromMs);
+    range.f64(toMs);
+    this.#add('blockMark', range.finish(), 0, stamp);
+  }
+
+  /**
+   * Ends a sync, after which the follower has everything here. Live records follow. With `isAdopted`, its data without stamps
+   * counts as the same as this replica's.
+   */
+  finish(isAdopted: boolean): void {
+    const { syncSource } = this.#store;
+    this.#add('definitions', syncSource.metadataRecord(this.#store.metadata().values()));
+    if (this.isStamped) this.#add(isAdopted ? 'adopt' : 'merge', encodeStamps(syncSource.stamps));
+    this.#records.follow();
+  }
+
+  #add(kind: FrameKind, bytes?: Uint8Array, lastDeletion = 0, stamp?: Stamp, dataEpoch = 0): void {
+    const place = this.isStamped
+      ? { index: this.#index++, stamp: stamp ?? this.options.ownStamp?.(), isStamped: stamp !== undefined }
+      : undefined;
+    this.#frames.push({ ...frameOf(this.options, kind, bytes, lastDeletion), dataEpoch, place });
+    this.bytes += bytes?.length ?? 0;
+  }
+}
+
+function encodeStamps(stamps: StampVector): Uint8Array {
+  const into = new ByteWriter(16 + stamps.size * 12);
+  writeStampVector(into, stamps);
+  return into.finish();
+}

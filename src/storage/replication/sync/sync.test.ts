@@ -1,0 +1,269 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { clusterVersions } from '../../../cluster/index.ts';
+import { FloatHistogram, Labels, Matcher, MatchType, WriteBatchBuilder } from '../../../lib/model/index.ts';
+import { batchOf } from '../../tsdb/testing/fixtures.ts';
+import { beginMs, Pair } from '../testing/pair.ts';
+
+const version04 = clusterVersions['0.5'] - 1;
+const named = (name: string): Matcher[] => [Matcher.create(MatchType.Equal, '__name__', name)];
+const bulkKinds = ['block', 'batch', 'headPart'];
+
+for (const [version, text] of [
+  [undefined, 'by its stamps'],
+  [version04, 'in a cluster at version 0.4'],
+] as const) {
+  test(`a replica gets the records that it missed ${text}, and then those that came meanwhile`, async (context) => {
+    const pair = await Pair.open(context, version);
+    await pair.miss();
+    pair.intercept = (frames) => {
+      if (frames.length >= 20) for (let i = 0; i < 5; i++) void pair.scrapeNow();
+      return undefined;
+    };
+    await pair.assertCaughtUp();
+    assert.deepEqual(pair.counts('record', ...bulkKinds), [25, 0, 0, 0]);
+  });
+
+  test(`blocks replace the records that were flushed ${text}, and older blocks are not offered`, async (context) => {
+    const pair = await Pair.open(context, version);
+    for (const store of pair.stores) await store.flushHead();
+    pair.second = 7_200;
+    await pair.miss(() => pair.stores[0].flushHead());
+    await pair.assertCaughtUp();
+    assert.deepEqual(pair.counts('block', 'blockEnd', 'record'), [1, 1, 0]);
+  });
+
+  test(`a received block is sent ${text} to a replica that has all records`, async (context) => {
+    const [pair, other] = [await Pair.open(context, version), (await Pair.open(context)).stores[1]];
+    await other.append(batchOf([{ __name__: 'c' }, beginMs - 7_200_000, 1]), {
+      epoch: 1,
+      nowMs: beginMs,
+      bypassOutOfOrder: true,
+    });
+    await other.flushHead();
+    await pair.miss(async () => {
+      for await (const copy of other.copyBlocks(0, beginMs - 1)) await pair.addBlock(copy);
+    });
+    await pair.assertCaughtUp();
+    assert.deepEqual(pair.counts('blockEnd', 'batch', 'headPart'), [1, 0, 0]);
+  });
+}
+
+test('restarts of both replicas and a deletion leave a catch-up at the missed records', async (context) => {
+  const pair = await Pair.open(context);
+  await pair.miss(async () => {
+    await pair.restart();
+    for (const node of [pair.a, pair.b]) node.learnDeletion('a', beginMs + 70_000);
+    await pair.scheduler.runUntilSettled(
+      pair.a.append(batchOf([{ __name__: 'a' }, beginMs + 1, 1]), undefined, true),
+    );
+  });
+  await pair.assertCaughtUp();
+  assert.deepEqual(
+    [pair.counts('record', ...bulkKinds), await pair.samplesOfA()],
+    [
+      [21, 0, 0, 0],
+      [10, 10],
+    ],
+  );
+});
+
+test('a replica on an older copy of its disk gets the records since that copy', async (context) => {
+  const pair = await Pair.open(context);
+  const copy = pair.disks[1].copy();
+  await pair.scrape(30);
+  await pair.miss(() => pair.restart(copy));
+  await pair.assertCaughtUp();
+  assert.deepEqual(pair.counts('record', ...bulkKinds), [50, 0, 0, 0]);
+});
+
+test('an empty replica gets the head in its chunks, keeps it through a restart and a flush, and can pass it on', async (context) => {
+  const pair = await Pair.open(context);
+  const loose = new WriteBatchBuilder();
+  loose.add(Labels.fromRecord({ __name__: 'a' }), beginMs + 500, 0.5);
+  loose.addHistogram(
+    Labels.fromRecord({ __name__: 'h' }),
+    beginMs,
+    new FloatHistogram({ schema: 0, count: 1, sum: 1 }),
+  );
+  await pair.scheduler.runUntilSettled(pair.a.append(loose.finish(), undefined, true));
+  await pair.miss(() => pair.restart('empty'));
+  await pair.assertCaughtUp();
+  assert.deepEqual(pair.counts('headPart', 'batch', 'record'), [1, 1, 0]);
+  await pair.restart();
+  await pair.assertEqual();
+  const [owner, replica] = pair.stores;
+  assert.equal(replica.syncSource.missing(owner.syncSource.stamps), undefined, 'it has nothing to hand off');
+  const missing = replica.syncSource.missing(new Map()) ?? assert.fail();
+  assert.equal((await replica.syncSource.records(missing, Infinity))?.records.length, 82 + 1);
+  await replica.flushHead();
+  await pair.restart();
+  await pair.assertEqual();
+  assert.deepEqual([pair.stores[1].stats().series, pair.stores[1].stats().walBytes], [0, 0]);
+});
+
+test('a copy of the head that was interrupted is merged with the next one', async (context) => {
+  const pair = await Pair.open(context);
+  await pair.miss(() => pair.restart('empty'));
+  pair.intercept = (frames) =>
+    pair.counts('headPart')[0] === 1 && frames.some(({ kind }) => kind === 'merge') ? 'stale' : undefined;
+  await pair.pass(300);
+  await pair.scrape(5);
+  await pair.assertCaughtUp();
+  assert.deepEqual(pair.counts('headPart'), [2]);
+  await pair.restart();
+  await pair.assertEqual();
+});
+
+test('a replica hands off the records that its owner lacks before it is caught up', async (context) => {
+  const pair = await Pair.open(context);
+  await pair.miss(() =>
+    pair.stores[1].append(batchOf([{ __name__: 'a' }, beginMs + 60_500, 7]), { epoch: 1, nowMs: beginMs }),
+  );
+  await pair.pass(1_000);
+  assert.ok(pair.b.timesAhead > 0);
+  assert.deepEqual([pair.kinds, pair.entry.inSync], [[], ['a']]);
+  assert.equal(await pair.handOff(), 1);
+  await pair.assertCaughtUp();
+  assert.deepEqual([await pair.samplesOfA(), await pair.handOff()], [[81, 81], 0]);
+});
+
+test('at the upgrade, a replica adopts the stamps of its owner without a copy, even if it is behind', async (context) => {
+  for (const isBehind of [false, true]) {
+    const pair = await Pair.open(context, version04);
+    if (isBehind) await pair.miss();
+    pair.kinds.length = 0;
+    pair.raiseVersion();
+    await pair.assertCaughtUp();
+    assert.deepEqual([pair.counts('adopt', ...bulkKinds), pair.b.timesAhead], [[1, 0, 0, 0], 0]);
+    await pair.miss(() => pair.restart());
+    await pair.assertCaughtUp();
+    assert.deepEqual(pair.counts('record', ...bulkKinds), [20, 0, 0, 0]);
+  }
+});
+
+test('a replica that has forgotten its stamps after damage offers and gets everything', async (context) => {
+  const pair = await Pair.open(context);
+  await pair.miss(async () => {
+    pair.stores[1].syncTarget.forgetStamps();
+    await pair.restart();
+  });
+  assert.equal(await pair.handOff(), 0);
+  await pair.assertCaughtUp();
+  assert.deepEqual(pair.counts('headPart'), [1]);
+});
+
+test('a message that a busy replica could not store is sent again alone; a lost block starts over', async (context) => {
+  for (const [status, blocks] of [
+    ['failed', 1],
+    ['noBlock', 2],
+  ] as const) {
+    const pair = await Pair.open(context);
+    await pair.miss(() => pair.stores[0].flushHead());
+    pair.intercept = ([frame]) =>
+      frame?.kind === 'piece' && pair.counts('piece')[0] === 1 ? status : undefined;
+    await pair.assertCaughtUp();
+    assert.deepEqual(pair.counts('block', 'piece'), [blocks, 2]);
+  }
+});
+
+test('a block that the replica already has is sent by its header only, also after a deletion of other series', async (context) => {
+  const pair = await Pair.open(context);
+  for (const store of pair.stores) await store.flushHead();
+  pair.second += 7_200;
+  await pair.miss(async () => {
+    pair.stores[0].syncTarget.forgetStamps();
+    await pair.restart();
+    for (const node of [pair.a, pair.b]) node.learnDeletion('new_7270');
+  });
+  await pair.handOff();
+  await pair.assertCaughtUp();
+  assert.deepEqual(pair.counts('block', 'piece'), [1, 0]);
+});
+
+test('a sync whose reads fail is tried again', async (context) => {
+  const pair = await Pair.open(context);
+  await pair.miss();
+  const read = context.mock.method(pair.stores[0].syncSource, 'records');
+  read.mock.mockImplementationOnce(() => Promise.reject(new Error('the disk')));
+  await pair.assertCaughtUp();
+  assert.equal(read.mock.callCount(), 2);
+});
+
+test('a deletion at any step of a copy applies to the copied samples', async (context) => {
+  for (const step of ['block', 'piece', 'blockEnd', 'headPart', 'record']) {
+    const pair = await Pair.open(context);
+    await pair.miss(async () => {
+      if (step === 'headPart') await pair.restart('empty');
+      else if (step !== 'record') await pair.stores[0].flushHead();
+    });
+    pair.intercept = (frames) => {
+      if (frames.some(({ kind }) => kind === step))
+        for (const node of [pair.a, pair.b]) node.learnDeletion('a');
+      return undefined;
+    };
+    await pair.assertCaughtUp();
+    assert.deepEqual(await pair.samplesOfA(), [0, 0], step);
+  }
+});
+
+test("a record keeps the owner's order with a deletion, whichever replica learns of that first", async (context) => {
+  for (const [first, second, left] of [
+    ['a', 'b', 1],
+    ['b', 'a', 0],
+  ] as const) {
+    const pair = await Pair.open(context);
+    pair[first].learnDeletion('a');
+    const written = pair.scrapeNow();
+    await pair.pass(500);
+    pair[second].learnDeletion('a');
+    await pair.assertCaughtUp();
+    await written;
+    assert.deepEqual(await pair.samplesOfA(), [left, left]);
+  }
+});
+
+test('a handed-off batch loses what was deleted since it was read, and waits for a deletion that it has seen', async (context) => {
+  const pair = await Pair.open(context);
+  const handOff = (lastDeletion: number) =>
+    pair.scheduler.runUntilSettled(
+      pair.a.append(batchOf([{ __name__: 'a' }, beginMs + 90_000, 1]), lastDeletion),
+    );
+  await assert.rejects(handOff(1), /has not applied the latest deletion/);
+  for (const node of [pair.a, pair.b]) node.learnDeletion('a');
+  await handOff(0);
+  assert.deepEqual(await pair.samplesOfA(), [0, 0]);
+  await handOff(1);
+  assert.deepEqual(await pair.samplesOfA(), [1, 1]);
+});
+
+test('a stalled copy delays neither a deletion nor a flush, and includes the flushed samples', async (context) => {
+  const [store] = (await Pair.open(context)).stores;
+  const blocks: number[] = [];
+  for await (const part of store.copy(1)) {
+    if ('head' in part) blocks.push(part.samples);
+    if (store.stats().blocks > 0) continue;
+    await store.delete(named('b'), 0, Infinity);
+    await store.flushHead();
+  }
+  assert.deepEqual(blocks, [120]);
+});
+
+test('a shard with too many tombstones refuses a new deletion, but applies committed ones', async (context) => {
+  const [store] = (await Pair.open(context)).stores;
+  await store.flushHead();
+  store.assertRoomForDeletion();
+  const range = { matchers: named('a'), fromMs: 0, toMs: Infinity };
+  await store.applyDeletions(Array(1025).fill(range), 1);
+  assert.throws(() => store.assertRoomForDeletion(), { code: 'window_tombstones_full' });
+});
+
+test('while a deletion is delayed, newer samples are stored and older ones wait', async (context) => {
+  const pair = await Pair.open(context);
+  context.mock.method(pair.stores[0], 'applyDeletions', () => new Promise(() => undefined));
+  pair.a.learnDeletion('b', beginMs + 61_000);
+  await pair.scheduler.runUntilSettled(pair.a.append(batchOf([{ __name__: 'c' }, beginMs + 62_000, 1])));
+  void pair.scrapeNow();
+  await pair.pass(1_000);
+  assert.deepEqual(await pair.samplesOfA(), [60, 60]);
+});

@@ -1,0 +1,162 @@
+/**
+ * Sends another replica what its stamps show that it lacks: records while the WAL has them, and otherwise blocks and the head as
+ * they are stored. It serves a follower that returns or is new, and a handoff to the owner.
+ *
+ * Invariant: when a record is sent, the receiver has been sent everything that this replica had before it.
+ */
+import { CodedError } from '../../../lib/base/index.ts';
+import { actorErrorCodes, type ClusterView } from '../../shards/index.ts';
+import {
+  type BlockCopy,
+  type BlockHeader,
+  type Missing,
+  type ShardReader,
+  type StampVector,
+  storedBytes,
+  type TimeRange,
+} from '../../tsdb/index.ts';
+import type { OutboundStream } from './outbound_stream.ts';
+
+/** Small enough for the receiver to store within its deadline, and not to hold up its scrapes. */
+const messageBytes = 1 << 20;
+/** Few enough for a busy node of release 0.4.0. */
+const batchSamples = 5_000;
+/** For the progress report. */
+export const headBytesPerSample = 2.5;
+
+const allTime: readonly TimeRange[] = [{ fromMs: Number.NEGATIVE_INFINITY, toMs: Number.POSITIVE_INFINITY }];
+
+export type Cargo = 'records' | 'head' | 'blocks';
+
+/** The way to the other replica. Its methods reject unless that has stored what they send. */
+export interface SyncRoute {
+  /** The stream for the next message. */
+  readonly stream: OutboundStream;
+  readonly isHandoff: boolean;
+  /** Sends the stream's frames. */
+  flush(cargo: Cargo): Promise<void>;
+  sendBlock(copy: BlockCopy): Promise<void>;
+  /** About so many bytes are left. */
+  expect(bytes: number, isWholeShard: boolean): void;
+  isOver(): boolean;
+}
+
+export class Sync {
+  readonly #store: ShardReader;
+  readonly #view: Pick<ClusterView, 'deletions'>;
+  readonly #route: SyncRoute;
+  readonly #peerStamps: StampVector;
+  readonly #incarnation: number;
+  readonly #copied = new Set<BlockHeader>();
+  /** The receiver has everything up to this sequence. */
+  #sentThrough: number;
+  /** And the blocks that were received here up to this one. */
+  #blocksThrough = -1;
+
+  constructor(
+    store: ShardReader,
+    view: Pick<ClusterView, 'deletions'>,
+    route: SyncRoute,
+    peer: { readonly stamps: StampVector; readonly sequence?: number | undefined },
+  ) {
+    this.#store = store;
+    this.#view = view;
+    this.#route = route;
+    this.#peerStamps = peer.stamps;
+    this.#sentThrough = peer.sequence ?? -1;
+    this.#incarnation = store.incarnation;
+  }
+
+  /** The first records that are still to be sent. Throws once the sync is pointless. */
+  get missing(): Missing | undefined {
+    this.#assertWanted();
+    return this.#store.syncSource.missing(this.#peerStamps, this.#sentThrough);
+  }
+
+  /** Sends some of what is missing, from its start. */
+  async send(missing: Missing): Promise<void> {
+    const source = this.#store.syncSource;
+    const { from, span } = missing;
+    // The head is several times smaller than the WAL, but only a follower without its series can take it as it is.
+    const lacksWal = this.#sentThrough < 0 && !this.#route.isHandoff && source.isOldest(from);
+    const page = lacksWal ? undefined : await source.records(missing, messageBytes);
+    if (page === undefined) return this.#sendStored(span.sequence === 0 ? undefined : from);
+    this.#route.expect(source.walBytesSince(from), false);
+    await this.#sendReceivedBlocks(from);
+    this.#assertWanted();
+    const { stream } = this.#route;
+    const lastDeletion = this.#view.deletions.appliedTo(span);
+    const records = page.records.map(({ bytes, stamp }) => ({ prepared: stream.prepare(bytes), stamp }));
+    if (page.hasGaps || records.some(({ prepared }) => prepared.isPartial))
+      await this.#sendBlocks(source.blockRangesSince(from, true));
+    for (const { prepared, stamp } of records) stream.record(prepared, { stamp, lastDeletion });
+    await this.#route.flush('records');
+    this.#sentThrough = page.throughSequence;
+  }
+
+  async #sendReceivedBlocks(from: number): Promise<void> {
+    const ranges = this.#store.syncSource.blockRangesSince(Math.max(from, this.#blocksThrough + 1), false);
+    this.#blocksThrough = this.#store.lastSequence;
+    await this.#sendBlocks(ranges);
+  }
+
+  /** The head, and the blocks that were written since that record; without one, all blocks. */
+  async #sendStored(from: number | undefined): Promise<void> {
+    const { syncSource: source, lastSequence } = this.#store;
+    const ranges = (): readonly TimeRange[] =>
+      from === undefined ? allTime : source.blockRangesSince(from, true);
+    const blocksBytes = source.blockHeaders(ranges()).reduce((sum, header) => sum + storedBytes(header), 0);
+    this.#route.expect(blocksBytes + source.headSamples * headBytesPerSample, true);
+    await this.#sendBlocks(ranges());
+    await this.#sendHead();
+    // Samples leave the head only after their block has appeared.
+    await this.#sendBlocks(ranges());
+    this.#sentThrough = lastSequence;
+  }
+
+  async #sendHead(): Promise<void> {
+    const { syncSource: source } = this.#store;
+    const lastDeletion = (): number => this.#view.deletions.appliedTo(this.#store);
+    // A batch collects samples over several steps.
+    const atStart = lastDeletion();
+    const all = this.#route.stream.isStamped ? source.head() : source.headBatches(batchSamples);
+    this.#assertWanted();
+    for (const part of all) {
+      const { stream } = this.#route;
+      if (part instanceof Uint8Array) stream.headPart(part, lastDeletion());
+      else stream.batch(part, atStart);
+      // An owner decodes what it is handed, and batches are compressed.
+      const isDense = this.#route.isHandoff || !(part instanceof Uint8Array);
+      if (stream.bytes < (isDense ? messageBytes / 4 : messageBytes)) continue;
+      await this.#route.flush('head');
+      this.#assertWanted();
+    }
+    await this.#route.flush('head');
+  }
+
+  async #sendBlocks(ranges: readonly TimeRange[]): Promise<void> {
+    const source = this.#store.syncSource;
+    const headers = source.blockHeaders(ranges).filter((header) => !this.#copied.has(header));
+    if (headers.length === 0) return;
+    const { stream, isHandoff } = this.#route;
+    if (stream.isStamped && !isHandoff) {
+      const fromMs = headers.reduce((min, { minTimeMs }) => Math.min(min, minTimeMs), Infinity);
+      stream.blockMark({
+        fromMs,
+        toMs: headers.reduce((max, { maxTimeMs }) => Math.max(max, maxTimeMs), fromMs),
+      });
+      await this.#route.flush('records');
+    }
+    for await (const copy of source.blocks(ranges, this.#copied)) {
+      this.#assertWanted();
+      await this.#route.sendBlock(copy);
+    }
+  }
+
+  /** A retired or deleted store would look as if it had sent everything. */
+  #assertWanted(): void {
+    const store = this.#store;
+    if (this.#route.isOver() || store.isRetired || store.incarnation !== this.#incarnation)
+      throw new CodedError(actorErrorCodes.unavailable, `shard ${store.shard} has moved or was split`);
+  }
+}
