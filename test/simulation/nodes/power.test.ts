@@ -1,5 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { ByteWriter } from '../../../src/lib/base/index.ts';
+import { recordOf } from '../../../src/storage/tsdb/shard/replica_records.ts';
+import { StreamRecords } from '../../../src/storage/tsdb/shard/stream_records.ts';
+import { noSamples } from '../../../src/storage/tsdb/wal/record.ts';
 import { VirtualCluster } from './cluster.ts';
 import { ledgerBatch } from './ledger.ts';
 
@@ -32,13 +36,23 @@ for (const first of ['node-1', 'node-2', 'node-3']) {
     }));
 }
 
-test('anti-entropy finds, counts and repairs what a replica has lost unnoticed', () =>
+test('a replica that has lost the end of its WAL unnoticed gets it back before it is in sync', () =>
   survives(async (cluster) => {
     const node = cluster.node('node-2');
     node.cutPower();
     node.disk.hasLostPower = false;
     await node.start();
-    await cluster.whole();
+  }));
+
+test('anti-entropy finds, counts and repairs what replicas lack in spite of their stamps', (context) =>
+  survives(async (cluster) => {
+    const { prepare } = StreamRecords.prototype;
+    const faulty = context.mock.method(StreamRecords.prototype, 'prepare', function (record) {
+      return { ...prepare.call(this, record), record: recordOf(new ByteWriter(), noSamples) };
+    });
+    await cluster.node('node-1').ingest(ledgerBatch(instances, cluster.world.clock.nowMs() + 1));
+    faulty.mock.restore();
+    await cluster.pause(1_000);
     assert.notEqual(await cluster.differingShard(cluster.world.clock.nowMs()), undefined);
     await cluster.converged();
     const counts = await Promise.all(
