@@ -120,6 +120,19 @@ test('a temporary owner gives a shard back at the first tick after its replica h
   assert.deepEqual(owners(), before);
 });
 
+test('a replica that returns with an empty disk gets no shard back before it has reported the loss', () => {
+  const world = new World();
+  world.keeper.setAlive(facts(...voters));
+  world.next();
+  world.keeper.setAlive(facts('a', 'b'));
+  world.next();
+  world.keeper.setAlive([...facts('a', 'b'), { ...factsOfId('c'), lacksState: true }]);
+  assert.equal(world.next(), undefined);
+  world.keeper.setAlive(facts(...voters));
+  world.next();
+  assert.ok(world.table?.shards.some(({ owner }) => owner === 'c'));
+});
+
 test('former replicas are removed once all new ones are in sync', () => {
   const keeper = new TableKeeper({ shards: 8, copies: 2, replaceTicks });
   const state = new ControlState();

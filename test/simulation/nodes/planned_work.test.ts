@@ -138,14 +138,14 @@ test('a node under maintenance is replaced only when that ends, also under a new
   }));
 
 test('the copy to a replacement is cancelled when the old replica returns first', () =>
-  Scene.run({ nodes: 4, replaceAfterMs: 10_000 }, async (scene) => {
+  Scene.run({ nodes: 5, copies: 3, shards: 16, replaceAfterMs: 10_000 }, async (scene) => {
     const { cluster, replicas: before } = scene;
     const node = cluster.node('node-1');
     await node.stop();
     await cluster.pause(3_000);
     Object.assign(cluster.world.pace, { copyMs: 600_000 });
     await cluster.until('the node is replaced', () => !scene.replicas.flat().includes(node.id));
-    const isCopied = (shard: number): boolean => cluster.table.shards[shard]?.inSync.length === 2;
+    const isCopied = (shard: number): boolean => cluster.table.shards[shard]?.inSync.length === 3;
     await cluster.pause(3_000);
     const pending = [...before.keys()].filter(
       (shard) => !isCopied(shard) && before[shard]?.includes(node.id),
