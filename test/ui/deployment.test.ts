@@ -49,8 +49,11 @@ describe('the web UI of a secured node', { skip: withoutBrowser }, () => {
   let errors: string[];
 
   const see = (text: string) => page.getByText(text).first().waitFor();
-  const get = (path: string) =>
-    fetch(url + path, { headers: { authorization: `Basic ${btoa(`admin:${httpCredentials.password}`)}` } });
+  const get = (path: string, method = 'GET') =>
+    fetch(url + path, {
+      method,
+      headers: { authorization: `Basic ${btoa(`admin:${httpCredentials.password}`)}` },
+    });
   /** Adds fields to a real response, for states that a single node does not reach. */
   async function extend(path: string, fields: object, warnings: string[] = []): Promise<void> {
     const { data } = (await (await get(path)).json()) as { data: object };
@@ -117,7 +120,7 @@ describe('the web UI of a secured node', { skip: withoutBrowser }, () => {
           shard: 7,
           from: 'a',
           to: 'b',
-          progress: { bytesDone: 2 ** 20, bytesTotal: 2 ** 22, secondsLeft: 90 },
+          progress: { bytesDone: 2 ** 20, bytesTotal: 2 ** 22, bytesPerSecond: 2 ** 15, secondsLeft: 90 },
         },
       ],
       problems: [{ node: 'a', code: 'discovery_failed', severity: 'error', message: 'connection refused' }],
@@ -127,11 +130,19 @@ describe('the web UI of a secured node', { skip: withoutBrowser }, () => {
     await page.getByRole('link', { name: 'Discovery' }).click();
     await see('Discovery is failing on a');
     await page.getByRole('link', { name: 'Cluster' }).click();
-    await see('1 MiB of about 4 MiB, 1m30s left');
+    await see('1 MiB of about 4 MiB, 32 KiB/s, 1m30s left');
     await page.getByRole('button', { name: 'Drain' }).click();
     await page.getByRole('dialog').getByRole('button', { name: 'Drain' }).click();
     await see('The request failed');
     assert.match(errors.shift() ?? '', /status of 400/);
+  });
+
+  test('shows when the maintenance of a node ends', async () => {
+    const change = (time: string) => get(`/api/v1/cluster/maintenance?id=node&for=${time}`, 'POST');
+    assert.equal((await change('3h')).status, 204);
+    await page.goto(`${url}/cluster`);
+    await page.getByText(/maintenance ends in \dh/).waitFor();
+    assert.equal((await change('0s')).status, 204);
   });
 
   test('counts the dropped targets beyond keep_dropped_targets', async () => {
