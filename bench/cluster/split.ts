@@ -119,7 +119,7 @@ export default async function* split(): AsyncGenerator<Figure> {
     cluster = await BenchCluster.start({ directory, nodes: 1, copies: 1 });
     await cluster.stop();
     await writeHistory(data, history.series, history.endMs - dayMs, history.endMs);
-    await cluster.revive(0, 'kept');
+    await cluster.revive(0);
     await cluster.configure(configurationFor(targets, served.port, `${intervalSeconds}s`));
     yield* await measure(cluster, data);
   } finally {

@@ -3,7 +3,6 @@
 import { readFileSync } from 'node:fs';
 import { readdir, stat } from 'node:fs/promises';
 import { basename, resolve } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { peersDirectory } from '../../src/lib/base/testing/peer.ts';
 import { freePorts } from '../../src/lib/base/testing/ports.ts';
 import { Server } from '../../test/harness/child.ts';
@@ -78,8 +77,6 @@ export interface PeerProcess {
   stop(): Promise<void>;
   /** SIGKILL; resolves when it is gone. */
   kill(): Promise<void>;
-  /** SIGSTOP for so long. */
-  freeze(ms: number): Promise<void>;
 }
 
 export interface PeerStart {
@@ -118,10 +115,5 @@ export async function startMeasured(server: Server): Promise<PeerProcess> {
     usage: () => usageOf(pid),
     stop: async () => void (await server.stop(stopDeadlineMs).catch(() => server.kill())),
     kill: () => server.kill(),
-    freeze: async (ms) => {
-      server.pause();
-      await sleep(ms);
-      server.resume();
-    },
   };
 }

@@ -1,6 +1,6 @@
 /** Nodes of one cluster as processes, each with its default settings, and what all of them together have used. */
 
-import { mkdir, rm, writeFile } from 'node:fs/promises';
+import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { freePorts } from '../../../src/lib/base/testing/peer.ts';
@@ -26,12 +26,12 @@ export interface BenchClusterOptions {
 
 export class BenchCluster {
   readonly nodes: PeerProcess[];
-  readonly #ports: number[];
+  readonly #ports: readonly number[];
   readonly #options: BenchClusterOptions;
 
   private constructor(nodes: PeerProcess[], ports: readonly number[], options: BenchClusterOptions) {
     this.nodes = nodes;
-    this.#ports = [...ports];
+    this.#ports = ports;
     this.#options = options;
   }
 
@@ -73,17 +73,8 @@ export class BenchCluster {
     await Promise.all(this.nodes.map((node) => node.stop()));
   }
 
-  /** Starts so many nodes more, at once. */
-  async grow(count: number): Promise<void> {
-    this.#ports.push(...(await freePorts(count * portsPerNode)));
-    const { length } = this.nodes;
-    const starts = Array.from({ length: count }, (_, i) => startNode(length + i, this.#ports, this.#options));
-    this.nodes.push(...(await Promise.all(starts)));
-  }
-
-  /** Starts a node again that has ended, with its disk or an empty one. */
-  async revive(index: number, disk: 'kept' | 'lost'): Promise<void> {
-    if (disk === 'lost') await rm(join(this.#options.directory, nodeIdOf(index)), { recursive: true });
+  /** Starts a node again that has ended. */
+  async revive(index: number): Promise<void> {
     this.nodes[index] = await startNode(index, this.#ports, this.#options);
   }
 

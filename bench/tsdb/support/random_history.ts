@@ -25,6 +25,7 @@ export async function writeHistory(
   series: number,
   fromMs: number,
   toMs: number,
+  isHosted: (shard: number) => boolean = () => true,
 ): Promise<void> {
   const { shards, stores } = currentIdentity(directory);
   const random = seededRandom(2);
@@ -33,6 +34,7 @@ export async function writeHistory(
   const deps = { cache: new ByteCache(0), clock: systemClock, log: silentLogger, breathe: async () => {} };
   const pace = storagePace(deps.clock, deps.breathe);
   for (const [shard, own] of Map.groupBy(all, (labels) => placementShard(labels, shards))) {
+    if (!isHosted(shard)) continue;
     const engine = await engineNamed('level')(join(directory, `store-${shard % stores}`));
     const storage = new BlockStorage(shard, { ...deps, engine });
     for (let startMs = fromMs, sequence = 1; startMs < toMs; sequence++) {
