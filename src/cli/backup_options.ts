@@ -10,7 +10,7 @@ import {
 } from '../bulk/backup/index.ts';
 import { counted, type Progress, shownBytes } from '../bulk/migrate/index.ts';
 import { systemClock } from '../lib/base/index.ts';
-import type { S3Options } from '../storage/objects/index.ts';
+import { bucketUrlForms, type S3Options } from '../storage/objects/index.ts';
 
 export interface LocationValues {
   readonly 's3.endpoint'?: string;
@@ -21,7 +21,7 @@ export interface LocationValues {
 export const backupOption = ['--backup <name>', 'The backup to use; default: the newest.'] as const;
 
 export function addLocation(command: Command): Command {
-  return addS3Options(command.argument('<location>', 'a directory on this machine, or s3://BUCKET/PREFIX'));
+  return addS3Options(command.argument('<location>', `a directory on this machine, ${bucketUrlForms}`));
 }
 
 export function addS3Options(command: Command): Command {

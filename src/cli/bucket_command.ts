@@ -157,6 +157,9 @@ function statusLines(report: BucketReport, hasProblems: boolean): string[] {
     `State:        ${report.state} (${hasProblems ? 'with the problems below' : stateTexts[report.state]})`,
     `Bucket:       ${shownBytes(report.bucketBytes)} in ${counted(report.bucketBlocks, 'block')}`,
     `Local disks:  ${shownBytes(report.localBytes)} including replicas, ${shownBytes(report.pendingBytes)} of it waiting to move`,
+    ...(report.nextDueMs === undefined
+      ? []
+      : [`Next block:   due to move at ${shownTime(report.nextDueMs)}`]),
     `Cache:        ${shownBytes(report.cacheBytes)}, ${hitRate}`,
     `Traffic:      ${counted(report.requestsLastDay, 'request')} in the last 24 hours, or since each node started`,
   ];

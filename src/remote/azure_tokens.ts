@@ -10,7 +10,7 @@ import {
   WorkloadIdentityCredential,
 } from '@azure/identity';
 import type { AzureAdConfig } from '../formats/remote/index.ts';
-import { trustSystemRoots } from '../lib/http/index.ts';
+import { Renewable, trustSystemRoots } from '../lib/http/index.ts';
 
 /** The public cloud's authority is the library's default, which AZURE_AUTHORITY_HOST overrides. */
 const clouds: Readonly<Record<string, { readonly domain: string; readonly authorityHost?: string }>> = {
@@ -24,9 +24,16 @@ const defaultTokenFile = '/var/run/secrets/azure/tokens/azure-identity-token';
 export function azureTokens(config: AzureAdConfig): () => Promise<string> {
   trustSystemRoots();
   const { domain, ...authority } = clouds[config.cloud] ?? { domain: 'azure.com' };
-  const credential = credentialOf(config, { ...authority, disableInstanceDiscovery: true });
+  const files = [
+    config.certificate?.path,
+    config.certificate?.keyPath,
+    process.env['AZURE_CLIENT_CERTIFICATE_PATH'],
+  ];
+  const credentials = new Renewable(files, () =>
+    credentialOf(config, { ...authority, disableInstanceDiscovery: true }),
+  );
   return async () => {
-    const result = await credential.getToken(config.scope || `https://monitor.${domain}//.default`);
+    const result = await credentials.get().getToken(config.scope || `https://monitor.${domain}//.default`);
     if (result === null) throw new Error('the Azure AD credentials returned no token');
     return result.token;
   };

@@ -4,6 +4,7 @@ import type { RemoteWriteConfig } from '../formats/remote/index.ts';
 import type { Clock } from '../lib/base/index.ts';
 import {
   createAwsSigner,
+  googleTokens,
   type HttpConnections,
   type OutgoingRequest,
   openDispatcher,
@@ -104,7 +105,7 @@ async function authorizer(
   }
   if (azuread !== undefined) return bearer((await import('./azure_tokens.ts')).azureTokens(azuread));
   if (googleIam !== undefined)
-    return bearer((await import('./google_tokens.ts')).googleTokens(googleIam.credentialsFile));
+    return bearer(googleTokens('monitoring.write', googleIam.credentialsFile).next);
   return async (headers) => headers;
 }
 

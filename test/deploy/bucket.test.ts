@@ -28,7 +28,8 @@ test('unset compose variables keep the defaults and the env_file of an override'
   for (const flag of ['bucketUrl', 'bucketAfterMs', 'bucketCacheBytes'] as const)
     assert.equal(flagsWith({})[flag], flagsOf({})[flag]);
   assert.equal(flagsWith({}).clusterShards, 128, 'the volumes of earlier releases have as many');
-  assert.equal(flagsWith({ TORCHRING_STORAGE_BUCKET_URL: 's3://b/p' }).bucketUrl, 's3://b/p');
+  for (const url of ['s3://b/p', 'gs://b/p', 'azblob://c'])
+    assert.equal(flagsWith({ TORCHRING_STORAGE_BUCKET_URL: url }).bucketUrl, url);
 });
 
 test('the chart passes the bucket flags only with a URL', { skip: skipWithoutServices }, () => {
@@ -43,7 +44,7 @@ test('the chart passes the bucket flags only with a URL', { skip: skipWithoutSer
       '-s',
       'templates/statefulset.yaml',
       `--set=image.repository=torchring,${values}`,
-    ).match(/--storage\.bucket[^"]*|secretRef.*/g) ?? [];
+    ).match(/--storage\.bucket[^"]*|secretRef.*|AZURE_STORAGE.*|GOOGLE_APP\w*|bucket-key.*/g) ?? [];
   // `helm upgrade --reuse-values` from an earlier chart has no such section.
   for (const values of ['bucket=null', 'bucket.after=1d']) assert.deepEqual(rendered(values), []);
   assert.deepEqual(
@@ -56,4 +57,14 @@ test('the chart passes the bucket flags only with a URL', { skip: skipWithoutSer
       'secretRef: {name: "keys"}',
     ],
   );
+  assert.deepEqual(rendered('bucket.url=azblob://c/p,bucket.azure.account=a').slice(2), [
+    '--storage.bucket.url=azblob://c/p',
+    'AZURE_STORAGE_ACCOUNT, value: "a"}',
+  ]);
+  assert.deepEqual(rendered('bucket.url=gs://b,bucket.google.keySecret=k').slice(2), [
+    '--storage.bucket.url=gs://b',
+    'GOOGLE_APPLICATION_CREDENTIALS',
+    'bucket-key, mountPath: /etc/torchring/bucket, readOnly: true}',
+    'bucket-key, secret: {secretName: "k"}}',
+  ]);
 });

@@ -21,13 +21,18 @@ storage:
 
 # Moves old blocks to object storage; raise `retention` too. See docs/operate/bucket.md.
 bucket:
-  # s3://BUCKET/PREFIX, or a directory from extraVolumeMounts that all pods share.
+  # s3://BUCKET/PREFIX, gs://BUCKET/PREFIX, azblob://CONTAINER/PREFIX, or a directory from extraVolumeMounts that all pods share.
   url: ""
   after: 7d
   # Taken from each pod's volume.
   cacheSize: 2GB
   s3: { endpoint: "", region: "", virtualHosted: false }
-  # A Secret with the keys AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. For an IAM role, use serviceAccount.annotations.
+  # The storage account.
+  azure: { account: "" }
+  # A Secret with a service account's key in key.json.
+  google: { keySecret: "" }
+  # A Secret with the keys AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AZURE_STORAGE_KEY.
+  # For workload identity, see docs/operate/object-stores.md.
   existingSecret: ""
 
 resources:

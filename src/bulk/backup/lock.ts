@@ -43,7 +43,8 @@ export class Lock {
       await this.release();
       return false;
     }
-    if (this.#kind === 'delete') for (const { key } of locks.filter(isExpired)) await this.#store.delete(key);
+    if (this.#kind === 'delete')
+      for (const { key } of locks.filter(isExpired)) await this.#store.delete(key).catch(() => undefined);
     this.#timer = repeat(this.#clock, renewMs, () => {
       if (this.isHeld) this.#renewing = this.#renewing.then(() => this.#write()).catch(() => undefined);
       else this.#timer?.cancel();

@@ -71,7 +71,7 @@ test('nothing is deleted while a manifest is unreadable or a backup runs', async
 });
 
 test('a location that is probably mistyped is not taken for a directory', async () => {
-  for (const location of ['', 's3:/bucket', 'gs://bucket'])
+  for (const location of ['', 's3:/bucket', 'gcs://bucket', 'azblob://', 'gs://bucket/..'])
     await assert.rejects(openRepository(location, {}, systemClock), /neither a directory nor s3:/);
   await assert.rejects(openRepository('bucket/x', { region: 'r' }, systemClock), /--s3 options need/);
 });

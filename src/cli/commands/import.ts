@@ -22,7 +22,7 @@ const sources = [
     'prometheus',
     'Import the blocks and the WAL of Prometheus 2.x or 3.x, or the blocks of Thanos or Mimir',
     '<dir>',
-    'a data directory, a snapshot, a block or s3://BUCKET/PREFIX; it is only read',
+    'a data directory, a snapshot, a block, or an s3://, gs:// or azblob:// URL; it is only read',
   ],
   [
     'openmetrics',

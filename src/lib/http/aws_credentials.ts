@@ -1,5 +1,6 @@
 /** Keeps expired AWS credentials from being used. */
 import { errorText, systemClock } from '../base/index.ts';
+import type { Renewable } from './renewable.ts';
 
 interface AwsCredentials {
   readonly accessKeyId: string;
@@ -20,17 +21,16 @@ export class AwsCredentialsError extends Error {}
  * When a renewal fails, the SDK keeps returning the expired credentials and tries again only minutes later. AWS refuses
  * those with 403, which callers take as final. A new provider has no cache, so it renews at once or rejects.
  */
-export function unexpired(create: () => CredentialProvider): CredentialProvider {
-  let provider = create();
+export function unexpired(providers: Renewable<CredentialProvider>): CredentialProvider {
   // The SDK judges expiry by the system's clock.
   const leftMs = ({ expiration }: AwsCredentials): number =>
     (expiration?.getTime() ?? Number.POSITIVE_INFINITY) - systemClock.nowMs();
   const current = async (): Promise<AwsCredentials> => {
-    const used = provider;
+    const used = providers.get();
     const cached = await used();
     if (leftMs(cached) > expiryMarginMs) return cached;
-    if (provider === used) provider = create();
-    const renewed = await provider();
+    providers.discard(used);
+    const renewed = await providers.get()();
     if (leftMs(renewed) > 0) return renewed;
     throw new Error(`the newest ones expired at ${renewed.expiration?.toISOString()}`);
   };

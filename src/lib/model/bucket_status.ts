@@ -13,6 +13,8 @@ export interface BucketReport {
   readonly localBytes: number;
   /** Blocks that are old enough for the bucket, and still local. */
   readonly pendingBytes: number;
+  /** When the next local block becomes old enough. Absent if there is none, or blocks do not move. */
+  readonly nextDueMs?: number;
   readonly cacheBytes: number;
   readonly cacheHits: number;
   readonly cacheMisses: number;

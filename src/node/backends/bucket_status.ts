@@ -9,9 +9,10 @@ const states = ['recalling', 'waiting', 'active', 'recalled'] as const;
 export function bucketStatus(workers: readonly BucketReport[]): BucketReport {
   // Zeros would read as an empty bucket.
   if (workers.length === 0) throw new CodedError('unavailable', 'no node with data reported on the bucket');
-  const sum = (field: Exclude<keyof BucketReport, 'location' | 'state'>): number =>
+  const sum = (field: Exclude<keyof BucketReport, 'location' | 'state' | 'nextDueMs'>): number =>
     workers.reduce((total, worker) => total + worker[field], 0);
   const { bucketBytes, bucketBlocks } = workers.reduce((a, b) => (b.bucketBytes > a.bucketBytes ? b : a));
+  const dueMs = Math.min(...workers.map(({ nextDueMs = Infinity }) => nextDueMs));
   return {
     location: [...new Set(workers.flatMap(({ location }) => location || []))].sort().join(', '),
     state: states.find((state) => workers.some((worker) => worker.state === state)) ?? 'off',
@@ -19,6 +20,7 @@ export function bucketStatus(workers: readonly BucketReport[]): BucketReport {
     bucketBlocks,
     localBytes: sum('localBytes'),
     pendingBytes: sum('pendingBytes'),
+    ...(dueMs < Infinity && { nextDueMs: dueMs }),
     cacheBytes: sum('cacheBytes'),
     cacheHits: sum('cacheHits'),
     cacheMisses: sum('cacheMisses'),

@@ -1,6 +1,7 @@
 import { parseByteSize } from '../../lib/config/index.ts';
 import { parseDuration } from '../../lib/model/index.ts';
 import type { BucketSettings } from '../../storage/bucket/index.ts';
+import { bucketUrlForms, isBucketUrl } from '../../storage/objects/index.ts';
 import { identity, parseSwitch } from './flag_parsers.ts';
 import type { FlagsOf } from './flag_spec.ts';
 
@@ -15,8 +16,8 @@ export interface BucketFlags {
 }
 
 function location(text: string): string {
-  if (/^[a-z][a-z0-9+]+:\//i.test(text) && !/^s3:\/\/[\w.-]+(\/|$)/.test(text))
-    throw new Error('must be s3://BUCKET/PREFIX or a directory');
+  if (/^[a-z][a-z0-9+]+:\//i.test(text) && !(isBucketUrl(text) && /^\w+:\/\/[\w.-]+(\/|$)/.test(text)))
+    throw new Error(`must be a directory, ${bucketUrlForms}`);
   return text;
 }
 
@@ -30,7 +31,7 @@ export const bucketFlags: FlagsOf<BucketFlags> = {
   bucketUrl: {
     name: 'storage.bucket.url',
     group: 'Storage',
-    help: 'Move old blocks to s3://BUCKET/PREFIX, or to a directory that all nodes share.',
+    help: `Move old blocks to ${bucketUrlForms}, or to a directory that all nodes share.`,
     value: 'location',
     initial: '',
     parse: location,

@@ -6,6 +6,7 @@ import type { BucketAction, BucketOutcome } from '../../lib/model/index.ts';
 import type { BucketState } from '../shards/index.ts';
 import { refusal } from './bucket_objects.ts';
 import { isClaimed } from './bucket_state.ts';
+import { ArchivedObjectError } from './client.ts';
 import { assertSoleWriter } from './conflict.ts';
 import { type ManifestEntry, parseName, spanOf } from './manifest.ts';
 import type { BucketParts } from './parts.ts';
@@ -19,6 +20,7 @@ export async function actOnBucket(parts: BucketParts, action: BucketAction): Pro
   try {
     return await run(parts, action);
   } catch (cause) {
+    if (cause instanceof ArchivedObjectError) throw new CodedError('bad_data', cause.fault, { cause });
     const isRefused = cause instanceof CodedError && cause.code === 'bucket_refused';
     throw new CodedError(isRefused ? 'bad_data' : 'unavailable', errorText(cause), { cause });
   }

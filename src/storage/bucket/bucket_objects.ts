@@ -5,6 +5,7 @@ import type { BucketClaim } from '../../cluster/index.ts';
 import { type Clock, CodedError, errorText, type Problem } from '../../lib/base/index.ts';
 import { BlockError, blockErrorCodes } from '../tsdb/index.ts';
 import { type BucketClient, bucketError } from './client.ts';
+import { Leftovers } from './leftovers.ts';
 import {
   claimKey,
   decodeRecord,
@@ -52,7 +53,7 @@ export class BucketObjects {
   readonly damaged: Map<string, string> = new Map();
   /** Objects that could not be read although the bucket responds, by name. That is no damage. */
   readonly failing: Map<string, { readonly problem: Problem; readonly atMs: number }> = new Map();
-  readonly #abandoned = new Set<string>();
+  readonly leftovers: Leftovers;
   readonly #deps: Deps;
   readonly #cache: RangeCache;
 
@@ -60,6 +61,7 @@ export class BucketObjects {
     this.#deps = deps;
     this.client = client;
     this.#cache = cache;
+    this.leftovers = new Leftovers(client);
   }
 
   /** Through the cache. All methods throw BlockError (`bucket_unreadable`). */
@@ -128,7 +130,6 @@ export class BucketObjects {
     const file = { id, bytes: 0, checksums: [] as number[] };
     let pending: Uint8Array = new Uint8Array();
     const putPart = async (): Promise<void> => {
-      await this.#deleteAbandoned();
       const [key, part] = [partKey(id, file.bytes), pending.subarray(0, partBytes)];
       pending = pending.subarray(part.length);
       file.bytes += part.length;
@@ -143,17 +144,10 @@ export class BucketObjects {
       if (pending.length > 0) await putPart();
       return [file, result];
     } catch (error) {
-      for (let start = 0; start < file.bytes; start += partBytes) this.#abandoned.add(partKey(id, start));
-      await this.#deleteAbandoned().catch(() => undefined);
+      // The sweep spares these until the shard commits, so an upload that keeps failing would fill the bucket.
+      for (let start = 0; start < file.bytes; start += partBytes)
+        await this.leftovers.delete(partKey(id, start));
       throw error;
-    }
-  }
-
-  /** The sweep spares these until the shard commits, so an upload that keeps failing would fill the bucket. */
-  async #deleteAbandoned(): Promise<void> {
-    for (const key of this.#abandoned) {
-      await this.client.delete(key);
-      this.#abandoned.delete(key);
     }
   }
 
@@ -272,7 +266,7 @@ export class BucketObjects {
       const parsed = bytes && parse(bytes);
       if (parsed !== undefined) return parsed;
       if (isLast) {
-        const fault = `${key} is ${bytes === undefined ? 'missing or archived' : 'damaged'}`;
+        const fault = `${key} is ${bytes === undefined ? 'missing' : 'damaged'}`;
         this.damaged.set(name, fault);
         throw new DamagedObjectError(fault);
       }

@@ -15,21 +15,32 @@ import {
   type Timer,
 } from '../../lib/base/index.ts';
 import { bucketReason } from '../../lib/model/index.ts';
-import { ArchivedError, type Bucket } from '../objects/index.ts';
+import { ArchivedError, type Bucket, isBucketUrl } from '../objects/index.ts';
 import { BlockError, blockErrorCodes } from '../tsdb/index.ts';
 import { claimKey } from './manifest.ts';
 
 export const bucketError = (reason: string): BlockError =>
   new BlockError(blockErrorCodes.bucket, `${bucketReason} (${reason})`);
 
+/** The object is intact, but cannot be read until the operator restores it. */
+export class ArchivedObjectError extends BlockError {
+  readonly fault: string;
+
+  constructor(fault: string) {
+    super(blockErrorCodes.bucket, bucketError(fault).message);
+    this.fault = fault;
+  }
+}
+
 type Operation = 'get' | 'put' | 'list' | 'delete';
 
 /** `query` is for the small reads that a query waits for. */
 const deadlinesMs = { probe: 3_000, query: 10_000, queue: 60_000, bulk: 120_000, list: 1_800_000 } as const;
-const attemptsMax = { failed: 8, timedOut: 3, probe: 2 } as const;
+/** A failed deletion is repeated in the background. */
+const attemptsMax = { failed: 8, delete: 3, timedOut: 3, probe: 2 } as const;
 const backoff: Backoff = { firstMs: 25, jitter: [0.5, 1.5] };
 /** A request to a directory occupies a thread of the pool that the local disk needs too. */
-const requestsMax = { s3: 64, directory: 4 } as const;
+const requestsMax = { remote: 64, directory: 4 } as const;
 const waitTickMs = 50;
 const hourMs = 3_600_000;
 
@@ -67,7 +78,7 @@ export class BucketClient {
     this.#open = open;
     this.#clock = clock;
     this.#gate = new Gate({
-      max: requestsMax[this.#isS3 ? 's3' : 'directory'],
+      max: requestsMax[this.#isRemote ? 'remote' : 'directory'],
       waitingMax: Infinity,
       whenFull: () => bucketError('too many requests'),
     });
@@ -88,8 +99,8 @@ export class BucketClient {
       for (const one of Object.values(this.#counters)) one.inc({ operation }, 0);
   }
 
-  get #isS3(): boolean {
-    return this.location.startsWith('s3://');
+  get #isRemote(): boolean {
+    return isBucketUrl(this.location);
   }
 
   get requestsLastDay(): number {
@@ -97,15 +108,13 @@ export class BucketClient {
     return [...this.#requestsByHour.values()].reduce((sum, count) => sum + count, 0);
   }
 
-  /** Undefined for a missing or archived object. All methods throw BlockError (`bucket_unreadable`). */
+  /** Undefined for a missing object. All methods throw BlockError (`bucket_unreadable`). */
   get(key: string, purpose: 'query' | 'bulk' = 'query'): Promise<Uint8Array | undefined> {
-    return this.#request('get', purpose, (bucket) => bucket.get(key).catch(unlessArchived));
+    return this.#request('get', purpose, (bucket) => bucket.get(key));
   }
 
   getRange(key: string, offset: number, length: number): Promise<Uint8Array | undefined> {
-    return this.#request('get', 'query', (bucket) =>
-      bucket.getRange(key, offset, length).catch(unlessArchived),
-    );
+    return this.#request('get', 'query', (bucket) => bucket.getRange(key, offset, length));
   }
 
   async put(key: string, bytes: Uint8Array): Promise<void> {
@@ -134,7 +143,7 @@ export class BucketClient {
 
   async #probe(isRequired: boolean): Promise<void> {
     const send = (bucket: Bucket): Promise<Uint8Array | undefined> => {
-      if (this.#isS3) return bucket.get(claimKey);
+      if (this.#isRemote) return bucket.get(claimKey);
       this.#directoryProbe ??= bucket.get(claimKey).finally(() => {
         this.#directoryProbe = undefined;
       });
@@ -183,8 +192,12 @@ export class BucketClient {
       try {
         return await this.#attempt(operation, purpose, send, abort);
       } catch (error) {
+        if (error instanceof ArchivedError) throw new ArchivedObjectError(error.message);
         if (abort.signal.aborted) timeouts++;
-        if (attempt === attemptsMax.failed || timeouts === attemptsMax.timedOut) {
+        if (
+          attempt === attemptsMax[operation === 'delete' ? 'delete' : 'failed'] ||
+          timeouts === attemptsMax.timedOut
+        ) {
           // One bad object, or a bucket that refuses writes, must not fail the other queries.
           await this.probe(true);
           throw bucketError(reasonOf(error));
@@ -211,7 +224,7 @@ export class BucketClient {
     let waitedMs = 0;
     this.#running.add(abort);
     try {
-      // Loading the S3 client takes seconds on a busy machine.
+      // Loading a cloud's client takes seconds on a busy machine.
       const bucket = await untilAborted(this.#opened(), signal);
       if (purpose !== 'probe') await this.#gate.enter(signal);
       timer.cancel();
@@ -225,7 +238,7 @@ export class BucketClient {
       const response = untilAborted(sent, signal);
       // A call to a hung file system keeps its thread beyond the deadline.
       if (purpose !== 'probe')
-        void (this.#isS3 ? response : sent).catch(() => undefined).then(() => this.#gate.leave());
+        void (this.#isRemote ? response : sent).catch(() => undefined).then(() => this.#gate.leave());
       const result = await response;
       const atMs = this.#clock.monotonicMs();
       if (ticks !== undefined) this.latency = { meanMs: 0.8 * this.latency.meanMs + 0.2 * waitedMs, atMs };
@@ -258,10 +271,6 @@ export class BucketClient {
 }
 
 const reasonOf = (error: unknown): string => errorText(error).replace('--s3', '--storage.bucket.s3');
-
-function unlessArchived(error: unknown): undefined {
-  if (!(error instanceof ArchivedError)) throw error;
-}
 
 function untilAborted<T>(promise: Promise<T>, signal: AbortSignal): Promise<T> {
   return new Promise((resolve, reject) => {

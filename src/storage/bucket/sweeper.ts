@@ -4,7 +4,10 @@
  */
 
 import type { BucketClaim } from '../../cluster/index.ts';
+import { CodedError } from '../../lib/base/index.ts';
 import type { BucketState } from '../shards/index.ts';
+import { DamagedObjectError } from './bucket_objects.ts';
+import { bucketError } from './client.ts';
 import { assertSoleWriter } from './conflict.ts';
 import { obsoleteRecords } from './deletion_records.ts';
 import { deletionsFolder, parseName } from './manifest.ts';
@@ -49,8 +52,17 @@ async function sweep(parts: BucketParts, state: BucketState, pointers: Pointers)
     return parsed.shards < pointers.length || parsed.revision <= (pointers[parsed.shard]?.revision ?? 0);
   };
   // Manifests go first, so that a takeover finds none whose blocks are gone.
-  for (const folder of ['manifests', 'blocks'])
-    await deleteListed(parts, state, folder, (await objects.client.list(folder)).filter(isGarbage));
+  const deleteGarbage = async (folder: string): Promise<string[]> =>
+    deleteListed(parts, state, folder, (await objects.client.list(folder)).filter(isGarbage));
+  for (const name of new Set(
+    (await deleteGarbage('manifests')).flatMap((key) => parseName(key)?.name ?? []),
+  )) {
+    const manifest = await objects.readManifest(name).catch((error: unknown) => {
+      if (!(error instanceof DamagedObjectError)) throw error;
+    });
+    for (const { id } of manifest?.entries ?? []) used.add(id);
+  }
+  await deleteGarbage('blocks');
   await sweepDeletionRecords(parts, state);
 }
 
@@ -58,17 +70,35 @@ export async function sweepDeletionRecords(parts: BucketParts, state: BucketStat
   await deleteListed(parts, state, deletionsFolder, await obsoleteRecords(parts));
 }
 
+/** Resolves with the keys that could not be deleted. */
 async function deleteListed(
-  { objects, view, log }: BucketParts,
+  parts: BucketParts,
   { claim }: BucketState,
   folder: string,
   keys: readonly string[],
-): Promise<void> {
-  if (keys.length === 0) return;
+): Promise<string[]> {
+  const { objects, view, log } = parts;
+  const own = { ...(claim as BucketClaim), clusterId: view.clusterId };
+  const isClaimKept = (): Promise<boolean> =>
+    objects.assertClaim(own).then(
+      () => true,
+      (error: unknown) =>
+        error instanceof CodedError && error.code === 'bucket_refused' ? false : Promise.reject(error),
+    );
+  const left: string[] = [];
+  const deleteOne = async (key: string): Promise<void> => {
+    // Unlike other names, that of an earlier Raft group's deletion record is used again.
+    const isUnused = async (): Promise<boolean> =>
+      (folder !== deletionsFolder || (await obsoleteRecords(parts)).includes(key)) && isClaimKept();
+    if (!(await objects.leftovers.delete(key, isUnused))) left.push(key);
+  };
   for (let at = 0; at < keys.length; at += deletesAtOnce) {
     // After the listing, which thus has no object of a cluster that has taken over. A conflict ends a sweep under way.
-    await objects.assertClaim({ ...(claim as BucketClaim), clusterId: view.clusterId });
-    await Promise.all(keys.slice(at, at + deletesAtOnce).map((key) => objects.client.delete(key)));
+    await objects.assertClaim(own);
+    await Promise.all(keys.slice(at, at + deletesAtOnce).map(deleteOne));
+    if (objects.client.outage !== undefined) throw bucketError(objects.client.outage);
   }
-  log.info({ folder, objects: keys.length }, 'Deleted unused objects from the bucket');
+  if (keys.length > left.length)
+    log.info({ folder, objects: keys.length - left.length }, 'Deleted unused objects from the bucket');
+  return left;
 }

@@ -21,6 +21,7 @@ import {
 import { BucketClient } from './client.ts';
 import { assertSoleWriter } from './conflict.ts';
 import { recordDeletion } from './deletion_records.ts';
+import { nextDueMs } from './next_due.ts';
 import type { BucketParts, BucketSettings } from './parts.ts';
 import { RangeCache } from './range_cache.ts';
 import { readingAhead } from './read_ahead.ts';
@@ -84,7 +85,7 @@ export class WorkerBucket {
     const { location, s3 } = settings;
     const open = async (): Promise<Bucket> =>
       bucketAccess?.objects ??
-      (await openBucket(location, location.startsWith('s3:') ? { ...s3, isUnmanaged: true } : s3, clock)) ??
+      (await openBucket(location, { ...s3, isUnmanaged: true }, clock)) ??
       DirectoryStore.existing(location);
     this.#minFreeBytes = minFreeBytes;
     this.#isFirst = index === 0;
@@ -154,6 +155,7 @@ export class WorkerBucket {
     tasks.repeat(() => tasks.attempt('claim or clean up the bucket', () => this.#keep()));
     tasks.repeat(() => tasks.attempt('look for newer manifests', () => this.#checkAgain()));
     tasks.repeat(() => this.#moveAll());
+    tasks.repeat(() => tasks.attempt('delete an unused object', () => this.#parts.objects.leftovers.retry()));
   }
 
   /** Undefined while nothing can be committed. */
@@ -278,6 +280,16 @@ export class WorkerBucket {
   }
 
   report(): BucketReport {
+    const { settings, clock } = this.#parts;
+    const stores = this.#phase() === 'active' ? this.#stores : [];
+    const times = stores.map((store) =>
+      nextDueMs(store, this.#manifests.pointerOf(store.shard), settings.afterMs, clock.nowMs()),
+    );
+    const dueMs = Math.min(...times);
+    return { ...this.#amounts(), ...(dueMs < Infinity && { nextDueMs: dueMs }) };
+  }
+
+  #amounts(): BucketReport {
     const { settings, view, objects } = this.#parts;
     const { pointers = [], claim } = view.state.bucket ?? {};
     const isMoving = settings.location !== '' && claim?.isRecalling !== true;
@@ -419,7 +431,7 @@ export class WorkerBucket {
     add(
       'torchring_bucket_pending_bytes',
       'Size of the local blocks that are old enough for the bucket.',
-      () => this.report().pendingBytes,
+      () => this.#amounts().pendingBytes,
     );
     add('torchring_bucket_cache_bytes', 'Disk space of the bucket cache.', () => this.#cache.bytes);
     add(

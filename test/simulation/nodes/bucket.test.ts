@@ -234,6 +234,57 @@ test('one object that keeps failing stops neither other queries nor uploads', ()
     await scene.expect(3 * day);
   }));
 
+test('an archived object is not damaged, and cannot be discarded', () =>
+  BucketScene.run({ flags: uncached, shards: 1 }, async (scene) => {
+    const { bucket } = scene.cluster;
+    await scene.import([60]);
+    await scene.untilMoved();
+    const [object = ''] = bucket.keys('blocks');
+    bucket.archivedKey = object;
+    assert.match((await scene.count())[1], /^incomplete answer.*is archived/);
+    assert.deepEqual(await scene.problems(), ['bucket_unavailable']);
+    await assert.rejects(scene.act({ type: 'discard', object }), {
+      code: 'bad_data',
+      message: /is archived/,
+    });
+    bucket.archivedKey = undefined;
+    await scene.expect(day);
+    await scene.untilProblems();
+  }));
+
+test('an object that cannot be deleted is named, and holds up neither uploads nor the sweep', () =>
+  BucketScene.run({ shards: 1 }, async (scene) => {
+    const { cluster } = scene;
+    const { bucket } = cluster;
+    let abandoned = '';
+    bucket.onRequest = (_node, operation, key) => {
+      if (abandoned !== '' || operation !== 'put' || !key.startsWith('blocks')) return;
+      abandoned = key;
+      bucket.objects.get(key)?.reverse();
+      bucket.undeletable = new RegExp(key);
+    };
+    await scene.import([60]);
+    await scene.untilMoved();
+    await scene.import([60, 5], 3);
+    await scene.untilMoved();
+    await cluster.until('the other garbage is gone', async () => bucket.keys('blocks').length === 3);
+    const { problems = [] } = await scene.node.use(({ status }) => status.view());
+    assert.ok(problems.some(({ message }) => message.includes(`cannot delete ${abandoned}`)));
+    bucket.undeletable = undefined;
+    await scene.untilSwept();
+    await scene.untilProblems();
+    await scene.expect(3 * day);
+  }));
+
+test('the status says when the next block is due', () =>
+  BucketScene.run({ flags: { ...flags, 'storage.bucket.after': '7d' } }, async (scene) => {
+    await scene.import([60, 5]);
+    await scene.untilMoved();
+    const dayMs = 86_400_000;
+    const today = Math.floor(scene.cluster.world.clock.nowMs() / dayMs);
+    assert.equal((await scene.report()).nextDueMs, (today + 3) * dayMs);
+  }));
+
 test('a rule over old blocks keeps firing while the bucket is down or slow', () => {
   const expr = 'count(quantile_over_time(0.5, ledger_total[100d])) == 8';
   const rules = JSON.stringify({

@@ -1,6 +1,6 @@
 /** An object store in memory. A request may fail before or after it takes effect, and outlives a process that crashes. */
 import { delay } from '../../../src/lib/base/index.ts';
-import type { Bucket } from '../../../src/storage/objects/index.ts';
+import { ArchivedError, type Bucket } from '../../../src/storage/objects/index.ts';
 import type { VirtualProcess, World } from './world.ts';
 
 export const bucketFlags = {
@@ -16,6 +16,9 @@ export class VirtualBucket {
   addedDelayMs = 0;
   /** Every request for it fails. */
   forbiddenKey: string | undefined;
+  archivedKey: string | undefined;
+  /** Deleting a key that matches fails. */
+  undeletable: RegExp | undefined;
   /** Called when a request has taken effect, before its response. */
   onRequest: ((nodeId: string, operation: string, key: string) => void) | undefined;
   readonly #world: World;
@@ -34,6 +37,9 @@ export class VirtualBucket {
     const request = async <T>(operation: string, key: string, run: () => T): Promise<T> => {
       await delay(process, 0);
       await delay(this.#world.clock, this.#world.between(1, 30));
+      if (operation === 'get' && key === this.archivedKey) throw new ArchivedError(`${key} is archived`);
+      if (operation === 'delete' && this.undeletable?.test(key))
+        throw new Error(`cannot delete ${key}: HTTP 403`);
       const isLost = this.#fails() || key === this.forbiddenKey;
       const result = isLost ? undefined : run();
       if (!isLost) this.onRequest?.(nodeId, operation, key);

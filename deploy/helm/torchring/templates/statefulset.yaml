@@ -124,6 +124,12 @@ spec:
             - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             - {name: POD_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
             - {name: NODE_NAME, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
+            {{- with ((.Values.bucket).azure).account }}
+            - {name: AZURE_STORAGE_ACCOUNT, value: {{ quote . }}}
+            {{- end }}
+            {{- if ((.Values.bucket).google).keySecret }}
+            - {name: GOOGLE_APPLICATION_CREDENTIALS, value: /etc/torchring/bucket/key.json}
+            {{- end }}
             {{- range .Values.extraEnv }}
             - {{ toJson . }}
             {{- end }}
@@ -161,6 +167,9 @@ spec:
             {{- if .Values.access }}
             - {name: access, mountPath: /etc/torchring/access, readOnly: true}
             {{- end }}
+            {{- if ((.Values.bucket).google).keySecret }}
+            - {name: bucket-key, mountPath: /etc/torchring/bucket, readOnly: true}
+            {{- end }}
             {{- range .Values.extraVolumeMounts }}
             - {{ toJson . }}
             {{- end }}
@@ -175,6 +184,9 @@ spec:
         {{- if .Values.access }}
         - name: access
           secret: {secretName: {{ $name }}-access}
+        {{- end }}
+        {{- with ((.Values.bucket).google).keySecret }}
+        - {name: bucket-key, secret: {secretName: {{ quote . }}}}
         {{- end }}
         {{- range .Values.extraVolumes }}
         - {{ toJson . }}

@@ -1,5 +1,5 @@
 /**
- * The blocks in an S3 bucket as the source of an import. The indexes are downloaded and scanned one at a time. After that,
+ * The blocks in a bucket as the source of an import. The indexes are downloaded and scanned one at a time. After that,
  * the local disk holds only the blocks of the part that is being imported, and of those only the chunk files that are needed.
  */
 import { statfsSync } from 'node:fs';

@@ -1,7 +1,7 @@
 /** `torchring import`: reads a source, reports what it found, writes it to the cluster and verifies the result. */
 import { resolve } from 'node:path';
 import { type Clock, errorText } from '../../../lib/base/index.ts';
-import { type Bucket, openBucket, type S3Options } from '../../../storage/objects/index.ts';
+import { type Bucket, isBucketUrl, openBucket, type S3Options } from '../../../storage/objects/index.ts';
 import type { TransferClient } from '../../../storage/transfer/index.ts';
 import { counted, type Progress, shownTime } from '../progress.ts';
 import { openBucketSource } from './bucket_source.ts';
@@ -17,7 +17,7 @@ import type { Source } from './source.ts';
 
 export interface ImportOptions extends ImportSelection {
   readonly format: 'prometheus' | 'openmetrics';
-  /** For the format `prometheus`, also `s3://BUCKET/PREFIX`. */
+  /** For the format `prometheus`, also the URL of a bucket. */
   readonly path: string;
   readonly s3?: S3Options;
   readonly isDryRun: boolean;
@@ -93,7 +93,7 @@ async function copyAndVerify(
   const { clock, progress, print } = context;
   const { path, selectors, range, labels, normalizes, saveIntervalMs = saveIntervalMsDefault } = options;
   const command = [
-    path.startsWith('s3://') ? path : resolve(path),
+    isBucketUrl(path) ? path : resolve(path),
     selectors,
     range,
     labels,

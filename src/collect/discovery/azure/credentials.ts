@@ -7,7 +7,7 @@ import {
   type TokenCredentialOptions,
   WorkloadIdentityCredential,
 } from '@azure/identity';
-import { readSecret, trustSystemRoots } from '../../../lib/http/index.ts';
+import { Renewable, readSecret, trustSystemRoots } from '../../../lib/http/index.ts';
 import type { AzureSdConfig } from '../config/clouds_enterprise.ts';
 import type { TokenSource } from '../token_client.ts';
 import { azureCloud } from './clouds.ts';
@@ -20,9 +20,11 @@ export async function azureTokens(config: AzureSdConfig): Promise<TokenSource> {
     authorityHost: authority,
     disableInstanceDiscovery: true,
   };
-  const credential = credentialOf(config, options);
+  const credentials = new Renewable([process.env['AZURE_CLIENT_CERTIFICATE_PATH']], () =>
+    credentialOf(config, options),
+  );
   return async () => {
-    const result = await credential.getToken(`${resourceManager}/.default`);
+    const result = await credentials.get().getToken(`${resourceManager}/.default`);
     if (result === null) throw new Error('the credentials returned no token');
     return result.token;
   };

@@ -1,5 +1,7 @@
 /** `gce_sd_configs`: lists the Compute Engine instances of one zone. */
+
 import { httpClient } from '../../../lib/config/index.ts';
+import { googleTokens } from '../../../lib/http/index.ts';
 import { allPages, queryString } from '../api_client.ts';
 import type { GceSdConfig } from '../config/clouds_enterprise.ts';
 import { enclosed, hostPort, type Meta, type Tags, tagMeta } from '../meta_labels.ts';
@@ -32,10 +34,7 @@ export function createGceDiscovery(config: GceSdConfig, deps: DiscoveryDeps): Di
   const url = `${root}/compute/v1/projects/${encodeURIComponent(project)}/zones/${encodeURIComponent(zone)}/instances`;
   const httpClientConfig = { ...httpClient().initial(), proxyFromEnvironment: true };
   return pollingDiscovery({ ...config, httpClientConfig }, deps, (api) => {
-    const get = tokenClient(api, deps.clock, async () => {
-      const { googleTokens } = await import('./credentials.ts');
-      return googleTokens(project);
-    });
+    const get = tokenClient(api, deps.clock, async () => googleTokens('compute.readonly').next);
     return {
       list: (signal) =>
         allPages(async (pageToken) => {

@@ -18,6 +18,7 @@ interface BucketStatus {
   bucketBytes: number;
   localBytes: number;
   pendingBytes: number;
+  nextDueMs?: number;
   cacheBytes: number;
   cacheHits: number;
   cacheMisses: number;
@@ -42,6 +43,9 @@ export function BucketCard({ verdict }: { verdict: Verdict }) {
               'In the bucket': formatBytes(status.bucketBytes),
               'Local, with replicas': formatBytes(status.localBytes),
               'Waiting to move': formatBytes(status.pendingBytes),
+              ...(status.nextDueMs !== undefined && {
+                'Next block due (UTC)': new Date(status.nextDueMs).toISOString().slice(0, 10),
+              }),
               Cache: formatBytes(status.cacheBytes),
               'Cache hit rate': reads === 0 ? '–' : `${Math.floor((100 * status.cacheHits) / reads)}%`,
               'Requests in 24 hours': formatCount(status.requestsLastDay),
