@@ -47,15 +47,19 @@ export async function fill(site: Site, fleet: Fleet, directory: string): Promise
     };
     const nodes = [...cluster.serving];
     const shardsNow = async () => (await (nodes[0] as TestNode).view()).shards;
-    const owners = (await shardsNow()).map(({ owner }) => nodes.find(({ id }) => id === owner)?.url ?? '');
-    await fleet.sendPast(owners, (share) => report(`${share * 100}% of the head is written`));
-    await cluster.inSync();
+    // The blocks come first: once a shard has stamps, a sync does not see blocks that were added while it was stopped.
     const shards = await shardsNow();
     await cluster.stopAll();
     for (const node of nodes) {
       await writeBlocks(fleet, node, (shard) => shards[shard]?.replicas.includes(node.id) === true);
       report(`the blocks of ${node.name} are written`);
     }
+    await cluster.startFirst(founders);
+    await cluster.inSync();
+    const owners = (await shardsNow()).map(({ owner }) => nodes.find(({ id }) => id === owner)?.url ?? '');
+    await fleet.sendPast(owners, (share) => report(`${share * 100}% of the head is written`));
+    await cluster.inSync();
+    await cluster.stopAll();
     await writeFile(marker, String(cluster.nowMs()));
     return cluster.nowMs();
   } finally {
