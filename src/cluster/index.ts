@@ -23,6 +23,16 @@ export { castsVote, majorityVote } from './control/majority.ts';
 export type { ControlMember, SettableStatus } from './control/members.ts';
 export { adoptedMs } from './control/placement_rules.ts';
 export { type LogReport, mostCompleteLog, type RecoveryPlan } from './control/recovery_plan.ts';
+export {
+  committedSettings,
+  largestSetting,
+  type NodeSettings,
+  putSettings,
+  type SafeguardedSettings,
+  settingsIn,
+  settingsKey,
+  unlimitedMs,
+} from './control/settings.ts';
 export { spreadKey, spreadRules } from './control/spread_rules.ts';
 export type { ClusterDeps } from './deps.ts';
 export { ProposalError, proposalErrorCodes } from './errors.ts';

@@ -199,6 +199,7 @@ class WorkerBehavior implements Behavior<Message> {
     this.#parts.hosted.follow({
       rules: state.history,
       hasQuorum: hasTable && view.hasQuorum,
+      othersRetentionMs: state.othersRetentionMs,
       allowsLongBlocks: hasTable,
     });
     this.#parts.limiter.update();

@@ -33,6 +33,7 @@ import { type ControlChange, ControlState } from './control_state.ts';
 import { LogGuard } from './log_guard.ts';
 import { maintenanceKey } from './maintenance.ts';
 import { Replacements } from './replacements.ts';
+import { committedSettings, largestSetting } from './settings.ts';
 import { SilentPeers } from './silent_peers.ts';
 import { TableKeeper } from './table_keeper.ts';
 import { VoterKeeper } from './voter_keeper.ts';
@@ -452,6 +453,8 @@ export class GroupNode {
     const voters = this.group?.voters ?? [];
     // First, so that a new cluster has its version before its first table.
     if (this.state.version < newestVersion) this.#raiseVersion(voters);
+    const settings = committedSettings(this.state.members, (key) => this.state.get('feature', key));
+    this.#keeper.setCopies(largestSetting(settings.values(), 'copies'));
     const command = this.#keeper.tick(this.state, voters);
     if (command !== undefined) this.propose(encodeCommand(command));
   }

@@ -17,7 +17,7 @@ const proposalTicks = 30;
 export interface KeeperOptions {
   /** Shards of the first table, unless a member has stores. */
   readonly shards: number;
-  /** Replicas of each shard, where there are as many members. */
+  /** Replicas of each shard, where there are as many members. It applies until members have committed theirs. */
   readonly copies: number;
   /** A member that is down for longer is replaced. Ownership of its shards moves at once. */
   readonly replaceTicks: number;
@@ -50,6 +50,7 @@ export class TableKeeper {
   readonly #options: KeeperOptions;
   readonly #absences: Absences;
   #alive: readonly LiveMember[] = [];
+  #copies: number;
   #stillTicks = 0;
   #leadingTicks = 0;
   #proposedVersion = 0;
@@ -63,6 +64,7 @@ export class TableKeeper {
 
   constructor(options: KeeperOptions, absences: Partial<Absences> = {}) {
     this.#options = options;
+    this.#copies = options.copies;
     this.#absences = { ...unexplained, ...absences };
   }
 
@@ -85,6 +87,13 @@ export class TableKeeper {
     if (isSame) return;
     this.#alive = alive;
     this.#stillTicks = 0;
+  }
+
+  /** The replication factor that the members have agreed on, or 0. */
+  setCopies(agreed: number): void {
+    const copies = agreed || this.#options.copies;
+    if (copies === this.#copies) return;
+    [this.#copies, this.#settled, this.#quiet] = [copies, '', undefined];
   }
 
   /** The leader has changed, so earlier proposals no longer count. */
@@ -125,7 +134,7 @@ export class TableKeeper {
         this.#quiet = { table: state.table, members: state.members, alive: this.#alive };
       return undefined;
     }
-    let table = computeTable(previous, members, this.#options.copies, (shard, replica) => {
+    let table = computeTable(previous, members, this.#copies, (shard, replica) => {
       const former = this.#absences.formerOf(shard, replica);
       return former === undefined || this.#lacksState(former) ? undefined : former;
     });
@@ -171,7 +180,7 @@ export class TableKeeper {
   #hasReturnedWithData(table: ShardTable | undefined): boolean {
     const isAlive = (id: string): boolean => this.#alive.some((alive) => alive.id === id);
     return (table?.shards ?? []).some(
-      (entry) => hasTemporaryOwner(entry, this.#options.copies) && entry.replicas.slice(1).some(isAlive),
+      (entry) => hasTemporaryOwner(entry, this.#copies) && entry.replicas.slice(1).some(isAlive),
     );
   }
 
@@ -183,7 +192,7 @@ export class TableKeeper {
   #hasLossToReport({ id, status }: ControlMember, table: ShardTable | undefined): boolean {
     if (status !== 'active' || !this.#lacksState(id)) return false;
     return (table?.shards ?? []).some(
-      (entry) => hasTemporaryOwner(entry, this.#options.copies) && entry.holders.includes(id),
+      (entry) => hasTemporaryOwner(entry, this.#copies) && entry.holders.includes(id),
     );
   }
 

@@ -117,6 +117,11 @@ export const problemKinds = {
     remedy:
       'Give all nodes the same files and run "torchring cluster reload". If a node lacks the flag for a file, restart it with that flag.',
   },
+  settings_mismatch: {
+    title: 'Different settings',
+    remedy:
+      'Restart the nodes one at a time with the same flags. A node that is down counts until it is forgotten.',
+  },
   policy_not_in_force: {
     title: 'Policy not in force',
     remedy: 'Finish any upgrade, give all nodes the same --policy.file, and run "torchring cluster reload".',

@@ -34,5 +34,6 @@ export function longestRetentionMs({ retention = [] }: HistoryRules): number {
 
 /** How long a node with this retention time keeps any series. 0 stands for no limit, in the result too. */
 export function keptMs(nodeRetentionMs: number, ...longestMs: readonly number[]): number {
-  return nodeRetentionMs === 0 ? 0 : Math.max(nodeRetentionMs, ...longestMs);
+  const longest = Math.max(nodeRetentionMs, ...longestMs);
+  return nodeRetentionMs === 0 || longest >= Number.MAX_SAFE_INTEGER ? 0 : longest;
 }

@@ -31,6 +31,7 @@ import { longestKeptMs, storageSettings } from '../storage/storage_settings.ts';
 import type { PrometheusConfig } from './config.ts';
 import type { LoadedConfig } from './load_config.ts';
 import { remoteStorageSettings } from './remote_storage_settings.ts';
+import type { SettingsAgreement } from './settings_agreement.ts';
 
 /** Generous, because the machine may be busy and a starting node can only wait. */
 const configureDeadlineMs = 60_000;
@@ -42,6 +43,7 @@ const settleIntervals = 2;
 interface Parts {
   readonly cluster: KnownCluster & Pick<ClusterNode, 'table' | 'subscribe' | 'setPlacementRules'>;
   readonly policy: Pick<PolicyAgreement, 'configure'>;
+  readonly agreement: Pick<SettingsAgreement, 'configure'>;
   /** Workers get no shard table until this node has applied the unnumbered deletions that it missed. */
   readonly bucketState?: () => BucketState;
   readonly deletions03: Pick<Deletions03, 'isBehind'>;
@@ -144,6 +146,7 @@ export class ConfigApplier {
     this.#unsubscribe ??= this.#followCluster();
     this.#setPlacement(config);
     this.#parts.policy.configure(config.policy);
+    this.#parts.agreement.configure(storageSettings(config.prometheus.storage, this.#flags).retentionMs);
     this.#bringInLine();
   }
 

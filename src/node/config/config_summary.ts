@@ -63,7 +63,7 @@ export function summarize(
   ].sort();
 }
 
-function listed(names: readonly string[]): string {
+export function listed(names: readonly string[]): string {
   const more = names.length > namesShownMax ? ` and ${names.length - namesShownMax} more` : '';
   return names.slice(0, namesShownMax).join(', ') + more;
 }

@@ -4,12 +4,14 @@ import type { ClusterNode, MemberMeta, ShardTable } from '../../cluster/index.ts
 import { policyInForce } from '../../services/limits/index.ts';
 import { historyOf } from '../../storage/policy/index.ts';
 import type { ClusterState, StreamListeners } from '../../storage/shards/index.ts';
+import { largestOfOthers } from '../config/settings_agreement.ts';
 
 export type KnownCluster = Pick<
   ClusterNode,
   | 'nodeId'
   | 'keyed'
   | 'members'
+  | 'controlMembers'
   | 'diskOf'
   | 'hasUnlistedData'
   | 'isFrozen'
@@ -38,6 +40,7 @@ export function clusterState(cluster: KnownCluster, table: ShardTable): ClusterS
     version: cluster.version,
     policy: inForce?.policy,
     history: inForce && historyOf(inForce),
+    othersRetentionMs: largestOfOthers(cluster, 'retentionMs'),
     disks: new Map(members.map(({ meta: { id } }) => [id, cluster.diskOf(id)])),
     ...(cluster.lostDisk && { lostDisk: cluster.lostDisk }),
     listeners: new Map(members.map(({ meta }) => [meta.id, listenersOf(meta)])),

@@ -4,11 +4,12 @@
  */
 import { jsonMessages } from '../../actors/index.ts';
 import { CodedError, refusalReporter, repeat } from '../../lib/base/index.ts';
-import { encodeWriteBatch, type WriteBatch } from '../../lib/model/index.ts';
+import { encodeWriteBatch, keptMs, type WriteBatch } from '../../lib/model/index.ts';
 import { type ActorRef, type ReplyTo, settle } from '../../lib/runtime/index.ts';
 import type { Change, Gateway, Outcome } from '../../services/pushgateway/index.ts';
 import type { IngestOutcome } from '../../storage/ingest/index.ts';
 import type { PrometheusConfig } from '../config/config.ts';
+import { largestOfOthers } from '../config/settings_agreement.ts';
 import { isPushgatewayEnabled } from '../flags/pushgateway_flags.ts';
 import type { ClusterContext } from './context.ts';
 
@@ -74,7 +75,7 @@ async function createGateway(context: ClusterContext, config: Config, refOf: Ref
       series: flags.pushgatewaySeriesMax,
     }),
     bodyBytesMax: flags.pushgatewayBodyBytesMax,
-    ttlMs: flags.pushgatewayTtlMs,
+    ttlMs: () => keptMs(flags.pushgatewayTtlMs, largestOfOthers(cluster, 'pushTtlMs')),
     intervalMs: () => Math.min(intervalMsMax, config()?.global.scrapeIntervalMs ?? intervalMsMax),
     scrapeConfigs: () => config()?.scrapeConfigs ?? [],
     append: (batch) => append(context, batch),

@@ -24,6 +24,7 @@ import { wireMonitors } from './monitors.ts';
 import { wirePolicy } from './policy.ts';
 import { wirePushgateway } from './pushgateway.ts';
 import { wireQueries } from './queries.ts';
+import { wireSettings } from './settings.ts';
 import { wireShadow } from './shadow.ts';
 import { exchangeSplits, followSplits } from './splits.ts';
 import { wireStatus } from './status.ts';
@@ -72,7 +73,12 @@ export function startServices(node: Omit<ClusterContext, 'link' | 'onStop'>): No
   wireMonitors(context, reports);
   exchangeSplits(context, reports);
   const applier = new ConfigApplier(
-    { ...context, ...services, policy: wirePolicy(context, reports) },
+    {
+      ...context,
+      ...services,
+      policy: wirePolicy(context, reports),
+      agreement: wireSettings(context, () => tellWorkers()),
+    },
     context.flags,
   );
   tellWorkers = () => applier.tellWorkers();

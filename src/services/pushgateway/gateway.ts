@@ -22,7 +22,7 @@ interface Deps extends ReplicaDeps {
   readonly limits: () => PushLimits;
   readonly onRefusal: OnRefusal;
   readonly bodyBytesMax: number;
-  readonly ttlMs: number;
+  readonly ttlMs: () => number;
   /** Calls `committer.submit` on that node, at most once. */
   readonly submitTo: (nodeId: string, change: Change, term: number, deadlineMs: number) => Promise<Outcome>;
 }
@@ -84,7 +84,7 @@ export class Gateway {
   async push(request: PushRequest): Promise<void> {
     const limits = this.#deps.limits();
     const labels = parseGroupingKey(request.path);
-    const ttlMs = request.ttl === undefined ? this.#deps.ttlMs : parseTtl(request.ttl);
+    const ttlMs = request.ttl === undefined ? this.#deps.ttlMs() : parseTtl(request.ttl);
     const settings = { ttlMs, limits, holder: request.consumer };
     try {
       const group = await this.#parsing(() => this.#parse(request, labels), request.consumer);

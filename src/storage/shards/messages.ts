@@ -45,6 +45,8 @@ export interface ClusterState {
   readonly policy?: Policy | undefined;
   /** Its retention and downsampling. */
   readonly history?: HistoryInForce | undefined;
+  /** The longest retention time of the other nodes. */
+  readonly othersRetentionMs?: number;
   /** No older than the table. Absent: unchanged. */
   readonly deletions?: DeletionList;
   /** No older than the table. */

@@ -28,8 +28,16 @@ export interface VirtualConfig {
   readonly onNotification?: (nodeId: string, request: NotifyRequest) => void;
 }
 
-export function virtualFlags({ shards }: ClusterOptions, { flags }: VirtualConfig): ParsedNodeFlags {
-  const texts = { 'cluster.shards': String(shards), 'storage.tsdb.retention.time': '100y', ...flags };
+export function virtualFlags(
+  { shards, copies = 1 }: ClusterOptions,
+  { flags }: VirtualConfig,
+): ParsedNodeFlags {
+  const texts = {
+    'cluster.shards': String(shards),
+    'cluster.replication-factor': String(copies),
+    'storage.tsdb.retention.time': '100y',
+    ...flags,
+  };
   const given = new Map(Object.entries(texts).map(([name, text]) => [name, [text]]));
   return resolveNodeFlags(given, {}, () => true);
 }

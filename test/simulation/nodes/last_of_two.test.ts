@@ -27,11 +27,15 @@ test('the survivor of two hands off what was stored meanwhile, but not the block
     other.kill();
     await cluster.pause(minuteMs / 2);
     assert.equal(survivor.cluster?.isProvisional, true);
+    const meanwhile = new WriteBatchBuilder();
+    for (let i = 0; i < series; i++) meanwhile.add(labelsOf(i), endMs, i);
+    assert.equal((await survivor.ingest(meanwhile.finish())).unavailable, 0);
     await other.start();
     await cluster.pause(minuteMs);
     await cluster.whole();
+    assert.equal(await cluster.differingShard(endMs), undefined);
     const samples = await survivor.counted('torchring_handover_samples_total');
-    assert.ok(samples > 0 && samples < (series * pastMs) / stepMs / 4, `${samples} samples were handed over`);
+    assert.ok(samples > 0 && samples <= series, `${samples} samples were handed over`);
   };
   await cluster.world.runUntil(run());
 });

@@ -156,7 +156,11 @@ export class VirtualNode {
     const { system, workers } = context;
     const stops: (() => Promise<void>)[] = [];
     for (let i = 0; i < layout.workers; i++) stops.push(await this.#startWorker(i, system, workers, deps));
-    const options = { ...this.#options, hasLostPower: this.disk.hasLostPower };
+    const options = {
+      ...this.#options,
+      copies: flags.clusterReplicationFactor,
+      hasLostPower: this.disk.hasLostPower,
+    };
     this.disk.hasLostPower = false;
     const cluster = await startCluster(options, {
       ...{ ...deps, registry, storage: this.disk.controlOf(clock) },

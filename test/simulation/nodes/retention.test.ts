@@ -123,7 +123,7 @@ test('a node that misses the undoing of a policy removes nothing when the grace 
     assert.equal(await cluster.differingShard(world.clock.nowMs()), undefined);
   }));
 
-test('a node with a shorter retention time is named in results, although a longer entry keeps its blocks', () =>
+test('the longest retention time of all nodes applies, also beside a longer entry', () =>
   forSeeds(1, runOf, async (run) => {
     const { cluster } = run;
     const warnings = async (expr: string): Promise<string> => {
@@ -137,9 +137,11 @@ test('a node with a shorter retention time is named in results, although a longe
     for (const node of cluster.nodes) await keep('6d', node);
     assert.equal(await warnings('count_over_time(x[8d])'), '');
     await keep('3d', cluster.node('node-2'));
-    assert.match(await warnings('count_over_time(x[4d])'), /^results before [^,]* on node node-2 [^,]*$/);
-    assert.equal(await warnings('count_over_time(x[2d])'), '');
-    assert.equal(await warnings('count_over_time(x[1d] offset 7d)'), '');
-    await keep('6d', cluster.node('node-2'));
+    assert.equal(await warnings('count_over_time(x[4d])'), '');
+    for (const node of cluster.nodes)
+      assert.deepEqual(await run.totals(node, 'prod'), run.written(6 * dayMs - 1));
+    for (const node of cluster.nodes) await keep('3d', node);
     assert.equal(await warnings('count_over_time(x[8d])'), '');
+    for (const node of cluster.nodes)
+      assert.deepEqual(await run.totals(node, 'prod'), run.written(3 * dayMs - 1));
   }));

@@ -17,6 +17,8 @@ import { type Cut, Stage } from './stage.ts';
 /** What the cluster has agreed on, as a worker sees it. */
 export interface ClusterHistory {
   readonly rules: HistoryInForce | undefined;
+  /** The longest retention time of the other nodes, which applies here too; the largest safe integer for no limit. */
+  readonly othersRetentionMs?: number | undefined;
   /** Without a quorum, the rules may have been undone elsewhere. */
   readonly hasQuorum: boolean;
   /** False until the rules are known, because they limit the length of blocks. */
@@ -66,7 +68,7 @@ export class History {
   /** How long any series is kept; 0: no limit. Older blocks are dropped whole. */
   retentionMs = 0;
   stage: Stage = Stage.none;
-  /** The longest retention of the last rules that were known to be current. It outlives a restart. */
+  /** The longest retention of the other nodes and of the rules, as last known to be current. It outlives a restart. */
   confirmedLongestMs = 0;
   /** The end of the last block that the size limit has dropped since the start. */
   droppedForSizeMs = 0;
@@ -133,6 +135,7 @@ export class History {
     const isInGrace = rules !== undefined && confirmedMs < rules.graceEndMs;
     if (isCurrent)
       this.confirmedLongestMs = Math.max(
+        this.#cluster.othersRetentionMs ?? 0,
         longestRetentionMs(rules ?? {}),
         isInGrace ? rules.formerLongestMs : 0,
       );
@@ -189,7 +192,8 @@ export class History {
   /** Does what cannot wait for the next round: nothing here removes more than before. */
   #update(): void {
     const { rules } = this.#cluster;
-    const { retentionMs, policyFileLongestMs = 0 } = this.#node;
+    const { policyFileLongestMs = 0 } = this.#node;
+    const retentionMs = keptMs(this.#node.retentionMs, this.#cluster.othersRetentionMs ?? 0);
     const isInGrace = rules !== undefined && this.#deps.clock.nowMs() < rules.graceEndMs;
     if (isInGrace) this.stage = Stage.none;
     const longestMs = [longestRetentionMs(rules ?? {}), isInGrace ? rules.formerLongestMs : 0];

@@ -1,0 +1,144 @@
+/** Keeps this node's values of the cluster's settings committed, and reports those in which nodes differ. */
+import {
+  type ClusterNode,
+  type ControlCommand,
+  castsVote,
+  committedSettings,
+  largestSetting,
+  type NodeSettings,
+  putSettings,
+  type SafeguardedSettings,
+  settingsIn,
+  settingsKey,
+  unlimitedMs,
+  VoteProposer,
+} from '../../cluster/index.ts';
+import type { Clock, Logger, Problem } from '../../lib/base/index.ts';
+import { formatDuration } from '../../lib/model/index.ts';
+import { flagScopes } from '../flags/flag_scopes.ts';
+import { flagTable, flagText } from '../flags/flag_table.ts';
+import type { NodeFlags } from '../flags/flags.ts';
+import { listed } from './config_summary.ts';
+
+type Entries = Pick<ClusterNode, 'nodeId' | 'keyed' | 'controlMembers'>;
+
+interface Deps {
+  readonly cluster: Entries & Pick<ClusterNode, 'members' | 'hasVersion' | 'propose' | 'subscribe'>;
+  readonly flags: NodeFlags;
+  readonly clock: Clock;
+  readonly log: Logger;
+}
+
+const comparedKeys = (Object.keys(flagScopes) as (keyof NodeFlags)[]).filter(
+  (key) => flagScopes[key] === 'cluster',
+);
+const safeguarded: Partial<Record<keyof NodeFlags, keyof SafeguardedSettings>> = {
+  clusterReplicationFactor: 'copies',
+  retentionTimeMs: 'retentionMs',
+  pushgatewayTtlMs: 'pushTtlMs',
+};
+/** Bounds the Raft entry. The rest of a longer value is not compared. */
+const textLengthMax = 500;
+
+/** The order of a list does not matter. */
+const textOf = (key: keyof NodeFlags, value: NodeFlags[keyof NodeFlags]): string =>
+  flagText(key, Array.isArray(value) ? value.toSorted() : value).slice(0, textLengthMax);
+const defaultOf = (key: keyof NodeFlags): string => textOf(key, flagTable[key].initial);
+
+function settingsOf(cluster: Entries): Map<string, NodeSettings> {
+  const entries = cluster.keyed('feature');
+  return committedSettings(cluster.controlMembers(), (key) => entries.get(key));
+}
+
+/** The largest value among the other nodes; 0 if there is none. */
+export function largestOfOthers(cluster: Entries, name: keyof SafeguardedSettings): number {
+  const all = settingsOf(cluster);
+  all.delete(cluster.nodeId);
+  return largestSetting(all.values(), name);
+}
+
+function shown(key: keyof NodeFlags, settings: NodeSettings): string {
+  const name = safeguarded[key];
+  if (name === undefined) return (settings.texts[flagTable[key].name] ?? defaultOf(key)) || 'unset';
+  if (name === 'copies') return String(settings.copies);
+  return settings[name] === unlimitedMs ? 'unlimited' : formatDuration(settings[name]);
+}
+
+/** One clause for each flag, with the rarest value first. */
+function differences(all: ReadonlyMap<string, NodeSettings>): string[] {
+  return comparedKeys.flatMap((key) => {
+    const groups = [...Map.groupBy(all, ([, settings]) => shown(key, settings))];
+    if (groups.length < 2) return [];
+    const values = groups
+      .sort(([, a], [, b]) => a.length - b.length)
+      .map(([text, nodes]) => `${text} on ${listed(nodes.map(([id]) => id).sort())}`);
+    const effect = key in safeguarded ? ' (the largest applies)' : '';
+    return [`--${flagTable[key].name} is ${values.join(' and ')}${effect}`];
+  });
+}
+
+export class SettingsAgreement {
+  readonly #deps: Deps;
+  readonly #proposer: VoteProposer;
+  readonly #unsubscribe: () => void;
+  /** Undefined until the configuration is loaded. */
+  #own: NodeSettings | undefined;
+
+  constructor(deps: Deps) {
+    const { cluster, clock, log } = deps;
+    this.#deps = deps;
+    this.#proposer = new VoteProposer(() => this.#next(), {
+      clock,
+      log,
+      propose: (command) => cluster.propose(command),
+    });
+    const check = (): void => this.#proposer.check();
+    this.#unsubscribe = cluster.subscribe({
+      onEntries: (space) => (space === 'feature' ? check() : undefined),
+      onMembers: check,
+      onTable: check,
+      onLeader: check,
+    });
+  }
+
+  /** `retentionMs` comes from the flags and the configuration file; 0: no limit. */
+  configure(retentionMs: number): void {
+    const { flags } = this.#deps;
+    const texts = comparedKeys
+      .filter((key) => !(key in safeguarded) && textOf(key, flags[key]) !== defaultOf(key))
+      .map((key) => [flagTable[key].name, textOf(key, flags[key])]);
+    this.#own = {
+      texts: Object.fromEntries(texts),
+      copies: flags.clusterReplicationFactor,
+      retentionMs: retentionMs || unlimitedMs,
+      pushTtlMs: flags.pushgatewayTtlMs || unlimitedMs,
+    };
+    this.#proposer.check();
+  }
+
+  problems(): Problem[] {
+    const { cluster } = this.#deps;
+    // The status lists the problems of all nodes, and one copy of this one is enough.
+    if (cluster.members().some(({ state, meta }) => state === 'alive' && meta.id < cluster.nodeId)) return [];
+    const found = differences(settingsOf(cluster));
+    if (found.length === 0) return [];
+    const message = `Nodes have different settings: ${found.join('; ')}`;
+    return [{ code: 'settings_mismatch', severity: 'warning', message }];
+  }
+
+  stop(): void {
+    this.#unsubscribe();
+    this.#proposer.stop();
+  }
+
+  #next(): ControlCommand | undefined {
+    const { cluster } = this.#deps;
+    const members = cluster.controlMembers();
+    if (this.#own === undefined || !cluster.hasVersion('0.5') || !castsVote(members, cluster.nodeId))
+      return undefined;
+    const committed = settingsIn(cluster.keyed('feature').get(settingsKey(cluster.nodeId)));
+    if (JSON.stringify(committed) === JSON.stringify(this.#own)) return undefined;
+    const forgotten = members.filter(({ status }) => status === 'forgotten').map(({ id }) => id);
+    return putSettings(cluster.nodeId, this.#own, forgotten);
+  }
+}
