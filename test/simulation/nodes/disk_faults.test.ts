@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { VirtualCluster } from './cluster.ts';
 import { diskFaults } from './disk_faults.ts';
+import { withEmptiedRecords } from './emptied_records.ts';
 import { runHistory } from './history.ts';
 import { ledgerBatch } from './ledger.ts';
 
@@ -27,10 +28,8 @@ test('the background scrub repairs a difference in samples that are weeks old', 
     const timeMs = cluster.world.clock.nowMs() - 20 * 86_400_000;
     const node = cluster.node('node-2');
     const instances = Array.from({ length: 30 }, (_, i) => `i${i}`);
-    for (const ago of [1, 0]) await node.ingest(ledgerBatch(instances, timeMs - ago));
-    node.cutPower();
-    node.disk.hasLostPower = false;
-    await node.start();
+    await node.ingest(ledgerBatch(instances, timeMs - 1));
+    await withEmptiedRecords(() => node.ingest(ledgerBatch(instances, timeMs)));
     await cluster.pause(25 * 60_000);
     assert.notEqual(await cluster.differingShard(timeMs), undefined);
     await cluster.pause(10 * 60_000);

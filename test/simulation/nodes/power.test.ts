@@ -1,10 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ByteWriter } from '../../../src/lib/base/index.ts';
-import { recordOf } from '../../../src/storage/tsdb/shard/replica_records.ts';
-import { StreamRecords } from '../../../src/storage/tsdb/shard/stream_records.ts';
-import { noSamples } from '../../../src/storage/tsdb/wal/record.ts';
 import { VirtualCluster } from './cluster.ts';
+import { withEmptiedRecords } from './emptied_records.ts';
 import { ledgerBatch } from './ledger.ts';
 
 const instances = Array.from({ length: 30 }, (_, i) => `i${i}`);
@@ -44,14 +41,10 @@ test('a replica that has lost the end of its WAL unnoticed gets it back before i
     await node.start();
   }));
 
-test('anti-entropy finds, counts and repairs what replicas lack in spite of their stamps', (context) =>
+test('anti-entropy finds, counts and repairs what replicas lack in spite of their stamps', () =>
   survives(async (cluster) => {
-    const { prepare } = StreamRecords.prototype;
-    const faulty = context.mock.method(StreamRecords.prototype, 'prepare', function (record) {
-      return { ...prepare.call(this, record), record: recordOf(new ByteWriter(), noSamples) };
-    });
-    await cluster.node('node-1').ingest(ledgerBatch(instances, cluster.world.clock.nowMs() + 1));
-    faulty.mock.restore();
+    const batch = ledgerBatch(instances, cluster.world.clock.nowMs() + 1);
+    await withEmptiedRecords(() => cluster.node('node-1').ingest(batch));
     await cluster.pause(1_000);
     assert.notEqual(await cluster.differingShard(cluster.world.clock.nowMs()), undefined);
     await cluster.converged();

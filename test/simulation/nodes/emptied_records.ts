@@ -1,0 +1,15 @@
+/** A defect in replication, which only a comparison of the replicas can find. */
+import { mock } from 'node:test';
+import { ByteWriter } from '../../../src/lib/base/index.ts';
+import { recordOf } from '../../../src/storage/tsdb/shard/replica_records.ts';
+import { StreamRecords } from '../../../src/storage/tsdb/shard/stream_records.ts';
+import { noSamples } from '../../../src/storage/tsdb/wal/record.ts';
+
+/** Meanwhile, followers get the stamp of each record without its samples. */
+export async function withEmptiedRecords(write: () => Promise<unknown>): Promise<void> {
+  const { prepare } = StreamRecords.prototype;
+  const faulty = mock.method(StreamRecords.prototype, 'prepare', function (record) {
+    return { ...prepare.call(this, record), record: recordOf(new ByteWriter(), noSamples) };
+  });
+  await write().finally(() => faulty.mock.restore());
+}
