@@ -12,7 +12,7 @@ const stepMs = 5 * minuteMs;
 const labelsOf = (i: number): Labels =>
   new LabelsBuilder().set('__name__', 'm').set('job', 'j').set('instance', `i${i}`).labels();
 
-test('the survivor of two hands off what was stored meanwhile, but not the blocks that both already had', async () => {
+test('the survivor of two sends what was stored meanwhile, but not the blocks that both already had', async () => {
   const cluster = new VirtualCluster({ seed: 3, nodes: 2, copies: 2, shards: 8 });
   const run = async (): Promise<void> => {
     await cluster.start();
@@ -30,12 +30,13 @@ test('the survivor of two hands off what was stored meanwhile, but not the block
     const meanwhile = new WriteBatchBuilder();
     for (let i = 0; i < series; i++) meanwhile.add(labelsOf(i), endMs, i);
     assert.equal((await survivor.ingest(meanwhile.finish())).unavailable, 0);
+    const movedBefore = cluster.world.bytes.moved;
     await other.start();
     await cluster.pause(minuteMs);
     await cluster.whole();
     assert.equal(await cluster.differingShard(endMs), undefined);
-    const samples = await survivor.counted('torchring_handover_samples_total');
-    assert.ok(samples > 0 && samples <= series, `${samples} samples were handed over`);
+    const bytes = cluster.world.bytes.moved - movedBefore;
+    assert.ok(bytes > 0 && bytes < series * 200, `${bytes} bytes were sent`);
   };
   await cluster.world.runUntil(run());
 });
