@@ -8,8 +8,12 @@ import { noSamples } from '../../../src/storage/tsdb/wal/record.ts';
 /** Meanwhile, followers get the stamp of each record without its samples. */
 export async function withEmptiedRecords(write: () => Promise<unknown>): Promise<void> {
   const { prepare } = StreamRecords.prototype;
-  const faulty = mock.method(StreamRecords.prototype, 'prepare', function (record) {
-    return { ...prepare.call(this, record), record: recordOf(new ByteWriter(), noSamples) };
-  });
+  const faulty = mock.method(
+    StreamRecords.prototype,
+    'prepare',
+    function (this: StreamRecords, record: Uint8Array) {
+      return { ...prepare.call(this, record), record: recordOf(new ByteWriter(), noSamples) };
+    },
+  );
   await write().finally(() => faulty.mock.restore());
 }

@@ -10,7 +10,7 @@ import type { VirtualNode } from './node.ts';
 const hourMs = 3_600_000;
 const instances = Array.from({ length: 16 }, (_, i) => `i${i}`);
 /** Where `1` or `1s` is invalid or the default. */
-const otherValues = {
+const otherValues: Record<string, string> = {
   'cluster.min-insync': '2',
   'cluster.on-quorum-loss': 'hold',
   'storage.bucket.after': '2d',
@@ -27,7 +27,10 @@ const otherValues = {
 
 /** Agents form a cluster of their own, so a server cannot have their flags. */
 const slips = Object.entries(flagTable)
-  .filter(([key, { name }]) => flagScopes[key] === 'cluster' && !name.startsWith('storage.agent.'))
+  .filter(
+    ([key, { name }]) =>
+      flagScopes[key as keyof typeof flagScopes] === 'cluster' && !name.startsWith('storage.agent.'),
+  )
   .map(([key, { name, initial }]) => {
     const plain = typeof initial === 'boolean' ? String(!initial) : key.endsWith('Ms') ? '1s' : '1';
     return [name, otherValues[name] ?? plain];
@@ -96,7 +99,7 @@ class Scene {
 test('a leader with another value of every cluster setting is named, also halfway through a rolling change', () => {
   const scene = new Scene();
   return scene.run(async () => {
-    const [, second, third] = scene.cluster.nodes as VirtualNode[];
+    const [second, third] = [scene.cluster.node('node-2'), scene.cluster.node('node-3')];
     assert.equal(scene.mismatch, '');
     await scene.restart(third, Object.fromEntries(slips));
     await scene.makeLeader(third);

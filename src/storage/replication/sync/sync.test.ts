@@ -102,6 +102,16 @@ test('an empty replica gets the head in its chunks, keeps it through a restart a
   assert.deepEqual([pair.stores[1].stats().series, pair.stores[1].stats().walBytes], [0, 0]);
 });
 
+test('an empty replica also gets a block that no mark covers', async (context) => {
+  const pair = await Pair.open(context);
+  await pair.stores[0].flushHead();
+  context.mock.method(Object.getPrototypeOf(pair.stores[0].syncSource), 'blockRangesSince', () => []);
+  pair.second = 7_200;
+  await pair.miss(() => pair.restart('empty'));
+  await pair.assertCaughtUp();
+  assert.deepEqual(pair.counts('blockEnd'), [1]);
+});
+
 test('a copy of the head that was interrupted is merged with the next one', async (context) => {
   const pair = await Pair.open(context);
   await pair.miss(() => pair.restart('empty'));
@@ -184,7 +194,7 @@ test('a block that the replica already has is sent by its header only, also afte
 test('a sync whose reads fail is tried again', async (context) => {
   const pair = await Pair.open(context);
   await pair.miss();
-  const read = context.mock.method(pair.stores[0].syncSource, 'records');
+  const read = context.mock.method(Object.getPrototypeOf(pair.stores[0].syncSource), 'records');
   read.mock.mockImplementationOnce(() => Promise.reject(new Error('the disk')));
   await pair.assertCaughtUp();
   assert.equal(read.mock.callCount(), 2);

@@ -80,7 +80,9 @@ export class Sync {
     // The head is several times smaller than the WAL, but only a follower without its series can take it as it is.
     const lacksWal = this.#sentThrough < 0 && !this.#route.isHandoff && source.isOldest(from);
     const page = lacksWal ? undefined : await source.records(missing, messageBytes);
-    if (page === undefined) return this.#sendStored(span.sequence === 0 ? undefined : from);
+    // A new replica gets the blocks that are on the disk, whatever the marks say.
+    const isNew = this.#sentThrough < 0 && this.#peerStamps.size === 0;
+    if (page === undefined) return this.#sendStored(span.sequence === 0 || isNew ? undefined : from);
     this.#route.expect(source.walBytesSince(from), false);
     await this.#sendReceivedBlocks(from);
     this.#assertWanted();
