@@ -53,6 +53,18 @@ test("deletion keeps shared blocks, other clusters' backups and foreign files", 
   assert.equal(String(await repository.store.get('blocks/notes.txt')), 'mine');
 });
 
+test('a block that cannot be deleted is named, and keeps no other', async (context) => {
+  const { repository } = await withBackups(context, { [first]: [...'abcdefghijklmnopqrstuvwxyz'] });
+  const { store } = repository;
+  const [held = ''] = (await repository.blockSizes()).keys();
+  const remove = store.delete.bind(store);
+  store.delete = (key) => (key === held ? Promise.reject(new Error(`cannot delete ${key}`)) : remove(key));
+  await assert.rejects(deleteBackups(repository, [first], systemClock), {
+    message: `cannot delete ${held}; unused blocks that remain: 1`,
+  });
+  assert.deepEqual([...(await repository.blockSizes()).keys()], [held]);
+});
+
 test('nothing is deleted while a manifest is unreadable or a backup runs', async (context) => {
   const { directory, repository } = await withBackups(context, { [first]: ['a'], [second]: ['b'] });
   await repository.store.put(`backups/${second}.json.gz`, Buffer.from('damaged'));

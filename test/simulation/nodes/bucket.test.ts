@@ -276,6 +276,26 @@ test('an object that cannot be deleted is named, and holds up neither uploads no
     await scene.expect(3 * day);
   }));
 
+test('a manifest that cannot be deleted keeps its blocks until a later sweep', () =>
+  BucketScene.run({ shards: 1 }, async (scene) => {
+    const { bucket } = scene.cluster;
+    await scene.import([60]);
+    await scene.untilMoved();
+    await scene.untilSwept();
+    const [replaced = ''] = bucket.keys('blocks');
+    bucket.undeletable = /^manifests/;
+    await scene.import([60], 3);
+    await scene.untilProblems('bucket_unavailable');
+    await scene.cluster.pause(60_000);
+    assert.ok(bucket.objects.has(replaced));
+    bucket.undeletable = undefined;
+    await scene.untilProblems();
+    await scene.import([5]);
+    await scene.untilMoved();
+    await scene.untilSwept();
+    assert.ok(!bucket.objects.has(replaced));
+  }));
+
 test('the status says when the next block is due', () =>
   BucketScene.run({ flags: { ...flags, 'storage.bucket.after': '7d' } }, async (scene) => {
     await scene.import([60, 5]);
