@@ -21,8 +21,10 @@ import type {
   MemberMeta,
   MemberState,
 } from './gossip/types.ts';
+import { isLiving } from './gossip/types.ts';
 import type { ClusterMetrics } from './metrics.ts';
 import type { PeerAdmission } from './peer_admission.ts';
+import { SeedCalls } from './seed_calls.ts';
 import { packetFromWire, packetToWire } from './wire/gossip_codec.ts';
 
 const callDeadlineMs = 2_000;
@@ -36,7 +38,7 @@ export interface MembershipDeps {
   readonly random: Random;
   readonly log: Logger;
   readonly pool: Calls;
-  readonly admission: Pick<PeerAdmission, 'filterGossip' | 'refusedByPeer'>;
+  readonly admission: Pick<PeerAdmission, 'filterGossip' | 'assertUnique' | 'refusedByPeer'>;
   readonly metrics: ClusterMetrics;
   /** Called after a step that changed members. */
   readonly onChange: () => void;
@@ -52,6 +54,8 @@ export class Membership {
   readonly #calls = new Map<string, number>();
   readonly #throttle: LogThrottle;
   readonly #startedMs: number;
+  /** Absent with `--cluster.expect`, where every node has seeds. */
+  readonly #seedCalls: SeedCalls | undefined;
   #resolving = false;
   #stopped = false;
   #timer: Timer | undefined;
@@ -64,6 +68,11 @@ export class Membership {
     this.#selfId = meta.id;
     this.#throttle = new LogThrottle(deps.clock);
     this.#startedMs = deps.clock.monotonicMs();
+    const callSeed = (address: string): void => {
+      deps.pool.resetBackoff(address);
+      this.#step({ kind: 'seeds', addresses: [address] });
+    };
+    this.#seedCalls = meta.expect <= 1 ? new SeedCalls(deps.clock, callSeed) : undefined;
     const settings = { ...options, hasSeeds: seeds.length > 0 };
     this.#node = new GossipNode(meta, settings, deps.clock.monotonicMs(), deps.random);
   }
@@ -94,6 +103,7 @@ export class Membership {
   stop(): void {
     this.#stopped = true;
     this.#timer?.cancel();
+    this.#seedCalls?.stop();
   }
 
   setMeta(changes: Extract<GossipEvent, { kind: 'meta' }>['changes']): void {
@@ -111,8 +121,9 @@ export class Membership {
     await Promise.all(this.#underWay);
   }
 
-  /** Takes a packet from a peer. Returns the reply for the same call. */
+  /** Takes a packet from a peer. Returns the reply for the same call. Throws TransportError. */
   receive(received: GossipPacket): GossipPacket | undefined {
+    this.#deps.admission.assertUnique(received);
     const packet = this.#deps.admission.filterGossip(received);
     if (this.#stopped || packet === undefined) return undefined;
     const effects = this.#run({ kind: 'packet', packet });
@@ -225,6 +236,7 @@ export class Membership {
       if (/certificate/i.test(error.message) && this.#throttle.allows(address))
         this.#deps.log.warn({ address, err: error.message }, 'TLS handshake with a peer failed; retrying');
       this.#warnIfLonely(address, error);
+      this.#seedCalls?.callSoon(address);
       this.#step({ kind: 'unreachable', address });
       if (isConnectionRefused(error)) this.#step({ kind: 'disconnected', address, isRefused: true });
     }
@@ -242,7 +254,10 @@ export class Membership {
     this.#resolving = true;
     try {
       const found = await Promise.all(this.#seeds.map(resolveAddresses));
-      if (!this.#stopped) this.#step({ kind: 'seeds', addresses: [...new Set(found.flat())] });
+      if (this.#stopped) return;
+      const addresses = [...new Set(found.flat())];
+      if (this.#seedCalls !== undefined) this.#seedCalls.addresses = addresses;
+      this.#step({ kind: 'seeds', addresses });
     } finally {
       this.#resolving = false;
     }
@@ -251,6 +266,9 @@ export class Membership {
   #updateConnection({ meta, state }: Member, previous: MemberState | undefined): void {
     if (state === 'dead' && previous !== 'dead') this.#deps.pool.abandon(meta.advertiseAddress);
     if (state === 'alive') this.#deps.pool.resetBackoff(meta.advertiseAddress);
+    // A seed's address may differ from the one that it advertises.
+    if (!isLiving(state) && previous !== undefined && isLiving(previous))
+      for (const address of this.#seedCalls?.addresses ?? []) this.#seedCalls?.callSoon(address);
   }
 
   #logChange({ meta, state }: Member, previous: MemberState | undefined): void {

@@ -1,6 +1,6 @@
 /**
  * Keeps clusters apart that have the same name and secret. The cluster ID is the ID that the Raft group chose at
- * bootstrap; it is checked on every request. Also refuses nodes whose release is too old for this cluster.
+ * bootstrap; it is checked on every request. Also refuses nodes whose release is too old, or whose ID is in use.
  * See docs/design/identity-and-upgrades.md.
  */
 import type { Clock, Logger, Problem, ProblemCode, Problems } from '../lib/base/index.ts';
@@ -44,6 +44,8 @@ function releaseRefusal(
 }
 
 export class PeerAdmission {
+  /** The last member of a cluster that called while this node had none. */
+  caller: string | undefined;
   readonly #deps: Deps;
   readonly #throttle: LogThrottle;
   /** The latest refusal in each direction, by problem code. */
@@ -101,6 +103,16 @@ export class PeerAdmission {
     return this.#refuseOutdated(packet.from) === undefined ? { ...packet, updates } : undefined;
   }
 
+  /** Throws TransportError if a running member has the sender's ID. A node that has moved is admitted once its old address is dead. */
+  assertUnique({ from, fromAddress }: GossipPacket): void {
+    const known = this.#deps.member(from);
+    if (known === undefined || !isLiving(known.state) || known.meta.advertiseAddress === fromAddress) return;
+    const reason = `${fromAddress} has the ID ${from}, which the member at ${known.meta.advertiseAddress} is using`;
+    this.#record('duplicate_node', `Refused a node: ${reason}`);
+    if (this.#throttle.allows(fromAddress)) this.#deps.log.warn({ from }, `Refused a node: ${reason}`);
+    throw new TransportError(transportErrorCodes.refused, reason);
+  }
+
   /** Reports and returns the reason if the node's current process is outdated. */
   #refuseOutdated(from: string): string | undefined {
     const outdated = this.#outdated.get(from);
@@ -121,6 +133,7 @@ export class PeerAdmission {
   }
 
   #notForeign(caller: CallContext): CallContext {
+    if (this.clusterId === '' && caller.clusterId) this.caller = caller.from;
     const mismatch = clusterIdMismatch(this.clusterId, caller.clusterId ?? '');
     if (mismatch === undefined) return caller;
     this.#reportForeign(caller.from, mismatch);

@@ -200,6 +200,11 @@ export class GroupNode {
     if (this.#bootstrap.group !== undefined) this.#startRaft(this.#bootstrap.group);
   }
 
+  /** This node has no seeds, but must not found a group. */
+  awaitExistingGroup(): void {
+    this.#bootstrap.isCalled = true;
+  }
+
   get groupId(): string | undefined {
     return this.#bootstrap.group?.groupId;
   }

@@ -43,6 +43,8 @@ interface Attempt {
 }
 
 export class Bootstrap {
+  /** A member of some group has called this node, which counts as having seeds. */
+  isCalled = false;
   readonly #settings: BootstrapSettings;
   readonly #random: Random;
   #record: BootstrapRecord;
@@ -100,7 +102,7 @@ export class Bootstrap {
 
   #seek(peers: readonly BootstrapPeer[], groupIds: readonly string[]): void {
     const { selfId, expect, hasSeeds } = this.#settings;
-    if (!hasSeeds && expect <= 1) {
+    if (!hasSeeds && !this.isCalled && expect <= 1) {
       this.#join({ groupId: this.#newId(), voters: [selfId] });
       return;
     }

@@ -80,6 +80,10 @@ export const problemKinds = {
     title: 'No cluster secret',
     remedy: 'Set --cluster.secret-file or the --cluster.tls-* flags on every node.',
   },
+  duplicate_node: {
+    title: 'Node ID in use',
+    remedy: 'Start the new node with a --node.id of its own and an empty data directory.',
+  },
   foreign_node: {
     title: 'Node of another cluster',
     remedy:
