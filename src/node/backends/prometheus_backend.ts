@@ -189,7 +189,7 @@ export class NodeBackend implements PrometheusBackend {
         timeoutMs: Math.min(timeoutMs ?? limits.timeoutMs, limits.timeoutMs),
         lookbackMs: lookbackMs ?? limits.lookbackMs,
       },
-      partialResponse: partialResponse ?? this.#deps.partialResponse,
+      partialResponse: !options.refusesPartial && (partialResponse ?? this.#deps.partialResponse),
       seriesMax: limit ?? 0,
       explains: options.explains === true,
       isFresh: options.isFresh === true,
@@ -216,7 +216,7 @@ export class NodeBackend implements PrometheusBackend {
     { selectors, fromMs, toMs, limit = 0, scope, ...options }: SelectorsRequest,
     signal: AbortSignal,
   ): Promise<Reply> {
-    const { partialResponse = this.#deps.partialResponse } = options;
+    const partialResponse = !options.refusesPartial && (options.partialResponse ?? this.#deps.partialResponse);
     const spec = { what, label, selectors, fromMs, toMs, limit, partialResponse, scope };
     return this.#withInfos(this.#parts.queries.lookup(spec, signal, options));
   }

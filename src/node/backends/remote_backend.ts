@@ -191,7 +191,7 @@ export class NodeRemoteBackend implements RemoteBackend {
   async federate(
     selectors: readonly string[],
     accept: string,
-    { scope }: Permit = {},
+    { scope, refusesPartial }: Permit = {},
     signal?: AbortSignal,
   ): Promise<FederateResponse> {
     const format = negotiateFederateFormat(accept);
@@ -217,7 +217,7 @@ export class NodeRemoteBackend implements RemoteBackend {
       if (outcome.status === 500) this.#federationErrors.inc();
       if (outcome.status !== 200) return outcome;
       const warnings = Math.max(outcome.warnings, isTablePresent ? 0 : 1);
-      if (warnings > 0 && !this.#deps.partialResponse) throw incomplete();
+      if (warnings > 0 && (refusesPartial || !this.#deps.partialResponse)) throw incomplete();
       this.#federationWarnings.inc(warnings);
       return { status: 200, body: outcome.body, contentType: federateContentType(format) };
     } catch (error) {

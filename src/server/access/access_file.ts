@@ -14,7 +14,7 @@ import { selectorField } from '../../storage/policy/index.ts';
 import { type Role, roles } from '../api/index.ts';
 import { sha256 } from './tokens.ts';
 
-const { checked, field, filePath, list, object, oneOf, optional, string } = decode;
+const { bool, checked, field, filePath, list, object, oneOf, optional, string } = decode;
 
 export const anonymousName = 'anonymous';
 const emptyList = 'the list is empty; remove the field to allow everything';
@@ -26,6 +26,8 @@ export interface Grant {
   readonly role: Role | undefined;
   readonly selectors?: SeriesScope | undefined;
   readonly tenants?: readonly string[] | undefined;
+  /** False for a client that reads no warnings. */
+  readonly partialResponse?: boolean | undefined;
 }
 
 export interface UserEntry extends Grant {
@@ -69,6 +71,7 @@ const grantFields: Fields<Grant & { name: string }> = {
     list(checked(string, tenantProblem), { nullItem: 'a tenant is missing' }),
     undefined,
   ),
+  partialResponse: field('partial_response', optional(bool)),
 };
 
 function checkGrant({ name, role, selectors, tenants }: Grant & { name: string }, report: Report): void {

@@ -80,6 +80,7 @@ export function permitFor(
     ...(caller !== undefined && { caller, consumer: isRestricted ? name : caller }),
     ...(scope && { scope }),
     ...(tenant && { tenant }),
+    ...(grants.some(({ partialResponse }) => partialResponse === false) && { refusesPartial: true }),
     ...(isForRules && { author: authorOf(grants, label, value) }),
     ...(hasMatcher && { tenantMatcher: tenantMatcher(label, silenced) }),
   };

@@ -58,6 +58,8 @@ export interface Permit {
   readonly consumer?: string | undefined;
   /** The series that the caller may read or write. Absent: all. */
   readonly scope?: SeriesScope | undefined;
+  /** An incomplete result is an error, whatever the request asks for. */
+  readonly refusesPartial?: true;
   /** For silences: matches the request's tenants. */
   readonly tenantMatcher?: MatcherSpec | undefined;
   readonly author?: RuleAuthor;
