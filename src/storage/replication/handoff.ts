@@ -174,7 +174,7 @@ export class Handoff {
     if (this.#view.isProvisional || this.#view.isSplitting) return;
     await this.#declare();
     const isDue = (shard: number): boolean =>
-      this.#hasLiveOwner(shard) && (this.#isHolder(shard) ? !this.#isGiven(shard) : this.#offered.has(shard));
+      this.#hasLiveOwner(shard) && (this.#isHolder(shard) ? !this.#isGiven(shard) : this.#offered.has(shard) || this.#isLeftover(shard));
     const shards = [...this.#view.table.shards.keys()].filter((shard) => this.#hosted.isMine(shard));
     const waiting = shards.filter(isDue).values();
     const giveSome = async (): Promise<void> => {
@@ -200,7 +200,7 @@ export class Handoff {
     if (isSplitting) return false;
     const unlisted = this.#hosted.hosted.filter((shard) => {
       const entry = table.shards[shard];
-      if (entry === undefined || this.#isAccountedFor(entry)) return false;
+      if (entry === undefined || this.#isAccountedFor(entry) || this.#isLeftover(shard)) return false;
       return !this.#isGiven(shard) && (this.#hosted.store(shard)?.stats().samples ?? 0) > 0;
     });
     const shards = unlisted.filter((shard) => this.#hasLiveOwner(shard));
@@ -221,6 +221,15 @@ export class Handoff {
   /** Handed off in the current epoch, or on the other replicas anyway. */
   #isGiven(shard: number): boolean {
     return this.#given.get(shard) === this.#epochOf(shard) || this.#view.isReleased(shard);
+  }
+
+  /**
+   * Handed off to an earlier owner and its in-sync replicas, so the table need not depend on this node again. The stamps of the
+   * new owner confirm that before the data is deleted.
+   */
+  #isLeftover(shard: number): boolean {
+    const wasGiven = this.#given.has(shard) && !this.#isGiven(shard);
+    return wasGiven && !this.#isRead(shard) && this.#view.hasVersion('0.5');
   }
 
   /** Other replicas may lack data stored here without a quorum, even if this one is listed as in sync. */
@@ -254,7 +263,7 @@ export class Handoff {
     // The table may have changed since the shards were listed.
     if (this.#view.owns(shard)) return;
     const isPending = this.#isHolder(shard);
-    if (isPending) this.#giving.add(shard);
+    if (isPending || this.#isLeftover(shard)) this.#giving.add(shard);
     const isOver = this.#watch(shard);
     const owner = this.#view.table.shards[shard]?.owner ?? '';
     try {

@@ -74,6 +74,8 @@ export class ReplicaPeer {
     this.link = new PeerLink({
       clock: deps.clock,
       call: async (frames) => {
+        // A node that is replaying its WAL would receive each retry in full before it refuses it.
+        if (!this.link.isReachable && !deps.view.isLive(node)) throw new Error(`${node} is down`);
         const responses = await deps.peers.replicate(node, frames, encodeFrames);
         this.#dividingUntilMs = Math.min(this.#dividingUntilMs, this.clock.monotonicMs());
         return responses;

@@ -19,6 +19,7 @@ class World {
   readonly settled: string[] = [];
   /** Syncs that have begun. */
   probes = 0;
+  messages = 0;
   appendError: Error | undefined;
   #replicate: Replicate | undefined;
   readonly #store = {
@@ -35,6 +36,7 @@ class World {
     ...syncWithoutData,
   } as unknown as ShardStore;
   readonly node = new ReplicaNode('a', this.scheduler, this.#store, async () => {
+    this.messages++;
     if (this.peer === undefined) throw new CodedError('unavailable', 'b is down');
     return encodeStatuses(new Map([[0, this.peer]]));
   });
@@ -214,8 +216,9 @@ test('a node that is down, or does not answer, is not asked to join, whatever it
   world.table({ inSync: ['a'], lastLeave: 3 });
   await world.pass(5_000);
   world.table({ inSync: ['a'], lastLeave: 3 }, ['a']);
+  const { messages } = world;
   await world.pass(5_000);
-  assert.deepEqual(world.asked(), []);
+  assert.deepEqual([world.asked(), world.messages], [[], messages]);
   world.peer = 'ok';
   await world.pass(5_000);
   assert.deepEqual(world.asked(), []);

@@ -8,6 +8,7 @@ import {
   WriteBatchBuilder,
 } from '../../../src/lib/model/index.ts';
 import { VirtualCluster } from './cluster.ts';
+import { ledgerBatch } from './ledger.ts';
 import type { VirtualNode } from './node.ts';
 
 const shards = 16;
@@ -140,3 +141,32 @@ for (const [name, order] of Object.entries(orders)) {
     await new Split(3, 40 * hourMs).run(order);
   });
 }
+
+test('what a cut-off node has handed off does not depend on its disk again when the owners change', () => {
+  const cluster = new VirtualCluster({ seed: 1, nodes: 4, copies: 2, shards: 8 });
+  const run = async (): Promise<void> => {
+    await cluster.start();
+    const [first, second, , apart] = cluster.nodes as [VirtualNode, VirtualNode, VirtualNode, VirtualNode];
+    cluster.network.cut(apart.id);
+    await cluster.until('it takes over', () => apart.cluster?.isProvisional === true);
+    await cluster.pause(10_000);
+    const timeMs = Math.floor(cluster.world.clock.nowMs());
+    assert.equal((await apart.ingest(ledgerBatch(instances, timeMs))).unavailable, 0);
+    cluster.network.mend(apart.id);
+    await cluster.pause(30_000);
+    await cluster.whole();
+    const traced = cluster.trace.length;
+    await second.stop();
+    await cluster.pause(10_000);
+    assert.deepEqual(
+      cluster.trace.slice(traced).filter((line) => /holders \d/.test(line)),
+      [],
+    );
+    await second.start();
+    await cluster.pause(5 * 60_000);
+    assert.equal((await first.query('ledger', timeMs))?.length, instances.length);
+    for (const [shard, { replicas }] of cluster.table.shards.entries())
+      if (!replicas.includes(apart.id)) assert.deepEqual(await apart.copyOf(shard, timeMs), []);
+  };
+  return cluster.world.runUntil(run());
+});
