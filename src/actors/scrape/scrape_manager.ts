@@ -346,6 +346,7 @@ export class ScrapeManager {
       intervalMs: target.intervalMs,
       loop,
       offsetMs,
+      sinceMs: clock.nowMs(),
       status,
       refusal,
       timestampToleranceMs: this.#timestampToleranceMs,

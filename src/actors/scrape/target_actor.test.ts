@@ -75,6 +75,15 @@ test('a timer that comes early by the wall clock does not have the same slot scr
   assert.equal(next.delayMs, intervalMs + 1);
 });
 
+test('a slot that passes between the takeover and the start of the actor is scraped at once', async () => {
+  const deps = depsOf(() => new Promise(() => undefined), { sinceMs: 900 });
+  const kit = new BehaviorTestKit<TargetMessage>(targetProps(deps).create());
+  kit.clock.advance(intervalMs);
+  const [first] = await kit.start();
+  assert.ok(first?.effect === 'timerStarted');
+  assert.deepEqual([first.message, first.delayMs], [{ type: 'scrape', scheduledMs: 1_000 }, 0]);
+});
+
 test('when the wall clock is set back the target is scraped within an interval all the same', async () => {
   const kit = new BehaviorTestKit<TargetMessage>(
     targetProps(depsOf(() => new Promise(() => undefined))).create(),

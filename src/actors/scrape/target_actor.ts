@@ -41,6 +41,8 @@ export interface TargetDeps {
   /** First called for the first scrape. */
   readonly loop: () => ScrapeLoop;
   readonly offsetMs: number;
+  /** When this node took the target. A busy worker starts the actor later, and no scrape may fall in between. */
+  readonly sinceMs?: number;
   readonly status: TargetStatus;
   /** Non-empty: every scrape fails for this reason without being tried. */
   readonly refusal: string;
@@ -55,6 +57,8 @@ export interface TargetDeps {
 /** What outlives a restart after a failure. */
 interface TargetLife {
   hasMoved: boolean;
+  /** Until the first start. */
+  sinceMs: number | undefined;
 }
 
 /**
@@ -84,7 +88,8 @@ class TargetBehavior implements Behavior<TargetMessage> {
 
   started(context: ActorContext<TargetMessage>): void {
     if (this.#life.hasMoved) context.stopSelf();
-    else this.#schedule(context, 0);
+    else this.#schedule(context, 0, this.#life.sinceMs);
+    this.#life.sinceMs = undefined;
   }
 
   receive(message: TargetMessage, context: ActorContext<TargetMessage>): void {
@@ -113,12 +118,12 @@ class TargetBehavior implements Behavior<TargetMessage> {
   }
 
   /** The slot after `lastMs`, also where the timer of that one came a little early by the wall clock. */
-  #schedule(context: ActorContext<TargetMessage>, lastMs: number): void {
+  #schedule(context: ActorContext<TargetMessage>, lastMs: number, sinceMs = Infinity): void {
     const { intervalMs } = this.#deps;
     const nowMs = context.clock.nowMs();
     const isEarly = lastMs > nowMs && lastMs - nowMs < intervalMs;
-    const scheduledMs = nextScrapeMs(isEarly ? lastMs : nowMs, intervalMs, this.#deps.offsetMs);
-    context.startTimer('scrape', scheduledMs - nowMs, { type: 'scrape', scheduledMs });
+    const scheduledMs = nextScrapeMs(isEarly ? lastMs : Math.min(nowMs, sinceMs), intervalMs, this.#deps.offsetMs);
+    context.startTimer('scrape', Math.max(0, scheduledMs - nowMs), { type: 'scrape', scheduledMs });
   }
 
   #scrape(scheduledMs: number, context: ActorContext<TargetMessage>): void {
@@ -235,7 +240,7 @@ export function refusedSamples(
 }
 
 export function targetProps(deps: TargetDeps): ActorProps<TargetMessage> {
-  const life: TargetLife = { hasMoved: false };
+  const life: TargetLife = { hasMoved: false, sinceMs: deps.sinceMs };
   return {
     kind: 'target',
     create: () => new TargetBehavior(deps, life),
