@@ -1,11 +1,12 @@
 /** The node's memory limit, and the default budgets that follow from it. */
 import { totalmem } from 'node:os';
+import { cgroupMemoryBytes } from './cgroup_memory.ts';
 
 /** The configured limit, else the cgroup's; Infinity where there is neither. */
 function memoryCapBytes(configuredBytes: number): number {
   if (configuredBytes > 0) return configuredBytes;
-  const bytes = process.constrainedMemory();
-  return bytes > 0 && bytes < totalmem() ? bytes : Number.POSITIVE_INFINITY;
+  const bytes = cgroupMemoryBytes();
+  return bytes < totalmem() ? bytes : Number.POSITIVE_INFINITY;
 }
 
 /** Without a cap, the machine's memory is the limit. */
