@@ -122,7 +122,11 @@ class TargetBehavior implements Behavior<TargetMessage> {
     const { intervalMs } = this.#deps;
     const nowMs = context.clock.nowMs();
     const isEarly = lastMs > nowMs && lastMs - nowMs < intervalMs;
-    const scheduledMs = nextScrapeMs(isEarly ? lastMs : Math.min(nowMs, sinceMs), intervalMs, this.#deps.offsetMs);
+    const scheduledMs = nextScrapeMs(
+      isEarly ? lastMs : Math.min(nowMs, sinceMs),
+      intervalMs,
+      this.#deps.offsetMs,
+    );
     context.startTimer('scrape', Math.max(0, scheduledMs - nowMs), { type: 'scrape', scheduledMs });
   }
 

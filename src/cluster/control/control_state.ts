@@ -116,7 +116,7 @@ export class ControlState {
         return this.#changeInSync(command);
       case 'diskLost':
         if (this.table?.version !== command.version) return [];
-        return this.#changeShards((entry) => withoutDisk(entry, command.nodeId));
+        return this.#changeShards((entry) => withoutDisk(entry, command.nodeId, this.version > version04));
       case 'powerLost':
         return this.#changeShards((entry) => withoutPower(entry, command.nodeId));
       case 'shardsDamaged': {

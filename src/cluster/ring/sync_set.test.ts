@@ -82,6 +82,8 @@ test('a node that lost its disk leaves the in-sync set, and its changes in fligh
   assert.deepEqual(withoutDisk(held, 'b'), { ...held, epoch: 4, replicas: ['a', 'c'], inSync: ['a'] });
   const moved = { owner: 'b', epoch: 4, replicas: ['b', 'c'], inSync: ['b'], holders: ['d'] };
   assert.deepEqual(withoutDisk(held, 'a'), moved);
+  assert.deepEqual(withoutDisk(entry, 'a', true), { ...moved, replicas: ['b', 'a', 'c'], holders: [] });
+  assert.deepEqual(withoutDisk(held, 'a', true), moved);
   assert.deepEqual(withoutDisk(held, 'd'), entry);
   assert.equal(withoutDisk(held, 'e'), held);
   const alone = { ...entry, inSync: ['a'], holders: ['d'] };

@@ -48,8 +48,10 @@ export function withLastLeave(before: ShardEntry | undefined, next: ShardEntry, 
  * The entry after a node has lost its disk: the next in-sync replica owns the shard. If there is none, the other
  * replicas may have most of the data, so they get pending handoffs and one of those nodes owns the shard. Without
  * any, the shard is unowned. If the node was a replica, the epoch grows, which cancels its changes in flight.
+ *
+ * With `keepsPlace`, the node stays a replica where another has everything. Placing it anew could move a shard between other nodes.
  */
-export function withoutDisk(entry: ShardEntry, nodeId: string): ShardEntry {
+export function withoutDisk(entry: ShardEntry, nodeId: string, keepsPlace = false): ShardEntry {
   const without = (nodes: readonly string[]): string[] => nodes.filter((id) => id !== nodeId);
   const [replicas, inSync, holders] = [entry.replicas, entry.inSync, entry.holders].map(without) as [
     string[],
@@ -61,10 +63,11 @@ export function withoutDisk(entry: ShardEntry, nodeId: string): ShardEntry {
   const left = inSync.length > 0 ? holders : [...new Set([...holders, ...replicas])];
   const owner = entry.owner === nodeId ? (inSync[0] ?? left[0] ?? '') : entry.owner;
   if (owner === '') return { owner, epoch: entry.epoch + 1, replicas: [], inSync: [], holders: [] };
+  const stays = keepsPlace && inSync.length > 0 && entry.holders.length === 0;
   return {
     owner,
     epoch: entry.epoch + 1,
-    replicas: [...new Set([owner, ...replicas])],
+    replicas: [...new Set([owner, ...(stays ? entry.replicas : replicas)])],
     inSync: [...new Set([owner, ...inSync])],
     holders: left.filter((id) => id !== owner),
   };

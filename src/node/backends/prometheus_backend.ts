@@ -216,7 +216,8 @@ export class NodeBackend implements PrometheusBackend {
     { selectors, fromMs, toMs, limit = 0, scope, ...options }: SelectorsRequest,
     signal: AbortSignal,
   ): Promise<Reply> {
-    const partialResponse = !options.refusesPartial && (options.partialResponse ?? this.#deps.partialResponse);
+    const partialResponse =
+      !options.refusesPartial && (options.partialResponse ?? this.#deps.partialResponse);
     const spec = { what, label, selectors, fromMs, toMs, limit, partialResponse, scope };
     return this.#withInfos(this.#parts.queries.lookup(spec, signal, options));
   }

@@ -174,7 +174,8 @@ export class Handoff {
     if (this.#view.isProvisional || this.#view.isSplitting) return;
     await this.#declare();
     const isDue = (shard: number): boolean =>
-      this.#hasLiveOwner(shard) && (this.#isHolder(shard) ? !this.#isGiven(shard) : this.#offered.has(shard) || this.#isLeftover(shard));
+      this.#hasLiveOwner(shard) &&
+      (this.#isHolder(shard) ? !this.#isGiven(shard) : this.#offered.has(shard) || this.#isLeftover(shard));
     const shards = [...this.#view.table.shards.keys()].filter((shard) => this.#hosted.isMine(shard));
     const waiting = shards.filter(isDue).values();
     const giveSome = async (): Promise<void> => {

@@ -59,7 +59,7 @@ export const dataMutations: readonly Mutation[] = [
   ),
   broken('stays in sync without its disk', {
     file: 'control/control_state.ts',
-    find: 'withoutDisk(entry, command.nodeId)',
+    find: 'withoutDisk(entry, command.nodeId, this.version > version04)',
     replace: 'entry',
   }),
   broken('stays in sync without what it had not synced', {
