@@ -2,7 +2,7 @@
  * The cluster module's facade over gossip, the Raft group and the transport. It provides the members, the leader, the
  * shard table, calls to peers, and Raft proposals.
  */
-import { delay, Problems } from '../lib/base/index.ts';
+import { Problems } from '../lib/base/index.ts';
 import type { PlacementRule } from '../lib/model/index.ts';
 import { type Calls, PeerClient } from '../lib/rpc/index.ts';
 import { type ClusterVersion, clusterVersions, oldestVersion } from './control/cluster_version.ts';
@@ -36,7 +36,7 @@ import type { Group } from './raft/bootstrap_types.ts';
 import { defaultRaftOptions } from './raft/options.ts';
 import { RaftGroup, type RaftGroupHooks } from './raft_group.ts';
 import type { ShardTable } from './ring/shard_table.ts';
-import { founderListensMs } from './seed_calls.ts';
+import { listenForCluster } from './seed_calls.ts';
 import { StartAnnouncer } from './start_announcer.ts';
 import type { ClusterStorage } from './storage/level_storage.ts';
 import { openClusterStorage } from './storage/recovery.ts';
@@ -442,17 +442,9 @@ export class ClusterNode {
           hasUnlistedData: unlisted.isThere,
           lacksState: disk.isFresh || !group.node.hadTableAtStart,
         });
-      const mayFound = group.node.groupId === undefined && this.#options.join.length === 0;
-      const listened = mayFound && this.#options.expect <= 1 ? delay(clock, founderListensMs) : undefined;
+      const isCalled = listenForCluster(this.#options, group.node, admission, this.#deps);
       await announcer.announceUntil(this.#deps.ready, meta(), pool);
-      await listened;
-      if (mayFound && admission.caller !== undefined) {
-        log.warn(
-          { from: admission.caller },
-          'A cluster is calling this node; joining it instead of founding a new one',
-        );
-        group.node.awaitExistingGroup();
-      }
+      if (await isCalled()) group.node.awaitExistingGroup();
       const membership = new Membership(
         meta(),
         this.#options.join,

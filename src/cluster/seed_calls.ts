@@ -2,11 +2,29 @@
  * A cluster that grew from one node has a member without seeds. If that loses its disk, only a call tells it that it must not
  * found a cluster of its own. So it listens for a moment at its start, and the others call unreachable seeds more often than that.
  */
-import type { Clock, Timer } from '../lib/base/index.ts';
+import { type Clock, delay, type Logger, type Timer } from '../lib/base/index.ts';
+import type { ClusterOptions } from './options.ts';
 
 const callEveryMs = 200;
 /** Counted from when the node listens, so most of it passes while its workers start. */
-export const founderListensMs: number = 4 * callEveryMs;
+const founderListensMs = 4 * callEveryMs;
+
+/** Call once the node listens. The result resolves with whether it has to join the cluster of a caller. */
+export function listenForCluster(
+  { join, expect }: ClusterOptions,
+  { groupId }: { readonly groupId: string | undefined },
+  admission: { readonly caller: string | undefined },
+  { clock, log }: { readonly clock: Clock; readonly log: Logger },
+): () => Promise<boolean> {
+  if (groupId !== undefined || join.length > 0 || expect > 1) return async () => false;
+  const listened = delay(clock, founderListensMs);
+  return async () => {
+    await listened;
+    const { caller: from } = admission;
+    if (from !== undefined) log.warn({ from }, 'A cluster is calling this node; joining it');
+    return from !== undefined;
+  };
+}
 
 export class SeedCalls {
   /** As last resolved. */
