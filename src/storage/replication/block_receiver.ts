@@ -20,6 +20,10 @@ export function warnUnstored(log: Logger, shard: number, error: unknown): void {
   log.warn({ shard, err: errorText(error) }, 'Failed to store replicated samples');
 }
 
+/** For a block from the owner: see `BlockRoute.record`. */
+export const blockOriginOf = ({ place }: ReplicaFrame): NonNullable<BlockOptions['origin']> =>
+  place === undefined ? {} : place.index === 0 ? 'earlier' : 'later';
+
 export class BlockReceiver {
   readonly #store: ShardStore;
   readonly #deps: Deps;

@@ -2,7 +2,7 @@
 
 import { ByteReader, type Logger } from '../../lib/base/index.ts';
 import { type BlockCopy, hasStamp, readStampVector, type ShardStore } from '../tsdb/index.ts';
-import { BlockReceiver, warnUnstored } from './block_receiver.ts';
+import { BlockReceiver, blockOriginOf, warnUnstored } from './block_receiver.ts';
 import { blockKinds, type FrameStatus, type ReplicaFrame } from './frames.ts';
 import { type InboundDeps, InboundStream } from './inbound_stream.ts';
 
@@ -44,7 +44,7 @@ export class FrameReceiver {
     let isUnknown = false;
     for (const frame of frames) {
       if (blockKinds.has(frame.kind))
-        status = await this.#blocks.take(frame, 0, { origin: frame.place === undefined ? {} : 'none' });
+        status = await this.#blocks.take(frame, 0, { origin: blockOriginOf(frame) });
       else if (frame.kind === 'begin') isUnknown = !this.#begin(frame) || isUnknown;
       else {
         // A later frame may begin the next stream, so the rest is read anyway.

@@ -105,11 +105,12 @@ export class ReplicaPeer {
   sendBlock(
     follower: Follower,
     copy: BlockCopy,
-    route: Pick<BlockRoute, 'isOver' | 'budget'>,
+    route: Pick<BlockRoute, 'isOver' | 'budget' | 'record'>,
   ): Promise<Delivery> {
     const { view } = this.#deps;
-    const [lastDeletion, isStamped] = [view.deletions.appliedTo(copy), view.hasVersion('0.5')];
-    return sendBlock(copy, { ...follower, ...route, lastDeletion, isStamped }, this.#deps);
+    const lastDeletion = view.deletions.appliedTo(copy);
+    const record = view.hasVersion('0.5') ? route.record : undefined;
+    return sendBlock(copy, { ...follower, ...route, lastDeletion, record }, this.#deps);
   }
 
   expect(follower: Follower, bytes: number, isWholeShard: boolean): void {

@@ -249,6 +249,7 @@ class ShardActor implements Behavior<ReplicaMessage>, RunningReplica {
   #compare({ shard, purpose, stamps }: Probe): ProbeResult {
     const { syncSource: source, syncTarget: target } = this.#store;
     const own = purpose === 'handoff' && this.#deps.view.owns(shard) ? target.ownStamp(true) : undefined;
+    if (!this.#deps.view.owns(shard)) target.stopExpectingRecord();
     const isAhead = source.missing(stamps) !== undefined;
     if (isAhead && purpose === 'follow') this.#deps.onAhead(shard);
     return { stamps: new Map(source.stamps), isAhead, own };
@@ -263,7 +264,10 @@ class ShardActor implements Behavior<ReplicaMessage>, RunningReplica {
     if (view.table.version > 0 && view.hasVersion('0.5')) syncTarget.startStamping();
     if (syncTarget.isStamping && !this.#isStamping) this.#dispatch({ type: 'stamping' });
     this.#isStamping = syncTarget.isStamping;
-    if (sampleEpoch(this.state.entry) !== view.sampleEpoch(shard)) syncTarget.endWriter();
+    if (sampleEpoch(this.state.entry) !== view.sampleEpoch(shard)) {
+      syncTarget.endWriter();
+      syncTarget.stopExpectingRecord();
+    }
     this.#dispatch({ type: 'cluster', cluster: view.state, inheritedEpoch: inheritedEpochs.get(shard) });
     // An idle follower needs its peer's ticks too.
     for (const node of this.state.followers?.keys() ?? []) this.#deps.peer(node);
@@ -400,7 +404,7 @@ class ShardActor implements Behavior<ReplicaMessage>, RunningReplica {
       const [peer, { progress }] = [this.#deps.peer(follower.node), follower];
       const isOver = (): boolean => follower.isClosed || !isAwaited(this.state, follower);
       const budget = (bytes: number): Promise<void> => peer.budget(follower, { cargo: 'blocks', bytes });
-      const delivery = await peer.sendBlock(follower, copy, { isOver, budget });
+      const delivery = await peer.sendBlock(follower, copy, { isOver, budget, record: 'later' });
       if (delivery === 'ok' || delivery === 'hasBlock') {
         if (progress.name !== 'idle') streams.add(progress.stream);
       } else if (isAwaited(this.state, follower))

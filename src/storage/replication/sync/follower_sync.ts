@@ -92,7 +92,11 @@ export class FollowerSync implements SyncRoute {
   async sendBlock(copy: BlockCopy): Promise<void> {
     const { peer, follower } = this.#deps;
     const budget = (bytes: number): Promise<void> => this.#budget('blocks', bytes);
-    const delivery = await peer.sendBlock(follower, copy, { isOver: () => this.isOver(), budget });
+    const delivery = await peer.sendBlock(follower, copy, {
+      isOver: () => this.isOver(),
+      budget,
+      record: 'earlier',
+    });
     if (delivery !== 'hasBlock') this.#assertStored(delivery);
   }
 

@@ -21,8 +21,8 @@ export interface BlockRoute {
   readonly placedSince?: number;
   /** The last deletion that was applied to the block. */
   readonly lastDeletion: number;
-  /** The block belongs to a stream with stamps, which brings the record that stands for it. */
-  readonly isStamped?: boolean;
+  /** When a stream with stamps brings the record that stands for the block. Its frames have the index 0 or 1. */
+  readonly record?: 'earlier' | 'later' | undefined;
   /** The node no longer needs the block. */
   readonly isOver: () => boolean;
   /** Resolves when the rate limit allows this many bytes. */
@@ -41,7 +41,7 @@ export async function sendBlock(copy: BlockCopy, route: BlockRoute, deps: BlockD
   const target = { shard, epoch, stream: deps.random.below(2 ** 47) };
   const prefix =
     placedSince === undefined ? [] : [{ ...frameOf(target, 'handOver'), dataEpoch: placedSince }];
-  const place = route.isStamped === true ? { index: 0 } : undefined;
+  const place = route.record && { index: route.record === 'earlier' ? 0 : 1 };
   const send = (kind: ReplicaFrame['kind'], all: readonly Uint8Array[]): Promise<Delivery> => {
     const frames = all.map((bytes) => ({ ...frameOf(target, kind, bytes, lastDeletion), place }));
     return sendBulk(node, [...prefix, ...frames], route.isOver, deps);

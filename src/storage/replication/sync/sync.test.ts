@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { clusterVersions } from '../../../cluster/index.ts';
+import { CodedError } from '../../../lib/base/index.ts';
 import { FloatHistogram, Labels, Matcher, MatchType, WriteBatchBuilder } from '../../../lib/model/index.ts';
 import { batchOf } from '../../tsdb/testing/fixtures.ts';
 import { beginMs, Pair } from '../testing/pair.ts';
@@ -136,6 +137,23 @@ test('a replica hands off the records that its owner lacks before it is caught u
   assert.equal(await pair.handOff(), 1);
   await pair.assertCaughtUp();
   assert.deepEqual([await pair.samplesOfA(), await pair.handOff()], [[81, 81], 0]);
+});
+
+test('a block that the owner passed on and never stored is handed off to it', async (context) => {
+  const [pair, other] = [await Pair.open(context), (await Pair.open(context)).stores[1]];
+  const old = batchOf([{ __name__: 'c' }, beginMs - 7_200_000, 1]);
+  await other.append(old, { epoch: 1, nowMs: beginMs, bypassOutOfOrder: true });
+  await other.flushHead();
+  const full = context.mock.method(pair.stores[0], 'receiveBlock', async () => {
+    throw new CodedError('unavailable', 'no room');
+  });
+  for await (const copy of other.copyBlocks(0, beginMs - 1)) await assert.rejects(pair.addBlock(copy));
+  full.mock.restore();
+  await pair.miss();
+  await pair.pass(1_000);
+  await pair.handOff();
+  await pair.assertCaughtUp();
+  assert.equal((await pair.stores[0].select(named('c'), 0, beginMs)).length, 1);
 });
 
 test('at the upgrade, a replica adopts the stamps of its owner without a copy, even if it is behind', async (context) => {

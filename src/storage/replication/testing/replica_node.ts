@@ -18,7 +18,13 @@ export type Peer = (frames: readonly ReplicaFrame[], payload: Uint8Array) => Pro
 /** For a fake store, which has nothing to sync. */
 export const syncWithoutData: object = {
   barrier: () => Promise.resolve(),
-  syncTarget: { isStamping: true, startStamping: () => {}, endWriter: () => {}, ownStamp: () => undefined },
+  syncTarget: {
+    isStamping: true,
+    startStamping: () => {},
+    endWriter: () => {},
+    stopExpectingRecord: () => {},
+    ownStamp: () => undefined,
+  },
   syncSource: {
     stamps: new Map(),
     missing: () => undefined,

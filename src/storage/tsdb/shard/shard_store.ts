@@ -70,8 +70,8 @@ export interface AppendOptions {
 export interface BlockOptions {
   /** Gets the block before it becomes readable, and may reject it. */
   readonly passOn?: PassOn | undefined;
-  /** Of the record that stands for the block. Default `own`. `none`: the sender's stream brings that record. */
-  readonly origin?: RecordOrigin | 'none';
+  /** Of the record that stands for the block. Default `own`. The sender's stream has brought it `earlier`, or brings it `later`. */
+  readonly origin?: RecordOrigin | 'earlier' | 'later';
 }
 
 /** Forwards a block to the other replicas. */

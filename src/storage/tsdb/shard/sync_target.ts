@@ -3,6 +3,7 @@ import type { ByteWriter } from '../../../lib/base/index.ts';
 import type { PastChanges } from '../../../lib/model/index.ts';
 import type { BlockHeader } from '../block/block_header.ts';
 import type { BlockSet } from '../block/block_set.ts';
+import { StoreError } from '../errors.ts';
 import type { GroupCommit } from '../group_commit.ts';
 import type { TimeRange } from '../integrity/incident.ts';
 import type { HeadStore } from '../memory/head_store.ts';
@@ -106,19 +107,33 @@ export class SyncTarget {
     if (arriving !== undefined) this.#mark(arriving, {}).catch(() => undefined);
   }
 
+  /** An owner passes a block on before it stores it. If its record never follows, only this replica may have the block. */
+  stopExpectingRecord(): void {
+    const { arriving } = this.#deps.log.stamps;
+    if (arriving === undefined) return;
+    try {
+      this.markBlocks(arriving, {}).catch(() => undefined);
+    } catch (error) {
+      // The range stays noted, for the next call or the next start.
+      if (!(error instanceof StoreError)) throw error;
+    }
+  }
+
   /** To be awaited before a block is added that `logBlock` will be called for. */
-  expectBlock(header: BlockHeader): Promise<void> | undefined {
+  expectBlock(header: BlockHeader, isPassedOn: boolean): Promise<void> | undefined {
     const { log } = this.#deps;
     if (!log.stamps.isStarted) return undefined;
+    if (isPassedOn) this.stopExpectingRecord();
     log.stamps.noteArriving(rangeOf(header));
     return log.settled();
   }
 
   /** To be called in the step in which the block is added. Failures show at the next barrier. */
-  logBlock(header: BlockHeader, origin: RecordOrigin, replicate: Replicate | undefined): void {
+  logBlock(header: BlockHeader, origin: RecordOrigin | 'later', replicate: Replicate | undefined): void {
     const { log, payload } = this.#deps;
+    if (origin === 'later' && log.stamps.arriving !== undefined) return;
     const blockRange = rangeOf(header);
-    this.#mark(blockRange, origin).catch(() => undefined);
+    this.#mark(blockRange, origin === 'later' ? {} : origin).catch(() => undefined);
     replicate?.(copyOf(payload), { isLogged: true, stamp: log.stamps.lastOwn, blockRange })?.catch(
       () => undefined,
     );

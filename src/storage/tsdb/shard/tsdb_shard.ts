@@ -347,9 +347,10 @@ export class TsdbShard implements ShardStore {
     return receiveBlock(this.#deps, head, passOn, {
       raiseFloor: (floorMs) => this.#changeHead(() => this.#raiseFloor(floorMs)),
       requestMaintenance: () => void this.#deps.requestMaintenance(this),
-      onArriving: (header) => (origin === 'none' ? undefined : this.syncTarget.expectBlock(header)),
+      onArriving: (header) =>
+        origin === 'earlier' ? undefined : this.syncTarget.expectBlock(header, origin === 'later'),
       onStored: (header) => {
-        if (origin !== 'none') this.syncTarget.logBlock(header, origin, this.#replicate);
+        if (origin !== 'earlier') this.syncTarget.logBlock(header, origin, this.#replicate);
         if (header.epoch !== importedEpoch && !this.bucket.isRecalled(header))
           this.observer?.blockReceived(header.minTimeMs, header.maxTimeMs);
       },
