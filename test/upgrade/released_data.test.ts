@@ -88,11 +88,9 @@ for (const archive of archivesSince('0.1.0')) {
       program: currentProgram,
     });
     await assertHistory(first);
-    assert.equal(
-      await first.metric('prometheus_tsdb_blocks_loaded'),
-      clusterShards,
-      'one long block per shard',
-    );
+    // The replica that missed the deletion has a different block, which it may have handed off by now.
+    const extraBlocks = Number(await first.metric('prometheus_tsdb_blocks_loaded')) - clusterShards;
+    assert.ok(extraBlocks === 0 || extraBlocks === 1, `one long block per shard, and ${extraBlocks} more`);
     await second.waitFor(
       'the stored policy',
       async () => (await metricsOfTenant(second, 'shop')) === 'coarse',
