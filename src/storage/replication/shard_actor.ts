@@ -378,7 +378,8 @@ class ShardActor implements Behavior<ReplicaMessage>, RunningReplica {
     const passOn = async (): Promise<void> => {
       this.#hasBlock = hasBlock;
     };
-    const intake = await this.#store.receiveBlock(copy.head, { passOn });
+    await passOn();
+    const intake = await this.#store.receiveBlock(copy.head, { passOn, isAlwaysLogged: true });
     // The followers have applied that deletion to the block, and this replica may not.
     if (copy.lastDeletion !== this.#lastDeletion)
       throw new CodedError(actorErrorCodes.unavailable, 'series were deleted while the block was stored');

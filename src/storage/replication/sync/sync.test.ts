@@ -156,6 +156,18 @@ test('a block that the owner passed on and never stored is handed off to it', as
   assert.equal((await pair.stores[0].select(named('c'), 0, beginMs)).length, 1);
 });
 
+test('a block that the owner has already is offered to a replica that was down when it was added again', async (context) => {
+  const pair = await Pair.open(context);
+  for (const store of pair.stores) await store.flushHead();
+  pair.second = 7_200;
+  await pair.scrape(1);
+  await pair.miss(async () => {
+    for await (const copy of pair.stores[0].copyBlocks(0, Infinity)) await pair.addBlock(copy);
+  });
+  await pair.assertCaughtUp();
+  assert.deepEqual(pair.counts('block', 'blockEnd'), [1, 0]);
+});
+
 test('at the upgrade, a replica adopts the stamps of its owner without a copy, even if it is behind', async (context) => {
   for (const isBehind of [false, true]) {
     const pair = await Pair.open(context, version04);

@@ -1,7 +1,7 @@
 /** Adds a block from another replica, an import or a restore to a shard. */
 import type { Clock } from '../../../lib/base/index.ts';
 import type { PastChanges } from '../../../lib/model/index.ts';
-import type { BlockIntake } from '../block/block_copy.ts';
+import { type BlockIntake, readHead } from '../block/block_copy.ts';
 import type { BlockHeader } from '../block/block_header.ts';
 import type { BlockSet } from '../block/block_set.ts';
 import { blocksOfDayMax, compactedBlockRangeMs, importedEpoch } from '../block/limits.ts';
@@ -23,6 +23,8 @@ interface ReceivingShard {
   /** Resolves when a crash can no longer leave the block unnoticed. */
   onArriving(header: BlockHeader): Promise<void> | undefined;
   onStored(header: BlockHeader): void;
+  /** The shard has the same block. */
+  onKnown(header: BlockHeader): void;
   requestMaintenance(): void;
 }
 
@@ -36,7 +38,7 @@ export async function receiveBlock(
   // A deletion that is not on the disk yet would be applied to this block after a crash.
   if (deps.blocks.copies.lastDeletion > 0) deps.commit.assertReady();
   const { blocks, pastChanges, clock } = deps;
-  return blocks.receive(head, {
+  const intake = await blocks.receive(head, {
     before: async (header, copy) => {
       const { startMs, lengthMs, maxTimeMs, epoch } = header;
       await passOn?.(copy);
@@ -62,4 +64,6 @@ export async function receiveBlock(
       if (ofDay.length >= blocksOfDayMax) shard.requestMaintenance();
     },
   });
+  if (intake === undefined) shard.onKnown(readHead(head));
+  return intake;
 }

@@ -72,6 +72,8 @@ export interface BlockOptions {
   readonly passOn?: PassOn | undefined;
   /** Of the record that stands for the block. Default `own`. The sender's stream has brought it `earlier`, or brings it `later`. */
   readonly origin?: RecordOrigin | 'earlier' | 'later';
+  /** Logs that record even if the block is here already: a lagging replica may have dropped its own for the bucket's. */
+  readonly isAlwaysLogged?: boolean;
 }
 
 /** Forwards a block to the other replicas. */

@@ -341,7 +341,7 @@ export class TsdbShard implements ShardStore {
 
   receiveBlock(
     head: Uint8Array,
-    { passOn, origin = 'own' }: BlockOptions = {},
+    { passOn, origin = 'own', isAlwaysLogged }: BlockOptions = {},
   ): Promise<BlockIntake | undefined> {
     if (this.isRetired) return Promise.reject(splitError());
     return receiveBlock(this.#deps, head, passOn, {
@@ -349,6 +349,8 @@ export class TsdbShard implements ShardStore {
       requestMaintenance: () => void this.#deps.requestMaintenance(this),
       onArriving: (header) =>
         origin === 'earlier' ? undefined : this.syncTarget.expectBlock(header, origin === 'later'),
+      onKnown: (header) =>
+        isAlwaysLogged ? this.syncTarget.logBlock(header, 'own', this.#replicate) : undefined,
       onStored: (header) => {
         if (origin !== 'earlier') this.syncTarget.logBlock(header, origin, this.#replicate);
         if (header.epoch !== importedEpoch && !this.bucket.isRecalled(header))
