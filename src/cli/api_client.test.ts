@@ -1,5 +1,8 @@
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
@@ -7,7 +10,7 @@ import { hashSync } from 'bcryptjs';
 import type { FastifyInstance } from 'fastify';
 import { silentLogger } from '../lib/base/index.ts';
 import { listen, WebSettings } from '../server/web/index.ts';
-import { ApiClient, type QueriedNode } from './api_client.ts';
+import { ApiClient, type QueriedNode, splitUrls } from './api_client.ts';
 
 const certificates = join(import.meta.dirname, '../server/web/testing/tls');
 
@@ -63,4 +66,35 @@ test('a password in a URL is in no error', async () => {
     assert.doesNotMatch(message, /secret/);
     return /connection refused/.test(message);
   });
+});
+
+test('of several nodes, a ready one is used, and only a read is repeated on another', async (context) => {
+  const start = async (name: string, readiness: number) => {
+    const node = { url: '', posts: 0, diesAtRequest: false, isDead: false };
+    const server = createServer((request, response) => {
+      const isProbe = request.url === '/-/ready';
+      if (request.method === 'POST') node.posts++;
+      node.isDead ||= node.diesAtRequest && !isProbe;
+      if (node.isDead) request.destroy();
+      else response.writeHead(isProbe ? readiness : 200).end(JSON.stringify(name));
+    }).listen(0, '127.0.0.1');
+    await once(server, 'listening');
+    context.after(() => server.close());
+    node.url = `127.0.0.1:${(server.address() as AddressInfo).port}`;
+    return node;
+  };
+  const [starting, a, b] = await Promise.all([start('starting', 503), start('a', 200), start('b', 200)]);
+  const client = await ApiClient.open({ url: ['127.0.0.1:2', starting.url, a.url, b.url].join() });
+  context.after(() => client.close());
+  const read = async (): Promise<unknown> => (await client.ask('GET', 'x', 5_000)).json;
+  assert.equal(await read(), 'a');
+  a.diesAtRequest = true;
+  assert.equal(await read(), 'b');
+  b.diesAtRequest = true;
+  await assert.rejects(client.ask('POST', 'x', 5_000), /no response/);
+  assert.equal(starting.posts, 0);
+  assert.equal(await read(), 'starting');
+  starting.isDead = true;
+  await assert.rejects(read(), /^Error: (no response from [^;]+(; |$)){4}/);
+  assert.deepEqual(splitUrls('http://u:a,b@one, http://u:c@two,'), ['http://u:a,b@one', 'http://u:c@two']);
 });

@@ -149,3 +149,28 @@ event_recorder:
   );
   assert.match((await check('alertmanager', recorder)).out, /WARNING: .*event_recorder.*no effect.*SUCCESS/s);
 });
+
+test('PrometheusRule objects are checked at their own lines, but refused in rule_files', async () => {
+  const object = (expr: string): string =>
+    `apiVersion: monitoring.coreos.com/v1\nkind: PrometheusRule\nmetadata: {name: a}\nspec:\n  groups: [{name: g, rules: [{record: a, expr: ${expr}}]}]\n`;
+  const good = await file('objects.yml', `---\n${object('up')}---\n${object('1')}`);
+  assert.match((await check('rules', good)).out, /SUCCESS: 2 rules found/);
+  const list = `apiVersion: v1\nkind: List\nitems:\n- ${object('up +').replaceAll('\n', '\n  ')}`;
+  assert.match(
+    (await check('rules', await file('list.yml', list))).error,
+    /list\.yml:8: items\[0\]\.spec.*parse/,
+  );
+  const other = await file('other.yml', 'apiVersion: v1\nkind: ConfigMap\n');
+  assert.match((await check('rules', other)).error, /:2: kind: expected PrometheusRule, got ConfigMap\n$/);
+  const refused = await check('config', await file('with_objects.yml', `rule_files: [${good}]`));
+  assert.match(refused.error, /^ +FAILED: \S+:3: kind: this is a Kubernetes object[^\n]*\n$/);
+});
+
+test('a syntax error in a target file has its file, line and column', async () => {
+  const targets = await file('comma.json', '[\n{"targets": ["a:1"]},\n]');
+  const config = `scrape_configs: [{job_name: j, file_sd_configs: [{files: [${targets}]}]}]`;
+  assert.match(
+    (await check('config', await file('comma.yml', config))).error,
+    /comma\.json.*line 2, column 21: /,
+  );
+});

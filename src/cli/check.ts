@@ -5,7 +5,7 @@ import {
   loadAlertmanagerConfig,
   parseAlertmanagerConfig,
 } from '../alerts/alertmanager/index.ts';
-import { parseRuleFile } from '../alerts/rules/index.ts';
+import { parseNamespaces, parseRuleFile } from '../alerts/rules/index.ts';
 import { errorText } from '../lib/base/index.ts';
 import { ConfigError, findPlace } from '../lib/config/index.ts';
 import {
@@ -34,6 +34,8 @@ export interface CheckOptions {
   readonly compatibility: '3.5' | 'latest';
   /** Names of --enable-feature, by which the rules are judged. */
   readonly enabledFeatures: readonly string[];
+  /** The files are those of `rule_files`, where a node accepts no PrometheusRule objects. */
+  readonly areConfigured?: boolean;
 }
 
 const failedExitCode = 1;
@@ -71,17 +73,17 @@ export async function runCheck(
       output.error(`  FAILED: ${lines.replaceAll('\n', '\n  ')}\n`);
     }
     output.out('\n');
-    exitCode = Math.max(exitCode, await runCheck('rules', ruleFiles, options, output));
+    exitCode = Math.max(
+      exitCode,
+      await runCheck('rules', ruleFiles, { ...options, areConfigured: true }, output),
+    );
   }
   return exitCode;
 }
 
 const checks: Readonly<Record<CheckKind, Check>> = {
   config: checkConfig,
-  rules: async (file, { enabledFeatures }) => {
-    const groups = parseRuleFile(await diskFiles.readText(file), file, ruleFileChecks(enabledFeatures));
-    return { lines: [`SUCCESS: ${groups.reduce((sum, { rules }) => sum + rules.length, 0)} rules found`] };
-  },
+  rules: checkRules,
   alertmanager: checkAlertmanager,
   access: async (file) => {
     const { users } = await loadAccess(file, diskFiles.readText);
@@ -96,6 +98,19 @@ const checks: Readonly<Record<CheckKind, Check>> = {
     return { lines: [`SUCCESS: ${file} is a valid web configuration`] };
   },
 };
+
+async function checkRules(file: string, { enabledFeatures, areConfigured }: CheckOptions): Promise<Verdict> {
+  const input = [await diskFiles.readText(file), file, ruleFileChecks(enabledFeatures)] as const;
+  let groups: readonly { readonly rules: readonly unknown[] }[];
+  try {
+    groups = parseRuleFile(...input);
+  } catch (error) {
+    const isObject = error instanceof ConfigError && error.field === 'kind';
+    if (areConfigured || !isObject) throw error;
+    groups = parseNamespaces(...input).flatMap((document) => document.groups);
+  }
+  return { lines: [`SUCCESS: ${groups.reduce((sum, { rules }) => sum + rules.length, 0)} rules found`] };
+}
 
 async function checkConfig(file: string, options: CheckOptions): Promise<Verdict> {
   const { syntaxOnly, compatibility } = options;

@@ -1,10 +1,11 @@
 /** Parses the command line and runs one command. Only that command's code is loaded. */
-import { Command, CommanderError } from 'commander';
+import { CommanderError } from 'commander';
 import { errorText } from '../lib/base/index.ts';
 import { EarlyWorkers, FlagError, normalizeArguments } from '../node/index.ts';
 import { withAlertmanagerAdvice } from './alertmanager_flags.ts';
 import { type CliOutput, type CommandModule, usageExitCode } from './command.ts';
 import { addVersionOption } from './commands/version.ts';
+import { SuggestingCommand } from './suggesting_command.ts';
 
 export type Commands = Readonly<Record<string, () => Promise<CommandModule>>>;
 
@@ -41,7 +42,7 @@ export async function runCli(words: readonly string[], options: CliOptions): Pro
     exitCode = code;
   };
   let usage = '';
-  const program = new Command('torchring')
+  const program = new SuggestingCommand('torchring')
     .description('Prometheus as a cluster: scrape, store, query and page from N equal nodes')
     .exitOverride()
     .configureOutput({

@@ -171,6 +171,11 @@ test('a command line that makes no sense is one line on stderr and exit code 2',
     assert.match(error, /^torchring: [^\n]+\n$/, words.join(' '));
   }
   assert.match((await run('node', '--config.fil=x')).error, /Did you mean --config\.file\?/);
+  assert.match(
+    (await run('node', '--web.listen-adress=:9090')).error,
+    /Did you mean --web\.listen-address\?/,
+  );
+  assert.match((await run('local', '--base-prot=19090')).error, /Did you mean --base-port\?/);
 });
 
 test('help is grouped and exits with 0', async () => {
@@ -219,5 +224,16 @@ test('the newer flags of Prometheus work, or are listed as having no effect', as
   assert.deepEqual(
     parsed.notYetEffective.map((text) => /^--(.*):/.exec(text)?.[1]),
     names,
+  );
+});
+
+test('local passes the flags of a node on, with or without --', async () => {
+  const words =
+    '--web.enable-admin-api --nodes=2 --workers 1 --web.enable-lifecycle=false -- --log.level=debug';
+  const { local } = await run('local', ...words.split(' '));
+  assert.equal(local?.nodes, 2);
+  assert.equal(
+    local?.extraArguments.join(' '),
+    '--web.enable-admin-api --workers=1 --no-web.enable-lifecycle --log.level=debug',
   );
 });

@@ -5,21 +5,20 @@
  */
 import { mkdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { delay, systemClock } from '../lib/base/index.ts';
+import { systemClock } from '../lib/base/index.ts';
 import { addDemoSilence, prepareDemo } from './local/demo.ts';
-import { type LocalNode, type LocalOptions, localNodes } from './local/layout.ts';
+import { type LocalOptions, localNodes } from './local/layout.ts';
 import { startMachineExporter } from './local/machine.ts';
 import { portProblem } from './local/ports.ts';
 import { exitOf, lastWords, program, type RunningNode, startNode, stopAll } from './local/processes.ts';
 import { ensureSecretFile } from './local/secret.ts';
-import { exampleQuery, lookAtCluster, type Readiness } from './local/wait.ts';
+import { exampleQuery, lookAtCluster, type Readiness, waitUntilReady } from './local/wait.ts';
 
-const startDeadlineMs = 60_000;
+const demoTargetsDeadlineMs = 60_000;
 /** Targets of the user's own configuration may be down, or none: they are waited for no longer than this. */
 const ownTargetsDeadlineMs = 10_000;
 /** The exit code when a node could not start. */
 const exitRefused = 2;
-const lookIntervalMs = 500;
 
 function print(line: string): void {
   process.stdout.write(`${line}\n`);
@@ -30,28 +29,6 @@ function shellWords(words: readonly string[]): string {
   return words
     .map((word) => (/^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`))
     .join(' ');
-}
-
-/**
- * Waits until every node is ready and one leads, and for some time until all targets are up; undefined when the
- * time is over.
- */
-async function waitUntilReady(
-  nodes: readonly LocalNode[],
-  targetsDeadlineMs: number,
-  stop: AbortSignal,
-): Promise<Readiness | undefined> {
-  const startedMs = systemClock.monotonicMs();
-  for (;;) {
-    const seen = await lookAtCluster(nodes);
-    if (seen.ready === nodes.length && seen.securedScheme !== undefined) return seen;
-    const waitedMs = systemClock.monotonicMs() - startedMs;
-    const isScraped = seen.targetsUp > 0 && seen.targetsUp === seen.targets && seen.hasExample;
-    const isReady = seen.ready === nodes.length && seen.leader !== undefined;
-    if (isReady && (isScraped || waitedMs > targetsDeadlineMs)) return seen;
-    if (stop.aborted || waitedMs > startDeadlineMs) return undefined;
-    await delay(systemClock, lookIntervalMs, stop);
-  }
 }
 
 function printWelcome(running: readonly RunningNode[], seen: Readiness, options: LocalOptions): void {
@@ -135,10 +112,16 @@ export async function runLocal(given: LocalOptions): Promise<number> {
   });
   for (const one of running) watchForDeath(one, stop.signal);
 
-  const targetsDeadlineMs = options.configFile === undefined ? startDeadlineMs : ownTargetsDeadlineMs;
-  const seen = await waitUntilReady(nodes, targetsDeadlineMs, stop.signal).catch((error: unknown) => {
-    if (stop.signal.aborted) return undefined;
-    throw error;
+  const allGone = Promise.all(running.map(({ child }) => exitOf(child)));
+  const gone = new AbortController();
+  void allGone.then(() => gone.abort());
+  const seen = await waitUntilReady({
+    nodeCount: nodes.length,
+    targetsDeadlineMs: options.configFile === undefined ? demoTargetsDeadlineMs : ownTargetsDeadlineMs,
+    look: () => lookAtCluster(nodes),
+    report: (text) => print(`${text}. The logs are in ${options.dataPath}`),
+    clock: systemClock,
+    stop: AbortSignal.any([stop.signal, gone.signal]),
   });
   isStarting = false;
   if (refused !== undefined) {
@@ -148,10 +131,6 @@ export async function runLocal(given: LocalOptions): Promise<number> {
   }
   if (seen?.leader !== undefined && demo?.hasAlerts && nodes[0] !== undefined) await addDemoSilence(nodes[0]);
   if (seen !== undefined) printWelcome(running, seen, options);
-  else if (!stop.signal.aborted) {
-    print(`The cluster is not ready after ${startDeadlineMs / 1000} s; see the logs in ${options.dataPath}.`);
-  }
-  const allGone = Promise.all(running.map(({ child }) => exitOf(child)));
   await Promise.race([stopped, allGone]);
   const onItsOwn = !stop.signal.aborted;
   stop.abort();

@@ -6,7 +6,7 @@ export const basePortDefault = 9090;
 
 export const urlOption: readonly [string, string, string] = [
   '--url <url>',
-  'HTTP address of any node.',
+  'HTTP address of any node, or several separated by commas.',
   `http://localhost:${basePortDefault}`,
 ] as const;
 

@@ -27,8 +27,8 @@ export async function warnOfPolicy(
   const warn = (text: string): void => output.out(`  WARNING: ${file}: ${text}\n`);
   minuteWarnings(policy).forEach(warn);
   if (url === undefined) return;
-  const nodes = url.split(',').map((one) => queriedNode({ ...access, url: one }));
-  for (const limit of policy.seriesLimits ?? []) (await limitWarnings(limit, nodes)).forEach(warn);
+  const node = queriedNode({ ...access, url });
+  for (const limit of policy.seriesLimits ?? []) (await limitWarnings(limit, node)).forEach(warn);
 }
 
 function minuteWarnings({ retention = [], downsampling = [] }: Policy): string[] {
@@ -48,24 +48,20 @@ function minuteWarnings({ retention = [], downsampling = [] }: Policy): string[]
     );
 }
 
-async function limitWarnings(limit: SeriesLimit, nodes: readonly QueriedNode[]): Promise<string[]> {
+async function limitWarnings(limit: SeriesLimit, node: QueriedNode): Promise<string[]> {
   const entry = `max_series ${limit.maxSeries} for ${scopeText([limit.match])}`;
-  let failure: unknown;
-  for (const node of nodes) {
-    try {
-      const groups = await exceedingGroups(limit, node);
-      const lines = groups.slice(0, groupsListedMax).map(({ metric, value }) => {
-        const group = limit.per.length === 0 ? 'it matches' : `${Labels.fromRecord(metric)} has`;
-        return `${entry} is already exceeded: ${group} ${value[1]} series, so new ones would be refused`;
-      });
-      return groups.length > lines.length
-        ? [...lines, `${entry} is exceeded by ${groups.length} groups in all`]
-        : lines;
-    } catch (error) {
-      failure = error;
-    }
+  try {
+    const groups = await exceedingGroups(limit, node);
+    const lines = groups.slice(0, groupsListedMax).map(({ metric, value }) => {
+      const group = limit.per.length === 0 ? 'it matches' : `${Labels.fromRecord(metric)} has`;
+      return `${entry} is already exceeded: ${group} ${value[1]} series, so new ones would be refused`;
+    });
+    return groups.length > lines.length
+      ? [...lines, `${entry} is exceeded by ${groups.length} groups in all`]
+      : lines;
+  } catch (error) {
+    return [`${entry} could not be checked: ${errorText(error)}`];
   }
-  return [`${entry} could not be checked: ${errorText(failure)}`];
 }
 
 interface CountedGroup {

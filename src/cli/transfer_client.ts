@@ -2,7 +2,7 @@
 
 import { systemClock } from '../lib/base/index.ts';
 import { ClusterApi, type NodeConnection, TransferClient } from '../storage/transfer/index.ts';
-import { ApiClient, type QueriedNode } from './api_client.ts';
+import { ApiClient, type QueriedNode, splitUrls } from './api_client.ts';
 
 /**
  * `node.url` may list several nodes, separated by commas; the next is used when one fails. `onRetry` hears why requests
@@ -16,7 +16,7 @@ export async function openTransfer(
     const client = await ApiClient.open({ ...node, url });
     return { send: (request) => client.exchange(request), close: () => client.close() };
   };
-  const nodes = await Promise.all(node.url.split(',').map(connect));
+  const nodes = await Promise.all(splitUrls(node.url).map(connect));
   const api = new ClusterApi(nodes, { clock: systemClock, onRetry });
   try {
     return await TransferClient.open(api);

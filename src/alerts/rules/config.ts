@@ -10,6 +10,7 @@ import {
 } from '../../lib/config/index.ts';
 import { isValidLabelName, isValidMetricName, tenantProblem } from '../../lib/model/index.ts';
 import type { Confinement } from './confinement.ts';
+import { withObjects, withoutObjects } from './kubernetes_objects.ts';
 import type { PartialDataPolicy } from './types.ts';
 
 const { field, string, int, bool, duration, list, checked, optional } = decode;
@@ -146,18 +147,19 @@ export function parseRuleFile(
   checks: RuleFileChecks,
   options: { readonly ignoreUnknownFields?: boolean } = {},
 ): readonly RuleGroupConfig[] {
+  const decoder = fileDecoder(checks);
   const { groups } = decodeYaml(
     text,
-    fileDecoder(checks),
+    options.ignoreUnknownFields ? decoder : withoutObjects(decoder),
     { file, ...options },
     { namespace: '', groups: [] },
   ).value;
   return groups.map((definition) => ({ ...definition, file }));
 }
 
-/** Reads every document of a rule file, as mimirtool does. Throws ConfigError. */
+/** Reads every document of a rule file, as mimirtool does, and PrometheusRule objects too. Throws ConfigError. */
 export function parseNamespaces(text: string, file: string, checks: RuleFileChecks): RuleNamespace[] {
-  return decodeYamlDocuments(text, fileDecoder(checks), { file });
+  return decodeYamlDocuments(text, withObjects(fileDecoder(checks)), { file }).flat();
 }
 
 /** Reads a single group, as the rules API takes it. Undefined unless the text has exactly one document. Throws ConfigError. */

@@ -12,6 +12,7 @@ import {
 import { counted, Progress, shownBytes } from '../../bulk/migrate/index.ts';
 import { errorText, systemClock } from '../../lib/base/index.ts';
 import type { TransferClient } from '../../storage/transfer/index.ts';
+import { checkFirstWord, sharedBucketWarning } from '../backup_location.ts';
 import {
   addLocation,
   backupOption,
@@ -22,7 +23,7 @@ import {
 } from '../backup_options.ts';
 import type { Cli } from '../command.ts';
 import { withCluster } from '../history_options.ts';
-import { httpConfigOption, type QueriedNodeValues, urlOption, wholeNumber } from '../options.ts';
+import { httpConfigOption, type QueriedNodeValues, queriedNode, urlOption, wholeNumber } from '../options.ts';
 
 interface Values extends LocationValues, QueriedNodeValues {
   readonly full?: boolean;
@@ -42,6 +43,10 @@ const deletionPostponed = 'a backup is running, or was interrupted in the last 1
 
 export function register(program: Command, cli: Cli): void {
   const parent = program.command('backup').description('Back up a running cluster, and manage its backups');
+  parent.hook('preSubcommand', () => {
+    const note = checkFirstWord(parent);
+    if (note !== undefined) cli.error(`${note}\n`);
+  });
   const [urlFlags, , url] = urlOption;
   addLocation(parent.command('create', { isDefault: true }))
     .description('Make a backup; what earlier ones contain is not copied again (the default command)')
@@ -58,11 +63,13 @@ export function register(program: Command, cli: Cli): void {
     )
     .option('--full', 'Read and upload everything again, which replaces damaged blocks.')
     .action((location: string, values: Values) =>
-      withCluster(values, cli, (client, progress) =>
-        withRepository(location, values, (repository) =>
+      withCluster(values, cli, async (client, progress) => {
+        const warning = await sharedBucketWarning(location, queriedNode(values));
+        if (warning !== undefined) progress.say(warning);
+        return withRepository(location, values, (repository) =>
           create(client, { repository, values, progress, cli }),
-        ),
-      ),
+        );
+      }),
     );
   const offline = (name: string, work: (session: Session) => Promise<boolean>): Command =>
     addLocation(parent.command(name)).action(async (location: string, values: Values) => {

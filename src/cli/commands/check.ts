@@ -12,7 +12,7 @@ import { warnOfPolicy } from '../policy_warnings.ts';
 
 const checkDescriptions: Readonly<Record<CheckKind, string>> = {
   config: 'Check prometheus.yml files, and the rule files that they name',
-  rules: 'Check rule files',
+  rules: 'Check rule files or PrometheusRule objects',
   alertmanager: 'Check alertmanager.yml files',
   'web-config': 'Check web configuration files, with the certificates that they name',
   access: 'Check access files',

@@ -1,5 +1,6 @@
 /** The options of `torchring local`. */
-import { type Command, InvalidArgumentError } from 'commander';
+import { type Command, InvalidArgumentError, Option } from 'commander';
+import { flagTable, ignoredFlags } from '../../node/index.ts';
 import type { Cli } from '../command.ts';
 import { allFaults, type Fault } from '../local/faults.ts';
 import { runLocal } from '../local_command.ts';
@@ -27,8 +28,26 @@ function faultList(text: string): Fault[] {
   });
 }
 
+/** Accepts the flags of a node that the command does not have itself, and collects them in `given`. */
+function passNodeFlags(local: Command, given: string[]): void {
+  const own = new Set(local.options.map((option) => option.name()));
+  const flags = [
+    ...Object.values(flagTable).map(({ name, value }) => [name, value === undefined] as const),
+    ...Object.entries(ignoredFlags),
+  ];
+  for (const [name, isSwitch] of flags.filter(([one]) => !own.has(one))) {
+    for (const flag of isSwitch ? [name, `no-${name}`] : [name]) {
+      local.addOption(new Option(isSwitch ? `--${flag}` : `--${flag} <value>`).hideHelp());
+      local.on(`option:${flag}`, (value: string) =>
+        given.push(isSwitch ? `--${flag}` : `--${flag}=${value}`),
+      );
+    }
+  }
+}
+
 export function register(program: Command, cli: Cli, run: typeof runLocal = runLocal): void {
-  program
+  const nodeFlags: string[] = [];
+  const local = program
     .command('local')
     .description('Run a whole cluster on this machine, to try it')
     .option('--nodes <n>', 'Number of nodes.', wholeNumber(1, localNodesMax), localNodesDefault)
@@ -47,8 +66,9 @@ export function register(program: Command, cli: Cli, run: typeof runLocal = runL
       `Run a drill on a throwaway cluster, injecting these faults in turn; default: ${allFaults.join(',')}.`,
       faultList,
     )
-    .argument('[node-flags...]', 'after --: further flags of "torchring node", given to every node')
-    .action(async (extraArguments: readonly string[], values: LocalValues, command: Command) => {
+    .argument('[node-flags...]', 'further flags of "torchring node", given to every node')
+    .action(async (rest: readonly string[], values: LocalValues, command: Command) => {
+      const extraArguments = [...nodeFlags, ...rest];
       const options = {
         nodes: values.nodes,
         basePort: values.basePort,
@@ -63,4 +83,5 @@ export function register(program: Command, cli: Cli, run: typeof runLocal = runL
       const faults = values.drill === true ? allFaults : values.drill;
       cli.setExitCode(await runLocalDrill({ ...options, dataPath, faults }, cli));
     });
+  passNodeFlags(local, nodeFlags);
 }

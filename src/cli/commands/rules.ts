@@ -10,6 +10,7 @@ import { backfillRules } from '../rules/backfill.ts';
 import { loadRules } from '../rules/load.ts';
 import { type PreviewOptions, previewRules } from '../rules/preview.ts';
 import type { ReplayedFile, RuleFile } from '../rules/requests.ts';
+import { deleteRules, getRules, listRules } from '../rules/stored.ts';
 
 type Values = QueriedNodeValues & Omit<ReplayedFile, 'path' | 'text'> & PreviewOptions;
 
@@ -18,15 +19,10 @@ const timeFormats = 'an age such as 7d, a date, RFC 3339 or Unix seconds';
 export function register(program: Command, cli: Cli): void {
   const parent = program
     .command('rules')
-    .description('Preview, load and backfill rules on a running cluster');
+    .description('Preview, load, list, delete and backfill rules on a running cluster');
   const subcommand = (name: string, description: string): Command =>
-    parent
-      .command(name)
-      .description(description)
-      .argument('<file>', 'a rule file')
-      .option(...urlOption)
-      .option(...httpConfigOption)
-      .option('--tenant <name>', 'The tenant that the groups belong to.')
+    addSubcommand(parent, name, description)
+      .argument('<file>', 'a rule file, or PrometheusRule objects')
       .option(
         '--namespace <name>',
         "The groups' namespace; default: the file's namespace field, or its name.",
@@ -48,12 +44,13 @@ export function register(program: Command, cli: Cli): void {
     )
     .option('--json', 'Print the whole result as JSON.')
     .action((path: string, values: Values) =>
-      withNode(path, values, cli, (client, file) => previewRules(client, { ...values, ...file }, cli)),
+      withFile(path, values, cli, (client, file) => previewRules(client, { ...values, ...file }, cli)),
     );
   subcommand('load', 'Create or replace the groups of a file. Requires --web.enable-rules-api').action(
     (path: string, values: Values) =>
-      withNode(path, values, cli, (client, file) => loadRules(client, file, cli)),
+      withFile(path, values, cli, (client, file) => loadRules(client, file, cli)),
   );
+  registerStored(parent, cli);
   subcommand('backfill', "Fill in the history of a file's recording rules. Requires --web.enable-admin-api")
     .requiredOption('--since <time>', `The start: ${timeFormats}.`, parseTime)
     .addOption(time('--until <time>', 'The end. The inputs must have arrived by then.', '1m'))
@@ -67,18 +64,69 @@ export function register(program: Command, cli: Cli): void {
     );
 }
 
+function addSubcommand(parent: Command, name: string, description: string): Command {
+  return parent
+    .command(name)
+    .description(description)
+    .option(...urlOption)
+    .option(...httpConfigOption)
+    .option('--tenant <name>', 'The tenant that the groups belong to.');
+}
+
+function registerStored(parent: Command, cli: Cli): void {
+  type Name = string | undefined;
+  type StoredValues = QueriedNodeValues & { tenant?: string; json?: boolean; position?: number };
+  addSubcommand(parent, 'list', 'List the rules that were loaded through the rules API')
+    .argument('[namespace]', 'default: all')
+    .option('--json', 'Print the whole groups as JSON.')
+    .action((namespace: Name, values: StoredValues) =>
+      withNode(values, cli, (client) => listRules(client, { ...values, namespace }, cli)),
+    );
+  addSubcommand(parent, 'get', 'Print loaded groups as a rule file')
+    .argument('<namespace>', 'as "rules list" shows it')
+    .argument('[group]', 'default: all of the namespace')
+    .action((namespace: string, group: Name, values: StoredValues) =>
+      withNode(values, cli, (client) => getRules(client, { ...values, namespace, group }, cli)),
+    );
+  addSubcommand(parent, 'delete', 'Delete a loaded group, or one of its rules')
+    .argument('<namespace>', 'as "rules list" shows it')
+    .argument('<group>', 'the name of the group')
+    .argument('[rule]', 'the name of an alert or a recorded metric; default: the whole group')
+    .option(
+      '--position <n>',
+      'Which of several rules with that name, as "rules list" shows.',
+      wholeNumber(1, 1e6),
+    )
+    .hook('preAction', (parsed) => {
+      if (parsed.opts<StoredValues>().position !== undefined && parsed.args.length < 3)
+        parsed.error("--position needs the rule's name");
+    })
+    .action((namespace: string, group: string, rule: Name, values: StoredValues) =>
+      withNode(values, cli, (client) => deleteRules(client, { ...values, namespace, group, rule }, cli)),
+    );
+}
+
 /** `work` resolves with the exit code. */
-async function withNode(
+function withFile(
   path: string,
   values: Values,
   cli: Cli,
   work: (client: ApiClient, file: RuleFile) => Promise<number>,
 ): Promise<void> {
+  return withNode(values, cli, async (client) =>
+    cli.setExitCode(await work(client, { ...values, path, text: await diskFiles.readText(path) })),
+  );
+}
+
+async function withNode(
+  values: QueriedNodeValues,
+  cli: Cli,
+  work: (client: ApiClient) => Promise<void>,
+): Promise<void> {
   let client: ApiClient | undefined;
   try {
-    const text = await diskFiles.readText(path);
     client = await ApiClient.open(queriedNode(values));
-    cli.setExitCode(await work(client, { ...values, path, text }));
+    await work(client);
   } catch (error) {
     cli.error(`torchring: ${errorText(error)}\n`);
     cli.setExitCode(1);

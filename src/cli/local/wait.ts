@@ -1,10 +1,12 @@
 /** Polls a local cluster's progress over the public HTTP API. */
 
-import { errorText } from '../../lib/base/index.ts';
+import { type Clock, errorText, pause } from '../../lib/base/index.ts';
 import type { ClusterView } from '../../server/api/index.ts';
 import type { LocalNode } from './layout.ts';
 
 const requestTimeoutMs = 2_000;
+const lookIntervalMs = 500;
+const reportIntervalMs = 15_000;
 
 export interface Readiness {
   /** Set, to the scheme of their URLs, once nodes are up that refuse requests without a credential or TLS. */
@@ -108,4 +110,36 @@ export async function lookAtCluster(nodes: readonly LocalNode[]): Promise<Readin
     );
     return nothing;
   }
+}
+
+interface Wait {
+  readonly nodeCount: number;
+  /** Until then, counted from the start, the wait is also for all targets to be up. */
+  readonly targetsDeadlineMs: number;
+  readonly look: () => Promise<Readiness>;
+  readonly report: (text: string) => void;
+  readonly clock: Clock;
+  readonly stop: AbortSignal;
+}
+
+/** Waits until every node is ready and one leads, and reports the progress. Undefined if stopped before. */
+export async function waitUntilReady(wait: Wait): Promise<Readiness | undefined> {
+  const { nodeCount, clock, stop } = wait;
+  const startedMs = clock.monotonicMs();
+  for (let reportMs = reportIntervalMs; !stop.aborted; await pause(clock, lookIntervalMs, stop)) {
+    const seen = await wait.look();
+    if (seen.ready === nodeCount && seen.securedScheme !== undefined) return seen;
+    const waitedMs = clock.monotonicMs() - startedMs;
+    const isScraped = seen.targetsUp > 0 && seen.targetsUp === seen.targets && seen.hasExample;
+    const isReady = seen.ready === nodeCount && seen.leader !== undefined;
+    if (isReady && (isScraped || waitedMs > wait.targetsDeadlineMs)) return seen;
+    if (waitedMs < reportMs) continue;
+    reportMs = waitedMs + reportIntervalMs;
+    const rest =
+      seen.leader === undefined ? 'no leader yet' : `${seen.targetsUp} of ${seen.targets} targets up`;
+    wait.report(
+      `Still starting after ${Math.round(waitedMs / 1000)} s: ${seen.ready} of ${nodeCount} nodes ready, ${rest}`,
+    );
+  }
+  return undefined;
 }

@@ -15,10 +15,15 @@ const syntaxFeatures = [
 ];
 
 /** Checks the whole file first. Stops at the first group that the node refuses. */
-export async function loadRules(client: ApiClient, file: RuleFile, { out }: CliOutput): Promise<number> {
+export async function loadRules(
+  client: ApiClient,
+  file: RuleFile,
+  { out, error }: CliOutput,
+): Promise<number> {
   const documents = parseNamespaces(file.text, file.path, ruleFileChecks(syntaxFeatures));
   if (documents.every(({ groups }) => groups.length === 0))
     throw new Error(`${file.path} has no rule groups`);
+  const saved = new Set<string>();
   for (const document of documents) {
     const namespace = file.namespace ?? (document.namespace || namespaceOfFile(file.path));
     for (const group of document.groups) {
@@ -39,6 +44,9 @@ export async function loadRules(client: ApiClient, file: RuleFile, { out }: CliO
             .trim()
             .replace(/^line 1: /gm, '')} (HTTP ${status})`,
         );
+      const key = JSON.stringify([tenant, name]);
+      if (saved.has(key)) error(`Warning: ${file.path} has ${name} more than once; the last one is kept\n`);
+      saved.add(key);
       out(`Saved ${name}: ${counted(group.rules.length, 'rule')}\n`);
     }
   }

@@ -21,7 +21,7 @@ export function replayRequest(
   task: 'preview' | 'backfill',
   file: ReplayedFile,
   rule?: number,
-): Pick<NodeRequest, 'method' | 'path' | 'headers'> & { body: Uint8Array } {
+): Pick<NodeRequest, 'path' | 'headers'> & { method: 'POST'; body: Uint8Array } {
   const form = new URLSearchParams({
     rules: file.text,
     file: file.path,

@@ -11,7 +11,8 @@ test('a key that is given twice is refused at its line', () => {
   ] as const) {
     assert.throws(
       () => parseGroupList(text, 'yaml'),
-      (error) => error instanceof BadTargetsError && error.message.includes(`line ${line}: key`),
+      (error) =>
+        error instanceof BadTargetsError && new RegExp(`^line ${line}, column \\d+: key`).test(error.message),
     );
   }
 });

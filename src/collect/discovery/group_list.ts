@@ -4,7 +4,7 @@
  * refused, so that a typing error doesn't silently lose targets.
  */
 import { errorText } from '../../lib/base/index.ts';
-import { ConfigError, decodeYaml } from '../../lib/config/index.ts';
+import { ConfigError, decodeYaml, parseJson } from '../../lib/config/index.ts';
 import { isValidLabelName, Labels } from '../../lib/model/index.ts';
 import { staticGroups } from './config/basic.ts';
 import { BadTargetsError } from './errors.ts';
@@ -20,7 +20,7 @@ export function parseGroupList(text: string, syntax: 'json' | 'yaml'): ListedGro
   if (syntax === 'yaml') return parseYamlGroups(text);
   let content: unknown;
   try {
-    content = JSON.parse(text);
+    content = parseJson(text);
   } catch (cause) {
     throw new BadTargetsError(errorText(cause), { cause });
   }
@@ -44,7 +44,8 @@ function parseYamlGroups(text: string): ListedGroup[] {
   } catch (cause) {
     if (!(cause instanceof ConfigError)) throw cause;
     const key = cause.field === '' ? '' : `key ${cause.field}: `;
-    throw new BadTargetsError(`line ${cause.line}: ${key}${cause.problems[0]?.message}`, { cause });
+    const [{ column, message } = { column: 1, message: '' }] = cause.problems;
+    throw new BadTargetsError(`line ${cause.line}, column ${column}: ${key}${message}`, { cause });
   }
 }
 

@@ -266,7 +266,8 @@ export const problemKinds = {
   // Collecting and sending samples.
   discovery_failed: {
     title: 'Service discovery failing',
-    remedy: "Check the provider's address, credentials and permissions. Its last targets are still scraped.",
+    remedy:
+      "Correct the target file that is named, or check the provider's address, credentials and permissions. The last targets are still scraped.",
   },
   pushgateway_not_stored: {
     title: 'Pushed metrics not stored',

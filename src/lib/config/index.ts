@@ -26,6 +26,7 @@ export type {
   TlsConfig,
   TlsVersion,
 } from './http_client_types.ts';
+export { parseJson } from './json_syntax.ts';
 export { parseByteSize, parseGoDuration } from './quantities.ts';
 export { legacyNameProblem, relabelConfigs } from './relabel.ts';
 export type { RelabelAction, RelabelConfig } from './relabel_types.ts';
