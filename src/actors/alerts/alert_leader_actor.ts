@@ -237,7 +237,7 @@ class AlertLeaderBehavior implements Behavior<AlertLeaderMessage> {
     context: ActorContext<AlertLeaderMessage>,
   ): void {
     const current = this.#ticket(context);
-    const { alerts: posted, fence, holder: consumer, isHandoff, ticket = current, replyTo } = message;
+    const { alerts: posted, holder: consumer, isHandoff, ticket = current, replyTo } = message;
     if (ticket.issuer !== current.issuer || current.issuedMs - ticket.issuedMs > ticketLifetimeMs) {
       replyTo.fail(new CodedError('no_leader', 'the alerts reached the leader too late; send them again'));
       return;
@@ -261,7 +261,7 @@ class AlertLeaderBehavior implements Behavior<AlertLeaderMessage> {
     };
     const alerts = outcome.alerts.map((alert) => ({ ...alert, ...origin }));
     const reports = isHandoff === true ? this.#unheardOf(alerts) : alerts;
-    this.#step({ kind: 'alerts', alerts: reports, isFromRule: fence !== undefined }, context);
+    this.#step({ kind: 'alerts', alerts: reports }, context);
     const [firstError] = outcome.errors;
     if (firstError === undefined) settle(this.#saved, replyTo);
     else replyTo.fail(new CodedError('bad_alerts', outcome.errors.join('; ')));

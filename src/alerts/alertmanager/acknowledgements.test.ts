@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { parsePostedAlerts } from './posted_alerts.ts';
 import { parsePostedSilence } from './posted_silence.ts';
 import { putSilence, type Silence } from './silence.ts';
 import { alertmanagerConfig, routeConfig } from './testing/config.ts';
@@ -15,6 +16,16 @@ function firing(...ids: string[]): Timeline {
   const time = new Timeline({ ...config, global: { ...config.global, resolveTimeoutMs: 100 * dayMs } });
   time.push(...ids.map((id) => ({ id })));
   return time;
+}
+
+/** Posts the alert `a` with these times, which count from now. */
+function post(time: Timeline, times: { startsAt?: number; endsAt?: number }): void {
+  const texts = Object.entries(times).map(([name, inMs]) => [
+    name,
+    new Date(time.nowMs + inMs).toISOString(),
+  ]);
+  const body = [{ labels: { alertname: 'A', id: 'a' }, ...Object.fromEntries(texts) }];
+  time.step({ kind: 'alerts', alerts: parsePostedAlerts(body, time.nowMs, dayMs).alerts });
 }
 
 function acknowledge(time: Timeline, id: string, matched = id): Silence {
@@ -106,13 +117,24 @@ for (const resolution of ['not yet sent', 'lost']) {
     const time = firing('a');
     time.pass(minuteMs);
     acknowledge(time, 'a');
-    const [alert = assert.fail()] = time.leader.alerts;
     if (resolution !== 'lost') time.push({ id: 'a', resolvedMs: 0 });
     assert.deepEqual(time.pass(2_000), []);
-    time.step({ kind: 'alerts', alerts: [{ ...alert, startsAtMs: time.nowMs }], isFromRule: true });
+    post(time, { startsAt: 0, endsAt: 10 * minuteMs });
     assert.deepEqual(time.pass(5 * minuteMs), ['team first notification: +a']);
   });
 }
+
+test('repeats stay acknowledged if they lack a start or an end, or began before the acknowledgement', () => {
+  for (const times of [{}, { startsAt: 0 }, { endsAt: dayMs }, { startsAt: -90_000, endsAt: dayMs }]) {
+    const time = firing('a');
+    time.pass(minuteMs);
+    acknowledge(time, 'a');
+    time.pass(minuteMs);
+    post(time, times);
+    assert.deepEqual(time.pass(11 * minuteMs), [], JSON.stringify(times));
+    assert.deepEqual(time.leader.endedAcknowledgements(time.nowMs), []);
+  }
+});
 
 test('an acknowledged alert that was muted for a while still holds its group open, and resolves', () => {
   const time = firing('a', 'b');

@@ -42,9 +42,14 @@ export class Acknowledgements {
     );
   }
 
-  /** Whether `report` began after `stored` was acknowledged, which means that a resolution between them was lost. */
+  /**
+   * Whether `report` began after `stored` was acknowledged, which means that a resolution between them was lost.
+   * Prometheus gives both times. The start of a report that lacks one may just be the time of its post.
+   */
   isSuperseded(stored: StoredAlert, report: StoredAlert, nowMs: number): boolean {
+    const hasBothTimes = !report.timeout && report.startsAtMs < report.endsAtMs;
     return (
+      hasBothTimes &&
       report.startsAtMs > stored.startsAtMs &&
       this.of(stored, nowMs).some(({ startsAtMs }) => report.startsAtMs > startsAtMs)
     );

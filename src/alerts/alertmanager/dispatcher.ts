@@ -179,7 +179,7 @@ export class Dispatcher {
   step(event: DispatcherEvent, nowMs: number): DispatcherEffect[] {
     switch (event.kind) {
       case 'alerts':
-        return this.#receive(event.alerts, event.isFromRule === true, nowMs);
+        return this.#receive(event.alerts, nowMs);
       case 'tick':
         return this.#tick(nowMs);
       case 'config':
@@ -209,7 +209,7 @@ export class Dispatcher {
     }
   }
 
-  #receive(reports: readonly StoredAlert[], isFromRule: boolean, nowMs: number): DispatcherEffect[] {
+  #receive(reports: readonly StoredAlert[], nowMs: number): DispatcherEffect[] {
     const { metrics } = this.#options;
     const alerts: StoredAlert[] = [];
     const effects: DispatcherEffect[] = [{ kind: 'saveAlerts', alerts, removed: [] }];
@@ -219,7 +219,7 @@ export class Dispatcher {
     for (const report of reports) {
       if (this.#alerts.isOvertaken(report)) continue;
       const limit = this.#alerts.exceededLimit(report, nowMs);
-      if (limit === undefined) alerts.push(this.#accept(report, isFromRule, nowMs, effects));
+      if (limit === undefined) alerts.push(this.#accept(report, nowMs, effects));
       else {
         (limit === 'total' ? metrics?.limited : metrics?.limitedByName)?.inc();
         this.#options.onRefusal?.(limit === 'total' ? 'alerts' : 'alerts_per_name', report.consumer ?? '');
@@ -230,10 +230,10 @@ export class Dispatcher {
     return effects;
   }
 
-  #accept(report: StoredAlert, isFromRule: boolean, nowMs: number, effects: DispatcherEffect[]): StoredAlert {
+  #accept(report: StoredAlert, nowMs: number, effects: DispatcherEffect[]): StoredAlert {
     const before = this.#alerts.get(report.fingerprint);
     // Merging would extend the acknowledgement to the new incident.
-    if (isFromRule && before && this.#muting.acknowledgements.isSuperseded(before, report, nowMs))
+    if (before && this.#muting.acknowledgements.isSuperseded(before, report, nowMs))
       this.#alerts.delete(before);
     const alert = this.#alerts.put(report, nowMs);
     this.#muting.inhibitor.put(alert);

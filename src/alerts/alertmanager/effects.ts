@@ -7,7 +7,7 @@ import type { Silence } from './silence.ts';
 
 export type DispatcherEvent =
   /** Reports of alerts, validated (see parsePostedAlerts). Only the cluster's own rules never move an incident's start. */
-  | { readonly kind: 'alerts'; readonly alerts: readonly StoredAlert[]; readonly isFromRule?: boolean }
+  | { readonly kind: 'alerts'; readonly alerts: readonly StoredAlert[] }
   /** Time has passed; see `nextDueMs`. */
   | { readonly kind: 'tick' }
   | { readonly kind: 'config'; readonly config: AlertmanagerConfig }
