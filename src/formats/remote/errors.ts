@@ -18,4 +18,6 @@ export const remoteErrorCodes = {
   responseType: 'response_type',
   /** The result of a remote read query exceeds the sample limit. */
   sampleLimit: 'sample_limit',
+  /** The function that a remote read query names needs samples that downsampling has removed. */
+  downsampled: 'downsampled',
 } as const;

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { seededRandom } from '../../lib/base/index.ts';
 import {
+  FloatHistogram,
   isStaleNaN,
   type SeriesColumns,
   Summary,
@@ -68,4 +69,23 @@ test('a series that stands for millions of samples is refused rather than miscou
   );
   points.summaries?.set([3e6], summaryFields + Summary.Count);
   assert.throws(() => plainSamplesFor('count_over_time', points), /read a shorter time range/);
+});
+
+test('a function that needs the raw samples is refused, unless its range has them', () => {
+  const raw = sampledSeries({ a: 'b' }, originMs, originMs + dayMs, 60_000, () => 1);
+  const points = downsampled(raw, 3_600_000);
+  for (const func of ['changes', 'resets', 'irate', 'delta', 'quantile_over_time', 'first_over_time'])
+    assert.throws(
+      () => plainSamplesFor(func, points),
+      RegExp(`${func} needs raw samples.* downsampled to 1h`),
+    );
+  for (const func of [undefined, 'sum', 'abs', 'series', 'present_over_time'])
+    assert.equal(plainSamplesFor(func, points), points);
+  const [firstMs, lastMs] = [raw.timestamps[0] as number, raw.timestamps.at(-1) as number];
+  assert.equal(plainSamplesFor('changes', points, { fromMs: lastMs + 1, toMs: lastMs + dayMs }), points);
+  assert.equal(plainSamplesFor('changes', points, { fromMs: 0, toMs: firstMs }), points);
+  const betweenPoints = { fromMs: originMs + 4_000_000, toMs: originMs + 4_300_000 };
+  assert.throws(() => plainSamplesFor('changes', points, betweenPoints), /needs raw samples/);
+  const histograms = Array.from(points.timestamps, () => FloatHistogram.stale);
+  assert.throws(() => plainSamplesFor('sum_over_time', { ...points, histograms }), /needs raw samples/);
 });

@@ -1,7 +1,11 @@
-/** Remote read has no summaries, so downsampled points become the samples that the client's function needs. */
+/**
+ * Remote read has no summaries, so downsampled points become the samples that the client's function needs,
+ * or the read fails: the protocol has no warnings.
+ */
 
 import { RemoteRequestError, remoteErrorCodes } from '../../formats/remote/index.ts';
 import {
+  formatDuration,
   pickPoints,
   pointsOf,
   type SeriesColumns,
@@ -10,14 +14,59 @@ import {
   summarizedAfterMs,
   summaryAt,
 } from '../../lib/model/index.ts';
+import { functionSignatures } from '../../lib/promql/index.ts';
 
 /** Of one series, which is expanded without a pause: two years at a 30 s interval. */
 const expandedSamplesMax = 2_200_000;
 
-/** `func` is the PromQL function that the client applies to the series, from the hints of its request. */
-export function plainSamplesFor(func: string | undefined, series: SeriesColumns): SeriesColumns {
+const rangeFunctions: ReadonlySet<string> = new Set(
+  Object.entries(functionSignatures).flatMap(([name, { args }]) => (args.includes('matrix') ? name : [])),
+);
+/** The range functions for which a summary has enough. That of a native histogram has no sum. */
+const servedForHistograms: ReadonlySet<string> = new Set([
+  ...['rate', 'increase', 'count_over_time', 'min_over_time', 'max_over_time'],
+  ...['last_over_time', 'present_over_time', 'absent_over_time'],
+]);
+const servedForFloats: ReadonlySet<string> = new Set([
+  ...servedForHistograms,
+  'sum_over_time',
+  'avg_over_time',
+]);
+
+interface Range {
+  readonly fromMs: number;
+  readonly toMs: number;
+}
+
+/** A selection also has the point on either side of its range, whose samples may all be outside it. */
+function checkServed(func: string, series: SeriesColumns, summaries: Float64Array, range: Range): void {
+  const { labels, timestamps, histograms } = series;
+  if (!rangeFunctions.has(func) || servedForHistograms.has(func)) return;
+  const point = timestamps.findIndex(
+    (timeMs, i) =>
+      summaryAt(summaries, i, Summary.Count) > 0 &&
+      timeMs >= range.fromMs &&
+      summarizedAfterMs(timestamps, summaries, i) < range.toMs &&
+      (Boolean(histograms?.[i]) || !servedForFloats.has(func)),
+  );
+  if (point < 0) return;
+  const resolution = formatDuration(summaryAt(summaries, point, Summary.ResolutionMs));
+  const message = `${func} needs raw samples, but ${labels} is downsampled to ${resolution} in this time range; read a later range, or use the query API for an approximate result`;
+  throw new RemoteRequestError(remoteErrorCodes.downsampled, message);
+}
+
+/**
+ * `func` is the PromQL function that the client applies to the series, from the hints of its request. Throws
+ * RemoteRequestError if its result over `range` would be wrong.
+ */
+export function plainSamplesFor(
+  func: string | undefined,
+  series: SeriesColumns,
+  range: Range = { fromMs: Number.NEGATIVE_INFINITY, toMs: Number.POSITIVE_INFINITY },
+): SeriesColumns {
   const { summaries, histograms } = series;
-  if (summaries === undefined) return series;
+  if (summaries === undefined || func === undefined) return series;
+  checkServed(func, series, summaries, range);
   if (func === 'rate' || func === 'increase') return withResets(series);
   if (func === 'count_over_time' || func === 'sum_over_time' || func === 'avg_over_time')
     return expanded(series, summaries);

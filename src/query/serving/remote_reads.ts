@@ -153,7 +153,7 @@ function* plainSeries(
   { fromMs, toMs, func }: ReadQuery,
 ): Generator<SeriesColumns> {
   for (const one of series) {
-    const plain = seriesWithin(plainSamplesFor(func, one), fromMs, toMs);
+    const plain = seriesWithin(plainSamplesFor(func, one, { fromMs, toMs }), fromMs, toMs);
     if (plain.timestamps.length > 0) yield plain;
   }
 }
