@@ -24,7 +24,10 @@ import type { AlertmanagerBackend, AlertsQuery, NotificationsQuery } from '../..
 import { alertmanagerVersion, version } from '../version.ts';
 
 export interface AlertmanagerParts {
-  readonly cluster: Pick<ClusterNode, 'leader' | 'members'>;
+  readonly cluster: Pick<
+    ClusterNode,
+    'leader' | 'members' | 'catchUp' | 'isFrozen' | 'isProvisional' | 'group' | 'nodeId'
+  >;
   readonly alerts: Pick<AlertService, 'isConfigured' | 'post' | 'view'> & {
     readonly history: Pick<AlertService['history'], 'list'>;
   };
@@ -40,6 +43,9 @@ export interface AlertmanagerBackendDeps {
   readonly startedAtMs: number;
   readonly reload: () => Promise<void>;
 }
+
+/** Long enough for an election. */
+const catchUpDeadlineMs = 5_000;
 
 export class NodeAlertmanagerBackend implements AlertmanagerBackend {
   readonly #deps: AlertmanagerBackendDeps;
@@ -88,6 +94,19 @@ export class NodeAlertmanagerBackend implements AlertmanagerBackend {
 
   async alertDelivery(query: AlertsQuery): Promise<unknown> {
     return this.#parts.alerts.view('delivery', viewQuery(query));
+  }
+
+  async catchUp(copy: 'silences' | 'notifications'): Promise<void> {
+    const { cluster } = this.#parts;
+    if (!cluster.isFrozen && (await cluster.catchUp(catchUpDeadlineMs))) return;
+    const voters = cluster.group()?.voters ?? [];
+    const isInEveryQuorum = voters.length <= 2 && voters.includes(cluster.nodeId);
+    // A provisional node reads its whole log. Notifications go on without a quorum, so no log has all their records.
+    if (copy === 'silences' && cluster.isProvisional && isInEveryQuorum) return;
+    throw new CodedError(
+      'unavailable',
+      `this node has no contact with a leader, so its copy of the ${copy} may be out of date; query another node, or add partial_response=true to read this copy`,
+    );
   }
 
   async notifications(query: NotificationsQuery): Promise<unknown> {

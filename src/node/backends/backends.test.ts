@@ -42,6 +42,11 @@ function alertmanager(store: SilenceStore, clock: Clock): NodeAlertmanagerBacken
     cluster: {
       leader: () => 'a',
       members: () => [],
+      catchUp: async () => true,
+      isFrozen: false,
+      isProvisional: false,
+      group: () => undefined,
+      nodeId: 'a',
     },
     alerts: {
       isConfigured: true,

@@ -342,6 +342,8 @@ export interface AlertmanagerBackend {
   alertGroups(query: AlertsQuery): Promise<unknown>;
   /** Why each active alert has or has not been notified. */
   alertDelivery(query: AlertsQuery): Promise<unknown>;
+  /** Resolves once this node's copy has every acknowledged change. Rejects with `unavailable` if that cannot be confirmed. */
+  catchUp(copy: 'silences' | 'notifications'): Promise<void>;
   notifications(query: NotificationsQuery): Promise<unknown>;
   /** The list as posted, each an object with labels. The error message names the malformed alert. */
   postAlerts(alerts: readonly unknown[], consumer?: string): Promise<void>;

@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import type { GettableAlert } from '../../../src/alerts/alertmanager/index.ts';
 import { CodedError } from '../../../src/lib/base/index.ts';
 import { MatchType, type SeriesScope } from '../../../src/lib/model/index.ts';
+import { NodeAlertmanagerBackend } from '../../../src/node/backends/alertmanager_backend.ts';
 import { RuleListings } from '../../../src/node/backends/rule_listings.ts';
 import type { NodeServices } from '../../../src/node/wiring/services.ts';
 import { statusOfError } from '../../../src/server/api/errors.ts';
@@ -70,6 +71,36 @@ test('a node that is cut off does not list the alerts that it last heard of', ()
     cluster.network.mend(follower.id);
     await untilListed(cluster, follower);
   }));
+
+/** For the silences and the notification history: 200 if the node would list its copy, or the status of its error. */
+function copyStatuses(cluster: VirtualCluster, node: VirtualNode): Promise<number[]> {
+  return node.use((services) => {
+    const backend = new NodeAlertmanagerBackend({
+      ...{ clusterName: 'c', clock: cluster.world.clock, startedAtMs: 0, reload: async () => undefined },
+      parts: () => ({ ...services, config: () => undefined }),
+    });
+    const copies = ['silences', 'notifications'] as const;
+    return Promise.all(copies.map((copy) => backend.catchUp(copy).then(() => 200, statusOfError)));
+  });
+}
+
+for (const [nodes, whileCut] of [
+  [3, [503, 503]],
+  [2, [200, 503]],
+] as const) {
+  test(`one of ${nodes} nodes that is cut off lists only the copies that cannot have changed`, () =>
+    RulesScene.run({ nodes }, async ({ cluster }) => {
+      const [, follower] = rolesIn(cluster);
+      assert.deepEqual(await copyStatuses(cluster, follower), [200, 200]);
+      cluster.network.cut(follower.id);
+      assert.deepEqual(await copyStatuses(cluster, follower), [503, 503]);
+      await cluster.pause(20_000);
+      assert.deepEqual(await copyStatuses(cluster, follower), whileCut);
+      cluster.network.mend(follower.id);
+      await cluster.whole();
+      assert.deepEqual(await copyStatuses(cluster, follower), [200, 200]);
+    }));
+}
 
 test('a leader that was replaced during a pause does not list its own alerts', () =>
   RulesScene.run({ nodes: 3 }, async ({ cluster }) => {

@@ -95,6 +95,10 @@ async function unlessNotFound(reply: FastifyReply, act: () => Promise<FastifyRep
  */
 export function registerApiRoutes(app: FastifyInstance, all: AlertmanagerBackend): void {
   const backend = (request: FastifyRequest): PermittedAlertmanager => withPermit(all, permitOf(request));
+  // This API has no warnings, so a possibly outdated copy is served only on request.
+  const catchUp = async (request: FastifyRequest, copy: 'silences' | 'notifications'): Promise<void> => {
+    if (!Params.of(request).flag('partial_response')) await all.catchUp(copy);
+  };
   app.get('/status', needs.viewer, async (request, reply) =>
     sendValue(reply, await backend(request).status()),
   );
@@ -112,9 +116,11 @@ export function registerApiRoutes(app: FastifyInstance, all: AlertmanagerBackend
     const query = { ...alertsQuery(request), ...(fingerprint === undefined ? {} : { fingerprint }) };
     return sendValue(reply, await backend(request).alertDelivery(query));
   });
-  app.get('/notifications', needs.viewer, async (request, reply) =>
-    sendValue(reply, await backend(request).notifications(notificationsQuery(request))),
-  );
+  app.get('/notifications', needs.viewer, async (request, reply) => {
+    const query = notificationsQuery(request);
+    await catchUp(request, 'notifications');
+    return sendValue(reply, await backend(request).notifications(query));
+  });
   app.post('/alerts', needs.writer, async (request, reply) => {
     await backend(request).postAlerts(alertsBody(request));
     return reply.send();
@@ -125,6 +131,7 @@ export function registerApiRoutes(app: FastifyInstance, all: AlertmanagerBackend
   });
   app.get('/silences', needs.viewer, async (request, reply) => {
     const params = Params.of(request);
+    await catchUp(request, 'silences');
     const silences = (await backend(request).silences(params.all('filter'))) as {
       status: { state: string };
     }[];
@@ -140,7 +147,11 @@ export function registerApiRoutes(app: FastifyInstance, all: AlertmanagerBackend
     return sendValue(reply, posted);
   });
   app.get('/silence/:id', needs.viewer, (request, reply) =>
-    unlessNotFound(reply, async () => sendValue(reply, await backend(request).silence(silenceId(request)))),
+    unlessNotFound(reply, async () => {
+      const id = silenceId(request);
+      await catchUp(request, 'silences');
+      return sendValue(reply, await backend(request).silence(id));
+    }),
   );
   app.delete('/silence/:id', needs.responder('expire_silence'), (request, reply) =>
     unlessNotFound(reply, async () => {

@@ -13,7 +13,7 @@ import type { Permit } from '../access.ts';
 import type { AlertmanagerBackend, AlertsQuery } from '../backend.ts';
 import { ApiError } from '../errors.ts';
 
-export type PermittedAlertmanager = Omit<AlertmanagerBackend, 'receivers' | 'reload'>;
+export type PermittedAlertmanager = Omit<AlertmanagerBackend, 'receivers' | 'reload' | 'catchUp'>;
 
 interface Alert {
   readonly labels: Readonly<Record<string, string>>;

@@ -261,3 +261,22 @@ test('metrics are served where they are given', async () => {
   });
   assert.equal(await ask(await alertmanagerServer({}, { metrics }), 'GET', '/metrics'), '200 up 1\n');
 });
+
+test('a copy that may be out of date is read only with partial_response=true', async () => {
+  const server = await alertmanagerServer({
+    catchUp: (copy) => Promise.reject(new CodedError('unavailable', copy)),
+  });
+  await post(server, '/api/v2/silences', JSON.stringify(silence));
+  for (const [path, copy] of [
+    ['silences', 'silences'],
+    [`silence/${silenceId}`, 'silences'],
+    ['notifications', 'notifications'],
+  ]) {
+    assert.equal(await ask(server, 'GET', `/api/v2/${path}`), `503 "${copy}"\n`);
+    assert.match(await ask(server, 'GET', `/api/v2/${path}?partial_response=true`), /^200 /);
+    assert.match(
+      await ask(server, 'GET', `/api/v2/${path}?partial_response=maybe`),
+      /^400 .*partial_response/,
+    );
+  }
+});

@@ -56,6 +56,7 @@ function fakeAlertmanager(overrides: Partial<AlertmanagerBackend> = {}): FakeAle
       return posted.map(alertView);
     },
     alertDelivery: async () => [],
+    catchUp: async () => {},
     notifications: async () => [],
     alertGroups: async (query) => {
       queries.push(query);
