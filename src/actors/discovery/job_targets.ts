@@ -22,7 +22,7 @@ export interface PlacedTarget {
   shard: number;
   /** Its shard after the most splits that are possible, so that a split needs no relabeling. */
   readonly finestShard: number;
-  /** Equal for duplicates. Only computed for `target_limit`. */
+  /** Equal for duplicates. Only computed for `target_limit` and `honor_labels`. */
   identity: bigint | undefined;
   group: GroupMessage;
   index: number;
@@ -66,6 +66,10 @@ export class JobTargets {
     return limit > 0 && count > limit
       ? `target_limit exceeded (number of targets: ${count}, limit: ${limit})`
       : '';
+  }
+
+  has(identity: bigint): boolean {
+    return this.#identities.has(identity);
   }
 
   *targets(): Generator<PlacedTarget> {
@@ -180,7 +184,8 @@ export class JobTargets {
     if (outcome.kind === 'invalid') changes.invalid.push(outcome.error.message);
     const shard =
       outcome.kind === 'target' ? placementShard(outcome.publicLabels, finestCount(shards)) : noShard;
-    const identity = outcome.kind === 'target' && config.targetLimit > 0 ? outcome.labels.hash() : undefined;
+    const needsIdentity = config.targetLimit > 0 || config.honorLabels;
+    const identity = outcome.kind === 'target' && needsIdentity ? outcome.labels.hash() : undefined;
     if (before?.finestShard === shard) {
       this.#count(before, -1);
       before.identity = identity;

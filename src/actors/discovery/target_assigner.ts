@@ -125,6 +125,11 @@ export class TargetAssigner {
     for (const feed of this.#feeds) feed.sync();
   }
 
+  /** Whether a job with `honor_labels` has a target whose labels have this hash. */
+  hasTarget(job: string, labelsHash: bigint): boolean {
+    return this.#jobs.get(job)?.targets.has(labelsHash) === true;
+  }
+
   /** Sends all of its targets to a worker that has started again. */
   replayTo(worker: ActorRef<WorkerMessage>): void {
     const feed = this.#feeds.find((_, index) => this.#deps.workers.at(index) === worker);

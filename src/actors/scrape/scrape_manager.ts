@@ -380,6 +380,7 @@ export class ScrapeManager {
       clock,
       metrics: this.#metrics,
       version,
+      clusterId: this.#view.clusterId,
       onNewSeries,
       sampleAgeMsMax: () => this.#sampleAgeMsMax,
       texts: this.#texts,

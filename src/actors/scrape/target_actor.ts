@@ -68,6 +68,11 @@ interface TargetLife {
 const unstoredSamplesMax = 1 << 18;
 const unstoredScrapesMax = 3;
 
+const refusals: ReadonlySet<number | undefined> = new Set([
+  ...[SampleVerdict.outOfOrder, SampleVerdict.conflict, SampleVerdict.limited],
+  ...[SampleVerdict.tooOld, SampleVerdict.tooFarInFuture],
+]);
+
 class TargetBehavior implements Behavior<TargetMessage> {
   readonly #deps: TargetDeps;
   readonly #life: TargetLife;
@@ -176,8 +181,9 @@ class TargetBehavior implements Behavior<TargetMessage> {
     };
     // A long batch is stored in pieces, and the next one must not overtake them.
     const mustWait = this.#unstoredSamples > shortSamplesMax;
+    const store = (): Promise<IngestOutcome> => ingestScrape(result, ingest);
     count(1);
-    this.#stored = (mustWait ? this.#stored.then(() => ingest(batch)) : ingest(batch)).then(
+    this.#stored = (mustWait ? this.#stored.then(store) : store()).then(
       (outcome) => {
         count(-1);
         if (outcome.isHeld !== true) loop().release(batch);
@@ -222,6 +228,20 @@ class TargetBehavior implements Behavior<TargetMessage> {
       'Error on ingesting samples that are too old or are too far into the future',
     );
   }
+}
+
+/** Resolves with the outcome of the scrape's own batch. */
+function ingestScrape(
+  { batch, reportAdded }: ScrapeResult,
+  ingest: TargetDeps['ingest'],
+): Promise<IngestOutcome> {
+  if (reportAdded === undefined) return ingest(batch);
+  return ingest(batch).then(async (outcome) => {
+    const isRefused = (at: number): boolean => refusals.has(outcome.verdicts?.[at]);
+    const { unavailable, unavailableReason } = await ingest(reportAdded(isRefused));
+    if (unavailableReason === undefined) return outcome;
+    return { unavailableReason, ...outcome, unavailable: outcome.unavailable + unavailable };
+  });
 }
 
 /** Counts the refused samples that the target exposed. Refused markers, report series and added zeros are ignored. */

@@ -17,6 +17,8 @@ export const spaceLimits: Readonly<Record<EntrySpace, { entries: number; bytes?:
   // Never evicted: the leader refuses a push that would exceed these.
   push: { entries: 37_500, bytes: 17 * mebibyte },
   pushState: { entries: 100, bytes: 65_536 },
+  // Holds the IDs of more groups than can exist at a time.
+  pushRemoval: { entries: 50_000, bytes: 3 * mebibyte },
   policy: { entries: 10_000, bytes: mebibyte },
   session: { entries: 5_000, bytes: mebibyte },
   audit: { entries: 10_000, bytes: 2 * mebibyte },

@@ -37,6 +37,8 @@ export const entrySpaces = [
   // From cluster version 0.4.
   'ruleGroup',
   'bucket',
+  // From cluster version 0.5.
+  'pushRemoval',
 ] as const;
 export type EntrySpace = (typeof entrySpaces)[number];
 

@@ -47,6 +47,14 @@ export interface ScrapeCounts {
   outOfBounds: number;
 }
 
+/** The sample of a new series with an exposed timestamp. Only the store knows whether it is out of order. */
+export interface UnconfirmedSample {
+  /** Its position in the batch. */
+  readonly at: number;
+  /** Of the series cache. */
+  readonly entry: number;
+}
+
 export class ScrapeCollector implements ExpositionSink {
   readonly counts: ScrapeCounts = { scraped: 0, kept: 0, seriesAdded: 0, duplicates: 0, outOfBounds: 0 };
   readonly #cache: SeriesCache;
@@ -69,6 +77,7 @@ export class ScrapeCollector implements ExpositionSink {
   #isOverBucketLimit = false;
   /** Batch positions of the zero samples added at start times. */
   readonly #zeros: number[] = [];
+  #unconfirmed: UnconfirmedSample[] | undefined;
   #hasStale = false;
   /** The batch position after the last exposed sample; -1 until a staleness marker or report sample is added. */
   #exposedEnd = -1;
@@ -126,6 +135,10 @@ export class ScrapeCollector implements ExpositionSink {
   /** Positions in the batch that hold zeros at start times. */
   get zeros(): readonly number[] {
     return this.#zeros;
+  }
+
+  get unconfirmed(): readonly UnconfirmedSample[] | undefined {
+    return this.#unconfirmed;
   }
 
   /** The number of samples in the batch before the staleness markers and report samples. */
@@ -191,6 +204,7 @@ export class ScrapeCollector implements ExpositionSink {
       this.#cache.setNewestMs(series, timestampMs);
     }
     this.#cache.setHistogram(series, false);
+    if (isExplicit && standing === 'new') this.#noteUnconfirmed(entry);
     const at = batches.add(place, timestampMs);
     const value = numbers[SampleNumber.value] as number;
     // biome-ignore lint/suspicious/noSelfCompare: the NaN test without a call
@@ -233,7 +247,13 @@ export class ScrapeCollector implements ExpositionSink {
     }
     if (this.#config.features.startTimeZeroSamples) this.#cache.setNewestMs(series, timestampMs);
     this.#cache.setHistogram(series, true);
+    if (isExplicit && standing === 'new') this.#noteUnconfirmed(entry);
     this.#batches.addHistogram(place, timestampMs, histogram);
+  }
+
+  #noteUnconfirmed(entry: number): void {
+    this.#unconfirmed ??= [];
+    this.#unconfirmed.push({ at: this.#batches.sampleCount, entry });
   }
 
   #isExplicit(numbers: Float64Array): boolean {
@@ -303,6 +323,7 @@ export class ScrapeCollector implements ExpositionSink {
     this.#cache.replace();
     this.#exemplars = [];
     this.#zeros.length = 0;
+    this.#unconfirmed = undefined;
   }
 
   /** Adds a staleness marker. `series` is an ID of the series cache. */

@@ -2,6 +2,9 @@
 import { hash } from 'node:crypto';
 
 export const jobHeader = 'x-torchring-job';
+export const clusterHeader = 'x-torchring-cluster';
+/** The hash of the target's labels, in hexadecimal. */
+export const targetHeader = 'x-torchring-target';
 
-/** A digest, since a job's name need not be a valid header value. */
-export const jobIdOf = (jobName: string): string => hash('sha256', jobName).slice(0, 16);
+/** A job's name need not be a valid header value, and a target need not learn the cluster ID. */
+export const digestOf = (name: string): string => hash('sha256', name).slice(0, 16);

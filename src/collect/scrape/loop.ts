@@ -20,7 +20,7 @@ import {
   type WriteBatch,
 } from '../../lib/model/index.ts';
 import { ScrapeBatches } from './batches.ts';
-import { ScrapeCollector, type ScrapeCounts } from './collector.ts';
+import { ScrapeCollector, type ScrapeCounts, type UnconfirmedSample } from './collector.ts';
 import type { ScrapeConfig } from './config_types.ts';
 import { ScrapeError } from './errors.ts';
 import { acceptHeader, type ExpositionFormat, expositionFormat } from './exposition/content_type.ts';
@@ -31,7 +31,7 @@ import type { ExpositionOptions, ExpositionReader, ExpositionSink } from './expo
 import { TextReader } from './exposition/text.ts';
 import { withHistogramLabels } from './histogram_labels.ts';
 import type { HttpClient, HttpResponse } from './http_client.ts';
-import { jobHeader, jobIdOf } from './job_header.ts';
+import { clusterHeader, digestOf, jobHeader, targetHeader } from './job_header.ts';
 import { MetadataStore } from './metadata.ts';
 import type { ScrapeMetrics } from './metrics.ts';
 import type { Relabeler } from './relabel.ts';
@@ -51,6 +51,7 @@ export interface ScrapeLoopDeps {
   readonly metrics: ScrapeMetrics;
   /** For the User-Agent: `Torchring/<version>`. */
   readonly version: string;
+  readonly clusterId?: string;
   /** Seeds the hash tables that are keyed by exposed text. Random if absent. */
   readonly hashSeed?: number;
   /** Strings shared with other loops of this thread; without it the loop has its own. */
@@ -103,6 +104,11 @@ export interface ScrapeResult {
   readonly exposedSamples: number;
   /** Batch positions of the zero samples added at start times. */
   readonly zeros: readonly number[];
+  /**
+   * Set if `batch` lacks `scrape_series_added`, because the store may refuse new series. Returns the batch with that
+   * sample, given the positions that the store has refused.
+   */
+  readonly reportAdded: ((isRefused: (at: number) => boolean) => WriteBatch) | undefined;
 }
 
 export class ScrapeLoop {
@@ -124,6 +130,7 @@ export class ScrapeLoop {
   #isScraping = false;
   #startedAtMs: number | undefined;
   #lastBodyBytes = 0;
+  #scrapesBegun = 0;
   #format: { readonly contentType: string; readonly format: ExpositionFormat } | undefined;
 
   constructor(deps: ScrapeLoopDeps) {
@@ -334,10 +341,11 @@ export class ScrapeLoop {
     bodyBytes: number,
     error: unknown,
   ): ScrapeResult {
-    const { counts } = collector;
+    const { counts, unconfirmed } = collector;
+    const seriesAdded = unconfirmed === undefined ? counts.seriesAdded : undefined;
     const durationMs = this.#deps.clock.monotonicMs() - startedAtMs;
     const isUp = error === undefined;
-    this.#report.write({ isUp, durationMs, ...counts, bodyBytes }, (index, labels, value) =>
+    this.#report.write({ isUp, durationMs, ...counts, seriesAdded, bodyBytes }, (index, labels, value) =>
       collector.addReport(index, labels, value),
     );
     this.#count(counts, durationMs, bodyBytes, error);
@@ -351,10 +359,30 @@ export class ScrapeLoop {
       bodyBytes,
       exposedSamples: collector.exposedSamples,
       zeros: collector.zeros,
+      reportAdded: unconfirmed && this.#addedReporter(unconfirmed, counts.seriesAdded, timestampMs),
+    };
+  }
+
+  /** As in Prometheus, a series stays new until a sample of it is stored. */
+  #addedReporter(
+    unconfirmed: readonly UnconfirmedSample[],
+    seriesAdded: number,
+    timestampMs: number,
+  ): ScrapeResult['reportAdded'] {
+    const scrape = this.#scrapesBegun;
+    return (isRefused) => {
+      const refused = unconfirmed.filter(({ at }) => isRefused(at));
+      // A later scrape may have stored these series, or renumbered the cache.
+      if (refused.length > 0 && scrape === this.#scrapesBegun) {
+        for (const { entry } of refused) this.#cache.reject(entry, 'new');
+        this.#standing?.forget();
+      }
+      return this.#report.addedBatch(timestampMs, seriesAdded - refused.length);
     };
   }
 
   #collector(timestampMs: number): ScrapeCollector {
+    this.#scrapesBegun++;
     return new ScrapeCollector({
       cache: this.#cache,
       batches: this.#batches,
@@ -393,7 +421,19 @@ export class ScrapeLoop {
 const jobHeaders = new WeakMap<ScrapeConfig, Readonly<Record<string, string>>>();
 const timeoutHeader = 'x-prometheus-scrape-timeout-seconds';
 
-function headersOf({ config, target, version }: ScrapeLoopDeps): Readonly<Record<string, string>> {
+function headersOf(deps: ScrapeLoopDeps): Readonly<Record<string, string>> {
+  const common = jobHeadersOf(deps);
+  return deps.config.honorLabels
+    ? { ...common, [targetHeader]: deps.target.labels.hash().toString(16) }
+    : common;
+}
+
+function jobHeadersOf({
+  config,
+  target,
+  version,
+  clusterId = '',
+}: ScrapeLoopDeps): Readonly<Record<string, string>> {
   const [known, timeout] = [jobHeaders.get(config), String(target.timeoutMs / 1000)];
   if (known?.[timeoutHeader] === timeout) return known;
   const headers = {
@@ -401,7 +441,10 @@ function headersOf({ config, target, version }: ScrapeLoopDeps): Readonly<Record
     'accept-encoding': config.enableCompression ? 'gzip, zstd;q=0.5' : 'identity',
     'user-agent': `Torchring/${version}`,
     [timeoutHeader]: timeout,
-    ...(config.honorLabels && { [jobHeader]: jobIdOf(config.jobName) }),
+    ...(config.honorLabels && {
+      [jobHeader]: digestOf(config.jobName),
+      [clusterHeader]: digestOf(clusterId),
+    }),
   };
   jobHeaders.set(config, headers);
   return headers;

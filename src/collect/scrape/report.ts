@@ -2,14 +2,21 @@
  * The series that every scrape writes about itself. They carry the target's labels only and no relabeling
  * touches them, so that `up` is there whatever the target exposes.
  */
-import { type Labels, LabelsBuilder, metricNameLabel } from '../../lib/model/index.ts';
+import {
+  type Labels,
+  LabelsBuilder,
+  metricNameLabel,
+  type WriteBatch,
+  WriteBatchBuilder,
+} from '../../lib/model/index.ts';
 
 export interface ScrapeReport {
   readonly isUp: boolean;
   readonly durationMs: number;
   readonly scraped: number;
   readonly kept: number;
-  readonly seriesAdded: number;
+  /** Undefined leaves its sample to `addedBatch`. */
+  readonly seriesAdded: number | undefined;
   /** Uncompressed; 0 when the scrape failed, -1 when it was too large. */
   readonly bodyBytes: number;
 }
@@ -19,14 +26,16 @@ export interface ReportLimits {
   readonly sampleLimit: number;
 }
 
-type Measure = (report: ScrapeReport, limits: ReportLimits) => number;
+type Measure = (report: ScrapeReport, limits: ReportLimits) => number | undefined;
+
+const addedName = 'scrape_series_added';
 
 const measures: readonly (readonly [string, Measure])[] = [
   ['up', (report) => (report.isUp ? 1 : 0)],
   ['scrape_duration_seconds', (report) => report.durationMs / 1000],
   ['scrape_samples_scraped', (report) => report.scraped],
   ['scrape_samples_post_metric_relabeling', (report) => report.kept],
-  ['scrape_series_added', (report) => report.seriesAdded],
+  [addedName, (report) => report.seriesAdded],
 ];
 
 const extraMeasures: readonly (readonly [string, Measure])[] = [
@@ -58,8 +67,16 @@ export class ReportSeries {
     const series = this.#series;
     for (let index = 0; index < series.length; index++) {
       const { labels, measure } = series[index] as ReportedSeries;
-      add(index, labels, measure(report, this.#limits));
+      const value = measure(report, this.#limits);
+      if (value !== undefined) add(index, labels, value);
     }
+  }
+
+  addedBatch(timestampMs: number, seriesAdded: number): WriteBatch {
+    const batch = new WriteBatchBuilder();
+    for (const { labels } of this.#series)
+      if (labels.get(metricNameLabel) === addedName) batch.add(labels, timestampMs, seriesAdded);
+    return batch.finish();
   }
 
   get labels(): Labels[] {

@@ -1,7 +1,7 @@
 // Configuration, targets and their relabeling without the scraping: for a thread that scrapes nothing itself.
 export * from './config.ts';
 export { scrapeFeatureNames, withScrapeFeatures } from './features.ts';
-export { jobHeader, jobIdOf } from './job_header.ts';
+export { clusterHeader, digestOf, jobHeader, targetHeader } from './job_header.ts';
 export { Relabeler } from './relabel.ts';
 export { createSyncMetrics, type SyncMetrics } from './sync_metrics.ts';
 export {

@@ -2,7 +2,7 @@
  * Wires the Pushgateway. Any node can be the Raft leader, so one without the flags also responds to its peers. It loads
  * the module when the first message arrives.
  */
-import { jsonMessages } from '../../actors/index.ts';
+import { jsonMessages, type TargetAssigner } from '../../actors/index.ts';
 import { CodedError, refusalReporter, repeat } from '../../lib/base/index.ts';
 import { encodeWriteBatch, keptMs, type WriteBatch } from '../../lib/model/index.ts';
 import { type ActorRef, type ReplyTo, settle } from '../../lib/runtime/index.ts';
@@ -30,11 +30,15 @@ const tickMs = 1_000;
 const intervalMsMax = 60_000;
 const appendDeadlineMs = 30_000;
 
-export function wirePushgateway(context: ClusterContext, config: Config): () => Promise<Gateway> {
+export function wirePushgateway(
+  context: ClusterContext,
+  config: Config,
+  targets: TargetAssigner,
+): () => Promise<Gateway> {
   const { cluster, system, link, flags, clock, log } = context;
   const isEnabled = isPushgatewayEnabled(flags);
   let loading: Promise<Gateway> | undefined;
-  const gateway = (): Promise<Gateway> => (loading ??= createGateway(context, config, refOf));
+  const gateway = (): Promise<Gateway> => (loading ??= createGateway(context, config, targets, refOf));
   const sample = (): void => {
     gateway()
       .then(({ replica }) => replica.sample())
@@ -62,7 +66,12 @@ export function wirePushgateway(context: ClusterContext, config: Config): () => 
   return gateway;
 }
 
-async function createGateway(context: ClusterContext, config: Config, refOf: RefOf): Promise<Gateway> {
+async function createGateway(
+  context: ClusterContext,
+  config: Config,
+  targets: TargetAssigner,
+  refOf: RefOf,
+): Promise<Gateway> {
   const { cluster, flags, clock, log } = context;
   const { Gateway } = await import('../../services/pushgateway/index.ts');
   return new Gateway({
@@ -78,6 +87,7 @@ async function createGateway(context: ClusterContext, config: Config, refOf: Ref
     ttlMs: () => keptMs(flags.pushgatewayTtlMs, largestOfOthers(cluster, 'pushTtlMs')),
     intervalMs: () => Math.min(intervalMsMax, config()?.global.scrapeIntervalMs ?? intervalMsMax),
     scrapeConfigs: () => config()?.scrapeConfigs ?? [],
+    hasTarget: (job, labelsHash) => targets.hasTarget(job, labelsHash),
     append: (batch) => append(context, batch),
     markLeftovers: async (takeover) => {
       await context.workers.next().tellWhenRoom({ type: 'markPushed', takeover });

@@ -85,7 +85,7 @@ export function startServices(node: Omit<ClusterContext, 'link' | 'onStop'>): No
   context.onStop(() => applier.stop());
   wireDisk(context);
   context.onStop(() => releaseOwnership(context));
-  const pushgateway = wirePushgateway(context, () => applier.config?.prometheus);
+  const pushgateway = wirePushgateway(context, () => applier.config?.prometheus, discovery.targets);
   wireShadow(context, reports, alerting.unsent, () => applier.config?.prometheus);
   const status = wireStatus(context, reports, alerting.alerts);
 

@@ -22,7 +22,7 @@ export type Outcome =
   | { readonly kind: 'retry' }
   | { readonly kind: 'refused'; readonly status: number; readonly message: string };
 
-type Cluster = Pick<ClusterNode, 'isLeader' | 'term' | 'keyed' | 'proposer'>;
+type Cluster = Pick<ClusterNode, 'isLeader' | 'term' | 'keyed' | 'proposer' | 'hasVersion'>;
 
 interface Waiting {
   readonly change: Change;
@@ -33,6 +33,8 @@ interface Waiting {
 /** A batch is closed at this size. Its last change, even a wipe, still fits into the command. */
 const batchBytes = 128 * 1024;
 const updateOverheadBytes = 40;
+/** The IDs of more removed groups may not fit into the command of a wipe. */
+const removedPerCommandMax = 2_000;
 const waitingMax = 512;
 const sweepIntervalMs = 1_000;
 /** Each leader commits this before it reads the groups. */
@@ -97,7 +99,7 @@ export class Committer {
     const { index } = this.#current;
     await this.#sweep(index, term);
     const decisions = await runSteps(newPace(this.#clock), this.#decideBatch(index));
-    await this.#propose(term, this.#updatesOf(decisions));
+    await this.#commit(term, decisions);
     for (const { refusal } of decisions) {
       const outcome: Outcome =
         refusal === undefined
@@ -122,15 +124,18 @@ export class Committer {
     this.#nextSweepMs = this.#clock.monotonicMs() + sweepIntervalMs;
     const expired = index.keysExpiredAt(this.#clock.nowMs());
     const decision = await runSteps(newPace(this.#clock), removeGroups(index, expired));
-    if (expired.length > 0) await this.#propose(term, this.#updatesOf([decision]));
+    if (expired.length > 0) await this.#commit(term, [decision]);
   }
 
-  #updatesOf(decisions: readonly Decision[]): EntryUpdate[] {
+  async #commit(term: number, decisions: readonly Decision[]): Promise<void> {
     const updates = decisions.flatMap((decision) => decision.updates);
     const removed = decisions.flatMap((decision) => decision.removed ?? []);
-    if (removed.length > 0)
-      updates.push(recordRemovals(this.#cluster, removed, Math.floor(this.#clock.nowMs())));
-    return updates;
+    if (removed.length > 0) {
+      const record = recordRemovals(this.#cluster, removed, Math.floor(this.#clock.nowMs()));
+      if (removed.length > removedPerCommandMax) await this.#propose(term, [record]);
+      else updates.push(record);
+    }
+    await this.#propose(term, updates);
   }
 
   *#decideBatch(index: GroupIndex): Steps<Decision[]> {

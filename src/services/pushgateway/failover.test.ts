@@ -34,6 +34,7 @@ function leader(fault?: 'lost' | 'late'): Committer {
     cluster: {
       isLeader: () => true,
       term: () => 2,
+      hasVersion: () => true,
       keyed: () => ({ get: (key) => entries.get(key), entries: () => entries.values() }),
       proposer: {
         probeQuorum: () => assert.fail('not used'),
@@ -74,9 +75,12 @@ test('a proposal that timed out counts towards the limits only if it was committ
   }
 });
 
-test('the record of removed groups keeps the recent ones, and fits into its space', () => {
+test('before cluster version 0.5, the record of removed groups keeps the recent ones, and fits into its space', () => {
   let entry: KeyedEntry | undefined;
-  const cluster = { keyed: () => ({ get: () => entry, entries: () => [].values() }) };
+  const cluster = {
+    keyed: () => ({ get: () => entry, entries: () => [].values() }),
+    hasVersion: () => false,
+  };
   const remove = (ids: string[], nowMs: number): void => {
     const update = recordRemovals(cluster, ids, nowMs);
     assert.ok('put' in update && update.put.payload.length < (spaceLimits.pushState.bytes ?? 0) * 0.6);

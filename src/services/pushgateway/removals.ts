@@ -1,36 +1,24 @@
 /**
- * The groups that were removed last, as one entry of the Raft state. It is committed with the removal, so that the next
- * leader can mark their series stale if this one stops first.
+ * The groups that were removed recently, as one entry of the Raft state per batch. It is committed no later than the
+ * removal, so that the next leader can mark their series stale if this one stops first.
  */
 import type { ClusterNode, EntryUpdate } from '../../cluster/index.ts';
+import { lastRemovedIds, recordLastRemovals } from './compat/last_removals.ts';
 
-const key = 'removed';
-/** The leader writes the markers within a second, unless a shard is failing over. */
-const keptMs = 30_000;
-/** Leaves half of the space's bytes to its other entries. */
-const groupsMax = 2_000;
+const space = 'pushRemoval';
 /** By then queries no longer return the series anyway. */
 const expiryMs = 3_600_000;
 
-type Cluster = Pick<ClusterNode, 'keyed'>;
-type Removal = readonly [timeMs: number, groupIds: readonly string[]];
+type Cluster = Pick<ClusterNode, 'keyed' | 'hasVersion'>;
 
-function removals(cluster: Cluster): Removal[] {
-  const entry = cluster.keyed('pushState').get(key);
-  return entry === undefined ? [] : JSON.parse(Buffer.from(entry.payload).toString());
+export function removedGroupIds(cluster: Cluster): string[] {
+  const entries = [...cluster.keyed(space).entries()];
+  const ids = entries.flatMap(({ payload }): string[] => JSON.parse(Buffer.from(payload).toString()));
+  return ids.concat(lastRemovedIds(cluster));
 }
 
-export const removedGroupIds = (cluster: Cluster): string[] => removals(cluster).flatMap(([, ids]) => ids);
-
 export function recordRemovals(cluster: Cluster, groupIds: readonly string[], nowMs: number): EntryUpdate {
-  const recent = removals(cluster).filter(([timeMs]) => timeMs > nowMs - keptMs);
-  const kept: Removal[] = [];
-  let room = groupsMax;
-  for (const [timeMs, ids] of [[nowMs, groupIds] as const, ...recent]) {
-    if (room > 0) kept.push([timeMs, ids.slice(0, room)]);
-    // A time takes as many bytes as an ID.
-    room -= ids.length + 1;
-  }
-  const payload = new Uint8Array(Buffer.from(JSON.stringify(kept)));
-  return { space: 'pushState', put: { key, payload, expiresAtMs: nowMs + expiryMs } };
+  if (!cluster.hasVersion('0.5')) return recordLastRemovals(cluster, groupIds, nowMs);
+  const payload = new Uint8Array(Buffer.from(JSON.stringify(groupIds)));
+  return { space, put: { key: `${nowMs}/${groupIds[0]}`, payload, expiresAtMs: nowMs + expiryMs } };
 }

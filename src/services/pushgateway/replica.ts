@@ -30,6 +30,7 @@ export class Replica {
   readonly #sampler: Sampler;
   #hasCaughtUp = false;
   #isSampling = false;
+  #wasStandIn = false;
   #tableVersion: number | undefined;
 
   constructor(deps: ReplicaDeps) {
@@ -71,6 +72,15 @@ export class Replica {
     return decodeAll(this.liveEntries());
   }
 
+  /** A stand-in may have stored groups long after the other side of a partition removed them and forgot their IDs. */
+  async #leaveToOtherNode(): Promise<void> {
+    const { cluster } = this.#deps;
+    if (this.#wasStandIn && !cluster.isFrozen && (await cluster.catchUp(catchUpDeadlineMs)))
+      await this.#sampler.handOver(this.liveEntries());
+    this.#wasStandIn = false;
+    this.#sampler.reset();
+  }
+
   /** Called every second. Never rejects. */
   async sample(): Promise<void> {
     const { cluster } = this.#deps;
@@ -79,10 +89,12 @@ export class Replica {
     if (this.#tableVersion !== cluster.table()?.version) this.#sampler.takeOverAgain();
     this.#tableVersion = cluster.table()?.version;
     try {
-      if (this.jobs.isScraped) await this.#sampler.handOver();
-      else if (cluster.isLeader() || cluster.standIn() === cluster.nodeId)
+      // A scrape job may label the groups differently, so none counts as continued.
+      if (this.jobs.review()) await this.#sampler.handOver([]);
+      else if (cluster.isLeader() || cluster.standIn() === cluster.nodeId) {
+        this.#wasStandIn = !cluster.isLeader();
         await this.#sampler.write(this.liveEntries());
-      else this.#sampler.reset();
+      } else await this.#leaveToOtherNode();
       cluster.problems.clear(problemCode);
     } catch (error) {
       const message = `Failed to write pushed metrics to storage; retrying: ${errorText(error)}`;

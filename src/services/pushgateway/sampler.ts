@@ -107,14 +107,14 @@ export class Sampler {
   }
 
   /**
-   * Leaves the groups to a scrape job, which may label them differently. The markers directly follow the last samples,
-   * so they do not end a series that the job has continued.
+   * Leaves the groups to another writer, and marks the series that are not in `continued`. The markers directly follow
+   * the last samples, so they do not end a series that the other writer has stored since.
    */
-  async handOver(): Promise<void> {
+  async handOver(continued: readonly KeyedEntry[]): Promise<void> {
     const writtenMs = this.#writtenMs;
     if (writtenMs !== undefined) {
       const pace = newPace(this.#deps.clock);
-      await runSteps(pace, this.#compare([]));
+      await runSteps(pace, this.#compare(continued));
       await this.#append([], writtenMs + 1, pace);
     }
     this.reset();

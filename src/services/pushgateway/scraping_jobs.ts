@@ -1,7 +1,13 @@
 /** The cluster's own jobs that scrape the Pushgateway. While there is one, the built-in writes pause. */
 import type { IncomingHttpHeaders } from 'node:http';
 import type { ClusterNode } from '../../cluster/index.ts';
-import { jobHeader, jobIdOf, type ScrapeConfig } from '../../collect/scrape/settings.ts';
+import {
+  clusterHeader,
+  digestOf,
+  jobHeader,
+  type ScrapeConfig,
+  targetHeader,
+} from '../../collect/scrape/settings.ts';
 import type { Clock, Logger } from '../../lib/base/index.ts';
 
 export interface ScrapingJobsDeps {
@@ -9,55 +15,90 @@ export interface ScrapingJobsDeps {
   readonly clock: Clock;
   readonly log: Logger;
   readonly scrapeConfigs: () => readonly ScrapeConfig[];
+  readonly hasTarget: (job: string, labelsHash: bigint) => boolean;
 }
 
+/** Release 0.4.0 names no target. */
+type Scraper = readonly [job: string, untilMs: number, target?: string];
+
 const key = 'scraped';
-const recordedJobsMax = 100;
+const scrapersMax = 100;
 
 export class ScrapingJobs {
   readonly #deps: ScrapingJobsDeps;
+  /** The recorded targets that this node has had in its list. Others may be known only to the node that scrapes them. */
+  #listed: ReadonlySet<string> = new Set();
 
   constructor(deps: ScrapingJobsDeps) {
     this.#deps = deps;
   }
 
-  /** Records the request's job, if it has one, for two to three of its intervals. */
+  /** Records the request's job and target, if it has them, for two to three of the job's intervals. */
   noteRequest(headers: IncomingHttpHeaders): void {
-    const { cluster, clock, log } = this.#deps;
-    if (headers['user-agent']?.startsWith('Torchring/') !== true) return;
-    const intervalsMs = this.#intervalsMs();
-    const job = String(headers[jobHeader] ?? '');
-    const [intervalMs, jobs, nowMs] = [intervalsMs.get(job), this.#recorded(), Math.floor(clock.nowMs())];
-    if (intervalMs === undefined || (jobs.get(job) ?? 0) > nowMs + 2 * intervalMs) return;
-    jobs.set(job, nowMs + 3 * intervalMs);
-    const payload = Buffer.from(JSON.stringify([...jobs].slice(-recordedJobsMax)));
-    const put = { key, payload, expiresAtMs: Math.max(...jobs.values()) };
+    const { clock } = this.#deps;
+    const [job, target] = [String(headers[jobHeader] ?? ''), String(headers[targetHeader] ?? '')];
+    const intervalMs = this.#configs().get(job)?.scrapeIntervalMs;
+    if (intervalMs === undefined || !this.#isFromThisCluster(headers) || !/^[0-9a-f]{0,16}$/.test(target))
+      return;
+    const [scrapers, nowMs] = [this.#recorded(), Math.floor(clock.nowMs())];
+    const known = scrapers.find(([oneJob, , oneTarget = '']) => oneJob === job && oneTarget === target);
+    if (known !== undefined && known[1] > nowMs + 2 * intervalMs) return;
+    const renewed: Scraper = [job, nowMs + 3 * intervalMs, target];
+    this.#record([...scrapers.filter((one) => one !== known), renewed].slice(-scrapersMax));
+  }
+
+  #record(scrapers: readonly Scraper[]): void {
+    const { cluster, log } = this.#deps;
+    const expiresAtMs = Math.max(0, ...scrapers.map(([, untilMs]) => untilMs));
+    const put = { key, payload: Buffer.from(JSON.stringify(scrapers)), expiresAtMs };
     cluster
       .propose({ kind: 'updateEntries', updates: [{ space: 'pushState', put }] })
       .catch((error: unknown) => log.debug({ err: error }, 'Failed to record a scrape of the Pushgateway'));
   }
 
-  get isScraped(): boolean {
-    return this.#recorded().size > 0;
+  /** Nodes of release 0.4.0 do not name their cluster. */
+  #isFromThisCluster(headers: IncomingHttpHeaders): boolean {
+    const { cluster } = this.#deps;
+    if (headers['user-agent']?.startsWith('Torchring/') !== true) return false;
+    const named = headers[clusterHeader];
+    return named === undefined
+      ? !cluster.hasVersion('0.5')
+      : named === digestOf(cluster.group()?.groupId ?? '');
   }
 
-  /** The jobs that are still configured, with their expiry. It cannot be renewed without a quorum, so none expires then. */
-  #recorded(): Map<string, number> {
+  /** Drops the targets that have left this node's list, and returns whether any remains. Every node calls it each second. */
+  review(): boolean {
+    const recorded = this.#recorded();
+    const configs = recorded.length > 0 ? this.#configs() : undefined;
+    const listed = new Set<string>();
+    const active = recorded.filter(([job, , target = '']) => {
+      const [name = '', id] = [configs?.get(job)?.jobName, `${job} ${target}`];
+      const isListed = target !== '' && this.#deps.hasTarget(name, BigInt(`0x${target}`));
+      if (isListed || this.#listed.has(id)) listed.add(id);
+      return isListed || !listed.has(id);
+    });
+    this.#listed = listed;
+    if (active.length < recorded.length && !this.#deps.cluster.isFrozen) this.#record(active);
+    return active.length > 0;
+  }
+
+  /** Those of jobs that are still configured. An entry cannot be renewed without a quorum, so none expires then. */
+  #recorded(): Scraper[] {
     const { cluster, clock } = this.#deps;
     const record = cluster.keyed('pushState').get(key);
-    if (record === undefined) return new Map();
-    const intervalsMs = this.#intervalsMs();
+    if (record === undefined) return [];
+    const configs = this.#configs();
     const listed: unknown = JSON.parse(Buffer.from(record.payload).toString());
     // The record of release 0.3.0 names no job.
-    const jobs: [string, number][] = Array.isArray(listed) ? listed : [];
-    return new Map(
-      jobs.filter(([job, untilMs]) => intervalsMs.has(job) && (cluster.isFrozen || untilMs > clock.nowMs())),
+    const scrapers: Scraper[] = Array.isArray(listed) ? listed : [];
+    return scrapers.filter(
+      ([job, untilMs]) => configs.has(job) && (cluster.isFrozen || untilMs > clock.nowMs()),
     );
   }
 
-  /** Of the jobs with `honor_labels`, by their ID. */
-  #intervalsMs(): Map<string, number> {
+  /** The jobs with `honor_labels`, by the digest of their name. */
+  #configs(): Map<string, ScrapeConfig> {
     const jobs = this.#deps.scrapeConfigs().filter(({ honorLabels }) => honorLabels);
-    return new Map(jobs.map(({ jobName, scrapeIntervalMs }) => [jobIdOf(jobName), scrapeIntervalMs]));
+    return new Map(jobs.map((config) => [digestOf(config.jobName), config]));
   }
 }

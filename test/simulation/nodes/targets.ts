@@ -39,7 +39,7 @@ export class VirtualTargets {
   toleranceMs = 0;
   responseMs = 2;
   /** The expositions of targets that a test has configured itself. Their schedule is not checked. */
-  expose: ((url: URL) => string) | undefined;
+  expose: ((url: URL, headers: Readonly<Record<string, string>>) => string) | undefined;
   readonly served: ServedScrape[] = [];
   readonly intervalMs: number;
   readonly #deps: Deps;
@@ -75,14 +75,14 @@ export class VirtualTargets {
   clientOf(by: Host): HttpClient {
     const { id, process } = by;
     return {
-      get: async ({ url }) => {
+      get: async ({ url, headers }) => {
         const startMs = process.trueMs();
         if (this.expose === undefined) this.#scraped(url, id, startMs);
         await delay(process, this.responseMs);
         this.served.push({ instance: new URL(url).hostname, by, startMs });
         return {
           contentType: 'text/plain; version=0.0.4',
-          body: Buffer.from(this.expose?.(new URL(url)) ?? `scraped ${process.trueMs()}\n`),
+          body: Buffer.from(this.expose?.(new URL(url), headers) ?? `scraped ${process.trueMs()}\n`),
         };
       },
       close: async () => undefined,
