@@ -8,6 +8,7 @@ import { type Calls, PeerClient } from '../lib/rpc/index.ts';
 import { type ClusterVersion, clusterVersions, oldestVersion } from './control/cluster_version.ts';
 import type { ControlCommand, EntrySpace } from './control/commands.ts';
 import type { ControlChange } from './control/control_state.ts';
+import { gapsOfForgetting } from './control/lost_shards.ts';
 import { type ControlMember, refusalOf, type SettableStatus } from './control/members.ts';
 import type { ClusterDeps } from './deps.ts';
 import { DiskReporter } from './disk_reporter.ts';
@@ -248,9 +249,6 @@ export class ClusterNode {
   get recovery(): QuorumRecovery {
     return this.#started().recovery;
   }
-  get lostDisk(): DiskReporter['lostDisk'] {
-    return this.#parts?.disk.lostDisk;
-  }
   /** How far this node's Raft log is on disk; undefined while that is unknown, or the committed table is not in use. */
   get logMark(): LogMark | undefined {
     const { group, storage } = this.#started();
@@ -300,11 +298,12 @@ export class ClusterNode {
    */
   async setMember(nodeId: string, status: SettableStatus): Promise<void> {
     const { membership, group } = this.#started();
-    const state = this.member(nodeId)?.state;
+    const [seen, nowMs] = [this.member(nodeId), this.#deps.clock.nowMs()];
     const isDrained = this.controlMembers().some((each) => each.id === nodeId && each.status === 'drained');
-    if (status === 'forgotten' && !isDrained && (state === 'alive' || state === 'suspect')) {
+    if (status === 'forgotten' && !isDrained && seen !== undefined && isLiving(seen.state))
       throw new ProposalError(proposalErrorCodes.refused, `${nodeId} is still running: drain it first`);
-    }
+    const losses = status === 'forgotten' && gapsOfForgetting(group.node.state, nodeId, seen, nowMs);
+    if (losses) await this.propose(losses);
     await this.propose({ kind: 'setMember', nodeId, status });
     const reason = refusalOf(group.node.state, nodeId, status);
     if (reason !== undefined) throw new ProposalError(proposalErrorCodes.refused, reason);

@@ -4,9 +4,11 @@
  * would serve incomplete results.
  */
 import { type Clock, errorText, type Logger, type Problem } from '../lib/base/index.ts';
+import { type KnownGap, withGap, withoutDiskOf } from '../lib/model/index.ts';
 import type { ControlCommand } from './control/commands.ts';
+import { changeGaps } from './control/gap_entries.ts';
 import type { GroupNode } from './control/group_node.ts';
-import { type LostDisk, shardsLostWithCopy, shardsLostWithDisk } from './lost_disk.ts';
+import { shardsLostWithCopy, shardsLostWithDisk } from './lost_disk.ts';
 import type { ClusterOptions } from './options.ts';
 import type { ShardTable } from './ring/shard_table.ts';
 import type { ClusterStorage, Note } from './storage/level_storage.ts';
@@ -24,9 +26,6 @@ interface Deps {
 
 type Loss = Extract<Note, 'freshDisk' | 'lostPower'>;
 
-/** Long enough for every worker to record the loss. One that restarts later must not report an accepted loss again. */
-const lostDiskMs = 5 * 60_000;
-
 const wentBackShownMs = 60 * 60_000;
 const wentBack = 'This node was started from an older copy of its data directory: its Raft log went back';
 
@@ -35,8 +34,8 @@ export class DiskReporter {
   readonly #deps: Deps;
   /** The losses that are not reported yet, worst first. */
   readonly #losses: Loss[];
-  #lostShards: readonly number[] = [];
-  #lostDisk: LostDisk | undefined;
+  /** The shards with samples that an older copy of the disk may lack. */
+  #lostWithCopy: KnownGap['shards'];
   /** When the node had caught up after starting from an older copy. */
   #wentBackMs: number | undefined;
   #isTelling = false;
@@ -77,11 +76,6 @@ export class DiskReporter {
     return this.#losses.length === 0;
   }
 
-  get lostDisk(): LostDisk | undefined {
-    const lost = this.#lostDisk;
-    return lost !== undefined && this.#deps.clock.nowMs() < lost.atMs + lostDiskMs ? lost : undefined;
-  }
-
   stop(): void {
     this.#isStopped = true;
   }
@@ -105,7 +99,10 @@ export class DiskReporter {
     const { clock, log, storage } = this.#deps;
     this.#wentBackMs = clock.monotonicMs();
     log.warn(`${wentBack}; recovering the missing samples from other replicas`);
-    if (table !== undefined) this.#lostShards = shardsLostWithCopy(table, this.#nodeId);
+    this.#lostWithCopy = table && {
+      numbers: shardsLostWithCopy(table, this.#nodeId),
+      of: table.shards.length,
+    };
     if (!this.#losses.includes('lostPower')) this.#losses.push('lostPower');
     storage.setNote('lostPower', true).catch((error: unknown) => {
       log.warn({ err: errorText(error) }, 'Failed to record that the data directory is an older copy');
@@ -134,14 +131,15 @@ export class DiskReporter {
       const { table } = node.state;
       if (table === undefined) this.#settle();
       else if (this.isFresh) {
-        const lost = shardsLostWithDisk(node.state, nodeId);
-        if (lost.length > 0) this.#lostShards = lost;
-        else if (isReliedOn(table, nodeId))
+        const numbers = shardsLostWithDisk(node.state, nodeId);
+        await this.#recordGap(node, { numbers, of: table.shards.length });
+        if (numbers.length === 0 && isReliedOn(table, nodeId))
           log.warn('The data directory is new; restoring its shards from other replicas');
         // No effect if the table has changed meanwhile. Reported even if the table does not name this node, because
         // peers may remember one that did.
         await propose({ kind: 'diskLost', nodeId, version: table.version });
       } else {
+        if (this.#lostWithCopy !== undefined) await this.#recordGap(node, this.#lostWithCopy);
         await propose({ kind: 'powerLost', nodeId });
         this.#settle();
       }
@@ -150,13 +148,34 @@ export class DiskReporter {
     }
   }
 
+  /** Comes before the change of the table, after which nothing shows what this node had. */
+  async #recordGap({ state }: GroupNode, shards: NonNullable<KnownGap['shards']>): Promise<void> {
+    const { clock, log, propose } = this.#deps;
+    const gap = {
+      cause: 'disk_lost',
+      fromMs: 0,
+      toMs: clock.nowMs(),
+      nodes: [this.#nodeId],
+      shards,
+    } as const;
+    const isLost = shards.numbers.length > 0;
+    const command = changeGaps(state.entries('feature'), (known) => {
+      const gaps = withoutDiskOf(known, this.#nodeId);
+      return isLost ? withGap(gaps, gap) : gaps;
+    });
+    if (command !== undefined) await propose(command);
+    if (isLost)
+      log.error(
+        { shards: shards.numbers.length },
+        'Samples that no other node has were lost with the data directory',
+      );
+  }
+
   /** The first of the losses has been committed. */
   #settle(): void {
     const loss = this.#isStopped ? undefined : this.#losses.shift();
     if (loss === undefined) return;
-    const { clock, log, storage, onSettled } = this.#deps;
-    if (this.#lostShards.length > 0)
-      this.#lostDisk ??= { shards: this.#lostShards, atMs: Math.floor(clock.nowMs()) };
+    const { log, storage, onSettled } = this.#deps;
     storage.setNote(loss, false).catch((error: unknown) => {
       log.warn(
         { loss, err: errorText(error) },

@@ -18,6 +18,7 @@ export {
 } from './control/cluster_version.ts';
 export type { ControlCommand, EntrySpace, EntryUpdate, KeyedEntry, ShardFence } from './control/commands.ts';
 export { deletionKey, deletionNumber, lastDeletionNumber } from './control/deletion_entries.ts';
+export { changeGaps, gapsIn } from './control/gap_entries.ts';
 export { maintenanceKey, setMaintenance } from './control/maintenance.ts';
 export { castsVote, majorityVote } from './control/majority.ts';
 export type { ControlMember, SettableStatus } from './control/members.ts';
@@ -40,7 +41,7 @@ export { startingMembers } from './gossip/starting.ts';
 export { isLiving, type Member, type MemberMeta, type MemberState, type NodeRole } from './gossip/types.ts';
 export type { UpperHandlers } from './handlers.ts';
 export type { ClusterHooks, KeyedEntries } from './hooks.ts';
-export { diskMarkKey, type LostDisk, markDisk } from './lost_disk.ts';
+export { diskMarkKey, markDisk } from './lost_disk.ts';
 export type { ClusterOptions } from './options.ts';
 export { identityOf } from './protocol.ts';
 export type { RecoveryRequest } from './quorum_recovery.ts';

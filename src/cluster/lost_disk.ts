@@ -8,12 +8,6 @@ import type { ControlState } from './control/control_state.ts';
 import { nodeOf } from './raft/raft_id.ts';
 import type { ShardTable } from './ring/shard_table.ts';
 
-/** The shards with samples that only this node's former disk had, and when it noticed. */
-export interface LostDisk {
-  readonly shards: readonly number[];
-  readonly atMs: number;
-}
-
 export const diskMarkKey = (nodeId: string): string => `disk/${nodeId}`;
 
 /** The disk with this Raft ID has the log up to this index. */
@@ -44,11 +38,11 @@ export function shardsLostWithCopy({ shards }: ShardTable, nodeId: string): numb
   });
 }
 
-/** For a node with an empty disk. An owner that still awaits a handoff did not have the shard's history. */
+/** For a node with an empty disk. */
 export function shardsLostWithDisk(state: Pick<ControlState, 'table' | 'get'>, nodeId: string): number[] {
   if (state.table === undefined || state.get('feature', diskMarkKey(nodeId)) === undefined) return [];
   return state.table.shards.flatMap(({ inSync, holders }, shard) => {
-    const wasAlone = inSync.length === 1 && inSync[0] === nodeId && holders.length === 0;
+    const wasAlone = inSync.length === 1 && inSync[0] === nodeId;
     return wasAlone || holders.includes(nodeId) ? [shard] : [];
   });
 }

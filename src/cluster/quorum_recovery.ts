@@ -95,6 +95,8 @@ export class QuorumRecovery {
       voters,
       reports,
       gone,
+      unlisted: membership.members().flatMap(({ meta }) => (meta.hasUnlistedData ? meta.id : [])),
+      nowMs: clock.nowMs(),
     });
     if (!isConfirmed) return plan;
     log.warn({ ...plan }, 'Forming a new Raft group from the log of this node');

@@ -104,6 +104,7 @@ export const moduleImports: Readonly<Record<string, readonly string[]>> = {
     'src/lib/promql',
     'src/server/web',
   ],
+  'src/services/gaps': ['src/cluster'],
   'src/services/limits': ['src/actors'],
   'src/services/usage': ['src/actors', 'src/server/api'],
   'src/services/external_alertmanagers': ['src/actors'],
@@ -116,6 +117,7 @@ export const moduleImports: Readonly<Record<string, readonly string[]>> = {
     'src/server/access',
     'src/services/status',
     'src/services/limits',
+    'src/services/gaps',
   ],
   'src/cli': [
     'src/bulk/migrate',
@@ -188,6 +190,7 @@ export const injectedTimeFolders: readonly string[] = [
   'src/actors',
   'src/services/kubernetes',
   'src/services/limits',
+  'src/services/gaps',
   'src/services/usage',
   'src/services/external_alertmanagers',
   'src/services/status',

@@ -1,7 +1,8 @@
-/** Passes what the workers report about their disks on to the cluster. One per node, in the control thread. */
+/** Passes what the workers report about their disks and their gaps on to the cluster. One per node, in the control thread. */
 
 import type { ClusterNode } from '../../cluster/index.ts';
 import { CodedError } from '../../lib/base/index.ts';
+import { gapId, type KnownGap, withGap } from '../../lib/model/index.ts';
 import { type ActorProps, settle } from '../../lib/runtime/index.ts';
 import type { DiskMessage } from '../../storage/replication/index.ts';
 
@@ -9,17 +10,39 @@ export const diskName = 'disk';
 
 type Cluster = Pick<ClusterNode, 'nodeId' | 'propose' | 'table' | 'isProvisional' | 'diskState'>;
 
-export function diskProps(cluster: Cluster): ActorProps<DiskMessage> {
+interface Gaps {
+  add(gap: KnownGap): void;
+  change(change: (gaps: readonly KnownGap[]) => readonly KnownGap[]): Promise<void>;
+}
+
+export function diskProps(cluster: Cluster, gaps: Gaps): ActorProps<DiskMessage> {
   const refusingWorkers = new Set<number>();
   const receive = (message: DiskMessage): void => {
-    if (message.type === 'dataLost') {
-      settle(reportLoss(cluster, message.shards, message.splits), message.replyTo);
-      return;
+    switch (message.type) {
+      case 'dataLost':
+        settle(reportLoss(cluster, message.shards, message.splits), message.replyTo);
+        break;
+      case 'gapFound':
+        gaps.add(message.gap);
+        break;
+      case 'commitGap':
+        settle(
+          gaps.change((known) => withGap(known, message.gap)),
+          message.replyTo,
+        );
+        break;
+      case 'acceptGap':
+        settle(
+          gaps.change((known) => known.filter((gap) => gapId(gap) !== message.id)),
+          message.replyTo,
+        );
+        break;
+      case 'writable':
+        if (message.isWritable) refusingWorkers.delete(message.worker);
+        else refusingWorkers.add(message.worker);
+        cluster.diskState.setStoresWritable(refusingWorkers.size === 0);
+        message.replyTo.ok(undefined);
     }
-    if (message.isWritable) refusingWorkers.delete(message.worker);
-    else refusingWorkers.add(message.worker);
-    cluster.diskState.setStoresWritable(refusingWorkers.size === 0);
-    message.replyTo.ok(undefined);
   };
   return { kind: 'disk', create: () => ({ receive }) };
 }

@@ -63,6 +63,7 @@ export interface RuleGroupsDeps {
   readonly support: ActorRef<RuleSupportMessage>;
   readonly sources: Pick<RuleSources, 'within' | 'configure' | 'activity' | 'plannedReads'>;
   readonly staleness: Pick<Staleness, 'open' | 'setRules'>;
+  readonly reportGap?: RuleGroupDeps['reportGap'];
   readonly clock: Clock;
   readonly log: Logger;
   readonly registry: Registry;
@@ -192,12 +193,12 @@ export class RuleGroups {
   }
 
   #actorDeps(slot: Slot): RuleGroupActorDeps {
-    const { sources, clock, log } = this.#deps;
+    const { sources, clock, log, reportGap } = this.#deps;
     const namesakes = (): PlacedGroup[] => this.#byFamily.get(familyOf(slot.group.config)) ?? [];
     const keys = (): RuleStateKeys => new RuleStateKeys(slot.group, namesakes);
     const shared = new ReplicatedRuleState(() => slot.shard, keys, this.#stateDeps());
     const deps: Omit<RuleGroupDeps, 'query' | 'append'> = {
-      ...{ shared, clock, log, metrics: this.#metrics },
+      ...{ shared, clock, log, reportGap, metrics: this.#metrics },
       stepInputs: {
         plannedReads: (expr, timeMs) => sources.plannedReads(expr, timeMs),
         hasOpenGaps: (name) => this.#hasOpenGaps(name),

@@ -115,9 +115,15 @@ export class RuleSources {
       beginCharge: () => this.#deps.engine.memoryFor({ ...this.#deps.limits, isEssential: true }),
       // The results of a tenant or a restricted editor count against series limits, like their other writes.
       append: (batch) => this.#append(batch, { isRuleResult: writes === undefined }),
-      readSeries: async (matchers, fromMs, toMs, signal, memoryMax = 0) => {
+      readSeries: async (matchers, fromMs, toMs, signal, memoryMax = 0, isLastEnough = false) => {
         const { series, isIncomplete, isUnsettled } = await this.#deps.queries.select(
-          { matchers, fromMs, toMs, stepMs: 0 },
+          {
+            matchers,
+            fromMs,
+            toMs,
+            stepMs: 0,
+            ...(isLastEnough && { newestAt: { firstMs: toMs, stepMs: 1, steps: 1 } }),
+          },
           { timeoutMs: readDeadlineMs, memoryMax, isEssential: true },
           signal,
           rawScope,

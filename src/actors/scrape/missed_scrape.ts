@@ -5,7 +5,7 @@
 
 import { nextScrapeMs, type Target } from '../../collect/scrape/index.ts';
 import { type Clock, delay } from '../../lib/base/index.ts';
-import { Matcher, metricNameLabel } from '../../lib/model/index.ts';
+import { isStaleAt, Matcher, metricNameLabel } from '../../lib/model/index.ts';
 import type { ShardStore } from '../../storage/tsdb/index.ts';
 
 export interface Takeover {
@@ -19,6 +19,7 @@ export interface Takeover {
 interface StoredScrape {
   readonly timestampMs: number;
   readonly durationMs: number;
+  readonly isStale: boolean;
 }
 
 /** Time for the former owner's scrape to arrive, beyond twice the target's last scrape duration. */
@@ -36,26 +37,32 @@ export async function isScrapeMissed(takeover: Takeover, clock: Clock): Promise<
   const nearMs = intervalMs * nearShare;
   const dueMs = nextScrapeMs(clock.nowMs(), intervalMs, offsetMs) - intervalMs;
   const isDue = (last: StoredScrape | undefined): boolean => (last?.timestampMs ?? 0) < dueMs - nearMs;
-  const last = await lastScrape(takeover, dueMs);
+  const read = (): Promise<StoredScrape | undefined> =>
+    lastScrape(takeover, dueMs - historyIntervals * intervalMs, dueMs + intervalMs);
+  const last = await read();
   // Without earlier samples, as with a replication factor of 1, this replica cannot tell.
   if (!isDue(last) || (last === undefined && isFormerOwnerUp)) return false;
   const waitMs = isFormerOwnerUp
     ? dueMs + Math.min(intervalMs / 2, arrivalMs + 2 * (last?.durationMs ?? 0)) - clock.nowMs()
     : (offsetMs / intervalMs) * Math.min(spreadMs, nearMs);
   if (waitMs > 0) await delay(clock, waitMs);
-  return isDue(await lastScrape(takeover, dueMs)) && clock.nowMs() < dueMs + intervalMs - nearMs;
+  return isDue(await read()) && clock.nowMs() < dueMs + intervalMs - nearMs;
 }
 
-async function lastScrape({ target, store }: Takeover, dueMs: number): Promise<StoredScrape | undefined> {
+/** The target's newest scrape in the range, as far as this replica has it. */
+export async function lastScrape(
+  { target, store }: Pick<Takeover, 'target' | 'store'>,
+  fromMs: number,
+  toMs: number,
+): Promise<StoredScrape | undefined> {
   const labels = { ...target.publicLabels.toRecord(), [metricNameLabel]: 'scrape_duration_seconds' };
   const matchers = Object.entries(labels).map(([name, value]) => Matcher.create('=', name, value));
-  const { intervalMs } = target;
-  const found = await store()?.select(matchers, dueMs - historyIntervals * intervalMs, dueMs + intervalMs);
+  const found = await store()?.select(matchers, fromMs, toMs);
   // Another target may have all of these labels and more.
   const series = found?.find((one) => Object.keys(one.labels.toRecord()).length === matchers.length);
-  const timestampMs = series?.timestamps.at(-1);
+  const at = series?.timestamps.findLastIndex((timeMs) => timeMs <= toMs) ?? -1;
+  if (series === undefined || at < 0) return undefined;
   // A staleness marker is NaN.
-  return timestampMs === undefined
-    ? undefined
-    : { timestampMs, durationMs: (series?.values.at(-1) || 0) * 1000 };
+  const durationMs = (series.values[at] || 0) * 1000;
+  return { timestampMs: series.timestamps[at] as number, durationMs, isStale: isStaleAt(series, at) };
 }

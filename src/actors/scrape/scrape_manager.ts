@@ -22,7 +22,14 @@ import {
 } from '../../collect/scrape/index.ts';
 import type { Staleness, WriterLease } from '../../collect/staleness/index.ts';
 import { type Clock, errorText, type Logger, type Random, type Registry } from '../../lib/base/index.ts';
-import { ColumnPool, formatDuration, type Labels, TextCache, xxHash64 } from '../../lib/model/index.ts';
+import {
+  ColumnPool,
+  formatDuration,
+  type KnownGap,
+  type Labels,
+  TextCache,
+  xxHash64,
+} from '../../lib/model/index.ts';
 import type { ActorSystem, LocalActorRef } from '../../lib/runtime/index.ts';
 import type { Router } from '../../storage/ingest/index.ts';
 import type { ClusterView, HostedShards } from '../../storage/shards/index.ts';
@@ -31,6 +38,7 @@ import type { ScrapeSettings, TargetsSync, TargetsUpdate } from '../worker/messa
 import { AssignedTargets, type TargetKey } from './assigned_targets.ts';
 import { isScrapeMissed } from './missed_scrape.ts';
 import { ScrapeDrain } from './scrape_drain.ts';
+import { ScrapeGaps } from './scrape_gaps.ts';
 import { ScrapePool } from './scrape_pool.ts';
 import { storeScrape } from './store_scrape.ts';
 import { type TargetMessage, type TargetStatus, targetProps } from './target_actor.ts';
@@ -43,6 +51,7 @@ export interface ScrapeDeps {
   readonly log: Logger;
   readonly registry: Registry;
   readonly staleness: Staleness;
+  readonly reportGap?: (gap: KnownGap) => void;
   readonly version: string;
   /** Seeds the scrape offsets, so that two clusters do not scrape a target at the same time. */
   readonly clusterName: string;
@@ -101,6 +110,7 @@ export class ScrapeManager {
   /** Logs of failed scrapes, by path. */
   #logs: ReadonlyMap<string, FailureLog> = new Map();
   readonly #drain = new ScrapeDrain();
+  readonly #gaps: ScrapeGaps;
   #isConfigured = false;
   #configuring: Promise<void> = Promise.resolve();
   #actorsStarted = 0;
@@ -112,6 +122,8 @@ export class ScrapeManager {
     this.#view = view;
     this.#hosted = hosted;
     this.#router = router;
+    const shardOf = ({ publicLabels }: Target): number => router.shardOf(publicLabels);
+    this.#gaps = new ScrapeGaps({ reportGap: () => undefined, ...deps, view, hosted, shardOf });
     this.#metrics = createScrapeMetrics(deps.registry);
     registerMetadataMetrics(deps.registry, () => this.#metadataSizes());
     this.#seed = xxHash64([deps.clusterName]);
@@ -333,6 +345,8 @@ export class ScrapeManager {
     });
     const status: TargetStatus = { health: 'unknown', lastError: '', lastScrapeMs: 0, lastDurationMs: 0 };
     const offsetMs = targetOffsetMs(target.labels.hash(), target.intervalMs, this.#seed);
+    const isNew = staleness.hasAllTargets(config.jobName, shard()) && !this.#formerOwners.has(shard());
+    const watchGaps = this.#gaps.watch(target, isNew);
     const sink = {
       router: this.#router,
       clock,
@@ -351,7 +365,10 @@ export class ScrapeManager {
       refusal,
       timestampToleranceMs: this.#timestampToleranceMs,
       ingest: (batch) => this.#drain.track(storeScrape(batch, sink)),
-      onStored: lease.wrote,
+      onStored: (timestampMs) => {
+        watchGaps(timestampMs);
+        return lease.wrote(timestampMs);
+      },
     });
     const actor = system.spawn(props, `target-${++this.#actorsStarted}`);
     const running: RunningTarget = {

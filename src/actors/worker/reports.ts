@@ -66,9 +66,7 @@ export async function reportOf(
     case 'bucket':
       return [sources.bucket.report()];
     case 'retention':
-      return Promise.all(
-        sources.hosted.directories.map((one) => retentionReport(one, sources.hosted.damage.lossesOf(one))),
-      );
+      return Promise.all(sources.hosted.directories.map(retentionReport));
     case 'scrub':
       return [sources.repair.scrubber.status()];
     case 'startScrub':

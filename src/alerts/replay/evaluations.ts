@@ -211,6 +211,7 @@ export class Evaluations {
       limits,
       isTableOld,
       partialResponse: false,
+      isReplay: true,
       seriesMax: 0,
       isFresh: true,
     };

@@ -5,6 +5,7 @@
  */
 
 import { type Clock, errorText, type Logger, predecessors, runPaced } from '../../lib/base/index.ts';
+import type { KnownGap } from '../../lib/model/index.ts';
 import { type Alert, isUnconfirmed, shiftAlert } from './alert.ts';
 import { AlertingRule, type EvaluationContext } from './alerting_rule.ts';
 import type { RuleGroupConfig } from './config.ts';
@@ -21,6 +22,7 @@ import type { Rule } from './rule.ts';
 import { RuleOutput } from './rule_output.ts';
 import { type GroupSchedule, nextSlot, scheduleOf } from './schedule.ts';
 import type { SharedGroupState } from './shared_state.ts';
+import { StepGaps } from './step_gaps.ts';
 import type { StepInputs } from './step_inputs.ts';
 import { groupCharactersMax } from './template_budget.ts';
 import type {
@@ -64,6 +66,7 @@ export interface RuleGroupDeps
   readonly readSeries?: SeriesReader;
   /** Without it missed steps stay empty. */
   readonly stepInputs?: StepInputs;
+  readonly reportGap?: ((gap: KnownGap) => void) | undefined;
   /** Without it the group's state lives in memory only. */
   readonly shared?: SharedGroupState;
   readonly clock: Clock;
@@ -96,6 +99,7 @@ export class RuleGroup {
   #restoreAttempts = 0;
   #restorePending: boolean;
   readonly #missedSteps: MissedSteps | undefined;
+  readonly #gaps: StepGaps;
   readonly #batches: QueryBatches | undefined;
   /** Rules whose saved alerts are loaded and not yet resumed. */
   #unresumed = new Set<AlertingRule>();
@@ -126,6 +130,12 @@ export class RuleGroup {
     for (const rule of this.alertingRules) rule.restored = !this.#restorePending;
     this.#outputs = this.rules.map(() => RuleOutput.none);
     this.#publishMetrics();
+    this.#gaps = new StepGaps({
+      intervalMs: this.schedule.intervalMs,
+      queryOffsetMs: this.queryOffsetMs,
+      startedMs: () => deps.stepInputs?.servingSinceMs() ?? 0,
+      report: (gap) => deps.reportGap?.(gap),
+    });
     this.#missedSteps = this.#trackMissedSteps();
     this.#batches =
       deps.queryBatch && new QueryBatches(config, this.rules, { ...deps, queryBatch: deps.queryBatch });
@@ -158,8 +168,10 @@ export class RuleGroup {
       evaluate: (rule, slotMs, signal) => this.#evaluateMissed(rule, slotMs, signal),
       write: async (rule, samples, slotMs, signal) => {
         await this.#write(this.rules.indexOf(rule), samples, slotMs, signal);
+        this.#gaps.filled(rule, slotMs, samples);
         metrics?.backfilled.inc({ rule_group: this.key });
       },
+      onResumed: (rule, slotMs) => this.#gaps.resume(rule, slotMs),
       onGap: (steps) => metrics?.leftEmpty.inc({ rule_group: this.key }, steps),
     });
   }
@@ -188,6 +200,7 @@ export class RuleGroup {
     await this.#deps.shared.takeOver();
     this.#unresumed = new Set(this.alertingRules);
     this.#missedSteps?.forget();
+    this.#gaps.forget();
   }
 
   /** Throws if the rule must not evaluate this slot. */
@@ -200,7 +213,7 @@ export class RuleGroup {
     if (!this.#unresumed.delete(rule) || readSeries === undefined) return;
     const timeMs = slotMs - this.queryOffsetMs;
     try {
-      await resumeRule(rule, {
+      const lastSlotMs = await resumeRule(rule, {
         ...this.#options.restore,
         ...this.schedule,
         slotMs,
@@ -209,6 +222,7 @@ export class RuleGroup {
         clock,
         signal,
       });
+      this.#gaps.resume(rule, lastSlotMs);
     } finally {
       this.#restorePending ||= !rule.restored;
     }
@@ -235,6 +249,7 @@ export class RuleGroup {
     const shiftMs = Math.round(stepMs / intervalMs) * intervalMs;
     if (shiftMs === 0) return;
     this.#missedSteps?.forget();
+    this.#gaps.forget();
     if (this.#lastSlotMs !== undefined) this.#lastSlotMs += shiftMs;
     for (const rule of this.alertingRules) for (const alert of rule.alerts) shiftAlert(alert, shiftMs);
   }
@@ -267,6 +282,7 @@ export class RuleGroup {
     }
     this.#missedSteps?.evaluated(this.#deps.clock.monotonicMs() - stepStartMs);
     await Promise.all(sends);
+    await this.#gaps.confirm(slotMs, (rule, filledMs) => this.#evaluateMissed(rule, filledMs, signal));
     await this.#deps.shared?.prune();
     this.#evaluations++;
     if (this.#restorePending && this.#evaluations >= evaluationsBeforeRestore) await this.#restore(signal);
@@ -392,6 +408,7 @@ export class RuleGroup {
     const timestampMs = slotMs - this.queryOffsetMs;
     if (samples.length > 0 || this.#outputs[index]?.liveCount !== 0)
       await this.#append(index, samples, timestampMs, signal);
+    this.#gaps.written(this.rules[index] as Rule, slotMs, samples);
     const marking = this.#deps.onStored?.(index, timestampMs);
     // Later rules of the group must not read series that have ended.
     if (marking !== undefined && this.rules[index] instanceof RecordingRule) await marking;

@@ -12,6 +12,8 @@ import type { SeriesReader, VectorSample } from './types.ts';
 
 const stepsMax = 60;
 const ageMsMax = 3_600_000;
+/** How far back a restarted node looks for the beginning of a gap. */
+const outageMsMax = 7 * 86_400_000;
 /** The current step waits no longer, apart from waits for the cluster. */
 const budgetMs = 15_000;
 /**
@@ -46,11 +48,15 @@ export interface MissedStepsOptions {
     slotMs: number,
     signal: AbortSignal,
   ) => Promise<void>;
+  /** Receives the last step of a rule whose series on another node, or before a restart, have not ended. */
+  readonly onResumed?: (rule: RecordingRule, slotMs: number) => void;
   /** Receives the number of missed steps that a later step has left empty for good. */
   readonly onGap: (steps: number) => void;
 }
 
 const lastTimeMs = ({ timestamps }: SeriesColumns): number => timestamps.at(-1) ?? 0;
+const latestOf = (all: readonly SeriesColumns[]): number =>
+  all.reduce((max, series) => Math.max(max, lastTimeMs(series)), 0);
 
 /** The catching up that belongs to one evaluation of the group. */
 class CatchUp {
@@ -219,7 +225,7 @@ export class MissedSteps {
   }
 
   async #findLastSlot(rule: RecordingRule, slotMs: number, turn: Turn): Promise<void> {
-    const { intervalMs, queryOffsetMs } = this.#options;
+    const { intervalMs, queryOffsetMs, inputs, onResumed } = this.#options;
     const { readSeries, signal } = turn;
     const timeMs = slotMs - queryOffsetMs;
     const matchers = [[metricNameLabel, rule.name] as const, ...rule.labels].map(([name, value]) =>
@@ -236,10 +242,15 @@ export class MissedSteps {
     const own = found.filter(isOwn);
     // The rule's series may be on a node that did not respond.
     if (own.length === 0 && turn.isIncomplete) return;
-    const latestMs = (own.length > 0 ? own : found).reduce(
-      (max, series) => Math.max(max, lastTimeMs(series)),
-      0,
-    );
+    const latestMs = latestOf(own.length > 0 ? own : found);
     this.written(rule, latestMs === 0 ? slotMs - intervalMs : latestMs + queryOffsetMs);
+    // After an outage of the whole cluster, the last results are older than any step that can be filled in.
+    const isOutage = found.length === 0 && inputs.servingSinceMs() > timeMs - this.#steps * intervalMs;
+    const last = isOutage
+      ? (await readSeries(matchers, timeMs - outageMsMax, timeMs, signal, readBytesMax, true)).series.filter(
+          isOwn,
+        )
+      : own;
+    if (last.length > 0 && !turn.isIncomplete) onResumed?.(rule, latestOf(last) + queryOffsetMs);
   }
 }

@@ -47,8 +47,11 @@ function* recordedAlerts(series: readonly SeriesColumns[], timeMs: number): Step
   return recorded;
 }
 
-/** Leaves `rule.restored` false where Prometheus' restore after an outage is still to run. Rejects if the read fails. */
-export async function resumeRule(rule: AlertingRule, options: ResumeOptions): Promise<void> {
+/**
+ * Resolves with the slot of the rule's last results, if alerts were active then. Leaves `rule.restored` false where Prometheus' restore
+ * after an outage is still to run. Rejects if the read fails.
+ */
+export async function resumeRule(rule: AlertingRule, options: ResumeOptions): Promise<number | undefined> {
   const { timeMs, slotMs, intervalMs } = options;
   const gapMsMax = failoverMsMax + 2 * intervalMs;
   const fromMs = timeMs - Math.max(options.outageToleranceMs, gapMsMax);
@@ -73,4 +76,6 @@ export async function resumeRule(rule: AlertingRule, options: ResumeOptions): Pr
     return alert.state !== 'pending' || !isOutage;
   });
   rule.replaceAlerts(kept);
+  const ageMs = [...recorded.values()].reduce((least, one) => Math.min(least, one.ageMs), Infinity);
+  return recorded.size === 0 || incomplete ? undefined : slotMs - ageMs;
 }

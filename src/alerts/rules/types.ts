@@ -72,6 +72,8 @@ export type SeriesReader = (
   signal: AbortSignal,
   /** Rejects above this size. Default: no limit. */
   bytesMax?: number,
+  /** Only the last sample of each series is needed. */
+  isLastEnough?: boolean,
 ) => Promise<{
   readonly series: readonly SeriesColumns[];
   readonly incomplete: boolean;

@@ -7,6 +7,7 @@ import { httpConfigOption, type QueriedNodeValues, queriedNode, urlOption } from
 import { runVerify } from '../verify_command.ts';
 import { registerBucket } from './cluster_bucket.ts';
 import { registerDrill } from './cluster_drill.ts';
+import { registerGaps } from './cluster_gaps.ts';
 import { registerPlannedWork } from './cluster_planned.ts';
 import { registerRecover } from './cluster_recover.ts';
 import { registerReload } from './cluster_reload.ts';
@@ -51,6 +52,7 @@ export function register(program: Command, cli: Cli): void {
       });
   }
   registerPlannedWork(cluster, cli);
+  registerGaps(cluster, cli);
   registerSplit(cluster, cli);
   registerReload(cluster, cli);
   registerRecover(cluster, cli);

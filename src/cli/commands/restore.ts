@@ -22,6 +22,7 @@ import {
   withRepository,
 } from '../backup_options.ts';
 import type { Cli } from '../command.ts';
+import { reportFilled } from '../filled_gaps.ts';
 import { addSelectionOptions, type SelectionValues, selectionOf, withCluster } from '../history_options.ts';
 
 interface Values extends LocationValues, SelectionValues {
@@ -93,6 +94,10 @@ async function restore(repository: Repository, values: Values, session: Session)
     throw new Error(
       `${counted(result.damagedBlocks, 'damaged block')} could not be restored; try an older backup`,
     );
+  if (selectors.length === 0 && manifest.clusterId === client.info.clusterId) {
+    const restored = { fromMs: filter.fromMs, toMs: Math.min(filter.toMs, manifest.startedMs - 1) };
+    await reportFilled(client, restored, (text) => progress.say(text));
+  }
   return isStateComplete && areRulesComplete;
 }
 

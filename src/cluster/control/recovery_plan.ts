@@ -10,6 +10,8 @@ import type { Snapshot } from '../raft/types.ts';
 import { provisionalTable } from '../ring/provisional.ts';
 import type { ShardEntry, ShardTable } from '../ring/shard_table.ts';
 import type { ControlState } from './control_state.ts';
+import { changeGaps } from './gap_entries.ts';
+import { withLostShards } from './lost_shards.ts';
 
 /** Per generation, these numbers skip more than the old group can have used in entries that no survivor has. */
 const skipped = { indexes: 1_000_000_000, tableVersions: 1_000_000, epochs: 100 };
@@ -80,6 +82,9 @@ export interface RecoveryInput {
   /** Of every node that responded. */
   readonly reports: readonly LogReport[];
   readonly gone: readonly string[];
+  /** Members that have announced samples which the table does not list. */
+  readonly unlisted: readonly string[];
+  readonly nowMs: number;
 }
 
 /** Throws ProposalError while the old quorum could still exist. */
@@ -103,6 +108,10 @@ export function planRecovery(input: RecoveryInput): {
   // Groups that were recovered separately from one log get different generations, so that one replaces the other.
   const step = 1 + (Math.max(0, ids.indexOf(source.nodeId)) % generationStepMax);
   const owners = reports.filter(({ canOwn }) => canOwn).map(({ nodeId }) => nodeId);
+  const losses = changeGaps(state.entries('feature'), (gaps) =>
+    withLostShards(gaps, table, { ...input, gone, emptied }),
+  );
+  if (losses !== undefined) state.apply(losses);
   state.table = recoveredTable(table, { owners, lost, step });
   state.members = state.members.filter(({ id }) => !gone.includes(id));
   const generation = generationOf(Math.max(...reports.map(({ term }) => term))) + step;

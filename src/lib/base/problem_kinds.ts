@@ -226,7 +226,13 @@ export const problemKinds = {
   },
   data_lost: {
     title: 'Samples lost',
-    remedy: 'Run "torchring restore" if you have a backup. This error ends when the directory is removed.',
+    remedy:
+      'Run "torchring restore" if you have a backup. Accept what is left of the loss with "torchring cluster gaps --accept ID".',
+  },
+  gap_recorded: {
+    title: 'Samples not collected',
+    remedy:
+      'Run "torchring cluster gaps" for details; "torchring rules backfill" fills in recorded series. This warning ends after an hour.',
   },
   bucket_unavailable: {
     title: 'Bucket unavailable',

@@ -7,6 +7,8 @@ export interface ShardsAt {
 }
 
 export interface UnreachableShards extends ShardsAt {
+  /** Default: the node is down. */
+  readonly reason?: string;
   /**
    * True when the shards' present owner has had time to collect new samples. Only the past is missing then, so rules
    * can be evaluated.

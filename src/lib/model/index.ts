@@ -52,6 +52,20 @@ export {
   type RetentionRule,
 } from './history_rules.ts';
 export {
+  describeGap,
+  type FilledRange,
+  gapId,
+  gapTime,
+  hasShard,
+  isLoss,
+  type KnownGap,
+  maySelect,
+  missedBetween,
+  withGap,
+  withoutDiskOf,
+  withoutFilled,
+} from './known_gaps.ts';
+export {
   keepingLabels,
   type LabelFunction,
   labelCache,

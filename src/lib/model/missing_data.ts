@@ -7,8 +7,6 @@ export interface UnevenRetention {
   readonly toMs: number;
   /** Set if the node's limits have been raised, so that it would keep some of them now. Differs for each such event. */
   readonly refillMark?: number;
-  /** The node has lost the samples instead, and the other replicas lack them too without knowing it. */
-  readonly isLost?: boolean;
 }
 
 /** How the reason of an unreadable shard begins when the shard lost part of its past and is otherwise served. */

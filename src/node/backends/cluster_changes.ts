@@ -44,7 +44,7 @@ export async function changeMaintenance(
   await committed(cluster.propose(setMaintenance(nodeId, untilMs)));
 }
 
-async function committed(change: Promise<void>): Promise<void> {
+export async function committed(change: Promise<void>): Promise<void> {
   try {
     await change;
   } catch (error) {

@@ -43,6 +43,7 @@ import { unreachableInfos } from '../peers/unreachable_nodes.ts';
 import { buildInfo } from '../version.ts';
 import { bucketStatus } from './bucket_status.ts';
 import { type ChangingCluster, changeCluster, changeMaintenance } from './cluster_changes.ts';
+import { gapsBackend } from './cluster_gaps.ts';
 import { planSplit, type SplittingCluster, startSplit } from './cluster_split.ts';
 import { globalUrl } from './global_url.ts';
 import { jsonInSteps } from './json_in_steps.ts';
@@ -65,6 +66,7 @@ const scopedCardinalityMs = 2 * 3_600_000;
 export interface ClusterParts {
   readonly cluster: KnownCluster & ChangingCluster & SplittingCluster & Pick<ClusterNode, 'member'>;
   readonly status: Pick<ClusterStatus, 'view'>;
+  readonly gaps: Parameters<typeof gapsBackend>[0];
   readonly recovery: Pick<ClusterRecovery, 'run'>;
   readonly queries: QueryService;
   readonly reports: Pick<Reports, 'here' | 'everywhere' | 'from' | 'ofNode'>;
@@ -408,6 +410,10 @@ export class NodeBackend implements PrometheusBackend {
 
   changeCluster(action: ClusterAction, nodeId: string): Promise<void> {
     return changeCluster(this.#parts.cluster, action, nodeId);
+  }
+
+  gaps(): ReturnType<typeof gapsBackend> {
+    return gapsBackend(this.#parts.gaps, this.#parts.cluster.table()?.shards.length ?? 0);
   }
 
   setMaintenance(nodeId: string, forMs: number): Promise<void> {

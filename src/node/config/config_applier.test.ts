@@ -37,7 +37,6 @@ class World {
         isFrozen: false,
         version: 2,
         diskOf: () => 0,
-        lostDisk: undefined,
         keyed: () => ({ get: () => undefined, entries: () => [] }),
         controlMembers: () => [],
         hasUnlistedData: () => false,

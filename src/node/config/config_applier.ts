@@ -21,6 +21,7 @@ import type { ActorRef } from '../../lib/runtime/index.ts';
 import type { Tracing } from '../../lib/tracing/index.ts';
 import { readRights, ruleOwners } from '../../server/access/index.ts';
 import type { AlertmanagerEndpoints } from '../../services/external_alertmanagers/index.ts';
+import type { GapKeeper } from '../../services/gaps/index.ts';
 import type { PolicyAgreement } from '../../services/limits/index.ts';
 import type { QueryLog } from '../../services/usage/index.ts';
 import type { Deletions03 } from '../../storage/replication/index.ts';
@@ -48,6 +49,7 @@ interface Parts {
   readonly bucketState?: () => BucketState;
   readonly deletions03: Pick<Deletions03, 'isBehind'>;
   readonly deletions: () => DeletionList;
+  readonly gaps?: Pick<GapKeeper, 'list'>;
   readonly workers: Pick<LocalWorkers, 'running' | 'layout' | 'noteTable'>;
   readonly ruleCatalog: Pick<RuleCatalog, 'configure'>;
   readonly rules: Pick<RuleManager, 'setTable' | 'tellWorkers'>;
@@ -277,6 +279,7 @@ export class ConfigApplier {
       storeOf: workers.layout.storeOf,
       ...clusterState(cluster, known ?? emptyTable(this.#parts.workers.layout.shards)),
       bucket: this.#parts.bucketState?.(),
+      gaps: this.#parts.gaps?.list,
     };
     const deletions = this.#parts.deletions();
     const isTold = this.#toldDeletion.get(worker) === deletions.last;

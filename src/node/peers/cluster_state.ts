@@ -17,7 +17,6 @@ export type KnownCluster = Pick<
   | 'isFrozen'
   | 'isProvisional'
   | 'version'
-  | 'lostDisk'
 >;
 
 /** The live members and their shards, with the `table` that the workers must use. */
@@ -42,7 +41,6 @@ export function clusterState(cluster: KnownCluster, table: ShardTable): ClusterS
     history: inForce && historyOf(inForce),
     othersRetentionMs: largestOfOthers(cluster, 'retentionMs'),
     disks: new Map(members.map(({ meta: { id } }) => [id, cluster.diskOf(id)])),
-    ...(cluster.lostDisk && { lostDisk: cluster.lostDisk }),
     listeners: new Map(members.map(({ meta }) => [meta.id, listenersOf(meta)])),
   };
 }

@@ -58,7 +58,8 @@ export function keepDeclared(parts: Parts): () => void {
   };
 }
 
-async function declareOnce({ cluster, workers }: Parts): Promise<void> {
+/** Resolves when the table lists all data of this node. */
+export async function declareOnce({ cluster, workers }: Parts): Promise<void> {
   // Shards that this node owned before the partition may have another owner by now.
   if (!(await cluster.catchUp(catchUpMs)))
     throw new CodedError('unavailable', 'the shard table may be out of date');

@@ -2,6 +2,7 @@
 import { diskName, diskProps } from '../../actors/index.ts';
 import { type ClusterNode, diskMarkKey, markDisk } from '../../cluster/index.ts';
 import { type Clock, repeat } from '../../lib/base/index.ts';
+import type { GapKeeper } from '../../services/gaps/index.ts';
 import type { ClusterContext } from './context.ts';
 
 /** Of all nodes together, so that a large cluster marks less often. */
@@ -11,8 +12,9 @@ const drainDeadlineMs = 7_000;
 const clusterFlushMs = 2_000;
 
 /** Wired last: storing a scrape needs the other services, so the drain is the first step of a shutdown. */
-export function wireDisk({ system, cluster, workers, flags, clock, onStop }: ClusterContext): void {
-  system.spawn(diskProps(cluster), diskName);
+export function wireDisk(context: ClusterContext, gaps: GapKeeper): void {
+  const { system, cluster, workers, flags, clock, onStop } = context;
+  system.spawn(diskProps(cluster, gaps), diskName);
   onStop(keepDiskMarked(cluster, clock));
   onStop(async () => {
     await Promise.allSettled(

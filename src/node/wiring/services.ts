@@ -83,7 +83,7 @@ export function startServices(node: Omit<ClusterContext, 'link' | 'onStop'>): No
   );
   tellWorkers = () => applier.tellWorkers();
   context.onStop(() => applier.stop());
-  wireDisk(context);
+  wireDisk(context, storage.gaps);
   context.onStop(() => releaseOwnership(context));
   const pushgateway = wirePushgateway(context, () => applier.config?.prometheus, discovery.targets);
   wireShadow(context, reports, alerting.unsent, () => applier.config?.prometheus);

@@ -1,13 +1,14 @@
 /** Wires the control thread's part in storage: replication traffic, deletions and the admin operations. */
 
 import { controlName, controlProps } from '../../actors/index.ts';
+import { GapKeeper } from '../../services/gaps/index.ts';
 import { bucketActorName, bucketProps, bucketState } from '../../storage/bucket/index.ts';
 import { Deletions03 } from '../../storage/replication/index.ts';
 import type { BucketState, DeletionList } from '../../storage/shards/index.ts';
 import { Admin } from '../backends/admin.ts';
 import { SeriesDeletion } from '../backends/series_deletion.ts';
 import { actOnStores } from '../backends/store_actions.ts';
-import { keepDeclared } from '../peers/declaration.ts';
+import { declareOnce, keepDeclared } from '../peers/declaration.ts';
 import { ClusterPeers } from '../peers/peer_calls.ts';
 import { longestKeptMs } from '../storage/storage_settings.ts';
 import type { ClusterContext } from './context.ts';
@@ -22,6 +23,7 @@ export interface StorageServices {
   readonly bucketState: () => BucketState;
   readonly deletions03: Deletions03;
   readonly seriesDeletion: SeriesDeletion;
+  readonly gaps: GapKeeper;
   readonly admin: Admin;
 }
 
@@ -54,6 +56,8 @@ export function wireStorage(context: ClusterContext, onChange: () => void): Stor
     context.onStop(() => part.stop());
   }
   context.onStop(keepDeclared({ cluster, workers, clock, log }));
+  const gaps = new GapKeeper({ ...context, keptMs, onChange, declare: () => declareOnce(context) });
+  context.onStop(gaps.start());
   const admin = new Admin(cluster, workers, dataPath, { ...shared, seriesDeletion });
   let ignored = 0;
   const deletions = (): DeletionList => {
@@ -66,5 +70,5 @@ export function wireStorage(context: ClusterContext, onChange: () => void): Stor
     ignored = list.last;
     return { ...list, entries: [] };
   };
-  return { deletions, bucketState: () => bucketState(cluster), deletions03, seriesDeletion, admin };
+  return { deletions, bucketState: () => bucketState(cluster), deletions03, seriesDeletion, gaps, admin };
 }

@@ -18,6 +18,7 @@ import {
 } from '../../actors/index.ts';
 import type { createHttpClient } from '../../collect/scrape/index.ts';
 import { type Clock, type Logger, NodeClock, type Random, Registry } from '../../lib/base/index.ts';
+import type { KnownGap } from '../../lib/model/index.ts';
 import type { ListenerOptions, openListener as OpenListener, OpenPorts } from '../../lib/rpc/index.ts';
 import {
   type ActorRef,
@@ -146,7 +147,7 @@ export async function startWorker(
     { clock, log, registry },
   );
   const tracer = new Tracing({ nodeId, version, log, registry });
-  const shared = { control, clock, random, log, registry, tracer };
+  const shared = { control, clock, random, log, registry, tracer, reportGap: gapReporter(disk) };
   const view = new ClusterView(nodeId, layout.shards, clock);
   const bucket = await WorkerBucket.open(index, settings, { ...deps, ...shared, view, hosted, thread });
   const connections = new WorkerConnections(view, {
@@ -158,7 +159,7 @@ export async function startWorker(
     new RemoteReplicas({ view, hosted, clock, peers }, deadlineMs, query);
   const engine = new Engine({ limits, features, clock, hasRoom });
   const select = selector(replicasFor, engine);
-  const router = new Router(view, hosted, peers, clock, random, select, minInSync, log);
+  const router = new Router(view, hosted, peers, clock, random, select, minInSync, log, shared.reportGap);
   const { timeoutMs: queryTimeoutMs, memoryMax = 0 } = limits;
   const moves = new Moves(view, hosted, shared);
   const notesOf = (store: ShardReader) => remoteStorage.handoffNotes(store).concat(writerNotes(store));
@@ -194,6 +195,10 @@ export async function startWorker(
     await system.shutdown(shutdownDeadlineMs);
     await Promise.all([hosted.close(), sendLastSpans(tracer, clock)]);
   };
+}
+
+function gapReporter(disk: ActorRef<DiskMessage>): (gap: KnownGap) => void {
+  return (gap) => void disk.tellWhenRoom({ type: 'gapFound', gap }).catch(() => undefined);
 }
 
 /** A write waits for these reads, so they end before its attempt does. */
@@ -250,7 +255,7 @@ function sendLastSpans(tracer: Tracing, clock: Clock): Promise<void> {
 type Parts = Omit<Parameters<typeof workerProps>[0], 'remoteStorage' | 'rules' | 'limiter'>;
 
 function startRules(
-  parts: Parts & { readonly engine: Engine },
+  parts: Parts & { readonly engine: Engine; readonly reportGap: (gap: KnownGap) => void },
   { nodeId, limits }: WorkerSettings,
   system: ActorSystem,
   thread: ThreadLink,

@@ -75,7 +75,7 @@ test('a node without a quorum warns that others may have stored more', async () 
   const { shards, warnings } = await ask(new Frozen([['a'], ['b']], ['b']));
   assert.deepEqual(shards, [0]);
   assert.deepEqual(warnings, [
-    'incomplete answer: this node has no quorum; samples stored by other nodes may be missing',
+    'incomplete answer: this node has no quorum; samples stored by other nodes may be missing, and their deletions not applied',
     'incomplete answer: node b did not answer (unavailable); its data for shard 1 is missing',
   ]);
   const near = {

@@ -106,7 +106,7 @@ export class FanOut {
           mayBeNear = false;
           continue;
         }
-        for (const away of assignment.missing) gaps.add(away, 'is down', away.isSettled);
+        for (const away of assignment.missing) gaps.add(away, away.reason ?? 'is down', away.isSettled);
         if (assignment.isFrozen) gaps.addFrozen();
         this.gaps.join(gaps);
         return done;

@@ -14,6 +14,7 @@ export { findSeries, findStrings, type LookupResult, selectSeries } from './look
 export { joinRepeated, sortAndJoin } from './merge.ts';
 export { formatShards } from './missing.ts';
 export { type ClusterRead, selectInBatches, seriesPages } from './ordered_batches.ts';
+export { gapsMet, gapsOf, gapWarning, lossWarnings, retentionWarnings } from './past_warnings.ts';
 export type { LookupRequest } from './payload.ts';
 export { ExecuteKind, encodeSelect, matcherSets, withScope } from './payload.ts';
 export { pinnedShards } from './pinned.ts';
@@ -26,4 +27,3 @@ export { type Selectors, scopedShards, scopedSources, withinScope } from './scop
 export { type ShardRead, ShardReads } from './shard_reads.ts';
 export type { RuleRound } from './shared_fragments.ts';
 export { inPieces } from './split_range.ts';
-export { retentionWarnings } from './uneven_retention.ts';

@@ -15,7 +15,7 @@ export function formatShards(shards: Iterable<number>): string {
 }
 
 const frozenWarning =
-  'incomplete answer: this node has no quorum; samples stored by other nodes may be missing';
+  'incomplete answer: this node has no quorum; samples stored by other nodes may be missing, and their deletions not applied';
 
 /** Collects gaps while a query runs; a node that fails several fragments is named once. */
 export class Gaps {

@@ -6,6 +6,7 @@
 import type { ReadBudget } from '../../lib/base/index.ts';
 import type {
   Assignment,
+  KnownGap,
   Labels,
   Matcher,
   NodeSet,
@@ -64,6 +65,7 @@ export interface SeriesPlacement {
 }
 
 export interface Replicas {
+  readonly knownGaps?: readonly KnownGap[] | undefined;
   readonly unevenRetention?: readonly UnevenRetention[];
   /** Whether every node understands batches and presence requests. Default false. */
   readonly takesBatches?: boolean;

@@ -3,7 +3,7 @@
 import { FederateBody } from '../../formats/remote/index.ts';
 import { errorText, inSlices } from '../../lib/base/index.ts';
 import type { FederateOutcome, FederateSpec } from '../../storage/shards/index.ts';
-import { selectInBatches } from '../distributed/index.ts';
+import { lossWarnings, selectInBatches } from '../distributed/index.ts';
 import { parseSelector } from '../promql/index.ts';
 import { beginRead, type ReadDeps } from './cluster_reads.ts';
 
@@ -28,12 +28,13 @@ export async function federate(
     const { pace, charge } = read.budget;
     const body = new FederateBody(format, externalLabels, charge);
     const newestAt = { firstMs: nowMs, stepMs: 1, steps: 1 };
-    let warnings = 0;
     const selection = { anyOf, fromMs: nowMs - lookbackMs, toMs: nowMs, newestAt };
+    const { lost, expired } = lossWarnings(read.replicas, selection);
+    let warnings = lost.length + expired.length;
     // Listing the series first takes longer than reading one sample of each, and a scrape has a short timeout.
     const wholeBytesMax = Math.ceil(deps.memoryMax / 2) || Number.MAX_SAFE_INTEGER;
     for await (const batch of selectInBatches(read, selection, wholeBytesMax)) {
-      if (batch.isIncomplete) warnings = 1;
+      if (batch.isIncomplete) warnings ||= 1;
       await inSlices(body.add(batch.series), pace);
     }
     return { status: 200, body: await inSlices(body.finish(), pace), warnings };

@@ -13,7 +13,7 @@ import {
   findStrings,
   IncompleteResultError,
   jsonList,
-  retentionWarnings,
+  lossWarnings,
   scopedSources,
   seriesPages,
   withExternalLabels,
@@ -109,7 +109,8 @@ export class Lookups {
     const { fromMs, toMs, limit, label } = spec;
     const anyOf = spec.selectors.map((text) => parseSelector(text));
     const request = { anyOf, fromMs, toMs, limit };
-    const uneven = retentionWarnings(replicas.unevenRetention ?? [], [request]);
+    const { lost, expired } = lossWarnings(replicas, request);
+    const past = [...warningsOf({ warnings: lost }, spec), ...expired];
     if (spec.what === 'series') {
       const own = await findSeries(replicas, request, budget);
       const found = await withExternalLabels(
@@ -119,7 +120,7 @@ export class Lookups {
         budget,
       );
       const data = await listOf(found.values, labelsJson, budget);
-      const warnings = [...warningsOf(found, spec), ...uneven, ...(found.externalWarnings ?? [])];
+      const warnings = [...warningsOf(found, spec), ...past, ...(found.externalWarnings ?? [])];
       return { data, warnings, infos: [] };
     }
     const found = await findStrings(
@@ -129,7 +130,7 @@ export class Lookups {
       budget,
     );
     const data = await listOf(found.values, JSON.stringify, budget);
-    return { data, warnings: [...warningsOf(found, spec), ...uneven], infos: [] };
+    return { data, warnings: [...warningsOf(found, spec), ...past], infos: [] };
   }
 }
 

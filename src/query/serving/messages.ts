@@ -25,6 +25,8 @@ export interface QuerySpec {
   /** The series that the caller may read. Absent: all. */
   readonly scope?: SeriesScope | undefined;
   readonly partialResponse: boolean;
+  /** It repeats a rule's past steps, and like them goes on where samples were never produced. */
+  readonly isReplay?: boolean;
   /** Result series at most; 0 = all. */
   readonly seriesMax: number;
   /** Statistics in the answer; `steps`: with the samples of each step. */

@@ -1,13 +1,17 @@
 /** Runs queries over the cluster in this worker, and turns results into what the control thread hands out. */
 
 import { type Clock, Pace } from '../../lib/base/index.ts';
-import { Labels, type Matcher, MatchType, metricNameLabel } from '../../lib/model/index.ts';
+import { isLoss, Labels, type Matcher, MatchType, metricNameLabel } from '../../lib/model/index.ts';
 import { collectingAfter } from '../../lib/promql/index.ts';
 import {
   type CoordinatedResult,
   Coordinator,
   type ExternalSeries,
   type ExternalSources,
+  gapsMet,
+  gapsOf,
+  gapWarning,
+  IncompleteResultError,
   inPieces,
   isCacheable,
   plannedReads,
@@ -129,10 +133,24 @@ export class Queries {
     const sources = scopedSources(this.externalSources, spec.scope);
     const external = sources && (await sources(() => this.plannedReads(spec)));
     const result = await this.#evaluate(spec, replicas, overlay?.(external) ?? external, signal);
-    const { unevenRetention = [] } = replicas;
-    if (unevenRetention.length === 0) return result;
+    const warnings = await this.#pastWarnings(spec, replicas);
+    return warnings.length === 0 ? result : { ...result, warnings: [...result.warnings, ...warnings] };
+  }
+
+  /** Rejects with IncompleteResultError if partial responses are not allowed. The current step of a rule does not wait for the past. */
+  async #pastWarnings(spec: QuerySpec, replicas: Replicas): Promise<string[]> {
+    const mayMeetGaps =
+      spec.round === undefined &&
+      (replicas.knownGaps?.length ?? 0) > 0 &&
+      selectorsOf(this.#engine.parse(spec.expr)).some(
+        ({ matchers }) => gapsOf(replicas, matchers).length > 0,
+      );
+    if (!mayMeetGaps && (replicas.unevenRetention?.length ?? 0) === 0) return [];
     const reads = await this.plannedReads(spec);
-    return { ...result, warnings: [...result.warnings, ...retentionWarnings(unevenRetention, reads)] };
+    const gaps = mayMeetGaps ? gapsMet(replicas, reads) : [];
+    if (!spec.partialResponse && gaps.some((gap) => isLoss(gap) || spec.isReplay !== true))
+      throw new IncompleteResultError(gaps.map(gapWarning));
+    return [...gaps.map(gapWarning), ...retentionWarnings(replicas, reads)];
   }
 
   /** The metric names that an expression selects. Undefined if it may select any, or is invalid. */

@@ -21,7 +21,7 @@ import type {
   RemoteReadSpec,
   RemoteReadStart,
 } from '../../storage/shards/index.ts';
-import { type ClusterRead, selectInBatches } from '../distributed/index.ts';
+import { type ClusterRead, lossWarnings, selectInBatches } from '../distributed/index.ts';
 import { beginRead, type ReadDeps } from './cluster_reads.ts';
 import { federate } from './federation.ts';
 import { plainSamplesFor } from './plain_samples.ts';
@@ -62,6 +62,11 @@ export class RemoteReads {
     try {
       const request = decodeReadRequest(spec.body, spec.externalLabels);
       const read = beginRead(this.#deps, spec, selectDeadlineMs, session.abort.signal);
+      for (const { matchers, fromMs, toMs } of request.queries) {
+        const { lost, expired } = lossWarnings(read.replicas, { anyOf: [matchers], fromMs, toMs });
+        if (lost.length + expired.length > 0)
+          throw new CodedError('incomplete', [...lost, ...expired].join('; '));
+      }
       if (request.responseType === 'samples')
         return await collectingAfter(() => this.#samples(request, spec, read));
       session.frames = this.#frames(request, spec, read);

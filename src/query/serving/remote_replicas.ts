@@ -5,6 +5,7 @@ import { assert, type Clock } from '../../lib/base/index.ts';
 import {
   type Assignment,
   compileScope,
+  type KnownGap,
   Labels,
   type Matcher,
   type NodeSet,
@@ -116,6 +117,10 @@ export class RemoteReplicas implements Replicas {
     this.#view = deps.view;
     this.#deps = deps;
     this.#deadlineMs = deadlineMs;
+  }
+
+  get knownGaps(): readonly KnownGap[] | undefined {
+    return this.#view.state.gaps;
   }
 
   /** Throws CodedError `shard_unavailable` while this node knows no table: an empty answer would pass for a whole one. */

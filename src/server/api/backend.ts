@@ -143,6 +143,35 @@ export interface ClusterMemberView {
 export const clusterActions = ['drain', 'undrain', 'forget', 'transfer'] as const;
 export type ClusterAction = (typeof clusterActions)[number];
 
+/** A time range in which the cluster is known to lack samples. */
+export interface GapView {
+  readonly id: string;
+  readonly cause: string;
+  readonly description: string;
+  /** True if stored samples are gone; false if they were never produced. */
+  readonly lost: boolean;
+  /** In milliseconds, both included. A `minTime` of 0 means that the start is unknown. */
+  readonly minTime: number;
+  readonly maxTime: number;
+  readonly nodes: readonly string[];
+  /** Null: all. */
+  readonly shards: readonly number[] | null;
+  /** The series that have all labels of one entry. Null: all. */
+  readonly series: readonly Readonly<Record<string, string>>[] | null;
+}
+
+/** Changes reject as `changeCluster` does. */
+export interface GapsBackend {
+  list(): readonly GapView[];
+  accept(ids: readonly string[]): Promise<void>;
+  /** Removes from the list what a restore has brought back, or a backfill of that metric has filled in. */
+  fill(range: {
+    readonly fromMs: number;
+    readonly toMs: number;
+    readonly metric?: string | undefined;
+  }): Promise<void>;
+}
+
 /** A shard transfer between two nodes. */
 export interface MovementView {
   readonly shard: number;
@@ -290,6 +319,7 @@ export interface PrometheusBackend {
   changeCluster(action: ClusterAction, nodeId: string): Promise<void>;
   /** Keeps a node from being replaced for that long from now; 0 ends that. Rejects as `changeCluster` does. */
   setMaintenance(nodeId: string, forMs: number): Promise<void>;
+  gaps(): GapsBackend;
   /** The progress of each node's scrub. `start` first starts one at full speed wherever none is running. */
   verifyCluster(start: boolean): Promise<readonly NodeVerification[]>;
   /** A BucketReport, summed over the nodes that are up. */

@@ -9,6 +9,8 @@ export type {
   ClusterMemberView,
   ClusterState,
   ClusterView,
+  GapsBackend,
+  GapView,
   JobPlacementView,
   LiveNotifications,
   MetadataFilter,

@@ -51,13 +51,11 @@ async function setUp(context: TestContext) {
     return { series: isFound ? [all] : [], isIncomplete: state.isDown };
   };
   const log = { warn: () => state.warnings++ } as unknown as Logger;
-  const totals = new EarlierTotals(
-    view,
-    new StoredSamples(view, select, clock),
-    () => state.fence,
+  const totals = new EarlierTotals(view, new StoredSamples(view, select, clock), () => state.fence, {
     clock,
     log,
-  );
+    reportGap: () => undefined,
+  });
   const add = (store: ShardStore, second: number) => {
     const builder = new WriteBatchBuilder();
     builder.add(labels, nowMs + second * 1000, 5, deltaStartTime);

@@ -5,6 +5,7 @@
 import { type Clock, CodedError, type Logger } from '../../lib/base/index.ts';
 import {
   deltaStartTime,
+  type KnownGap,
   type Labels,
   pointsOf,
   type SeriesColumns,
@@ -30,13 +31,22 @@ const endOfTimeMs = Number.MAX_SAFE_INTEGER;
 /** `at` is the place of the series' oldest delta in the batch. */
 type Needed = SeriesRange & { readonly at: number };
 
+interface Deps {
+  readonly clock: Clock;
+  readonly log: Logger;
+  readonly reportGap: (gap: KnownGap) => void;
+}
+
 export class EarlierTotals {
   readonly #view: ClusterView;
   readonly #stored: StoredSamples;
   readonly #writeNothing: (shard: number) => Promise<unknown>;
   readonly #clock: Clock;
   readonly #log: Logger;
+  readonly #reportGap: Deps['reportGap'];
   readonly #continued = new WeakMap<ShardReader, { term: string; totals: ContinuedTotals }>();
+  /** In the same term, the series that have gone on without a dead node's totals. */
+  readonly #forked = new WeakMap<ContinuedTotals, ContinuedTotals>();
   #outage: { readonly sinceMs: number; lastMs: number } | undefined;
   #warnedMs = Number.NEGATIVE_INFINITY;
   #fence: { readonly placedSince: number; readonly passed: Promise<unknown> } | undefined;
@@ -45,9 +55,9 @@ export class EarlierTotals {
     view: ClusterView,
     stored: StoredSamples,
     writeNothing: (shard: number) => Promise<unknown>,
-    clock: Clock,
-    log: Logger,
+    { clock, log, reportGap }: Deps,
   ) {
+    this.#reportGap = reportGap;
     this.#clock = clock;
     this.#log = log;
     this.#view = view;
@@ -81,10 +91,11 @@ export class EarlierTotals {
     const earlier = needed.length === 0 ? new Map() : await this.#read(store, batch, needed, continued);
     if (this.#termOf(shard) !== term)
       throw unavailable(`the owner or the series of shard ${shard} have changed`);
+    const forks = this.#forksOf(store, ranges, continued);
     const outcome = await append(earlier);
-    // A dead node may never return, so deltas do not wait for its handoff.
-    if (this.#view.table.shards[shard]?.holders.some((nodeId) => !this.#view.isLive(nodeId)))
-      this.#warn((needed[0] ?? (ranges[0] as Needed)).labels);
+    this.#warn(batch, forks);
+    for (const { at, labels } of forks)
+      this.#forked.get(continued)?.note(labels, batch.timestamps[at] as number);
     for (const range of needed) {
       const isAdded = (outcome.verdicts?.[range.at] ?? SampleVerdict.ok) === SampleVerdict.ok;
       if (!isAdded || range.toMs < endOfTimeMs || !this.#stored.mayBeElsewhere(shard, range)) continue;
@@ -94,6 +105,20 @@ export class EarlierTotals {
         continued.note(range.labels, timeMs);
     }
     return outcome;
+  }
+
+  /** A dead node may never return, so deltas do not wait for its handoff. Returns the series that now first go on without it. */
+  #forksOf(store: ShardReader, ranges: readonly Needed[], continued: ContinuedTotals): readonly Needed[] {
+    const view = this.#view;
+    if (view.table.shards[store.shard]?.holders.every((nodeId) => view.isLive(nodeId)) !== false) return [];
+    const forked = this.#forked.get(continued) ?? new ContinuedTotals(store.bySeries);
+    this.#forked.set(continued, forked);
+    // Without a quorum, the table lists a handoff from every unreachable replica, although this one may have everything.
+    return ranges.filter(({ labels }) =>
+      view.isProvisional
+        ? store.bySeries.newestMs(labels) === undefined
+        : forked.sinceMs(labels) === undefined,
+    );
   }
 
   /** While this stays the same, no other worker adds to the totals of the shard's series. */
@@ -111,40 +136,55 @@ export class EarlierTotals {
 
   async #read(
     store: ShardReader,
-    { refs }: WriteBatch,
+    batch: WriteBatch,
     needed: readonly Needed[],
     continued: ContinuedTotals,
   ): Promise<Map<number, SeriesColumns>> {
     if (needed.some((range) => this.#stored.hasMoved(range))) await this.#fenceFormerShards();
     const earlier = new Map<number, SeriesColumns>();
+    const unread: Needed[] = [];
     const read = async (range: Needed): Promise<void> => {
       const { labels, toMs } = range;
       const { samples, isIncomplete } = await this.#stored.read(store, range);
       // Even a total that was found may be outdated, if the series has moved away and back.
-      if (isIncomplete && continued.sinceMs(labels) === undefined) this.#refuseOrWarn(labels);
+      if (isIncomplete && continued.sinceMs(labels) === undefined) {
+        this.#refuseForAWhile(labels);
+        unread.push(range);
+      }
       // An old total in the head would hide a newer one in this shard's blocks.
       const later = toMs < endOfTimeMs ? await store.bySeries.samples(labels, toMs, endOfTimeMs) : undefined;
       const totals =
         samples && later
           ? seriesOfPoints(labels, unitePoints(pointsOf(samples), pointsOf(later)))
           : (samples ?? later);
-      if (totals !== undefined) earlier.set(refs[range.at] as number, totals);
+      if (totals !== undefined) earlier.set(batch.refs[range.at] as number, totals);
     };
     await Promise.all(needed.map(read));
+    this.#warn(batch, unread);
     return earlier;
   }
 
-  #refuseOrWarn(labels: Labels): void {
+  #refuseForAWhile(labels: Labels): void {
     const nowMs = this.#clock.monotonicMs();
     if (this.#outage === undefined || nowMs - this.#outage.lastMs > outageGapMs)
       this.#outage = { sinceMs: nowMs, lastMs: nowMs };
     this.#outage.lastMs = nowMs;
     if (nowMs - this.#outage.sinceMs < outageWaitMs)
       throw unavailable(`a node that may have the total of ${labels} is unreachable`);
-    this.#warn(labels);
   }
 
-  #warn(labels: Labels): void {
+  /** For the series whose totals go on without those of an unreachable node. */
+  #warn({ timestamps }: WriteBatch, ranges: readonly Needed[]): void {
+    const labels = ranges[0]?.labels;
+    if (labels === undefined) return;
+    const times = ranges.map(({ at }) => timestamps[at] as number).sort((a, b) => a - b);
+    const series = ranges.map((range) => range.labels.toRecord());
+    this.#reportGap({
+      cause: 'total_restarted',
+      fromMs: times[0] as number,
+      toMs: times.at(-1) as number,
+      series,
+    });
     const nowMs = this.#clock.monotonicMs();
     if (nowMs - this.#warnedMs < warningIntervalMs) return;
     this.#warnedMs = nowMs;

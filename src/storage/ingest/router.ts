@@ -16,7 +16,13 @@ import {
   type Random,
   silentLogger,
 } from '../../lib/base/index.ts';
-import { type Labels, placementShard, type WriteBatch, WriteBatchBuilder } from '../../lib/model/index.ts';
+import {
+  type KnownGap,
+  type Labels,
+  placementShard,
+  type WriteBatch,
+  WriteBatchBuilder,
+} from '../../lib/model/index.ts';
 import {
   actorErrorCodes,
   type ClusterView,
@@ -117,6 +123,7 @@ export class Router {
     select: SelectFromCluster,
     minInSync = 1,
     log: Logger = silentLogger,
+    reportGap: (gap: KnownGap) => void = () => undefined,
   ) {
     this.#minInSync = minInSync;
     this.#view = view;
@@ -135,8 +142,7 @@ export class Router {
       view,
       stored,
       (shard) => this.write(shard, new WriteBatchBuilder().finish()),
-      clock,
-      log,
+      { clock, log, reportGap },
     );
     this.#owners = new OwnerWatch(view);
     this.#sent = new SentBatches(random.below(2 ** 32), clock);

@@ -186,7 +186,14 @@ export class ClusterView {
       living.has(table.shards[shard]?.owner ?? '') &&
       nowMs - (this.#ownedSinceMs[shard] ?? nowMs) >= this.#settleMs;
     const near = isNear ? { near: this.self } : {};
-    const assignment = assignmentOf(table, { live: living, avoided, isSettled, unlisted, ...near });
+    const assignment = assignmentOf(table, {
+      live: living,
+      avoided,
+      isSettled,
+      unlisted,
+      isCommitted: this.hasQuorum,
+      ...near,
+    });
     return { ...assignment, isFrozen: !this.hasQuorum, isNear };
   }
 

@@ -1,8 +1,8 @@
 /** What a worker is told about the cluster, and what it requests from the control thread. */
 
 import type { MessagePort } from 'node:worker_threads';
-import type { BucketEntries, LostDisk, ShardTable } from '../../cluster/index.ts';
-import type { HistoryInForce, Split } from '../../lib/model/index.ts';
+import type { BucketEntries, ShardTable } from '../../cluster/index.ts';
+import type { HistoryInForce, KnownGap, Split } from '../../lib/model/index.ts';
 import type { ReplyTo } from '../../lib/runtime/index.ts';
 import type { Policy } from '../policy/index.ts';
 import type { Deletion, DeletionList } from './known_deletions.ts';
@@ -36,7 +36,8 @@ export interface ClusterState {
   readonly unlisted?: readonly string[];
   /** By member: a number that changes when it loses its disk, no later than the table does. */
   readonly disks?: ReadonlyMap<string, number>;
-  readonly lostDisk?: LostDisk | undefined;
+  /** No older than the table. */
+  readonly gaps?: readonly KnownGap[] | undefined;
   /** Of other nodes, as far as they have any. */
   readonly listeners?: ReadonlyMap<string, StreamListeners>;
   /** The committed cluster version. Absent: that of this release. */

@@ -1,7 +1,7 @@
-/** What each replica still has of the past, and the time ranges in which replicas differ because of retention or a loss. */
+/** What each replica still has of the past, and the time ranges in which replicas differ because of retention. */
 import type { ShardTable } from '../../cluster/index.ts';
 import type { UnevenRetention } from '../../lib/model/index.ts';
-import type { Loss, StoreDirectory } from '../tsdb/index.ts';
+import type { StoreDirectory } from '../tsdb/index.ts';
 
 /** One store's part of the `retention` report. JSON has no Infinity, so the extreme safe integers stand for it. */
 export interface RetentionReport {
@@ -12,27 +12,20 @@ export interface RetentionReport {
   /** With retention entries in the policy: the node's own retention time, which applies to all other series. */
   readonly hiddenAgeMs?: number;
   readonly oldestMs: readonly (readonly [shard: number, timeMs: number])[];
-  /** Samples that no other replica had, until the operator accepts their loss. */
-  readonly lost?: readonly Loss[];
 }
 
 const finite = (timeMs: number): number =>
   Math.max(Number.MIN_SAFE_INTEGER, Math.min(Number.MAX_SAFE_INTEGER, timeMs));
 
-export async function retentionReport(
-  directory: StoreDirectory,
-  losses: readonly Loss[],
-): Promise<RetentionReport> {
+export async function retentionReport(directory: StoreDirectory): Promise<RetentionReport> {
   const { bytes, confirmedMs, expiredBeforeMs, retainedFromMs, hiddenAgeMs, oldestMs } =
     await directory.retentionStatus();
-  const lost = losses.filter(({ state }) => state === 'lost');
   return {
     bytes,
     confirmedMs: finite(confirmedMs),
     expiredBeforeMs: finite(expiredBeforeMs),
     retainedFromMs: finite(retainedFromMs),
     ...(hiddenAgeMs !== undefined && { hiddenAgeMs: finite(hiddenAgeMs) }),
-    ...(lost.length > 0 && { lost }),
     oldestMs: Array.from(oldestMs, ([shard, timeMs]) => [shard, finite(timeMs)]),
   };
 }
@@ -44,7 +37,7 @@ interface Replica extends Omit<RetentionReport, 'oldestMs'> {
   readonly oldestMs: number;
 }
 
-/** One range for each node that has expired samples which another in-sync replica still has, and one for each that has lost some. */
+/** One range for each node that has expired samples which another in-sync replica still has. */
 export function unevenRetention(
   table: ShardTable,
   reports: ReadonlyMap<string, readonly RetentionReport[]>,
@@ -71,23 +64,7 @@ export function unevenRetention(
       ...(marks.length > 0 && { refillMark: Math.max(...marks) }),
     });
   }
-  return [...ranges.values(), ...lossesReadElsewhere(table, reports)];
-}
-
-/** The node that lost samples warns of them itself, but a replica that was copied from it knows of no loss. */
-function lossesReadElsewhere(
-  table: ShardTable,
-  reports: ReadonlyMap<string, readonly RetentionReport[]>,
-): UnevenRetention[] {
-  return [...reports].flatMap(([nodeId, stores]) => {
-    const losses = stores
-      .flatMap(({ lost = [] }) => lost)
-      .filter(({ shard }) => table.shards[shard]?.inSync.some((id) => id !== nodeId));
-    if (losses.length === 0) return [];
-    const fromMs = losses.reduce((oldest, loss) => Math.min(oldest, loss.fromMs), Number.MAX_SAFE_INTEGER);
-    const toMs = losses.reduce((newest, loss) => Math.max(newest, loss.toMs), 0) + 1;
-    return [{ nodeId, fromMs, toMs, isLost: true }];
-  });
+  return [...ranges.values()];
 }
 
 function droppedBlocks(replicas: readonly Replica[]): UnevenRetention[] {

@@ -24,7 +24,7 @@ export interface GuardedStore {
 
 export class StoreDamage {
   readonly stores: GuardedStore[] = [];
-  /** Losses that no other replica is known to cover. */
+  /** Losses that no other replica is known to cover, and that are not among the cluster's gaps yet. */
   #uncovered = new Map<number, Loss[]>();
 
   readonly #clock: Clock;
@@ -60,18 +60,16 @@ export class StoreDamage {
     this.refresh();
   }
 
-  lossesOf(directory: StoreDirectory): Loss[] {
-    const incidents = this.stores.find((store) => store.directory === directory)?.integrity.incidents ?? [];
-    return incidents.flatMap(({ losses = [] }) => losses);
-  }
-
   get losses(): Loss[] {
     return this.stores.flatMap(({ integrity }) => integrity.incidents.flatMap(({ losses = [] }) => losses));
   }
 
   /** To be called after the state of a loss has changed. */
   refresh(): void {
-    const uncovered = this.losses.filter(({ state }) => state === 'detected' || state === 'lost');
+    const uncovered = this.stores
+      .flatMap(({ integrity }) => integrity.incidents)
+      .flatMap(({ gapId, losses = [] }) => (gapId === undefined ? losses : []))
+      .filter(({ state }) => state === 'detected' || state === 'lost');
     this.#uncovered = Map.groupBy(uncovered, ({ shard }) => shard);
   }
 

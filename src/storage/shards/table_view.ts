@@ -32,6 +32,8 @@ export interface ReadableMembers {
   readonly isSettled: (shard: number) => boolean;
   /** Nodes that may have data of every shard. */
   readonly unlisted?: readonly string[] | undefined;
+  /** Default false. */
+  readonly isCommitted?: boolean;
   /** For a small query of this node; absent: the owners read, so that all share the work. */
   readonly near?: string;
 }
@@ -41,13 +43,14 @@ export interface ReadableMembers {
  * that are down are missing. The owner or its substitute comes first, since its value wins for equal timestamps.
  */
 export function assignmentOf(table: ShardTable, members: ReadableMembers): Assignment {
-  const { live, avoided, isSettled, unlisted = [], near } = members;
+  const { live, avoided, isSettled, unlisted = [], isCommitted = false, near } = members;
   const canBeQueried = (node: string): boolean => live.has(node) && avoided?.has(node) !== true;
   const preferred = near === undefined ? [] : nearReaders(table.shards, near, canBeQueried);
   const whole = new ShardsByNode();
   const scattered = { first: new ShardsByNode(), others: new ShardsByNode() };
   const past = new ShardsByNode();
   const present = new ShardsByNode();
+  const unaware = new ShardsByNode();
   table.shards.forEach((entry, shard) => {
     const isAsked = (node: string): boolean =>
       live.has(node) && (avoided?.has(node) !== true || entry.holders.includes(node));
@@ -57,6 +60,10 @@ export function assignmentOf(table: ShardTable, members: ReadableMembers): Assig
     const living = [...readers, ...others.filter((node) => live.has(node))];
     const away = isSettled(shard) ? past : present;
     for (const node of [...gone, ...others]) if (!live.has(node)) away.add(node, shard);
+    // A node without a quorum does not learn that it is a shard's only replica now, so nobody scrapes the shard.
+    const isMoving = entry.replicas.length === 1 && entry.holders.length > 0;
+    if (isCommitted && isMoving && unlisted.includes(entry.owner) && live.has(entry.owner))
+      unaware.add(entry.owner, shard);
     const [first, ...more] = living;
     if (first === undefined) return;
     (more.length === 0 ? whole : scattered.first).add(first, shard);
@@ -65,6 +72,7 @@ export function assignmentOf(table: ShardTable, members: ReadableMembers): Assig
   const missing: UnreachableShards[] = [
     ...past.list().map((at) => ({ ...at, isSettled: true })),
     ...present.list().map((at) => ({ ...at, isSettled: false })),
+    ...unaware.list().map((at) => ({ ...at, isSettled: false, reason: 'is cut off from the leader' })),
   ];
   const byId = (a: ShardsAt, b: ShardsAt): number => (a.nodeId < b.nodeId ? -1 : 1);
   const inTurn = [...scattered.first.list(), ...scattered.others.list().sort(byId)];

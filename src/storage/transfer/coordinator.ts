@@ -87,6 +87,7 @@ function respondForCluster(request: ClusterRequest, table: ShardTable, deps: Coo
   return {
     clusterId: cluster.member(cluster.nodeId)?.meta.groupId ?? '',
     ...{ shards: shards.length, placement, ...deps.retention() },
+    listsGaps: true,
     bytesShare: Math.max(0, ...Array.from(ofNodes, ({ length }) => length)) / shards.length,
     nowMs: Math.floor(clock.nowMs()),
   } satisfies ClusterInfo;

@@ -32,6 +32,8 @@ export interface ClusterInfo {
    * several days.
    */
   readonly ruleAgesMs?: readonly number[];
+  /** Present from release 0.5.0. */
+  readonly listsGaps?: true;
   /** The share of the shards that the fullest node stores. */
   readonly bytesShare: number;
   readonly nowMs: number;

@@ -1,7 +1,17 @@
 /** A worker's side of reading in bulk. A replica responds only if it has all acknowledged samples of the shard. */
 import { createHash } from 'node:crypto';
 import { errorText } from '../../lib/base/index.ts';
-import { compileScope, Labels, type Matcher, type SeriesColumns } from '../../lib/model/index.ts';
+import {
+  compileScope,
+  describeGap,
+  gapId,
+  gapTime,
+  hasShard,
+  isLoss,
+  Labels,
+  type Matcher,
+  type SeriesColumns,
+} from '../../lib/model/index.ts';
 import { parseSelector } from '../../lib/promql/index.ts';
 import type { ClusterView, HostedShards } from '../shards/index.ts';
 import {
@@ -82,6 +92,13 @@ export class ShardReads {
     const losses = new Map<number, string>();
     this.#hosted.damage.explainLosses([shard], range, losses);
     if (losses.size > 0) throw unavailable(`shard ${shard}: ${losses.get(shard)}`);
+    const gap = this.#view.state.gaps?.find(
+      (one) => isLoss(one) && hasShard(one, shard) && one.fromMs <= range.toMs && one.toMs >= range.fromMs,
+    );
+    if (gap !== undefined)
+      throw unavailable(
+        `shard ${shard}: ${describeGap(gap)} (${gapTime(gap)}). Restore a backup, or run "torchring cluster gaps --accept ${gapId(gap)}"`,
+      );
     return entry.epoch;
   }
 }

@@ -2,7 +2,7 @@
 
 import type { NodeRole, ShardEntry, ShardTable } from '../../../src/cluster/index.ts';
 import { delay } from '../../../src/lib/base/index.ts';
-import type { Labels } from '../../../src/lib/model/index.ts';
+import { type FloatHistogram, gapId, type KnownGap, type Labels } from '../../../src/lib/model/index.ts';
 import { VirtualBucket } from './bucket.ts';
 import type { VirtualConfig } from './config.ts';
 import { VirtualNetwork } from './network.ts';
@@ -49,8 +49,8 @@ export class VirtualCluster {
   readonly #parts: NodeParts;
   /** The newest committed table that any node has used. */
   table: ShardTable = { version: 0, shards: [] };
-  /** Until then, on the monotonic clock, a recovery had given up the only replicas of some shards. */
-  shardsGoneUntilMs = -1;
+  /** Every gap that was ever committed, by ID. */
+  readonly gaps: Map<string, KnownGap> = new Map();
   /** Counts the tables that have given a shard a new replica. */
   placements = 0;
   #forkedUntilMs = -1;
@@ -81,6 +81,7 @@ export class VirtualCluster {
       bucket: this.bucket,
       log,
       onTable: (table) => this.#saw(table),
+      onGap: (gap) => this.gaps.set(gapId(gap), gap),
     };
   }
 
@@ -192,7 +193,6 @@ export class VirtualCluster {
     });
     const nowMs = this.world.clock.monotonicMs();
     this.#forkedUntilMs = Math.min(this.#forkedUntilMs, nowMs);
-    this.shardsGoneUntilMs = Math.min(this.shardsGoneUntilMs, nowMs);
   }
 
   /**
@@ -221,7 +221,9 @@ export class VirtualCluster {
       const texts = copies.map((copy) =>
         copy
           .filter(({ labels }) => isCompared(labels))
-          .map((one) => `${one.labels} ${one.timestamps} ${one.values}`),
+          .map(
+            (one) => `${one.labels} ${one.timestamps} ${one.values} ${one.histograms?.map(contentOf) ?? ''}`,
+          ),
       );
       const differing = texts.flatMap((own, i) =>
         own
@@ -264,6 +266,9 @@ export class VirtualCluster {
     this.table = table;
   }
 }
+
+const contentOf = (histogram: FloatHistogram | null): string =>
+  histogram === null ? '' : `${histogram.count}/${histogram.sum}/${histogram.positiveBuckets}`;
 
 function describe({ owner, epoch, replicas, inSync, holders, lastLeave }: ShardEntry): string {
   const short = (nodes: readonly string[]): string => nodes.map((node) => node.replace('node-', '')).join('');

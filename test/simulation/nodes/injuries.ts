@@ -157,8 +157,6 @@ const injure: Readonly<Record<Injury, Injure>> = {
     const gone = cluster.nodes.filter((one) => one !== node);
     for (const one of gone) one.kill();
     await awhile(cluster);
-    if (cluster.table.shards.some(({ inSync }) => !inSync.includes(node.id)))
-      cluster.shardsGoneUntilMs = Number.POSITIVE_INFINITY;
     await cluster.until('the quorum is recovered', () =>
       node
         .use(({ recovery }) =>

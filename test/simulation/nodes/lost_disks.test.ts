@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { RecoveryPlan } from '../../../src/cluster/index.ts';
-import { Labels, placementShard, WriteBatchBuilder } from '../../../src/lib/model/index.ts';
+import { hasShard, isLoss, Labels, placementShard, WriteBatchBuilder } from '../../../src/lib/model/index.ts';
 import { alertmanagerFile, silence } from '../../alerting/incidents.ts';
 import { type ClusterShape, VirtualCluster } from './cluster.ts';
 import type { VirtualNode } from './node.ts';
@@ -90,10 +90,18 @@ class Scene {
     return (await node.services?.recovery.run(gone, true)) as RecoveryPlan;
   }
 
-  /** Each node has the silence and all samples outside of `lostShards`, and no notification was repeated. */
+  /** Only `lostShards` have a gap. Each node has the silence and all other samples, and no notification was repeated. */
   async assertWhole(lostShards: readonly number[]): Promise<void> {
     await this.cluster.whole();
     await this.cluster.pause(30_000);
+    const gaps = this.cluster.withData[0]?.services?.gaps;
+    const lost = gaps?.list.filter(isLoss) ?? [];
+    assert.deepEqual(
+      [...Array(shards).keys()].filter((shard) => lost.some((gap) => hasShard(gap, shard))),
+      lostShards,
+    );
+    await gaps?.change(() => []);
+    await this.cluster.pause(1_000);
     const kept = instances.filter((one) => !lostShards.includes(placementShard(labelsOf('', one), shards)));
     for (const node of this.cluster.withData) {
       assert.deepEqual(await this.stored('before', node), kept);
@@ -220,7 +228,17 @@ test('voters that are down must be named; if they return, they rejoin with their
     assert.equal(survivor.cluster?.isFrozen, true);
     assert.deepEqual(await scene.recover(survivor, ['node-2', 'node-3']), planned);
     await scene.cluster.pause(30_000);
-    assert.deepEqual(await scene.stored('during', survivor), instances, 'no query waits for them');
+    const { data, warnings = [] } = await survivor.answer('count(during)', {
+      startMs: scene.nowMs,
+      endMs: scene.nowMs,
+      stepMs: 1,
+      instant: true,
+    });
+    assert.match(JSON.stringify(data), /"24"/);
+    assert.match(
+      warnings.join('\n'),
+      /^incomplete answer: nodes node-2, node-3 left the cluster with samples[^\n]*$/,
+    );
     await Promise.all(down.map((node) => node.start()));
     await scene.assertWhole([]);
   }));
@@ -290,13 +308,13 @@ for (const downMs of [0, 20_000]) {
       await cluster.pause(20_000);
       assert.deepEqual(await warning(scene), all);
       const problems = JSON.stringify(await lost.services?.reports.here('problems'));
-      assert.match(problems, /"data_lost".*was lost with the data directory/);
+      assert.match(problems, /"data_lost".*lost samples with the data directory/);
       await other.cluster.setMember(lost.id, 'draining');
       await cluster.pause(20_000);
       assert.ok(cluster.table.shards.every(({ owner, holders }) => ![owner, ...holders].includes(lost.id)));
       assert.deepEqual(await warning(scene), all, 'the shards are read from other nodes');
-      lost.disk.removeQuarantine();
-      await cluster.pause(30_000);
+      await other.services?.gaps.change(() => []);
+      await cluster.pause(1_000);
       assert.deepEqual(await warning(scene), []);
     }));
 }

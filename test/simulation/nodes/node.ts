@@ -5,7 +5,13 @@
 
 import { type LocalWorkers, type WorkerMessage, workerName } from '../../../src/actors/index.ts';
 import { type ClusterNode, startCluster } from '../../../src/cluster/cluster_node.ts';
-import { type ClusterOptions, emptyTable, identityOf, type ShardTable } from '../../../src/cluster/index.ts';
+import {
+  type ClusterOptions,
+  emptyTable,
+  gapsIn,
+  identityOf,
+  type ShardTable,
+} from '../../../src/cluster/index.ts';
 import { decodeSeries } from '../../../src/formats/series/index.ts';
 import {
   CodedError,
@@ -18,6 +24,7 @@ import {
 import {
   bucketReason,
   encodeWriteBatch,
+  type KnownGap,
   type SeriesColumns,
   type SeriesScope,
   type WriteBatch,
@@ -74,6 +81,7 @@ export interface NodeParts {
   readonly log: (line: string) => void;
   /** Called with each committed table that the node uses. */
   readonly onTable: (table: ShardTable) => void;
+  readonly onGap: (gap: KnownGap) => void;
 }
 
 interface Deps {
@@ -240,6 +248,7 @@ export class VirtualNode {
 
   #observe(cluster: ClusterNode): () => void {
     const tell = (): void => {
+      for (const gap of gapsIn(cluster.keyed('feature').entries())) this.#parts.onGap(gap);
       const state = clusterState(cluster, cluster.table() ?? emptyTable(this.#options.shards));
       if (!state.isProvisional) this.#parts.onTable(state.table);
     };
@@ -247,7 +256,12 @@ export class VirtualNode {
       if (!isFrozen) this.#thawedMs = this.#parts.world.clock.monotonicMs();
       tell();
     };
-    return cluster.subscribe({ onTable: tell, onMembers: tell, onFrozen });
+    return cluster.subscribe({
+      onTable: tell,
+      onMembers: tell,
+      onFrozen,
+      onEntries: (space) => space === 'feature' && tell(),
+    });
   }
 
   /** Changes the node's files, and reloads them if it is running. */

@@ -2,7 +2,7 @@
 
 import type { FastifyInstance } from 'fastify';
 import { parseDuration } from '../../../lib/model/index.ts';
-import { auditNotes, needs } from '../access.ts';
+import { auditNotes, needs, permitOf } from '../access.ts';
 import { clusterActions, type PrometheusBackend } from '../backend.ts';
 import { assertSameOrigin } from '../cross_origin.ts';
 import { ApiError } from '../errors.ts';
@@ -71,6 +71,7 @@ export function registerClusterRoutes(app: FastifyInstance, backend: PrometheusB
     await backend.setMaintenance(nodeIdOf(params), maintenanceMs(params.text('for') ?? ''));
     return reply.code(204).send();
   });
+  registerGapRoutes(app, backend);
   for (const action of clusterActions) {
     app.route({
       ...needs.admin(action),
@@ -84,4 +85,29 @@ export function registerClusterRoutes(app: FastifyInstance, backend: PrometheusB
       },
     });
   }
+}
+
+function registerGapRoutes(app: FastifyInstance, backend: PrometheusBackend): void {
+  app.get('/cluster/gaps', needs.viewer, async (request, reply) => {
+    const gaps = backend.gaps().list();
+    const isRestricted = permitOf(request).scope !== undefined;
+    // The series may be those of other users.
+    return sendData(reply, isRestricted ? gaps.map((gap) => ({ ...gap, series: null })) : gaps);
+  });
+  app.post('/cluster/gaps/accept', needs.admin('accept_gaps'), async (request, reply) => {
+    const params = Params.of(request);
+    params.checkForm();
+    const ids = params.all('id');
+    if (ids.length === 0) throw new ApiError('bad_data', 'no id parameter provided');
+    await backend.gaps().accept(ids);
+    return reply.code(204).send();
+  });
+  app.post('/cluster/gaps/filled', needs.admin('fill_gaps'), async (request, reply) => {
+    const params = Params.of(request);
+    params.checkForm();
+    const [fromMs, toMs] = [params.requiredTimeMs('start'), params.requiredTimeMs('end')];
+    if (fromMs > toMs) throw new ApiError('bad_data', 'end timestamp must not be before start time');
+    await backend.gaps().fill({ fromMs, toMs, metric: params.text('metric') });
+    return reply.code(204).send();
+  });
 }

@@ -165,6 +165,11 @@ function fakeBackend(overrides: Partial<PrometheusBackend> = {}): Fake {
       shardCount: 1,
       lostShards: [],
     }),
+    gaps: () => ({
+      list: () => [],
+      accept: async (ids) => void calls.push({ method: 'acceptGaps', args: [ids] }),
+      fill: async (range) => void calls.push({ method: 'fillGaps', args: [range] }),
+    }),
     setMaintenance: async (nodeId, forMs) =>
       void calls.push({ method: 'maintenance', args: [nodeId, forMs] }),
     changeCluster: async (action, nodeId) => {

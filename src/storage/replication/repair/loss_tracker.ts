@@ -4,13 +4,7 @@
  * for shards that the start finds behind their other replicas.
  */
 
-import {
-  clusterVersions,
-  emptyTable,
-  type LostDisk,
-  type ShardEntry,
-  type ShardTable,
-} from '../../../cluster/index.ts';
+import { clusterVersions, emptyTable, type ShardEntry, type ShardTable } from '../../../cluster/index.ts';
 import {
   type Clock,
   delay,
@@ -21,6 +15,7 @@ import {
   Problems,
   type Registry,
 } from '../../../lib/base/index.ts';
+import { gapId, hasShard, type KnownGap } from '../../../lib/model/index.ts';
 import type { ActorRef } from '../../../lib/runtime/index.ts';
 import {
   type ClusterState,
@@ -29,6 +24,7 @@ import {
   isListed,
   type PeerChannel,
   repeatDeletions,
+  tableValidMs,
 } from '../../shards/index.ts';
 import { formatRange, type Incident, type Loss, type StoreIntegrity } from '../../tsdb/index.ts';
 import type { DiskMessage } from './messages.ts';
@@ -64,7 +60,6 @@ export class LossTracker {
   readonly #hosted: HostedShards;
   readonly #deps: Deps;
   #isReported = false;
-  #hasRecordedDisk = false;
   #reporting: Promise<void> | undefined;
   #latest: ClusterState | undefined;
 
@@ -78,8 +73,9 @@ export class LossTracker {
       labelNames: ['state'],
       registers: [deps.registry],
       collect: () => {
-        for (const state of ['repairing', 'lost'] as const)
-          gauge.set({ state }, shardsOf(hosted.damage.losses.filter((loss) => loss.state === state)).size);
+        const repairing = hosted.damage.losses.filter(({ state }) => state === 'repairing');
+        gauge.set({ state: 'repairing' }, shardsOf(repairing).size);
+        gauge.set({ state: 'lost' }, this.#lostShards().size);
       },
     });
   }
@@ -87,7 +83,6 @@ export class LossTracker {
   /** Passes each cluster state on to `follow`; a committed table is withheld until the losses are reported. */
   onCluster(state: ClusterState, follow: (state: ClusterState) => void): void {
     this.#latest = state;
-    if (state.lostDisk !== undefined && isCommitted(state)) this.#recordLostDisk(state.lostDisk);
     // Without a quorum the worker goes on, and results name the lost range.
     if (!isCommitted(state)) {
       follow(state);
@@ -109,6 +104,19 @@ export class LossTracker {
     );
   }
 
+  #lostShards(): Set<number> {
+    const { state, table, self } = this.#deps.view;
+    const own =
+      state.gaps?.filter(({ cause, nodes }) => cause !== 'node_gone' && nodes?.includes(self)) ?? [];
+    const listed = [...table.shards.keys()].filter(
+      (shard) => this.#hosted.isMine(shard) && own.some((gap) => hasShard(gap, shard)),
+    );
+    return new Set([
+      ...listed,
+      ...shardsOf(this.#incidents().flatMap(({ incident }) => unlistedLosses(incident))),
+    ]);
+  }
+
   get #damaged(): number[] {
     return [...shardsOf(this.#hosted.damage.losses.filter(({ state }) => state === 'detected'))];
   }
@@ -125,14 +133,35 @@ export class LossTracker {
     return Promise.race([this.#reporting, delay(this.#deps.clock, queryWaitMs)]).then(run);
   }
 
-  #recordLostDisk({ shards, atMs }: LostDisk): void {
-    if (this.#hasRecordedDisk) return;
-    this.#hasRecordedDisk = true;
-    const lost = new Set(shards);
-    for (const { integrity, shards: own } of this.#hosted.damage.stores) {
-      const ofStore = own.filter((shard) => lost.has(shard));
-      const incident = integrity.addLostDisk(ofStore, atMs);
-      if (incident !== undefined) this.#publish(incident, integrity, undefined);
+  /** Passes the losses that no replica covers on to the cluster, and withdraws those that the operator has accepted here. */
+  async syncGaps(): Promise<void> {
+    const { disk } = this.#deps;
+    for (const { integrity } of this.#hosted.damage.stores)
+      await integrity.forgetRemoved(async ({ gapId: id }) => {
+        if (id !== undefined)
+          await disk.ask((replyTo) => ({ type: 'acceptGap', id, replyTo }), reportDeadlineMs);
+      });
+    this.#hosted.damage.refresh();
+    if (this.#isReported && this.#latest !== undefined) await this.#commitGaps(this.#latest);
+  }
+
+  async #commitGaps({ self, table }: ClusterState): Promise<void> {
+    const { disk, clock, signal } = this.#deps;
+    for (const { integrity, incident } of this.#incidents()) {
+      const lost = unlistedLosses(incident);
+      if (lost.length === 0) continue;
+      const gap: KnownGap = {
+        cause: incident.isLostDisk ? 'disk_lost' : 'damaged',
+        fromMs: Math.floor(Math.max(0, Math.min(...lost.map(({ fromMs }) => fromMs)))),
+        toMs: Math.ceil(Math.max(...lost.map(({ toMs }) => toMs))),
+        nodes: [self],
+        shards: { numbers: [...shardsOf(lost)].sort((a, b) => a - b), of: table.shards.length },
+      };
+      await disk.ask((replyTo) => ({ type: 'commitGap', gap, replyTo }), reportDeadlineMs);
+      // Other nodes learn of the gap a moment later.
+      await delay(clock, tableValidMs, signal);
+      incident.gapId = gapId(gap);
+      this.#publish(incident, integrity, 'data_quarantined');
     }
   }
 
@@ -159,6 +188,8 @@ export class LossTracker {
         if (state !== undefined && isCommitted(state) && state.table.version >= version) {
           await repeatDeletions(this.#hosted, this.#deps.view, this.#repairable(state.table, state.self));
           this.#advance(state);
+          // Before another replica can copy the shard from here.
+          await this.#commitGaps(state);
           this.#isReported = true;
         } else await delay(clock, tablePollMs, signal);
       } catch (error) {
@@ -221,14 +252,18 @@ const isCommitted = ({ table, isProvisional }: ClusterState): boolean =>
 
 const shardsOf = (losses: readonly Loss[]): Set<number> => new Set(losses.map(({ shard }) => shard));
 
+const unlistedLosses = ({ gapId, losses = [] }: Incident): Loss[] =>
+  gapId === undefined ? losses.filter(({ state }) => state === 'lost') : [];
+
 const logLevels = { data_lost: 'error', replica_damaged: 'warn', data_quarantined: 'info' } as const;
 
 function problemOf(
-  { id, isLostDisk, losses = [] }: Incident,
+  incident: Incident,
   { files }: StoreIntegrity,
 ): Problem & { code: keyof typeof logLevels } {
+  const { id, isLostDisk, losses = [] } = incident;
   const path = files.quarantinePath(id);
-  const lost = losses.filter(({ state }) => state === 'lost');
+  const lost = unlistedLosses(incident);
   if (lost[0] !== undefined) {
     const [event, range] = isLostDisk
       ? ['was lost with the data directory', `before ${new Date(lost[0].toMs).toISOString()}`]
@@ -236,11 +271,14 @@ function problemOf(
     const message = `${files.name} ${event} and no other replica was in sync: samples ${range} may be missing in ${shardsOf(lost).size} of its shards. Restore a backup, or remove ${path} to accept the loss`;
     return { code: 'data_lost', severity: 'error', message };
   }
-  const { size } = shardsOf(losses.filter(({ state }) => state !== 'repaired'));
+  const { size } = shardsOf(losses.filter(({ state }) => state !== 'repaired' && state !== 'lost'));
   if (size > 0) {
     const message = `${files.name} was damaged: ${size} of its shards are out of sync until they are repaired from other replicas`;
     return { code: 'replica_damaged', severity: 'warning', message };
   }
-  const message = `${files.name} was damaged and has been repaired. Check the disk, then remove ${path}`;
+  const message =
+    incident.gapId === undefined
+      ? `${files.name} was damaged and has been repaired. Check the disk, then remove ${path}`
+      : `${files.name} has lost samples. Check the disk, then remove ${path}, which also accepts the loss`;
   return { code: 'data_quarantined', severity: 'warning', message };
 }

@@ -1,4 +1,5 @@
-/** What a worker tells the control thread about its disk. */
+/** What a worker tells the control thread about its disk, and about samples that are missing. */
+import type { KnownGap } from '../../../lib/model/index.ts';
 import type { ReplyTo } from '../../../lib/runtime/index.ts';
 
 export type DiskMessage =
@@ -9,6 +10,11 @@ export type DiskMessage =
       readonly splits: number;
       readonly replyTo: ReplyTo<number>;
     }
+  /** To be committed when there is a quorum. */
+  | { readonly type: 'gapFound'; readonly gap: KnownGap }
+  /** These two are answered when they are committed. */
+  | { readonly type: 'commitGap'; readonly gap: KnownGap; readonly replyTo: ReplyTo<void> }
+  | { readonly type: 'acceptGap'; readonly id: string; readonly replyTo: ReplyTo<void> }
   | {
       readonly type: 'writable';
       readonly worker: number;

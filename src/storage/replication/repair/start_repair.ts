@@ -48,10 +48,7 @@ export function startRepair(
   repeat('scrub', () => scrubber.tick());
   // The control thread listens once it has named the members.
   repeat('space', () => watch.measure().finally(() => (view.live.length > 0 ? watch.tell() : undefined)));
-  repeat('quarantine', async () => {
-    for (const { integrity } of hosted.damage.stores) await integrity.forgetRemoved();
-    hosted.damage.refresh();
-  });
+  repeat('quarantine', () => losses.syncGaps());
   const stop = (): void => {
     stopped.abort(new CodedError('canceled', 'the worker is stopping'));
     for (const timer of timers.values()) timer.cancel();

@@ -32,8 +32,10 @@ export interface Incident {
   readonly id: string;
   readonly causes: string[];
   readonly findings: Finding[];
-  /** The node started with an empty data directory, so nothing is quarantined. */
+  /** Written by release 0.4.0 and earlier: the node started with an empty data directory, so nothing is quarantined. */
   readonly isLostDisk?: true;
+  /** Set once its lost samples are among the cluster's known gaps. Until then, this store warns of them. */
+  gapId?: string;
   /** Absent until the findings are assessed; a start that was interrupted before that continues the incident. */
   losses?: Loss[];
 }

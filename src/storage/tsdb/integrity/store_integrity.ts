@@ -164,21 +164,6 @@ export class StoreIntegrity {
     return incident.id;
   };
 
-  /** Adds the loss of all that these shards had until `toMs`, unless it is known. The caller saves it. */
-  addLostDisk(shards: readonly number[], toMs: number): Incident | undefined {
-    if (shards.length === 0 || this.incidents.some(({ isLostDisk }) => isLostDisk)) return undefined;
-    const incident: Incident = {
-      formatVersion: 1,
-      id: `${compactTime(toMs)}-${this.files.name}`,
-      causes: ['the data directory was empty'],
-      findings: [],
-      isLostDisk: true,
-      losses: shards.map((shard) => ({ shard, fromMs: 0, toMs, state: 'lost' })),
-    };
-    this.incidents.push(incident);
-    return incident;
-  }
-
   save(incident: Incident): Promise<void> {
     const write = (): Promise<void> => this.files.saveIncident(incident);
     this.#saved = this.#saved.then(write, write);
@@ -249,16 +234,16 @@ export class StoreIntegrity {
     if (this.#request !== undefined) await this.files.writeNote('repair', undefined);
   }
 
-  /** Drops the finished incidents whose quarantine directory the operator has removed. */
-  async forgetRemoved(): Promise<void> {
+  /** Drops the finished incidents whose quarantine directory the operator has removed, after `accept` has resolved for each. */
+  async forgetRemoved(accept: (incident: Incident) => Promise<void> = async () => undefined): Promise<void> {
     if (this.incidents.length === 0) return;
     const known = new Set(this.incidents);
     // An incident that is not saved yet has no directory either.
     await this.#saved.catch(() => undefined);
     const kept = new Set((await this.files.listIncidents()).map(({ id }) => id));
     const isFinished = ({ state }: Loss): boolean => state === 'repaired' || state === 'lost';
-    this.incidents = this.incidents.filter(
-      (one) => kept.has(one.id) || !known.has(one) || one.losses?.every(isFinished) !== true,
-    );
+    const removed = [...known].filter((one) => !kept.has(one.id) && one.losses?.every(isFinished) === true);
+    for (const incident of removed) await accept(incident);
+    this.incidents = this.incidents.filter((one) => !removed.includes(one));
   }
 }

@@ -30,7 +30,7 @@ export class Clients {
   readonly pastShard: number | undefined;
   readonly #loops: Promise<void>[] = [];
   readonly #unsettled: Operation[] = [];
-  #wholeMs = 0;
+  readonly #wholeTimesMs: number[] = [];
   #isOver = false;
 
   constructor(cluster: VirtualCluster, features: readonly Feature[]) {
@@ -113,14 +113,12 @@ export class Clients {
   }
 
   beginRead(): Read {
-    const { cluster } = this;
-    const beganMs = this.world.clock.monotonicMs();
-    return {
-      beganMs,
-      get mayLackShards() {
-        return cluster.shardsGoneUntilMs >= beganMs;
-      },
-    };
+    return { beganMs: this.world.clock.monotonicMs() };
+  }
+
+  /** When the cluster was last found whole before that time. */
+  wholeMsAt(timeMs: number): number {
+    return this.#wholeTimesMs.findLast((wholeMs) => wholeMs <= timeMs) ?? 0;
   }
 
   begin(): Operation {
@@ -137,7 +135,7 @@ export class Clients {
     const mayHaveQuorum = nodes.length > 2 || nodes.some((one) => one.cluster?.group()?.voters.length === 1);
     const isApart = mayHaveQuorum && node?.wasFrozenSince(operation.beganMs) === true;
     operation.outcome = outcome;
-    if (isApart) operation.apartSinceMs = Math.min(this.#wholeMs, operation.beganMs);
+    if (isApart) operation.apartSinceMs = Math.min(this.#wholeTimesMs.at(-1) ?? 0, operation.beganMs);
     if (outcome === 'unknown' || isApart) this.#unsettled.push(operation);
     else operation.endedMs = this.world.clock.monotonicMs();
   }
@@ -145,7 +143,8 @@ export class Clients {
   /** Waits until the cluster is whole. */
   async settle(): Promise<void> {
     await this.cluster.whole();
-    this.#wholeMs = this.world.clock.monotonicMs();
-    for (const operation of this.#unsettled.splice(0)) operation.endedMs = this.#wholeMs;
+    const wholeMs = this.world.clock.monotonicMs();
+    this.#wholeTimesMs.push(wholeMs);
+    for (const operation of this.#unsettled.splice(0)) operation.endedMs = wholeMs;
   }
 }

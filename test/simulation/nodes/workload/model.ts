@@ -14,7 +14,7 @@ export interface Operation {
   apartSinceMs?: number;
 }
 
-/** A number is a float, or the count of a native histogram. */
+/** A number is a float, or stands for the native histogram with that count. */
 export type Value = number | 'stale';
 export type Point = readonly [timeMs: number, value: Value];
 
@@ -46,8 +46,8 @@ export interface Read {
   readonly beganMs: number;
   /** Queries hide staleness markers; replicas and backups have them. */
   readonly hasMarkers?: boolean;
-  /** The operator has declared nodes gone that had the only replicas of some shards. */
-  readonly mayLackShards?: boolean;
+  /** What the result's warnings name. */
+  readonly mayLack?: (labels: Labels, timeMs: number) => boolean;
   /** The result cache keeps expired samples for a while. */
   readonly mayBeCached?: boolean;
 }
@@ -82,7 +82,8 @@ export class ModelSeries {
 
   isRequired({ timeMs, value, writes }: Sample, read: Read): boolean {
     const { expiry } = this.traits;
-    if (read.mayLackShards || (expiry?.policy !== undefined && timeMs < expiry.beforeMs)) return false;
+    if (read.mayLack?.(this.labels, timeMs) || (expiry?.policy !== undefined && timeMs < expiry.beforeMs))
+      return false;
     if (value === 'stale' && !(read.hasMarkers && this.#endsSeries(timeMs))) return false;
     const deletedMs = Math.max(...this.deletionsNear(timeMs).map(({ operation }) => operation.endedMs));
     return writes.some(

@@ -1,6 +1,7 @@
 /** Reads the cluster in every way, and compares the results with the model. */
 
 import {
+  type FloatHistogram,
   isStaleAt,
   Labels,
   MatchType,
@@ -11,11 +12,17 @@ import type { VirtualNode } from '../node.ts';
 import type { Clients } from './clients.ts';
 import { dayMs, hourMs, metricName } from './features.ts';
 import { type ModelSeries, type Point, type Read, seconds } from './model.ts';
+import { acceptRealGaps, warnedRead } from './warnings.ts';
 
 export const queryKinds = ['samples', 'count', 'sum', 'countByDay'] as const;
 type QueryKind = (typeof queryKinds)[number];
 
-type JsonPoint = readonly [seconds: number, value: string | { readonly count: string }];
+interface JsonHistogram {
+  readonly count: string;
+  readonly sum: string;
+  readonly buckets?: readonly (readonly [rule: number, lower: string, upper: string, count: string])[];
+}
+type JsonPoint = readonly [seconds: number, value: string | JsonHistogram];
 interface JsonSeries {
   readonly metric: Record<string, string>;
   readonly value?: JsonPoint;
@@ -32,7 +39,21 @@ const days = 90;
 function pointsOf({ value, histogram, values = [], histograms = [] }: JsonSeries): Point[] {
   return [value, histogram, ...values, ...histograms]
     .filter((point) => point !== undefined)
-    .map(([time, one]) => [Math.round(time * 1000), Number(typeof one === 'string' ? one : one.count)]);
+    .map(([time, one]) => [
+      Math.round(time * 1000),
+      typeof one === 'string' ? Number(one) : numberOfJson(one),
+    ]);
+}
+
+/** Clients write histograms with one bucket, from 1 to 2, and a sum that equals the count. Any other gives NaN. */
+function numberOfJson({ count, sum, buckets = [] }: JsonHistogram): number {
+  return sum === count && String(buckets) === `0,1,2,${count}` ? Number(count) : Number.NaN;
+}
+
+function numberOfHistogram(histogram: FloatHistogram): number {
+  const { count, sum, schema, zeroCount, positiveSpans, positiveBuckets, negativeBuckets } = histogram;
+  const content = [sum, schema, zeroCount, positiveSpans[0]?.offset, ...positiveBuckets, ...negativeBuckets];
+  return String(content) === `${count},0,0,1,${count}` ? count : Number.NaN;
 }
 
 function compare(
@@ -70,18 +91,20 @@ function queryOf({ world }: Clients, kind: QueryKind): Parameters<VirtualNode['a
   ];
 }
 
-/** Resolves with whether the node gave a result without a warning. Only such a result is checked. */
+/** Resolves with whether the node gave a result without a warning. */
 export async function checkQuery(
   clients: Clients,
   node: VirtualNode,
   kind: QueryKind,
   tenant = '',
 ): Promise<boolean> {
-  const read = Object.assign(clients.beginRead(), { mayBeCached: kind === 'countByDay' });
+  const begun = { ...clients.beginRead(), mayBeCached: kind === 'countByDay' };
   const [expr, range] = queryOf(clients, kind);
   const scope = tenant === '' ? undefined : [[{ type: MatchType.Equal, name: 'tenant', value: tenant }]];
   const response = await node.answer(expr, range, scope).catch(() => undefined);
-  if (response === undefined || response.warnings?.some((text) => !text.startsWith('PromQL'))) return false;
+  if (response === undefined) return false;
+  const warnings = response.warnings?.filter((text) => !text.startsWith('PromQL')) ?? [];
+  const read = warnedRead(clients, begun, warnings);
   const found: Found = new Map();
   for (const one of (response.data as { result: readonly JsonSeries[] }).result) {
     const key = String(Labels.fromRecord({ __name__: metricName, ...one.metric }));
@@ -94,9 +117,16 @@ export async function checkQuery(
     const total = points.reduce((sum, [, value]) => sum + Number(value), 0);
     return series.faultOfTotal(kind === 'sum' ? kind : 'count', total, read);
   };
-  compare(clients, `${kind} at ${node.id} from ${seconds(read.beganMs)}`, found, faultOf, tenant);
-  clients.count('results');
-  return true;
+  compare(
+    clients,
+    [`${kind} at ${node.id} from ${seconds(begun.beganMs)}`, ...warnings].join('; '),
+    found,
+    faultOf,
+    tenant,
+  );
+  clients.count(warnings.length === 0 ? 'results' : 'results with a warning');
+  void acceptRealGaps(clients, node).catch(() => undefined);
+  return warnings.length === 0;
 }
 
 /** `stored` is the content of all shards. A write that was repeated while its job was spread is in two of them. */
@@ -115,7 +145,11 @@ export function checkStored(
       timestamps,
       (timeMs, i): Point => [
         timeMs,
-        isStaleAt(columns, i) ? 'stale' : (histograms?.[i]?.count ?? (values[i] as number)),
+        isStaleAt(columns, i)
+          ? 'stale'
+          : histograms?.[i]
+            ? numberOfHistogram(histograms[i])
+            : (values[i] as number),
       ],
     );
     const earlier = found.get(String(labels)) ?? [];

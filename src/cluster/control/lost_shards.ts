@@ -1,0 +1,58 @@
+/** The gaps that open when the cluster gives up the data of some members. Pure. */
+import { type KnownGap, withGap } from '../../lib/model/index.ts';
+import type { Member } from '../gossip/types.ts';
+import type { ShardTable } from '../ring/shard_table.ts';
+import type { ControlCommand } from './commands.ts';
+import type { ControlState } from './control_state.ts';
+import { changeGaps } from './gap_entries.ts';
+import { refusalOf } from './members.ts';
+
+export interface GivenUp {
+  /** Members that may still return with their disks. */
+  readonly gone: readonly string[];
+  /** Members that run with an empty disk. */
+  readonly emptied?: readonly string[];
+  /** Members that may have samples of any shard, stored without a quorum. */
+  readonly unlisted?: readonly string[];
+  readonly nowMs: number;
+}
+
+/** Adds a gap for each set of nodes that had the only copies of some samples. */
+export function withLostShards(
+  gaps: readonly KnownGap[],
+  { shards }: ShardTable,
+  { gone, emptied = [], unlisted = [], nowMs }: GivenUp,
+): readonly KnownGap[] {
+  const isLost = (id: string): boolean => gone.includes(id) || emptied.includes(id);
+  // The mark of an emptied member is about its new disk.
+  const marked = unlisted.filter((id) => gone.includes(id));
+  const losses = shards.flatMap(({ inSync, holders }, shard) =>
+    [inSync, ...[...new Set([...holders, ...marked])].map((id) => [id])]
+      .filter((nodes) => nodes.length > 0 && nodes.every(isLost))
+      .map((nodes) => ({ shard, nodes: nodes.toSorted() })),
+  );
+  return [...Map.groupBy(losses, ({ nodes }) => nodes.join(' ')).values()].reduce((all, same) => {
+    const { nodes } = same[0] as (typeof losses)[number];
+    const mayReturn = nodes.filter((id) => gone.includes(id));
+    return withGap(all, {
+      ...(mayReturn.length > 0 ? { cause: 'node_gone', nodes: mayReturn } : { cause: 'disk_lost', nodes }),
+      ...{ fromMs: 0, toMs: nowMs },
+      shards: { numbers: [...new Set(same.map(({ shard }) => shard))], of: shards.length },
+    });
+  }, gaps);
+}
+
+/** What to commit before a node is forgotten, after which nothing shows what it had. `seen` is its state in gossip. */
+export function gapsOfForgetting(
+  state: ControlState,
+  nodeId: string,
+  seen: Member | undefined,
+  nowMs: number,
+): ControlCommand | undefined {
+  const { table } = state;
+  if (table === undefined || refusalOf(state, nodeId, 'forgotten') !== undefined) return undefined;
+  const unlisted = seen?.meta.hasUnlistedData === true ? [nodeId] : [];
+  return changeGaps(state.entries('feature'), (gaps) =>
+    withLostShards(gaps, table, { gone: [nodeId], unlisted, nowMs }),
+  );
+}

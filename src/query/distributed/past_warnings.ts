@@ -1,0 +1,61 @@
+/** Warnings for reads of a time in which the cluster has a known gap, or in which replicas have expired different amounts. */
+import {
+  describeGap,
+  gapId,
+  gapTime,
+  hasShard,
+  isLoss,
+  type KnownGap,
+  type Matcher,
+  maySelect,
+} from '../../lib/model/index.ts';
+import type { SelectRequest } from '../promql/index.ts';
+import { pinnedShards } from './pinned.ts';
+import type { Replicas } from './replicas.ts';
+
+type Read = Pick<SelectRequest, 'matchers' | 'fromMs' | 'toMs' | 'newestAt'>;
+
+/** The gaps that a selection meets at any time. */
+export function gapsOf(replicas: Replicas, matchers: readonly Matcher[]): KnownGap[] {
+  const gaps = replicas.knownGaps?.filter((gap) => maySelect(gap, matchers)) ?? [];
+  if (gaps.length === 0) return gaps;
+  const [shard] = pinnedShards([matchers], replicas) ?? [];
+  return shard === undefined ? gaps : gaps.filter((gap) => hasShard(gap, shard));
+}
+
+/** The gaps that the reads meet. */
+export function gapsMet(replicas: Replicas, reads: readonly Read[]): KnownGap[] {
+  const met = reads.flatMap(({ matchers, fromMs, toMs, newestAt }) =>
+    gapsOf(replicas, matchers).filter((gap) => {
+      // A gap that is no loss ends with a new sample, so an instant selector after it has no need to look back into it.
+      const firstMs = newestAt === undefined || isLoss(gap) ? fromMs : newestAt.firstMs;
+      return gap.fromMs <= toMs && gap.toMs >= firstMs;
+    }),
+  );
+  return [...new Set(met)];
+}
+
+/** Names no series, because the reader may be restricted to others. */
+export const gapWarning = (gap: KnownGap): string =>
+  `incomplete answer: ${describeGap(gap)} (${gapTime(gap)}); see gap ${gapId(gap)}`;
+
+export function retentionWarnings({ unevenRetention = [] }: Replicas, reads: readonly Read[]): string[] {
+  return unevenRetention
+    .filter(({ fromMs, toMs }) => reads.some((read) => read.fromMs < toMs && read.toMs >= fromMs))
+    .map(
+      ({ nodeId, toMs }) =>
+        `results before ${new Date(toMs).toISOString()} may be incomplete: retention on node ${nodeId} has deleted samples that other replicas still have`,
+    );
+}
+
+/** For reads that return what is stored and compute nothing from it. They are complete unless stored samples are gone. */
+export function lossWarnings(
+  replicas: Replicas,
+  { anyOf, ...range }: Omit<Read, 'matchers'> & { readonly anyOf: readonly (readonly Matcher[])[] },
+): { readonly lost: string[]; readonly expired: string[] } {
+  const reads = (anyOf.length === 0 ? [[]] : anyOf).map((matchers) => ({ ...range, matchers }));
+  return {
+    lost: gapsMet(replicas, reads).filter(isLoss).map(gapWarning),
+    expired: retentionWarnings(replicas, reads),
+  };
+}

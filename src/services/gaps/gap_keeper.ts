@@ -1,0 +1,162 @@
+/** The cluster's known gaps on the control thread: commits those that this node finds, and removes those that have ended. */
+import { type ClusterNode, changeGaps, gapsIn } from '../../cluster/index.ts';
+import {
+  CodedError,
+  errorText,
+  Gauge,
+  type Logger,
+  type NodeClock,
+  type Problem,
+  type Registry,
+  repeat,
+} from '../../lib/base/index.ts';
+import { describeGap, gapId, gapTime, isLoss, type KnownGap, withGap } from '../../lib/model/index.ts';
+
+/** Reports about one event come from many targets and rules, and are committed together. */
+const tickMs = 1_000;
+const catchUpMs = 5_000;
+/** How long the status shows a gap that is no loss. */
+const shownMs = 3_600_000;
+
+interface Deps {
+  readonly cluster: Pick<
+    ClusterNode,
+    | 'nodeId'
+    | 'keyed'
+    | 'propose'
+    | 'catchUp'
+    | 'subscribe'
+    | 'problems'
+    | 'table'
+    | 'member'
+    | 'controlMembers'
+    | 'leader'
+    | 'isLeader'
+    | 'isFrozen'
+  >;
+  /** The longest time for which any sample is kept. */
+  readonly keptMs: () => number;
+  /** Resolves when the shard table lists all data of this node. */
+  readonly declare: () => Promise<void>;
+  readonly onChange: () => void;
+  readonly clock: NodeClock;
+  readonly log: Logger;
+  readonly registry: Registry;
+}
+
+export class GapKeeper {
+  readonly #deps: Deps;
+  /** Found here and not committed yet. Reads on this node warn of them already. */
+  #pending: readonly KnownGap[] = [];
+
+  constructor(deps: Deps) {
+    this.#deps = deps;
+  }
+
+  /** Returns a function that stops it. */
+  start(): () => void {
+    const { cluster, clock, log, registry, onChange } = this.#deps;
+    const gauge: Gauge<'cause'> = new Gauge({
+      name: 'torchring_cluster_gaps',
+      help: 'Time ranges in which the cluster is known to lack samples, by cause.',
+      labelNames: ['cause'],
+      registers: [registry],
+      collect: () => {
+        gauge.reset();
+        for (const { cause } of this.list) gauge.inc({ cause });
+      },
+    });
+    let known = this.#committed;
+    const onEntries = (space: string): void => {
+      if (space !== 'feature') return;
+      const before = known;
+      known = this.#committed;
+      if (known.length !== before.length || known.some((gap, i) => gap !== before[i])) onChange();
+    };
+    const stops = [cluster.subscribe({ onEntries }), cluster.problems.watch(() => this.#problems())];
+    const failed = (error: unknown): void =>
+      log.debug({ err: errorText(error) }, 'Failed to change the list of gaps; retrying');
+    // Separate, because a node that has returned may wait long for its handoffs.
+    const timers = [() => this.#commit(), () => this.#endReturned()].map((task) =>
+      repeat(clock, tickMs, () => (cluster.isFrozen ? undefined : task().catch(failed))),
+    );
+    return () => {
+      for (const stop of stops) stop();
+      for (const timer of timers) timer.cancel();
+    };
+  }
+
+  get #committed(): readonly KnownGap[] {
+    return gapsIn(this.#deps.cluster.keyed('feature').entries());
+  }
+
+  get list(): readonly KnownGap[] {
+    return this.#pending.reduce(withGap, this.#committed);
+  }
+
+  /** The gap is committed as soon as there is a quorum. */
+  add(gap: KnownGap): void {
+    const before = this.#pending;
+    this.#pending = withGap(before, gap);
+    if (before.length === 0) this.#deps.onChange();
+  }
+
+  /** Resolves when the changed list is committed. Rejects with CodedError. */
+  async change(change: (gaps: readonly KnownGap[]) => readonly KnownGap[]): Promise<void> {
+    const { cluster } = this.#deps;
+    if (!(await cluster.catchUp(catchUpMs)))
+      throw new CodedError('unavailable', 'the list of gaps cannot change without a quorum');
+    const command = changeGaps(cluster.keyed('feature').entries(), change);
+    if (command !== undefined) await cluster.propose(command);
+  }
+
+  async #commit(): Promise<void> {
+    const { cluster, clock, log, keptMs } = this.#deps;
+    const pending = this.#pending;
+    if (pending.length > 0) {
+      await this.change((gaps) => pending.reduce(withGap, gaps));
+      this.#pending = this.#pending.filter((gap) => !pending.includes(gap));
+      for (const gap of pending) log.warn({ cause: gap.cause, time: gapTime(gap) }, 'Recorded a gap');
+    }
+    if (!cluster.isLeader() || this.#committed.length === 0) return;
+    // Blocks outlive the retention time by up to a tenth of it.
+    const keptFromMs = (clock.confirmedMs?.() ?? clock.nowMs()) - keptMs() * 1.1;
+    const isKept = ({ toMs }: KnownGap): boolean => toMs >= keptFromMs;
+    if (!this.#committed.every(isKept)) await this.change((gaps) => gaps.filter(isKept));
+  }
+
+  /** A node that was given up, and is a member again, ends its gaps once it has handed off what it has. */
+  async #endReturned(): Promise<void> {
+    const { cluster, declare } = this.#deps;
+    const { nodeId } = cluster;
+    const isHandedOff = (): boolean =>
+      cluster.controlMembers().some(({ id, status }) => id === nodeId && status !== 'forgotten') &&
+      cluster.table()?.shards.every(({ holders }) => !holders.includes(nodeId)) === true;
+    const own = this.#committed.filter(
+      ({ cause, nodes }) => cause === 'node_gone' && nodes?.includes(nodeId),
+    );
+    if (own.length === 0 || !isHandedOff()) return;
+    await declare();
+    const ended = new Set(own.map(gapId));
+    await this.change((gaps) => (isHandedOff() ? gaps.filter((gap) => !ended.has(gapId(gap))) : gaps));
+  }
+
+  /** One node reports each gap: the node that it names, or else the leader. */
+  #problems(): Problem[] {
+    const { cluster, clock } = this.#deps;
+    return this.list.flatMap((gap): Problem[] => {
+      const named = gap.nodes?.find((id) => cluster.member(id)?.state === 'alive');
+      if ((named ?? cluster.leader() ?? cluster.nodeId) !== cluster.nodeId) return [];
+      const what = `Gap ${gapId(gap)}: ${describeGap(gap)}`;
+      if (isLoss(gap)) {
+        const time = `${gap.fromMs > 0 ? 'from ' : ''}${gapTime(gap)}`;
+        const where =
+          gap.shards === undefined ? '' : ` in ${gap.shards.numbers.length} of ${gap.shards.of} shards`;
+        const message = `${what}; samples ${time} may be missing${where}`;
+        return [{ code: 'data_lost', severity: 'error', message }];
+      }
+      if (clock.nowMs() > gap.toMs + shownMs) return [];
+      return [{ code: 'gap_recorded', severity: 'warning', message: `${what} from ${gapTime(gap)}` }];
+    });
+  }
+}

@@ -1,0 +1,1 @@
+export { GapKeeper } from './gap_keeper.ts';

@@ -1,0 +1,59 @@
+/** What the warnings of a result excuse, and whether the cluster's known gaps are real. */
+import { gapId, hasShard, isLoss, type KnownGap, type Labels } from '../../../../src/lib/model/index.ts';
+import { longestGap } from '../../../replication/target_watch.ts';
+import type { VirtualNode } from '../node.ts';
+import type { Clients } from './clients.ts';
+import type { Read } from './model.ts';
+
+/** A failover that takes less leaves no gap. */
+const failoverMs = 30_000;
+
+function shardsIn(list: string): number[] {
+  return list.split(', ').flatMap((part) => {
+    const [from = 0, to = from] = part.split('-').map(Number);
+    return Array.from({ length: to - from + 1 }, (_, i) => from + i);
+  });
+}
+
+/** The read as its warnings describe it. A warning of an unknown kind is a fault. */
+export function warnedRead(clients: Clients, read: Read, warnings: readonly string[]): Read {
+  const { cluster } = clients;
+  // A series is in one of the halves of its first shard.
+  const isIn = (labels: Labels, shards: readonly number[]): boolean =>
+    shards.some((shard) => clients.shardsOf(labels).includes(shard % cluster.shape.shards));
+  const excuses: NonNullable<Read['mayLack']>[] = [];
+  let { beganMs } = read;
+  for (const text of warnings) {
+    const shards = /for shards? ([\d, -]+) is missing$/.exec(text)?.[1];
+    const gap = cluster.gaps.get(/see gap (\w+)$/.exec(text)?.[1] ?? '');
+    const times = text.match(/\d{4}-[\d-]+T[\d:.]+Z/g)?.map(Date.parse) ?? [];
+    if (shards !== undefined) excuses.push((labels) => isIn(labels, shardsIn(shards)));
+    else if (text.includes('has no quorum')) beganMs = Math.min(beganMs, clients.wholeMsAt(read.beganMs));
+    else if (gap !== undefined && isLoss(gap)) {
+      const lost = [...cluster.table.shards.keys()].filter((shard) => hasShard(gap, shard));
+      excuses.push((labels, timeMs) => timeMs >= gap.fromMs && timeMs <= gap.toMs && isIn(labels, lost));
+    } else if (text.includes('see gap')) continue;
+    else if (text.includes('to disk damage'))
+      excuses.push((_, timeMs) => timeMs >= (times[0] as number) && timeMs <= (times[1] as number));
+    else if (text.startsWith('results before')) excuses.push((_, timeMs) => timeMs < (times[0] as number));
+    else cluster.fault(`an unknown warning: ${text}`);
+  }
+  return { ...read, beganMs, mayLack: (labels, timeMs) => excuses.some((one) => one(labels, timeMs)) };
+}
+
+/** Accepts the gaps that the faults have really caused. A loss is never accepted, so it has to end by itself. */
+export async function acceptRealGaps(clients: Clients, node: VirtualNode): Promise<void> {
+  const { cluster, world } = clients;
+  const isReal = async ({ cause }: KnownGap): Promise<boolean> => {
+    if (cause === 'total_restarted') return cluster.wasForkedSince(0);
+    const atMs = world.clock.nowMs();
+    const { data } = await node.answer('up[1d]', { startMs: atMs, endMs: atMs, stepMs: 1, instant: true });
+    const { result } = data as { result: Parameters<typeof longestGap>[0] };
+    return result.length < cluster.targets.count || longestGap(result).ms > failoverMs;
+  };
+  for (const gap of node.services?.gaps.list.filter((one) => !isLoss(one)) ?? []) {
+    if (!(await isReal(gap))) cluster.fault(`a gap without a cause: ${JSON.stringify(gap)}`);
+    await node.use(({ gaps }) => gaps.change((all) => all.filter((one) => gapId(one) !== gapId(gap))));
+    clients.count(`gaps ${gap.cause}`);
+  }
+}
