@@ -1,9 +1,10 @@
 /**
  * Starts the shard worker threads as soon as their number is known, so that they load their code while the control
- * thread loads its own. Imports nothing, so that nothing is loaded before them.
+ * thread loads its own. Imports next to nothing, so that nothing delays them.
  */
 import { availableParallelism } from 'node:os';
 import { Worker } from 'node:worker_threads';
+import { cgroupCores } from '../cgroup_limits.ts';
 
 /** The maximum default number of workers. */
 const workersMax = 8;
@@ -11,12 +12,14 @@ const workersMax = 8;
 const entry = new URL('./worker_main.ts', import.meta.url);
 
 /**
- * The number of workers for `--workers`; 0 derives it from the machine's cores. A witness has no shards and needs
- * none.
+ * The number of workers for `--workers`; 0 derives it from the machine's cores and the CPU quota. A witness has no
+ * shards and needs none.
  */
 export function workerCount(flag: number, role: 'node' | 'witness'): number {
   if (role === 'witness') return 0;
-  return flag > 0 ? flag : Math.max(1, Math.min(workersMax, availableParallelism() - 1));
+  if (flag > 0) return flag;
+  const cores = Math.min(availableParallelism(), Math.floor(cgroupCores()));
+  return Math.max(1, Math.min(workersMax, cores - 1));
 }
 
 export class EarlyWorkers {

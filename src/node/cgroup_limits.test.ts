@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { cgroupMemoryBytes } from './cgroup_memory.ts';
+import { cgroupCores, cgroupMemoryBytes } from './cgroup_limits.ts';
 
-const limitOf = (cgroup: string, files: Record<string, string>): number =>
-  cgroupMemoryBytes((path) =>
+const limitOf = (cgroup: string, files: Record<string, string>, limit = cgroupMemoryBytes): number =>
+  limit((path) =>
     path === '/proc/self/cgroup' ? cgroup : (files[path.replace('/sys/fs/cgroup/', '')] ?? ''),
   );
 
@@ -23,4 +23,19 @@ test("on cgroup v1, a reservation is no limit, and a container's cgroup is found
     'memory/memory.stat': 'cache 5\nhierarchical_memory_limit 4000\nhierarchical_memsw_limit 8000\n',
   };
   assert.equal(limitOf('5:cpu,cpuacct:/docker/x\n4:memory:/docker/x\n0::/\n', files), 4000);
+});
+
+test('the lowest CPU quota of the cgroup and its ancestors applies, on both versions', () => {
+  const v2 = {
+    'a/b/c/cpu.max': 'max 100000\n',
+    'a/b/cpu.max': '125000 50000\n',
+    'a/cpu.max': '800000 100000\n',
+  };
+  assert.equal(limitOf('0::/a/b/c\n', v2, cgroupCores), 2.5);
+  assert.equal(limitOf('0::/\n', { 'cpu.max': 'max 100000\n' }, cgroupCores), Infinity);
+  const docker = '6:cpuset:/other\n5:cpu,cpuacct:/docker/x\n0::/\n';
+  const v1 = { 'cpu/cpu.cfs_quota_us': '300000\n', 'cpu/cpu.cfs_period_us': '100000\n' };
+  assert.equal(limitOf(docker, v1, cgroupCores), 3);
+  assert.equal(limitOf(docker, { ...v1, 'cpu/cpu.cfs_quota_us': '-1\n' }, cgroupCores), Infinity);
+  assert.equal(limitOf('', {}, cgroupCores), Infinity);
 });

@@ -1,0 +1,59 @@
+/**
+ * The limits of this process' cgroup and its ancestors, such as a systemd slice. `process.constrainedMemory` ignores the
+ * ancestors, and on cgroup v1 it takes the soft limit for one, which is only a reservation. `os.availableParallelism` misses
+ * the CPU quota on cgroup v1, and on v2 it takes that of the topmost ancestor instead of the lowest.
+ */
+import { readFileSync } from 'node:fs';
+
+const mount = '/sys/fs/cgroup';
+
+function readIfThere(path: string): string {
+  try {
+    return readFileSync(path, 'utf8');
+  } catch {
+    return '';
+  }
+}
+
+/** `/a/b`, `/a` and ``. A container may have its own cgroup mounted as the root, so any of them may be absent. */
+function withAncestors(path: string): string[] {
+  const names = path.split('/').filter((name) => name !== '');
+  return [...names.map((_, at) => `/${names.slice(0, names.length - at).join('/')}`), ''];
+}
+
+/** Returns an empty text for a missing file. */
+type Read = (path: string) => string;
+
+/** The directories of the cgroup and its ancestors. */
+function cgroupsOf(controller: string, read: Read): { isV1: boolean; directories: string[] } {
+  const own = read('/proc/self/cgroup');
+  const v1Path = new RegExp(`^\\d+:(?:\\w+,)*${controller}(?:,\\w+)*:(.*)$`, 'm').exec(own)?.[1];
+  const root = v1Path === undefined ? mount : `${mount}/${controller}`;
+  const paths = withAncestors(v1Path ?? /^0::(.*)$/m.exec(own)?.[1] ?? '');
+  return { isV1: v1Path !== undefined, directories: paths.map((path) => root + path) };
+}
+
+const lowest = (limits: readonly number[]): number => Math.min(...limits.filter((limit) => limit > 0));
+
+/** Infinity without a limit. */
+export function cgroupMemoryBytes(read: Read = readIfThere): number {
+  const { isV1, directories } = cgroupsOf('memory', read);
+  const texts = directories.flatMap((directory) =>
+    isV1
+      ? /^hierarchical_memory_limit (\d+)/m.exec(read(`${directory}/memory.stat`))?.[1]
+      : [read(`${directory}/memory.max`), read(`${directory}/memory.high`)],
+  );
+  return lowest(texts.map(Number));
+}
+
+/** The CPU quota in cores, which may be a fraction. Infinity without a quota; shares and weights are none. */
+export function cgroupCores(read: Read = readIfThere): number {
+  const { isV1, directories } = cgroupsOf('cpu', read);
+  const quotas = directories.map((directory) => {
+    const [quota, period] = isV1
+      ? [read(`${directory}/cpu.cfs_quota_us`), read(`${directory}/cpu.cfs_period_us`)]
+      : read(`${directory}/cpu.max`).split(' ');
+    return Number(quota) / Number(period);
+  });
+  return lowest(quotas);
+}
