@@ -1,4 +1,5 @@
 /** `torchring node`: one node in the foreground until a signal or /-/quit ends it. */
+import { existsSync } from 'node:fs';
 import {
   CodedError,
   createLogger,
@@ -49,9 +50,19 @@ export async function runNode(flags: ParsedNodeFlags, workers: EarlyWorkers): Pr
   log.info({ reason }, 'stopping');
   await node.stop();
   log.info({}, 'See you next time!');
-  // A half-open connection would keep the process alive.
-  setTimeout(() => process.exit(0), lingerMs).unref();
+  // A half-open connection or a hung file system would keep the process alive.
+  setTimeout(exitAtOnce, lingerMs).unref();
   return 0;
+}
+
+/**
+ * `process.exit` waits for every thread, even for one that hangs on a hard NFS mount. Becoming an empty program ends them
+ * as SIGKILL would, but with exit code 0, and also works for the first process of a container.
+ */
+function exitAtOnce(): void {
+  const { execPath, platform } = process;
+  if (platform !== 'win32' && existsSync(execPath)) process.execve?.(execPath, [execPath, '--eval', '0'], {});
+  process.exit(0);
 }
 
 /** Installed at the beginning, so that a node that has just started leaves its cluster cleanly. */
@@ -67,7 +78,7 @@ function giveUpStart(isStarted: AbortSignal, log: Logger): void {
   if (isStarted.aborted) return;
   const late = systemClock.after(startGraceMs, () => {
     log.warn({}, 'Stopped during startup');
-    process.exit(0);
+    exitAtOnce();
   });
   isStarted.addEventListener('abort', () => late.cancel());
 }

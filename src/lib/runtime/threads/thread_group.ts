@@ -104,11 +104,14 @@ class Thread<D> {
     this.#probe?.stop();
     const worker = this.#worker;
     if (worker === undefined) return false;
-    const exited = new Promise<void>((resolve) => worker.once('exit', () => resolve()));
+    const { promise: exited, resolve } = Promise.withResolvers<void>();
+    worker.once('exit', () => resolve());
     this.#send({ type: 'stop' });
     const late = this.#options.clock.after(deadlineMs, () => {
       this.#options.log.error({ thread: this.#index, deadlineMs }, 'worker thread did not stop in time');
       void worker.terminate();
+      // A thread cannot end while one of its calls to the file system hangs.
+      resolve();
     });
     await exited;
     late.cancel();
