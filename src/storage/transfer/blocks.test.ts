@@ -4,7 +4,14 @@ import { test } from 'node:test';
 import { crc32 } from 'node:zlib';
 import { seededRandom } from '../../lib/base/index.ts';
 import { VirtualClock } from '../../lib/base/testing/virtual_clock.ts';
-import { Labels, Matcher, type SeriesColumns, WriteBatchBuilder } from '../../lib/model/index.ts';
+import {
+  Labels,
+  Matcher,
+  type SeriesColumns,
+  Summary,
+  summaryAt,
+  WriteBatchBuilder,
+} from '../../lib/model/index.ts';
 import { encodeBlock, openStoreDirectory, PortableBlock } from '../tsdb/index.ts';
 import { storeOptions } from '../tsdb/testing/fixtures.ts';
 import { downsampled, HistoryStore, importSeries, sampledSeries } from '../tsdb/testing/history_store.ts';
@@ -193,6 +200,48 @@ test('a restore brings back the summary of an interval from which one minute was
   await store.maintain(nowMs, true);
   assert.deepEqual((await store.select(matchers, range.fromMs, range.toMs))[0]?.summaries, backup.summaries);
   assert.deepEqual(await restore(), [0, 25]);
+});
+
+test('hourly points replace raw samples only where those have gaps', async (context) => {
+  const range = { fromMs: day.startMs, toMs: day.startMs + dayMs - 1 };
+  const everyMinute = (has: (minute: number) => boolean, stepMs = 60_000): SeriesColumns =>
+    sampledSeries({ a: 'b' }, range.fromMs, range.toMs, stepMs, (ms) =>
+      has((ms - day.startMs) / 60_000) ? 1 : undefined,
+    );
+  /** The points of the result, and the samples that they stand for. */
+  const restoreOver = async (stored: SeriesColumns): Promise<number[]> => {
+    const { store, directory } = await HistoryStore.open(nowMs);
+    context.after(() => directory.close());
+    await importSeries(store, [stored]);
+    async function* given() {
+      yield downsampled(
+        everyMinute(() => true),
+        3_600_000,
+      );
+    }
+    const kept: SeriesColumns[] = [];
+    await compareWithStored(store, given(), range, (one) => kept.push(one));
+    await importSeries(store, kept);
+    assert.equal((await compareWithStored(store, given(), range, () => undefined)).added, 0);
+    const { timestamps, summaries } = (await store.select([], range.fromMs, range.toMs))[0] as SeriesColumns;
+    return [
+      timestamps.length,
+      timestamps.reduce((sum, _, i) => sum + (summaryAt(summaries, i, Summary.Count) || 1), 0),
+    ];
+  };
+  assert.deepEqual(await restoreOver(everyMinute((minute) => [100, 500, 900].includes(minute))), [25, 1440]);
+  assert.deepEqual(await restoreOver(everyMinute((minute) => minute > 90 && minute <= 180)), [84, 1440]);
+  assert.deepEqual(
+    await restoreOver(
+      downsampled(
+        everyMinute((minute) => minute > 90 && minute <= 180),
+        300_000,
+      ),
+    ),
+    [36, 1440],
+  );
+  assert.deepEqual(await restoreOver(everyMinute(() => true)), [1440, 1440]);
+  assert.deepEqual(await restoreOver(everyMinute(() => true, 120_000)), [720, 720]);
 });
 
 test('the head is found in a few ranges although it has samples that are years apart', async (context) => {

@@ -39,6 +39,9 @@ const listedMax = 1 << 15;
 /** A group is halved if it takes more, with the other series that its matchers select. */
 const selectedBytesMax = 32 << 20;
 const sliceMs = 2;
+/** Samples that are further apart leave a gap in queries, with the default lookback. */
+const scrapeIntervalMsMax = 5 * 60_000;
+const gapIntervalsMin = 1.5;
 
 /** The series that pass any of the matcher sets, in the order of `compareMetricFirst`, starting behind `after`. */
 export async function* storedSeries(
@@ -109,7 +112,7 @@ async function selectExactly(
 
 /**
  * Counts which samples of `given`, all of them within the range, the store has already. `keep` gets each series without the
- * summaries that would replace stored samples.
+ * summaries that must not replace stored samples.
  */
 export async function compareWithStored(
   store: Store,
@@ -154,7 +157,7 @@ export async function compareWithStored(
   return counts;
 }
 
-/** Leaves out each summary within whose span the store has anything but its last sample, or an equal or larger summary. */
+/** Leaves out each summary that would replace stored samples, unless it closes a gap in them. */
 function withoutReplacing(given: SeriesColumns, stored: SeriesColumns | undefined): SeriesColumns {
   if (given.summaries === undefined || stored === undefined) return given;
   const { timestamps: times, summaries } = stored;
@@ -171,11 +174,36 @@ function withoutReplacing(given: SeriesColumns, stored: SeriesColumns | undefine
     if (
       firstMs > timeMs ||
       (firstMs === timeMs &&
-        (summaryAt(summaries, first, Summary.Count) >= count || isSame(given, i, stored, first)))
+        (summaryAt(summaries, first, Summary.Count) >= count || isSame(given, i, stored, first))) ||
+      closesGap(given, i, stored, first)
     )
       kept.push(i);
   }
   return seriesOfPoints(given.labels, pickPoints(pointsOf(given), kept));
+}
+
+/**
+ * Whether the summary `i` stands for more samples than the store has within its span, from `first` on, and those have a gap.
+ * Samples without a gap stay, however many more another server has scraped.
+ */
+function closesGap(given: SeriesColumns, i: number, stored: SeriesColumns, first: number): boolean {
+  const { timestamps: times, summaries } = stored;
+  const endMs = given.timestamps[i] as number;
+  let previousMs = endMs - summaryAt(given.summaries, i, Summary.SpanMs);
+  let [samples, gapMs, intervalMs] = [0, 0, Number.POSITIVE_INFINITY];
+  for (let j = first; (times[j] ?? Number.POSITIVE_INFINITY) <= endMs; j++) {
+    const [count, spanMs] = [summaryAt(summaries, j, Summary.Count), summaryAt(summaries, j, Summary.SpanMs)];
+    const sinceMs = (times[j] as number) - spanMs - previousMs;
+    // This summary has earlier samples too.
+    if (sinceMs < 0) return false;
+    samples += count || 1;
+    gapMs = Math.max(gapMs, sinceMs);
+    if (count > 0 || j > first) intervalMs = Math.min(intervalMs, count > 0 ? spanMs / count : sinceMs);
+    previousMs = times[j] as number;
+  }
+  gapMs = Math.max(gapMs, endMs - previousMs);
+  const hasGap = intervalMs > scrapeIntervalMsMax || gapMs > intervalMs * gapIntervalsMin;
+  return hasGap && summaryAt(given.summaries, i, Summary.Count) > samples;
 }
 
 function isSame(given: SeriesColumns, i: number, stored: SeriesColumns, j: number): boolean {
