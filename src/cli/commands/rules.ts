@@ -53,7 +53,11 @@ export function register(program: Command, cli: Cli): void {
   registerStored(parent, cli);
   subcommand('backfill', "Fill in the history of a file's recording rules. Requires --web.enable-admin-api")
     .requiredOption('--since <time>', `The start: ${timeFormats}.`, parseTime)
-    .addOption(time('--until <time>', 'The end. The inputs must have arrived by then.', '1m'))
+    .addOption(
+      new Option('--until <time>', 'The end. The inputs must have arrived by then.')
+        .argParser(parseTime)
+        .default(Infinity, 'the present'),
+    )
     .action((path: string, values: Values) =>
       withCluster(values, cli, async (client, progress) =>
         backfillRules(

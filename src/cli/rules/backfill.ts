@@ -1,7 +1,7 @@
 /** `torchring rules backfill`: has a node compute each rule's missing results, and stores them as an import does. */
 import { type BackfillPlan, decodeBackfillPart } from '../../alerts/replay/index.ts';
 import { counted, type Progress, shownTime } from '../../bulk/migrate/index.ts';
-import type { TransferClient } from '../../storage/transfer/index.ts';
+import type { TransferClient, WriteCounts } from '../../storage/transfer/index.ts';
 import { type ReplayedFile, replayRequest } from './requests.ts';
 
 interface Session {
@@ -30,37 +30,46 @@ export async function backfillRules(given: ReplayedFile, session: Session): Prom
   let isComplete = plan.circular.length === 0;
   for (const [index, name] of plan.rules.entries()) {
     progress.begin(`${name} (${index + 1} of ${plan.rules.length})`, file.until - since);
-    if (!(await backfillRule(file, index, name, session))) isComplete = false;
+    if (!(await backfillRule({ ...file, reachesPresent: given.until > nowMs }, index, name, session)))
+      isComplete = false;
   }
   return isComplete;
 }
 
 /** Resolves once the results are on every in-sync replica, where the next rule finds them. */
 async function backfillRule(
-  file: ReplayedFile,
+  file: ReplayedFile & { readonly reachesPresent: boolean },
   index: number,
   name: string,
   { client, progress, out }: Session,
 ): Promise<boolean> {
   let { since } = file;
-  const writer = client.writer({ onProgress: () => progress.update(since - file.since, samples) });
+  const showProgress = (): void => progress.update(Math.min(since, file.until) - file.since, samples);
+  const writer = client.writer({ onProgress: showProgress });
   const warnings = new Set<string>();
   let [samples, present, failed] = [0, 0, 0];
   let firstError: string | undefined;
-  while (since <= file.until) {
-    const part = decodeBackfillPart(await client.call(replayRequest('backfill', { ...file, since }, index)));
-    for (const series of part.series) {
-      await writer.add(series);
-      samples += series.timestamps.length;
+  const fillUpTo = async (until: number): Promise<WriteCounts> => {
+    while (since <= until) {
+      const part = decodeBackfillPart(
+        await client.call(replayRequest('backfill', { ...file, since, until }, index)),
+      );
+      for (const series of part.series) {
+        await writer.add(series);
+        samples += series.timestamps.length;
+      }
+      for (const warning of part.warnings) warnings.add(warning);
+      present += part.present;
+      failed += part.failedEvaluations;
+      firstError ??= part.error;
+      since = part.nextMs;
+      showProgress();
     }
-    for (const warning of part.warnings) warnings.add(warning);
-    present += part.present;
-    failed += part.failedEvaluations;
-    firstError ??= part.error;
-    since = part.nextMs;
-    progress.update(since - file.since, samples);
-  }
-  const counts = await writer.flush();
+    return writer.flush();
+  };
+  let counts = await fillUpTo(file.until);
+  // A live rule that has begun meanwhile did not find these results, so it has not marked the series that ended before it.
+  if (file.reachesPresent) counts = await fillUpTo(Math.floor(await client.presentMs()));
   const skipped = Object.entries({
     'already present': present + counts.present + counts.conflicting,
     'older than the retention': counts.expired,

@@ -65,6 +65,11 @@ export class TransferClient {
     return this.#info;
   }
 
+  /** The time on the cluster's clock. */
+  async presentMs(): Promise<number> {
+    return (await call(this.#api, { type: 'info', knowsSplits: true })).header.nowMs;
+  }
+
   shardOf(labels: Labels): number {
     return this.#shardOf(labels) % this.#info.shards;
   }
