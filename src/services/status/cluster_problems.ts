@@ -120,7 +120,14 @@ function memberProblem(one: ClusterMemberView, facts: ClusterFacts): ClusterProb
 }
 
 /** Queries need one in-sync replica of each shard, and every node with a pending handoff. */
-function unavailableData({ view, unlisted = [] }: ClusterFacts, up: ReadonlySet<string>): ClusterProblem[] {
+function unavailableData(
+  { view, unlisted = [] }: ClusterFacts,
+  running: ReadonlySet<string>,
+): ClusterProblem[] {
+  // A node that was restarted as a witness serves none of its data.
+  const up = new Set(
+    view.members.flatMap(({ id, role }) => (running.has(id) && role !== 'witness' ? id : [])),
+  );
   const needed = view.shards.flatMap(({ owner, inSync, holders }) => {
     const replicas = [owner, ...inSync].filter((id) => id !== '');
     const handoffs = holders.filter((id) => id !== owner);
@@ -132,7 +139,7 @@ function unavailableData({ view, unlisted = [] }: ClusterFacts, up: ReadonlySet<
     ([member, shards]) => ({
       code: 'data_unavailable',
       severity: 'error',
-      message: `Query results are incomplete: ${member} is unreachable, and has samples of ${shardCount(shards.length)} that no running node may have`,
+      message: `Query results are incomplete: ${member} ${running.has(member) ? 'runs with --cluster.role=witness' : 'is unreachable'}, and has samples of ${shardCount(shards.length)} that no running node may have`,
       member,
     }),
   );

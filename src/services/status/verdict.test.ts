@@ -97,6 +97,7 @@ test('data is unavailable whenever queries would be incomplete', () => {
   assert.equal(found(stopped, { unlisted: ['c'] })[0], unavailable);
   const alone = { ...shard, owner: 'c', holders: ['c'], replicas: ['c'], inSync: ['c'] };
   assert.deepEqual(found({ ...gone, shards: [alone] }), [unavailable]);
+  assert.deepEqual(found({ ...withC({ role: 'witness' }), shards: [alone] }), [unavailable]);
 });
 
 test('a replica that is not in sync is a warning, unless the one that it replaces still is', () => {
