@@ -1,7 +1,6 @@
 /** Wires the arrangement of shards in stores: the moves at a start, and the reports of load and capacity. */
 import { statfs } from 'node:fs/promises';
-import { diskReserveBytes } from '../../storage/replication/index.ts';
-import { type SplitStatus, workerOfShard } from '../../storage/shards/index.ts';
+import { diskReserveBytes, type SplitStatus, workerOfShard } from '../../storage/shards/index.ts';
 import type { SplitCapacity } from '../backends/cluster_split.ts';
 import { clusterFlags } from '../flags/cluster_flags.ts';
 import { adoptFirstTable, arrangeStores, hasStores } from '../storage/arrange_stores.ts';

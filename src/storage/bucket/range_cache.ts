@@ -1,4 +1,4 @@
-/** Ranges of objects on the local disk; the least recently used go first. A failing disk only causes misses. */
+/** Ranges of objects on the local disk; the least recently used go first, also when new samples need the space. A failing disk only causes misses. */
 
 import { crc32 } from 'node:zlib';
 import type { Clock } from '../../lib/base/index.ts';
@@ -26,6 +26,7 @@ export class RangeCache {
   readonly #clock: Clock;
   readonly #folder: string;
   readonly #bytesMax: number;
+  readonly #spareBytes: () => Promise<number>;
   readonly #stored = new Set<string>();
   readonly #recent = new Map<string, { readonly bytes: Uint8Array; usedMs: number }>();
   readonly #reading = new Map<string, Promise<Uint8Array>>();
@@ -34,7 +35,15 @@ export class RangeCache {
   #unwrittenBytes = 0;
   #changes: Promise<void> = Promise.resolve();
 
-  constructor(files: FileTree, folder: string, bytesMax: number, clock: Clock) {
+  /** `spareBytes` is the disk space that the cache may take in addition; if it is negative, the space that it must free. */
+  constructor(
+    files: FileTree,
+    folder: string,
+    bytesMax: number,
+    clock: Clock,
+    spareBytes = async (): Promise<number> => Infinity,
+  ) {
+    this.#spareBytes = spareBytes;
     this.#clock = clock;
     this.#files = files;
     this.#folder = folder;
@@ -43,7 +52,12 @@ export class RangeCache {
 
   async open(): Promise<void> {
     for (const name of await this.#files.list(this.#folder).catch(() => [])) this.#list(name);
-    this.#change(() => this.#makeRoom(0));
+    this.trim();
+  }
+
+  /** Frees the space that the disk no longer has to spare. */
+  trim(): void {
+    if (this.#stored.size > 0) this.#change(() => this.#makeRoom(0));
   }
 
   /** `fetch` has to verify the checksum itself. The result must not be changed. */
@@ -115,6 +129,7 @@ export class RangeCache {
   }
 
   async #writeSome(): Promise<void> {
+    if (this.#unwritten.size === 0) return;
     const some = new Map<string, Uint8Array>();
     let space = 0;
     for (const [name, bytes] of this.#unwritten) {
@@ -123,8 +138,8 @@ export class RangeCache {
       space += spaceOf(name);
     }
     try {
-      await this.#makeRoom(space);
-      await Promise.allSettled(Array.from(some, ([name, bytes]) => this.#write(name, bytes)));
+      if (await this.#makeRoom(space))
+        await Promise.allSettled(Array.from(some, ([name, bytes]) => this.#write(name, bytes)));
     } finally {
       for (const [name, { length }] of some) {
         this.#unwritten.delete(name);
@@ -147,10 +162,12 @@ export class RangeCache {
     this.bytes += spaceOf(name);
   }
 
-  async #makeRoom(bytes: number): Promise<void> {
-    while (this.bytes + bytes > this.#bytesMax && this.#stored.size > 0) {
+  /** Resolves with whether that many more bytes fit. */
+  async #makeRoom(bytes: number): Promise<boolean> {
+    const bytesMax = Math.min(this.#bytesMax, this.bytes + (await this.#spareBytes()));
+    while (this.bytes + bytes > bytesMax && this.#stored.size > 0) {
       const oldest: string[] = [];
-      let excess = this.bytes + bytes - this.#bytesMax;
+      let excess = this.bytes + bytes - bytesMax;
       for (const name of this.#stored) {
         if (excess <= 0 || oldest.length === filesAtOnce) break;
         oldest.push(name);
@@ -158,6 +175,7 @@ export class RangeCache {
       }
       await Promise.all(oldest.map((name) => this.#remove(name)));
     }
+    return this.bytes + bytes <= bytesMax;
   }
 
   async #remove(name: string): Promise<void> {
@@ -165,7 +183,10 @@ export class RangeCache {
     if (this.#stored.delete(name)) this.bytes -= spaceOf(name);
   }
 
-  #change(change: () => Promise<void>): void {
-    this.#changes = this.#changes.then(change).catch(() => undefined);
+  #change(change: () => Promise<unknown>): void {
+    this.#changes = this.#changes.then(change).then(
+      () => undefined,
+      () => undefined,
+    );
   }
 }

@@ -6,7 +6,7 @@ import { DiskFileTree, type FileTree } from '../../lib/disk/index.ts';
 import type { BucketAction, BucketOutcome, BucketReport } from '../../lib/model/index.ts';
 import type { ThreadLink } from '../../lib/runtime/index.ts';
 import { type Bucket, DirectoryStore, openBucket } from '../objects/index.ts';
-import type { BucketState, StoreAction, StoreLayout } from '../shards/index.ts';
+import { type BucketState, diskReserveBytes, type StoreAction, type StoreLayout } from '../shards/index.ts';
 import type { ShardReader } from '../tsdb/index.ts';
 import { actOnBucket } from './actions.ts';
 import { BucketObjects, conflictText } from './bucket_objects.ts';
@@ -38,6 +38,8 @@ import { verifyObjects } from './verification.ts';
 const folder = 'bucket';
 /** Recalled and waiting blocks leave the smaller of these free, so that the node keeps accepting samples. */
 const diskReserve = { bytes: 4 * 2 ** 30, share: 0.3 } as const;
+/** The cache leaves this multiple of the disk's reserve free, which is more than a full disk needs to accept samples again. */
+const cacheReserveFactor = 2;
 /** How long a failed read of one object is reported, unless another succeeds. */
 const failureShownMs = 30 * 60_000;
 const shardsAtOnce = 2;
@@ -71,6 +73,7 @@ export class WorkerBucket {
   readonly #movers = new WeakMap<ShardReader, ShardMover>();
   readonly #readAhead: ReturnType<typeof readingAhead>;
   readonly #minFreeBytes: number;
+  readonly #workers: number;
   readonly #slowReads: SlowReads;
   readonly #isFirst: boolean;
   #isStarted = false;
@@ -88,9 +91,16 @@ export class WorkerBucket {
       (await openBucket(location, { ...s3, isUnmanaged: true }, clock)) ??
       DirectoryStore.existing(location);
     this.#minFreeBytes = minFreeBytes;
+    this.#workers = layout.workers;
     this.#isFirst = index === 0;
     this.#files = bucketAccess?.files ?? new DiskFileTree(join(dataPath, folder));
-    this.#cache = new RangeCache(this.#files, `cache-${index}`, settings.cacheBytes / layout.workers, clock);
+    this.#cache = new RangeCache(
+      this.#files,
+      `cache-${index}`,
+      settings.cacheBytes / layout.workers,
+      clock,
+      () => this.#spareCacheBytes(),
+    );
     const objects = new BucketObjects(new BucketClient(location, open, deps), this.#cache, deps);
     this.#parts = {
       ...deps,
@@ -121,6 +131,12 @@ export class WorkerBucket {
     for (const name of index === 0 ? await bucket.#files.list('') : [])
       if (Number(name.replace('cache-', '')) >= options.layout.workers)
         await new RangeCache(bucket.#files, name, 0, deps.clock).open();
+    if (bucket.#parts.settings.location !== '' || bucket.#cache.bytes > 0)
+      bucket.#tasks.repeat(async () => {
+        bucket.#cache.trim();
+        await bucket.#cache.settled();
+        return false;
+      });
     for (const shard of deps.hosted.hosted) bucket.attach(shard);
     deps.view.onUpdate(() => bucket.#follow());
     return bucket;
@@ -178,12 +194,23 @@ export class WorkerBucket {
       await raft.change({ type: 'node', nodeId: view.self, node });
   }
 
-  async #spareDiskBytes(): Promise<number> {
+  async #space(): Promise<{ readonly freeBytes: number; readonly totalBytes: number }> {
     const space = await this.#parts.hosted.damage.stores[0]?.integrity.files.space();
-    if (space === undefined) return Infinity;
-    return (
-      space.freeBytes - this.#minFreeBytes - Math.min(diskReserve.bytes, space.totalBytes * diskReserve.share)
-    );
+    return space ?? { freeBytes: Infinity, totalBytes: 0 };
+  }
+
+  /** For blocks. The caches count as free, because they give way; those of the other workers are taken to be as large. */
+  async #spareDiskBytes(): Promise<number> {
+    const { freeBytes, totalBytes } = await this.#space();
+    const reserve = this.#minFreeBytes + Math.min(diskReserve.bytes, totalBytes * diskReserve.share);
+    return freeBytes + this.#cache.bytes * this.#workers - reserve;
+  }
+
+  /** The workers divide spare space. Each frees all that is missing, since the other caches may be empty. */
+  async #spareCacheBytes(): Promise<number> {
+    const { freeBytes, totalBytes } = await this.#space();
+    const spare = freeBytes - cacheReserveFactor * diskReserveBytes(this.#minFreeBytes, totalBytes);
+    return Math.min(spare, spare / this.#workers);
   }
 
   get #isInUse(): boolean {

@@ -63,6 +63,10 @@ export class ClusterView {
     this.#assign();
   }
 
+  get settleMs(): number {
+    return this.#settleMs;
+  }
+
   /** Another object after every update. */
   get state(): ClusterState {
     return this.#state;

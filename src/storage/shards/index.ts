@@ -1,6 +1,7 @@
 export { ClusterView } from './cluster_view.ts';
 export { compressSamples, decompressSamples } from './compressed_samples.ts';
 export { DeletionFence } from './deletion_fence.ts';
+export { diskReserveBytes, fullOwners } from './disk_reserve.ts';
 export { actorErrorCodes, missedDeletionError, noTableError, notOwnerError } from './errors.ts';
 export { HostedShards, type ReadableShards } from './hosted_shards.ts';
 export { KeyPlacement } from './key_placement.ts';

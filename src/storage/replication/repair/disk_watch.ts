@@ -1,19 +1,12 @@
 /** Stops new samples before the disk is full, and tells the control thread whether this worker's stores accept samples. */
 import { Gauge, type Logger, Problems, type Registry } from '../../../lib/base/index.ts';
 import type { ActorRef } from '../../../lib/runtime/index.ts';
-import type { GuardedStore } from '../../shards/index.ts';
+import { diskReserveBytes, type GuardedStore } from '../../shards/index.ts';
 import type { DiskMessage } from './messages.ts';
 
-/** The default reserve: room for a compaction, the Raft log and a restart. */
-const reserveBytesMax = 256 << 20;
-const reserveShareMax = 0.2;
 /** Writing resumes above this multiple of the reserve, so that ownership does not move back and forth. */
 const resumeFactor = 1.5;
 const tellDeadlineMs = 5_000;
-
-/** New samples are refused below this much free space. */
-export const diskReserveBytes = (minFreeBytes: number, totalBytes: number): number =>
-  minFreeBytes || Math.min(reserveBytesMax, totalBytes * reserveShareMax);
 
 interface Deps {
   readonly disk: ActorRef<DiskMessage>;
