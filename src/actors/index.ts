@@ -22,7 +22,7 @@ export { RuleSources } from './rules/rule_sources.ts';
 export { ruleSupportProps } from './rules/rule_support_actor.ts';
 export { startScraping } from './scrape/start_scraping.ts';
 export type { LargeTarget } from './worker/large_targets.ts';
-export type { ReportFilter, ReportKind, ShardSize, WorkerMessage } from './worker/messages.ts';
+export type { GroupMessage, ReportFilter, ReportKind, ShardSize, WorkerMessage } from './worker/messages.ts';
 export { controlName, workerName } from './worker/names.ts';
 export { type JoinedReport, type NodeReport, Reports, reportPrefix } from './worker/node_reports.ts';
 export { PeerRequests } from './worker/peer_requests.ts';

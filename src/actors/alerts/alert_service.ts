@@ -90,7 +90,7 @@ export interface AlertServiceDeps {
   readonly notify?: Notifiers['notify'] | undefined;
   /** `--shadow`: notifications are recorded instead of sent. */
   readonly isShadow?: boolean;
-  readonly perAlertnameLimit?: number;
+  readonly perAlertnameLimit?: () => number;
   readonly onRefusal?: OnRefusal;
   /** Retention of the notification log and history. */
   readonly retentionMs?: number;
@@ -123,6 +123,7 @@ export class AlertService {
   #term: NotifierTerm | undefined;
   /** The current term, and former ones with requests in flight. */
   readonly #terms = new Set<NotifierTerm>();
+  #leaderChecks = 0;
   #isStopping = false;
   #isStopped = false;
   readonly #handoff: LeaderHandoff;
@@ -174,10 +175,34 @@ export class AlertService {
 
   #follow(): void {
     const { notifier } = this;
-    if (notifier !== this.#notifier && notifier !== undefined) this.#deps.resendAlerts();
+    const isNew = notifier !== this.#notifier && notifier !== undefined;
+    if (isNew) this.#deps.resendAlerts();
     this.#notifier = notifier;
+    if (isNew) void this.#checkLeader();
     this.#reconcile();
     this.#handoff.send();
+  }
+
+  /** Looks for the leader's dispatcher until it is found. No post would miss it if all alerts come from nodes without the file. */
+  async #checkLeader(): Promise<void> {
+    const { cluster, clock } = this.#deps;
+    const check = ++this.#leaderChecks;
+    const leader = cluster.leader();
+    if (leader === undefined || leader === cluster.nodeId) return;
+    while (
+      this.isConfigured &&
+      !this.#isStopping &&
+      check === this.#leaderChecks &&
+      leader === cluster.leader()
+    ) {
+      try {
+        await this.#askNotifier<Ticket>((replyTo) => ({ type: 'ticket', replyTo }));
+        return this.silentLeader.clear();
+      } catch (error) {
+        if (!this.#isStopping) this.#failureAt(leader, error);
+      }
+      await delay(clock, leaderDeadlineMs);
+    }
   }
 
   /** Lets notifications in flight finish and be recorded, so that the next leader does not repeat them. */
@@ -224,6 +249,7 @@ export class AlertService {
       .catch((error: unknown) => log.warn({ err: errorText(error) }, 'Failed to close notifiers'));
     if (config !== undefined && this.#actor !== undefined) this.#actor.tell({ type: 'config', config });
     else this.#reconcile();
+    if (before === undefined) void this.#checkLeader();
   }
 
   get isConfigured(): boolean {

@@ -5,6 +5,7 @@ import type { RuleAuthority } from '../../alerts/state/index.ts';
 import type { EntryUpdate, KeyedEntry, ShardFence } from '../../cluster/index.ts';
 import type { Relabeler } from '../../collect/scrape/settings.ts';
 import type { ReplyTo } from '../../lib/runtime/index.ts';
+import type { RefusedSeries } from '../../storage/ingest/index.ts';
 import type { QueryRecord } from '../query/query_accounting.ts';
 import type { QueryActivityReport } from '../query/query_activity.ts';
 
@@ -75,4 +76,9 @@ export type RuleSupportMessage =
     }
   /** The reply is undefined if the shard table may be out of date. */
   | { readonly type: 'confirmTable'; readonly replyTo: ReplyTo<ConfirmedTable | undefined> }
+  | {
+      readonly type: 'refusedSeries';
+      readonly metrics: readonly string[] | undefined;
+      readonly replyTo: ReplyTo<readonly RefusedSeries[]>;
+    }
   | { readonly type: 'logQuery'; readonly record: QueryRecord };

@@ -25,7 +25,6 @@ import {
   RuleStateKeys,
 } from '../../alerts/state/index.ts';
 import type { ShardFence } from '../../cluster/index.ts';
-import { Relabeler } from '../../collect/scrape/settings.ts';
 import {
   type GroupOutput,
   ruleWriters,
@@ -40,8 +39,9 @@ import {
   type Registry,
   runPaced,
 } from '../../lib/base/index.ts';
-import { Labels, LabelsBuilder } from '../../lib/model/index.ts';
+import { Labels } from '../../lib/model/index.ts';
 import { type ActorRef, type ActorSystem, settle } from '../../lib/runtime/index.ts';
+import { groupOptions } from './group_options.ts';
 import type {
   PlacedGroup,
   RuleAssignment,
@@ -94,6 +94,7 @@ export class RuleGroups {
   /** By file and name, as is `#configured`. */
   readonly #running = new Map<string, Running>();
   #configured = new Map<string, PlacedGroup>();
+  #byRecord = new Map<string, RuleGroupConfig['rules']>();
   #byFamily = new Map<string, PlacedGroup[]>();
   #shared: (Pick<Slot, 'options'> & { readonly text: string }) | undefined;
   #authority: RuleAuthority = { epochs: [], hasQuorum: false, mayActAlone: false, hasOtherMembers: false };
@@ -165,8 +166,9 @@ export class RuleGroups {
     this.#deps.sources.configure(options);
     this.#configured = new Map(groups.map((group) => [nameOf(group), group]));
     this.#byFamily = Map.groupBy(groups, ({ config }) => familyOf(config));
-    const recorded = groups.flatMap(({ config }) => config.rules.map(({ record }) => record));
-    const ruleMetrics = new Set([alertsMetric, alertsForStateMetric, ...recorded]);
+    const recording = groups.flatMap(({ config }) => config.rules.filter(({ record }) => record !== ''));
+    this.#byRecord = Map.groupBy(recording, ({ record }) => record);
+    const ruleMetrics = new Set([alertsMetric, alertsForStateMetric, ...this.#byRecord.keys()]);
     this.#hasOpenGaps = (name) => options.hasOutOfOrderWindow || ruleMetrics.has(name);
     this.#configuredSinceMs = Math.min(this.#configuredSinceMs, this.#deps.clock.monotonicMs());
     const text = JSON.stringify(options);
@@ -204,6 +206,7 @@ export class RuleGroups {
         hasOpenGaps: (name) => this.#hasOpenGaps(name),
         servingSinceMs: () => clock.nowMs() - clock.monotonicMs() + this.#configuredSinceMs,
       },
+      expressionsOf: (metric) => this.#byRecord.get(metric)?.map(({ expr }) => expr) ?? [],
       sendAlerts: (alerts) => this.#post(alerts, shared.fence, slot.group.config.confinement?.consumer),
     };
     const makeGroup = (): RuleGroup => {
@@ -292,16 +295,5 @@ function outputOf(
           }
         : { type: 'alerting', name: rule.alert, labels: Labels.empty },
     ),
-  };
-}
-
-function groupOptions(options: RuleOptions): RuleGroupOptions {
-  const relabeler = new Relabeler(...options.alertRelabeling);
-  const relabel = (labels: Labels): Labels | undefined => relabeler.relabel(labels);
-  const externalLabels = new LabelsBuilder();
-  for (const [name, value] of Object.entries(options.externalLabels)) externalLabels.set(name, value);
-  return {
-    ...options,
-    outgoing: { externalLabels: externalLabels.labels(), externalUrl: options.externalUrl, relabel },
   };
 }

@@ -6,6 +6,7 @@
 
 import {
   groupsById,
+  type OutgoingOptions,
   placementKey,
   type RuleGroupConfig,
   type RuleGroupView,
@@ -20,6 +21,7 @@ import type { LocalWorkers } from '../control/local_workers.ts';
 import { jsonMessages } from '../json_messages.ts';
 import type { QueryActivityReport } from '../query/query_activity.ts';
 import { AssignmentSender } from './assignment_sender.ts';
+import { groupOptions } from './group_options.ts';
 import type { RuleOptions, RuleSettings } from './messages.ts';
 
 const reportDeadlineMs = 4_000;
@@ -122,6 +124,11 @@ export class RuleManager {
     this.#settings = { groups, options };
     this.#settle(this.#leases.setEagerKeys(groups.map(({ key }) => key)));
     void this.tellWorkers();
+  }
+
+  /** What is done to an alert before it is sent. Undefined until the node is configured. */
+  outgoing(): OutgoingOptions | undefined {
+    return this.#settings && groupOptions(this.#settings.options).outgoing;
   }
 
   setTable(table: ShardTable): void {

@@ -10,7 +10,7 @@ import {
   type RuleGroupDeps,
 } from '../../alerts/rules/index.ts';
 import { type Clock, CodedError, errorText, Gate, type Logger, type Registry } from '../../lib/base/index.ts';
-import { isSubscope, type WriteBatch } from '../../lib/model/index.ts';
+import { fromFlat, isSubscope, scopeTest, type WriteBatch } from '../../lib/model/index.ts';
 import type { ActorRef } from '../../lib/runtime/index.ts';
 import type { Tracer } from '../../lib/tracing/index.ts';
 import type { Engine } from '../../query/promql/index.ts';
@@ -21,10 +21,11 @@ import {
   type QuerySpec,
   type VectorResult,
 } from '../../query/serving/index.ts';
-import type { Router } from '../../storage/ingest/index.ts';
+import type { RefusedSeries, Router } from '../../storage/ingest/index.ts';
 import type { ClusterView } from '../../storage/shards/index.ts';
 import { QueryAccounting, type Turn } from '../query/query_accounting.ts';
 import type { QueryActivity } from '../query/query_activity.ts';
+import { FullDisks } from './full_disks.ts';
 import type { RuleOptions, RuleSupportMessage } from './messages.ts';
 import { TableCheck } from './table_check.ts';
 
@@ -61,6 +62,7 @@ export class RuleSources {
   readonly #deps: RuleSourcesDeps;
   readonly #accounting: QueryAccounting;
   readonly #table: TableCheck;
+  readonly #disks: FullDisks;
   #options: Pick<RuleOptions, 'queryConcurrencyMax' | 'hasQueryLog'> = {
     queryConcurrencyMax: 0,
     hasQueryLog: false,
@@ -70,6 +72,7 @@ export class RuleSources {
   constructor(deps: RuleSourcesDeps) {
     this.#deps = deps;
     this.#table = new TableCheck(deps);
+    this.#disks = new FullDisks(deps.view, deps.clock);
     this.#accounting = new QueryAccounting({
       ...deps,
       // The node's metrics are sums over its threads, and the control thread reports the limit.
@@ -94,7 +97,17 @@ export class RuleSources {
   /** A confined group runs each query alone, because batches are not scoped. */
   within(
     confinement: Confinement | undefined,
-  ): Pick<RuleGroupDeps, 'query' | 'queryBatch' | 'metricsRead' | 'append' | 'readSeries' | 'beginCharge'> {
+  ): Pick<
+    RuleGroupDeps,
+    | 'query'
+    | 'queryBatch'
+    | 'metricsRead'
+    | 'append'
+    | 'readSeries'
+    | 'beginCharge'
+    | 'holdReason'
+    | 'refusedSamples'
+  > {
     const { reads, writes, consumer } = confinement ?? {};
     // Raw reads cover the group's inputs and its own results.
     const rawScope = reads && writes && (isSubscope(writes, reads) ? reads : [...reads, ...writes]);
@@ -111,6 +124,17 @@ export class RuleSources {
           ),
         ),
       ...(confinement === undefined && { queryBatch: this.#queryBatch }),
+      holdReason: (type) => this.#disks.holdReason(type),
+      refusedSamples: async (metrics) => {
+        const refused = await this.#deps.support.ask<readonly RefusedSeries[]>(
+          (replyTo) => ({ type: 'refusedSeries', metrics, replyTo }),
+          readDeadlineMs,
+        );
+        const isReadable = reads && scopeTest(reads);
+        return refused
+          .map(({ labels, timeMs }) => ({ labels: fromFlat(labels), timeMs }))
+          .filter(({ labels }) => isReadable?.(labels) !== false);
+      },
       metricsRead: (expr) => this.#deps.queries.metricsRead(expr),
       beginCharge: () => this.#deps.engine.memoryFor({ ...this.#deps.limits, isEssential: true }),
       // The results of a tenant or a restricted editor count against series limits, like their other writes.

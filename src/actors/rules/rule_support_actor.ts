@@ -4,6 +4,7 @@ import type { PostedAlert } from '../../alerts/rules/index.ts';
 import { namespaceOf } from '../../alerts/state/index.ts';
 import type { ClusterNode, KeyedEntry, ShardFence } from '../../cluster/index.ts';
 import { type ActorProps, type Behavior, settle } from '../../lib/runtime/index.ts';
+import type { RefusedSeries } from '../../storage/ingest/index.ts';
 import type { PresentTable } from '../../storage/shards/index.ts';
 import type { QueryRecord } from '../query/query_accounting.ts';
 import type { ConfirmedTable, RuleSupportMessage } from './messages.ts';
@@ -20,6 +21,7 @@ export interface RuleSupportDeps {
     fence: ShardFence,
     consumer?: string,
   ) => Promise<void>;
+  readonly refusedSeries: (metrics: readonly string[] | undefined) => Promise<readonly RefusedSeries[]>;
   readonly logQuery: (record: QueryRecord) => void;
 }
 
@@ -48,6 +50,9 @@ class RuleSupportBehavior implements Behavior<RuleSupportMessage> {
         break;
       case 'confirmTable':
         settle(this.#confirmTable(), message.replyTo);
+        break;
+      case 'refusedSeries':
+        settle(this.#deps.refusedSeries(message.metrics), message.replyTo);
         break;
       case 'logQuery':
         logQuery(message.record);

@@ -86,6 +86,7 @@ export type ReportKind =
   | 'scrub'
   | 'startScrub'
   | 'senders'
+  | 'refusedSeries'
   | 'largeTargets'
   | 'split'
   | 'seriesQuotas'
@@ -111,6 +112,8 @@ export interface ReportFilter {
    */
   readonly limit?: number;
   readonly limitPerMetric?: number;
+  /** Of refused series: their metric names. */
+  readonly metrics?: readonly string[] | undefined;
   /** The query to cancel. */
   readonly queryId?: string;
   /** Of series quotas: applied before the report is made. */

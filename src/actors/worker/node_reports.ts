@@ -4,7 +4,7 @@
  */
 
 import type { ClusterNode } from '../../cluster/index.ts';
-import { type Clock, CodedError, errorText, nextTurn, type Problem } from '../../lib/base/index.ts';
+import { type Clock, CodedError, delay, errorText, nextTurn, type Problem } from '../../lib/base/index.ts';
 import type { LocalWorkers } from '../control/local_workers.ts';
 import type { RuleManager } from '../rules/rule_manager.ts';
 import type { ReportFilter, ReportKind } from './messages.ts';
@@ -32,6 +32,7 @@ export type NodeReport =
   | 'cancelQuery'
   | 'committedSplits'
   | 'metricUse'
+  | 'privateConfig'
   | 'shadow'
   | 'usage';
 
@@ -91,6 +92,7 @@ export class Reports {
       case 'scrub':
       case 'startScrub':
       case 'senders':
+      case 'refusedSeries':
       case 'largeTargets':
       case 'seriesQuotas':
       case 'seriesGroups':
@@ -160,6 +162,19 @@ export class Reports {
     );
     const responses = await Promise.allSettled(parts);
     return responses.flatMap((response) => (response.status === 'fulfilled' ? response.value : []));
+  }
+
+  /** Best effort too, of all live nodes. The deadline also applies to this node's workers. */
+  async within(deadlineMs: number, kind: NodeReport, filter: ReportFilter): Promise<readonly unknown[]> {
+    const done = new AbortController();
+    const late = delay(this.#clock, deadlineMs, done.signal).then(() => []);
+    const live = this.#cluster.members().filter(({ state }) => state === 'alive');
+    const parts = await Promise.all(
+      live.map(({ meta }) => Promise.race([this.ofNode(meta.id, kind, filter), late]).catch(() => [])),
+    );
+    late.catch(() => undefined);
+    done.abort();
+    return parts.flat();
   }
 
   /** Rejects if the node does not respond. */

@@ -33,7 +33,7 @@ interface Sources {
   readonly bucket: Pick<WorkerBucket, 'report'>;
   readonly splitter: Pick<ShardSplitter, 'status'>;
   readonly limiter: Pick<SeriesLimiter, 'report' | 'groups'>;
-  readonly router: Pick<Router, 'senders'>;
+  readonly router: Pick<Router, 'senders' | 'refusals'>;
   readonly repair: Pick<Repair, 'scrubber'>;
   readonly registry: Registry;
   readonly clock: Clock;
@@ -73,6 +73,8 @@ export async function reportOf(
       return [sources.repair.scrubber.verify()];
     case 'senders':
       return sources.router.senders.uses();
+    case 'refusedSeries':
+      return sources.router.refusals.list(filter.metrics);
     case 'seriesQuotas':
       return [sources.limiter.report(filter.grants)];
     case 'seriesGroups':

@@ -50,6 +50,7 @@ export class Acknowledgements {
     const hasBothTimes = !report.timeout && report.startsAtMs < report.endsAtMs;
     return (
       hasBothTimes &&
+      report.mayBeOlder !== true &&
       report.startsAtMs > stored.startsAtMs &&
       this.of(stored, nowMs).some(({ startsAtMs }) => report.startsAtMs > startsAtMs)
     );

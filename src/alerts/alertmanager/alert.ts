@@ -12,6 +12,8 @@ export interface StoredAlert {
   /** The end was not given by the client but set by `resolve_timeout`. */
   readonly timeout: boolean;
   readonly generatorUrl: string;
+  /** Its rule is new, so its start says nothing about the incident's. */
+  readonly mayBeOlder?: true;
   /** The user or tenant that posted it. */
   readonly consumer?: string | undefined;
   /** The place of its last report in this dispatcher's order of posts. Absent if it was restored or handed over. */

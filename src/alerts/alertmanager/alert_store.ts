@@ -21,12 +21,12 @@ function sameTexts(a: StoredAlert['annotations'], b: StoredAlert['annotations'])
 export class AlertStore {
   readonly #alerts = new Map<string, StoredAlert>();
   readonly #pool = new FairPool<string>();
-  readonly #perAlertnameLimit: number;
+  readonly #perAlertnameLimit: () => number;
   /** The fingerprints that count against the limit of each alert name. */
   readonly #counted = new Map<string, FairPool<string>>();
 
   /** `perAlertnameLimit` 0: no limit. */
-  constructor(perAlertnameLimit: number) {
+  constructor(perAlertnameLimit: () => number) {
     this.#perAlertnameLimit = perAlertnameLimit;
   }
 
@@ -48,7 +48,7 @@ export class AlertStore {
     const { fingerprint, labels, consumer = '' } = alert;
     if (!this.#pool.admits(allAlerts, fingerprint, consumer, weightOf(alert))) return 'total';
     const counted = this.#counted.get(labels.get('alertname'));
-    const perName = { limit: this.#perAlertnameLimit };
+    const perName = { limit: this.#perAlertnameLimit() };
     if (counted === undefined || counted.admits(perName, fingerprint, consumer)) return undefined;
     for (const other of counted.keys()) {
       if (isResolved(this.#alerts.get(other) as StoredAlert, nowMs)) counted.delete(other);
@@ -75,7 +75,7 @@ export class AlertStore {
     }
     this.#alerts.set(alert.fingerprint, alert);
     this.#pool.set(alert.fingerprint, alert.consumer ?? '', weightOf(alert));
-    if (this.#perAlertnameLimit > 0) {
+    if (this.#perAlertnameLimit() > 0) {
       const name = alert.labels.get('alertname');
       const counted = this.#counted.get(name) ?? new FairPool();
       counted.set(alert.fingerprint, alert.consumer ?? '');

@@ -62,7 +62,7 @@ export interface DispatcherOptions {
   /** How long the previous leader gets to report the outcomes of its open intents before they are sent again. */
   readonly resumeDelayMs?: number;
   /** 0 or absent: no limit. */
-  readonly perAlertnameLimit?: number | undefined;
+  readonly perAlertnameLimit?: (() => number) | undefined;
   /** Retention of notification log entries. */
   readonly retentionMs?: number | undefined;
   /** Without a quorum: notify anyway (a duplicate is better than a loss), or hold notifications back. */
@@ -114,7 +114,7 @@ export class Dispatcher {
   constructor(options: DispatcherOptions) {
     this.#options = options;
     this.#inherited = new InheritedIntents(options.resumeDelayMs ?? 0);
-    this.#alerts = new AlertStore(options.perAlertnameLimit ?? 0);
+    this.#alerts = new AlertStore(options.perAlertnameLimit ?? (() => 0));
     this.#config = options.config;
     this.#silences = options.silences;
     this.#root = new RouteNode(options.config.route);

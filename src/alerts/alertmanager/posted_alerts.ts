@@ -54,6 +54,7 @@ function parseAlert(value: unknown, nowMs: number, resolveTimeoutMs: number): St
     updatedAtMs: nowMs,
     timeout: givenEndMs === undefined,
     generatorUrl: typeof generatorUrl === 'string' ? generatorUrl : '',
+    ...(posted['mayBeOlder'] === true && { mayBeOlder: true }),
   };
 }
 

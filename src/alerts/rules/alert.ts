@@ -20,6 +20,8 @@ export interface Alert {
   keepFiringSinceMs: number | undefined;
   /** It fired before a gap in evaluation. Until then, or until it is seen again, it is neither resolved nor sent. */
   unconfirmedUntilMs?: number | undefined;
+  /** The rule's first evaluation found it, so it may have been firing in another group before. */
+  mayBeOlder?: true;
 }
 
 export function pendingAlert(labels: Labels, value: number, activeAtMs: number): Alert {

@@ -66,6 +66,8 @@ export interface EvaluationContext {
   readonly isReplay?: boolean;
   /** Starts a count of the memory that the alerts take. Default: no limit. */
   readonly beginCharge?: (() => ReadBudget['charge']) | undefined;
+  /** Returns those of the firing alerts that the result lacks, but which stay because samples were refused. */
+  readonly undecided?: (rule: AlertingRule, ending: readonly Alert[]) => Promise<readonly Alert[]>;
   /** Called for each label and annotation that was expanded. */
   readonly noteExpansion?: (isGood: boolean) => void;
 }
@@ -117,6 +119,8 @@ export class AlertingRule {
   restored = true;
   /** Activation times from the rule's previous node, by label set, for alerts that the next evaluation finds. */
   inheritedActiveAtMs: ReadonlyMap<string, number> | undefined;
+  /** It has not been evaluated yet. */
+  isNew = true;
   readonly #options: AlertingRuleOptions;
   readonly #labelTexts: readonly ExpandableText[];
   readonly #annotationTexts: readonly ExpandableText[];
@@ -161,13 +165,18 @@ export class AlertingRule {
    */
   async evaluate(context: EvaluationContext): Promise<VectorSample[]> {
     const vector = await queryVector(this.config.expr, context);
-    return this.advance(await this.#foundAlerts(vector, context), context);
+    const found = await this.#foundAlerts(vector, context);
+    const ending = this.alerts.filter(({ state, labels }) => state === 'firing' && !found.has(labels.key()));
+    const undecided = ending.length > 0 ? await context.undecided?.(this, ending) : undefined;
+    for (const alert of undecided ?? []) found.set(alert.labels.key(), alert);
+    return this.advance(found, context);
   }
 
   /** One step of the state machine. `found` has the alerts that the expression returned, by label set; the rule keeps the new ones. */
   async advance(found: ReadonlyMap<string, Alert>, context: EvaluationContext): Promise<VectorSample[]> {
     await forEachPaced(found, context, ([key, alert]) => this.#merge(key, alert));
     this.inheritedActiveAtMs = undefined;
+    this.isNew = false;
     const samples: VectorSample[] = [];
     let activeCount = 0;
     await forEachPaced(this.#active, context, ([key, alert]) => {
@@ -192,6 +201,7 @@ export class AlertingRule {
     }
     const inheritedMs = this.inheritedActiveAtMs?.get(key) ?? 0;
     if (inheritedMs > (known?.resolvedAtMs ?? 0)) found.activeAtMs = inheritedMs;
+    if (this.isNew && known === undefined) found.mayBeOlder = true;
     this.#active.set(key, found);
   }
 

@@ -16,6 +16,7 @@ import { MissedSteps } from './missed_steps.ts';
 import { type OutgoingOptions, postedAlert } from './outgoing.ts';
 import { type BatchDeps, metricsWritten, QueryBatches } from './query_batches.ts';
 import { RecordingRule } from './recording_rule.ts';
+import { alertsWithRefusedInputs, type RefusedInputs } from './refused_inputs.ts';
 import { type RestoreOptions, restoreForState } from './restore.ts';
 import { resumeRule } from './resume.ts';
 import type { Rule } from './rule.ts';
@@ -51,6 +52,7 @@ export const defaultResendDelayMs = 60_000;
 
 export interface RuleGroupDeps
   extends Pick<BatchDeps, 'metricsRead'>,
+    Partial<Pick<RefusedInputs, 'refusedSamples' | 'expressionsOf'>>,
     Pick<EvaluationContext, 'beginCharge'> {
   readonly query: GroupQueryFunc;
   /** Without it every query runs alone. */
@@ -62,6 +64,8 @@ export interface RuleGroupDeps
    */
   readonly onStored?: (ruleIndex: number, timestampMs: number) => Promise<unknown> | undefined;
   readonly sendAlerts: AlertSink;
+  /** Why rules of that type lack recent samples now, although their queries are complete. */
+  readonly holdReason?: (type: Rule['type']) => string | undefined;
   /** Without it nothing is restored. */
   readonly readSeries?: SeriesReader;
   /** Without it missed steps stay empty. */
@@ -322,6 +326,8 @@ export class RuleGroup {
     let written = 0;
     try {
       await this.#prepare(rule, slotMs, signal);
+      const reason = this.#partialData === 'hold' ? this.#deps.holdReason?.(rule.type) : undefined;
+      if (reason !== undefined) throw new PartialDataError([reason]);
       let samples = await rule.evaluate(this.#ruleContext(index, batched?.answer, slotMs, signal, round));
       // The rule may read its own earlier steps.
       if (rule instanceof RecordingRule && (await this.#missedSteps?.catchUpRule(rule, slotMs, signal)))
@@ -381,13 +387,42 @@ export class RuleGroup {
     };
   }
 
+  get #partialData(): PartialDataPolicy {
+    return this.config.partialData ?? this.#options.partialData;
+  }
+
+  async #undecided(
+    rule: AlertingRule,
+    ending: readonly Alert[],
+    slotMs: number,
+    signal: AbortSignal,
+  ): Promise<readonly Alert[]> {
+    const { stepInputs, readSeries, refusedSamples, expressionsOf, clock } = this.#deps;
+    if (this.#partialData !== 'hold' || !stepInputs || !readSeries || !refusedSamples || !expressionsOf)
+      return [];
+    const evaluation = {
+      expr: rule.config.expr,
+      ownLabels: rule.labels,
+      timeMs: slotMs - this.queryOffsetMs,
+      clock,
+      signal,
+    };
+    return alertsWithRefusedInputs(ending, evaluation, {
+      ...stepInputs,
+      readSeries,
+      refusedSamples,
+      expressionsOf,
+    });
+  }
+
   #context(slotMs: number, signal: AbortSignal): EvaluationContext {
     return {
       timeMs: slotMs,
       queryOffsetMs: this.queryOffsetMs,
       limit: this.config.limit,
       query: (expr, timeMs, querySignal) => this.#deps.query(expr, timeMs, querySignal, this.config),
-      partialData: this.config.partialData ?? this.#options.partialData,
+      partialData: this.#partialData,
+      undecided: (rule, ending) => this.#undecided(rule, ending, slotMs, signal),
       clock: this.#deps.clock,
       signal,
       beginCharge: this.#deps.beginCharge,
@@ -518,10 +553,12 @@ export class RuleGroup {
     for (const [i, rule] of rules.entries()) {
       const from = before[i];
       rule.restored = from?.restored ?? true;
+      // It may have come from another group.
+      if (from === undefined || previous.#unresumed.has(from)) this.#unresumed.add(rule);
       if (from === undefined) continue;
       rule.replaceAlerts(from.alerts);
+      rule.isNew = from.isNew;
       rule.inheritedActiveAtMs = from.inheritedActiveAtMs;
-      if (previous.#unresumed.has(from)) this.#unresumed.add(rule);
     }
     this.#restorePending = rules.some((rule) => !rule.restored);
     // Without this, the API would show a firing rule as unknown until its next evaluation.

@@ -34,5 +34,6 @@ export function postedAlert(alert: Alert, expr: string, options: OutgoingOptions
     startsAt: isoTime(alert.firedAtMs ?? alert.activeAtMs),
     endsAt: isoTime(alert.resolvedAtMs ?? alert.validUntilMs ?? alert.activeAtMs),
     generatorURL: generatorUrl(options.externalUrl, expr),
+    ...(alert.mayBeOlder && { mayBeOlder: true }),
   };
 }

@@ -59,6 +59,8 @@ export interface PostedAlert {
   readonly startsAt: string;
   readonly endsAt: string;
   readonly generatorURL: string;
+  /** See Alert. For the built-in Alertmanager only. */
+  readonly mayBeOlder?: true;
 }
 
 /** Sends alerts to the notifier. Rejects if they were not accepted; they are then retried. */

@@ -1,17 +1,18 @@
 /**
- * Each node commits its values of the settings that belong to the cluster. Of one that can destroy data or redundancy the
- * largest applies, so it falls only when all nodes agree, whichever of them leads.
+ * Each node commits its values of the settings that belong to the cluster. Of one that can destroy data, redundancy or pages
+ * the largest applies, so it falls only when all nodes agree, whichever of them leads.
  */
 import type { ControlCommand, KeyedEntry } from './commands.ts';
 import type { ControlMember } from './members.ts';
 
-/** Stands for a duration without a limit. */
+/** Stands for a duration or a count without a limit. */
 export const unlimitedMs: number = Number.MAX_SAFE_INTEGER;
 
 export interface SafeguardedSettings {
   readonly copies: number;
   readonly retentionMs: number;
   readonly pushTtlMs: number;
+  readonly alertsPerName: number;
 }
 
 export interface NodeSettings extends SafeguardedSettings {

@@ -36,6 +36,7 @@ const safeguarded: Partial<Record<keyof NodeFlags, keyof SafeguardedSettings>> =
   clusterReplicationFactor: 'copies',
   retentionTimeMs: 'retentionMs',
   pushgatewayTtlMs: 'pushTtlMs',
+  alertsPerNameMax: 'alertsPerName',
 };
 /** Bounds the Raft entry. The rest of a longer value is not compared. */
 const textLengthMax = 500;
@@ -60,8 +61,8 @@ export function largestOfOthers(cluster: Entries, name: keyof SafeguardedSetting
 function shown(key: keyof NodeFlags, settings: NodeSettings): string {
   const name = safeguarded[key];
   if (name === undefined) return (settings.texts[flagTable[key].name] ?? defaultOf(key)) || 'unset';
-  if (name === 'copies') return String(settings.copies);
-  return settings[name] === unlimitedMs ? 'unlimited' : formatDuration(settings[name]);
+  if (settings[name] === unlimitedMs) return 'unlimited';
+  return name.endsWith('Ms') ? formatDuration(settings[name]) : String(settings[name]);
 }
 
 /** One clause for each flag, with the rarest value first. */
@@ -112,6 +113,7 @@ export class SettingsAgreement {
       copies: flags.clusterReplicationFactor,
       retentionMs: retentionMs || unlimitedMs,
       pushTtlMs: flags.pushgatewayTtlMs || unlimitedMs,
+      alertsPerName: flags.alertsPerNameMax || unlimitedMs,
     };
     this.#proposer.check();
   }

@@ -2,6 +2,7 @@
 
 import {
   AlertService,
+  type Reports,
   RuleCatalog,
   RuleEditor,
   RuleManager,
@@ -23,11 +24,20 @@ import {
   UnsentAlerts,
 } from '../../services/external_alertmanagers/index.ts';
 import { policyInForce } from '../../services/limits/index.ts';
+import type { RefusedSeries } from '../../storage/ingest/index.ts';
 import type { PresentTable } from '../../storage/shards/index.ts';
 import { ruleFileChecks } from '../config/config_files.ts';
+import { largestOfOthers } from '../config/settings_agreement.ts';
 import type { ClusterContext } from './context.ts';
 
+/** An alert that is about to resolve waits this long to hear of refused samples. */
+const refusalsDeadlineMs = 1_000;
+
+/** To the built-in Alertmanager and the external ones. */
+type SendAlerts = (alerts: readonly PostedAlert[], fence?: ShardFence, consumer?: string) => Promise<void>;
+
 export interface AlertingServices {
+  readonly sendAlerts: SendAlerts;
   readonly rules: RuleManager;
   readonly ruleCatalog: RuleCatalog;
   readonly ruleEditor: RuleEditor;
@@ -41,6 +51,7 @@ export function wireAlerting(
   context: ClusterContext,
   table: PresentTable,
   endpoints: AlertmanagerEndpoints,
+  reports: () => Reports,
 ): AlertingServices {
   const { cluster, system, link, flags, externalUrl, clock, random, log, registry } = context;
   const onRefusal = refusalReporter(context);
@@ -49,15 +60,28 @@ export function wireAlerting(
     sizeBytesMax: flags.silenceSizeBytesMax,
     retentionMs: flags.dataRetentionMs,
   };
+  const agreedLimit = (): number =>
+    flags.alertsPerNameMax && Math.max(flags.alertsPerNameMax, largestOfOthers(cluster, 'alertsPerName'));
+  let alertsPerName = agreedLimit();
+  const followLimit = (): void => {
+    alertsPerName = agreedLimit();
+  };
+  context.onStop(
+    cluster.subscribe({
+      onEntries: (space) => (space === 'feature' ? followLimit() : undefined),
+      onTable: followLimit,
+    }),
+  );
   const silences = new SilenceStore(cluster, clock, limits, onRefusal);
   const unsent = flags.isShadow ? new UnsentAlerts(clock) : undefined;
   const sender = new AlertSender(endpoints, { clock, log, registry, unsent });
   const quorum = new QuorumWatch(cluster, clock, flags.minorityAlertDelayMs);
-  const rules = wireRules(context, table, quorum, (posted, fence, consumer) => {
+  const sendAlerts: SendAlerts = (posted, fence, consumer) => {
     // Rule evaluation does not wait for external Alertmanagers.
     void sender.send(posted);
     return alerts.post(posted, fence, consumer && confinedConsumerPrefix + consumer);
-  });
+  };
+  const rules = wireRules(context, table, quorum, sendAlerts, reports);
   const alerts: AlertService = new AlertService({
     system,
     link,
@@ -66,7 +90,7 @@ export function wireAlerting(
     notify: context.notify,
     isShadow: flags.isShadow,
     onRefusal,
-    perAlertnameLimit: flags.alertsPerNameMax,
+    perAlertnameLimit: () => alertsPerName,
     retentionMs: flags.dataRetentionMs,
     onQuorumLoss: flags.clusterOnQuorumLoss,
     silences,
@@ -87,7 +111,7 @@ export function wireAlerting(
   ]);
   context.onStop(() => quorum.stop());
   context.onStop(() => alerts.stop());
-  return { rules, alerts, silences, unsent, ...wireCatalog(context, rules) };
+  return { rules, alerts, sendAlerts, silences, unsent, ...wireCatalog(context, rules) };
 }
 
 /** Every node runs the stored groups, whether or not it serves the rules API. */
@@ -119,11 +143,14 @@ function wireRules(
   context: ClusterContext,
   table: PresentTable,
   quorum: QuorumWatch,
-  sendAlerts: (alerts: readonly PostedAlert[], fence: ShardFence, consumer?: string) => Promise<void>,
+  sendAlerts: SendAlerts,
+  reports: () => Reports,
 ): RuleManager {
   const { cluster, system, queryLog } = context;
   const logQuery = queryLog.write.bind(queryLog);
-  system.spawn(ruleSupportProps({ cluster, table, sendAlerts, logQuery }), ruleSupportName);
+  const refusedSeries = async (metrics: readonly string[] | undefined): Promise<readonly RefusedSeries[]> =>
+    (await reports().within(refusalsDeadlineMs, 'refusedSeries', { metrics })) as readonly RefusedSeries[];
+  system.spawn(ruleSupportProps({ cluster, table, sendAlerts, refusedSeries, logQuery }), ruleSupportName);
   const rules = new RuleManager({ ...context, quorum });
   const follow = (): void => rules.followCluster();
   quorum.onChange(follow);

@@ -60,9 +60,9 @@ export function startServices(node: Omit<ClusterContext, 'link' | 'onStop'>): No
   const table = new PresentTable(cluster, clock);
   const queries = wireQueries(context, table);
   const discovery = wireDiscovery(context);
-  const alerting = wireAlerting(context, table, discovery.endpoints);
+  const alerting = wireAlerting(context, table, discovery.endpoints, () => reports);
   const storage = wireStorage(context, () => tellWorkers());
-  const reports = new Reports(cluster, workers, alerting.rules, clock);
+  const reports: Reports = new Reports(cluster, workers, alerting.rules, clock);
   reports.provide('droppedTargets', () => discovery.targets.droppedTargets());
   wireInspection(context, reports, queries, alerting.rules);
   const services = { ...discovery, ...alerting, ...storage, cluster, externalUrl, queries, reports };
@@ -87,7 +87,7 @@ export function startServices(node: Omit<ClusterContext, 'link' | 'onStop'>): No
   context.onStop(() => releaseOwnership(context));
   const pushgateway = wirePushgateway(context, () => applier.config?.prometheus, discovery.targets);
   wireShadow(context, reports, alerting.unsent, () => applier.config?.prometheus);
-  const status = wireStatus(context, reports, alerting.alerts);
+  const status = wireStatus(context, reports, alerting);
 
   const stop = async (): Promise<void> => {
     for (const step of stopSteps) await step();

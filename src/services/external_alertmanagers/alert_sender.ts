@@ -143,7 +143,10 @@ export class AlertSender {
 }
 
 /** Applies the section's `alert_relabel_configs`; undefined if they drop the alert. */
-function relabeled(alert: PostedAlert, { alertRelabeler }: AlertReceiver): PostedAlert | undefined {
+function relabeled(
+  { mayBeOlder: _, ...alert }: PostedAlert,
+  { alertRelabeler }: AlertReceiver,
+): PostedAlert | undefined {
   const builder = new LabelsBuilder(Labels.fromRecord(alert.labels));
   return alertRelabeler.apply(builder) ? { ...alert, labels: builder.labels().toRecord() } : undefined;
 }

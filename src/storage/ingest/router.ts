@@ -37,6 +37,7 @@ import { EarlierTotals } from './earlier_totals.ts';
 import { addOutcome, emptyOutcome, type IngestOutcome } from './ingest_outcome.ts';
 import { BatchCutter, ingestParts, shortSamplesMax } from './long_batch.ts';
 import { OwnerWatch } from './owner_watch.ts';
+import { RecentRefusals } from './refused_series.ts';
 import { Senders } from './senders/senders.ts';
 import { SentBatches } from './sent_batches.ts';
 import { type SelectFromCluster, StoredSamples } from './stored_samples.ts';
@@ -95,6 +96,7 @@ export interface OwnAppend
 
 export class Router {
   readonly senders: Senders;
+  readonly refusals: RecentRefusals;
   readonly #view: ClusterView;
   readonly #hosted: HostedShards;
   readonly #peers: PeerChannel;
@@ -144,6 +146,7 @@ export class Router {
       (shard) => this.write(shard, new WriteBatchBuilder().finish()),
       { clock, log, reportGap },
     );
+    this.refusals = new RecentRefusals(clock);
     this.#owners = new OwnerWatch(view);
     this.#sent = new SentBatches(random.below(2 ** 32), clock);
   }
@@ -230,6 +233,8 @@ export class Router {
         outcome.unavailableReason = errorText(error);
       }
     }
+    if (outcome.limited + outcome.unavailable > 0 && outcome.verdicts)
+      this.refusals.note(batch, outcome.verdicts);
     if (attempts.isHeld) outcome.isHeld = true;
     return outcome;
   }

@@ -13,7 +13,7 @@ export interface VirtualConfig {
   /** The text of a rule file. */
   readonly rules?: string;
   /** The text of alertmanager.yml. */
-  readonly alertmanager?: string;
+  readonly alertmanager?: string | undefined;
   /** The text of the policy file. */
   readonly policy?: string;
   /** `storage.tsdb.retention.time` in prometheus.yml. */

@@ -167,6 +167,8 @@ export class VirtualNode {
     const options = {
       ...this.#options,
       copies: flags.clusterReplicationFactor,
+      zone: flags.nodeZone,
+      ...(this.#config.flags?.['cluster.replace-after'] && { replaceAfterMs: flags.clusterReplaceAfterMs }),
       hasLostPower: this.disk.hasLostPower,
     };
     this.disk.hasLostPower = false;
@@ -225,8 +227,9 @@ export class VirtualNode {
       index,
       connectThread(system, here, `worker-${index}`).remoteRef<WorkerMessage>(`/${workerName}`),
     );
-    const bucket = bucketSettings(virtualFlags(this.#options, this.#config));
-    return startWorker(index, { ...this.#settings, bucket }, there, {
+    const flags = virtualFlags(this.#options, this.#config);
+    const ofFlags = { bucket: bucketSettings(flags), minInSync: flags.clusterMinInSync };
+    return startWorker(index, { ...this.#settings, ...ofFlags }, there, {
       ...deps,
       openEngine: this.disk.engineOf(host.process),
       bucketAccess: {

@@ -68,6 +68,7 @@ export class RuleNode {
         cluster: raft,
         table: { ready: async () => true, ageMs: 0 },
         sendAlerts: async (alerts) => void cluster.posted.push(...alerts),
+        refusedSeries: async () => [],
         logQuery: () => undefined,
       }),
       'support',

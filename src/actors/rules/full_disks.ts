@@ -1,0 +1,40 @@
+/** Holds a worker's rules while some shard stores no samples. Its series would otherwise seem to have ended. */
+import type { Clock } from '../../lib/base/index.ts';
+import { type ClusterView, fullOwners } from '../../storage/shards/index.ts';
+
+type View = Pick<ClusterView, 'state' | 'onUpdate' | 'settleMs'>;
+
+export class FullDisks {
+  readonly #view: View;
+  readonly #clock: Clock;
+  #owners: readonly string[] = [];
+  /** On the monotonic clock. */
+  #sinceMs = 0;
+  #alertsHeldUntilMs = 0;
+
+  constructor(view: View, clock: Clock) {
+    this.#view = view;
+    this.#clock = clock;
+    view.onUpdate(() => this.#follow());
+  }
+
+  #follow(): void {
+    const { state, settleMs } = this.#view;
+    const [wasFull, nowMs] = [this.#owners.length > 0, this.#clock.monotonicMs()];
+    this.#owners = fullOwners(state.table, state.full ?? []);
+    if (wasFull === this.#owners.length > 0) return;
+    if (!wasFull) this.#sinceMs = nowMs;
+    else {
+      // Scrapes need the settle time to return, and the recording rules that read them as long again.
+      const untilMs = nowMs + Math.min(nowMs - this.#sinceMs, 2 * settleMs);
+      this.#alertsHeldUntilMs = Math.max(this.#alertsHeldUntilMs, untilMs);
+    }
+  }
+
+  /** Undefined if a rule of that type may be evaluated. */
+  holdReason(type: 'alerting' | 'recording'): string | undefined {
+    if (this.#owners.length > 0) return `new samples are refused by ${this.#owners.join(', ')}`;
+    const isHeld = type === 'alerting' && this.#clock.monotonicMs() < this.#alertsHeldUntilMs;
+    return isHeld ? 'new samples were refused until a moment ago' : undefined;
+  }
+}

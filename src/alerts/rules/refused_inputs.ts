@@ -1,0 +1,99 @@
+/** Samples that were refused are no evidence that an alert has ended. This finds the alerts that may depend on such samples. */
+import { type Clock, forEachPaced } from '../../lib/base/index.ts';
+import {
+  type Labels,
+  type Matcher,
+  MatchType,
+  matchersCovering,
+  matchesAll,
+  metricNameLabel,
+} from '../../lib/model/index.ts';
+import type { Alert } from './alert.ts';
+import { readBytesMax, type StepInputs } from './step_inputs.ts';
+import type { SeriesReader } from './types.ts';
+
+export interface RefusedSample {
+  readonly labels: Labels;
+  readonly timeMs: number;
+}
+
+export interface RefusedInputs extends Pick<StepInputs, 'plannedReads'> {
+  /** The expressions of the rules that record this metric. */
+  readonly expressionsOf: (metric: string) => readonly string[];
+  /** The last refused sample of each series of these metrics, or of any, in the whole cluster. */
+  readonly refusedSamples: (metrics: readonly string[] | undefined) => Promise<readonly RefusedSample[]>;
+  readonly readSeries: SeriesReader;
+}
+
+interface Evaluation {
+  readonly expr: string;
+  /** The labels that the rule sets, which say nothing about its inputs. */
+  readonly ownLabels: Labels;
+  readonly timeMs: number;
+  readonly clock: Clock;
+  readonly signal: AbortSignal;
+}
+
+const metricOf = (matchers: readonly Matcher[]): string | undefined =>
+  matchers.find(({ type, name }) => type === MatchType.Equal && name === metricNameLabel)?.value;
+
+/** Also those of the recording rules that the expression reads. */
+async function selectorsOf(
+  { expr, timeMs }: Evaluation,
+  inputs: RefusedInputs,
+): Promise<(readonly Matcher[])[]> {
+  const selectors: (readonly Matcher[])[] = [];
+  const expressions = new Set([expr]);
+  for (const one of expressions)
+    for (const { matchers } of await inputs.plannedReads(one, timeMs)) {
+      selectors.push(matchers);
+      for (const input of inputs.expressionsOf(metricOf(matchers) ?? '')) expressions.add(input);
+    }
+  return selectors;
+}
+
+/** Leaves out the series that have a sample of that time or a later one by now, as after a retry. */
+async function stillMissing(
+  refused: readonly RefusedSample[],
+  { clock, signal }: Evaluation,
+  { readSeries }: RefusedInputs,
+): Promise<readonly RefusedSample[]> {
+  if (refused.length === 0) return refused;
+  const fromMs = refused.reduce((min, { timeMs }) => Math.min(min, timeMs), clock.nowMs());
+  const matchers = matchersCovering(refused.map(({ labels }) => labels));
+  const { series } = await readSeries(
+    matchers,
+    fromMs - 1,
+    Math.ceil(clock.nowMs()),
+    signal,
+    readBytesMax,
+  ).catch(() => ({
+    series: [],
+  }));
+  const newest = new Map(series.map(({ labels, timestamps }) => [labels.key(), timestamps.at(-1)]));
+  return refused.filter(({ labels, timeMs }) => (newest.get(labels.key()) ?? -Infinity) < timeMs);
+}
+
+/** Those of the `ending` alerts for which a refused series matches a selector and contradicts none of their labels. */
+export async function alertsWithRefusedInputs(
+  ending: readonly Alert[],
+  evaluation: Evaluation,
+  inputs: RefusedInputs,
+): Promise<Alert[]> {
+  const selectors = await selectorsOf(evaluation, inputs);
+  if (selectors.length === 0) return [];
+  const metrics = selectors.map(metricOf);
+  const refused = await inputs.refusedSamples(
+    metrics.every((name) => name !== undefined) ? metrics : undefined,
+  );
+  const selected = refused.filter(({ labels }) => selectors.some((matchers) => matchesAll(matchers, labels)));
+  const missing = await stillMissing(selected, evaluation, inputs);
+  const kept: Alert[] = [];
+  await forEachPaced(missing.length > 0 ? ending : [], evaluation, (alert) => {
+    const pairs = [...alert.labels].filter(([name]) => evaluation.ownLabels.get(name) === '');
+    const mayBeInput = ({ labels }: RefusedSample): boolean =>
+      pairs.every(([name, value]) => labels.get(name) === value || labels.get(name) === '');
+    if (missing.some(mayBeInput)) kept.push(alert);
+  });
+  return kept;
+}
