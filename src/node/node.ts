@@ -21,6 +21,7 @@ import { ConfigSource } from './config/config_source.ts';
 import { reportIneffectiveSettings } from './config/ineffective_settings.ts';
 import type { LoadedConfig } from './config/load_config.ts';
 import type { OperatorResources } from './config/operator_resources.ts';
+import { privateSummary } from './config/private_config.ts';
 import { autoReloads, featuresWithoutEffect } from './flags/features.ts';
 import type { ParsedNodeFlags } from './flags/flags.ts';
 import { type ConfigStatus, createRegistry } from './own_metrics.ts';
@@ -193,13 +194,23 @@ export class TorchringNode {
       moves: new MoveBudget({ bytesPerSecond: flags.clusterMaxMoveRate, clock, registry }),
     });
     this.#stores.watch(this.#services);
-    const { link, applier, reports } = this.#services;
+    const { link, applier, reports, discovery } = this.#services;
     const usage = new UsageHistory(this.#context, flags.storagePath);
     this.#usage = usage;
     reports.provide('usage', () => usage.report(settings.nodeId));
     reports.provide('metricUse', async () => this.#useCounts.report());
     const own = { config: () => applier.config ?? config, reload: () => this.reload() };
-    this.#agreement = new ConfigAgreement({ ...this.#context, cluster, link, ...own });
+    const secrets = { files: diskFiles, key: `${flags.clusterName}\n${options.secret}` };
+    const summarize = (): ReturnType<typeof privateSummary> =>
+      privateSummary({ ...secrets, config: own.config(), fileTargets: discovery.foundBy('file') });
+    this.#agreement = new ConfigAgreement({
+      ...this.#context,
+      cluster,
+      link,
+      reports,
+      ...own,
+      privateSummary: summarize,
+    });
     this.#operator?.share(this.#services.peerLists);
     await this.#reloader.start(config);
     if (autoReloads(flags)) this.#reloader.watch(flags.configAutoReloadIntervalMs);

@@ -31,3 +31,4 @@ export { parseByteSize, parseGoDuration } from './quantities.ts';
 export { legacyNameProblem, relabelConfigs } from './relabel.ts';
 export type { RelabelAction, RelabelConfig } from './relabel_types.ts';
 export { joinDirectory } from './scalars.ts';
+export { hasHiddenSecrets } from './shown_yaml.ts';

@@ -8,6 +8,9 @@ const hidden = '<secret>';
 /** The user information of a URL ends at the last `@` before the path, so both name and password may contain one. */
 const urlPassword = /(\w:\/\/[^\s/:]*:)[^\s/]*@/g;
 
+export const hasHiddenSecrets = (shownYaml: string): boolean =>
+  shownYaml.includes(hidden) || shownYaml.includes('xxxxx@');
+
 /**
  * Renders the parsed document for the status APIs. Comments, later documents and overridden merge keys are not part of it,
  * so they cannot leak. Aliases are expanded; decoding has already bounded their number.

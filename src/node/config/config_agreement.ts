@@ -2,7 +2,7 @@
  * Each node reads its own files and runs only its share of them, so a job or rule that some nodes lack runs in part or
  * not at all. This reports such a disagreement, and reloads all nodes on request.
  */
-import { jsonMessages } from '../../actors/index.ts';
+import { jsonMessages, type Reports } from '../../actors/index.ts';
 import type { ClusterNode, Member } from '../../cluster/index.ts';
 import {
   type Clock,
@@ -11,6 +11,7 @@ import {
   type Logger,
   problemKinds,
   type Registry,
+  repeat,
   type Timer,
 } from '../../lib/base/index.ts';
 import { digestOf } from '../../lib/config/index.ts';
@@ -29,6 +30,8 @@ import type { LoadedConfig } from './load_config.ts';
 const kind = 'config';
 /** Nodes that reload together disagree for a moment. */
 const checkDelayMs = 2_000;
+/** Secrets and target files are compared this often. They reach the nodes at different times, so a difference must show twice. */
+const privateCheckMs = 15_000;
 const summaryDeadlineMs = 5_000;
 const reloadDeadlineMs = 60_000;
 
@@ -56,6 +59,8 @@ interface Deps {
   readonly link: NodeLink;
   readonly config: () => LoadedConfig;
   readonly reload: () => Promise<void>;
+  readonly reports: Pick<Reports, 'provide' | 'ofNode'>;
+  readonly privateSummary: () => Promise<ConfigSummary>;
   readonly clock: Clock;
   readonly log: Logger;
   readonly registry: Registry;
@@ -70,6 +75,12 @@ export class ConfigAgreement {
   /** By configuration hash. */
   readonly #summaries = new Map<string, ConfigSummary>();
   readonly #unsubscribe: () => void;
+  readonly #privateChecks: Timer;
+  /** The differences in secrets and target files: at the last check, and at the last two. */
+  #private: { readonly seen: readonly string[]; readonly confirmed: readonly string[] } = {
+    seen: [],
+    confirmed: [],
+  };
   #timer: Timer | undefined;
   #isStopped = false;
   #reported = '';
@@ -86,6 +97,8 @@ export class ConfigAgreement {
       { kind, create: () => ({ receive: (message) => this.#receive(message) }) },
       kind,
     );
+    deps.reports.provide('privateConfig', deps.privateSummary);
+    this.#privateChecks = repeat(deps.clock, privateCheckMs, () => this.#checkPrivate());
     this.#unsubscribe = deps.cluster.subscribe({
       onMembers: () => this.#plan(),
       onTable: () => this.#plan(),
@@ -95,6 +108,7 @@ export class ConfigAgreement {
   stop(): void {
     this.#isStopped = true;
     this.#unsubscribe();
+    this.#privateChecks.cancel();
     this.#timer?.cancel();
   }
 
@@ -149,7 +163,7 @@ export class ConfigAgreement {
   #plan(): void {
     const hashes = new Set(this.#compared().map(({ meta }) => meta.configHash));
     for (const hash of this.#summaries.keys()) if (!hashes.has(hash)) this.#summaries.delete(hash);
-    if (hashes.size <= 1) this.#report([]);
+    if (hashes.size <= 1) this.#report(this.#private.confirmed);
     else if (!this.#isStopped) this.#timer ??= this.#deps.clock.after(checkDelayMs, () => void this.#check());
   }
 
@@ -171,6 +185,40 @@ export class ConfigAgreement {
     this.#report(differences(summaries, (id) => placement.options.place(keyOf(id))));
   }
 
+  /** The status lists the problems of all nodes, so one of them is enough to report a difference. */
+  get #isFirst(): boolean {
+    return this.#compared().every(({ meta }) => meta.id >= this.#deps.cluster.nodeId);
+  }
+
+  /** Only while the rest of the configuration is the same. A node that does not respond, as one of release 0.4.0, is left out. */
+  async #checkPrivate(): Promise<void> {
+    const { cluster, reports } = this.#deps;
+    const members = cluster.members().filter(isUp);
+    const isDue =
+      this.#isFirst &&
+      members.length > 1 &&
+      new Set(this.#compared().map(({ meta }) => meta.configHash)).size === 1;
+    const summaries = new Map<string, ConfigSummary>();
+    const fetch = async ({ meta }: Member): Promise<void> => {
+      const [summary] = await reports.ofNode(meta.id, 'privateConfig');
+      summaries.set(meta.id, summary as ConfigSummary);
+    };
+    if (isDue) await Promise.allSettled(members.map(fetch));
+    // A witness needs no jobs, but sends the notifications if it leads.
+    const ofNodes = new Set(this.#compared().map(({ meta }) => meta.id));
+    const isFile = ([kind]: ConfigSummary[number]): boolean => kind === 'secrets of files';
+    const all = [...summaries];
+    const files = all
+      .filter(([, parts]) => parts.some(isFile))
+      .map(([id, parts]) => [id, parts.filter(isFile)] as const);
+    const others = all
+      .filter(([id]) => ofNodes.has(id))
+      .map(([id, parts]) => [id, parts.filter((part) => !isFile(part))] as const);
+    const seen = [files, others].flatMap((some) => differences(new Map(some), () => undefined).sort());
+    this.#private = { seen, confirmed: seen.filter((text) => this.#private.seen.includes(text)) };
+    if (!this.#isStopped) this.#plan();
+  }
+
   async #fetchSummary(nodeId: string): Promise<void> {
     const { hash, summary } = await this.#ref(nodeId).ask<Pick<LoadedConfig, 'hash' | 'summary'>>(
       (replyTo) => ({ type: 'summary', replyTo }),
@@ -183,9 +231,7 @@ export class ConfigAgreement {
     const { cluster, log } = this.#deps;
     const text = found.join('; ');
     const code = 'config_mismatch';
-    // The status lists the problems of all nodes, and one copy of this one is enough.
-    const isFirst = this.#compared().every(({ meta }) => meta.id >= cluster.nodeId);
-    if (text === '' || !isFirst) cluster.problems.clear(code);
+    if (text === '' || !this.#isFirst) cluster.problems.clear(code);
     else
       cluster.problems.report({
         code,

@@ -4,15 +4,25 @@ import { dirname, resolve } from 'node:path';
 import { parseDocument } from 'yaml';
 import type { AlertmanagerConfig } from '../../alerts/alertmanager/index.ts';
 import { groupsById, type RuleGroupConfig } from '../../alerts/rules/index.ts';
-import { digestOf } from '../../lib/config/index.ts';
+import { digestOf, hasHiddenSecrets } from '../../lib/config/index.ts';
 import type { Access } from '../../server/access/index.ts';
 import type { PrometheusConfig } from './config.ts';
 
 const namesShownMax = 15;
 const aliasesMax = 10_000;
 
-type PartKind = 'rule groups' | 'scrape jobs' | 'sections' | 'files';
+type PartKind =
+  | 'rule groups'
+  | 'scrape jobs'
+  | 'sections'
+  | 'files'
+  | `secrets of ${'scrape jobs' | 'sections' | 'files'}`
+  | 'target files of scrape jobs';
 export type ConfigSummary = readonly (readonly [kind: PartKind, name: string, digest: string])[];
+
+type Paths = { readonly prometheus: string; readonly alertmanager: string };
+type Prometheus = Pick<PrometheusConfig, 'shownYaml' | 'jobPlaces'>;
+type Alertmanager = (Pick<AlertmanagerConfig, 'templateFiles'> & { readonly shownYaml: string }) | undefined;
 
 /** The file's values, without layout or comments, and with paths below its directory made relative. */
 function valuesOf(yaml: string, file: string): Record<string, unknown> {
@@ -21,8 +31,10 @@ function valuesOf(yaml: string, file: string): Record<string, unknown> {
     typeof value === 'string' && value.startsWith(directory) ? value.slice(directory.length) : value;
   try {
     return (
-      parseDocument(yaml, { merge: true, uniqueKeys: false }).toJS({ reviver, maxAliasCount: aliasesMax }) ??
-      {}
+      parseDocument(yaml, { merge: true, uniqueKeys: false, logLevel: 'silent' }).toJS({
+        reviver,
+        maxAliasCount: aliasesMax,
+      }) ?? {}
     );
   } catch {
     // The configuration reader accepts more than this parser; such a file is compared as text.
@@ -35,10 +47,10 @@ const accessDigest = ({ anonymous, users, oidc }: Access): string =>
 
 /** Works on the YAML that the API shows, so that no digest depends on a secret. */
 export function summarize(
-  paths: { readonly prometheus: string; readonly alertmanager: string },
-  prometheus: Pick<PrometheusConfig, 'shownYaml' | 'jobPlaces'>,
+  paths: Paths,
+  prometheus: Prometheus,
   ruleGroups: readonly RuleGroupConfig[],
-  alertmanager: (Pick<AlertmanagerConfig, 'templateFiles'> & { readonly shownYaml: string }) | undefined,
+  alertmanager: Alertmanager,
   access?: Access,
 ): ConfigSummary {
   const sections = new Map(Object.entries(valuesOf(prometheus.shownYaml, paths.prometheus)));
@@ -61,6 +73,33 @@ export function summarize(
     ...(access === undefined ? [] : [['files', 'access file', accessDigest(access)] as const]),
     ...(templates.length > 0 ? [['files', 'notification templates', digestOf(templates)] as const] : []),
   ].sort();
+}
+
+/**
+ * By `KIND/NAME`, the digests of the jobs, sections and alertmanager.yml with their secrets, which must not leave the node
+ * without a key. `written` has the files' texts by path.
+ */
+export function secretDigestsOf(
+  paths: Paths,
+  prometheus: Prometheus,
+  alertmanager: Alertmanager,
+  written: ReadonlyMap<string, string>,
+): Map<string, string> {
+  // Parsing a large file again is slow.
+  const unmasked = (shownYaml: string, file: string): string =>
+    (hasHiddenSecrets(shownYaml) && written.get(file)) || '';
+  const texts = new Map<string, string>();
+  const places = Array.from(prometheus.jobPlaces, ([name, place]) => {
+    if (!texts.has(place.file)) texts.set(place.file, unmasked(place.shownYaml, place.file));
+    return [name, { ...place, shownYaml: texts.get(place.file) ?? '' }] as const;
+  });
+  const summary = summarize(
+    paths,
+    { shownYaml: unmasked(prometheus.shownYaml, paths.prometheus), jobPlaces: new Map(places) },
+    [],
+    alertmanager && { templateFiles: [], shownYaml: written.get(paths.alertmanager) ?? '' },
+  );
+  return new Map(summary.map(([kind, name, digest]) => [`${kind}/${name}`, digest]));
 }
 
 export function listed(names: readonly string[]): string {

@@ -16,7 +16,7 @@ import {
   type PrometheusConfig,
 } from './config.ts';
 import { ruleFileChecks } from './config_files.ts';
-import { type ConfigSummary, summarize } from './config_summary.ts';
+import { type ConfigSummary, secretDigestsOf, summarize } from './config_summary.ts';
 import { checkAgentConfig } from './remote_storage_settings.ts';
 
 export interface ConfigPaths {
@@ -43,6 +43,8 @@ export interface LoadedConfig {
   /** Equal on nodes that were given the same files. */
   readonly hash: string;
   readonly summary: ConfigSummary;
+  /** See `secretDigestsOf`. */
+  readonly secretDigests: ReadonlyMap<string, string>;
   /** One sentence for each setting that has no effect, because it is unsupported or a file is missing. */
   readonly notYetEffective: readonly string[];
 }
@@ -53,10 +55,19 @@ export interface LoadedConfig {
  */
 export async function loadConfig(
   paths: ConfigPaths,
-  files: FileReader,
+  reader: FileReader,
   enabledFeatures: readonly string[] = [],
   environment: Readonly<Record<string, string | undefined>> = {},
 ): Promise<LoadedConfig> {
+  const written = new Map<string, string>();
+  const files: FileReader = {
+    glob: (pattern) => reader.glob(pattern),
+    readText: async (path) => {
+      const text = await reader.readText(path);
+      written.set(path, text);
+      return text;
+    },
+  };
   const prometheus = await loadPrometheusConfig(paths.prometheus, files, { environment });
   const agentWarnings = paths.isAgent === true ? checkAgentConfig(paths.prometheus, prometheus) : [];
   const ruleFiles = await findRuleFiles(prometheus, files);
@@ -85,6 +96,7 @@ export async function loadConfig(
     access,
     hash: digestOf(summary),
     summary,
+    secretDigests: secretDigestsOf(paths, prometheus, alertmanager, written),
     notYetEffective: [
       ...ruleFiles.missing.map((path) => `rule file ${path} does not exist`),
       ...notYetEffective(prometheus),
