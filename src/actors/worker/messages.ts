@@ -165,7 +165,7 @@ export type WorkerMessage =
   | RuleMessage
   | { readonly type: 'cancel'; readonly id: number }
   | { readonly type: 'scrape'; readonly settings: ScrapeSettings; readonly replyTo: ReplyTo<void> }
-  /** The node is stopping: answered when the scrapes in flight and standby senders' held samples are stored. */
+  /** The node is stopping: answered when the scrapes in flight are stored. */
   | { readonly type: 'drainScrapes'; readonly replyTo: ReplyTo<void> }
   /** The node is stopping: answered when remote write has sent what it can. */
   | { readonly type: 'flushRemoteWrite'; readonly replyTo: ReplyTo<void> }

@@ -166,7 +166,7 @@ class WorkerBehavior implements Behavior<Message> {
         void this.#parts.staleness.markPushed(message.takeover);
         break;
       case 'drainScrapes':
-        settle(this.#drain(), message.replyTo);
+        settle(this.#parts.scrapes.drain(), message.replyTo);
         break;
       case 'flushRemoteWrite':
         settle(this.#parts.remoteStorage.flush(), message.replyTo);
@@ -293,12 +293,6 @@ class WorkerBehavior implements Behavior<Message> {
     const bounds = await actOnStores(this.#parts.hosted, this.#parts.view, action);
     await this.#parts.bucket.complete(action);
     return bounds;
-  }
-
-  async #drain(): Promise<void> {
-    await Promise.all([this.#parts.scrapes.drain(), this.#parts.router.senders.drain()]);
-    // Other nodes have forwarded more writes meanwhile.
-    await this.#parts.router.senders.drain();
   }
 
   /** A read waits until this worker has reported its losses and applied the deletions that it knows. */

@@ -41,7 +41,7 @@ import {
   ShardsView,
 } from '../../query/serving/index.ts';
 import { type BucketAccess, type BucketSettings, WorkerBucket } from '../../storage/bucket/index.ts';
-import { ReceivedWrites, Router, type SelectFromCluster } from '../../storage/ingest/index.ts';
+import { heldNotes, ReceivedWrites, Router, type SelectFromCluster } from '../../storage/ingest/index.ts';
 import {
   AntiEntropy,
   type DiskMessage,
@@ -162,7 +162,7 @@ export async function startWorker(
   const router = new Router(view, hosted, peers, clock, random, select, minInSync, log, shared.reportGap);
   const { timeoutMs: queryTimeoutMs, memoryMax = 0 } = limits;
   const moves = new Moves(view, hosted, shared);
-  const notesOf = (store: ShardReader) => remoteStorage.handoffNotes(store).concat(writerNotes(store));
+  const notesOf = (store: ShardReader) => remoteStorage.handoffNotes(store).concat(ingestNotes(store));
   const handOver = new Handoff(view, hosted, router, { ...shared, peers, moves, queryTimeoutMs, notesOf });
   const sharding = { ...shared, view, hosted, peers, shareBlock: blockSharer(view, hosted, handOver) };
   const replication = new Replication(view, hosted, { ...sharding, system, moves, onAhead: handOver.offer });
@@ -292,3 +292,5 @@ function diskAccess(
   const { openEngine = engineNamed(engine), storeFiles = (path) => new DiskStoreFiles(path, engine) } = deps;
   return { openEngine, storeFiles };
 }
+
+const ingestNotes = (store: ShardReader) => [...writerNotes(store), ...heldNotes(store)];

@@ -134,11 +134,12 @@ export class Router {
     this.#clock = clock;
     const stored = new StoredSamples(view, select, clock);
     this.#stored = stored;
-    this.senders = new Senders(view, stored, clock, async (batch, lastDeletion) => {
-      const outcome = await this.ingest(batch, { hasSenders: true, isLate: true, lastDeletion });
-      const err = outcome.unavailableReason ?? outcome.firstError;
-      if (err !== undefined)
-        log.warn({ err }, "Failed to store a standby sender's held samples; their series may have a gap");
+    this.senders = new Senders(view, stored, {
+      clock,
+      log,
+      storeOf: (shard) => hosted.store(shard),
+      resend: (batch, lastDeletion) => this.ingest(batch, { hasSenders: true, isLate: true, lastDeletion }),
+      write: (shard, batch) => this.write(shard, batch, { mayWait: true }),
     });
     this.#totals = new EarlierTotals(
       view,

@@ -6,6 +6,9 @@ export const gapIntervals = 1.5;
 /** A difference between the senders' clocks is hidden up to this, or one interval if that is longer. */
 export const skewMsMax = 5_000;
 
+/** How long after its last sample a sender still counts as scraping the series. */
+export const silenceMsMax = (intervalMs: number): number => 2 * intervalMs + 10_000;
+
 export interface Surroundings {
   /** The nearest stored samples. */
   readonly before: Sample | undefined;
@@ -22,8 +25,12 @@ export function isCovered(sample: Sample, around: Surroundings): boolean {
   const sinceMs = before?.isStale === false ? sample.timeMs - before.timeMs : Number.POSITIVE_INFINITY;
   const untilMs = (after?.timeMs ?? Number.POSITIVE_INFINITY) - sample.timeMs;
   if (sinceMs + untilMs <= gapIntervals * intervalMs) return true;
-  // The other sender's backlog may continue after its last sample so far, so a marker ends only its own sender's.
-  if (sample.isStale) return !around.followsOwn;
+  if (sample.isStale) {
+    // The other sender's backlog may continue after its last sample so far, so a marker ends only its own sender's.
+    if (!around.followsOwn) return true;
+    // A held marker is dropped too if the series continues this soon.
+    return after?.isStale === false && untilMs <= silenceMsMax(intervalMs);
+  }
   if (Math.min(sinceMs, after?.isStale ? sinceMs : untilMs) <= intervalMs / 2) return true;
   const otherSenderMs = around.followsOwn ? untilMs : Math.min(sinceMs, untilMs);
   const addsReset = falls(before, sample) + falls(sample, after) > falls(before, after);

@@ -90,6 +90,13 @@ test('a backlog keeps the resets and the staleness markers inside a gap', () => 
   assert.equal(text(), '0:10 15:25 30:40 45:2 60:stale 200:90');
 });
 
+test("a backlog's staleness marker is dropped if the other sender continues the series soon after", () => {
+  assert.equal(
+    play('a0:0 a15:15 b20:20 a75:75 b35:35 b50:50 b65:stale').text(),
+    '0:0 15:15 35:35 50:50 75:75',
+  );
+});
+
 test('property: the stored series covers every sample, in any order of the two backlogs', () => {
   const world = fc.record({
     interval: fc.constantFrom(1, 15, 60, 240),

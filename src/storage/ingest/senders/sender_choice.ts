@@ -3,7 +3,7 @@
  * alone, so it does not matter when or in which order requests arrive. docs/design/senders.md gives the rules.
  */
 import { assert } from '../../../lib/base/index.ts';
-import { gapIntervals, isCovered, skewMsMax } from './coverage.ts';
+import { gapIntervals, isCovered, silenceMsMax, skewMsMax } from './coverage.ts';
 import { levelOf, newSample, type Sample } from './sample.ts';
 
 /**
@@ -19,15 +19,16 @@ export interface TargetChoice {
 
 /** Prometheus holds samples back for up to 5 s, so a smaller lead says nothing about the other sender. */
 const leadMsMin = 7_000;
-/** How long after its last sample a sender still counts as scraping the series, beyond two intervals. */
-const silenceMsMax = 10_000;
-/** PromQL's default lookback: a sample says nothing about a later time. */
-const intervalMsMax = 5 * 60_000;
+/** Assumed until a sender has sent two samples. It is PromQL's default lookback. */
+const unknownIntervalMs = 5 * 60_000;
+/** Assumed instead for the wait of a staleness marker, which is of little use after the lookback. */
+const usualIntervalMs = 60_000;
+const intervalMsMax = 24 * 3_600_000;
+const idleMsMin = 10 * 60_000;
 /** The interval is the shortest step of the last two rounds of this many, so an outage does not pass for one. */
 const stepsPerRound = 3;
 const pendingMax = 64;
 const sendersMax = 8;
-export const heldMax: number = pendingMax * sendersMax;
 const forgetSenderMs = 3_600_000;
 
 class Feed {
@@ -63,9 +64,15 @@ class Feed {
 
   /** As `hold`, for a sample that may be held already, or be older than one that is. */
   insert(sample: Sample): void {
-    if (this.held.some(({ timeMs }) => timeMs === sample.timeMs)) return;
+    if (this.heldAt(sample.timeMs) !== undefined) return;
     this.hold(sample);
     this.pending = this.held.sort((a, b) => a.timeMs - b.timeMs);
+  }
+
+  heldAt(timeMs: number): Sample | undefined {
+    for (let at = 0; at < this.pendingCount; at++)
+      if (this.pending[at]?.timeMs === timeMs) return this.pending[at];
+    return undefined;
   }
 
   get held(): Sample[] {
@@ -109,6 +116,8 @@ export class SenderChoice {
   #runStepMs = 0;
   /** The newest good sample of a former owner. Its sender may be one that this owner has not heard from yet. */
   #resumedMs = Number.NEGATIVE_INFINITY;
+  /** All senders are silent, so a held sample is stored when it is offered again. */
+  #isOverdue = false;
 
   constructor(isUp: boolean, targetOf: (senders: readonly string[]) => TargetChoice) {
     this.#isUp = isUp;
@@ -124,10 +133,6 @@ export class SenderChoice {
     return this.#feeds;
   }
 
-  get held(): { readonly sender: string; readonly sample: Sample }[] {
-    return this.#feeds.flatMap(({ sender, held }) => held.map((sample) => ({ sender, sample })));
-  }
-
   get activeSender(): string | undefined {
     return this.#active?.sender;
   }
@@ -138,17 +143,42 @@ export class SenderChoice {
 
   /** Stored samples that are further from a late one do not matter for `judgeLate`. */
   get reachMs(): number {
-    return Math.ceil(Math.max(gapIntervals * this.#intervalMs, skewMsMax));
+    return Math.ceil(silenceMsMax(this.#intervalMs));
+  }
+
+  /** The series may be forgotten after this long without a sample. A slow one must stay until its next scrape. */
+  get idleMs(): number {
+    const hasEnded = !this.#isUp && this.#feeds.every(({ isFailing }) => isFailing);
+    if (hasEnded) return idleMsMin;
+    return Math.max(idleMsMin, this.#hasInterval ? 3 * this.#intervalMs : intervalMsMax + idleMsMin);
+  }
+
+  get #hasInterval(): boolean {
+    return this.#shortestStepMs < Number.POSITIVE_INFINITY;
   }
 
   get #intervalMs(): number {
-    return Math.min(this.#shortestStepMs, intervalMsMax);
+    return this.#hasInterval ? Math.min(this.#shortestStepMs, intervalMsMax) : unknownIntervalMs;
   }
 
-  /** Whether the newest stored sample covers the time of a later one. */
-  covers({ timeMs }: Sample): boolean {
-    if (this.#isLastDeleted || Number.isNaN(this.#lastLevel) || timeMs <= this.#lastMs) return false;
-    return this.#shortestStepMs < Number.POSITIVE_INFINITY && timeMs - this.#lastMs <= this.#intervalMs / 2;
+  /** The sender's sample of that time, if it is neither stored nor dropped yet. */
+  heldAt(sender: string, timeMs: number): Sample | undefined {
+    for (const feed of this.#feeds) if (feed.sender === sender) return feed.heldAt(timeMs);
+    return undefined;
+  }
+
+  /** Whether the newest stored sample stands for a held one, whatever follows. */
+  covers(held: Sample): boolean {
+    if (this.#isLastDeleted || Number.isNaN(this.#lastLevel) || this.#isFailure(held)) return false;
+    return this.#hasInterval && held.timeMs - this.#lastMs <= this.#intervalMs / 2;
+  }
+
+  /** Ends the wait for the other sender if no sender has been heard for too long. The caller then offers `held` again. */
+  expire(held: Sample, silentMs: number): boolean {
+    const intervalMs = held.isStale && !this.#hasInterval ? usualIntervalMs : this.#intervalMs;
+    if (silentMs <= silenceMsMax(intervalMs)) return false;
+    this.#isOverdue = true;
+    return true;
   }
 
   /** Continues after the samples that a former owner of the shard stored, in ascending order. */
@@ -159,7 +189,7 @@ export class SenderChoice {
     // The replicas may lack these samples, so a retry must reach the store.
     this.#runFromMs = Number.POSITIVE_INFINITY;
     const newest = stored.at(-1);
-    if (newest !== undefined && !this.isFailure(newest)) this.#resumedMs = newest.timeMs;
+    if (newest !== undefined && !this.#isFailure(newest)) this.#resumedMs = newest.timeMs;
   }
 
   /** Held samples were acknowledged before the deletion, and deleted samples cover nothing. */
@@ -172,14 +202,6 @@ export class SenderChoice {
     if (this.#lastMs >= fromMs && this.#lastMs <= toMs) this.#isLastDeleted = true;
   }
 
-  /** Takes back a sample that was held before a failed append. The next offer chooses the sender. */
-  restore(sender: string, sample: Sample, store: Store): void {
-    const feed = this.#feedOf(sender, sample.timeMs);
-    if (sample.timeMs > feed.newestMs) this.#noteNewest(feed, sample);
-    if (sample.timeMs <= this.#lastMs) store('late', sample, sender);
-    else feed.insert(sample);
-  }
-
   offer(sender: string, sample: Sample, store: Store): void {
     const feed = this.#feedOf(sender, sample.timeMs);
     const isNewest = sample.timeMs > feed.newestMs;
@@ -188,13 +210,14 @@ export class SenderChoice {
       this.#offerLate(feed, sample, store);
       return;
     }
-    if (!isNewest) {
-      // A retry can be older than a restored sample.
-      if (feed.pendingCount > 0) feed.insert(sample);
-      return;
+    let chosen: Feed | undefined;
+    if (isNewest) {
+      feed.hold(sample);
+      chosen = this.#choose(feed, sample.timeMs);
+    } else {
+      feed.insert(sample);
+      if (this.#isOverdue) chosen = feed;
     }
-    feed.hold(sample);
-    const chosen = this.#choose(feed, sample.timeMs);
     if (chosen === undefined) return;
     if (chosen !== this.#active) this.#switchTo(chosen);
     if (chosen.pendingCount > 0) this.#flush(chosen, store);
@@ -213,7 +236,7 @@ export class SenderChoice {
     const around = {
       before,
       after,
-      intervalMs: this.#shortestStepMs < Number.POSITIVE_INFINITY ? this.#intervalMs : 0,
+      intervalMs: this.#hasInterval ? this.#intervalMs : 0,
       mayBeCounter: this.#mayBeCounter,
       followsOwn: before?.timeMs === feed.filledMs,
     };
@@ -252,8 +275,9 @@ export class SenderChoice {
     const stepMs = sample.timeMs - feed.newestMs;
     if (stepMs < Number.POSITIVE_INFINITY && !sample.isStale && (this.#isUp || !feed.isFailing))
       this.#noteStep(stepMs);
+    this.#isOverdue = false;
     feed.newestMs = sample.timeMs;
-    feed.isFailing = this.isFailure(sample);
+    feed.isFailing = this.#isFailure(sample);
     if (sample.isStale) return;
     const level = levelOf(sample);
     if (level < feed.level) feed.fellMs = sample.timeMs;
@@ -269,7 +293,7 @@ export class SenderChoice {
     this.#shortestOfRoundMs = Number.POSITIVE_INFINITY;
   }
 
-  isFailure({ isStale, value }: Sample): boolean {
+  #isFailure({ isStale, value }: Sample): boolean {
     return isStale || (this.#isUp && value === 0);
   }
 
@@ -277,9 +301,9 @@ export class SenderChoice {
   #choose(feed: Feed, timeMs: number): Feed | undefined {
     const active = this.#active;
     if (feed.isFailing) {
-      const windowMs = 2 * this.#intervalMs + silenceMsMax;
+      const windowMs = silenceMsMax(this.#intervalMs);
       for (const one of this.#feeds) if (!one.isFailing && timeMs - one.newestMs <= windowMs) return one;
-      if (this.#feeds.length === 1 && timeMs - this.#resumedMs <= windowMs) return undefined;
+      if (timeMs - this.#resumedMs <= windowMs && !this.#hasOtherFailed(feed)) return undefined;
       if (active?.isFailing !== true) return feed;
     } else if (this.#isLastDeleted || active?.isFailing !== false || feed.sender === this.#target?.sender)
       return feed;
@@ -287,6 +311,11 @@ export class SenderChoice {
     const isAhead =
       leadMs > leadMsMin && (feed.pendingCount >= 2 || leadMs > gapIntervals * this.#intervalMs);
     return isAhead || feed.pendingCount === pendingMax ? feed : active;
+  }
+
+  /** Whether another sender has failed since the former owner's last sample. */
+  #hasOtherFailed(feed: Feed): boolean {
+    return this.#feeds.some((one) => one !== feed && one.isFailing && one.newestMs > this.#resumedMs);
   }
 
   #switchTo(feed: Feed): void {
@@ -298,7 +327,8 @@ export class SenderChoice {
   #flush(feed: Feed, store: Store): void {
     for (let at = 0; at < feed.pendingCount; at++) {
       const sample = feed.pending[at] as Sample;
-      if (sample.timeMs < this.#activeSinceMs && !this.#mayFollow(feed, at)) {
+      const isChecked = sample.timeMs < this.#activeSinceMs || sample.isStale;
+      if (isChecked && !this.#mayFollow(feed, at)) {
         // A failed scrape is kept unless the other sender covers its time.
         if (this.#isUp && sample.value === 0) store('late', sample, feed.sender);
         continue;
@@ -328,7 +358,7 @@ export class SenderChoice {
     const sample = feed.pending[at] as Sample;
     const stepMs = sample.timeMs - this.#lastMs;
     // The sender has recovered since, and the other one was in use meanwhile.
-    if (this.isFailure(sample)) return feed.isFailing && at === feed.pendingCount - 1;
+    if (this.#isFailure(sample)) return feed.isFailing && at === feed.pendingCount - 1;
     if (this.#isLastDeleted) return true;
     if (stepMs < this.#intervalMs / 10 && stepMs < 1_000) return false;
     const level = levelOf(sample);

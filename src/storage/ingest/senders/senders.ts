@@ -1,43 +1,46 @@
 /** A worker's choices between redundant senders, for the shards that it owns. */
-import type { Clock } from '../../../lib/base/index.ts';
-import type { WriteBatch } from '../../../lib/model/index.ts';
+import { type Clock, errorText, type Logger } from '../../../lib/base/index.ts';
+import type { BatchMetadata, WriteBatch } from '../../../lib/model/index.ts';
 import type { ClusterView } from '../../shards/index.ts';
 import type { AppendOutcome, ShardReader } from '../../tsdb/index.ts';
+import type { IngestOutcome } from '../ingest_outcome.ts';
 import type { SeriesRange, StoredSamples } from '../stored_samples.ts';
+import { decodeNote, heldNotes, removalOf } from './held_notes.ts';
 import { mergeUses, type SenderUse } from './sender_uses.ts';
-import { type Append, ShardSenders } from './shard_senders.ts';
+import { type Append, ShardSenders, sweepMs } from './shard_senders.ts';
 
-const sweepMs = 60_000;
-
-/** Routes held samples to the current owners of their series. Never rejects. */
-type Resend = (batch: WriteBatch, lastDeletion: number) => Promise<void>;
+interface Deps {
+  readonly clock: Clock;
+  readonly log: Logger;
+  readonly storeOf: (shard: number) => ShardReader | undefined;
+  /** Routes held samples to the current owners of their series. */
+  readonly resend: (batch: WriteBatch, lastDeletion: number) => Promise<IngestOutcome>;
+  readonly write: (shard: number, batch: WriteBatch) => Promise<unknown>;
+}
 
 interface Ownership {
   readonly term: string;
   readonly store: ShardReader;
   readonly senders: ShardSenders;
-  readonly appends: Set<Promise<unknown>>;
-  /** The store's at the last append. */
-  lastDeletion: number;
 }
 
 export class Senders {
   readonly #view: ClusterView;
   readonly #stored: StoredSamples;
-  readonly #clock: Clock;
+  readonly #deps: Deps;
   readonly #shards = new Map<number, Ownership>();
-  readonly #resend: Resend;
-  readonly #resending = new Set<Promise<unknown>>();
+  readonly #sweeping = new Set<number>();
   #isSweepDue = false;
+  #notes = 0;
 
-  constructor(view: ClusterView, stored: StoredSamples, clock: Clock, resend: Resend) {
+  constructor(view: ClusterView, stored: StoredSamples, deps: Deps) {
     this.#stored = stored;
     this.#view = view;
-    this.#clock = clock;
-    this.#resend = resend;
+    this.#deps = deps;
     view.onUpdate(() => {
+      this.#scheduleSweep();
       for (const [shard, { term }] of this.#shards)
-        if (!view.owns(shard) || term !== this.#termOf(shard)) this.#release(shard);
+        if (!view.owns(shard) || term !== this.#termOf(shard)) this.#shards.delete(shard);
     });
   }
 
@@ -49,89 +52,101 @@ export class Senders {
     append: Append,
     lastDeletion?: number,
   ): Promise<AppendOutcome> {
+    const { clock } = this.#deps;
     const term = this.#termOf(store.shard);
     let known = this.#shards.get(store.shard);
     // Another owner may have stored samples between two ownerships, and another shard under other placement rules.
     if (known?.term !== term || known.store !== store) {
-      this.#release(store.shard);
-      // Without the samples on other nodes some copies are stored too, which is better than refusing the write.
-      const read = (range: SeriesRange) =>
-        this.#stored
-          .read(store, range)
-          .then(({ samples }) => samples)
-          .catch(() => store.bySeries.samples(range.labels, range.fromMs, range.toMs));
-      known = {
-        term,
-        store,
-        appends: new Set(),
-        lastDeletion: 0,
-        senders: new ShardSenders(
-          { read, lastDeletion: () => store.bySeries.lastDeletion },
-          this.#view.policy.tenants?.label,
-        ),
-      };
+      known = { term, store, senders: this.#newSenders(store) };
       this.#shards.set(store.shard, known);
     }
     this.#scheduleSweep();
-    const untilMs = this.#clock.monotonicMs() + deadlineMs;
-    known.lastDeletion = this.#view.deletions.appliedTo(store);
-    const appended = known.senders.append(
+    const untilMs = clock.monotonicMs() + deadlineMs;
+    return known.senders.append(
       batch,
-      this.#clock.nowMs(),
+      clock.nowMs(),
       append,
-      () => this.#clock.monotonicMs() > untilMs,
+      () => clock.monotonicMs() > untilMs,
       lastDeletion === undefined ? undefined : () => this.#view.deletions.after(lastDeletion),
     );
-    track(known.appends, appended);
-    return appended;
   }
 
-  /** Stores the held samples before a clean stop. */
-  async drain(): Promise<void> {
-    for (const shard of this.#shards.keys()) this.#release(shard);
-    await Promise.all(this.#resending);
+  uses(): SenderUse[] {
+    return mergeUses([...this.#shards.values()].flatMap(({ senders }) => senders.uses()));
+  }
+
+  #newSenders(store: ShardReader): ShardSenders {
+    // Without the samples on other nodes some copies are stored too, which is better than refusing the write.
+    const read = (range: SeriesRange) =>
+      this.#stored
+        .read(store, range)
+        .then(({ samples }) => samples)
+        .catch(() => store.bySeries.samples(range.labels, range.fromMs, range.toMs));
+    return new ShardSenders(
+      {
+        read,
+        lastDeletion: () => store.bySeries.lastDeletion,
+        lastDeletionNumber: () => this.#view.deletions.appliedTo(store),
+        newNoteId: () => `${this.#deps.clock.nowMs()}/${this.#view.self}/${this.#notes++}`,
+      },
+      this.#view.policy.tenants?.label,
+    );
   }
 
   #termOf(shard: number): string {
     return `${this.#view.sampleEpoch(shard)} ${this.#view.placedSince} ${this.#view.splits}`;
   }
 
-  /** Forgets the shard's choices. An append in progress may still hold samples, or fail to store held ones. */
-  #release(shard: number): void {
-    const known = this.#shards.get(shard);
-    if (known === undefined) return;
-    this.#shards.delete(shard);
-    const resent = Promise.allSettled(known.appends).then(() => this.#sweep(known, Number.POSITIVE_INFINITY));
-    track(this.#resending, resent);
-  }
-
-  async #sweep({ senders, lastDeletion }: Ownership, nowMs: number): Promise<void> {
-    const uncovered = senders.sweep(nowMs);
-    if (uncovered.refs.length > 0) await this.#resend(uncovered, lastDeletion);
-  }
-
-  uses(): SenderUse[] {
-    return mergeUses(
-      [...this.#shards].flatMap(([shard, { senders }]) => (this.#view.owns(shard) ? senders.uses() : [])),
-    );
-  }
-
   #scheduleSweep(): void {
-    if (this.#isSweepDue || this.#shards.size === 0) return;
+    if (this.#isSweepDue || (this.#shards.size === 0 && this.#view.policy.haSenders === undefined)) return;
     this.#isSweepDue = true;
-    this.#clock.after(sweepMs, () => {
+    this.#deps.clock.after(sweepMs, () => {
       this.#isSweepDue = false;
-      for (const [shard, known] of this.#shards) {
-        track(this.#resending, this.#sweep(known, this.#clock.nowMs()));
-        if (known.senders.size === 0) this.#release(shard);
+      for (const shard of this.#view.table.shards.keys()) {
+        const store = this.#view.owns(shard) ? this.#deps.storeOf(shard) : undefined;
+        if (store === undefined || this.#sweeping.has(shard) || this.#view.isSplitting) continue;
+        this.#sweeping.add(shard);
+        void this.#sweep(store)
+          .catch((error: unknown) =>
+            this.#deps.log.debug(
+              { shard, err: errorText(error) },
+              "Failed to store a redundant sender's held samples; retrying",
+            ),
+          )
+          .finally(() => this.#sweeping.delete(shard));
       }
       this.#scheduleSweep();
     });
   }
-}
 
-function track(pending: Set<Promise<unknown>>, promise: Promise<unknown>): void {
-  const end = () => pending.delete(promise);
-  pending.add(promise);
-  promise.then(end, end);
+  /** Removes the shard's notes that are no longer needed, and first resends those whose samples may not be stored. */
+  async #sweep(store: ShardReader): Promise<void> {
+    const { shard } = store;
+    const known = this.#shards.get(shard);
+    // A note's name begins with its time.
+    const notes = heldNotes(store).sort((a, b) => (a.metric < b.metric ? -1 : 1));
+    const states = await known?.senders.sweep();
+    const done: BatchMetadata[] = [];
+    for (const note of notes) {
+      const state = states?.get(note.metric) ?? 'resend';
+      if (state === 'held') continue;
+      if (state === 'resend' && !(await this.#resend(note))) break;
+      done.push(note);
+    }
+    if (done.length > 0) await this.#deps.write(shard, removalOf(done));
+    if (known?.senders.isIdle === true && this.#shards.get(shard) === known) this.#shards.delete(shard);
+  }
+
+  /** Resolves with false if the next sweep must try again. */
+  async #resend(note: BatchMetadata): Promise<boolean> {
+    const { batch, lastDeletion } = decodeNote(note);
+    const { firstError: err, unavailable } = await this.#deps.resend(batch, lastDeletion);
+    if (unavailable > 0) return false;
+    if (err !== undefined)
+      this.#deps.log.warn(
+        { err },
+        "A redundant sender's held samples were refused; their series may have a gap",
+      );
+    return true;
+  }
 }

@@ -11,9 +11,18 @@ import {
 import { emptyOutcome, openStoreDirectory } from '../../tsdb/index.ts';
 import { storeOptions } from '../../tsdb/testing/fixtures.ts';
 import { MemoryDisk } from '../../tsdb/testing/memory_engine.ts';
-import { type Append, ShardSenders } from './shard_senders.ts';
+import { type Append, ShardSenders, sweepMs } from './shard_senders.ts';
 
-const nothingStored = { read: async () => undefined, lastDeletion: () => ({}) };
+const nothingStored = {
+  read: async () => undefined,
+  lastDeletion: () => ({}),
+  lastDeletionNumber: () => 0,
+  newNoteId: () => '1',
+};
+
+async function sweepFor(senders: ShardSenders, ms: number): Promise<void> {
+  for (let left = ms; left > 0; left -= sweepMs) await senders.sweep();
+}
 
 function shard() {
   const stored: string[] = [];
@@ -68,8 +77,9 @@ test("samples whose append failed are stored from the other sender's retry, and 
   state.fails = false;
   await send('b', 10, { x: '1' });
   assert.deepEqual(stored, ['{x="1"} 10']);
-  senders.sweep(100_000 + 11 * 60_000);
-  assert.equal(senders.size, 0);
+  await send('b', 25, { x: '1' });
+  await sweepFor(senders, 11 * 60_000);
+  assert.ok(senders.isIdle);
 });
 
 test('a copy is not acknowledged if the append of the sample that covers it fails', async () => {
@@ -103,6 +113,7 @@ async function storedPair(context: TestContext) {
   const store = await directory.openShard(0);
   const senders = new ShardSenders(
     {
+      ...nothingStored,
       read: (one) => store.bySeries.samples(one.labels, one.fromMs, one.toMs),
       lastDeletion: () => store.bySeries.lastDeletion,
     },
@@ -127,14 +138,14 @@ async function storedPair(context: TestContext) {
       (await store.bySeries.samples(labels, 0, nowMs))?.timestamps ?? [],
       (ms) => (ms - startMs) / 1000,
     );
-  return { store, senders, send, stored, delays, forget: () => senders.sweep(2 * nowMs) };
+  return { store, senders, send, stored, delays, forget: () => sweepFor(senders, 11 * 60_000) };
 }
 
 for (const place of ['the head', 'a block'])
   test(`a backlog fills a long outage in ${place} although a restarted sender was heard first`, async (context) => {
     const { store, send, stored, forget } = await storedPair(context);
     await send('a', every(5, 0, 20));
-    forget();
+    await forget();
     await send('a', every(5, 715, 740));
     if (place === 'a block') await store.flushHead();
     await send('b', every(5, 1, 736));
@@ -146,15 +157,6 @@ test('a series that began during an outage gets its beginning from the backlog',
   await send('a', [300]);
   await send('b', every(15, 2, 302));
   assert.deepEqual(await stored(), [...every(15, 2, 287), 300]);
-});
-
-test('a healthy pair that scrapes every four minutes is stored once', async (context) => {
-  const { send, stored } = await storedPair(context);
-  for (const second of every(240, 0, 2640)) {
-    await send('a', [second]);
-    await send('b', [second + 100]);
-  }
-  assert.deepEqual(await stored(), every(240, 0, 2640));
 });
 
 test("one sender's failed scrape does not end a native histogram", async (context) => {
@@ -191,48 +193,6 @@ test("a deleted sample does not stand for the other sender's sample just after i
   await store.delete([Matcher.create('=', '__name__', 'm')], 0, 2 * startMs);
   await send('b', [30.5]);
   assert.deepEqual(await stored(), [30.5]);
-});
-
-const refuse = () => Promise.reject(new Error('too few replicas'));
-
-for (const [failed, retried, expected] of [
-  [
-    ['b', 50],
-    ['b', 50],
-    [35, 50],
-  ],
-  [
-    ['a', 45],
-    ['b', 50],
-    [35, 50],
-  ],
-  [
-    ['a', 30],
-    ['b', 50],
-    [35, 50],
-  ],
-  [['a', 45], ['a', 45], [45]],
-] as const)
-  test(`a held sample outlasts failed appends of ${failed.join('@')}, and is judged with ${retried.join('@')}`, async (context) => {
-    const { senders, send, stored, delays } = await storedPair(context);
-    await send('a', [0, 15, 30]);
-    await send('b', [35]);
-    for (let attempt = 0; attempt < 2; attempt++) {
-      delays.push(refuse);
-      await assert.rejects(send(failed[0], [failed[1]]), /too few/);
-      senders.sweep(startMs);
-    }
-    await send(retried[0], [retried[1]]);
-    assert.deepEqual(await stored(), [0, 15, 30, ...expected]);
-  });
-
-test('a held sample is kept when another writer has stored a newer one', async (context) => {
-  const { send, stored } = await storedPair(context);
-  await send('a', [0, 15, 30]);
-  await send('b', [44]);
-  await send('', [300]);
-  await send('b', [59]);
-  assert.deepEqual(await stored(), [0, 15, 30, 44, 59, 300]);
 });
 
 for (const [role, sender] of [

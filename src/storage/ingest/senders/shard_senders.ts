@@ -2,12 +2,11 @@
 import { CodedError } from '../../../lib/base/index.ts';
 import {
   type LabelSets,
-  Labels,
+  type Labels,
   matchesAll,
   type SeriesColumns,
   senderLabel,
   type WriteBatch,
-  WriteBatchBuilder,
 } from '../../../lib/model/index.ts';
 import { actorErrorCodes } from '../../shards/index.ts';
 import {
@@ -20,15 +19,19 @@ import {
 } from '../../tsdb/index.ts';
 import type { SeriesRange } from '../stored_samples.ts';
 import { ChosenBatch, type StoredSeries } from './chosen_batch.ts';
-import { type HeldSample, isDeleted, isInRanges, ReleasedSamples } from './held_samples.ts';
+import { HeldNote } from './held_notes.ts';
+import { isInRanges, ReleasedSamples } from './released_samples.ts';
 import { newSample, readSample, type Sample, samplesOf } from './sample.ts';
-import { heldMax, SenderChoice, type Store, type TargetChoice } from './sender_choice.ts';
+import { SenderChoice, type Store, type TargetChoice } from './sender_choice.ts';
 import type { SenderUse } from './sender_uses.ts';
 
 /** How far before a series' first received sample a new owner looks for stored ones. */
 const resumeMs = 10 * 60_000;
-/** A series that no sender has sent for this long is forgotten; it resumes from the store. */
-const idleMs = 10 * 60_000;
+export const sweepMs = 5_000;
+/** How often a sweep also looks for idle series. */
+const idleSweepMs = 60_000;
+/** The store refuses in-order samples that are an hour behind the shard, so older held ones are stored out of order. */
+const inOrderAgeMsMax = 30 * 60_000;
 /** The store refuses such samples, so they must not move the choice. */
 const futureMsMax = 10 * 60_000;
 /** Batches wait here before they reach the shard's mailbox, so its limit does not cover them. */
@@ -57,7 +60,12 @@ interface Write {
 interface Stored {
   readonly read: (range: SeriesRange) => Promise<SeriesColumns | undefined>;
   readonly lastDeletion: () => DeletionCursor;
+  readonly lastDeletionNumber: () => number;
+  readonly newNoteId: () => string;
 }
+
+/** A `settled` note's samples are stored, covered or deleted. */
+export type NoteState = 'held' | 'settled' | 'resend';
 
 interface Target extends TargetChoice {
   readonly site: Readonly<Record<string, string>>;
@@ -66,10 +74,9 @@ interface Target extends TargetChoice {
 interface Series extends StoredSeries {
   readonly labels: Labels;
   readonly choice: SenderChoice;
+  /** When a sender last sent it, in the time that sweeps count. */
   usedMs: number;
   isForgotten: boolean;
-  /** Held samples from before a failed append. The choice takes them back with the series' next sample. */
-  carried: HeldSample[] | undefined;
   /** The last one that the choice knows of. */
   deletion: DeletionCursor;
   /** Resolves when the samples chosen so far are stored. Their copies are not acknowledged before. */
@@ -114,15 +121,18 @@ export class ShardSenders {
   #turn: Promise<unknown> = Promise.resolve();
   /** The late samples of a batch are judged when those of earlier batches are stored. */
   #lateTurn: Promise<unknown> = Promise.resolve();
-  #batches = 0;
+  readonly #batches = new Set<Promise<AppendOutcome>>();
+  readonly #notes = new Set<HeldNote<Series>>();
+  /** Counts sweeps, so that neither a clock step nor a suspended process passes for the senders' silence. */
+  #sweptMs = 0;
 
   constructor(stored: Stored, tenantLabel: string | undefined) {
     this.#stored = stored;
     this.#siteLabels = new Set(tenantLabel === undefined ? siteLabels : [tenantLabel, ...siteLabels]);
   }
 
-  get size(): number {
-    return this.#series.size;
+  get isIdle(): boolean {
+    return this.#series.size + this.#batches.size === 0;
   }
 
   /** Samples that are not chosen count as duplicates. Rejects as `append` does. */
@@ -133,74 +143,86 @@ export class ShardSenders {
     isOverdue = () => false,
     missedDeletions?: Write['missedDeletions'],
   ): Promise<AppendOutcome> {
-    if (this.#batches === batchesMax)
+    if (this.#batches.size === batchesMax)
       throw new CodedError(
         'mailbox_full',
         `${batchesMax} writes of redundant senders are waiting for the shard`,
       );
-    this.#batches++;
+    const appended = this.#append({ batch, nowMs, append, isOverdue, missedDeletions });
+    this.#batches.add(appended);
     try {
-      const outcome = await this.#attempt({ batch, nowMs, append, isOverdue, missedDeletions });
-      if (outcome.outOfOrder === 0) return outcome;
-      // A handoff may have stored newer samples than the choice knew of. The second attempt resumes from them.
-      const repeat: Append = (chosen, kind, precondition) =>
-        append(chosen, kind === 'next' ? 'repeat' : kind, precondition);
-      return await this.#attempt({ batch, nowMs, append: repeat, isOverdue, missedDeletions });
+      return await appended;
     } finally {
-      this.#batches--;
+      this.#batches.delete(appended);
     }
   }
 
+  async #append(write: Write): Promise<AppendOutcome> {
+    const outcome = await this.#attempt(write);
+    if (outcome.outOfOrder === 0) return outcome;
+    // A handoff may have stored newer samples than the choice knew of. The second attempt resumes from them.
+    const append: Append = (chosen, kind, precondition) =>
+      write.append(chosen, kind === 'next' ? 'repeat' : kind, precondition);
+    return this.#attempt({ ...write, append });
+  }
+
   async #attempt(write: Write): Promise<AppendOutcome> {
-    const { batch, nowMs } = write;
+    const { batch } = write;
     const started = this.#turn.then(async () => {
       requireInTime(write);
-      const slots = await this.#slotsOf(batch, nowMs);
-      const released = new ReleasedSamples(this.#stored.lastDeletion());
-      return { slots, released, done: this.#choose(write, slots, released) };
+      const slots = await this.#slotsOf(write);
+      return { slots, done: this.#choose(write, slots) };
     });
     this.#turn = started.catch(() => undefined);
-    const { slots, released, done } = await started;
-    // The choice has moved past samples that were not stored, so the next batch starts again from the store.
-    const forget = (ref: number): void => {
-      const series = slots[ref]?.series;
-      if (series !== undefined) series.isForgotten = true;
-    };
+    const { slots, done } = await started;
     const outcome = await done.catch((error: unknown) => {
-      for (const ref of batch.refs) forget(ref);
-      this.#carry(batch, slots, released);
+      for (const ref of batch.refs) forget(slots[ref]);
       throw error;
     });
-    if (outcome.limited + outcome.tooOld + outcome.outOfOrder > 0) {
+    if (hasRefusals(outcome)) {
       for (const [at, ref] of batch.refs.entries())
-        if ((outcome.verdicts?.[at] ?? SampleVerdict.ok) > SampleVerdict.duplicate) forget(ref);
+        if ((outcome.verdicts?.[at] ?? SampleVerdict.ok) > SampleVerdict.duplicate) forget(slots[ref]);
     }
     return outcome;
   }
 
-  #carry(batch: WriteBatch, slots: Slots, released: ReleasedSamples): void {
-    for (const [ref, held] of Map.groupBy(released.list(), (one) => one.ref)) {
-      const key = storedLabels(batch)(ref).key();
-      // A later batch may have replaced the series.
-      const series = this.#series.get(key) ?? (slots[ref]?.series as Series);
-      this.#series.set(key, series);
-      series.carried = [...(series.carried ?? []), ...held].slice(0, heldMax);
+  /** To be called every `sweepMs`. Resolves with the state of each note, by name. It reports the end of a note only once. */
+  async sweep(): Promise<Map<string, NoteState>> {
+    this.#sweptMs += sweepMs;
+    const states = [...this.#notes].map((note) => [note, this.#stateOf(note)] as const);
+    // The batches that have released held samples may yet fail to store them.
+    await Promise.allSettled(this.#batches);
+    const byName = new Map<string, NoteState>();
+    for (const [note, state] of states) {
+      const isLost = note.series.some(({ isForgotten }) => isForgotten);
+      byName.set(note.name, isLost ? 'resend' : state);
+      if (isLost || state !== 'held') this.#notes.delete(note);
     }
+    if (this.#sweptMs % idleSweepMs === 0) this.#forgetIdle();
+    return byName;
   }
 
-  /** Forgets idle series. Returns their held samples that no stored sample covers, with the sender label. */
-  sweep(nowMs: number): WriteBatch {
-    const uncovered = new WriteBatchBuilder();
+  #stateOf({ sender, series, times }: HeldNote<Series>): NoteState {
+    let state: NoteState = 'settled';
+    for (let at = 0; at < series.length; at++) {
+      const { choice, usedMs } = series[at] as Series;
+      const held = choice.heldAt(sender, times[at] as number);
+      if (held === undefined) continue;
+      // The last sample may have come just before a sweep.
+      if (choice.expire(held, this.#sweptMs - usedMs - sweepMs)) state = 'resend';
+      else if (state === 'settled') state = 'held';
+    }
+    return state;
+  }
+
+  #forgetIdle(): void {
     const targets = new Set<TargetChoice | undefined>();
     for (const [key, series] of this.#series) {
-      const isIdle = nowMs - series.usedMs > idleMs;
-      if (isIdle) addUncovered(series, uncovered);
-      series.isForgotten ||= isIdle;
-      if (isIdle || (series.isForgotten && heldBy(series) === undefined)) this.#series.delete(key);
+      series.isForgotten ||= this.#sweptMs - series.usedMs > series.choice.idleMs;
+      if (series.isForgotten) this.#series.delete(key);
       else targets.add(series.choice.target);
     }
     for (const [key, target] of this.#targets) if (!targets.has(target)) this.#targets.delete(key);
-    return uncovered.finish();
   }
 
   uses(): SenderUse[] {
@@ -222,7 +244,9 @@ export class ShardSenders {
     return [...byTarget.values()].flatMap((uses) => [...uses.values()]);
   }
 
-  async #slotsOf(batch: WriteBatch, nowMs: number): Promise<Slots> {
+  async #slotsOf({ batch, nowMs, missedDeletions }: Write): Promise<Slots> {
+    // A note may be days old, which must not cost a read of all that time.
+    const oldestMs = missedDeletions === undefined ? Number.NEGATIVE_INFINITY : nowMs - inOrderAgeMsMax;
     const slots = this.#slots.get(batch.series) ?? [];
     this.#slots.set(batch.series, slots);
     const { refs, timestamps, exemplars = [] } = batch;
@@ -240,8 +264,9 @@ export class ShardSenders {
       const labels = sent.without(senderLabels);
       let series = this.#series.get(labels.key());
       if (series?.isForgotten !== false) {
-        series = this.#newSeries(labels, nowMs);
-        resumed.push(this.#resume(series, labels, Math.min(timestamps[at] ?? nowMs, nowMs)));
+        series = this.#newSeries(labels);
+        const firstMs = Math.max(oldestMs, Math.min(timestamps[at] ?? nowMs, nowMs));
+        resumed.push(this.#resume(series, labels, firstMs));
       }
       slots[ref] = { sender, series, stored: series };
     }
@@ -265,7 +290,7 @@ export class ShardSenders {
     }
   }
 
-  #newSeries(labels: Labels, nowMs: number): Series {
+  #newSeries(labels: Labels): Series {
     const site = labels.keeping(this.#siteLabels);
     const prefix = JSON.stringify([labels.get('job'), labels.get('instance'), site.key()]);
     // Adjacent series usually come from one target, and share the function.
@@ -277,9 +302,8 @@ export class ShardSenders {
       choice,
       storeRef: -1,
       place: 0,
-      usedMs: nowMs,
+      usedMs: this.#sweptMs,
       isForgotten: false,
-      carried: heldBy(this.#series.get(labels.key())),
       written: undefined,
       deletion: this.#stored.lastDeletion(),
     };
@@ -297,16 +321,11 @@ export class ShardSenders {
     };
   }
 
-  /** Offers all samples and starts the append before it first waits. */
-  async #choose(write: Write, slots: Slots, released: ReleasedSamples): Promise<AppendOutcome> {
-    const { batch, nowMs, append } = write;
-    const precondition = (): void => {
-      if (released.hasDeleted(storedLabels(batch)))
-        throw new CodedError(
-          actorErrorCodes.unavailable,
-          "a standby sender's samples were deleted during the write",
-        );
-    };
+  /** Offers all samples to their series' choices. `earlier` has the appends that may cover them. */
+  #offer(write: Write, slots: Slots) {
+    const { batch, nowMs } = write;
+    const missed = write.missedDeletions?.();
+    const released = new ReleasedSamples(this.#stored.lastDeletion());
     const next = new ChosenBatch();
     const late: LateSample[] = [];
     const sample = newSample();
@@ -314,12 +333,15 @@ export class ShardSenders {
     let slot: Slot;
     const store: Store = (kind, chosen, sender) => {
       const source = chosen.timeMs === sample.timeMs && sender === slot.sender ? at : -1;
-      if (source < 0) released.add(ref, sender, chosen);
-      if (kind === 'next') next.add(slot.stored, ref, chosen, source);
-      else if (kind === 'late') late.push({ sender, sample: { ...chosen }, ref, source });
+      const wasHeld = source < 0 || missed !== undefined;
+      if (kind === 'copy') return;
+      if (wasHeld) released.add(ref, chosen.timeMs);
+      if (kind === 'late' || (wasHeld && chosen.timeMs < nowMs - inOrderAgeMsMax))
+        late.push({ sender, sample: { ...chosen }, ref, source });
+      else next.add(slot.stored, ref, chosen, source);
     };
+    const notes = new Map<string, HeldNote<Series>>();
     const earlier = new Set<Promise<void> | undefined>();
-    const missed = write.missedDeletions?.();
     for (; at < batch.refs.length; at++) {
       ref = batch.refs[at] as number;
       slot = slots[ref] as Slot;
@@ -328,10 +350,34 @@ export class ShardSenders {
       if (missed !== undefined && isInRanges(missed, storedLabels(batch)(ref), sample.timeMs)) continue;
       earlier.add(series?.written);
       if (series?.deletion.next !== undefined) applyDeletions(series, storedLabels(batch)(ref));
-      if (series?.carried !== undefined)
-        restore(series, storedLabels(batch)(ref), sender, sample.timeMs, store);
-      if (series === undefined || sample.timeMs > nowMs + futureMsMax) store('next', sample, sender);
-      else series.choice.offer(sender, sample, store);
+      if (series === undefined || sample.timeMs > nowMs + futureMsMax) {
+        store('next', sample, sender);
+        continue;
+      }
+      const { choice } = series;
+      choice.offer(sender, sample, store);
+      if (choice.heldAt(sender, sample.timeMs) === undefined || choice.covers(sample)) continue;
+      if (!notes.has(sender)) notes.set(sender, new HeldNote(this.#stored.newNoteId(), sender));
+      notes.get(sender)?.add(series, sample.timeMs, at);
+    }
+    return { next, late, released, notes, earlier };
+  }
+
+  /** Starts the append before it first waits. */
+  async #choose(write: Write, slots: Slots): Promise<AppendOutcome> {
+    const { batch, append } = write;
+    const { next, late, released, notes, earlier } = this.#offer(write, slots);
+    const precondition = (): void => {
+      if (released.hasDeleted(storedLabels(batch)))
+        throw new CodedError(
+          actorErrorCodes.unavailable,
+          "a standby sender's samples were deleted during the write",
+        );
+    };
+    const metadata = [...(batch.metadata ?? [])];
+    for (const note of notes.values()) {
+      metadata.push(note.encode(batch, this.#stored.lastDeletionNumber()));
+      this.#notes.add(note);
     }
     for (const exemplar of batch.exemplars ?? []) {
       const { series, sender, stored } = slots[exemplar.ref] as Slot;
@@ -339,7 +385,7 @@ export class ShardSenders {
     }
     const chosen = {
       ...next.finish(storedLabels(batch)),
-      ...(batch.metadata && { metadata: batch.metadata }),
+      ...(metadata.length > 0 && { metadata }),
     };
     const isEmpty = chosen.series.length === 0 && chosen.metadata === undefined;
     const outcome = isEmpty ? emptyOutcome() : append(chosen, 'next', precondition);
@@ -347,13 +393,13 @@ export class ShardSenders {
     for (let i = 0; i < batch.refs.length; i++) {
       const series = slots[batch.refs[i] as number]?.series;
       if (series === undefined) continue;
-      series.usedMs = nowMs;
+      if (write.missedDeletions === undefined) series.usedMs = this.#sweptMs;
       series.written = written;
     }
     await written;
     next.noteStoreRefs(chosen);
     const appended: Appended[] = [{ sources: next.sources, outcome: await outcome }];
-    if (appended[0]?.outcome.outOfOrder) this.#carry(batch, slots, released);
+    if (hasRefusals(await outcome)) for (const one of released.refs) forget(slots[one]);
     if (late.length > 0) {
       const filled = this.#lateTurn.then(() => this.#fill(write, slots, late, precondition));
       this.#lateTurn = filled.catch(() => undefined);
@@ -402,37 +448,12 @@ function requireInTime({ isOverdue }: Write): void {
     );
 }
 
-function heldBy(series: Series | undefined): HeldSample[] | undefined {
-  if (series === undefined) return undefined;
-  const { carried = [], choice, deletion } = series;
-  const held = [...carried, ...choice.held.map((one) => ({ ...one, deletion }))];
-  return held.length > 0 ? held.slice(0, heldMax) : undefined;
-}
+const hasRefusals = ({ limited, tooOld, outOfOrder }: AppendOutcome): boolean =>
+  limited + tooOld + outOfOrder > 0;
 
-/** Leaves out failed scrapes, which were held because the other sender may still reach the target. */
-function addUncovered(series: Series, batch: WriteBatchBuilder): void {
-  const { labels, choice } = series;
-  const isChoiceCurrent = !series.isForgotten && series.deletion.next === undefined;
-  for (const held of heldBy(series)?.sort((a, b) => a.sample.timeMs - b.sample.timeMs) ?? []) {
-    const { sender, sample } = held;
-    if (choice.isFailure(sample) || isDeleted(held, labels) || (isChoiceCurrent && choice.covers(sample)))
-      continue;
-    const sent = Labels.fromRecord({ ...labels.toRecord(), [senderLabel]: sender });
-    if (sample.histogram === null) batch.add(sent, sample.timeMs, sample.value, sample.startMs);
-    else batch.addHistogram(sent, sample.timeMs, sample.histogram, sample.startMs);
-  }
-}
-
-/** Precedes the offer of the sender's sample of that time. Its later ones stay carried, so that the choice gets them in order. */
-function restore(series: Series, labels: Labels, sender: string, timeMs: number, store: Store): void {
-  const later: HeldSample[] = [];
-  for (const held of series.carried ?? []) {
-    if (isDeleted(held, labels)) continue;
-    if (held.sender !== sender || held.sample.timeMs < timeMs)
-      series.choice.restore(held.sender, held.sample, store);
-    else if (held.sample.timeMs > timeMs) later.push(held);
-  }
-  series.carried = later.length > 0 ? later : undefined;
+/** The choice has moved past samples that were not stored. It starts again from the store, and from the series' notes. */
+function forget(slot: Slot | undefined): void {
+  if (slot?.series !== undefined) slot.series.isForgotten = true;
 }
 
 function applyDeletions(series: Series, labels: Labels): void {

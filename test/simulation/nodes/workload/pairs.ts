@@ -8,6 +8,8 @@ import { mayHaveLostTrack } from './senders.ts';
 const intervalMs = 4_000;
 /** A standby takes over when it is this far ahead. */
 const coversMs = 7_000;
+/** The owner stores a held staleness marker once both senders have been silent for this long. */
+const markerWaitMs = 2 * intervalMs + 10_000;
 
 interface Sender {
   readonly name: string;
@@ -18,10 +20,19 @@ interface Sender {
   good?: { readonly timeMs: number; readonly sentMs: number } | undefined;
 }
 
+interface Marker {
+  readonly timeMs: number;
+  readonly sentMs: number;
+  /** When the other sender began to send its last good scrape. */
+  readonly goodSentMs: number;
+}
+
 class Pair {
   readonly #clients: Clients;
   readonly #series: readonly ModelSeries[];
   readonly #startMs: number;
+  /** Acknowledged, and not followed by a good scrape yet. */
+  #markers: Marker[] = [];
 
   constructor(clients: Clients) {
     this.#clients = clients;
@@ -69,9 +80,9 @@ class Pair {
     const sentMs = clock.monotonicMs();
     await store(this.#clients, entries, sender.name);
     sender.good = { timeMs: sender.nextMs - intervalMs, sentMs };
+    this.#forbidMarkers(sender.good.timeMs);
   }
 
-  /** The markers must not be stored while the other sender reaches the target. */
   async #failScrape(sender: Sender, other: Sender): Promise<void> {
     const clients = this.#clients;
     const [timeMs, { good }] = [sender.nextMs, other];
@@ -79,17 +90,29 @@ class Pair {
       return;
     sender.good = undefined;
     sender.nextMs += intervalMs;
+    const sentMs = clients.world.clock.monotonicMs();
     await store(
       clients,
       this.#series.map((one) => [one, [timeMs, 'stale']]),
       sender.name,
     );
-    for (const one of this.#series) {
-      const isRepeated = one.samples.get(timeMs)?.writes.length !== 1;
-      if (isRepeated || mayHaveLostTrack(clients, one, good.sentMs - coversMs)) continue;
-      one.samples.delete(timeMs);
-      clients.count('markers dropped');
-    }
+    this.#markers.push({ timeMs, sentMs, goodSentMs: good.sentMs });
+  }
+
+  /** A marker must not be stored if the other sender reached the target at its time, and the series has continued soon. */
+  #forbidMarkers(goodMs: number): void {
+    const clients = this.#clients;
+    const markers = this.#markers.filter(
+      ({ timeMs, sentMs }) => timeMs < goodMs && clients.world.clock.monotonicMs() - sentMs < markerWaitMs,
+    );
+    this.#markers = this.#markers.filter(({ timeMs }) => timeMs >= goodMs);
+    for (const { timeMs, goodSentMs } of markers)
+      for (const one of this.#series) {
+        const isRepeated = one.samples.get(timeMs)?.writes.length !== 1;
+        if (isRepeated || mayHaveLostTrack(clients, one, goodSentMs - coversMs)) continue;
+        one.samples.delete(timeMs);
+        clients.count('markers dropped');
+      }
   }
 }
 

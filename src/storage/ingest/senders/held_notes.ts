@@ -1,0 +1,82 @@
+/**
+ * The durable copy of held samples. A note is logged and replicated with the append that acknowledges them, so the
+ * shard's next owner finds it. docs/design/senders.md gives the rules.
+ */
+import {
+  type BatchMetadata,
+  decodeWriteBatch,
+  encodeWriteBatch,
+  Labels,
+  notePrefix,
+  senderLabel,
+  type WriteBatch,
+  WriteBatchBuilder,
+} from '../../../lib/model/index.ts';
+import { compressSamples, decompressSamples } from '../../shards/index.ts';
+import type { ShardReader } from '../../tsdb/index.ts';
+
+const prefix = `${notePrefix}held/`;
+
+/** The text of a note, as JSON. */
+interface Fields {
+  readonly sender: string;
+  readonly lastDeletion: number;
+  /** A compressed write batch without the sender label, in base64. */
+  readonly samples: string;
+}
+
+export const heldNotes = (store: ShardReader): BatchMetadata[] =>
+  [...store.metadata().values()].filter(({ metric }) => metric.startsWith(prefix));
+
+/** The samples that one batch has left held for one sender. */
+export class HeldNote<Series extends { readonly labels: Labels }> {
+  readonly name: string;
+  readonly sender: string;
+  /** By sample. */
+  readonly series: Series[] = [];
+  readonly times: number[] = [];
+  /** By sample: its position in the batch. */
+  readonly #sources: number[] = [];
+
+  /** IDs must be unique in the cluster. */
+  constructor(id: string, sender: string) {
+    this.name = prefix + id;
+    this.sender = sender;
+  }
+
+  add(series: Series, timeMs: number, source: number): void {
+    this.series.push(series);
+    this.times.push(timeMs);
+    this.#sources.push(source);
+  }
+
+  /** Later deletions than `lastDeletion` apply to the samples. */
+  encode({ values, histograms, startTimes }: WriteBatch, lastDeletion: number): BatchMetadata {
+    const builder = new WriteBatchBuilder();
+    for (const [at, source] of this.#sources.splice(0).entries()) {
+      const [{ labels }, timeMs] = [this.series[at] as Series, this.times[at] as number];
+      const histogram = histograms?.[source];
+      if (histogram) builder.addHistogram(labels, timeMs, histogram, startTimes?.[source]);
+      else builder.addFrom(labels, timeMs, values, source, startTimes?.[source]);
+    }
+    const samples = Buffer.from(compressSamples(encodeWriteBatch(builder.finish()))).toString('base64');
+    const fields: Fields = { sender: this.sender, lastDeletion, samples };
+    return { metric: this.name, type: '', unit: '', help: JSON.stringify(fields) };
+  }
+}
+
+/** The samples as their sender sent them. */
+export function decodeNote({ help }: BatchMetadata): { batch: WriteBatch; lastDeletion: number } {
+  const { sender, lastDeletion, samples } = JSON.parse(help) as Fields;
+  const batch = decodeWriteBatch(decompressSamples(new Uint8Array(Buffer.from(samples, 'base64'))));
+  const series = Array.from(batch.series, (labels) =>
+    Labels.fromRecord({ ...labels.toRecord(), [senderLabel]: sender }),
+  );
+  return { batch: { ...batch, series }, lastDeletion };
+}
+
+/** The batch that removes the notes from their shard. */
+export const removalOf = (notes: readonly BatchMetadata[]): WriteBatch => ({
+  ...new WriteBatchBuilder().finish(),
+  metadata: notes.map((note) => ({ ...note, help: '' })),
+});

@@ -1,0 +1,63 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { VirtualCluster } from './cluster.ts';
+import { Clients } from './workload/clients.ts';
+import { configOf, metricName } from './workload/features.ts';
+import type { ModelSeries, Value } from './workload/model.ts';
+import { remoteWrite, store } from './workload/requests.ts';
+
+const seed = Number(process.env['TORCHRING_SEED'] ?? 1);
+
+for (const crash of ['the owner', 'all nodes', 'an owner that was cut off'])
+  test(`held samples and staleness markers outlast a crash of ${crash}, seed ${seed}`, async () => {
+    const cluster = new VirtualCluster({ ...configOf(['pairs']), seed, nodes: 3, copies: 2, shards: 2 });
+    const { clock } = cluster.world;
+
+    async function run(): Promise<void> {
+      await cluster.start();
+      await cluster.pause(2_000);
+      const clients = new Clients(cluster, ['pairs']);
+      const newSeries = () => clients.newSeries('pair', '', {}, { shard: 0 });
+      const [continued, ended] = [newSeries(), newSeries()];
+      const owner = cluster.node(cluster.table.shards[0]?.owner ?? '');
+      const startMs = clock.nowMs() - 45_000;
+      const entry = (series: ModelSeries, second: number, value: Value = second) =>
+        [series, [startMs + second * 1000, value]] as const;
+      const both = (...seconds: number[]) =>
+        seconds.flatMap((second) => [entry(continued, second), entry(ended, second)]);
+      await store(clients, both(0, 15, 30), 'a');
+      await store(clients, both(12, 27), 'b');
+      if (crash === 'an owner that was cut off') {
+        cluster.network.cut(owner.id);
+        await cluster.pause(10_000);
+      }
+      await owner.receive(remoteWrite([entry(continued, 42), entry(ended, 42, 'stale')], 'b'));
+
+      const victims = crash === 'all nodes' ? cluster.nodes : [owner];
+      for (const node of victims) node.kill();
+      if (crash !== 'the owner') {
+        cluster.network.mend(owner.id);
+        await Promise.all(victims.map((node) => node.start()));
+      }
+      await cluster.pause(70_000);
+
+      const reader = cluster.nodes.find((node) => node !== owner);
+      const samples = await reader?.query(`${metricName}[1h]`, clock.nowMs());
+      const current = await reader?.query(metricName, clock.nowMs());
+      assert.deepEqual(
+        samples?.find(({ metric }) => metric['id'] === continued.labels.get('id'))?.values.map(([, v]) => v),
+        ['0', '15', '30', '42'],
+      );
+      assert.deepEqual(
+        current?.map(({ metric }) => metric['id']),
+        [continued.labels.get('id')],
+      );
+      assert.deepEqual(cluster.faults, []);
+    }
+
+    await cluster.world.runUntil(
+      run().finally(() => {
+        for (const node of cluster.nodes) node.kill();
+      }),
+    );
+  });
