@@ -6,6 +6,7 @@
 
 import { type ClusterNode, startCluster } from '../cluster/index.ts';
 import { type Clock, type Logger, Problems, type Random } from '../lib/base/index.ts';
+import { DiskFileTree } from '../lib/disk/index.ts';
 import type { ThreadGroup } from '../lib/runtime/index.ts';
 import { WebSettings } from '../server/web/index.ts';
 import { nodeZone, type StatefulSetFollower } from '../services/kubernetes/index.ts';
@@ -191,6 +192,7 @@ export class TorchringNode {
       cluster,
       externalUrl: this.#http.externalUrl,
       web: this.#web,
+      files: new DiskFileTree(settings.dataPath),
       moves: new MoveBudget({ bytesPerSecond: flags.clusterMaxMoveRate, clock, registry }),
     });
     this.#stores.watch(this.#services);

@@ -41,6 +41,7 @@ export {
 export { readHistogram, writeHistogram } from './histogram/codec.ts';
 export { type Bucket, CounterResetHint, type HistogramFields, type Span } from './histogram/fields.ts';
 export { FloatHistogram, type HistogramSum, soundHistogram } from './histogram/float_histogram.ts';
+export { hashHistogram } from './histogram/hash.ts';
 export { countsFromDeltas, deltasFromCounts } from './histogram/spans.ts';
 export { HistogramTotal, readSoundHistogram } from './histogram/total.ts';
 export {

@@ -3,6 +3,7 @@
  * previous point. A point without a summary stands for itself. docs/design/history.md has the rules.
  */
 import type { FloatHistogram } from './histogram/float_histogram.ts';
+import { hashHistogram } from './histogram/hash.ts';
 
 /** The fields of one point in a column of summaries. All are 0 in a point without a summary. */
 export const Summary = {
@@ -102,7 +103,12 @@ function compareRank(a: Points, i: number, b: Points, j: number): number {
   if (byCount !== 0) return byCount;
   if (summaryAt(a.summaries, i, Summary.Count) === 0) return (a.epochs?.[i] ?? 0) - (b.epochs?.[j] ?? 0);
   const byValue = (a.values[i] as number) - (b.values[j] as number);
-  return -difference(Summary.SpanMs) || byValue || difference(Summary.Sum) || 0;
+  return -difference(Summary.SpanMs) || byValue || difference(Summary.Sum) || hashAt(a, i) - hashAt(b, j);
+}
+
+function hashAt({ histograms }: Points, i: number): number {
+  const histogram = histograms?.[i];
+  return histogram ? hashHistogram(histogram) : 0;
 }
 
 const wordsOf = ({ buffer, byteOffset, length }: Float64Array): Int32Array =>

@@ -56,8 +56,8 @@ export class Admin {
     this.#deps = deps;
   }
 
-  /** Rejects with QueryError on a bad selector, and with CodedError `unavailable`. */
-  deleteSeries(selectors: readonly string[], fromMs: number, toMs: number): Promise<void> {
+  /** Resolves with a warning, if any. Rejects with QueryError on a bad selector, and with CodedError `unavailable`. */
+  deleteSeries(selectors: readonly string[], fromMs: number, toMs: number): Promise<string | undefined> {
     return this.#deps.seriesDeletion.run({ selectors, fromMs, toMs });
   }
 

@@ -1,7 +1,8 @@
 /** Carries out `delete_series`: prepares the deletion on the nodes, commits it, and waits for them. See docs/design/deletion.md. */
 import type { LocalWorkers } from '../../actors/index.ts';
 import type { ClusterNode } from '../../cluster/index.ts';
-import { type Clock, CodedError, delay, errorText, type Random } from '../../lib/base/index.ts';
+import { type Clock, CodedError, delay, errorText, type Logger, type Random } from '../../lib/base/index.ts';
+import type { FileTree } from '../../lib/disk/index.ts';
 import { isConnectionRefused, transportErrorCodes } from '../../lib/rpc/index.ts';
 import { DeletionLog } from '../../storage/replication/index.ts';
 import {
@@ -42,7 +43,10 @@ interface Parts {
   readonly keptMs: () => number;
   /** Called when the log has changed. */
   readonly onChange: () => void;
+  /** The files of the node's data directory. */
+  readonly files: FileTree;
   readonly clock: Clock;
+  readonly log: Logger;
   readonly random: Random;
 }
 
@@ -63,33 +67,56 @@ export class SeriesDeletion {
   }
 
   /**
-   * Resolves when the reachable nodes have applied the deletion, and every later write is ordered after it. Rejects with
-   * QueryError on a bad selector, and with CodedError `unavailable`.
+   * Resolves when the reachable nodes have applied the deletion, and every later write is ordered after it, with a warning if it
+   * may have missed samples. Rejects with QueryError on a bad selector, and with CodedError `unavailable`.
    */
-  async run({ selectors, ...range }: Deletion): Promise<void> {
-    const { cluster, clock, keptMs } = this.#parts;
+  async run({ selectors, ...range }: Deletion): Promise<string | undefined> {
     // JSON has no infinite numbers.
     const fromMs = Math.max(Math.ceil(range.fromMs), Number.MIN_SAFE_INTEGER);
     const wanted = { selectors, fromMs, toMs: Math.min(Math.floor(range.toMs), Number.MAX_SAFE_INTEGER) };
-    if (rangesOf(wanted).length === 0) return;
-    const { newestMs, lastDeletion } = await this.#prepare(wanted);
+    if (rangesOf(wanted).length === 0) return undefined;
+    const { reached, ...bounds } = await this.#prepare(wanted);
     // A node that is cut off learns of the deletion late, and has to keep what it scrapes until then.
-    const toMs = Math.min(wanted.toMs, newestMs);
-    if (fromMs > toMs) return;
+    const toMs = Math.min(wanted.toMs, bounds.newestMs);
+    const { unreached, withOwnSamples } = this.#unreached(reached);
+    if (fromMs <= toMs) await this.#apply({ ...wanted, toMs }, bounds);
+    if (toMs === wanted.toMs || unreached.length === 0) return undefined;
+    const end = new Date(toMs).toISOString();
+    const text = (nodes: readonly string[]): string =>
+      `samples are deleted up to ${end}, but later ones that only ${nodes.join(' or ')} has are not, because it is unreachable; repeat the request when it is back`;
+    if (withOwnSamples.length > 0) throw new CodedError('unavailable', text(withOwnSamples));
+    return text(unreached);
+  }
+
+  /** The members with data that did not respond. Any may be accepting writes, and some have samples that no reached node has. */
+  #unreached(reached: ReadonlySet<string>): { unreached: string[]; withOwnSamples: string[] } {
+    const { cluster } = this.#parts;
+    const own = (cluster.table()?.shards ?? []).flatMap(({ inSync, holders }) =>
+      inSync.some((id) => reached.has(id)) ? holders : [...inSync, ...holders],
+    );
+    const members = cluster
+      .controlMembers()
+      .filter(({ role, status }) => role !== 'witness' && status !== 'forgotten');
+    const missing = (ids: readonly string[]): string[] =>
+      [...new Set(ids)].filter((id) => !reached.has(id)).sort();
+    return { unreached: missing([...own, ...members.map(({ id }) => id)]), withOwnSamples: missing(own) };
+  }
+
+  async #apply(deletion: Deletion, { newestMs, lastDeletion }: DeletionBounds): Promise<void> {
+    const { cluster, clock, keptMs } = this.#parts;
     // Blocks outlive the retention time by up to a tenth of it.
     const expiresAtMs = Math.ceil(newestMs + keptMs() * 1.1 + dayMs);
-    const number = await this.log
-      .commit({ ...wanted, toMs }, lastDeletion, expiresAtMs)
-      .catch((error: unknown) => {
-        throw new CodedError('unavailable', `failed to commit the deletion: ${errorText(error)}`);
-      });
+    const number = await this.log.commit(deletion, lastDeletion, expiresAtMs).catch((error: unknown) => {
+      throw new CodedError('unavailable', `failed to commit the deletion: ${errorText(error)}`);
+    });
     const nodes = [...new Set([...liveNodes(cluster), ...this.#owners()])];
     const endMs = clock.monotonicMs() + failoverMs;
     const failed = await failuresOn(nodes, (id) => this.#awaitApplied(id, number, endMs));
     throwFailed(failed, 'the deletion is committed, but some nodes have not applied it yet');
   }
 
-  async #prepare(deletion: Deletion): Promise<DeletionBounds> {
+  async #prepare(deletion: Deletion): Promise<DeletionBounds & { readonly reached: ReadonlySet<string> }> {
+    const reached = new Set<string>();
     const nowMs = Math.floor(this.#parts.clock.nowMs());
     const all: DeletionBounds[] = [{ newestMs: nowMs, lastDeletion: 0 }];
     const prepare = async (id: string): Promise<void> => {
@@ -97,12 +124,14 @@ export class SeriesDeletion {
         all.push(
           ...(await this.#request<DeletionBounds[]>(id, { type: 'prepareDeletion', deletion, nowMs })),
         );
+        reached.add(id);
       } catch (error) {
         if (!isUnreachable(error)) throw error;
       }
     };
     throwFailed(await failuresOn(liveNodes(this.#parts.cluster), prepare));
     return {
+      reached,
       newestMs: Math.max(...all.map((one) => one.newestMs)),
       lastDeletion: Math.max(...all.map((one) => one.lastDeletion)),
     };
@@ -159,6 +188,8 @@ export class SeriesDeletion {
     assertAdminAllowed(isAdminAllowed);
     if (request.type === 'prepareDeletion') return encode(await actOnStores(workers, request));
     if (last < request.number) await cluster.catchUp(catchUpMs);
-    return encode(await actOnStores(workers, { type: 'awaitDeletion', number: request.number }));
+    const bounds = await actOnStores(workers, { type: 'awaitDeletion', number: request.number });
+    await this.log.saved();
+    return encode(bounds);
   }
 }

@@ -57,7 +57,7 @@ class World {
       },
       policy: { configure: () => undefined },
       agreement: { configure: () => undefined },
-      deletions03: { isBehind: false },
+      awaitsDeletions: () => false,
       deletions: () => ({ last: 0, entries: [] }),
       workers: this.workers,
       ruleCatalog: { configure: () => this.applied.push('rules') },

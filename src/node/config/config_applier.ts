@@ -24,7 +24,6 @@ import type { AlertmanagerEndpoints } from '../../services/external_alertmanager
 import type { GapKeeper } from '../../services/gaps/index.ts';
 import type { PolicyAgreement } from '../../services/limits/index.ts';
 import type { QueryLog } from '../../services/usage/index.ts';
-import type { Deletions03 } from '../../storage/replication/index.ts';
 import type { BucketState, DeletionList } from '../../storage/shards/index.ts';
 import type { ParsedNodeFlags } from '../flags/flags.ts';
 import { clusterState, type KnownCluster } from '../peers/cluster_state.ts';
@@ -45,9 +44,9 @@ interface Parts {
   readonly cluster: KnownCluster & Pick<ClusterNode, 'table' | 'subscribe' | 'setPlacementRules'>;
   readonly policy: Pick<PolicyAgreement, 'configure'>;
   readonly agreement: Pick<SettingsAgreement, 'configure'>;
-  /** Workers get no shard table until this node has applied the unnumbered deletions that it missed. */
   readonly bucketState?: () => BucketState;
-  readonly deletions03: Pick<Deletions03, 'isBehind'>;
+  /** Workers get no shard table while this node and the Raft group disagree on the deletions. */
+  readonly awaitsDeletions: () => boolean;
   readonly deletions: () => DeletionList;
   readonly gaps?: Pick<GapKeeper, 'list'>;
   readonly workers: Pick<LocalWorkers, 'running' | 'layout' | 'noteTable'>;
@@ -272,8 +271,8 @@ export class ConfigApplier {
   }
 
   #tellCluster(worker: ActorRef<WorkerMessage>): void {
-    const { cluster, workers, deletions03, log } = this.#parts;
-    const known = deletions03.isBehind ? undefined : cluster.table();
+    const { cluster, workers, awaitsDeletions, log } = this.#parts;
+    const known = awaitsDeletions() ? undefined : cluster.table();
     if (known !== undefined) workers.noteTable(known);
     const state = {
       storeOf: workers.layout.storeOf,

@@ -5,6 +5,7 @@ import type { Notifiers } from '../../alerts/alertmanager/index.ts';
 import type { ClusterNode } from '../../cluster/index.ts';
 import { createDiscoveryMetrics, type DiscoveryDeps } from '../../collect/discovery/index.ts';
 import { type Clock, type Logger, NodeClock, type Random, type Registry } from '../../lib/base/index.ts';
+import type { FileTree } from '../../lib/disk/index.ts';
 import type { OpenPorts } from '../../lib/rpc/index.ts';
 import { ActorSystem, type NodeLink } from '../../lib/runtime/index.ts';
 import { Tracing } from '../../lib/tracing/index.ts';
@@ -45,6 +46,8 @@ export interface ClusterContext extends NodeContext {
   /** Without a trailing slash. */
   readonly externalUrl: string;
   readonly web: Pick<WebSettings, 'scheme'>;
+  /** The files of the data directory. */
+  readonly files: FileTree;
   /** Limits the rate of outbound shard transfers. */
   readonly moves: Pick<MoveBudget, 'take'>;
   /** In place of the configured integrations. */

@@ -21,7 +21,7 @@ export interface StorageServices {
   /** What the workers have to apply. */
   readonly deletions: () => DeletionList;
   readonly bucketState: () => BucketState;
-  readonly deletions03: Deletions03;
+  readonly awaitsDeletions: () => boolean;
   readonly seriesDeletion: SeriesDeletion;
   readonly gaps: GapKeeper;
   readonly admin: Admin;
@@ -29,7 +29,7 @@ export interface StorageServices {
 
 /** Calls `onChange` when the workers need a new cluster state. */
 export function wireStorage(context: ClusterContext, onChange: () => void): StorageServices {
-  const { cluster, system, workers, moves, clock, random, log } = context;
+  const { cluster, system, workers, moves, files, clock, random, log } = context;
   const { dataPath, layout, storage } = context.settings;
   const peers = new ClusterPeers(cluster, layout);
   context.onStop(cluster.subscribe({ onTable: () => peers.announcePorts() }));
@@ -50,7 +50,7 @@ export function wireStorage(context: ClusterContext, onChange: () => void): Stor
   });
   const keptMs = (): number => longestKeptMs(storage, cluster) || longestMs;
   const shared = { clock, random, isAdminAllowed, keptMs };
-  const seriesDeletion = new SeriesDeletion({ ...shared, cluster, workers, onChange });
+  const seriesDeletion = new SeriesDeletion({ ...shared, cluster, workers, files, log, onChange });
   for (const part of [deletions03, seriesDeletion.log]) {
     part.start();
     context.onStop(() => part.stop());
@@ -70,5 +70,6 @@ export function wireStorage(context: ClusterContext, onChange: () => void): Stor
     ignored = list.last;
     return { ...list, entries: [] };
   };
-  return { deletions, bucketState: () => bucketState(cluster), deletions03, seriesDeletion, gaps, admin };
+  const awaitsDeletions = (): boolean => deletions03.isBehind || seriesDeletion.log.isRestoring;
+  return { deletions, bucketState: () => bucketState(cluster), awaitsDeletions, seriesDeletion, gaps, admin };
 }

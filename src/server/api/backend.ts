@@ -102,7 +102,8 @@ export interface LiveNotifications {
 
 /** Each operation runs on all nodes, and rejects with CodedError `unavailable`, naming the nodes where it failed. */
 export interface AdminBackend {
-  deleteSeries(selectors: readonly string[], fromMs: number, toMs: number): Promise<void>;
+  /** Resolves with a warning if it may have missed samples. */
+  deleteSeries(selectors: readonly string[], fromMs: number, toMs: number): Promise<string | undefined>;
   cleanTombstones(): Promise<void>;
   /** Resolves with the name of the snapshot. */
   snapshot(): Promise<string>;

@@ -6,16 +6,31 @@ import {
   generationOf,
   lastDeletionNumber,
 } from '../../cluster/index.ts';
-import { type Clock, CodedError, type Random, type Timer } from '../../lib/base/index.ts';
-import type { Deletion, DeletionList } from '../shards/index.ts';
+import {
+  type Clock,
+  CodedError,
+  errorText,
+  type Logger,
+  pause,
+  type Random,
+  type Timer,
+} from '../../lib/base/index.ts';
+import type { FileTree } from '../../lib/disk/index.ts';
+import {
+  type Deletion,
+  type DeletionList,
+  deletionsPerGeneration,
+  generationOfDeletion,
+} from '../shards/index.ts';
+import { type CommittedDeletion, RememberedDeletions } from './remembered_deletions.ts';
 
 const formatVersion = 2;
 const pollMs = 2_000;
 const commitDeadlineMs = 10_000;
 /** Of the unexpired entries. Each new one sends the list to the workers, and Raft snapshots contain it. */
 const limits = { entries: 40_000, bytes: 8 << 20 };
-/** More than any time in milliseconds. Numbers stay safe integers up to the last generation. */
-const generations = { numbers: 2 ** 43, max: 1_000 };
+/** Numbers stay safe integers up to this generation. */
+const generationMax = 1_000;
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
@@ -24,14 +39,23 @@ interface Parts {
   /** Passes on what each reachable node knows after that number. */
   readonly askPeers: (after: number, take: (list: DeletionList) => void) => void;
   readonly onChange: () => void;
+  readonly files: FileTree;
   readonly clock: Clock;
+  readonly log: Logger;
   readonly random: Random;
 }
 
 export class DeletionLog {
   readonly #parts: Parts;
-  readonly #decoded = new WeakMap<object, DeletionList['entries'][number]>();
+  readonly #remembered: RememberedDeletions;
+  readonly #stopped = new AbortController();
+  readonly #decoded = new WeakMap<object, CommittedDeletion>();
   #committed: DeletionList = { last: 0, entries: [] };
+  /** The generation and the last number for which `#committed` and `#lost` were worked out. */
+  #seen = '';
+  /** Deletions of a former Raft group that this node remembers and the present group lacks. */
+  #lost: readonly CommittedDeletion[] = [];
+  #isCommittingLost = false;
   /** Committed deletions that reached this node through its peers, while it had no quorum. */
   #learned: DeletionList | undefined;
   #poll: Timer | undefined;
@@ -39,26 +63,96 @@ export class DeletionLog {
 
   constructor(parts: Parts) {
     this.#parts = parts;
+    this.#remembered = new RememberedDeletions(parts);
   }
 
   /** The same object until there is a new deletion. */
   get list(): DeletionList {
+    this.#refresh();
+    const [learned, committed] = [this.#learned, this.#committed];
+    return learned !== undefined && learned.last > committed.last ? learned : committed;
+  }
+
+  /**
+   * Whether this node has yet to give the Raft group the deletions that a recovery has lost. Until then it must take no samples
+   * from other nodes, and its stores must keep the numbers that show which of those deletions they have applied.
+   */
+  get isRestoring(): boolean {
+    this.#refresh();
+    return !this.#remembered.isLoaded || (this.#lost.length > 0 && !this.#parts.cluster.isFrozen);
+  }
+
+  /** Resolves once a restart would remember the listed deletions, or the disk has refused them. */
+  saved(): Promise<void> {
+    this.#refresh();
+    return this.#remembered.saved;
+  }
+
+  get #generation(): number {
+    return Math.min(generationOf(this.#parts.cluster.term()), generationMax);
+  }
+
+  #refresh(): void {
     const space = this.#parts.cluster.keyed('deletion');
-    const last = lastDeletionNumber(space);
-    if (last !== this.#committed.last) {
-      const entries = [...space.entries()].flatMap((stored) => {
-        const number = deletionNumber(stored.key);
-        if (number === undefined) return [];
-        const entry = this.#decoded.get(stored) ?? { ...decode(stored.payload).deletion, number };
-        this.#decoded.set(stored, entry);
-        return entry;
-      });
-      this.#committed = { last, entries };
+    const [last, generation] = [lastDeletionNumber(space), this.#generation];
+    if (!this.#remembered.isLoaded || this.#seen === `${generation}/${last}`) return;
+    this.#seen = `${generation}/${last}`;
+    const byId = new Map<number, CommittedDeletion>();
+    for (const stored of space.entries()) {
+      const number = deletionNumber(stored.key);
+      if (number === undefined) continue;
+      const one = this.#decoded.get(stored) ?? {
+        ...decode(stored.payload),
+        number,
+        expiresAtMs: stored.expiresAtMs,
+      };
+      this.#decoded.set(stored, one);
+      // Several nodes may bring back the same deletion.
+      if (!byId.has(one.id)) byId.set(one.id, one);
     }
-    return this.#learned !== undefined && this.#learned.last > last ? this.#learned : this.#committed;
+    this.#remembered.add(byId.values());
+    this.#lost = this.#remembered
+      .unexpired()
+      .filter(({ id, number }) => !byId.has(id) && generationOfDeletion(number) < generation);
+    if (this.#lost.length > 0) void this.#commitLost();
+    else if (last !== this.#committed.last)
+      this.#committed = {
+        last,
+        entries: Array.from(byId.values(), ({ deletion, number }) => ({ ...deletion, number })),
+      };
+  }
+
+  async #commitLost(): Promise<void> {
+    const { cluster, clock, log, onChange } = this.#parts;
+    const { signal } = this.#stopped;
+    if (this.#isCommittingLost) return;
+    this.#isCommittingLost = true;
+    while (this.#lost.length > 0 && !signal.aborted) {
+      try {
+        // After a start, the deletion may be in a part of the log that is not applied yet.
+        if (!(await cluster.catchUp(pollMs))) throw new CodedError('unavailable', 'there is no quorum');
+        this.#seen = '';
+        this.#refresh();
+        for (const { id, number, deletion, expiresAtMs } of this.#lost) {
+          const formerNumbers = [...(deletion.formerNumbers ?? []), number];
+          await this.#propose(encode(id, { ...deletion, formerNumbers }), id, number, expiresAtMs);
+          log.warn({ selectors: deletion.selectors }, 'Committed a deletion again that a recovery had lost');
+        }
+        this.#refresh();
+      } catch (error) {
+        log.debug(
+          { err: errorText(error) },
+          'Failed to commit the deletions that a recovery has lost; retrying',
+        );
+        await pause(clock, pollMs, signal);
+      }
+    }
+    this.#isCommittingLost = false;
+    if (!signal.aborted) onChange();
   }
 
   start(): void {
+    void this.#remembered.load().then(() => this.#stopped.signal.aborted || this.#parts.onChange());
     this.#unsubscribe = this.#parts.cluster.subscribe({
       onFrozen: () => this.#learn(),
       onEntries: (space) => {
@@ -68,6 +162,7 @@ export class DeletionLog {
   }
 
   stop(): void {
+    this.#stopped.abort();
     this.#unsubscribe?.();
     this.#poll?.cancel();
   }
@@ -77,13 +172,17 @@ export class DeletionLog {
    * that they also exceed those of a former Raft group on nodes that are down. Rejects with CodedError.
    */
   async commit(deletion: Deletion, above: number, expiresAtMs: number): Promise<number> {
-    const { cluster, clock, random } = this.#parts;
-    const id = random.below(2 ** 47);
-    const payload = encoder.encode(JSON.stringify({ version: formatVersion, id, deletion }));
+    const id = this.#parts.random.below(2 ** 47);
+    const payload = encode(id, deletion);
     this.#assertRoom(payload.length);
+    return this.#propose(payload, id, above, expiresAtMs);
+  }
+
+  async #propose(payload: Uint8Array, id: number, above: number, expiresAtMs: number): Promise<number> {
+    const { cluster, clock } = this.#parts;
     for (const endMs = clock.monotonicMs() + commitDeadlineMs; clock.monotonicMs() < endMs; ) {
-      const first = Math.min(generationOf(cluster.term()), generations.max) * generations.numbers;
-      const number = Math.max(above + 1, this.list.last + 1, first + Math.ceil(clock.nowMs()));
+      const last = Math.max(above, this.list.last, lastDeletionNumber(cluster.keyed('deletion')));
+      const number = Math.max(last + 1, this.#generation * deletionsPerGeneration + Math.ceil(clock.nowMs()));
       const key = deletionKey(number);
       await cluster.propose({ kind: 'recordDeletion', entry: { key, payload, expiresAtMs } });
       const stored = cluster.keyed('deletion').get(key);
@@ -110,7 +209,7 @@ export class DeletionLog {
     this.#poll = clock.after(pollMs, () => this.#learn());
     const known = this.list;
     const take = ({ last, entries }: DeletionList): void => {
-      if (!cluster.isFrozen || last <= this.list.last) return;
+      if (!cluster.isFrozen || last <= this.list.last || this.#lost.length > 0) return;
       this.#learned = { last, entries: [...known.entries, ...entries] };
       onChange();
     };
@@ -124,5 +223,8 @@ export class DeletionLog {
   }
 }
 
-const decode = (payload: Uint8Array): { readonly id: number; readonly deletion: Deletion } =>
+const encode = (id: number, deletion: CommittedDeletion['deletion']): Uint8Array =>
+  encoder.encode(JSON.stringify({ version: formatVersion, id, deletion }));
+
+const decode = (payload: Uint8Array): Pick<CommittedDeletion, 'id' | 'deletion'> =>
   JSON.parse(decoder.decode(payload));

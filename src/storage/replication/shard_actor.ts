@@ -223,7 +223,10 @@ class ShardActor implements Behavior<ReplicaMessage>, RunningReplica {
       case 'checkpoint':
         return Promise.resolve(this.#store.syncTarget.checkpoint(change.sequence, change.stamp));
       case 'addBlock':
-        return this.#addBlock({ lastDeletion: this.#lastDeletion, ...change.copy });
+        return this.#addBlock({ lastDeletion: this.#lastDeletion, ...change.copy }).catch((error) => {
+          this.#syncAgain();
+          throw error;
+        });
       case 'shareBlock':
         return this.#passOn(change.copy);
       case 'saveNotes':
@@ -390,6 +393,15 @@ class ShardActor implements Behavior<ReplicaMessage>, RunningReplica {
     await this.#store.barrier();
   }
 
+  /** Followers may have taken a block that this replica has not stored. The probe of a new stream makes them hand it off. */
+  #syncAgain(): void {
+    for (const follower of this.state.followers?.values() ?? []) {
+      const { progress } = follower;
+      if (progress.name === 'idle') continue;
+      this.#later(Promise.resolve({ type: 'failed', follower, stream: progress.stream }));
+    }
+  }
+
   async #passOnAhead(copy: BlockCopy): Promise<void> {
     this.#hasBlock = await this.#passOn(copy);
   }
@@ -414,7 +426,10 @@ class ShardActor implements Behavior<ReplicaMessage>, RunningReplica {
           `${follower.node} did not accept a block: ${delivery}`,
         );
     };
-    await Promise.all(Array.from(this.state.followers?.values() ?? [], pass));
+    const passed = Array.from(this.state.followers?.values() ?? [], pass);
+    // No follower may still be receiving the block when the failure is handled.
+    await Promise.allSettled(passed);
+    await Promise.all(passed);
     return streams;
   }
 }

@@ -5,7 +5,14 @@ export { diskReserveBytes, fullOwners } from './disk_reserve.ts';
 export { actorErrorCodes, missedDeletionError, noTableError, notOwnerError } from './errors.ts';
 export { HostedShards, type ReadableShards } from './hosted_shards.ts';
 export { KeyPlacement } from './key_placement.ts';
-export { type Deletion, type DeletionList, rangesOf } from './known_deletions.ts';
+export {
+  type Deletion,
+  type DeletionList,
+  deletionsPerGeneration,
+  generationOfDeletion,
+  type NumberedDeletion,
+  rangesOf,
+} from './known_deletions.ts';
 export type {
   BucketState,
   ClusterState,

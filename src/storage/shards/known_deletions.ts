@@ -9,10 +9,21 @@ export interface Deletion {
   readonly toMs: number;
 }
 
+export interface NumberedDeletion extends Deletion {
+  readonly number: number;
+  /** Its numbers in former Raft groups, if a recovery had lost it. */
+  readonly formerNumbers?: readonly number[];
+}
+
+/** More than any time in milliseconds. */
+export const deletionsPerGeneration: number = 2 ** 43;
+
+export const generationOfDeletion = (number: number): number => Math.floor(number / deletionsPerGeneration);
+
 /** The deletions that have not expired, by ascending number. `last` is the highest number that was ever given. */
 export interface DeletionList {
   readonly last: number;
-  readonly entries: readonly (Deletion & { readonly number: number })[];
+  readonly entries: readonly NumberedDeletion[];
 }
 
 /** Throws QueryError or BlockError if a selector is invalid. */
@@ -35,8 +46,13 @@ export class KnownDeletions {
     this.#entries = entries;
   }
 
+  /** Without those that data of this number has seen in a former Raft group. */
   entriesAfter(lastDeletion: number): DeletionList['entries'] {
-    return this.#entries.slice(this.#entries.findLastIndex(({ number }) => number <= lastDeletion) + 1);
+    const isApplied = (former: number): boolean =>
+      former <= lastDeletion && generationOfDeletion(former) === generationOfDeletion(lastDeletion);
+    return this.#entries
+      .slice(this.#entries.findLastIndex(({ number }) => number <= lastDeletion) + 1)
+      .filter(({ formerNumbers }) => formerNumbers?.some(isApplied) !== true);
   }
 
   /** What the deletions after that number remove. */

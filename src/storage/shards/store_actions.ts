@@ -54,8 +54,8 @@ async function deleteHere(hosted: HostedShards, deletion: Deletion): Promise<voi
 }
 
 /**
- * Damage may have undone a deletion, and the handoff would spread the deleted samples to the intact replicas. Only for
- * shards that another replica has in full: it restores what was written to a deleted range afterwards.
+ * Damage may have undone a deletion that has no second copy, and the handoff would spread the deleted samples to the intact
+ * replicas. Only for shards that another replica has in full: it restores what was written to a deleted range afterwards.
  */
 export async function repeatDeletions(
   hosted: HostedShards,
@@ -70,8 +70,12 @@ export async function repeatDeletions(
         losses.some(({ state }) => state === 'detected') &&
         findings.some(({ kind }) => kind !== 'block' && kind !== 'tail'),
     );
-    const deletions = [...unnumbered.flatMap(rangesOf), ...(mayBeUndone ? view.deletions.after(0) : [])];
     for (const store of own.flatMap((shard) => (shards.has(shard) && hosted.store(shard)) || [])) {
+      const copied = await store.scan.lastCopiedDeletion();
+      const deletions = [
+        ...(copied === undefined ? unnumbered.flatMap(rangesOf) : []),
+        ...(mayBeUndone ? view.deletions.after(copied ?? 0) : []),
+      ];
       for (const { matchers, fromMs, toMs } of deletions) {
         // The repair must not wait for the bucket.
         const found = await store

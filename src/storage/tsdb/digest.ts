@@ -3,23 +3,33 @@
  * order of the samples or on how they are stored, and the digests of disjoint sets add up.
  */
 import type { ByteReader, ByteWriter } from '../../lib/base/index.ts';
-import { type Labels, lowerBound, Summary, summaryAt } from '../../lib/model/index.ts';
+import {
+  type FloatHistogram,
+  hashHistogram,
+  type Labels,
+  lowerBound,
+  Summary,
+  summaryAt,
+} from '../../lib/model/index.ts';
 
 export interface Digest {
   readonly samples: number;
   /** Sums of two hashes of each sample, modulo 2^32. */
   readonly low: number;
   readonly high: number;
+  /** The sum of a hash of each native histogram. Undefined if any part of the digest is from release 0.4.0 or earlier. */
+  readonly histograms: number | undefined;
 }
 
 /** By slice of time or by group of series. There is no entry without samples. */
 export type Digests = Map<number, Digest>;
 
-/** The first `count` samples of a series. Of native histograms only the timestamps are hashed, and of summaries the counts and spans. */
+/** The first `count` samples of a series. Of summaries only the counts and spans are hashed. */
 interface Samples {
   readonly labels: Labels;
   readonly times: Float64Array;
   readonly values: Float64Array;
+  readonly histograms?: readonly (FloatHistogram | null)[] | undefined;
   readonly summaries?: Float64Array | undefined;
   readonly count: number;
 }
@@ -27,17 +37,33 @@ interface Samples {
 /** Blocks store a digest for each slice of this length, so it is part of their format. */
 export const digestSliceMs: number = 15 * 60_000;
 
-export const emptyDigest: Digest = { samples: 0, low: 0, high: 0 };
+export const emptyDigest: Digest = { samples: 0, low: 0, high: 0, histograms: 0 };
 
 export const sliceAt = (timeMs: number): number => Math.floor(timeMs / digestSliceMs);
 
 export function addDigests(a: Digest, b: Digest): Digest {
-  return { samples: a.samples + b.samples, low: (a.low + b.low) >>> 0, high: (a.high + b.high) >>> 0 };
+  return {
+    samples: a.samples + b.samples,
+    low: (a.low + b.low) >>> 0,
+    high: (a.high + b.high) >>> 0,
+    histograms:
+      a.histograms === undefined || b.histograms === undefined
+        ? undefined
+        : (a.histograms + b.histograms) >>> 0,
+  };
 }
 
 export function isSameDigest(a: Digest = emptyDigest, b: Digest = emptyDigest): boolean {
-  return a.samples === b.samples && a.low === b.low && a.high === b.high;
+  return a.samples === b.samples && a.low === b.low && a.high === b.high && histogramDifference(a, b) === 0;
 }
+
+/** 0 unless both digests cover the contents of histograms. */
+export function histogramDifference(a: Digest, b: Digest): number {
+  return a.histograms === undefined || b.histograms === undefined ? 0 : (a.histograms - b.histograms) | 0;
+}
+
+export const coverHistograms = (digests: Digests): boolean =>
+  [...digests.values()].every(({ histograms }) => histograms !== undefined);
 
 /** Adds the samples to the digests of their slices, or of longer ranges, each under the number of its first slice. */
 export function addBySlice(digests: Digests, series: Samples, unitMs: number = digestSliceMs): void {
@@ -58,6 +84,7 @@ export function addSamples(digests: Digests, key: number, series: Samples, from:
   const words = new Int32Array(values.buffer, values.byteOffset, to * 2);
   let low = 0;
   let high = 0;
+  let histograms = 0;
   for (let i = from; i < to; i++) {
     const timeMs = times[i] as number;
     const summarized =
@@ -70,8 +97,14 @@ export function addSamples(digests: Digests, key: number, series: Samples, from:
     const second = words[i * 2 + 1] as number;
     low = (low + hash(labelsLow, time, first, second)) | 0;
     high = (high + hash(labelsHigh, second, time, first)) | 0;
+    const histogram = series.histograms?.[i];
+    if (histogram)
+      histograms = (histograms + hash(labelsLow, labelsHigh, time, hashHistogram(histogram))) | 0;
   }
-  digests.set(key, addDigests(digests.get(key) ?? emptyDigest, { samples: to - from, low, high }));
+  digests.set(
+    key,
+    addDigests(digests.get(key) ?? emptyDigest, { samples: to - from, low, high, histograms }),
+  );
 }
 
 /** MurmurHash3's mixing and finalization. */
@@ -89,16 +122,19 @@ function mix(state: number, word: number): number {
   return (Math.imul((next << 13) | (next >>> 19), 5) + 0xe6546b64) | 0;
 }
 
+/** Must come last in its message: earlier releases ignore the sums of histograms, and write none. */
 export function writeDigests(writer: ByteWriter, digests: Digests): void {
+  const entries = [...digests].sort(([a], [b]) => a - b);
   writer.varint(digests.size);
   let previous = 0;
-  for (const [key, { samples, low, high }] of [...digests].sort(([a], [b]) => a - b)) {
+  for (const [key, { samples, low, high }] of entries) {
     writer.varint(key - previous);
     writer.varint(samples);
     writer.u32(low);
     writer.u32(high);
     previous = key;
   }
+  for (const [, { histograms }] of entries) writer.varint(histograms === undefined ? 0 : histograms + 1);
 }
 
 /** Throws ByteFormatError. */
@@ -106,7 +142,17 @@ export function readDigests(reader: ByteReader): Digests {
   const digests: Digests = new Map();
   for (let left = reader.varint(), key = 0; left > 0; left--) {
     key += reader.varint();
-    digests.set(key, { samples: reader.varint(), low: reader.u32(), high: reader.u32() });
+    digests.set(key, {
+      samples: reader.varint(),
+      low: reader.u32(),
+      high: reader.u32(),
+      histograms: undefined,
+    });
+  }
+  if (reader.remaining === 0) return digests;
+  for (const [key, digest] of digests) {
+    const sum = reader.varint();
+    if (sum > 0) digests.set(key, { ...digest, histograms: sum - 1 });
   }
   return digests;
 }

@@ -29,6 +29,7 @@ export {
   type Digests,
   digestSliceMs,
   emptyDigest,
+  histogramDifference,
   isSameDigest,
   readDigests,
   sliceAt,

@@ -56,7 +56,9 @@ export class BucketScene {
   }
 
   deleteHalf(): Promise<void> {
-    return this.node.use(({ admin }) => admin.deleteSeries(['{id=~"s[0-3]"}'], 0, Infinity));
+    return this.node.use(
+      async ({ admin }) => void (await admin.deleteSeries(['{id=~"s[0-3]"}'], 0, Infinity)),
+    );
   }
 
   get running(): VirtualNode[] {

@@ -3,11 +3,12 @@
 import type { ClusterStorage, Note } from '../../../src/cluster/storage/level_storage.ts';
 import { delay } from '../../../src/lib/base/index.ts';
 import type { FileTree } from '../../../src/lib/disk/index.ts';
+import { KeyKind } from '../../../src/storage/tsdb/block/keys.ts';
 import type { Loss, OpenEngine, StoreEngine } from '../../../src/storage/tsdb/index.ts';
 import { MemoryDisk } from '../../../src/storage/tsdb/testing/memory_engine.ts';
 import { interceptedFiles, MemoryFileTree } from '../../../src/storage/tsdb/testing/memory_file_tree.ts';
 import { MemoryStoreFiles } from '../../../src/storage/tsdb/testing/memory_store_files.ts';
-import { parseRecordKey } from '../../../src/storage/tsdb/wal/keys.ts';
+import { lastDeletionKey, parseRecordKey } from '../../../src/storage/tsdb/wal/keys.ts';
 import { SimDisk } from '../sim_disk.ts';
 import { never, type VirtualProcess, type World } from './world.ts';
 
@@ -17,6 +18,7 @@ export class VirtualDisk {
   readonly #files = new Map<string, MemoryStoreFiles>();
   readonly bucketFiles: MemoryFileTree = new MemoryFileTree();
   #control = new SimDisk(false);
+  #controlFiles = new MemoryFileTree();
   readonly #notes = new Set<Note>();
   /** Until then, on the monotonic clock, no write to a store ends. */
   stalledUntilMs = 0;
@@ -35,6 +37,8 @@ export class VirtualDisk {
     for (const name of this.bucketFiles.names)
       copy.bucketFiles.set(name, this.bucketFiles.contents(name).slice());
     copy.#control = this.#control.copy();
+    for (const name of this.#controlFiles.names)
+      copy.#controlFiles.set(name, this.#controlFiles.contents(name).slice());
     for (const note of this.#notes) copy.#notes.add(note);
     return copy;
   }
@@ -83,6 +87,18 @@ export class VirtualDisk {
     }
   }
 
+  /** As `loseTableBlock`, for the tombstones and the number of the last deletion of every shard. */
+  loseDeletions(): void {
+    for (const [path, store] of this.#stores) {
+      const isLost = (key: Buffer): boolean =>
+        key[2] === KeyKind.Tombstone || key.equals(lastDeletionKey(key.readUInt16BE()));
+      const keys = store.keys.filter((key) => !key.startsWith('ffff') && isLost(Buffer.from(key, 'hex')));
+      for (const key of keys) store.delete(key);
+      store.sync();
+      this.filesOf(path).lostKeys = keys;
+    }
+  }
+
   /** In a value or a block file, where only its own checksum shows it. */
   flipBit(): void {
     for (const store of this.#stores.values()) {
@@ -100,6 +116,7 @@ export class VirtualDisk {
   damageRaftLog(): void {
     const groupId = this.#control.bootstrap?.group?.groupId ?? '';
     this.#control = new SimDisk(false);
+    this.#controlFiles = new MemoryFileTree();
     this.#control.saveBootstrap({ selfId: '', group: { groupId, voters: [] }, promise: undefined });
     this.#notes.add('lostPower').add('unlistedData');
   }
@@ -119,6 +136,10 @@ export class VirtualDisk {
     return interceptedFiles(this.bucketFiles, () =>
       this.#write(process, () => undefined, this.stalledUntilMs),
     );
+  }
+
+  controlFilesOf(process: VirtualProcess): FileTree {
+    return interceptedFiles(this.#controlFiles, async () => (process.hasEnded ? never() : undefined));
   }
 
   /** The engine for a process' stores. Operations of a process that has ended are not executed. */

@@ -13,6 +13,7 @@ const exercised = [
   'exact totals',
   'imports',
   'deletions acknowledged',
+  'deletions of scrapes',
   'spread jobs',
   'policies lifted',
   'restores',

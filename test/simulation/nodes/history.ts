@@ -5,21 +5,22 @@
  * - after each round every node gives such a result, and every replica agrees with the model;
  * - soon after the last round the replicas are equal, also in what was never acknowledged;
  * - an outage moves about as many bytes as were missed;
- * - every scrape that a surviving node completed is stored;
+ * - every scrape that a surviving node completed is stored, unless it is deleted, and no deleted one returns;
  * - targets have one scraper while nodes reach each other, keep their offsets, get no stale markers, and miss little.
  */
 
 import { errorText, seededRandom, shuffle } from '../../../src/lib/base/index.ts';
 import { pick } from '../../../src/lib/base/testing/pick.ts';
 import type { Labels } from '../../../src/lib/model/index.ts';
+import type { Series } from '../../replication/client.ts';
 import { longestGap } from '../../replication/target_watch.ts';
 import { type ClusterShape, VirtualCluster } from './cluster.ts';
-import { diskFaults, scrub } from './disk_faults.ts';
+import { diskFaults } from './disk_faults.ts';
 import { clockFaults, hurt, type Injury, losses, moves, passingInjuries } from './injuries.ts';
 import { addBallast, watchMovedBytes } from './moved_bytes.ts';
 import type { VirtualNode } from './node.ts';
 import { type ServedScrape, scrapeIntervalMs } from './targets.ts';
-import { Clients, spreadJob } from './workload/clients.ts';
+import { Clients } from './workload/clients.ts';
 import { configOf, drawFeatures, type Feature } from './workload/features.ts';
 import { Operator } from './workload/operator.ts';
 import { startPair } from './workload/pairs.ts';
@@ -166,12 +167,6 @@ class History {
     const cluster = this.#cluster;
     // Each replica downsamples by its own timer.
     const isRaw = (labels: Labels): boolean => !labels.get('id').startsWith('coarse');
-    if (this.#clients.has('spreading')) {
-      await cluster.converged(agreeMs, (labels) => labels.get('job') !== spreadJob);
-      // A failed write of old samples may have been repeated in another shard. Only the scrub compares what it left behind.
-      if ((await cluster.differingShard(cluster.world.clock.nowMs(), isRaw)) === undefined) return;
-      for (const node of cluster.withData) await scrub(cluster, node);
-    }
     await cluster.converged(agreeMs, isRaw);
   }
 
@@ -179,11 +174,15 @@ class History {
     nodes: readonly VirtualNode[],
     kinds: readonly (typeof queryKinds)[number][],
   ): Promise<void> {
-    for (const node of nodes)
+    for (const node of nodes) {
+      await this.#cluster.until(`complete scrapes at ${node.id}`, () =>
+        this.#operator.checkDeletedScrapes(node),
+      );
       for (const kind of kinds)
         await this.#cluster.until(`a complete result at ${node.id}`, () =>
           checkQuery(this.#clients, node, kind),
         );
+    }
   }
 
   async #round(injuries: readonly Injury[]): Promise<void> {
@@ -236,10 +235,21 @@ class History {
       const nowMs = cluster.world.clock.nowMs();
       const series = await cluster.withData[0]?.query(`up[${nowMs - sinceMs + scrapeIntervalMs}ms]`, nowMs);
       if (series?.length !== cluster.targets.count) return false;
-      const { ms, text } = longestGap(series);
+      const { ms, text } = longestGap(series.map((one) => this.#withDeleted(one, nowMs)));
       if (ms > 3 * scrapeIntervalMs) cluster.fault(`no scrape for ${ms} ms: ${text}`);
       return true;
     });
+  }
+
+  /** Puts the target's scrapes up to that time back into its series, where a deletion may have removed them. */
+  #withDeleted({ metric, values }: Series, toMs: number): Series {
+    const { targets } = this.#cluster;
+    const fromMs = (values[0]?.[0] ?? 0) * 1000;
+    const deleted = targets.served
+      .filter((one) => `${one.instance}:80` === metric['instance'] && targets.mayBeDeleted(one))
+      .filter(({ startMs }) => startMs >= fromMs && startMs <= toMs)
+      .map(({ startMs }): Series['values'][number] => [startMs / 1000, '1']);
+    return { metric, values: [...values, ...deleted].sort(([a], [b]) => a - b) };
   }
 
   async #checkStored(sinceMs: number): Promise<void> {
@@ -249,7 +259,9 @@ class History {
       const series = await withData[0]?.query('scraped[1d]', world.clock.nowMs());
       const isOwed = ({ by, startMs }: ServedScrape): boolean =>
         !by.process.hasEnded && startMs >= sinceMs && startMs <= untilMs;
-      const [lost] = targets.unstored(series ?? []).filter(isOwed);
+      const [lost] = targets
+        .unstored(series ?? [])
+        .filter((one) => isOwed(one) && !targets.mayBeDeleted(one));
       if (series !== undefined && lost !== undefined && world.clock.nowMs() > untilMs + agreeMs)
         this.#cluster.fault(
           `the scrape of ${lost.instance} by ${lost.by.id}, ${lost.startMs - sinceMs} ms into the round, is lost`,

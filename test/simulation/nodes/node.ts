@@ -186,6 +186,7 @@ export class VirtualNode {
       ...context,
       cluster,
       moves: { take },
+      files: this.disk.controlFilesOf(clock),
       externalUrl: `http://${this.id}:9090`,
       notify: async (request, signal) => {
         await delay(clock, world.between(1, 20));

@@ -3,7 +3,7 @@
 import type { HttpClient } from '../../../src/collect/scrape/index.ts';
 import { scrapeConfig, targetAt } from '../../../src/collect/scrape/testing/fixtures.ts';
 import { delay } from '../../../src/lib/base/index.ts';
-import { isStaleNaN, placementShard, type SeriesColumns } from '../../../src/lib/model/index.ts';
+import { isStaleNaN, Labels, placementShard, type SeriesColumns } from '../../../src/lib/model/index.ts';
 import type { Series } from '../../replication/client.ts';
 import type { Host } from './network.ts';
 
@@ -16,6 +16,19 @@ export interface ServedScrape {
   readonly by: Host;
   readonly startMs: number;
 }
+
+/** A request to delete the samples of some targets. */
+interface ScrapeDeletion {
+  readonly instances: readonly string[];
+  readonly fromMs: number;
+  /** No later than the end of the request. */
+  toMs: number;
+}
+
+/** The label by which `scraped` is spread. */
+export const partLabel = 'part';
+/** How far a timestamp may be from the start of its scrape. */
+const offsetsMs = [-2, -1, 0, 1, 2];
 
 interface Seen {
   /** Of the first scrape: all others come whole intervals later. */
@@ -41,7 +54,10 @@ export class VirtualTargets {
   /** The expositions of targets that a test has configured itself. Their schedule is not checked. */
   expose: ((url: URL, headers: Readonly<Record<string, string>>) => string) | undefined;
   readonly served: ServedScrape[] = [];
+  readonly deletions: ScrapeDeletion[] = [];
   readonly intervalMs: number;
+  /** By host name, the labels of `scraped` in the exposition. */
+  readonly #labels = new Map<string, string>();
   readonly #deps: Deps;
   readonly #seen = new Map<string, Seen>();
 
@@ -51,14 +67,37 @@ export class VirtualTargets {
     this.#deps = deps;
   }
 
-  get #addresses(): readonly string[] {
+  get addresses(): readonly string[] {
     return Array.from({ length: this.count }, (_, i) => `target-${i}:80`);
   }
 
   /** Whether the series of any target lie in that shard, of so many. */
   lieIn(shard: number, shards: number): boolean {
-    return this.#addresses.some(
+    return this.addresses.some(
       (address) => placementShard(targetAt(address, config).publicLabels, shards) === shard,
+    );
+  }
+
+  /** Gives each `scraped` series a label that places it apart from its target, but not in the `avoided` shard. */
+  addParts(shards: number, avoided: number | undefined): void {
+    for (const instance of this.addresses) {
+      const shardOf = (part: number, rule: string[]): number =>
+        placementShard(
+          Labels.fromRecord({ job: config.jobName, instance, [partLabel]: `${part}` }),
+          shards,
+          rule,
+        );
+      let part = 0;
+      while ([shardOf(part, []), avoided].includes(shardOf(part, [partLabel]))) part++;
+      this.#labels.set(instance.replace(':80', ''), `{${partLabel}="${part}"}`);
+    }
+  }
+
+  mayBeDeleted({ instance, startMs }: ServedScrape): boolean {
+    return this.deletions.some(
+      ({ instances, fromMs, toMs }) =>
+        instances.includes(`${instance}:80`) &&
+        offsetsMs.some((ms) => startMs + ms >= fromMs && startMs + ms <= toMs),
     );
   }
 
@@ -68,7 +107,7 @@ export class VirtualTargets {
     const interval = `${this.intervalMs}ms`;
     return {
       global: { scrape_interval: interval, evaluation_interval: interval },
-      scrape_configs: [{ job_name: config.jobName, static_configs: [{ targets: this.#addresses }] }],
+      scrape_configs: [{ job_name: config.jobName, static_configs: [{ targets: this.addresses }] }],
     };
   }
 
@@ -79,10 +118,14 @@ export class VirtualTargets {
         const startMs = process.trueMs();
         if (this.expose === undefined) this.#scraped(url, id, startMs);
         await delay(process, this.responseMs);
-        this.served.push({ instance: new URL(url).hostname, by, startMs });
+        const instance = new URL(url).hostname;
+        this.served.push({ instance, by, startMs });
         return {
           contentType: 'text/plain; version=0.0.4',
-          body: Buffer.from(this.expose?.(new URL(url), headers) ?? `scraped ${process.trueMs()}\n`),
+          body: Buffer.from(
+            this.expose?.(new URL(url), headers) ??
+              `scraped${this.#labels.get(instance) ?? ''} ${process.trueMs()}\n`,
+          ),
         };
       },
       close: async () => undefined,
@@ -125,7 +168,7 @@ export class VirtualTargets {
       ),
     );
     const isStored = ({ instance, startMs }: ServedScrape): boolean =>
-      [-2, -1, 0, 1, 2].some((offMs) => samples.has(`${instance}:80 ${Math.round(startMs) + offMs}`));
+      offsetsMs.some((offMs) => samples.has(`${instance}:80 ${Math.round(startMs) + offMs}`));
     return this.served.filter((scrape) => !isStored(scrape));
   }
 

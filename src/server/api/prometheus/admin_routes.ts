@@ -41,7 +41,9 @@ export function registerAdminRoutes(
     const fromMs = params.timeMs('start', minTimeMs);
     const toMs = params.timeMs('end', maxTimeMs);
     try {
-      await backend.admin.deleteSeries(selectors, fromMs, toMs);
+      const warning = await backend.admin.deleteSeries(selectors, fromMs, toMs);
+      // A 204 has no body.
+      if (warning !== undefined) reply.header('warning', `299 - ${JSON.stringify(warning)}`);
     } catch (error) {
       throw errorTypeOf(error) === 'bad_data' ? badParam('match[]', errorText(error)) : error;
     }

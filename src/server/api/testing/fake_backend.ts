@@ -101,6 +101,7 @@ function fakeBackend(overrides: Partial<PrometheusBackend> = {}): Fake {
       deleteSeries: async (selectors, fromMs, toMs) => {
         calls.push({ method: 'deleteSeries', args: [selectors, fromMs, toMs] });
         for (const selector of selectors) checkText(selector);
+        return undefined;
       },
       cleanTombstones: async () => {},
       snapshot: async () => 'snap',

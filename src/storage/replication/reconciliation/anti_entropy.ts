@@ -1,6 +1,6 @@
 /**
  * Starts this worker's reconciliations and responds to those of other nodes. They audit the sync: an owner reconciles each quarter
- * of an hour, and the scrub the whole retention.
+ * of an hour, and the scrub the whole retention. Each replica also reconciles the downsampled days at the ends of a deletion.
  */
 
 import {
@@ -21,6 +21,7 @@ import {
 } from '../../shards/index.ts';
 import { digestSliceMs, formatRange, sliceAt, type TimeRange } from '../../tsdb/index.ts';
 import { type CrashDeps, type CrashRange, CrashRanges } from '../compat/crash_ranges_0_4.ts';
+import { DeletionEnds } from './deletion_ends.ts';
 import { compareKind, decodeRequest, RemoteReplica, Responder } from './protocol.ts';
 import { Reconciliation, type ReconciliationDeps } from './reconciliation.ts';
 import { LocalReplica } from './replica.ts';
@@ -31,7 +32,7 @@ const settleMs = 5 * 60_000;
 const lookBackMs = 2 * 3_600_000;
 /** Spreads the quarter-hourly work of many shards. */
 const periodicPerTickMax = 2;
-const retryMs = { crash: 0, periodic: 30_000 } as const;
+const retryMs = { crash: 0, periodic: 30_000, deletion: 10_000 } as const;
 /** What still differs after this many attempts is left to the next trigger. */
 const attemptsMax = 20;
 const jobsPerShardMax = 8;
@@ -62,6 +63,7 @@ export class AntiEntropy {
   readonly #stopped = new AbortController();
   readonly #jobs = new Set<Job>();
   readonly #crashes: CrashRanges;
+  readonly #deletionEnds: DeletionEnds;
   /** The number of splits that the shards of the jobs reflect. */
   #splits: number;
   /** By owned shard, where the next quarter-hourly range begins. */
@@ -73,6 +75,7 @@ export class AntiEntropy {
     this.#splits = deps.hosted.splits.length;
     this.#responder = new Responder(deps.clock);
     this.#crashes = new CrashRanges(deps);
+    this.#deletionEnds = new DeletionEnds(deps);
     const counter = (name: string, help: string): Counter =>
       new Counter({ name, help, registers: [deps.registry] });
     this.#metrics = {
@@ -112,17 +115,17 @@ export class AntiEntropy {
     return request.method === 'series' ? compressSamples(response) : response;
   }
 
-  /** The caller makes the attempts. Differences are expected after a crash; otherwise they are logged and counted. */
-  reconciliation(shard: number, range: TimeRange, isAfterCrash = false): Reconciliation {
+  /** The caller makes the attempts. Differences are expected after a crash or a deletion; otherwise they are logged and counted. */
+  reconciliation(shard: number, range: TimeRange, trigger: Job['trigger'] = 'periodic'): Reconciliation {
     const { compared, differences, merged } = this.#metrics;
     return new Reconciliation(shard, range, {
       ...this.#deps,
-      router: isAfterCrash ? this.#crashes.resendingRouter : this.#deps.router,
+      router: trigger === 'crash' ? this.#crashes.resendingRouter : this.#deps.router,
       replicaOn: (node) => this.#replicaOn(node, shard),
       onCompared: () => compared.inc(),
       onMerged: (samples) => merged.inc(samples),
       onConfirmed: (node, differing) => {
-        if (isAfterCrash) return;
+        if (trigger !== 'periodic') return;
         differences.inc();
         const fields = { shard, node, span: formatRange([differing]) };
         this.#deps.log.error(fields, 'Anti-entropy found a replica that differs from its owner');
@@ -142,9 +145,12 @@ export class AntiEntropy {
     this.#followSplits();
     for (const { shard, range, independent } of this.#crashes.take())
       this.#add('crash', shard, range, independent);
+    for (const range of this.#deletionEnds.take())
+      for (const shard of this.#deps.hosted.hosted) this.#addDeletion(shard, range);
     this.#addPeriodic();
     for (const job of [
       ...(due.get('crash') ?? []),
+      ...(due.get('deletion')?.slice(0, periodicPerTickMax) ?? []),
       ...(due.get('periodic')?.slice(0, periodicPerTickMax) ?? []),
     ])
       if (!this.#stopped.signal.aborted) await this.#attempt(job);
@@ -155,13 +161,16 @@ export class AntiEntropy {
     const { shard } = job.reconciliation;
     const entry = view.table.shards[shard];
     const isWanted =
-      job.trigger === 'crash' ? entry !== undefined && isListed(entry, view.self) : view.owns(shard);
+      job.trigger === 'periodic' ? view.owns(shard) : entry !== undefined && isListed(entry, view.self);
     const failed = (error: unknown): void =>
       log.debug({ shard, err: errorText(error) }, 'Failed to reconcile the replicas of a shard; retrying');
     const result = isWanted ? await this.#reconcile(job, entry?.inSync ?? []).catch(failed) : 'equal';
     if (result !== 'blocked') job.attempts++;
     job.dueMs = clock.monotonicMs() + retryMs[job.trigger];
     if (result === 'equal' || result === 'partial' || job.attempts >= attemptsMax) this.#jobs.delete(job);
+    // The other replica is about to reach the same stage of the policy.
+    if (result === 'partial' && job.trigger === 'deletion' && job.attempts < attemptsMax)
+      this.#jobs.add({ ...job, reconciliation: this.reconciliation(shard, job.range, job.trigger) });
   }
 
   async #reconcile(job: Job, inSync: readonly string[]): ReturnType<Reconciliation['attempt']> {
@@ -174,8 +183,19 @@ export class AntiEntropy {
       (job) => job.reconciliation.shard === shard && job.trigger === trigger,
     );
     if (same.length >= jobsPerShardMax) this.#jobs.delete(same[0] as Job);
-    const reconciliation = this.reconciliation(shard, range, trigger === 'crash');
+    const reconciliation = this.reconciliation(shard, range, trigger);
     this.#jobs.add({ trigger, shard, reconciliation, range, independent, attempts: 0, dueMs: 0 });
+  }
+
+  /** A shard has one such job, so that many deletions cost one comparison. */
+  #addDeletion(shard: number, range: TimeRange): void {
+    const earlier = [...this.#jobs].filter((job) => job.shard === shard && job.trigger === 'deletion');
+    const ranges = [range, ...earlier.map((job) => job.range)];
+    for (const job of earlier) this.#jobs.delete(job);
+    this.#add('deletion', shard, {
+      fromMs: Math.min(...ranges.map(({ fromMs }) => fromMs)),
+      toMs: Math.max(...ranges.map(({ toMs }) => toMs)),
+    });
   }
 
   /** What was still to be compared for a shard is compared for each of its halves. */

@@ -1,10 +1,17 @@
 /** Where two replicas differ: first by their digests, then sample by sample. */
-import { Summary, summaryAt, type WriteBatch, WriteBatchBuilder } from '../../../lib/model/index.ts';
+import {
+  hashHistogram,
+  Summary,
+  summaryAt,
+  type WriteBatch,
+  WriteBatchBuilder,
+} from '../../../lib/model/index.ts';
 import {
   compareMetricFirst,
   type Digests,
   digestSliceMs,
   emptyDigest,
+  histogramDifference,
   isSameDigest,
   rangeOfSlices,
   type StoredSeries,
@@ -43,7 +50,7 @@ export function differingRanges(
       continue;
     }
     const emptySide = a.samples === 0 ? 'ours' : b.samples === 0 ? 'theirs' : undefined;
-    let fingerprint = `${slice}:${a.samples - b.samples}/${(a.low - b.low) | 0} `;
+    let fingerprint = `${slice}:${a.samples - b.samples}/${(a.low - b.low) | 0}/${histogramDifference(a, b)} `;
     const isNear =
       Math.floor((last?.fromMs ?? -1) / lengthMsMax) === Math.floor((slice * digestSliceMs) / lengthMsMax);
     if (last !== undefined && isNear && last.emptySide === emptySide) {
@@ -130,13 +137,22 @@ function addDiffering(a: StoredSeries, b: StoredSeries, addSample: AddSample): v
     const bEpoch = b.epochs[j] ?? 0;
     if (aMs < bMs) add(a, i, aEpoch);
     else if (bMs < aMs) add(b, j, bEpoch);
-    else if (aWords[2 * i] !== bWords[2 * j] || aWords[2 * i + 1] !== bWords[2 * j + 1]) {
+    else if (
+      aWords[2 * i] !== bWords[2 * j] ||
+      aWords[2 * i + 1] !== bWords[2 * j + 1] ||
+      hashAt(a, i) !== hashAt(b, j)
+    ) {
       if (aEpoch >= bEpoch) add(a, i, aEpoch + 1);
       else add(b, j, bEpoch + 1);
     }
     if (aMs <= bMs) i++;
     if (bMs <= aMs) j++;
   }
+}
+
+function hashAt({ histograms }: StoredSeries, i: number): number | undefined {
+  const histogram = histograms?.[i];
+  return histogram ? hashHistogram(histogram) : undefined;
 }
 
 const wordsOf = ({ buffer, byteOffset, length }: Float64Array): Int32Array =>

@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { clusterVersions } from '../../../cluster/index.ts';
-import { Registry, seededRandom, silentLogger } from '../../../lib/base/index.ts';
+import { ByteReader, ByteWriter, Registry, seededRandom, silentLogger } from '../../../lib/base/index.ts';
 import { VirtualClock } from '../../../lib/base/testing/virtual_clock.ts';
 import {
+  FloatHistogram,
   type HistoryRules,
   Labels,
   Matcher,
@@ -12,19 +13,24 @@ import {
   WriteBatchBuilder,
 } from '../../../lib/model/index.ts';
 import { ClusterView } from '../../shards/index.ts';
+import { dropHistogramSums } from '../../tsdb/block/testing/digests_0_4.ts';
 import { offsetsOf } from '../../tsdb/block/testing/fixtures.ts';
 import {
   type BlockCopy,
+  type Digests,
   openStoreDirectory,
   ReplicaBatches,
+  readDigests,
   type ShardStore,
   type StoreDirectory,
+  writeDigests,
 } from '../../tsdb/index.ts';
 import { batchOf, printColumns, type Row, storeOptions } from '../../tsdb/testing/fixtures.ts';
 import { followRecords } from '../../tsdb/testing/following.ts';
 import { dayMs, importSeries, matching, sampledSeries } from '../../tsdb/testing/history_store.ts';
 import { MemoryDisk } from '../../tsdb/testing/memory_engine.ts';
 import { AntiEntropy } from './anti_entropy.ts';
+import { differingKeys } from './differences.ts';
 import { compareKind } from './protocol.ts';
 
 const [minuteMs, hourMs] = [60_000, 3_600_000];
@@ -267,6 +273,62 @@ test("of two values for one timestamp the higher epoch's wins on both, or else t
   }
 });
 
+function histogramAt(timeMs: number, buckets: readonly number[]): WriteBatch {
+  const builder = new WriteBatchBuilder();
+  const positive = {
+    positiveSpans: [{ offset: 0, length: buckets.length }],
+    positiveBuckets: Float64Array.from(buckets),
+  };
+  builder.addHistogram(
+    Labels.fromRecord({ __name__: 'h' }),
+    timeMs,
+    new FloatHistogram({ count: 3, sum: 4, ...positive }),
+  );
+  return builder.finish();
+}
+
+async function bucketsOn({ store }: Node): Promise<number[]> {
+  const [series] = await store.select([Matcher.create(MatchType.Equal, '__name__', 'h')], 0, Infinity);
+  return [...(series?.histograms?.at(-1)?.positiveBuckets ?? [])];
+}
+
+for (const place of ['the head', 'a block', 'a block of release 0.4.0'])
+  test(`histograms that differ only in their buckets are repaired in ${place}`, async () => {
+    const pair = await Pair.open();
+    const timeMs = place === 'the head' ? nowMs - 1 : beginMs - hourMs;
+    await pair.a.append(histogramAt(timeMs, [1, 2]));
+    await pair.b.append(histogramAt(timeMs, [2, 1]));
+    for (const node of place === 'the head' ? [] : [pair.a, pair.b]) {
+      await node.store.flushHead();
+      if (place !== 'a block') dropHistogramSums(node.disk);
+    }
+    assert.deepEqual(await pair.reconcile(), ['different', 'different', 'equal']);
+    assert.deepEqual([...(await bucketsOn(pair.a)), ...(await bucketsOn(pair.b))], [1, 2, 1, 2]);
+  });
+
+test('equal histograms are no difference, whatever their empty buckets and the release of their blocks', async () => {
+  const pair = await Pair.open();
+  await pair.a.append(histogramAt(nowMs - 1, [1, 2]));
+  await pair.b.append(histogramAt(nowMs - 1, [1, 2, 0]));
+  await pair.b.store.flushHead();
+  dropHistogramSums(pair.b.disk);
+  assert.deepEqual(await pair.reconcile(), ['equal']);
+  assert.ok(pair.b.pagesRead > 0);
+  await pair.b.store.maintain(nowMs);
+  pair.b.pagesRead = 0;
+  assert.deepEqual([await pair.reconcile(), pair.b.pagesRead], [['equal'], 0]);
+});
+
+test('digests without sums of histograms, as release 0.4.0 sends them, equal those with them', () => {
+  const ours: Digests = new Map([[7, { samples: 1, low: 2, high: 3, histograms: 4 }]]);
+  const writer = new ByteWriter();
+  writeDigests(writer, ours);
+  const sent = writer.finish();
+  assert.deepEqual([...sent], [1, 7, 1, 2, 0, 0, 0, 3, 0, 0, 0, 5]);
+  assert.deepEqual(readDigests(new ByteReader(sent)), ours);
+  assert.equal(differingKeys(ours, readDigests(new ByteReader(sent.subarray(0, -1)))).size, 0);
+});
+
 test('blocks that one side lacks are sent unchanged, and only the head as samples', async () => {
   for (const side of ['a', 'b']) {
     const pair = await Pair.open({ skips: (node) => node === side });
@@ -427,3 +489,39 @@ for (const allowsLongBlocks of [true, false])
     );
     assert.equal(samples, 40 * 288);
   });
+
+test('replicas that delete before and after downsampling agree within a minute, and report no difference', async () => {
+  const pair = await Pair.open();
+  const range = {
+    fromMs: historyFromMs + 2 * dayMs + 20 * minuteMs,
+    toMs: historyFromMs + 3 * dayMs + 20 * minuteMs,
+  };
+  const deletions = { last: 1, entries: [{ ...range, selectors: ['coarse'], number: 1 }] };
+  for (const { store } of [pair.a, pair.b]) await importSeries(store, [ofHistory('coarse')]);
+  await applyRules(pair, pair.a, historyRules);
+  for (const { view, store } of [pair.a, pair.b]) {
+    view.update({ ...view.state, deletions });
+    await store.applyDeletions(view.deletions.after(0), 1);
+  }
+  await pair.tick(5);
+  await applyRules(pair, pair.b, historyRules);
+  assert.ok(!(await pair.areEqual()));
+  await pair.tick(60);
+  assert.ok(await pair.areEqual());
+  assert.deepEqual(await pair.a.store.select([], range.fromMs, range.toMs), []);
+  assert.equal(await pair.a.counted('differences'), 0);
+});
+
+test('replicas that downsampled different histograms keep the same one', async () => {
+  const pair = await Pair.open();
+  for (const [sum, node] of [pair.a, pair.b].entries()) {
+    const histogram = new FloatHistogram({ count: 1, zeroCount: 1, sum });
+    const [fromMs, endMs] = [historyFromMs + minuteMs, historyFromMs + hourMs];
+    await importSeries(node.store, [
+      sampledSeries({ __name__: 'coarse' }, fromMs, endMs, 5 * minuteMs, () => histogram),
+    ]);
+    await applyRules(pair, node, historyRules);
+  }
+  const results = await pair.reconcile();
+  assert.deepEqual([results[0], results.at(-1)], ['different', 'equal']);
+});

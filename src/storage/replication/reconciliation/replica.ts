@@ -53,14 +53,10 @@ const comparableFromMs = (retainedFromMs: number): number =>
 
 async function digestsByGroup(all: AsyncIterable<StoredSeries>): Promise<Digests> {
   const digests: Digests = new Map();
-  for await (const { labels, timestamps: times, values, summaries } of all)
-    addSamples(
-      digests,
-      groupOf(labels),
-      { labels, times, values, summaries, count: times.length },
-      0,
-      times.length,
-    );
+  for await (const series of all) {
+    const [times, count] = [series.timestamps, series.timestamps.length];
+    addSamples(digests, groupOf(series.labels), { ...series, times, count }, 0, count);
+  }
   return digests;
 }
 

@@ -66,7 +66,9 @@ export class FollowerSync implements SyncRoute {
     const { stamps } = store.syncSource;
     const probe = (purpose: 'compare' | 'follow') => peer.probe({ shard: follower.shard, purpose, stamps });
     let result = await probe(position === undefined ? 'follow' : 'compare');
-    this.#isAdopted = position !== undefined && isUnstamped(result);
+    // An empty owner has nothing that could stand for the follower's data.
+    this.#isAdopted =
+      position !== undefined && isUnstamped(result) && store.syncTarget.ownStamp() !== undefined;
     if (this.#isAdopted) return { stamps: noStamps, sequence: position };
     if (!result.isAhead || isAwaited()) return result;
     // It must not take over remote write's position while it has samples that the position does not cover.

@@ -4,7 +4,7 @@
  */
 
 import type { Pace } from '../../../lib/base/index.ts';
-import { addBySlice, type Digests, digestSliceMs } from '../digest.ts';
+import { addBySlice, coverHistograms, type Digests, digestSliceMs } from '../digest.ts';
 import type { KeyOperation, StoreEngine } from '../engine.ts';
 import type { Block } from './block.ts';
 import { compactedBlockRangeMs, isLong } from './limits.ts';
@@ -28,7 +28,8 @@ export class BlockDigests {
   /** By `digestUnitMs`, including samples that a tombstone hides. The caller holds the block. Throws BlockError. */
   async of(block: Block, pace: Pace): Promise<Digests> {
     const stored = this.#unstored.has(block) ? undefined : await this.stored(block);
-    if (stored !== undefined) return stored;
+    // All replicas read the same object of the bucket, so its histograms are not worth a download.
+    if (stored !== undefined && (block.inBucket !== undefined || coverHistograms(stored))) return stored;
     const computed = this.#unstored.get(block) ?? this.#compute(block, pace);
     this.#unstored.set(block, computed);
     computed.catch(() => this.#unstored.delete(block));

@@ -64,7 +64,7 @@ export async function deleteRanges(
     writes.push(parts.commit.write([lastDeletionOperation(parts.shard, lastDeletion)], durable));
   }
   await Promise.all(writes);
-  await parts.blocks.storage.copyDeletions(parts.blocks.deletions.length > 0);
+  await parts.blocks.storage.copyDeletions();
 }
 
 function deleteRange(parts: Parts, range: DeletedRange): Promise<void> {

@@ -8,8 +8,9 @@ import { test } from 'node:test';
 import { CodedError, errorText } from '../../../lib/base/index.ts';
 import { VirtualClock } from '../../../lib/base/testing/virtual_clock.ts';
 import { Matcher, MatchType } from '../../../lib/model/index.ts';
+import { hex } from '../integrity/lost_ranges.ts';
 import { engineLayout } from '../testing/engine_layout.ts';
-import { batchOf, storeOptions } from '../testing/fixtures.ts';
+import { batchOf, type Row, storeOptions } from '../testing/fixtures.ts';
 import { labelsOf } from '../testing/labels_of.ts';
 import { MemoryDisk } from '../testing/memory_engine.ts';
 import { printSamples, readAll, samplesOf } from '../testing/read_back.ts';
@@ -17,6 +18,7 @@ import { Sender } from '../testing/sample_sender.ts';
 import { beginMs, hourMs, labelSets, type SampleSpec, tickMs } from '../testing/shard_commands.ts';
 import type { OpenedStore } from '../testing/shard_world.ts';
 import { LogSpy } from '../testing/trouble_suite.ts';
+import { flushedKey } from '../wal/keys.ts';
 import type { ShardStore } from './shard_store.ts';
 import { openStoreDirectory, type StoreDirectory } from './store_directory.ts';
 
@@ -243,6 +245,48 @@ test('deletions after a damaged WAL record stay in effect, also at the next star
   disk.set(disk.keys.filter((key) => kindOf(key) === 'L').sort()[3] as string, new Uint8Array());
   assert.deepEqual(await session((shard) => append(shard, 7)), { values: [1, 7], isTruncated: true });
   assert.deepEqual(await session((shard) => append(shard, 8)), { values: [1, 7, 8], isTruncated: false });
+});
+
+test('a deletion stays in effect when its entries or the flush state vanish without a sign', async () => {
+  const disk = new MemoryDisk();
+  const matchers = [Matcher.create(MatchType.Equal, '__name__', 'fresh')];
+  const session = async (
+    on: MemoryDisk,
+    use?: (shard: ShardStore) => Promise<unknown>,
+  ): Promise<number[]> => {
+    const store = await openStore(on, new LogSpy());
+    const shard = await store.openShard(number);
+    await use?.(shard);
+    const values = (await shard.select(matchers, 0, 2 * nowMs)).flatMap((one) => [...one.values]);
+    await store.close();
+    return values;
+  };
+  const append = (shard: ShardStore, ...hours: number[]) =>
+    shard.append(batchOf(...hours.map((at): Row => [fresh, beginMs + at * hourMs, at])), { epoch: 1, nowMs });
+  const without = (isLost: (key: string) => boolean): MemoryDisk => {
+    const copy = disk.copy();
+    // A head snapshot would stand for the records.
+    for (const key of disk.keys) if (isLost(key) || kindOf(key) === 'H') copy.delete(key);
+    return copy;
+  };
+  await session(disk, async (shard) => {
+    await append(shard, 0);
+    await shard.flushHead();
+    await append(shard, 6, 7);
+    await shard.applyDeletions([{ matchers, fromMs: 0, toMs: beginMs + 6 * hourMs }], 1);
+  });
+  const record = disk.keys
+    .filter((key) => kindOf(key) === 'L')
+    .sort()
+    .at(-1);
+  assert.ok(disk.keys.some((key) => kindOf(key) === 'T'));
+  assert.deepEqual(await session(without((key) => kindOf(key) === 'T' || key === record)), [7]);
+  // As after a flush that truncates the deletion's record, but not the one before it.
+  await session(disk, async (shard) => {
+    disk.delete(record ?? '');
+    await shard.applyDeletions([], 2);
+  });
+  assert.deepEqual(await session(without((key) => key === hex(flushedKey(number)))), [7]);
 });
 
 /** The letter of a shard's key. */

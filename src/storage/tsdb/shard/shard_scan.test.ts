@@ -26,8 +26,8 @@ const open = ({ openEngine }: MemoryDisk): ReturnType<typeof openStoreDirectory>
 
 function digestsOf(columns: readonly SeriesColumns[]): Digests {
   const digests: Digests = new Map();
-  for (const { labels, timestamps: times, values } of columns)
-    addBySlice(digests, { labels, times, values, count: times.length });
+  for (const { labels, timestamps: times, values, histograms } of columns)
+    addBySlice(digests, { labels, times, values, histograms, count: times.length });
   return digests;
 }
 
@@ -36,8 +36,18 @@ test('the hash of samples is that of release 0.2.0, which stored digests rely on
   const timestamps = Float64Array.of(1_700_000_000_000, 1_700_000_015_000);
   assert.deepEqual(
     [...digestsOf([{ labels, timestamps, values: Float64Array.of(1, -0.5) }]).values()],
-    [{ samples: 2, low: 1855894430, high: 3271584810 }],
+    [{ samples: 2, low: 1855894430, high: 3271584810, histograms: 0 }],
   );
+});
+
+test('the hash of histograms is that of release 0.5.0', () => {
+  const zeros = new Float64Array(3);
+  const series = {
+    labels: Labels.fromRecord({ __name__: 'h' }),
+    timestamps: Float64Array.of(1, 2, 3),
+    values: zeros,
+  };
+  assert.equal(digestsOf([{ ...series, histograms: histograms.slice(0, 3) }]).get(0)?.histograms, 400143922);
 });
 
 test('digests and series of any range are those of a query, however the samples are stored', async () => {

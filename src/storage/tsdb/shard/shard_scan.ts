@@ -139,6 +139,11 @@ export class ShardScan {
     });
   }
 
+  /** The start has restored the deletions up to this number from their second copy. Undefined if there was none to read. */
+  lastCopiedDeletion(): Promise<number | undefined> {
+    return this.#blocks.storage.deletions.lastAtStart();
+  }
+
   /** Whether the shard stores any series of the set. Throws BlockError. */
   async hasSeries(set: SeriesSet): Promise<boolean> {
     const always = { ...set, fromMs: Number.NEGATIVE_INFINITY, toMs: Number.POSITIVE_INFINITY };

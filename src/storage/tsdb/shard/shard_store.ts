@@ -125,8 +125,11 @@ export interface ShardStore {
   /** A split is replacing this object. It refuses changes, and a read that ends from now on must be discarded. */
   readonly isRetired: boolean;
   readonly shard: number;
-  /** Digests and series of a time range, for comparing replicas. */
-  readonly scan: Pick<ShardScan, 'digests' | 'headers' | 'series' | 'copies' | 'usage' | 'hasSeries'>;
+  /** Digests and series of a time range, for comparing and repairing replicas. */
+  readonly scan: Pick<
+    ShardScan,
+    'digests' | 'headers' | 'series' | 'copies' | 'usage' | 'hasSeries' | 'lastCopiedDeletion'
+  >;
   readonly bySeries: SeriesReads;
   readonly bucket: ShardBucket;
   /** Set on the owner while remote write is configured. */

@@ -1,8 +1,10 @@
-/** An operator who imports, backs up, deletes and restores series, spreads a job, and expires and downsamples history. */
+/** An operator who imports, backs up, deletes and restores series, spreads jobs, and expires and downsamples history. */
 
 import { errorText } from '../../../../src/lib/base/index.ts';
 import { policyInForce } from '../../../../src/services/limits/index.ts';
-import { scrub } from '../disk_faults.ts';
+import type { Series } from '../../../replication/client.ts';
+import type { VirtualNode } from '../node.ts';
+import { partLabel, scrapeIntervalMs } from '../targets.ts';
 import { useBucket } from './bucket_use.ts';
 import { type Backup, Bulk } from './bulk.ts';
 import { type Clients, spreadJob } from './clients.ts';
@@ -14,6 +16,15 @@ const appliedMs = 150_000;
 const deletionMsMax = 30_000;
 const graceMsMax = 40_000;
 
+/** One text for each sample of `scraped`, with its time. A scrape that is repeated has another value. */
+const scrapesOf = (series: readonly Series[]): (readonly [text: string, timeMs: number])[] =>
+  series.flatMap(({ metric, values }) =>
+    values.map(
+      ([seconds, value]) =>
+        [`${metric['instance']} ${value} at ${seconds}`, Math.round(seconds * 1000)] as const,
+    ),
+  );
+
 export class Operator {
   readonly #clients: Clients;
   readonly #bulk: Bulk;
@@ -21,6 +32,8 @@ export class Operator {
   readonly #expiry: NonNullable<Traits['expiry']>;
   /** Two hours before a midnight, on both sides of the policy's ages and never near them. */
   readonly #eveningsMs: readonly number[];
+  /** Scraped samples that a result showed before an acknowledged deletion of them. */
+  readonly #deletedScrapes = new Set<string>();
   #backup: Backup | undefined;
   #isSpread = false;
 
@@ -30,6 +43,8 @@ export class Operator {
     const nowMs = clients.world.clock.nowMs();
     this.#expiry = { beforeMs: nowMs - retentionMs };
     this.#eveningsMs = [5, 0].map((ago) => (Math.floor(nowMs / dayMs) - ago) * dayMs - 2 * hourMs);
+    if (clients.has('spreading'))
+      clients.cluster.targets.addParts(clients.cluster.shape.shards, clients.pastShard);
   }
 
   get hasHistoryPolicy(): boolean {
@@ -74,6 +89,8 @@ export class Operator {
       );
     if (clients.has('bucket')) useBucket(clients);
     if (clients.has('deletion')) clients.repeat(12_000, () => this.#delete());
+    if (clients.has('deletion') && clients.has('scrapes'))
+      clients.repeat(20_000, () => this.#deleteScrapes());
     if (clients.has('spreading')) clients.repeat(20_000, () => this.#toggleSpreading());
   }
 
@@ -81,9 +98,6 @@ export class Operator {
   async liftPolicy(): Promise<void> {
     const { cluster, world, series } = this.#clients;
     await cluster.pause(appliedMs);
-    // A replica that downsamples before a deletion loses whole intervals, and one that does so afterwards keeps their rest.
-    if (this.#clients.has('deletion') && (await cluster.differingShard(world.clock.nowMs())) !== undefined)
-      for (const node of cluster.withData) await scrub(cluster, node);
     await cluster.converged(minuteMs);
     await this.#loadPolicy(undefined);
     const old = await world.oneOf(cluster.withData).query('{id=~"coarse.*"}[30d]', this.#expiry.beforeMs);
@@ -146,6 +160,43 @@ export class Operator {
     if (clients.oneIn(2)) await this.#restore(series);
   }
 
+  async #deleteScrapes(): Promise<void> {
+    const { cluster, world } = this.#clients;
+    const node = world.oneOf(cluster.withData);
+    const instances = cluster.targets.addresses.filter(() => this.#clients.oneIn(2));
+    if (instances.length === 0 || node.cluster === undefined || node.isPaused) return;
+    const selector = `{instance=~"${instances.join('|')}"}`;
+    const nowMs = world.clock.nowMs();
+    const stored =
+      (await node.query(`scraped${selector}[1d]`, nowMs - scrapeIntervalMs).catch(() => undefined)) ?? [];
+    const [fromMs, toMs] = [
+      world.oneOf([0, nowMs - world.random.below(minuteMs)]),
+      world.oneOf([nowMs, Number.MAX_SAFE_INTEGER]),
+    ];
+    const deletion = { instances, fromMs, toMs };
+    cluster.targets.deletions.push(deletion);
+    cluster.note(`${node.id} deletes ${selector} from ${fromMs} to ${toMs}`);
+    const failure = await node
+      .use(({ admin }) => admin.deleteSeries([selector], fromMs, toMs))
+      .then(() => undefined, errorText);
+    deletion.toMs = Math.min(toMs, world.clock.nowMs());
+    cluster.note(`${node.id} ${failure ?? 'acknowledges the deletion of scrapes'}`);
+    if (failure !== undefined) return;
+    for (const [text, timeMs] of scrapesOf(stored)) if (timeMs >= fromMs) this.#deletedScrapes.add(text);
+    this.#clients.count('deletions of scrapes');
+  }
+
+  /** Resolves with whether the node gave a result without a warning. */
+  async checkDeletedScrapes(node: VirtualNode): Promise<boolean> {
+    const { cluster, world } = this.#clients;
+    const deleted = new Set(this.#deletedScrapes);
+    if (deleted.size === 0) return true;
+    const series = await node.query('scraped[1d]', world.clock.nowMs()).catch(() => undefined);
+    for (const [text] of scrapesOf(series ?? []))
+      if (deleted.has(text)) cluster.fault(`${node.id} has the deleted scrape of ${text}`);
+    return series !== undefined;
+  }
+
   async #restore(series: readonly ModelSeries[]): Promise<void> {
     if (this.#backup !== undefined) await this.#bulk.restore(this.#backup, series);
   }
@@ -153,11 +204,13 @@ export class Operator {
   async #toggleSpreading(): Promise<void> {
     const { cluster } = this.#clients;
     this.#isSpread = !this.#isSpread;
-    cluster.note(`====== ${this.#isSpread ? 'spread' : 'gather'} the job`);
+    cluster.note(`====== ${this.#isSpread ? 'spread' : 'gather'} the jobs`);
     const sections: { scrape_configs?: object[] } = cluster.targets.configSections;
     const job = { job_name: spreadJob, placement_labels: this.#isSpread ? ['id'] : [] };
-    await cluster.reload({
-      sections: { ...sections, scrape_configs: [...(sections.scrape_configs ?? []), job] },
-    });
+    const scraped = (sections.scrape_configs ?? []).map((one) => ({
+      ...one,
+      placement_labels: this.#isSpread ? [partLabel] : [],
+    }));
+    await cluster.reload({ sections: { ...sections, scrape_configs: [...scraped, job] } });
   }
 }

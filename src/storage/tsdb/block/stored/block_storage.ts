@@ -129,9 +129,9 @@ export class BlockStorage {
   }
 
   /** The deletion is already durable, so a failure is only logged. The next flush writes the copy. */
-  async copyDeletions(hasTombstones: boolean): Promise<void> {
+  async copyDeletions(): Promise<void> {
     const { engineLayout, log } = this.#deps;
-    if (engineLayout?.isOn === true || !(hasTombstones || this.deletions.hasNewRecords)) return;
+    if (engineLayout?.isOn === true) return;
     await this.deletions.save().catch((error: unknown) => {
       log.warn(
         { shard: this.shard, err: errorText(error) },

@@ -6,11 +6,19 @@ import { crc32 } from 'node:zlib';
 import { ByteFormatError, ByteReader, ByteWriter } from '../../../../lib/base/index.ts';
 import { type Entry, entriesOf, type KeyOperation, type StoreEngine } from '../../engine.ts';
 import { decodeFrame } from '../../wal/frame.ts';
-import { lastDeletionKey, WalKeyKind } from '../../wal/keys.ts';
-import { readNumber } from '../../wal/state.ts';
+import {
+  flushedKey,
+  lastDeletionKey,
+  parseRecordKey,
+  WalKeyKind,
+  kindRange as walRange,
+} from '../../wal/keys.ts';
+import { readNumber, readState } from '../../wal/state.ts';
+import type { BlockHeader } from '../block_header.ts';
 import { openChunk, Section } from '../chunk_frame.ts';
 import { isMismatch } from '../errors.ts';
 import { KeyKind, kindRange } from '../keys.ts';
+import { covers, decodeTombstone } from '../tombstone.ts';
 
 const deletionsFileName = (shard: number): string => `${shard}/deletions`;
 
@@ -19,6 +27,7 @@ export class DeletionsFile {
   readonly #engine: StoreEngine;
   #newRecords: Entry[] = [];
   #changing: Promise<void> = Promise.resolve();
+  #atStart: { readonly lastDeletion: number | undefined } | undefined;
 
   constructor(shard: number, engine: StoreEngine) {
     this.#shard = shard;
@@ -27,6 +36,19 @@ export class DeletionsFile {
 
   get hasNewRecords(): boolean {
     return this.#newRecords.length > 0;
+  }
+
+  /** The number of the last deletion that the file had when the shard was opened. Undefined if it was missing or damaged. */
+  async lastAtStart(): Promise<number | undefined> {
+    await this.#inTurn(async () => void (await this.#read()));
+    return this.#atStart?.lastDeletion;
+  }
+
+  async #read(): Promise<Uint8Array> {
+    const contents = await readContents(this.#shard, this.#engine);
+    const last = parse(contents).find(([key]) => key[2] === WalKeyKind.State);
+    this.#atStart ??= { lastDeletion: contents.length === 0 ? undefined : last ? numberOf(...last) : 0 };
+    return contents;
   }
 
   readonly noteRecord = (record: Entry): void => void this.#newRecords.push(record);
@@ -55,14 +77,22 @@ export class DeletionsFile {
 
   async #save(): Promise<void> {
     const [shard, engine] = [this.#shard, this.#engine];
-    const before = await readContents(shard, engine);
+    const before = await this.#read();
     // The number is read first, because it is written after its tombstones and records.
     const last = await engine.get(lastDeletionKey(shard));
     const entries: Entry[] = last === undefined ? [] : [[lastDeletionKey(shard), last]];
     for await (const entry of entriesOf(engine, kindRange(shard, KeyKind.Tombstone))) entries.push(entry);
-    const records = [...parse(before).filter(([key]) => key[2] === WalKeyKind.Record), ...this.#newRecords];
+    const copied = parse(before).filter(([key]) => key[2] === WalKeyKind.Record);
+    const records = [...copied, ...this.#newRecords];
     const stored = records.length === 0 ? [] : await engine.getMany(records.map(([key]) => key));
-    const live = new Set(records.filter((_, i) => stored[i] !== undefined));
+    const first = stored.includes(undefined)
+      ? await engine.firstKey(walRange(shard, WalKeyKind.Record))
+      : undefined;
+    // If the flush state is lost, the records before a truncated deletion are replayed with their flushed samples.
+    const followsFirst = (key: Uint8Array): boolean => first !== undefined && Buffer.compare(key, first) > 0;
+    const live = new Set(
+      records.filter(([key], i) => stored[i] !== undefined || (i < copied.length && followsFirst(key))),
+    );
     const writer = new ByteWriter();
     for (const bytes of [...entries, ...live].flat()) writer.block(bytes);
     const contents = writer.finish();
@@ -77,11 +107,15 @@ export class DeletionsFile {
   }
 }
 
-/** The writes that bring back what the engine has lost. Without a sign of damage, a missing deletion is an applied one. */
+/**
+ * The writes that bring back what the engine has lost. Without a sign of damage, a missing deletion is taken for an applied one,
+ * unless it overlaps one of `blocks` or has not been flushed.
+ */
 export async function lostDeletions(
   shard: number,
   engine: StoreEngine,
   hasLostEntries: boolean,
+  blocks: readonly BlockHeader[] = [],
 ): Promise<KeyOperation[]> {
   const lost: Entry[] = [];
   let isDamaged = hasLostEntries;
@@ -94,7 +128,23 @@ export async function lostDeletions(
     isDamaged ||= isWrong;
     if (isWrong || stored === undefined) lost.push([key, value]);
   }
-  return isDamaged ? lost.map(([key, value]) => ({ type: 'put', key, value, isForMain: true })) : [];
+  const flushed = isDamaged || lost.length === 0 ? 0 : await flushedSequence(shard, engine);
+  const isNeeded = ([key, value]: Entry): boolean => {
+    if (key[2] === WalKeyKind.Record) return (parseRecordKey(key)?.sequence ?? 0) > flushed;
+    const tombstone = decodeTombstone(0, openChunk(key, Section.Tombstone, value));
+    return blocks.some((header) => covers(tombstone, header));
+  };
+  return lost
+    .filter((entry) => isDamaged || isNeeded(entry))
+    .map(([key, value]) => ({ type: 'put', key, value, isForMain: true }));
+}
+
+async function flushedSequence(shard: number, engine: StoreEngine): Promise<number> {
+  const key = flushedKey(shard);
+  const value = await engine.get(key);
+  if (value === undefined || !decodeFrame(key, value).ok) return 0;
+  const { throughSequence, deletedThrough } = readState(key, value);
+  return Math.max(throughSequence, deletedThrough);
 }
 
 function isIntact(key: Uint8Array, value: Uint8Array): boolean {

@@ -60,11 +60,11 @@ export async function openFileCatalog(shard: number, engine: StoreEngine, log: L
     else if (files.has(temporary)) await engine.files.rename(temporary, final);
     else missing.push(header);
   }
-  const deletions = await lostDeletions(shard, engine, rebuilt.length > 0);
-  if (rebuilt.length + deletions.length > 0) {
+  const deletions = await lostDeletions(shard, engine, rebuilt.length > 0, headers);
+  if (rebuilt.length + deletions.length > 0)
     await engine.write([...deletions, ...rebuilt.map((header) => headerPut(shard, header))], true);
+  if (rebuilt.length > 0)
     log.warn({ shard, blocks: rebuilt.length }, 'Rebuilt lost catalog entries from the block files');
-  }
   return { headers, missing, damaged, leftovers, ids: all.map(({ id }) => id) };
 }
 
