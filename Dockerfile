@@ -2,11 +2,8 @@
 FROM node:24-bookworm-slim AS dependencies
 WORKDIR /app
 COPY package.json package-lock.json ./
+COPY build/rocksdb ./build/rocksdb
 RUN npm ci --ignore-scripts --no-audit --no-fund
-
-FROM dependencies AS runtime-dependencies
-COPY build/trim_packages.sh ./
-RUN npm prune --omit=dev --ignore-scripts --no-audit --no-fund && sh trim_packages.sh
 
 FROM dependencies AS build
 COPY tsconfig.json ./
@@ -18,21 +15,21 @@ COPY bin ./bin
 COPY build ./build
 COPY proto ./proto
 COPY src ./src
-RUN node build/bundle.mjs server >/dev/null
+COPY deploy ./deploy
+COPY LICENSE ./
+# The files of the archive, with Node.js.
+RUN node build/image.mjs /image
 
-FROM node:24-bookworm-slim
+FROM debian:bookworm-slim
 WORKDIR /app
 ENV NODE_ENV=production PATH=/app/bin:$PATH
-RUN mkdir -p /data /cluster /targets /etc/torchring/targets \
+RUN useradd --uid 1000 --user-group --create-home --shell /bin/bash node \
+  && ln -s /app/bin/node /usr/local/bin/node \
+  && mkdir -p /data /cluster /targets /etc/torchring/targets \
   && chown node:node /data /cluster /targets /etc/torchring/targets
-COPY --from=runtime-dependencies /app/node_modules ./node_modules
-COPY package.json LICENSE ./
-COPY bin ./bin
-COPY --from=build /app/dist/ui ./dist/ui
-COPY --from=build /app/dist/server ./dist/server
+COPY --from=build /image ./
 COPY docker/prometheus.yml /etc/torchring/prometheus.yml
 COPY docker ./docker
-COPY deploy ./deploy
 USER node
 VOLUME /data
 # HTTP API, Alertmanager API, pushgateway, other nodes

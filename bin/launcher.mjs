@@ -62,13 +62,8 @@ export function findNode() {
   const prefix = platform === 'darwin' && arch === 'arm64' ? 'node-bin' : 'node';
   const binary =
     platform === 'win32' ? `node-win-${arch}/bin/node.exe` : `${prefix}-${platform}-${arch}/bin/node`;
-  // A checkout also has the `node` package, which covers further platforms.
-  return findInstalled(binary) ?? findInstalled('node/bin/node');
-}
-
-function findInstalled(path) {
   try {
-    return createRequire(import.meta.url).resolve(path);
+    return createRequire(import.meta.url).resolve(binary);
   } catch {
     return undefined;
   }

@@ -1,13 +1,14 @@
 /**
- * Bundles the server, so that a thread loads a few dozen modules instead of a thousand.
+ * Bundles the server and its libraries, so that a thread loads a few dozen modules instead of a thousand.
  * `node build/bundle.mjs NAME` writes dist/NAME and prints the path, size and modification time of each input as JSON.
  */
-import { readFileSync, statSync } from 'node:fs';
+import { readFileSync, statSync, writeFileSync } from 'node:fs';
 import { isBuiltin } from 'node:module';
 import { dirname, isAbsolute, join, relative, resolve, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { build } from 'esbuild';
 import { directImports } from './direct_imports.mjs';
+import { installedPackages, nativePackages, packagesOf, requiredPackages } from './packages.mjs';
 
 const root = fileURLToPath(new URL('../', import.meta.url));
 
@@ -18,26 +19,13 @@ const entries = {
   password_thread: 'src/server/web/password_thread.ts',
 };
 
-/**
- * The packages that a typical node loads, bundled with their dependencies. All others stay in node_modules, which keeps
- * native addons working and rebuilds fast.
- */
-const bundledPackages = new Set([
-  '@bufbuild/protobuf',
-  '@grpc/grpc-js',
-  'commander',
-  'fastify',
-  'hashring',
-  'pino',
-  'yaml',
-]);
-
 async function bundle(name) {
   const inputs = new Map();
   // npm rewrites this file whenever it changes a package.
   recordInput(join(root, 'node_modules/.package-lock.json'), inputs);
-  for (const file of ['bundle.mjs', 'direct_imports.mjs']) recordInput(join(root, 'build', file), inputs);
-  await build({
+  for (const file of ['bundle.mjs', 'direct_imports.mjs', 'packages.mjs'])
+    recordInput(join(root, 'build', file), inputs);
+  const { metafile } = await build({
     absWorkingDir: root,
     entryPoints: Object.entries(entries).map(([out, path]) => ({ in: path, out })),
     outdir: join(root, 'dist', name),
@@ -46,35 +34,54 @@ async function bundle(name) {
     splitting: true,
     format: 'esm',
     platform: 'node',
+    // Without esbuild's `module` condition, a library resolves to the files that Node.js would run.
+    conditions: [],
     target: 'node24',
     legalComments: 'external',
     sourcemap: true,
     sourcesContent: false,
     minifyWhitespace: true,
     lineLimit: 120,
+    metafile: true,
     logLevel: 'silent',
     banner: {
       js: "import { createRequire as requireOf } from 'node:module'; const require = requireOf(import.meta.url);",
     },
     plugins: [{ name: 'torchring', setup: (plugin) => setUp(plugin, inputs) }],
   });
+  for (const { entryPoint } of Object.values(metafile.outputs)) {
+    if (metafile.inputs[entryPoint]?.format === 'cjs')
+      throw new Error(
+        `${entryPoint} is imported lazily by a relative path, and would lose its named exports`,
+      );
+  }
+  writeFileSync(join(root, 'dist', name, 'packages.json'), JSON.stringify(packagesOf(metafile)));
   return Array.from(inputs, ([path, state]) => [path, ...state]);
 }
 
 const isDependency = (path) => relative(root, path).split(sep).includes('node_modules');
 
+const externalPackages = new Set([...nativePackages, ...installedPackages]);
+
+function resolveImport({ path, kind, importer, namespace, resolveDir }) {
+  if (kind === 'entry-point' || namespace === 'lazy' || isAbsolute(path)) return undefined;
+  const isOwn = !isDependency(importer);
+  if (isBuiltin(path))
+    return isOwn && kind === 'import-statement' ? { path, namespace: 'builtin' } : { path, external: true };
+  if (externalPackages.has(path) || (isOwn && kind === 'require-call' && requiredPackages.includes(path)))
+    return { path, external: true };
+  if (kind !== 'dynamic-import') return undefined;
+  // The chunk of a CommonJS module has no named exports. `import()` of a module that exports `then` resolves with what that gives.
+  const name = `${relative(root, resolveDir)}/${path}.mjs`;
+  return { path: name, namespace: 'lazy', pluginData: { path, resolveDir } };
+}
+
 function setUp(plugin, inputs) {
-  plugin.onResolve({ filter: /^[^./]/ }, ({ path, kind, importer }) => {
-    if (isAbsolute(path)) return undefined;
-    if (isBuiltin(path))
-      return kind === 'import-statement' ? { path, namespace: 'builtin' } : { path, external: true };
-    if (kind === 'entry-point' || isDependency(importer)) return undefined;
-    const [name] = /^(@[^/]+\/)?[^/]+/.exec(path);
-    if (!bundledPackages.has(name)) return { path, external: true };
-    if (kind !== 'dynamic-import') return undefined;
-    // A CommonJS package would lose its named exports.
-    return { errors: [{ text: `to load ${path} lazily, import a module that re-exports it` }] };
-  });
+  plugin.onResolve({ filter: /^[^./]/ }, resolveImport);
+  plugin.onLoad({ filter: /./, namespace: 'lazy' }, ({ pluginData: { path, resolveDir } }) => ({
+    contents: `import * as library from ${JSON.stringify(path)}; export const then = (resolve) => resolve(library);`,
+    resolveDir,
+  }));
   plugin.onLoad({ filter: /./, namespace: 'builtin' }, ({ path }) => ({ contents: lateBuiltin(path) }));
   const read = (path) => {
     recordInput(path, inputs);
@@ -83,7 +90,7 @@ function setUp(plugin, inputs) {
   const skipIndexes = directImports(read);
   plugin.onLoad({ filter: /\.(ts|mjs|json)$/ }, ({ path }) => {
     if (isDependency(path)) return undefined;
-    return { loader: 'default', contents: relocate(skipIndexes(read(path), path), path) };
+    return { loader: 'default', contents: relocate(plainRequire(skipIndexes(read(path), path)), path) };
   });
 }
 
@@ -103,6 +110,12 @@ function recordInput(path, inputs) {
   const stats = statSync(path, { throwIfNoEntry: false });
   if (stats !== undefined) inputs.set(relative(root, path), [stats.size, stats.mtimeMs]);
 }
+
+/** esbuild follows only calls of the global `require`. */
+const plainRequire = (text) =>
+  text
+    .replace('const require = createRequire(import.meta.url);', '')
+    .replaceAll('createRequire(import.meta.url)', 'require');
 
 /** Points thread entries into the bundle. Any other `import.meta.url` keeps meaning the source's place in the package. */
 function relocate(text, path) {

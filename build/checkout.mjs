@@ -109,7 +109,11 @@ function isUiStale() {
 }
 
 export async function buildUi() {
-  const { execSync } = await import('node:child_process');
+  const { exec } = await import('node:child_process');
   process.stderr.write('torchring: building the UI\n');
-  execSync('npm run build:ui', { cwd: root, stdio: 'pipe', timeout: buildDeadlineMs });
+  await new Promise((resolve, reject) =>
+    exec('npm run build:ui', { cwd: root, timeout: buildDeadlineMs }, (error) =>
+      error ? reject(error) : resolve(),
+    ),
+  );
 }

@@ -1,36 +1,44 @@
 /** npm's `prepare` script: builds what the package ships, dist/server and dist/ui. */
-import { cpSync, existsSync, rmSync } from 'node:fs';
-import { basename } from 'node:path';
-import { buildUi, ensureBundle, lacksBuildTools, warn } from './checkout.mjs';
+import { appendFileSync, existsSync } from 'node:fs';
+import { buildUi, lacksBuildTools, warn } from './checkout.mjs';
 
-const isInstalled = (name) => existsSync(new URL(`../node_modules/${name}`, import.meta.url));
+const exists = (path) => existsSync(new URL(`../${path}`, import.meta.url));
 
 // A global install from git or from a folder runs this script without installing any dependency.
-if (process.env.npm_config_global === 'true' && !isInstalled('esbuild')) {
+if (!exists('node_modules/esbuild')) {
   process.stderr.write(
-    'torchring: npm cannot build a package during a global install. In a checkout, run "npm ci" first.\nFor a git URL, run: npm install -g "$(npm pack --silent URL)"\n',
+    'torchring: the build tools are not installed, as in any global install. In a checkout, run "npm ci" first.\nFor a git URL, run: npm install -g "$(npm pack URL | tail -n 1)"\n',
   );
   process.exit(1);
 }
 
-const isPacking = ['pack', 'publish'].includes(process.env.npm_command);
+/** For a git URL, npm runs this script twice in a clone in its cache, and hides the output. */
+const isGitClone = import.meta.url.includes('/_cacache/tmp/');
+const isPacking = isGitClone || ['pack', 'publish'].includes(process.env.npm_command);
+if (isGitClone && exists('dist/server/licenses.md') && exists('dist/ui/index.html')) process.exit(0);
 
-/** A checkout runs without the bundle and without the UI. A package must have both. */
-async function attempt(what, build) {
+function tellTerminal(text) {
   try {
-    await build();
-  } catch (error) {
-    warn(`${what} was not built`, error);
-    if (isPacking || !lacksBuildTools(error)) process.exit(1);
+    if (isGitClone && existsSync('/dev/tty')) appendFileSync('/dev/tty', `\r\x1b[Ktorchring: ${text}\n`);
+  } catch {
+    // The process has no terminal.
   }
 }
 
-await attempt('the server bundle', async () => {
-  const shipped = new URL('../dist/server', import.meta.url);
-  const bundle = await ensureBundle();
-  rmSync(shipped, { recursive: true, force: true });
-  cpSync(bundle, shipped, { recursive: true, filter: (path) => basename(path) !== 'compile-cache' });
-});
+/** Resolves with the failure, if any. */
+const attempt = (what, building) =>
+  building.then(
+    () => tellTerminal(`built ${what}`),
+    (error) => ({ what, error }),
+  );
 
-if (isPacking || isInstalled('vite')) await attempt('the UI', buildUi);
-else process.stderr.write('torchring: the UI was not built, because dev dependencies are not installed\n');
+tellTerminal('building the server and the UI, which takes about a minute');
+const { shipServer } = await import('./ship.mjs');
+// The UI first: it is built by another process, while this one waits for the bundle.
+const ui = attempt('the UI', buildUi());
+for (const failure of [await attempt('the server bundle', shipServer()), await ui]) {
+  if (failure === undefined) continue;
+  warn(`${failure.what} was not built`, failure.error);
+  // A checkout runs without the bundle and without the UI. A package must have both.
+  if (isPacking || !lacksBuildTools(failure.error)) process.exitCode = 1;
+}

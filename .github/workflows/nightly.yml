@@ -47,3 +47,4 @@ jobs:
           node-version: 24
       - run: npm ci
       - run: npm test -- --suite integration
+      - run: npm test -- --suite packages

@@ -6,7 +6,27 @@ on:
 permissions:
   contents: write
 jobs:
+  packages:
+    strategy:
+      matrix:
+        runner: [ubuntu-24.04, ubuntu-24.04-arm]
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 24
+      - run: npm ci
+      # Builds the archive and the .deb, and tries them in containers.
+      - run: npm test -- --suite packages
+      - uses: actions/upload-artifact@v4
+        with:
+          name: packages-${{ matrix.runner }}
+          path: dist/packages/torchring*
+          if-no-files-found: error
   release:
+    needs: packages
     runs-on: ubuntu-latest
     timeout-minutes: 90
     steps:
@@ -23,6 +43,11 @@ jobs:
           username: ${{ secrets.REGISTRY_USER }}
           password: ${{ secrets.REGISTRY_TOKEN }}
       - run: npm ci
+      - uses: actions/download-artifact@v4
+        with:
+          pattern: packages-*
+          path: dist/packages
+          merge-multiple: true
       - run: .ci/release "$GITHUB_REF_NAME" "$IMAGE"
         env:
           IMAGE: ${{ vars.REGISTRY }}/${{ vars.IMAGE }}

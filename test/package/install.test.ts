@@ -91,9 +91,13 @@ function shippedFiles(): string[] {
   );
 }
 
+let installOutput = '';
+
 // Packs a copy: `prepare` rewrites dist/ui, which other tests are reading.
 before(async () => {
-  const leftOut = new Set(['.git', 'node_modules', 'dist', 'data'].map((name) => join(checkout, name)));
+  const leftOut = new Set(
+    ['.cache', '.git', 'node_modules', 'dist', 'data'].map((name) => join(checkout, name)),
+  );
   cpSync(checkout, source, { recursive: true, filter: (path) => !leftOut.has(path) });
   await run(source, 'git', 'init', '--quiet');
   await run(source, 'git', 'add', '.');
@@ -110,8 +114,9 @@ before(async () => {
     'test',
   );
   symlinkSync(join(checkout, 'node_modules'), join(source, 'node_modules'));
-  const tarball = (await run(source, 'npm', 'pack', '--silent')).trim();
-  await run(root, 'npm', ...install, '--global', `--prefix=${join(root, 'global')}`, join(source, tarball));
+  const tarball = (await run(source, join(source, 'build/tarball.sh'), '.')).trim();
+  const words = [...install, '--global', `--prefix=${join(root, 'global')}`, join(source, tarball)];
+  installOutput = await run(root, 'sh', '-c', 'npm "$@" 2>&1', 'sh', ...words);
 });
 after(() => rmSync(root, { recursive: true, force: true }));
 
@@ -126,6 +131,11 @@ test('the package holds only what runs, with source maps and no absolute paths',
     const text = readFileSync(join(installed, path), 'utf8').replaceAll('\\\n', '');
     assert.ok(!text.includes(root) && !text.includes(`"${checkout}`), path);
   }
+});
+
+test('the tarball installs few packages, without a warning', () => {
+  assert.ok(Number(/added (\d+) packages/.exec(installOutput)?.[1]) <= 40, installOutput);
+  assert.doesNotMatch(installOutput, /warn/);
 });
 
 test('a tarball installation runs a local cluster without writing to itself', async () => {

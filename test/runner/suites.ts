@@ -88,6 +88,10 @@ export const longSuites: Readonly<Record<string, LongSuite>> = {
     description: 'The compose cluster under faults; needs Docker, and TORCHRING_IMAGE=NAME skips the build',
     program: ['--test', 'test/integration/**/*.it.ts'],
   },
+  packages: {
+    description: 'Builds the archive and the .deb, and runs them in bare Debian containers; needs Docker',
+    program: ['--test', 'test/package/standalone.it.ts'],
+  },
   chart: {
     description: 'The Helm chart on a Kubernetes node (--install-only); needs Docker and TORCHRING_KUBE_UP',
     program: ['test/kubernetes/cluster.ts'],

@@ -69,6 +69,16 @@ test('the bundle is what runs, and finds its files beside the sources', () => {
   assert.equal(builds().length, 1);
 });
 
+test('libraries are bundled, and a CommonJS one keeps its named exports when it is loaded lazily', () => {
+  for (const name of ['outer', 'inner']) write(`node_modules/${name}/package.json`, '{}');
+  write('node_modules/outer/index.js', "exports.load = async () => (await import('inner')).word;");
+  write('node_modules/inner/index.js', "exports.word = 'inner';");
+  write('src/cli/word.ts', "export const word: string = await (await import('outer')).load();\n");
+  run();
+  for (const name of ['outer', 'inner']) rmSync(join(root, 'node_modules', name), { recursive: true });
+  assert.match(run(), /^inner bundled/);
+});
+
 test('a source that has changed makes a new one', () => {
   assert.match(run(), /^one bundled/);
   write('src/cli/word.ts', "export const word: string = 'two';\n");
@@ -81,7 +91,7 @@ test('modification times that an image has truncated to seconds are not a change
   const { inputs } = JSON.parse(readFileSync(join(cache, 'bundle.json'), 'utf8')) as {
     readonly inputs: readonly (readonly [path: string, size: number, changedMs: number])[];
   };
-  assert.equal(inputs.length, 7);
+  assert.equal(inputs.length, 8);
   for (const [path, , changedMs] of inputs)
     utimesSync(join(root, path), new Date(), Math.floor(changedMs / 1000));
   run();
@@ -115,7 +125,7 @@ test('without optional dependencies, installing says what is missing, and the so
   assert.equal(status, 0, stderr);
   assert.match(
     stderr,
-    /^torchring: the server bundle was not built: .*--omit=optional\n.*\ntorchring: the UI was not built: .*--omit=optional\n$/,
+    /^.*\ntorchring: the server bundle was not built: .*--omit=optional\ntorchring: the UI was not built: .*--omit=optional\n$/,
   );
   assert.match(run(), /^one source/);
   assert.equal(prepare('pack').status, 1);

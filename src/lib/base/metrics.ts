@@ -26,24 +26,22 @@ export const AggregatorRegistry: typeof client.AggregatorRegistry = require('pro
 
 type Collector = (registry: Registry, options: { eventLoopMonitoringPrecision: number }) => void;
 
-const processParts = [
-  'processStartTime',
-  'osMemoryHeap',
-  'processOpenFileDescriptors',
-  'processMaxFileDescriptors',
-  'eventLoopLag',
-  'heapSizeAndUsed',
-  'heapSpacesSizeAndUsed',
-  'version',
-  'gc',
+const loadProcessCollectors = (): Collector[] => [
+  require('prom-client/lib/metrics/processStartTime'),
+  require('prom-client/lib/metrics/osMemoryHeap'),
+  require('prom-client/lib/metrics/processOpenFileDescriptors'),
+  require('prom-client/lib/metrics/processMaxFileDescriptors'),
+  require('prom-client/lib/metrics/eventLoopLag'),
+  require('prom-client/lib/metrics/heapSizeAndUsed'),
+  require('prom-client/lib/metrics/heapSpacesSizeAndUsed'),
+  require('prom-client/lib/metrics/version'),
+  require('prom-client/lib/metrics/gc'),
 ];
 
 /** Registers the standard process metrics. Event loop lag is sampled every `loopProbeMs`. */
 export function collectProcessMetrics(registry: Registry, loopProbeMs: number): void {
-  for (const part of processParts) {
-    const collect: Collector = require(`prom-client/lib/metrics/${part}`);
+  for (const collect of loadProcessCollectors())
     collect(registry, { eventLoopMonitoringPrecision: loopProbeMs });
-  }
   const cpuSeconds = {
     process_cpu_user_seconds_total: ['user', ({ user }: NodeJS.CpuUsage) => user],
     process_cpu_system_seconds_total: ['system', ({ system }: NodeJS.CpuUsage) => system],

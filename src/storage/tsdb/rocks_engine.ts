@@ -33,7 +33,7 @@ interface RocksOptions {
   readonly parallelism: number;
 }
 
-/** The binding's batch below the API of abstract-level; the exact version in package.json is one that has it. */
+/** The binding's batch below the API of abstract-level; the exact version in build/rocksdb/package.json is one that has it. */
 interface RocksBatch {
   _put(key: Uint8Array, value: Uint8Array, options: object): void;
   _del(key: Uint8Array, options: object): void;

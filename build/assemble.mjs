@@ -1,0 +1,51 @@
+/** Puts together a directory that runs without Node.js or npm. The archive, the .deb and the image are made from it. */
+import { cpSync, existsSync, globSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import { licensesOf } from './licenses.mjs';
+import { installedPackages } from './packages.mjs';
+import { root, shipServer } from './ship.mjs';
+
+const platform = `linux-${process.arch}`;
+const read = (path) => readFileSync(join(root, path), 'utf8');
+export const manifest = JSON.parse(read('package.json'));
+
+/** Replaces the launcher's first line. The shell runs the second line, which Node.js reads as a string and a comment. */
+const ownNode = `#!/bin/sh
+':' //; here=$(dirname "$(readlink -f "$0")"); [ -f "$here/launcher.mjs" ] && exec "$here/node" "$0" "$@"; echo "torchring: this file needs the rest of its directory; link to it instead of copying it" >&2; exit 2`;
+
+/** The UI must have been built. */
+export async function assemble(directory) {
+  const node = `node_modules/node-${platform}`;
+  if (process.platform !== 'linux' || !existsSync(join(root, node)))
+    throw new Error(
+      'the packages are built on Linux for amd64 or arm64, after "npm ci" with optional dependencies',
+    );
+  await shipServer();
+  const copy = (from, to = from) => cpSync(join(root, from), join(directory, to), { recursive: true });
+  const installed = [...installedPackages, `@napi-rs/snappy-${platform}-gnu`].map(
+    (name) => `node_modules/${name}`,
+  );
+  for (const path of [...globSync(manifest.files, { cwd: root }), ...installed, 'LICENSE']) copy(path);
+  copy(`${node}/bin/node`, 'bin/node');
+  copy('deploy/prometheus.yml', 'prometheus.yml');
+  copy('deploy/systemd/torchring.service', 'torchring.service');
+  for (const path of globSync('dist/server/node_modules/**/prebuilds/{*,*/*musl*}', { cwd: directory }))
+    if (basename(path) !== platform) rmSync(join(directory, path), { recursive: true, force: true });
+
+  const { name, version, license, type } = manifest;
+  writeFileSync(join(directory, 'package.json'), `${JSON.stringify({ name, version, license, type })}\n`);
+  writeFileSync(
+    join(directory, 'bin/torchring'),
+    read('bin/torchring').replace(/.*/, () => ownNode),
+  );
+  symlinkSync('bin/torchring', join(directory, 'torchring'));
+  // The UI's own list covers only its scripts.
+  const others = [node, ...installed, ...globSync('node_modules/@fontsource-variable/*', { cwd: root })];
+  const licenses = [
+    '# Licences of bundled software\n',
+    licensesOf(others.map((path) => join(root, path))),
+    read('dist/server/licenses.md'),
+    read('dist/ui/licenses.md'),
+  ];
+  writeFileSync(join(directory, 'THIRD_PARTY_LICENSES.md'), licenses.join('\n'));
+}
