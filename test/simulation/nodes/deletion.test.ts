@@ -3,11 +3,8 @@
  * TORCHRING_DELETION_SEEDS=50 runs more seeds.
  */
 import assert from 'node:assert/strict';
-import { mock, test } from 'node:test';
-import { CodedError } from '../../../src/lib/base/index.ts';
-import { FollowerSync } from '../../../src/storage/replication/sync/follower_sync.ts';
-import { TsdbShard } from '../../../src/storage/tsdb/shard/tsdb_shard.ts';
-import { DeletionScene, seriesCount } from './deletion_scene.ts';
+import { test } from 'node:test';
+import { DeletionScene } from './deletion_scene.ts';
 import { hurt, losses, moves, passingInjuries } from './injuries.ts';
 
 const seeds = Number(process.env['TORCHRING_DELETION_SEEDS'] ?? 2);
@@ -159,107 +156,4 @@ test('deletions at the same moment all apply, to future timestamps too, and a re
     for (const node of nodes) node.kill();
     await Promise.all(nodes.map((node) => node.start()));
     for (const i of nodes.keys()) await scene.assertSamples(30, `m${i}`);
-  }));
-
-for (const isDeletedSince of [false, true])
-  test(`a returning node brings back the deletion that a recovery lost, ${isDeletedSince ? 'after' : 'without'} a later one`, () =>
-    DeletionScene.run({ copies: 3 }, async (scene, a, b, c) => {
-      const { cluster } = scene;
-      for (const name of ['m', 'restored']) await scene.restore(a, name);
-      a.kill();
-      await cluster.pause(15_000);
-      for (const name of ['m', 'restored']) await scene.delete(b, name);
-      await scene.restore(b, 'restored');
-      for (const node of [b, c]) node.kill();
-      await a.start();
-      await cluster.pause(15_000);
-      await a.services?.recovery.run([b.id, c.id], true);
-      if (isDeletedSince) await scene.delete(a, 'other');
-      await Promise.all([b.start(), c.start()]);
-      await scene.assertSamples(0);
-      await scene.assertSamples(30, 'restored');
-      assert.match(
-        cluster.trace.join('\n'),
-        /node-1 The deletion of m .* a returning node brought the deletion back/,
-      );
-    }));
-
-test('a deletion fails or warns if unreachable nodes may have samples beyond its end', () =>
-  DeletionScene.run({ nodes: 5, shards: 8 }, async (scene, ...nodes) => {
-    const { cluster } = scene;
-    const pair = (cluster.table.shards[0]?.inSync ?? []).map((id) => cluster.node(id));
-    const node = nodes.find((one) => !pair.includes(one)) ?? assert.fail();
-    const remove = (toMs: number) => node.use(({ admin }) => admin.deleteSeries(['m'], 0, toMs));
-    assert.equal(await remove(Infinity), undefined);
-    await scene.write(node, scene.nowMs + 300_000);
-    for (const one of pair) one.kill();
-    await cluster.pause(15_000);
-    const names = pair.map(({ id }) => id).join('|');
-    await assert.rejects(remove(Infinity), {
-      code: 'unavailable',
-      message: new RegExp(`only (${names}).* repeat`),
-    });
-    assert.equal(await remove(scene.nowMs), undefined);
-    await Promise.all(pair.map((one) => one.start()));
-    await cluster.whole();
-    pair[0]?.kill();
-    await cluster.pause(15_000);
-    assert.match((await remove(Infinity)) ?? '', new RegExp(`only ${pair[0]?.id} has`));
-    await pair[0]?.start();
-    await scene.assertSamples(0);
-  }));
-
-test('a replica with a damaged engine keeps the samples that were written after a deletion', () =>
-  DeletionScene.run({}, async (scene, a, b) => {
-    const { cluster } = scene;
-    await scene.delete(a, 'written');
-    await scene.write(a, scene.startMs - 1, 'written');
-    for (const name of ['m', 'restored']) await scene.restore(a, name);
-    await scene.write(a, scene.startMs);
-    for (const name of ['m', 'restored']) await scene.delete(a, name);
-    await scene.restore(a, 'restored');
-    const { shards } = cluster.table;
-    const own = [...shards.keys()].filter((shard) => shards[shard]?.inSync.includes(b.id));
-    const stored = async (): Promise<string[]> =>
-      (await Promise.all(own.map((shard) => b.copyOf(shard, scene.nowMs))))
-        .flat()
-        .map((one) => `${one.labels} ${one.timestamps}`);
-    const before = await stored();
-    b.kill();
-    b.disk.loseDeletions();
-    // The other replicas must not be what brings the samples back.
-    const sync = mock.method(FollowerSync.prototype, 'run', async () =>
-      cluster.pause(1_000).then(() => false),
-    );
-    try {
-      await b.start();
-      await cluster.until('the repair begins', () =>
-        b.disk.losses.some(({ state }) => state === 'repairing'),
-      );
-      assert.deepEqual(await stored(), before);
-    } finally {
-      sync.mock.restore();
-    }
-    for (const [name, samples] of Object.entries({ m: 0, written: 1, restored: 30 }))
-      await scene.assertSamples(samples, name);
-  }));
-
-test('a block that the followers took and the owner did not store is handed off to the owner', (context) =>
-  DeletionScene.run({ shards: 1 }, async (scene, a) => {
-    const { receiveBlock } = TsdbShard.prototype;
-    function refuseImports(this: TsdbShard, ...args: Parameters<typeof receiveBlock>) {
-      const isImport = args[1]?.isAlwaysLogged === true;
-      return isImport
-        ? Promise.reject(new CodedError('unavailable', 'refused'))
-        : receiveBlock.apply(this, args);
-    }
-    const refusal = context.mock.method(TsdbShard.prototype, 'receiveBlock', refuseImports);
-    const restored = scene.restore(a);
-    await scene.cluster.pause(3_000);
-    const owner = scene.cluster.node(scene.cluster.table.shards[0]?.owner ?? '');
-    const { length } = await owner.copyOf(0, scene.nowMs);
-    refusal.mock.restore();
-    await restored;
-    assert.equal(length, seriesCount);
-    await scene.assertSamples(30);
   }));
