@@ -16,7 +16,14 @@ export {
   memberHasVersion,
   version04,
 } from './control/cluster_version.ts';
-export type { ControlCommand, EntrySpace, EntryUpdate, KeyedEntry, ShardFence } from './control/commands.ts';
+export {
+  type ControlCommand,
+  type EntrySpace,
+  type EntryUpdate,
+  entryVersion,
+  type KeyedEntry,
+  type ShardFence,
+} from './control/commands.ts';
 export { deletionKey, deletionNumber, lastDeletionNumber } from './control/deletion_entries.ts';
 export { changeGaps, gapsIn } from './control/gap_entries.ts';
 export { maintenanceKey, setMaintenance } from './control/maintenance.ts';

@@ -53,15 +53,23 @@ export class RuleEditor {
     this.#checks = checks;
   }
 
-  /** Sorted by namespace and name. */
-  async list(author: RuleAuthor, path: Path): Promise<{ namespace: string; document: object }[]> {
-    return (await this.#find(author, path))
+  /** Sorted by namespace and name. A path that names one group also gets its version. */
+  async list(
+    author: RuleAuthor,
+    path: Path,
+  ): Promise<{ namespace: string; document: object; version?: string }[]> {
+    await this.#store.catchUp();
+    return this.#find(author, path)
       .sort((a, b) => compareBytes(a.namespace, b.namespace) || compareBytes(a.group.name, b.group.name))
-      .map(({ namespace, group }) => ({ namespace, document: groupDocument(group) }));
+      .map((stored) => ({
+        namespace: stored.namespace,
+        document: groupDocument(stored.group),
+        ...(path.group !== undefined && { version: this.#store.versionOf(stored) }),
+      }));
   }
 
   /** Creates or replaces a group, and resolves with its name. Rejects with ConfigError, CodedError or ProposalError. */
-  async save(author: RuleAuthor, namespace: string, text: string): Promise<string> {
+  async save(author: RuleAuthor, namespace: string, text: string, expected?: string): Promise<string> {
     await this.#store.catchUp();
     const group = this.#parse(namespace, text, (parsed, report) => {
       checkLimits(parsed, report);
@@ -77,14 +85,15 @@ export class RuleEditor {
       );
     });
     const savedBy = group.sourceTenants && author.entries;
-    await this.#store.put({ ...this.#owned(author, namespace, group), savedBy });
+    await this.#store.put({ ...this.#owned(author, namespace, group), savedBy }, expected);
     return group.name;
   }
 
   /** Resolves with the number of deleted groups. */
-  async delete(author: RuleAuthor, path: Path): Promise<number> {
-    const groups = await this.#find(author, path);
-    if (groups.length > 0) await this.#store.remove(groups);
+  async delete(author: RuleAuthor, path: Path, expected?: string): Promise<number> {
+    await this.#store.catchUp();
+    const groups = this.#find(author, path);
+    if (groups.length > 0) await this.#store.remove(groups, expected);
     return groups.length;
   }
 
@@ -135,8 +144,7 @@ export class RuleEditor {
     return isAdopted ? stored : { ...stored, owners: catalog.ownersOf(replaced) };
   }
 
-  async #find(author: RuleAuthor, path: Path): Promise<StoredGroup[]> {
-    await this.#store.catchUp();
+  #find(author: RuleAuthor, path: Path): StoredGroup[] {
     return this.#store
       .all()
       .filter(

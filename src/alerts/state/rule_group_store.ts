@@ -1,5 +1,11 @@
 /** The groups of the rules API in the Raft state, one entry each, and the limits on them. */
-import { type ClusterNode, type EntryUpdate, type KeyedEntry, spaceLimits } from '../../cluster/index.ts';
+import {
+  type ClusterNode,
+  type EntryUpdate,
+  entryVersion,
+  type KeyedEntry,
+  spaceLimits,
+} from '../../cluster/index.ts';
 import { CodedError } from '../../lib/base/index.ts';
 import type { AccessEntry, RuleOwner } from '../../lib/model/index.ts';
 import { apiFile, type GroupDefinition, ruleGroupKey } from '../rules/index.ts';
@@ -48,7 +54,13 @@ function overLimit(whose: string, { entries, bytes = 0 }: typeof spaceLimits.rul
   );
 }
 
-type Cluster = Pick<ClusterNode, 'keyed' | 'propose' | 'catchUp'>;
+type Cluster = Pick<ClusterNode, 'keyed' | 'propose' | 'catchUp' | 'hasVersion'>;
+
+const conflict = ({ namespace, group }: StoredGroup): CodedError =>
+  new CodedError(
+    'precondition_failed',
+    `group "${group.name}" in namespace "${namespace}" was changed by another request; repeat your change on its current version`,
+  );
 
 export class RuleGroupStore {
   readonly #cluster: Cluster;
@@ -70,6 +82,11 @@ export class RuleGroupStore {
     return entry && groupOf(entry);
   }
 
+  /** Of the stored group with the same tenant, namespace and name. Empty if there is none. */
+  versionOf(stored: StoredGroup): string {
+    return entryVersion(this.#cluster.keyed(space).get(keyOf(stored)));
+  }
+
   /** Resolves once this node has every acknowledged change. Rejects with CodedError `unavailable`. */
   async catchUp(): Promise<void> {
     if (await this.#cluster.catchUp(deadlineMs)) return;
@@ -79,8 +96,11 @@ export class RuleGroupStore {
     );
   }
 
-  /** Rejects with CodedError `bad_data` at a limit, `unavailable` during an upgrade, or with ProposalError. */
-  async put(stored: StoredGroup): Promise<void> {
+  /**
+   * Rejects with CodedError `bad_data` at a limit, `precondition_failed` if the group's version is not `expected`, or
+   * with ProposalError.
+   */
+  async put(stored: StoredGroup, expected?: string): Promise<void> {
     const put = {
       key: keyOf(stored),
       payload: new TextEncoder().encode(JSON.stringify(stored)),
@@ -90,14 +110,23 @@ export class RuleGroupStore {
     const before = current();
     // Clients send unchanged groups again and again.
     if (before !== undefined && Buffer.compare(before.payload, put.payload) === 0) return;
+    if (expected !== undefined && entryVersion(before) !== expected) throw conflict(stored);
     this.#checkLimits(put);
     this.#pending.add(put);
-    await this.#commit([{ space, put }]).finally(() => this.#pending.delete(put));
+    await this.#commit([{ space, put }], expected).finally(() => this.#pending.delete(put));
     if (current() === before) throw overLimit('the cluster', spaceLimits[space]);
+    if (expected !== undefined && entryVersion(current()) !== entryVersion(put)) throw conflict(stored);
   }
 
-  remove(groups: readonly StoredGroup[]): Promise<void> {
-    return this.#commit(groups.map((stored) => ({ space, remove: keyOf(stored) })));
+  /** `expected` is the version of a single group, as for `put`. */
+  async remove(groups: readonly StoredGroup[], expected?: string): Promise<void> {
+    const checked = expected === undefined ? undefined : groups[0];
+    if (checked && this.versionOf(checked) !== expected) throw conflict(checked);
+    await this.#commit(
+      groups.map((stored) => ({ space, remove: keyOf(stored) })),
+      expected,
+    );
+    if (checked && this.versionOf(checked) !== '') throw conflict(checked);
   }
 
   #checkLimits(put: KeyedEntry): void {
@@ -116,7 +145,14 @@ export class RuleGroupStore {
       throw overLimit(consumer ?? 'unrestricted editors', ownerLimits);
   }
 
-  async #commit(updates: readonly EntryUpdate[]): Promise<void> {
-    await this.#cluster.propose({ kind: 'updateEntries', updates }, deadlineMs);
+  /** Nodes of 0.4 cannot check the version when they apply the command, so only the caller's check counts until the upgrade is complete. */
+  async #commit(updates: readonly EntryUpdate[], expected: string | undefined): Promise<void> {
+    const [update] = updates;
+    await this.#cluster.propose(
+      update !== undefined && expected !== undefined && this.#cluster.hasVersion('0.5')
+        ? { kind: 'updateEntryIf', update, expected }
+        : { kind: 'updateEntries', updates },
+      deadlineMs,
+    );
   }
 }

@@ -4,7 +4,7 @@
  */
 
 import { ByteReader, ByteWriter } from '../../lib/base/index.ts';
-import type { PlacementRule } from '../../lib/model/index.ts';
+import { type PlacementRule, xxHash64Bytes } from '../../lib/model/index.ts';
 import { ClusterFormatError } from '../../lib/rpc/index.ts';
 import { type ShardEntry, type ShardTable, singleEntry } from '../ring/shard_table.ts';
 import type { BucketChange } from './bucket_entries.ts';
@@ -53,6 +53,10 @@ export type EntryUpdate =
   | { readonly space: EntrySpace; readonly put: KeyedEntry }
   | { readonly space: EntrySpace; readonly remove: string };
 
+/** Changes with the entry's payload. Empty for an absent entry. */
+export const entryVersion = (entry: KeyedEntry | undefined): string =>
+  entry === undefined ? '' : xxHash64Bytes(entry.payload).toString(16);
+
 /** One ownership of a shard. It fences off writes from an actor that has since moved to another node. */
 export interface ShardFence {
   readonly shard: number;
@@ -76,6 +80,8 @@ export type ControlCommand =
   | { readonly kind: 'split'; readonly from: number; readonly rules?: readonly PlacementRule[] }
   /** Applies all updates atomically, or none if the fence's shard has another epoch.  */
   | { readonly kind: 'updateEntries'; readonly updates: readonly EntryUpdate[]; readonly fence?: ShardFence }
+  /** No effect unless the `entryVersion` of the update's key is `expected`. From cluster version 0.5. */
+  | { readonly kind: 'updateEntryIf'; readonly update: EntryUpdate; readonly expected: string }
   /** Applied only if it follows the current version. `members` are those that the table was computed for. */
   | { readonly kind: 'setTable'; readonly table: ShardTable; readonly members: readonly MemberFacts[] }
   /** The node has completed its handoff to the shard's owner in this epoch. No effect in any other epoch. */
@@ -149,6 +155,7 @@ const kinds = [
   'shardsDamaged',
   'split',
   'updateBucket',
+  'updateEntryIf',
 ] as const;
 const shardsMax = 65_536;
 
@@ -157,6 +164,11 @@ export function encodeCommand(command: ControlCommand): Uint8Array {
   const writer = new ByteWriter();
   writer.u8(commandVersion);
   writer.u8(kinds.indexOf(command.kind));
+  writeBody(writer, command);
+  return writer.finish();
+}
+
+function writeBody(writer: ByteWriter, command: ControlCommand): void {
   switch (command.kind) {
     case 'setTable':
       writeTable(writer, command.table);
@@ -208,6 +220,10 @@ export function encodeCommand(command: ControlCommand): Uint8Array {
     case 'updateEntries':
       writeUpdates(writer, command.updates, command.fence);
       break;
+    case 'updateEntryIf':
+      writeUpdate(writer, command.update);
+      writer.text(command.expected);
+      break;
     case 'updateBucket':
       writer.text(JSON.stringify(command.change));
       break;
@@ -218,7 +234,6 @@ export function encodeCommand(command: ControlCommand): Uint8Array {
       writer.varint(command.version);
       break;
   }
-  return writer.finish();
 }
 
 /** Throws ClusterFormatError. */
@@ -284,6 +299,8 @@ function readBody(kind: ControlCommand['kind'], reader: ByteReader, version: num
       return { kind, report: readReport(reader) };
     case 'updateEntries':
       return { kind, ...readUpdates(reader) };
+    case 'updateEntryIf':
+      return { kind, update: readUpdate(reader), expected: reader.text() };
     case 'updateBucket':
       return { kind, change: JSON.parse(reader.text()) };
     case 'expire':
@@ -293,13 +310,22 @@ function readBody(kind: ControlCommand['kind'], reader: ByteReader, version: num
   }
 }
 
+function writeUpdate(writer: ByteWriter, update: EntryUpdate): void {
+  writer.u8(entrySpaces.indexOf(update.space));
+  writer.u8('put' in update ? 1 : 0);
+  if ('put' in update) writeKeyed(writer, update.put);
+  else writer.text(update.remove);
+}
+
+const readFlag = (reader: ByteReader): boolean => readChoice(reader, [false, true]);
+
+function readUpdate(reader: ByteReader): EntryUpdate {
+  const space = readChoice(reader, entrySpaces);
+  return readFlag(reader) ? { space, put: readKeyed(reader) } : { space, remove: reader.text() };
+}
+
 function writeUpdates(writer: ByteWriter, updates: readonly EntryUpdate[], fence?: ShardFence): void {
-  writeList(writer, updates, (_, update) => {
-    writer.u8(entrySpaces.indexOf(update.space));
-    writer.u8('put' in update ? 1 : 0);
-    if ('put' in update) writeKeyed(writer, update.put);
-    else writer.text(update.remove);
-  });
+  writeList(writer, updates, writeUpdate);
   writer.u8(fence === undefined ? 0 : 1);
   if (fence === undefined) return;
   writer.varint(fence.shard);
@@ -307,13 +333,10 @@ function writeUpdates(writer: ByteWriter, updates: readonly EntryUpdate[], fence
 }
 
 function readUpdates(reader: ByteReader): { updates: EntryUpdate[]; fence?: ShardFence } {
-  const readFlag = (): boolean => readChoice(reader, [false, true]);
-  const readUpdate = (): EntryUpdate => {
-    const space = readChoice(reader, entrySpaces);
-    return readFlag() ? { space, put: readKeyed(reader) } : { space, remove: reader.text() };
-  };
   const updates = readList(reader, readUpdate, reader.remaining);
-  return readFlag() ? { updates, fence: { shard: reader.varint(), epoch: reader.varint() } } : { updates };
+  return readFlag(reader)
+    ? { updates, fence: { shard: reader.varint(), epoch: reader.varint() } }
+    : { updates };
 }
 
 const writeNumber = (writer: ByteWriter, number: number): void => writer.varint(number);

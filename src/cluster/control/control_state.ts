@@ -17,6 +17,7 @@ import {
   type ControlCommand,
   type EntrySpace,
   entrySpaces,
+  entryVersion,
   type KeyedEntry,
   type NodeShards,
   readKeyed,
@@ -139,6 +140,8 @@ export class ControlState {
         return appendDeletion(this.#spaces.deletion, command.entry) ? ['deletion'] : [];
       case 'updateEntries':
         return this.#updateEntries(command);
+      case 'updateEntryIf':
+        return this.#updateEntryIf(command);
       case 'transfer':
       case 'resign':
         return [];
@@ -269,6 +272,15 @@ export class ControlState {
       else this.#spaces[update.space].delete(update.remove);
     }
     return updates.map(({ space }) => space);
+  }
+
+  #updateEntryIf({
+    update,
+    expected,
+  }: Extract<ControlCommand, { kind: 'updateEntryIf' }>): readonly ControlChange[] {
+    const current = this.get(update.space, 'put' in update ? update.put.key : update.remove);
+    if (entryVersion(current) !== expected) return [];
+    return this.#updateEntries({ kind: 'updateEntries', updates: [update] });
   }
 
   #expire(nowMs: number): readonly ControlChange[] {

@@ -1,7 +1,13 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { singleEntry } from '../ring/shard_table.ts';
-import { type ControlCommand, decodeCommand, type EntryUpdate, encodeCommand } from './commands.ts';
+import {
+  type ControlCommand,
+  decodeCommand,
+  type EntryUpdate,
+  encodeCommand,
+  entryVersion,
+} from './commands.ts';
 import { ControlState } from './control_state.ts';
 
 const put = (space: EntryUpdate['space'], key: string, bytes = 1): EntryUpdate => ({
@@ -38,4 +44,19 @@ test('a full space evicts the entry written longest ago', () => {
     apply(state, { kind: 'updateEntries', updates: [put('history', key, 2_500_000)] });
   }
   assert.deepEqual(keys(state, 'history'), ['a', 'c']);
+});
+
+test('a conditional update applies only to the version that it expects', () => {
+  const state = new ControlState();
+  const change = (update: EntryUpdate, expected: string) =>
+    apply(state, { kind: 'updateEntryIf', update, expected });
+  assert.deepEqual(
+    [change(put('ruleGroup', 'g', 1), ''), change(put('ruleGroup', 'g', 2), '')],
+    [['ruleGroup'], []],
+  );
+  const version = entryVersion(state.get('ruleGroup', 'g'));
+  assert.deepEqual(change(put('ruleGroup', 'g', 3), version), ['ruleGroup']);
+  assert.deepEqual(change({ space: 'ruleGroup', remove: 'g' }, version), []);
+  change({ space: 'ruleGroup', remove: 'g' }, entryVersion(state.get('ruleGroup', 'g')));
+  assert.deepEqual(keys(state, 'ruleGroup'), []);
 });

@@ -50,8 +50,12 @@ class Api {
       entries: () => this.state.entries(space),
       changesSince: (mark) => this.state.changesSince(space, mark),
     }),
-    propose: async (command) => void this.state.apply(await Promise.resolve(command)),
+    propose: async (command) => {
+      await this.#beforeProposal();
+      this.state.apply(command);
+    },
     catchUp: async () => true,
+    hasVersion: () => true,
   });
   readonly ruleCatalog = new RuleCatalog({
     store: this.#store,
@@ -63,6 +67,7 @@ class Api {
   readonly ruleEditor = new RuleEditor(this.#store, this.ruleCatalog, ruleFileChecks([]));
   #access: Access | undefined;
   #url = '';
+  #beforeProposal = async (): Promise<void> => undefined;
 
   async start(context: TestContext, isRulesApiEnabled = true): Promise<this> {
     await this.reload(users);
@@ -132,6 +137,23 @@ class Api {
       body: body === undefined ? null : Buffer.from(body),
     });
     return `${response.status} ${await response.text()}`;
+  }
+
+  /** Applies no proposal until there are this many. */
+  holdProposals(count: number): void {
+    const { promise, resolve } = Promise.withResolvers<void>();
+    let left = count;
+    this.#beforeProposal = () => {
+      if (--left === 0) resolve();
+      return promise;
+    };
+  }
+
+  async etag(path: string): Promise<string> {
+    const headers = { authorization: 'Bearer root' };
+    return (
+      (await fetch(`${this.#url}/prometheus/config/v1/rules${path}`, { headers })).headers.get('etag') ?? ''
+    );
   }
 
   async read(line: string, headers: Record<string, string> = {}): Promise<unknown> {
@@ -419,4 +441,33 @@ test('a rule is refused if it drops a label that the selectors cannot supply', a
       assert.match(await save(expr), /^202/, expr);
     assert.match(await save('sum(x)', { team: 'a' }), /^202/);
   }
+});
+
+test('of two conditional changes to one version of a group, the second gets 412', async (context) => {
+  const api = await new Api().start(context);
+  const statuses = async (...responses: Promise<string>[]): Promise<string[]> =>
+    (await Promise.all(responses)).map((text) => text.slice(0, 3));
+  const save = (limit: number, headers: Record<string, string>): Promise<string> =>
+    api.send('root POST /n', group('g', { limit }), headers);
+  const create = { 'if-none-match': '*' };
+  assert.deepEqual(await statuses(save(1, create)), ['202']);
+  assert.match(await save(2, create), /^412 group "g" in namespace "n" was changed by another request/);
+  const first = { 'if-match': await api.etag('/n/g') };
+  // Both pass the check of the node that takes them, as requests to two nodes can.
+  api.holdProposals(2);
+  const outcomes = await statuses(save(3, first), save(4, first));
+  assert.deepEqual(outcomes.toSorted(), ['202', '412']);
+  assert.deepEqual(
+    await api.read('root GET /n/g'),
+    JSON.parse(group('g', { limit: 3 + outcomes.indexOf('202') })),
+  );
+  assert.deepEqual(await statuses(save(5, first), api.send('root DELETE /n/g', undefined, first)), [
+    '412',
+    '412',
+  ]);
+  const second = { 'if-match': `W/${await api.etag('/n/g')}` };
+  assert.match(await api.send('root DELETE /n', undefined, second), /^400 If-Match applies to a group/);
+  assert.match(await save(6, { 'if-match': 'unquoted' }), /^400 send either If-Match/);
+  assert.deepEqual(await statuses(api.send('root DELETE /n/g', undefined, second)), ['202']);
+  assert.deepEqual(await statuses(save(7, second)), ['412']);
 });

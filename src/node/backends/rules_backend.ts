@@ -26,8 +26,8 @@ export function rulesBackend(limits: QueryLimits, node: Node): RulesBackend {
   };
   return {
     list: (author, path) => started().ruleEditor.list(author, path),
-    save: (author, namespace, text) => started().ruleEditor.save(author, namespace, text),
-    delete: (author, path) => started().ruleEditor.delete(author, path),
+    save: (author, namespace, text, expected) => started().ruleEditor.save(author, namespace, text, expected),
+    delete: (author, path, expected) => started().ruleEditor.delete(author, path, expected),
     replay(request, { author = {}, ...caller }, signal) {
       const {
         queries,

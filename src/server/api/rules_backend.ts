@@ -26,10 +26,13 @@ export interface RulesBackend {
   list(
     author: RuleAuthor,
     path: RulePath,
-  ): Promise<readonly { readonly namespace: string; readonly document: object }[]>;
-  /** Resolves with the group's name. Rejects with ConfigError for an invalid group, and with CodedError `forbidden` for another's. */
-  save(author: RuleAuthor, namespace: string, text: string): Promise<string>;
+  ): Promise<readonly { readonly namespace: string; readonly document: object; readonly version?: string }[]>;
+  /**
+   * Resolves with the group's name. Rejects with ConfigError for an invalid group, with CodedError `forbidden` for
+   * another's, and with `precondition_failed` unless its version is `expected`, which is empty for a new group.
+   */
+  save(author: RuleAuthor, namespace: string, text: string, expected?: string): Promise<string>;
   /** Resolves with the number of deleted groups. */
-  delete(author: RuleAuthor, path: RulePath): Promise<number>;
+  delete(author: RuleAuthor, path: RulePath, expected?: string): Promise<number>;
   replay(request: ReplayRequest, permit: Permit, signal: AbortSignal): Promise<Reply>;
 }

@@ -18,6 +18,7 @@ const bodyBytesMax = 128 * 1024;
 const problemsShownMax = 20;
 /** Grafana looks for this text. */
 const noGroup = 'group does not exist';
+const ownStatuses: Readonly<Record<string, number>> = { forbidden: 403, precondition_failed: 412 };
 
 interface RulerOptions {
   readonly backend: RulesBackend;
@@ -47,6 +48,20 @@ function bodyText(request: FastifyRequest): string {
   throw new CodedError(
     'bad_data',
     `line ${text.slice(0, at).split('\n').length}: invalid UTF-8; save the group as UTF-8`,
+  );
+}
+
+/** The version that the group must have: empty for `If-None-Match: *`, and undefined without a condition. */
+function expectedVersion({ headers, method }: FastifyRequest): string | undefined {
+  const [match, noneMatch] = [headers['if-match'], headers['if-none-match']];
+  if (match === undefined && noneMatch === undefined) return undefined;
+  if (match === undefined && noneMatch === '*' && method === 'POST') return '';
+  // A proxy that compresses responses marks their tags as weak.
+  const [, version] = /^(?:W\/)?"([^"]+)"$/.exec(match ?? '') ?? [];
+  if (version !== undefined && noneMatch === undefined) return version;
+  throw new CodedError(
+    'bad_data',
+    'send either If-Match with the one ETag of the group, or If-None-Match: * to create a group',
   );
 }
 
@@ -88,7 +103,7 @@ function sendFailure(reply: FastifyReply, error: unknown): FastifyReply {
   if (statusOf(error) === 413)
     return plainError(reply, 400, `the group is larger than ${bodyBytesMax} bytes; split it`);
   if (!(error instanceof CodedError)) return plainError(reply, statusOf(error), errorText(error));
-  return plainError(reply, error.code === 'forbidden' ? 403 : statusOfError(error), error.message);
+  return plainError(reply, ownStatuses[error.code] ?? statusOfError(error), error.message);
 }
 
 /** Go reads YAML 1.1, in which more words need quotes. */
@@ -138,6 +153,7 @@ function registerReads(app: FastifyInstance, options: RulerOptions): void {
   app.get('/rules/:namespace/:group', needs.ruleViewer, async (request, reply) => {
     const [found] = await find(request, reply);
     if (found === undefined) throw new ApiError('not_found', noGroup);
+    if (found.version !== undefined) reply.header('etag', `"${found.version}"`);
     return wantsJson(request)
       ? sendJson(reply, JSON.stringify(found.document))
       : sendYaml(reply, toYaml(found.document));
@@ -155,14 +171,22 @@ function registerChanges(app: FastifyInstance, options: RulerOptions): void {
     const { namespace = '' } = pathOf(request);
     const text = bodyText(request);
     const completed = await grafanaOf(request, reply, options)?.complete(namespace, text);
-    const group = await backend.save(authorOf(request), namespace, completed ?? text);
+    const group = await backend.save(
+      authorOf(request),
+      namespace,
+      completed ?? text,
+      expectedVersion(request),
+    );
     return accept(request, reply, { namespace, group });
   });
   for (const url of ['/rules/:namespace', '/rules/:namespace/:group']) {
     app.delete(url, needs.editor('delete_rule_groups'), async (request, reply) => {
       const path = pathOf(request);
+      const expected = expectedVersion(request);
+      if (expected !== undefined && path.group === undefined)
+        throw new CodedError('bad_data', 'If-Match applies to a group, not to a namespace');
       await grafanaOf(request, reply, options)?.assertDeletable(path);
-      if ((await backend.delete(authorOf(request), path)) > 0) return accept(request, reply, path);
+      if ((await backend.delete(authorOf(request), path, expected)) > 0) return accept(request, reply, path);
       throw new ApiError('not_found', path.group === undefined ? 'group namespace does not exist' : noGroup);
     });
   }
