@@ -6,6 +6,7 @@ import type { ReplaySpec } from '../../alerts/replay/index.ts';
 import { type Clock, CodedError, Gate, type OnRefusal } from '../../lib/base/index.ts';
 import { QueryCanceledError, QueryTimeoutError } from '../../lib/promql/index.ts';
 import { type ActorRef, type MakeAsk, runtimeErrorCodes } from '../../lib/runtime/index.ts';
+import type { ExploreSpec } from '../../query/explore/index.ts';
 import type { LookupSpec, QuerySpec, ResponseMessage } from '../../query/serving/index.ts';
 import { actorErrorCodes } from '../../storage/shards/index.ts';
 import type { LocalWorkers } from '../control/local_workers.ts';
@@ -110,6 +111,24 @@ export class QueryService {
       (id, { isTableOld }) =>
       (replyTo) => ({ type: 'replay', id, spec: { ...spec, isTableOld }, replyTo });
     return this.cancelable.track(`${spec.task} of ${spec.file}`, turn, signal, (either) =>
+      this.#run(spec.limits.timeoutMs, either, turn, ask),
+    );
+  }
+
+  /** A request of the Explore API, whose queries count as one. */
+  explore(spec: ExploreSpec, signal: AbortSignal, caller: Caller): Promise<ResponseMessage> {
+    const turn = { ...caller, queueSeconds: 0 };
+    const ask: Ask<ResponseMessage> =
+      (id, { isTableOld, leftMs }) =>
+      (replyTo) => ({
+        type: 'explore',
+        id,
+        spec: { ...spec, isTableOld, limits: { ...spec.limits, timeoutMs: leftMs } },
+        replyTo,
+      });
+    const { task } = spec;
+    const text = `${task.kind}(${task.kind === 'changes' ? task.selector : task.expr})`;
+    return this.cancelable.track(text, turn, signal, (either) =>
       this.#run(spec.limits.timeoutMs, either, turn, ask),
     );
   }

@@ -17,6 +17,7 @@ import type {
 } from '../../lib/model/index.ts';
 import type { ReplyTo } from '../../lib/runtime/index.ts';
 import type { TracingConfig } from '../../lib/tracing/index.ts';
+import type { ExploreSpec } from '../../query/explore/index.ts';
 import type { LookupSpec, QuerySpec, ResponseMessage } from '../../query/serving/index.ts';
 import type { RemoteStorageSettings } from '../../remote/index.ts';
 import type { IngestOutcome } from '../../storage/ingest/index.ts';
@@ -160,6 +161,12 @@ export type WorkerMessage =
       readonly type: 'replay';
       readonly id: number;
       readonly spec: ReplaySpec;
+      readonly replyTo: ReplyTo<ResponseMessage>;
+    }
+  | {
+      readonly type: 'explore';
+      readonly id: number;
+      readonly spec: ExploreSpec;
       readonly replyTo: ReplyTo<ResponseMessage>;
     }
   | RuleMessage

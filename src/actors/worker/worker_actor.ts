@@ -17,6 +17,7 @@ import {
   settle,
 } from '../../lib/runtime/index.ts';
 import type { Tracing } from '../../lib/tracing/index.ts';
+import { explore } from '../../query/explore/index.ts';
 import type { Lookups, Queries, ResponseMessage } from '../../query/serving/index.ts';
 import type { WorkerBucket } from '../../storage/bucket/index.ts';
 import type { IngestOutcome, Router } from '../../storage/ingest/index.ts';
@@ -129,6 +130,7 @@ class WorkerBehavior implements Behavior<Message> {
       case 'query':
       case 'lookup':
       case 'replay':
+      case 'explore':
         this.#startQuery(message, context);
         break;
       case 'assignRules':
@@ -250,7 +252,7 @@ class WorkerBehavior implements Behavior<Message> {
   }
 
   #startQuery(
-    message: Extract<WorkerMessage, { type: 'query' | 'lookup' | 'replay' }>,
+    message: Extract<WorkerMessage, { type: 'query' | 'lookup' | 'replay' | 'explore' }>,
     context: ActorContext<Message>,
   ): void {
     const { queries, lookups, rules, clock } = this.#parts;
@@ -268,6 +270,17 @@ class WorkerBehavior implements Behavior<Message> {
           id,
           replyTo,
           async (signal) => replayRules(spec, { ...rules.configured, queries, clock, signal }),
+          buffersOf,
+        );
+        break;
+      }
+      case 'explore': {
+        const { spec, replyTo } = message;
+        this.#query(
+          context,
+          id,
+          replyTo,
+          (signal) => explore(spec, { queries, lookups, clock, signal }),
           buffersOf,
         );
         break;

@@ -3,6 +3,7 @@
 import { refusalReporter } from '../../lib/base/index.ts';
 import { agreedSection } from '../../services/limits/index.ts';
 import { type AlertmanagerParts, NodeAlertmanagerBackend } from '../backends/alertmanager_backend.ts';
+import { exploreBackend } from '../backends/explore_backend.ts';
 import { inspectionBackend } from '../backends/inspection_backend.ts';
 import { metricUseBackend, type UsedNode } from '../backends/metric_use_backend.ts';
 import type { Notifications } from '../backends/notifications.ts';
@@ -38,6 +39,7 @@ export interface NodeControl extends Pick<UsedNode, 'useCounts' | 'dashboards'> 
 export interface Backends {
   readonly pendingSync: NodeControl['pendingSync'];
   readonly inspection: ReturnType<typeof inspectionBackend>;
+  readonly explore: ReturnType<typeof exploreBackend>;
   readonly rules: ReturnType<typeof rulesBackend>;
   readonly usage: ReturnType<typeof usageBackend>;
   readonly metricUse: ReturnType<typeof metricUseBackend>;
@@ -77,6 +79,7 @@ export function createBackends(context: NodeContext, node: NodeControl): Backend
     prometheus,
     pendingSync: node.pendingSync,
     inspection: inspectionBackend(node),
+    explore: exploreBackend({ limits: settings.limits, partialResponse: flags.queryPartialResponse }, node),
     rules: rulesBackend(settings.limits, node),
     usage: usageBackend(node),
     metricUse: metricUseBackend(node),

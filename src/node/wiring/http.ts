@@ -107,6 +107,7 @@ export class HttpServer {
     await app.register(prometheusApi, {
       backend: this.#backends.prometheus,
       inspection: this.#backends.inspection,
+      explore: this.#backends.explore,
       rules: this.#backends.rules,
       isRulesApiEnabled: flags.webEnableRulesApi,
       usage: this.#backends.usage,

@@ -35,6 +35,7 @@ export { isSameOrigin } from './cross_origin.ts';
 export { ApiError } from './errors.ts';
 export { parseForm } from './form.ts';
 export { Params } from './params.ts';
+export type { ExploreBackend } from './prometheus/explore_routes.ts';
 export type { InspectionBackend } from './prometheus/inspection_routes.ts';
 export type { MetricUseBackend, MetricUseRecord } from './prometheus/metric_use_routes.ts';
 export { type PrometheusApiOptions, prometheusApi } from './prometheus/plugin.ts';

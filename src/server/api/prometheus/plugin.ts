@@ -16,6 +16,7 @@ import { registerBucketRoutes } from './bucket_routes.ts';
 import { registerClusterReloadRoute } from './cluster_reload_route.ts';
 import { registerClusterRoutes } from './cluster_routes.ts';
 import { type DashboardBackend, registerDashboardRoutes } from './dashboard_routes.ts';
+import { type ExploreBackend, registerExploreRoutes } from './explore_routes.ts';
 import { registerFederateRoute } from './federate_route.ts';
 import { type InspectionBackend, registerInspectionRoutes } from './inspection_routes.ts';
 import { type ManagementOptions, registerManagementRoutes } from './management_routes.ts';
@@ -37,6 +38,7 @@ const formBytesMax = 10 * 1024 * 1024;
 export interface PrometheusApiOptions extends ManagementOptions, AdminOptions, TransferOptions {
   readonly backend: PrometheusBackend;
   readonly inspection?: InspectionBackend;
+  readonly explore?: ExploreBackend;
   readonly hasAccessControl?: boolean;
   readonly rules?: RulesBackend;
   readonly isRulesApiEnabled?: boolean;
@@ -111,6 +113,7 @@ export const prometheusApi: FastifyPluginAsync<PrometheusApiOptions> = async (ap
         registerQueryRoutes(readable, backend, clock);
         registerStatusRoutes(readable, backend);
         if (options.inspection !== undefined) registerInspectionRoutes(readable, options.inspection);
+        if (options.explore !== undefined) registerExploreRoutes(readable, options.explore, clock);
         if (options.metricUse !== undefined) registerMetricUseRoute(readable, options.metricUse);
         if (options.dashboards !== undefined) registerDashboardRoutes(readable, options.dashboards);
         if (options.usage !== undefined)

@@ -41,7 +41,7 @@ function queryOptions(params: Params, limit: number | undefined, request: Fastif
 }
 
 /** Accepts the same values as Thanos (Go's booleans), so that a typo cannot allow a partial result. */
-function partialResponseOf(params: Params): Pick<QueryOptions, 'partialResponse'> {
+export function partialResponseOf(params: Params): Pick<QueryOptions, 'partialResponse'> {
   const text = params.text('partial_response') ?? '';
   if (text === '') return {};
   if (/^(true|t|1)$/i.test(text)) return { partialResponse: true };
@@ -61,7 +61,7 @@ function lookbackOf(params: Params): number | undefined {
   }
 }
 
-function rangeOf(params: Params): { startMs: number; endMs: number; stepMs: number } {
+export function rangeOf(params: Params): { startMs: number; endMs: number; stepMs: number } {
   const startMs = params.requiredTimeMs('start');
   const endMs = params.requiredTimeMs('end');
   if (endMs < startMs) throw badParam('end', 'end timestamp must not be before start time');

@@ -1,0 +1,59 @@
+/** Finds series that stopped or started. */
+import type { Steps } from '../../../lib/base/index.ts';
+import type { Labels } from '../../../lib/model/index.ts';
+import { type ChangedPart, changedPart, groupings, type Row } from './parts.ts';
+import { baselineSteps } from './score.ts';
+
+/** The first and last step at which a series has a value. */
+export interface Lifetime {
+  readonly labels: Labels;
+  readonly first: number;
+  readonly last: number;
+}
+
+/** Less than any one series, so that a single one that stops is listed. */
+const noise = { floor: 0.03, isTimestamp: false };
+/** A rollout is worth a place in the list, below what it may have broken. */
+const replacedScoreMax = 3;
+/** Many programs create a series at its first event. */
+const startedWeight = 0.6;
+
+/** The series with a label value, such as a pod's name, that came while another one went, or the reverse. */
+function* replacedSeries(lifetimes: readonly Lifetime[], start: number, end: number): Steps<Set<Lifetime>> {
+  const replaced = new Set<Lifetime>();
+  for (const groups of (yield* groupings(lifetimes)).values()) {
+    const came = [...groups.values()].filter((group) => group.every(({ first }) => first > start));
+    const went = [...groups.values()].filter((group) => group.every(({ last }) => last < end));
+    if (came.length > 0 && went.length > 0) for (const one of [came, went].flat(2)) replaced.add(one);
+    yield;
+  }
+  return replaced;
+}
+
+/** `steps` is the length of the grid. A metric that starts in the baseline counts from then on. */
+export function* changedPresence(
+  lifetimes: readonly Lifetime[],
+  steps: number,
+): Steps<ChangedPart | undefined> {
+  const earliest = lifetimes.reduce((min, { first }) => Math.min(min, first), steps);
+  // Targets are scraped at different moments, so their first samples are up to a step apart.
+  const start = earliest < baselineSteps ? earliest + 1 : 0;
+  const isChanged = ({ first, last }: Lifetime): boolean =>
+    first >= baselineSteps || (last >= baselineSteps && last < steps - 1);
+  if (!lifetimes.some(isChanged)) return undefined;
+  const replaced = yield* replacedSeries(lifetimes, start, steps - 1);
+  const columns = new Map<number, Float64Array>();
+  const rowOf = ({ labels, first, last }: Lifetime): Row => {
+    const key = first * steps + last;
+    const values =
+      columns.get(key) ?? new Float64Array(steps).fill(1, first, last + 1).fill(Number.NaN, 0, start);
+    columns.set(key, values);
+    return { labels, values };
+  };
+  const part = yield* changedPart(lifetimes.filter((one) => !replaced.has(one)).map(rowOf), noise);
+  if (part !== undefined)
+    return part.after > part.before ? { ...part, score: startedWeight * part.score } : part;
+  const remaining = lifetimes.filter((one) => !replaced.has(one) || (one.first <= start && isChanged(one)));
+  const rollout = replaced.size === 0 ? undefined : yield* changedPart(remaining.map(rowOf), noise);
+  return rollout && { ...rollout, score: Math.min(replacedScoreMax, rollout.score) };
+}

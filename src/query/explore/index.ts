@@ -1,0 +1,2 @@
+export { explore } from './explore.ts';
+export type { Change, ChangesView, EmptyReason, ExploreSpec } from './types.ts';
