@@ -108,6 +108,7 @@ async function sessionView(control: AccessControl, request: FastifyRequest): Pro
     credential,
     roles: roles.filter((role) => grants.some((grant) => includes(grant.role, role))),
     restrictions: restrictions.includes('') ? [] : restrictions,
+    hasTenants: control.tenantLabel() !== undefined,
     hasPasswords: control.authenticator.hasPasswords,
     hasOidc: access.oidc !== undefined,
   };

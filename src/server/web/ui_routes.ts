@@ -21,6 +21,7 @@ const pagesOf: Readonly<Record<Api, readonly string[]>> = {
   alertmanager: alertingPages,
   prometheus: [
     ...alertingPages,
+    'explore',
     'query',
     'graph',
     'dashboards',

@@ -31,7 +31,15 @@ export const baseUrl = location.origin + basePath;
 export const unauthorizedEvent = 'torchring-unauthorized';
 
 /** Resolves with the JSON body, or null without one. Rejects with the server's error message. */
-export async function request<T>(path: string, init: RequestInit = {}, timeoutMs = 30_000): Promise<T> {
+export async function request<T>(path: string, init?: RequestInit, timeoutMs?: number): Promise<T> {
+  return (await requestWithHeaders<T>(path, init, timeoutMs)).body;
+}
+
+export async function requestWithHeaders<T>(
+  path: string,
+  init: RequestInit = {},
+  timeoutMs = 30_000,
+): Promise<{ body: T; headers: Headers }> {
   const timeout = AbortSignal.timeout(timeoutMs);
   const signal = init.signal ? AbortSignal.any([init.signal, timeout]) : timeout;
   // Keeps the server from asking the browser for a password.
@@ -51,7 +59,7 @@ export async function request<T>(path: string, init: RequestInit = {}, timeoutMs
     );
   }
   if (!response.ok) throw new Error(errorMessage(text) || `HTTP ${response.status}`);
-  return JSON.parse(text || 'null');
+  return { body: JSON.parse(text || 'null'), headers: response.headers };
 }
 
 function errorMessage(text: string): string {
@@ -64,11 +72,20 @@ function errorMessage(text: string): string {
 }
 
 /** Only a backstop: the server enforces --query.timeout. */
-export const queryTimeoutMs = 30 * 60_000;
+const queryTimeoutMs = 30 * 60_000;
 
 export function post<T>(endpoint: string, params: Params, signal?: AbortSignal): Promise<Envelope<T>> {
   const init = { method: 'POST', body: encodeParams(params), signal };
   return request(`api/v1/${endpoint}`, init, endpoint.startsWith('query') ? queryTimeoutMs : undefined);
+}
+
+export const tenantHeaders = (tenant?: string): Record<string, string> =>
+  tenant ? { 'x-scope-orgid': tenant } : {};
+
+/** A request that may take as long as a query. */
+export function postAs<T>(tenant: string | undefined, endpoint: string, params: Params, signal: AbortSignal) {
+  const init = { method: 'POST', body: encodeParams(params), headers: tenantHeaders(tenant), signal };
+  return request<Envelope<T>>(`api/v1/${endpoint}`, init, queryTimeoutMs);
 }
 
 export function get<T>(endpoint: string, params: Params, signal?: AbortSignal): Promise<Envelope<T>> {

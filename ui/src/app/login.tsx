@@ -105,7 +105,7 @@ export function CurrentUser() {
     onSuccess: () => location.reload(),
   });
   if (!enabled) return null;
-  const role = (['admin', 'responder', 'viewer'] as const).find((one) => roles.includes(one));
+  const role = (['admin', 'editor', 'responder', 'viewer'] as const).find((one) => roles.includes(one));
   return (
     <div className="connected-node current-user">
       <p>

@@ -4,6 +4,7 @@ import {
   BellOff,
   ChartBar,
   ChartLine,
+  Compass,
   Crosshair,
   FileCode,
   Flag,
@@ -56,6 +57,7 @@ export interface PageRoute {
 
 // The editor and the graph are half of the code.
 const QueryPage = lazy(() => import('../pages/query/query_page.tsx'));
+const ExplorePage = lazy(() => import('../pages/explore/explore_page.tsx'));
 const DashboardListPage = lazy(() => import('../pages/dashboards/list_page.tsx'));
 const DashboardPage = lazy(() => import('../pages/dashboards/dashboard_page.tsx'));
 const AlertEditorPage = lazy(() => import('../pages/alert_editor/editor_page.tsx'));
@@ -69,8 +71,9 @@ const dashboards = {
 };
 
 const routes: Record<string, PageRoute[]> = {
-  Explore: [
+  Metrics: [
     dashboards,
+    { path: '/explore', title: 'Explore', icon: Compass, page: ExplorePage },
     { path: '/query', title: 'Query', icon: ChartLine, page: QueryPage },
     { path: '/tsdb-status', title: 'Cardinality', icon: ChartBar, page: CardinalityPage },
     {

@@ -50,10 +50,12 @@ export function Notice({
 export function Empty({
   icon: Icon = SearchX,
   title,
+  action,
   children,
 }: {
   icon?: LucideIcon;
   title: string;
+  action?: ReactNode;
   children?: ReactNode;
 }) {
   return (
@@ -61,6 +63,7 @@ export function Empty({
       <Icon />
       <b>{title}</b>
       <p>{children}</p>
+      {action && <div className="toolbar">{action}</div>}
     </div>
   );
 }

@@ -39,6 +39,7 @@ export function splitUrls(text: string): string[] {
 }
 
 const unitSymbols: Record<string, string> = {
+  '/s': '/s',
   percent: '%',
   celsius: ' °C',
   hertz: ' Hz',

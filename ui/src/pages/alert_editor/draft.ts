@@ -1,8 +1,9 @@
-/** Converts between an alerting rule and the editor's fields. */
+/** Converts between a rule and the editor's fields. */
 import type { Labels, Rule, RuleGroup } from '../../api/types.ts';
 import { formatMatchers, matchersOf, parseFilter } from '../../lib/matchers.ts';
 import { formatDuration, parseDuration } from '../../lib/time.ts';
 import { compared, conditionOf, metricsOf } from '../query/expression.ts';
+import { readThreshold } from './thresholds.ts';
 
 /** As in a rule file. */
 export interface RuleConfig {
@@ -24,13 +25,26 @@ export interface GroupConfig {
   rules: RuleConfig[];
 }
 
-/** As typed. Without an operator, `value` is the whole condition. */
+/** As typed. `kind` is `alert` or `record`. Without an operator, `value` is the whole condition. */
 export type Draft = Record<
-  'name' | 'value' | 'operator' | 'threshold' | 'for' | 'keep' | 'labels' | 'summary' | 'description',
+  | 'kind'
+  | 'name'
+  | 'value'
+  | 'operator'
+  | 'threshold'
+  | 'for'
+  | 'keep'
+  | 'labels'
+  | 'summary'
+  | 'description'
+  | 'runbook',
   string
 >;
 
-export const isNumber = (text: string) => /^[-+]?(\d+\.?\d*|\.\d+)(e[-+]?\d+)?$/i.test(text.trim());
+export const nameOf = ({ alert, record }: RuleConfig) => alert ?? record ?? '';
+export const isRecording = ({ kind }: Draft) => kind === 'record';
+
+const isNumber = (text: string) => /^[-+]?(\d+\.?\d*|\.\d+)(e[-+]?\d+)?$/i.test(text.trim());
 const unlessEmpty = (labels: Labels = {}) => (Object.keys(labels).length > 0 ? labels : undefined);
 
 const durationText = (seconds = 0) => (seconds > 0 ? formatDuration(seconds * 1000) : undefined);
@@ -80,27 +94,26 @@ export const isCondition = (expr: string) =>
 export const conditionFor = (expr: string): Condition =>
   isCondition(expr) ? split(expr) : { value: expr, operator: '>', threshold: '' };
 
-export function draftOf({
-  alert = '',
-  expr,
-  for: hold,
-  keep_firing_for: keep,
-  labels,
-  annotations,
-}: RuleConfig): Draft {
-  const { summary = '', description = '' } = annotations ?? {};
+export function draftOf(rule: RuleConfig): Draft {
+  const { record, expr, for: hold, keep_firing_for: keep, labels, annotations } = rule;
+  const { summary = '', description = '', runbook_url: runbook = '' } = annotations ?? {};
   return {
-    name: alert,
-    ...split(String(expr)),
+    kind: record === undefined ? 'alert' : 'record',
+    name: nameOf(rule),
+    ...(record === undefined
+      ? split(String(expr))
+      : { value: String(expr).trim(), operator: '', threshold: '' }),
     for: String(hold ?? ''),
     keep: String(keep ?? ''),
     labels: formatMatchers(matchersOf(labels ?? {})),
     summary,
     description,
+    runbook,
   };
 }
 
-export function newDraft(expr: string, title: string): Draft {
+export function newDraft(expr: string, title: string, kind = 'alert'): Draft {
+  if (kind === 'record') return draftOf({ record: '', expr });
   const words =
     (title || metricsOf(expr)[0]?.replace(/_(total|bucket|count|sum)$/, '') || '').match(/[\p{L}\d]+/gu) ??
     [];
@@ -109,7 +122,7 @@ export function newDraft(expr: string, title: string): Draft {
 }
 
 const joined = ({ value, operator, threshold }: Condition) =>
-  operator ? compared(value.trim(), operator, threshold.trim()) : value.trim();
+  operator ? compared(value.trim(), operator, readThreshold(threshold).number ?? '') : value.trim();
 
 /** The rule, or the errors by field. Whatever the fields do not cover is kept from `original`. */
 export function readDraft(
@@ -119,7 +132,14 @@ export function readDraft(
   const errors: Partial<Draft> = {};
   const { matchers, words } = parseFilter(draft.labels);
   if (!draft.value.trim()) errors.value = 'Enter a query';
-  if (draft.operator && !isNumber(draft.threshold)) errors.threshold = 'Enter a number';
+  const { error } = readThreshold(draft.threshold, draft.value);
+  if (draft.operator && error) errors.threshold = error;
+  if (
+    isRecording(draft) &&
+    !/^([a-zA-Z_:][\w:]*)?$/.test(draft.name.trim()) &&
+    draft.name !== original?.record
+  )
+    errors.name = 'Use letters, digits, _ and :';
   if (words.length > 0 || matchers.some(({ isEqual, isRegex }) => !isEqual || isRegex))
     errors.labels = 'Write each label as name="value"';
   const duration = (field: 'for' | 'keep') => {
@@ -132,25 +152,32 @@ export function readDraft(
     ...original?.annotations,
     summary: draft.summary,
     description: draft.description,
+    runbook_url: draft.runbook.trim(),
   };
-  for (const name of ['summary', 'description']) if (!annotations[name]) delete annotations[name];
-  const rule = {
-    ...original,
-    alert: draft.name.trim() || 'NewAlert',
-    expr: original && joined(draft) === joined(draftOf(original)) ? original.expr : joined(draft),
-    for: duration('for'),
-    keep_firing_for: duration('keep'),
-    labels: unlessEmpty(Object.fromEntries(matchers.map(({ name, value }) => [name, value]))),
-    annotations: unlessEmpty(annotations),
-  };
+  for (const name of ['summary', 'description', 'runbook_url'])
+    if (!annotations[name]) delete annotations[name];
+  const expr = original && joined(draft) === joined(draftOf(original)) ? original.expr : joined(draft);
+  const labels = unlessEmpty(Object.fromEntries(matchers.map(({ name, value }) => [name, value])));
+  const rule = isRecording(draft)
+    ? { ...original, record: draft.name.trim() || 'new:rule', expr, labels }
+    : {
+        ...original,
+        alert: draft.name.trim() || 'NewAlert',
+        expr,
+        for: duration('for'),
+        keep_firing_for: duration('keep'),
+        labels,
+        annotations: unlessEmpty(annotations),
+      };
   return Object.keys(errors).length > 0 ? { errors } : { errors, rule };
 }
 
 /** Whatever the order of fields and the spelling of durations. */
 export function isSameRule(...pair: [RuleConfig, RuleConfig]): boolean {
-  const [a, b] = pair.map(({ alert, expr, for: hold, keep_firing_for: keep, labels, annotations }) =>
+  const [a, b] = pair.map(({ alert, record, expr, for: hold, keep_firing_for: keep, labels, annotations }) =>
     JSON.stringify([
       alert,
+      record,
       expr,
       [hold, keep].map((text) => parseDuration(String(text))),
       [labels, annotations].map((set) => Object.entries(set ?? {}).sort()),
@@ -159,17 +186,25 @@ export function isSameRule(...pair: [RuleConfig, RuleConfig]): boolean {
   return a === b;
 }
 
-/** The group with `rule` added, or in place of `original`. Throws rather than overwrite or duplicate another's work. */
-export function withRule(group: GroupConfig, rule: RuleConfig, original?: RuleConfig): GroupConfig {
+/**
+ * The group with `rule` added, or in place of `original`, which is removed without a `rule`. Throws rather than
+ * overwrite or duplicate another's work.
+ */
+export function withRule(
+  group: GroupConfig,
+  rule: RuleConfig | undefined,
+  original?: RuleConfig,
+): GroupConfig {
   const rules = group.rules ?? [];
   const at = rules.findIndex((one) => original && isSameRule(one, original));
   if (original && at < 0)
     throw new Error(
       'The rule was changed or deleted after you opened it. Reload the page to compare with its current version.',
     );
-  const identity = ({ alert, labels }: RuleConfig) =>
-    JSON.stringify([alert, Object.entries(labels ?? {}).sort()]);
+  if (!rule) return { ...group, rules: rules.filter((_, position) => position !== at) };
+  const identity = ({ alert, record, labels }: RuleConfig) =>
+    JSON.stringify([alert, record, Object.entries(labels ?? {}).sort()]);
   if (!original && rules.some((one) => identity(one) === identity(rule)))
-    throw new Error(`The group ${group.name} already has an alert ${rule.alert} with these labels.`);
+    throw new Error(`The group ${group.name} already has a rule ${nameOf(rule)} with these labels.`);
   return { ...group, rules: original ? rules.with(at, rule) : [...rules, rule] };
 }

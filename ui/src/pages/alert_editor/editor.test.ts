@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { selectorsOf } from '../query/expression.ts';
 import { rangeAdvice, sampleIntervalMs, suggestedThreshold } from './advice.ts';
 import { draftOf, isSameRule, newDraft, readDraft, recordingRulesFor, withRule } from './draft.ts';
+import { readThreshold } from './thresholds.ts';
 
 test('the threshold applies to the whole query, and a condition keeps its meaning', () => {
   for (const [query, expr] of [
@@ -30,6 +31,23 @@ test('an edit keeps what it does not change', () => {
   }
 });
 
+test('a threshold with a unit is stored in seconds or bytes, unless the metric has another unit', () => {
+  const texts = ['500ms', '2GiB', '1.5 kB', '2m', '3M', '1e3', '-0.7ms', '5x', 'ms', '1constructor'];
+  assert.deepEqual(
+    texts.map((text) => readThreshold(text).number),
+    ['0.5', '2147483648', '1500', '120', '3000000', '1e3', '-0.0007', undefined, undefined, undefined],
+  );
+  const draft = (query: string) => readDraft({ ...newDraft(query, ''), threshold: '500ms' });
+  assert.equal(draft('a_seconds').rule?.expr, 'a_seconds > 0.5');
+  assert.match(draft('rate(a_milliseconds_sum[5m])').errors.threshold ?? '', /is in milliseconds/);
+});
+
+test('a recording rule keeps a comparison in its expression, and has no fields of an alert', () => {
+  const rule = { record: 'job:a:rate5m', expr: 'a > 1', labels: { team: 'shop' } };
+  assert.deepEqual(readDraft(draftOf(rule)).rule, rule);
+  assert.ok(readDraft({ ...draftOf(rule), name: 'a b' }).errors.name);
+});
+
 test('mistyped fields give no rule', () => {
   const { errors, rule } = readDraft({ ...newDraft('a', ''), threshold: '5%', for: '5', labels: 'a=~b' });
   assert.deepEqual([Object.keys(errors).sort(), rule], [['for', 'labels', 'threshold'], undefined]);
@@ -43,6 +61,8 @@ test('saving keeps the rest of the group, and refuses a duplicate or a rule that
   ];
   const group = { name: 'g', interval: '5s', rules: [b, a] };
   assert.deepEqual(withRule(group, edited, a), { ...group, rules: [b, edited] });
+  assert.deepEqual(withRule(group, undefined, a), { ...group, rules: [b] });
+  assert.throws(() => withRule(group, undefined, edited), /was changed/);
   assert.throws(() => withRule(group, edited), /already has/);
   assert.throws(() => withRule(group, a, edited), /was changed/);
 });

@@ -1,4 +1,4 @@
-/** Edits one alerting rule, and replays it over stored history while it is typed. */
+/** Edits one rule, and replays it over stored history while it is typed. */
 import 'uplot/dist/uPlot.min.css';
 import '../query/query.css';
 import './editor.css';
@@ -13,8 +13,8 @@ import { PageHeader } from '../../components/layout.tsx';
 import { parseDuration } from '../../lib/time.ts';
 import { updateUrl, useParam } from '../../lib/url_state.ts';
 import { suggestedThreshold } from './advice.ts';
-import { type Draft, draftOf, newDraft, readDraft } from './draft.ts';
-import { ConditionFields, NotificationFields } from './fields.tsx';
+import { type Draft, draftOf, isRecording, nameOf, newDraft, readDraft } from './draft.ts';
+import { ConditionFields, CounterNotice, NotificationFields, RecordFields, useCounter } from './fields.tsx';
 import { RestrictionNotice, TenantField, useNewPlace } from './place.tsx';
 import { previewRanges, rangesFor } from './preview.ts';
 import { PreviewCards } from './preview_cards.tsx';
@@ -57,7 +57,10 @@ export default function AlertEditorPage() {
 function useDraft(original: Original | undefined) {
   const [params] = useState(() => new URLSearchParams(location.search));
   const base = useMemo(
-    () => (original ? draftOf(original.rule) : newDraft(params.get('expr') ?? '', params.get('title') ?? '')),
+    () =>
+      original
+        ? draftOf(original.rule)
+        : newDraft(params.get('expr') ?? '', params.get('title') ?? '', params.get('kind') ?? undefined),
     [original, params],
   );
   const [draft, setDraft] = useState(
@@ -70,22 +73,36 @@ function useDraft(original: Original | undefined) {
   useEffect(() => {
     updateUrl((next) => {
       for (const [name, text] of Object.entries(settled)) {
+        if (name === 'kind') continue;
         if (text === base[name as keyof Draft]) next.delete(name);
         else next.set(name, text);
       }
     });
   }, [settled, base]);
   const change = (fields: Partial<Draft>) => setDraft((before) => ({ ...before, ...fields }));
-  return { draft, settled, change, ...readDraft(draft, original?.rule) };
+  // The query's editor owns its text, so it starts again when the query is replaced from outside.
+  const [given, setGiven] = useState({ value: draft.value, count: 0 });
+  const choose = (value: string, fields?: Partial<Draft>) => {
+    change({ ...fields, value });
+    setGiven(({ count }) => ({ value, count: count + 1 }));
+  };
+  return { draft, settled, change, given, choose, ...readDraft(draft, original?.rule) };
 }
 
 /** Offers a threshold once for each query, unless the user has entered one. */
 function useSuggestion(
   { draft, change }: ReturnType<typeof useDraft>,
   { data }: ReturnType<typeof useValues>,
+  isSuitable: boolean,
 ) {
   const [last, setLast] = useState({ value: '', threshold: '' });
-  if (!data?.lines.length || !draft.operator || data.value !== draft.value || data.value === last.value)
+  if (
+    !isSuitable ||
+    !data?.lines.length ||
+    !draft.operator ||
+    data.value !== draft.value ||
+    data.value === last.value
+  )
     return;
   const threshold = suggestedThreshold(
     data.lines.flatMap(({ values }) => values.filter((value) => value !== null)),
@@ -98,11 +115,16 @@ function useSuggestion(
 
 /** After a save, a reload opens the saved rule. */
 function linkTo({ namespace, group, rule }: Original) {
-  const nth = group.rules.filter(({ alert }) => alert === rule.alert).indexOf(rule);
+  const nth = group.rules.filter((one) => nameOf(one) === nameOf(rule)).indexOf(rule);
   updateUrl((params) => {
-    for (const [name, value] of Object.entries({ file: namespace, group: group.name, rule: rule.alert, nth }))
+    for (const [name, value] of Object.entries({
+      file: namespace,
+      group: group.name,
+      rule: nameOf(rule),
+      nth,
+    }))
       params.set(name, String(value));
-    for (const name of ['expr', 'title']) params.delete(name);
+    for (const name of ['expr', 'title', 'kind']) params.delete(name);
   });
 }
 
@@ -121,7 +143,9 @@ function AlertEditor({ opened, obstacle }: { opened: Original | undefined; obsta
     return { start: end - (parseDuration(range) ?? 0) / 1000, end, tenant };
   }, [range, tenant]);
   const values = useValues(form.settled, scope);
-  useSuggestion(form, values);
+  const counter = useCounter(form.draft);
+  useSuggestion(form, values, counter === undefined);
+  const isRecord = isRecording(form.draft);
   const onSaved = (saved: Original) => {
     linkTo(saved);
     setOriginal(saved);
@@ -129,8 +153,14 @@ function AlertEditor({ opened, obstacle }: { opened: Original | undefined; obsta
   return (
     <>
       <PageHeader
-        title={original ? `Edit ${original.rule.alert}` : 'Create alert'}
-        description="The preview replays the rule over stored history with today's routes. It sends nothing."
+        title={
+          original ? `Edit ${nameOf(original.rule)}` : isRecord ? 'Create recording rule' : 'Create alert'
+        }
+        description={
+          isRecord
+            ? "A recording rule stores the query's result as a new metric, from now on."
+            : "The preview replays the rule over stored history with today's routes. It sends nothing."
+        }
       >
         {!original && <TenantField />}
         <SegmentedControl aria-label="Preview range" data={ranges} value={range} onChange={setRange} />
@@ -138,13 +168,14 @@ function AlertEditor({ opened, obstacle }: { opened: Original | undefined; obsta
       <div className="alert-editor">
         <Stack>
           <ConditionFields form={form}>
+            {counter && <CounterNotice form={form} counter={counter} />}
             <RestrictionNotice place={settledPlace} />
             {values.error && (
               <Notice tone="bad" title="Query failed">
                 {values.error.message}
               </Notice>
             )}
-            {values.data && !values.isPlaceholderData && (
+            {values.data?.lines[0] && !values.isPlaceholderData && (
               <SelectorWarnings expr={form.settled.value} scope={scope} />
             )}
           </ConditionFields>
@@ -155,10 +186,11 @@ function AlertEditor({ opened, obstacle }: { opened: Original | undefined; obsta
           />
         </Stack>
         <Stack>
-          <NotificationFields form={form} />
+          {isRecord ? <RecordFields form={form} /> : <NotificationFields form={form} />}
           <SaveCard
             {...{ original, place, obstacle, onSaved }}
             rule={form.rule}
+            isRecording={isRecord}
             isNamed={form.draft.name.trim() !== ''}
           >
             {original ? (

@@ -58,7 +58,7 @@ export function useNewPlace(enabled: boolean) {
 export function TenantField() {
   const [tenant, setTenant] = useParam('tenant');
   return (
-    (useSession().enabled || tenant !== '') && (
+    (useSession().hasTenants || tenant !== '') && (
       <CommitInput
         w={150}
         aria-label="Tenant"
@@ -82,7 +82,7 @@ export function RestrictionNotice({ place: { namespace, group, tenant } }: { pla
   if (!selectors || String(restrictions) === selectors) return null;
   return (
     <Notice tone="warn" title={`The group ${group.name} in ${namespace} reads only ${selectors}`}>
-      The alert will not fire for other series, even if they appear below. The group's owners can change it.
+      The rule will not read other series, even if they appear below. The group's owners can change it.
     </Notice>
   );
 }

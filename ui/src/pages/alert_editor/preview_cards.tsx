@@ -3,7 +3,8 @@ import { BellPlus } from 'lucide-react';
 import { Empty, Loading, Notice, Warnings } from '../../components/feedback.tsx';
 import { Card } from '../../components/layout.tsx';
 import { formatDuration } from '../../lib/time.ts';
-import { type Draft, draftOf, isSameRule, readDraft } from './draft.ts';
+import { EmptyReason } from '../query/empty_reason.tsx';
+import { type Draft, draftOf, isRecording, isSameRule, readDraft } from './draft.ts';
 import type { Form } from './fields.tsx';
 import { Headline, Incidents, Timeline, timelineStates } from './outcome.tsx';
 import { type Original, type Place, type Scope, usePreview } from './requests.ts';
@@ -20,14 +21,15 @@ interface Props {
 }
 
 export function PreviewCards({
-  form: { draft, settled, change },
+  form: { draft, settled, change, choose },
   values,
   original,
   place,
   scope,
   period,
 }: Props) {
-  const { rule } = readDraft(settled, original?.rule);
+  const isAlert = !isRecording(draft);
+  const rule = isAlert ? readDraft(settled, original?.rule).rule : undefined;
   const isChanged = original && rule && !isSameRule(original.rule, rule);
   const current = usePreview(place, rule && original && !isChanged ? original.rule : rule, scope);
   const former = usePreview(place, isChanged ? original.rule : undefined, scope);
@@ -39,17 +41,17 @@ export function PreviewCards({
     return (
       <Card>
         <Empty icon={BellPlus} title="Start with a valid query">
-          Its history appears here, with the times at which the alert would have paged.
+          Its history appears here{isAlert && ', with the times at which the alert would have paged'}.
         </Empty>
       </Card>
     );
   return (
     <>
       <section className="card alert-preview" aria-busy={isBusy}>
-        <div className="headlines">
+        <div className="headlines" style={isAlert ? undefined : { display: 'none' }}>
           {before && <Headline preview={before} period={period} label="Before" />}
           {after && <Headline preview={after} period={period} label={before && 'After'} />}
-          {!after && !error && (
+          {isAlert && !after && !error && (
             <p className="muted">
               {rule || isBusy
                 ? `Replaying the last ${period}…`
@@ -74,7 +76,12 @@ export function PreviewCards({
         )}
         {values.isLoading && <Loading />}
         {values.data?.lines.length === 0 && (
-          <Empty title="No data">The query returned no series in the last {period}.</Empty>
+          <EmptyReason
+            expr={values.data.value}
+            times={values.data.grid}
+            tenant={scope.tenant}
+            onUse={values.data.value === draft.value ? choose : undefined}
+          />
         )}
         {values.data?.lines[0] && (
           <ThresholdGraph

@@ -1,17 +1,16 @@
 /** The editor's requests to the rules API and the preview. */
 
 import { keepPreviousData, useQuery } from '@tanstack/react-query';
-import {
-  type Envelope,
-  encodeParams,
-  get,
-  type Params,
-  postJson,
-  queryTimeoutMs,
-  request,
-} from '../../api/client.ts';
+import { get, postAs, postJson, request, requestWithHeaders, tenantHeaders } from '../../api/client.ts';
 import type { RuleGroup } from '../../api/types.ts';
-import { type GroupConfig, groupConfigOf, type RuleConfig, recordingRulesFor, withRule } from './draft.ts';
+import {
+  type GroupConfig,
+  groupConfigOf,
+  nameOf,
+  type RuleConfig,
+  recordingRulesFor,
+  withRule,
+} from './draft.ts';
 import type { Preview } from './preview.ts';
 
 /** Where a rule is, or will be, stored. */
@@ -34,16 +33,11 @@ export interface Scope {
 }
 
 const rulesPath = 'prometheus/config/v1/rules';
-const headersFor = (tenant?: string): Record<string, string> => (tenant ? { 'x-scope-orgid': tenant } : {});
-
-export function postAs<T>(tenant: string | undefined, endpoint: string, params: Params, signal: AbortSignal) {
-  const init = { method: 'POST', body: encodeParams(params), headers: headersFor(tenant), signal };
-  return request<Envelope<T>>(`api/v1/${endpoint}`, init, queryTimeoutMs);
-}
+const headersFor = (tenant?: string) => ({ ...tenantHeaders(tenant), accept: 'application/json' });
 
 /** By namespace. */
 export async function storedGroups(tenant?: string): Promise<Map<string, GroupConfig[]>> {
-  const headers = { ...headersFor(tenant), accept: 'application/json' };
+  const headers = headersFor(tenant);
   return new Map(Object.entries(await request<Record<string, GroupConfig[]>>(rulesPath, { headers })));
 }
 
@@ -55,7 +49,7 @@ export const groupIn = (
 
 /** The rule that an edit link names. Several rules of a group may share a name, so `nth` counts among those. */
 export async function loadOriginal(
-  { file = '', group: name = '', rule: alert, nth, tenant }: Record<string, string | undefined>,
+  { file = '', group: name = '', rule: ruleName, nth, tenant }: Record<string, string | undefined>,
   maySave: boolean,
 ): Promise<Original> {
   const { data } = await get<{ groups: RuleGroup[] }>('rules', {
@@ -68,21 +62,41 @@ export async function loadOriginal(
     source === 'api' && maySave
       ? groupIn(await storedGroups(tenant), file, name)
       : running && groupConfigOf(running);
-  const rule = group?.rules.filter((one) => one.alert === alert)[Number(nth ?? 0)];
-  if (!group || !rule) throw new Error(`The group ${name} in ${file} has no alert ${alert}.`);
+  const rule = group?.rules.filter((one) => nameOf(one) === ruleName)[Number(nth ?? 0)];
+  if (!group || !rule) throw new Error(`The group ${name} in ${file} has no rule ${ruleName}.`);
   return { namespace: file, group, tenant, source, rule };
 }
 
-/** The API replaces whole groups, so the group is read again just before. */
-export async function saveRule(
+/** The API replaces whole groups. So the group is read again, and replaced only if it is still that version. */
+async function changeGroup(
   { namespace, group: { name }, tenant }: Place,
-  rule: RuleConfig,
+  rule?: RuleConfig,
   original?: RuleConfig,
-): Promise<Original> {
-  const group = withRule(groupIn(await storedGroups(tenant), namespace, name), rule, original);
-  await postJson(`${rulesPath}/${encodeURIComponent(namespace)}`, group, headersFor(tenant));
-  return { namespace, group, tenant, source: 'api', rule };
+) {
+  const path = `${rulesPath}/${encodeURIComponent(namespace)}`;
+  const groupPath = `${path}/${encodeURIComponent(name)}`;
+  const exists = (await storedGroups(tenant)).get(namespace)?.some((group) => group.name === name);
+  const current = exists
+    ? await requestWithHeaders<GroupConfig>(groupPath, { headers: headersFor(tenant) })
+    : undefined;
+  const version = current?.headers.get('etag');
+  const headers = {
+    ...headersFor(tenant),
+    ...(current ? version && { 'if-match': version } : { 'if-none-match': '*' }),
+  };
+  const group = withRule(current?.body ?? { name, rules: [] }, rule, original);
+  // A group cannot be empty.
+  await (group.rules.length > 0
+    ? postJson(path, group, headers)
+    : request(groupPath, { method: 'DELETE', headers }));
+  return group;
 }
+
+export async function saveRule(place: Place, rule: RuleConfig, original?: RuleConfig): Promise<Original> {
+  return { ...place, group: await changeGroup(place, rule, original), source: 'api', rule };
+}
+
+export const deleteRule = (original: Original) => changeGroup(original, undefined, original.rule);
 
 export function usePreview(
   { namespace, group }: Place,

@@ -3,18 +3,20 @@ import { useClipboard } from '@mantine/hooks';
 import { useMutation } from '@tanstack/react-query';
 import { Check, Copy } from 'lucide-react';
 import { type ReactNode, useRef } from 'react';
-import { Link } from 'wouter';
+import { Link, useLocation } from 'wouter';
 import { stringify } from 'yaml';
+import { ConfirmButton } from '../../components/controls.tsx';
 import { Notice } from '../../components/feedback.tsx';
 import { Card } from '../../components/layout.tsx';
 import { Yaml } from '../../components/values.tsx';
 import { pageLink } from '../../lib/url_state.ts';
-import type { RuleConfig } from './draft.ts';
-import { type Original, type Place, saveRule } from './requests.ts';
+import { nameOf, type RuleConfig } from './draft.ts';
+import { deleteRule, type Original, type Place, saveRule } from './requests.ts';
 
 interface Props {
   rule: RuleConfig | undefined;
   isNamed: boolean;
+  isRecording: boolean;
   original: Original | undefined;
   place: Place;
   /** Why the rule cannot be saved from here, or empty. */
@@ -24,7 +26,16 @@ interface Props {
   children: ReactNode;
 }
 
-export function SaveCard({ rule, isNamed, original, place, obstacle, onSaved, children }: Props) {
+export function SaveCard({
+  rule,
+  isNamed,
+  isRecording,
+  original,
+  place,
+  obstacle,
+  onSaved,
+  children,
+}: Props) {
   const save = useMutation({
     mutationFn: (one: RuleConfig) => saveRule(place, one, original?.rule),
     onSuccess: onSaved,
@@ -63,22 +74,24 @@ export function SaveCard({ rule, isNamed, original, place, obstacle, onSaved, ch
               loading={save.isPending}
               onClick={() => rule && save.mutate(rule)}
             >
-              Save alert
+              {isRecording ? 'Save rule' : 'Save alert'}
             </Button>
           )}
         </Group>
-        {rule && !isNamed && <p className="muted">The alert needs a name.</p>}
+        {rule && !isNamed && <p className="muted">The rule needs a name.</p>}
         {clipboard.error && (
           <p className="muted">The browser denies access to the clipboard. Copy the text below.</p>
         )}
         {save.error && (
-          <Notice tone="bad" title="Failed to save the alert">
+          <Notice tone="bad" title="Failed to save the rule">
             {save.error.message}
           </Notice>
         )}
         {isSaved && (
           <Notice tone="good" title="Saved">
-            <Link href={pageLink('/alerts', { filter: rule?.alert ?? '' })}>See its state</Link>
+            <Link href={pageLink(isRecording ? '/rules' : '/alerts', { filter: rule ? nameOf(rule) : '' })}>
+              See its state
+            </Link>
           </Notice>
         )}
         {yaml && (
@@ -86,7 +99,27 @@ export function SaveCard({ rule, isNamed, original, place, obstacle, onSaved, ch
             <Yaml text={yaml} />
           </div>
         )}
+        {original && !obstacle && <DeleteButton original={original} />}
       </Stack>
     </Card>
+  );
+}
+
+function DeleteButton({ original }: { original: Original }) {
+  const [, navigate] = useLocation();
+  const { rule, group, namespace } = original;
+  const remove = async () => {
+    await deleteRule(original);
+    navigate('/rules');
+  };
+  return (
+    <div>
+      <ConfirmButton label="Delete rule" title={`Delete ${nameOf(rule)}?`} needs="editor" action={remove}>
+        This removes the rule from the group {group.name} in {namespace}.{' '}
+        {rule.record
+          ? 'Its series end, and their history stays.'
+          : 'Its alerts resolve, and it pages no more.'}
+      </ConfirmButton>
+    </div>
   );
 }

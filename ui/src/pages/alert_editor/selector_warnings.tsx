@@ -1,9 +1,11 @@
 import { useQuery } from '@tanstack/react-query';
+import { postAs } from '../../api/client.ts';
 import type { Labels, Series } from '../../api/types.ts';
 import { Notice } from '../../components/feedback.tsx';
+import { useEmptyReason } from '../query/empty_reason.tsx';
 import { type SelectorUse, selectorsOf } from '../query/expression.ts';
 import { rangeAdvice, sampleIntervalMs } from './advice.ts';
-import { postAs, type Scope } from './requests.ts';
+import type { Scope } from './requests.ts';
 
 const selectorsMax = 20;
 
@@ -31,6 +33,10 @@ async function inspect(
   return { isEmpty: false, intervalMs: sampleIntervalMs(data.result) };
 }
 
+function Reason({ selector, scope: { end, tenant } }: { selector: string; scope: Scope }) {
+  return useEmptyReason({ expr: selector, times: { time: end }, tenant }).message;
+}
+
 function Warning({ use, scope }: { use: SelectorUse; scope: Scope }) {
   const { selector, range, calls } = use;
   const { data } = useQuery({
@@ -42,8 +48,8 @@ function Warning({ use, scope }: { use: SelectorUse; scope: Scope }) {
   if (data?.isEmpty)
     return (
       <Notice tone="warn" title={`${selector} matches no series in this range`}>
-        {calls.some((call) => call.startsWith('absent')) && 'It is absent all the time. '}Check the metric
-        name and the labels.
+        {calls.some((call) => call.startsWith('absent')) && 'It is absent all the time. '}
+        <Reason selector={selector} scope={scope} />
       </Notice>
     );
   const advice = data?.intervalMs ? rangeAdvice(use, data.intervalMs) : undefined;

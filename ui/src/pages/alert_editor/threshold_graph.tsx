@@ -1,6 +1,7 @@
 /** The value of the alert's query beside its threshold. */
 import { keepPreviousData, useQuery } from '@tanstack/react-query';
 import { useMemo } from 'react';
+import { postAs } from '../../api/client.ts';
 import type { Series } from '../../api/types.ts';
 import { formatCount } from '../../lib/format.ts';
 import { formatDuration } from '../../lib/time.ts';
@@ -9,13 +10,15 @@ import { type Line, timestamps, toLines } from '../query/chart_data.ts';
 import { conditionOf, unitOf } from '../query/expression.ts';
 import { emptyPanel, type TimeGrid, timeGrid } from '../query/panel_state.ts';
 import { roundTo } from './advice.ts';
-import { type Draft, isNumber } from './draft.ts';
-import { postAs, type Scope } from './requests.ts';
+import { type Draft, isRecording } from './draft.ts';
+import type { Scope } from './requests.ts';
+import { readThreshold } from './thresholds.ts';
 
 const linesMax = 50;
 
 /** A condition without a threshold field may still start with a comparison. */
-export const drawnCondition = (draft: Draft) => (draft.operator ? draft : conditionOf(draft.value));
+export const drawnCondition = (draft: Draft) =>
+  draft.operator || isRecording(draft) ? draft : conditionOf(draft.value);
 
 /** A long step would skip the spikes that make the alert fire, so each point is then the extreme of its step. */
 export function useValues(draft: Draft, { start, end, tenant }: Scope) {
@@ -62,8 +65,8 @@ export function useValues(draft: Draft, { start, end, tenant }: Scope) {
 }
 
 function level(name: string, text: string, color: string, grid: TimeGrid): Line[] {
-  if (!isNumber(text)) return [];
-  const value = Number(text);
+  const value = Number(readThreshold(text).number);
+  if (Number.isNaN(value)) return [];
   return [
     {
       name,
@@ -86,7 +89,7 @@ interface Props {
 }
 
 export function ThresholdGraph({
-  values: { value, grid, lines },
+  values: { value, grid, lines, warnings },
   threshold = '',
   before = '',
   onPick,
@@ -107,5 +110,11 @@ export function ThresholdGraph({
       hasTimeline: true,
     };
   }, [value, grid, lines, threshold, before]);
-  return <Chart content={content} onPick={(picked, precision) => onPick?.(roundTo(picked, precision))} />;
+  return (
+    <Chart
+      content={content}
+      warnings={warnings}
+      onPick={(picked, precision) => onPick?.(roundTo(picked, precision))}
+    />
+  );
 }

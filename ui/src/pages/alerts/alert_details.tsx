@@ -1,6 +1,7 @@
 import { Stack } from '@mantine/core';
 import { Link } from 'wouter';
 import { useAlertmanager, useHasAlertmanager } from '../../api/hooks.ts';
+import { useMay } from '../../api/session.ts';
 import type { Delivery, Silence } from '../../api/types.ts';
 import { ErrorText, Status } from '../../components/feedback.tsx';
 import { Card, Facts } from '../../components/layout.tsx';
@@ -10,7 +11,7 @@ import { formatMatchers, matchersOf } from '../../lib/matchers.ts';
 import { formatDuration } from '../../lib/time.ts';
 import { pageLink } from '../../lib/url_state.ts';
 import { AcknowledgeButton } from './acknowledge.tsx';
-import { ScrapeErrors, useDashboardLinks } from './alert_links.tsx';
+import { ChangesButton, ScrapeErrors, useDashboardLinks } from './alert_links.tsx';
 import { type Alert, alertTones } from './merge_alerts.ts';
 import { AlertNotifications } from './notifications_page.tsx';
 import type { OutgoingLabels } from './outgoing_labels.ts';
@@ -36,6 +37,7 @@ export function AlertDetails({
   outgoing?: OutgoingLabels;
 }) {
   const { labels, annotations, rule, routed } = alert;
+  const mayRoute = useMay('unrestricted');
   const inhibitors = alerts.filter(
     (other) => other.routed && routed?.status.inhibitedBy.includes(other.routed.fingerprint),
   );
@@ -56,9 +58,11 @@ export function AlertDetails({
       <Card
         title="Has it paged?"
         aside={
-          <Link href={pageLink('/routing', { labels: formatMatchers(matchersOf(labels)) })}>
-            Show its route
-          </Link>
+          mayRoute && (
+            <Link href={pageLink('/routing', { labels: formatMatchers(matchersOf(labels)) })}>
+              Show its route
+            </Link>
+          )
         }
       >
         {deliveries.length === 0 && (
@@ -99,6 +103,7 @@ function Overview({ alert }: { alert: Alert }) {
       <div className="toolbar">
         <Status tone={alertTones[alert.state]}>{alert.state}</Status>
         <AcknowledgeButton alert={alert} />
+        <ChangesButton alert={alert} />
         {rule && group && <EditButton rule={rule} group={group} />}
       </div>
     ),

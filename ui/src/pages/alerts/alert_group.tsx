@@ -10,6 +10,7 @@ import { formatMatchers, matchersOf } from '../../lib/matchers.ts';
 import { useParam } from '../../lib/url_state.ts';
 import { AcknowledgeButton } from './acknowledge.tsx';
 import { deliveryTone } from './alert_details.tsx';
+import { ChangesButton } from './alert_links.tsx';
 import { type Alert, alertTones, commonLabels } from './merge_alerts.ts';
 
 interface Props {
@@ -74,6 +75,7 @@ export function AlertGroup({ title, groupBy, alerts, deliveriesOf, onPickLabel }
               <Button size="compact-sm" onClick={() => openAlert(alert.id)}>
                 Details
               </Button>
+              <ChangesButton alert={alert} />
               <SilenceButton label="Silence" labels={alert.silenceLabels} />
             </div>
           </div>

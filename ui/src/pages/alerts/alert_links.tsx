@@ -1,8 +1,11 @@
-/** Where to look next for an alert: its target's scrape error, and the dashboards that use its metrics. */
+/** Where to look next for an alert: what changed, its target's scrape error, and the dashboards that use its metrics. */
+import { Button } from '@mantine/core';
 import { Link } from 'wouter';
+import { isAlertmanagerOnly } from '../../api/client.ts';
 import { useApi } from '../../api/hooks.ts';
 import type { Labels, Targets } from '../../api/types.ts';
 import { Notice } from '../../components/feedback.tsx';
+import { alertPeriod, changesLink, targetFilter } from '../../lib/explore_links.ts';
 import { formatMatchers, matchersOf } from '../../lib/matchers.ts';
 import { pageLink } from '../../lib/url_state.ts';
 import { type CatalogEntry, dashboardPath } from '../dashboards/catalog.ts';
@@ -38,7 +41,7 @@ export function ScrapeErrors({ labels }: { labels: Labels }) {
         <Link
           href={pageLink('/targets', {
             pool: target.scrapePool,
-            filter: formatMatchers(matchersOf(target.labels)),
+            search: formatMatchers(matchersOf(target.labels)),
           })}
         >
           View target
@@ -47,9 +50,30 @@ export function ScrapeErrors({ labels }: { labels: Labels }) {
     ));
 }
 
+const expressionOf = ({ rule, routed }: Alert) =>
+  rule?.query ?? new URLSearchParams(routed?.generatorURL?.split('?')[1]).get('g0.expr') ?? '';
+
+export function ChangesButton({ alert }: { alert: Alert }) {
+  if (isAlertmanagerOnly) return null;
+  const expr = expressionOf(alert);
+  const { labels, activeAt } = alert.ofRule ?? { labels: alert.labels, activeAt: alert.since };
+  // The labels that a rule adds are on no series.
+  const own = Object.entries(labels).filter(([name]) => alert.rule?.labels?.[name] === undefined);
+  const href = changesLink(
+    targetFilter(Object.fromEntries(own), expr),
+    ...alertPeriod(Date.parse(activeAt), expr, Date.now()),
+  );
+  return (
+    <Button size="compact-sm" component={Link} href={href}>
+      What changed?
+    </Button>
+  );
+}
+
 /** Each link sets the dashboard's variables from the alert's labels of the same names. */
-export function useDashboardLinks({ rule, routed, ofRule, labels }: Alert) {
-  const query = rule?.query ?? new URLSearchParams(routed?.generatorURL?.split('?')[1]).get('g0.expr') ?? '';
+export function useDashboardLinks(alert: Alert) {
+  const { rule, ofRule, labels } = alert;
+  const query = expressionOf(alert);
   const { data } = useApi<{ dashboards: CatalogEntry[] }>('dashboards', { query }, { enabled: query !== '' });
   const dashboards = data?.data.dashboards ?? [];
   const variables = Object.entries(ofRule?.labels ?? labels)

@@ -3,17 +3,20 @@ import '../query/query.css';
 import { SegmentedControl, Stack } from '@mantine/core';
 import { useQuery } from '@tanstack/react-query';
 import { useMemo, useState } from 'react';
+import { useLocation } from 'wouter';
 import { post } from '../../api/client.ts';
 import type { Labels, Rule, RuleAlert, Series } from '../../api/types.ts';
 import { Loaded } from '../../components/feedback.tsx';
 import { Card } from '../../components/layout.tsx';
 import { ExpressionLink } from '../../components/values.tsx';
+import { changesLink, targetFilter } from '../../lib/explore_links.ts';
 import { formatCount } from '../../lib/format.ts';
 import { seriesName } from '../../lib/matchers.ts';
 import { formatDuration, formatTime, parseDuration } from '../../lib/time.ts';
 import { useTimeZone } from '../../lib/url_state.ts';
 import { Chart } from '../query/chart.tsx';
 import { timestamps, toLines } from '../query/chart_data.ts';
+import { useEmptyReason } from '../query/empty_reason.tsx';
 import { conditionOf, unitOf } from '../query/expression.ts';
 import { emptyPanel, timeGrid } from '../query/panel_state.ts';
 import { historyRanges, rangeFor, resolutionSeconds, stateTime } from './state_times.ts';
@@ -46,7 +49,7 @@ async function load(rule: Rule, labels: Labels | undefined, rangeMs: number, sig
     response?.data.result.filter(isOwn),
   );
   const warnings = [...new Set(responses.flatMap((response) => response?.warnings ?? []))];
-  return { data: { grid, condition, values, thresholds, history, totals, resolution }, warnings };
+  return { data: { grid, condition, values, thresholds, history, totals, resolution, warnings }, warnings };
 }
 
 type RuleData = Awaited<ReturnType<typeof load>>['data'];
@@ -75,13 +78,16 @@ export default function RuleGraph({ rule, alert }: { rule: Rule; alert?: RuleAle
       padded
     >
       <Loaded query={query} what="the rule's history">
-        {(data) => <History rule={rule} data={data} />}
+        {(data) => <History rule={rule} labels={labels} data={data} />}
       </Loaded>
     </Card>
   );
 }
 
-function History({ rule, data }: { rule: Rule; data: RuleData }) {
+function History({ rule, labels = {}, data }: { rule: Rule; labels?: Labels; data: RuleData }) {
+  const [, navigate] = useLocation();
+  const compare = (fromMs: number, toMs: number) =>
+    navigate(changesLink(targetFilter(labels, rule.query), toMs - fromMs, toMs));
   const { grid, condition, values, thresholds } = data;
   const content = useMemo(() => {
     const limits = toLines(thresholds.slice(0, linesMax), grid).map((line) => ({
@@ -111,14 +117,22 @@ function History({ rule, data }: { rule: Rule; data: RuleData }) {
             : `must be ${condition.operator} ${condition.threshold} (dashed)`}
           {rule.duration ? ` for ${formatDuration(rule.duration * 1000)}` : ''}.
           {condition.isPartial && ' The rule has further conditions, which are not drawn.'}
-          {values.length === 0 && ' It returned no series in this range.'}
+          {values.length === 0 ? (
+            <NoSeries expr={condition.value} grid={grid} />
+          ) : (
+            ' Drag across the graph to see what changed.'
+          )}
           {values.length > linesMax && ` Showing ${linesMax} of ${formatCount(values.length)} series.`}
         </span>
       </p>
-      {values.length > 0 && <Chart content={content} />}
+      {values.length > 0 && <Chart content={content} warnings={data.warnings} onZoom={compare} />}
       <StateStrip {...data} />
     </Stack>
   );
+}
+
+function NoSeries({ expr, grid }: { expr: string; grid: RuleData['grid'] }) {
+  return ` It returned no series in this range. ${useEmptyReason({ expr, times: grid }).message}`;
 }
 
 function StateStrip({ history, grid, totals, resolution }: RuleData) {

@@ -32,11 +32,7 @@ export function HistoryButton({ rule }: { rule: Rule }) {
 }
 
 export function EditButton({ rule, group }: { rule: Rule; group: RuleGroup }) {
-  const nth = String(
-    alertingRules([group])
-      .filter(({ name }) => name === rule.name)
-      .indexOf(rule),
-  );
+  const nth = String(group.rules.filter(({ name }) => name === rule.name).indexOf(rule));
   const params = {
     file: group.file,
     group: group.name,

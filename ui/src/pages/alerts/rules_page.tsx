@@ -1,3 +1,4 @@
+import { Button } from '@mantine/core';
 import { ListChecks } from 'lucide-react';
 import { Link } from 'wouter';
 import { useApi } from '../../api/hooks.ts';
@@ -36,6 +37,9 @@ export function RulesPage() {
   return (
     <>
       <PageHeader title="Rules" description="Recording and alerting rules. One node evaluates each group.">
+        <Button component={Link} href="/alert-editor?kind=record">
+          Create recording rule
+        </Button>
         <CreateAlertButton />
       </PageHeader>
       <div className="toolbar">
@@ -137,12 +141,10 @@ function RuleRow({ rule, group }: { rule: Rule; group: RuleGroup }) {
           <Status tone={alertTones[state]}>{state}</Status>
         </Link>
       )}
-      {rule.type === 'alerting' && (
-        <div className="toolbar">
-          <HistoryButton rule={rule} />
-          <EditButton rule={rule} group={group} />
-        </div>
-      )}
+      <div className="toolbar">
+        {rule.type === 'alerting' && <HistoryButton rule={rule} />}
+        <EditButton rule={rule} group={group} />
+      </div>
       <span className="muted" style={{ minWidth: 48, textAlign: 'right' }}>
         {formatSeconds(rule.evaluationTime)}
       </span>

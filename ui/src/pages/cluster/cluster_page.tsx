@@ -10,6 +10,7 @@ import { nodeColor } from '../../lib/colors.ts';
 import { formatBytes, plural } from '../../lib/format.ts';
 import { formatDuration } from '../../lib/time.ts';
 import { BucketCard } from './bucket_card.tsx';
+import { GapsCard } from './gaps_card.tsx';
 import { currentMembers, isUp, toneOf } from './health.ts';
 import { type Route, routesOf } from './moves.ts';
 import { NodeCard } from './node_card.tsx';
@@ -88,6 +89,7 @@ function Overview({ cluster, isCurrent }: { cluster: Cluster; isCurrent: boolean
           </Empty>
         )}
       </Card>
+      <GapsCard />
       <BucketCard verdict={cluster.verdict} />
       {spread.length > 0 && (
         <Card title="Spread jobs" aside="By placement_labels, or because a target is large">

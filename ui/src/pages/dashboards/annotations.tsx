@@ -1,6 +1,7 @@
 /** The events of a dashboard's Prometheus annotation queries, which every graph marks. */
-import { createContext, type ReactNode, useMemo } from 'react';
+import { createContext, type ReactNode, use, useMemo } from 'react';
 import { type Dashboard, requestsOf, textOf } from '../../../../src/server/dashboards/index.ts';
+import { gapColor, useGapsOf } from '../../api/gaps.ts';
 import type { Series } from '../../api/types.ts';
 import { Notice } from '../../components/feedback.tsx';
 import { fillLegend } from './data/frames.ts';
@@ -15,6 +16,24 @@ export interface Annotation {
 }
 
 export const AnnotationContext = createContext<Annotation[]>([]);
+
+/** Adds the gaps that a panel's results warn of to the dashboard's annotations. */
+export function WithGaps({ warnings, children }: { warnings: string[]; children: ReactNode }) {
+  const [events, gaps] = [use(AnnotationContext), useGapsOf(warnings)];
+  const annotations = useMemo(
+    () => [
+      ...events,
+      ...gaps.map(({ minTime, maxTime, description }) => ({
+        startMs: minTime,
+        endMs: maxTime,
+        text: `Gap: ${description}`,
+        color: gapColor,
+      })),
+    ],
+    [events, gaps],
+  );
+  return <AnnotationContext value={annotations}>{children}</AnnotationContext>;
+}
 
 const points = 500;
 const annotationsMax = 1_000;

@@ -14,7 +14,7 @@ import { transform } from './data/transform.ts';
 import { AlertList } from './panels/alert_list.tsx';
 import { BarChart, Histogram } from './panels/bar_chart.tsx';
 import { BarGauge } from './panels/bar_gauge.tsx';
-import { type PanelProps, Placeholder } from './panels/common.tsx';
+import { NoData, type PanelProps, Placeholder } from './panels/common.tsx';
 import { Gauge } from './panels/gauge.tsx';
 import { Heatmap } from './panels/heatmap.tsx';
 import { PieChart } from './panels/pie_chart.tsx';
@@ -75,8 +75,9 @@ function Content({ panel, results, unsupported, values, zone, width, height }: P
     return <Placeholder>Not supported: {unsupported.join(', ')}</Placeholder>;
   if (frames.length === 0 && results.errors[0])
     return <Placeholder tone="bad">{results.errors[0]}</Placeholder>;
+  const noValue = textOf(panel.defaults['noValue']);
   if (frames.length === 0 && !shownWithoutData.includes(panel.type))
-    return <Placeholder>{textOf(panel.defaults['noValue']) || 'No data'}</Placeholder>;
+    return noValue ? <Placeholder>{noValue}</Placeholder> : <NoData />;
   // The data of an unknown panel type is still worth seeing.
   const fallback = results.results.every(({ request }) => request.stepMs && request.format !== 'table')
     ? TimeSeries

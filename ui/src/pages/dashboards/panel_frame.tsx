@@ -1,7 +1,7 @@
 /** A panel's title, actions and status. It queries while it is in view, and keeps its failures to itself. */
 import { ActionIcon, Tooltip } from '@mantine/core';
 import { useElementSize, useIntersection } from '@mantine/hooks';
-import { BellPlus, ChartLine, CircleAlert, Info, Maximize2, TriangleAlert } from 'lucide-react';
+import { BellPlus, ChartLine, CircleAlert, Info, Maximize2, ScanSearch, TriangleAlert } from 'lucide-react';
 import { Component, type CSSProperties, type ReactNode, Suspense, useMemo } from 'react';
 import { Link } from 'wouter';
 import {
@@ -18,12 +18,15 @@ import {
 } from '../../../../src/server/dashboards/index.ts';
 import { IconButton } from '../../components/controls.tsx';
 import type { Tone } from '../../lib/colors.ts';
+import { changesLink, targetFilter } from '../../lib/explore_links.ts';
 import { alertEditorLink, updateUrl } from '../../lib/url_state.ts';
+import type { EmptyQuery } from '../query/empty_reason.tsx';
 import { emptyPanel, writePanels } from '../query/panel_state.ts';
+import { WithGaps } from './annotations.tsx';
 import { panelPeriod } from './data/time_range.ts';
 import { FileLink } from './links.tsx';
 import { PanelContent } from './panel_content.tsx';
-import { Markdown, Placeholder } from './panels/common.tsx';
+import { EmptyQueryContext, Markdown, Placeholder } from './panels/common.tsx';
 import { type Results, useResults } from './use_results.ts';
 import type { View } from './use_view.ts';
 
@@ -35,6 +38,18 @@ function queryPageLink(requests: PanelRequest[], { startMs, endMs }: Period, isR
     requests.map(({ expr, stepMs }) => ({ ...common, expr, stepMs, tab: stepMs ? 'graph' : 'table' })),
   );
   return `/query?${params}`;
+}
+
+function emptyQueryOf({ results }: Results): EmptyQuery | undefined {
+  const [first] = results;
+  if (!first || results.some(({ data }) => data.result.length > 0)) return undefined;
+  const { expr, startMs, endMs, stepMs } = first.request;
+  return {
+    expr,
+    times: stepMs
+      ? { start: startMs / 1000, end: endMs / 1000, step: stepMs / 1000 }
+      : { time: endMs / 1000 },
+  };
 }
 
 const compactTypes = ['stat', 'gauge'];
@@ -99,6 +114,21 @@ export function PanelFrame({
               </ActionIcon>
             </Tooltip>
           )}
+          {requests[0]?.stepMs && !compactTypes.includes(panel.type) && (
+            <Tooltip label="What changed?" openDelay={300}>
+              <ActionIcon
+                component={Link}
+                href={changesLink(
+                  targetFilter({}, requests[0].expr),
+                  period.endMs - period.startMs,
+                  period.endMs,
+                )}
+                aria-label="What changed?"
+              >
+                <ScanSearch />
+              </ActionIcon>
+            </Tooltip>
+          )}
           {requests.length > 0 && <CreateAlert placed={placed} period={period} title={title} />}
           {!isAlone && (
             <IconButton
@@ -112,16 +142,20 @@ export function PanelFrame({
       <div ref={bodyRef} className="panel-body">
         {data && (
           <PanelBoundary results={data}>
-            <PanelContent
-              panel={panel}
-              results={data}
-              unsupported={unsupported}
-              isOutdated={isPlaceholderData}
-              values={values}
-              zone={view.zone}
-              width={width}
-              height={height}
-            />
+            <EmptyQueryContext value={emptyQueryOf(data)}>
+              <WithGaps warnings={data.warnings}>
+                <PanelContent
+                  panel={panel}
+                  results={data}
+                  unsupported={unsupported}
+                  isOutdated={isPlaceholderData}
+                  values={values}
+                  zone={view.zone}
+                  width={width}
+                  height={height}
+                />
+              </WithGaps>
+            </EmptyQueryContext>
           </PanelBoundary>
         )}
       </div>

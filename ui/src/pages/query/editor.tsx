@@ -16,6 +16,7 @@ import { tags } from '@lezer/highlight';
 import { PromQLExtension } from '@prometheus-io/codemirror-promql';
 import { type Ref, useEffect, useEffectEvent, useImperativeHandle, useRef } from 'react';
 import { baseUrl } from '../../api/client.ts';
+import { hasBuiltIns } from './variables.ts';
 
 const highlighting = HighlightStyle.define([
   { tag: tags.string, color: 'var(--good)' },
@@ -50,6 +51,14 @@ const theme = EditorView.theme({
   '.cm-completionMatchedText': { color: 'var(--accent)', fontWeight: '650', textDecoration: 'none' },
   '.cm-completionDetail': { float: 'right', marginLeft: '2em', color: 'var(--muted)', fontStyle: 'normal' },
 });
+
+function promql() {
+  const extension = new PromQLExtension().setComplete({ remote: { url: baseUrl } });
+  const lint = extension.getLinter().promQL();
+  // The linter takes Grafana's variables for syntax errors.
+  const promQL = () => (view: EditorView) => (hasBuiltIns(view.state.doc.toString()) ? [] : lint(view));
+  return extension.setLinter({ promQL }).asExtension();
+}
 
 export interface EditorHandle {
   text(): string;
@@ -106,7 +115,7 @@ export function Editor({
         // Nothing is preselected, so that Enter runs what was typed unless the user chose a completion.
         autocompletion({ icons: false, selectOnOpen: false, interactionDelay: 0 }),
         EditorView.domEventHandlers({ blur: (_, editor) => cancelPendingCompletion(editor) }),
-        new PromQLExtension().setComplete({ remote: { url: baseUrl } }).asExtension(),
+        promql(),
         placeholder('Enter a PromQL expression'),
         EditorView.lineWrapping,
         EditorView.updateListener.of(({ docChanged, state }) => docChanged && changed(state.doc.toString())),

@@ -57,7 +57,7 @@ export function suggestion(name: string, selector: string, type: string | undefi
   return grows ? { label: 'Rate', expr: rate } : undefined;
 }
 
-function unitOfMetric(name: string, metadata: Metadata | undefined): string {
+export function unitOfMetric(name: string, metadata: Metadata | undefined): string {
   if (name.endsWith('_count') || /_(timestamp|time)_seconds$/.test(name)) return '';
   const words = name.replace(/_(bucket|sum|total)$/, '').split('_');
   const unit = describe(metadata, name)?.unit || (words.at(-1) ?? '');

@@ -10,7 +10,7 @@ import { seriesName } from '../../lib/matchers.ts';
 import { Chart } from './chart.tsx';
 import { type Exemplar, type Line, parseValue, toHeatmap, toLines } from './chart_data.ts';
 import { describe, metricsOf, plainMetric, suggestion, unitOf } from './expression.ts';
-import { expressionsOf, type Panel } from './panel_state.ts';
+import type { Panel } from './panel_state.ts';
 import { useMetadata } from './use_metadata.ts';
 import type { PanelProps, PanelResult } from './use_panel_query.ts';
 
@@ -62,10 +62,9 @@ export function Graph({
   panel,
   onChange,
   series,
-  result: { grid, exemplars },
+  result: { grid, exemplars, exprs, warnings },
 }: PanelProps & { series: Series[]; result: PanelResult }) {
   const { display, startsAtZero } = panel;
-  const exprs = expressionsOf(panel);
   const metadata = useMetadata(exprs.flatMap(metricsOf));
   const units = new Set(exprs.map((expr) => unitOf(expr, metadata)));
   const [unit = ''] = units.size === 1 ? units : [];
@@ -119,7 +118,11 @@ export function Graph({
           }
         />
       )}
-      <Chart content={content} onZoom={(fromMs, endMs) => onChange({ endMs, rangeMs: endMs - fromMs })} />
+      <Chart
+        content={content}
+        warnings={warnings}
+        onZoom={(fromMs, endMs) => onChange({ endMs, rangeMs: endMs - fromMs })}
+      />
       {heatmap ? (
         <Group justify="center" gap="xs" fz="xs" c="dimmed">
           0 <span className="heat-scale" /> {formatValue(heatmap.max)}
@@ -196,8 +199,8 @@ function Legend({
         <DataTable label="Legend" rows={lines} columns={columns} maxHeight={270} />
       </Card>
       <Text size="xs" c="dimmed" visibleFrom="sm">
-        Drag across the graph to zoom, and use the browser's Back button to undo. Click a series to isolate
-        it, Shift-click to add others.
+        Drag across the graph to zoom or to select the time for "What changed?". The browser's Back button
+        undoes that. Click a series to isolate it, Shift-click to add others.
       </Text>
     </>
   );

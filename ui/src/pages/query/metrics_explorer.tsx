@@ -6,9 +6,10 @@ import { FilterInput } from '../../components/controls.tsx';
 import { type Column, DataTable, textColumn } from '../../components/data_table.tsx';
 import { Loaded } from '../../components/feedback.tsx';
 import { Card } from '../../components/layout.tsx';
-import { compileFilter, seriesName, withMatcher } from '../../lib/matchers.ts';
+import { compileFilter, seriesName } from '../../lib/matchers.ts';
 import { pageLink } from '../../lib/url_state.ts';
-import { describe as describeIn, type Metadata, suggestion } from './expression.ts';
+import { describe as describeIn, suggestion } from './expression.ts';
+import { useAllMetadata } from './use_metadata.ts';
 
 export function MetricsExplorer({
   opened,
@@ -21,7 +22,7 @@ export function MetricsExplorer({
 }) {
   const [filter, setFilter] = useState('');
   const names = useApi<string[]>('label/__name__/values', {}, { enabled: opened });
-  const metadata = useApi<Metadata>('metadata', { limit_per_metric: 1 }, { enabled: opened }).data?.data;
+  const metadata = useAllMetadata(opened).data?.data;
   const describe = (name: string) => describeIn(metadata, name);
   const matches = compileFilter(filter);
   const columns: Column<string>[] = [
@@ -54,9 +55,7 @@ export function MetricsExplorer({
     {
       title: 'Explore',
       width: 50,
-      cell: (name) => (
-        <Link href={pageLink('/tsdb-status', { match: withMatcher('', '__name__', name) })}>Labels</Link>
-      ),
+      cell: (name) => <Link href={pageLink('/explore', { metric: name })}>Labels</Link>,
     },
   ];
   return (

@@ -6,6 +6,15 @@ import { formatTime } from '../../lib/time.ts';
 import { axisLabels, type Exemplar, type Heatmap, type Line, stack, timestamps } from './chart_data.ts';
 import type { TimeGrid } from './panel_state.ts';
 
+/** A shaded time, in seconds. */
+export interface Band {
+  start: number;
+  end: number;
+  color: string;
+  /** For the tooltip. */
+  text?: string;
+}
+
 export interface PlotContent {
   grid: TimeGrid;
   lines: Line[];
@@ -14,6 +23,7 @@ export interface PlotContent {
   isStacked: boolean;
   startsAtZero: boolean;
   unit?: string;
+  bands?: Band[];
   /** The margins are fixed, so that a timeline below aligns with the graph. */
   hasTimeline?: boolean;
   /** The cursor has a horizontal line, and does not select a range. */
@@ -101,7 +111,7 @@ export function plotOptions(
         values: (_, rows) => rows.map((row) => formatValue(heatmap.bounds[row] ?? 0, 3)),
       }
     : {
-        space: 44,
+        space: (_plot, _axis, _min, _max, height) => (height < 150 ? 28 : 44),
         values: (_, ticks) => axisLabels(ticks, content.unit),
         ...(content.unit?.startsWith('bytes') && { incrs: binarySteps }),
       };
@@ -122,7 +132,8 @@ export function plotOptions(
       {
         ...axis,
         size: 28,
-        space: 80,
+        space: (_plot, _axis, min, max, width) =>
+          width < 400 && max - min > 240 && max - min < 86_400 ? 50 : 80,
         values: (_, ticks, _axis, _space, increment) => ticks.map((tick) => timeLabel(tick, increment, zone)),
       },
       {
@@ -138,13 +149,19 @@ export function plotOptions(
   };
 }
 
-function drawOverlays(plot: uPlot, { heatmap, grid, exemplars }: PlotContent) {
+function drawOverlays(plot: uPlot, { heatmap, grid, exemplars, bands = [] }: PlotContent) {
   const { ctx, bbox } = plot;
   ctx.save();
   ctx.beginPath();
   ctx.rect(bbox.left, bbox.top, bbox.width, bbox.height);
   ctx.clip();
   if (heatmap) drawHeatmap(plot, heatmap, grid);
+  ctx.globalAlpha = 0.13;
+  for (const { start, end, color } of bands) {
+    const [left, right] = [plot.valToPos(start, 'x', true), plot.valToPos(end, 'x', true)];
+    ctx.fillStyle = color;
+    ctx.fillRect(left, bbox.top, Math.max(2 * devicePixelRatio, right - left), bbox.height);
+  }
   ctx.globalAlpha = 1;
   ctx.fillStyle = exemplarColor;
   const r = 5 * devicePixelRatio;

@@ -1,26 +1,40 @@
 import { Button, Group, Loader, SegmentedControl } from '@mantine/core';
 import { useMutation } from '@tanstack/react-query';
-import { BellPlus, Download, History, ListPlus, ListTree, Play, WandSparkles, X } from 'lucide-react';
+import {
+  BellPlus,
+  Download,
+  History,
+  ListPlus,
+  ListTree,
+  Play,
+  ScanSearch,
+  WandSparkles,
+  X,
+} from 'lucide-react';
 import { useDeferredValue, useMemo, useRef, useState } from 'react';
-import { useLocation } from 'wouter';
+import { Link, useLocation } from 'wouter';
 import { post } from '../../api/client.ts';
 import type { Series } from '../../api/types.ts';
 import { FilterInput, IconButton } from '../../components/controls.tsx';
-import { Empty, Loading, Notice, Warnings } from '../../components/feedback.tsx';
+import { Loading, Notice, Warnings } from '../../components/feedback.tsx';
+import { changesLink, targetFilter } from '../../lib/explore_links.ts';
 import { formatCount, formatSeconds } from '../../lib/format.ts';
 import { compileFilter } from '../../lib/matchers.ts';
 import { alertEditorLink } from '../../lib/url_state.ts';
+import { commonLabels } from '../alerts/merge_alerts.ts';
 import { toCsv } from './csv.ts';
 import { Editor, type EditorHandle } from './editor.tsx';
+import { EmptyReason } from './empty_reason.tsx';
 import { Examples } from './examples.tsx';
 import { Explain } from './explain.tsx';
 import { Graph, GraphOptions } from './graph.tsx';
 import { HistoryDrawer, useHistory } from './history.tsx';
 import { MetricsExplorer } from './metrics_explorer.tsx';
-import type { Panel } from './panel_state.ts';
+import { expressionsOf, isInstant, type Panel, timeGrid } from './panel_state.ts';
 import { ResultTable } from './result_table.tsx';
 import { TimeControls } from './time_controls.tsx';
 import { type PanelProps, type PanelResult, usePanelQuery } from './use_panel_query.ts';
+import { ruleGrid, useBuiltIns } from './variables.ts';
 
 const tabs: { value: Panel['tab']; label: string }[] = [
   { value: 'table', label: 'Table' },
@@ -44,8 +58,16 @@ export function QueryPanel({
   const typedMore = () => panel.more.map((text, at) => moreEditors.current[at]?.text() ?? text);
   /** Of the further expressions; -1 for the first. */
   const focused = useRef(-1);
+  const withBuiltIns = useBuiltIns();
+  const createAlert = async () =>
+    navigate(
+      alertEditorLink(
+        await Promise.all([typed(), ...typedMore()].map((text) => withBuiltIns(text, ruleGrid))),
+      ),
+    );
   const format = useMutation({
-    mutationFn: () => post<string>('format_query', { query: typed() }),
+    mutationFn: async () =>
+      post<string>('format_query', { query: await withBuiltIns(typed(), timeGrid(panel, Date.now())) }),
     onSuccess: ({ data }) => editor.current?.replace(data),
   });
   const run = (expr: string, view?: Partial<Panel>) => {
@@ -121,14 +143,11 @@ export function QueryPanel({
             onChange={(tab) => run(typed(), { tab })}
           />
           {panel.expr && (
-            <Button
-              size="xs"
-              leftSection={<BellPlus />}
-              onClick={() => navigate(alertEditorLink([typed(), ...typedMore()]))}
-            >
+            <Button size="xs" leftSection={<BellPlus />} onClick={createAlert}>
               Create alert
             </Button>
           )}
+          {panel.tab === 'graph' && query.data && <ChangesButton panel={panel} result={query.data} />}
           {query.isFetching && (
             <Button size="xs" leftSection={<Loader size={12} />} onClick={cancel}>
               Cancel
@@ -162,6 +181,23 @@ export function QueryPanel({
   );
 }
 
+function ChangesButton({ panel: { rangeMs, endMs }, result }: { panel: Panel; result: PanelResult }) {
+  const filter = useMemo(
+    () => targetFilter(commonLabels(result.series.map(({ metric }) => metric)), result.exprs[0]),
+    [result],
+  );
+  return (
+    <Button
+      size="xs"
+      component={Link}
+      href={changesLink(filter, rangeMs, endMs)}
+      leftSection={<ScanSearch />}
+    >
+      What changed?
+    </Button>
+  );
+}
+
 /** Excel reads UTF-8 only after a byte order mark. */
 function downloadCsv(series: Series[]) {
   const href = URL.createObjectURL(new Blob(['\uFEFF', toCsv(series)], { type: 'text/csv;charset=utf-8' }));
@@ -176,11 +212,19 @@ function Result({ panel, onChange, result }: PanelProps & { result: PanelResult 
     return result.series.filter(({ metric }) => matches(metric));
   }, [result, filter]);
   if (result.series.length === 0) {
-    return (
-      <Empty title="No data">
-        The query returned no series. Check the metric name, the label matchers and the time.
-      </Empty>
-    );
+    const { grid, exprs } = result;
+    const use = (at: number, text: string) => {
+      const [expr = '', ...more] = expressionsOf(panel).with(at, text);
+      onChange({ expr, more });
+    };
+    return exprs.map((expr, at) => (
+      <EmptyReason
+        key={at}
+        expr={expr}
+        times={isInstant(panel) ? { time: grid.end } : grid}
+        onUse={(text) => use(at, text)}
+      />
+    ));
   }
   return (
     <>

@@ -18,7 +18,7 @@ const labeled = (label: string) => ({
   leftSectionPointerEvents: 'none' as const,
 });
 
-export function TimeControls({ panel, onChange }: PanelProps) {
+export function TimeControls({ panel, onChange, hasStep = true }: PanelProps & { hasStep?: boolean }) {
   const [zone] = useTimeZone();
   const { rangeMs, endMs, stepMs } = panel;
   const isRange = !isInstant(panel);
@@ -62,14 +62,16 @@ export function TimeControls({ panel, onChange }: PanelProps) {
             icon={ZoomOut}
             onClick={() => onChange({ rangeMs: ranges.find((ms) => ms > rangeMs) ?? rangeMs })}
           />
-          <CommitInput
-            {...labeled('Step')}
-            w={124}
-            ml={8}
-            placeholder={`auto (${formatDuration(timeGrid(panel, 0).step * 1000)})`}
-            value={stepMs ? formatDuration(stepMs) : ''}
-            onCommit={commit('stepMs')}
-          />
+          {hasStep && (
+            <CommitInput
+              {...labeled('Step')}
+              w={124}
+              ml={8}
+              placeholder={`auto (${formatDuration(timeGrid(panel, 0).step * 1000)})`}
+              value={stepMs ? formatDuration(stepMs) : ''}
+              onCommit={commit('stepMs')}
+            />
+          )}
         </Group>
       )}
       <Group gap={2}>

@@ -1,8 +1,12 @@
 import { useQuery } from '@tanstack/react-query';
 import { get } from '../../api/client.ts';
+import { useApi } from '../../api/hooks.ts';
 import type { Metadata } from './expression.ts';
 
 const metricsMax = 8;
+
+export const useAllMetadata = (enabled = true) =>
+  useApi<Metadata>('metadata', { limit_per_metric: 1 }, { enabled });
 
 /** The metadata of a few metrics and of their families; undefined while it loads. */
 export function useMetadata(metrics: string[]): Metadata | undefined {

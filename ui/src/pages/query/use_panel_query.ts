@@ -3,6 +3,7 @@ import { post } from '../../api/client.ts';
 import type { Labels, QueryData, Series } from '../../api/types.ts';
 import type { Exemplar } from './chart_data.ts';
 import { expressionsOf, isInstant, type Panel, type TimeGrid, timeGrid } from './panel_state.ts';
+import { useBuiltIns } from './variables.ts';
 
 export interface PanelProps {
   panel: Panel;
@@ -34,19 +35,21 @@ async function fetchExemplars(
   );
 }
 
-async function execute(panel: Panel, signal: AbortSignal) {
+async function execute(panel: Panel, withBuiltIns: ReturnType<typeof useBuiltIns>, signal: AbortSignal) {
   const { expr: query, tab, endMs } = panel;
   const startedMs = performance.now();
   const grid = timeGrid(panel, Date.now());
+  const exprs = await Promise.all(expressionsOf(panel).map((text) => withBuiltIns(text, grid)));
+  const [first = '', ...more] = exprs;
   const explain = tab === 'explain' ? { explain: 'true', stats: 'true' } : {};
   const run = (text: string) =>
     isInstant(panel)
       ? post<QueryData>('query', { query: text, time: endMs && endMs / 1000, ...explain }, signal)
       : post<QueryData>('query_range', { query: text, ...grid, ...explain }, signal);
   const [response, others, exemplars] = await Promise.all([
-    run(query),
-    Promise.all(tab === 'explain' ? [] : expressionsOf(panel).slice(1).map(run)),
-    tab === 'graph' && panel.showExemplars ? fetchExemplars(query, grid, signal) : [],
+    run(first),
+    Promise.all(tab === 'explain' ? [] : more.map(run)),
+    tab === 'graph' && panel.showExemplars ? fetchExemplars(first, grid, signal) : [],
   ]);
   const all = [response, ...others];
   // Several expressions may return the same labels, so each series names its own.
@@ -59,6 +62,8 @@ async function execute(panel: Panel, signal: AbortSignal) {
     warnings: [...new Set(all.flatMap(({ warnings = [] }) => warnings))],
     infos: [...new Set(all.flatMap(({ infos = [] }) => infos))],
     query,
+    /** As they were sent. */
+    exprs,
     tab,
     grid,
     exemplars,
@@ -72,6 +77,7 @@ async function execute(panel: Panel, signal: AbortSignal) {
 export function usePanelQuery(panel: Panel, refreshMs?: number) {
   const { expr, tab, rangeMs, endMs, stepMs, showExemplars } = panel;
   const client = useQueryClient();
+  const withBuiltIns = useBuiltIns();
   const queryKey = [
     'panel',
     expressionsOf(panel),
@@ -84,7 +90,7 @@ export function usePanelQuery(panel: Panel, refreshMs?: number) {
   ];
   const query = useQuery<PanelResult>({
     queryKey,
-    queryFn: ({ signal }) => execute(panel, signal),
+    queryFn: ({ signal }) => execute(panel, withBuiltIns, signal),
     enabled: expr.trim() !== '',
     refetchInterval: refreshMs,
     gcTime: 0,

@@ -3,12 +3,14 @@ import { Crosshair } from 'lucide-react';
 import { useMemo } from 'react';
 import { Link } from 'wouter';
 import { useApi } from '../../api/hooks.ts';
+import { useMay } from '../../api/session.ts';
 import type { Target, Targets } from '../../api/types.ts';
 import { FilterInput, StateFilter } from '../../components/controls.tsx';
 import { type Column, DataTable, numberColumn, textColumn } from '../../components/data_table.tsx';
 import { Empty, ErrorText, Loaded, Status } from '../../components/feedback.tsx';
 import { Card, PageHeader } from '../../components/layout.tsx';
 import { LabelChips, MaybeLink, RelativeTime } from '../../components/values.tsx';
+import { changesLink, targetFilter } from '../../lib/explore_links.ts';
 import { formatCount, formatSeconds } from '../../lib/format.ts';
 import { compileFilter, withMatcher } from '../../lib/matchers.ts';
 import { updateUrl, useParam } from '../../lib/url_state.ts';
@@ -16,6 +18,7 @@ import { DropRule } from './drop_rule.tsx';
 import { PoolSelect } from './pool_select.tsx';
 import { RelabelingButton, RelabelingDrawer } from './relabeling.tsx';
 
+const recentMs = 15 * 60_000;
 const tones = { up: 'good', down: 'bad', unknown: 'neutral' } as const;
 
 function filterByLabel(name: string, value: string) {
@@ -46,7 +49,16 @@ const columns: Column<Target>[] = [
     (time) => <RelativeTime time={time} />,
   ),
   numberColumn('Duration', ({ lastScrapeDuration }) => lastScrapeDuration, formatSeconds, 70),
-  { title: 'Details', width: 76, cell: (target) => <RelabelingButton target={target} /> },
+  {
+    title: 'Details',
+    width: 104,
+    cell: (target) => (
+      <div className="toolbar">
+        <Link href={changesLink(targetFilter(target.labels), recentMs)}>What changed?</Link>
+        <RelabelingButton target={target} />
+      </div>
+    ),
+  },
 ];
 
 export function TargetsPage() {
@@ -67,7 +79,11 @@ export function TargetsPage() {
       )
       .sort((a, b) => Number(b.health === 'down') - Number(a.health === 'down'));
   }, [targets, filter]);
-  const none = (
+  const none = !useMay('unrestricted') ? (
+    <Empty icon={Crosshair} title="No active targets">
+      No target has labels that you may see.
+    </Empty>
+  ) : (
     <Empty icon={Crosshair} title="No active targets">
       Add a job under <code>scrape_configs</code>, or see whether{' '}
       <Link href="/service-discovery">discovered targets</Link> were dropped.

@@ -5,7 +5,7 @@ import { useMemo } from 'react';
 import { numberOf, textOf } from '../../../../../src/server/dashboards/index.ts';
 import { formatValue } from '../../../lib/format.ts';
 import { displayOf, formatted, nameOf } from '../data/field_config.ts';
-import { type PanelProps, Placeholder } from './common.tsx';
+import { NoData, type PanelProps, Placeholder } from './common.tsx';
 import { useIsolation, WithLegend } from './legend.tsx';
 import { isBinaryUnit, lineColor } from './line_chart.ts';
 import { TimeSeries } from './time_series.tsx';
@@ -235,5 +235,5 @@ export function Histogram(props: PanelProps) {
     }));
     return { ...common, categories: slots.map((slot) => formatted(first, start + slot * size, 2)), series };
   }, [frames, panel, theme]);
-  return bars ? <BarsWithLegend {...props} bars={bars} /> : <Placeholder>No data</Placeholder>;
+  return bars ? <BarsWithLegend {...props} bars={bars} /> : <NoData />;
 }

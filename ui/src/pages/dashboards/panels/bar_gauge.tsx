@@ -1,7 +1,7 @@
 import type { CSSProperties } from 'react';
 import { textOf } from '../../../../../src/server/dashboards/index.ts';
 import { panelReadings } from '../data/reduce.ts';
-import { colored, DataLink, Figure, type PanelProps, Placeholder } from './common.tsx';
+import { colored, DataLink, Figure, NoData, type PanelProps } from './common.tsx';
 
 export function Bar({ share, mode }: { share: number; mode: string }) {
   return (
@@ -15,7 +15,7 @@ export function BarGauge(props: PanelProps) {
   const { panel, values, width, height } = props;
   const { orientation = 'auto', displayMode = 'gradient', valueMode = 'color' } = panel.options;
   const readings = panelReadings(props);
-  if (readings.length === 0) return <Placeholder>No data</Placeholder>;
+  if (readings.length === 0) return <NoData />;
   const isVertical =
     orientation === 'vertical' || (orientation !== 'horizontal' && width > height && readings.length > 1);
   const hasNames = readings.some(

@@ -1,5 +1,5 @@
 import type { DataFrame, DisplayValue, Field, GrafanaTheme2 } from '@grafana/data';
-import { type CSSProperties, lazy, type ReactNode } from 'react';
+import { type CSSProperties, createContext, lazy, type ReactNode, use } from 'react';
 import {
   layered,
   listOf,
@@ -8,6 +8,7 @@ import {
   type Values,
 } from '../../../../../src/server/dashboards/index.ts';
 import type { Tone } from '../../../lib/colors.ts';
+import { type EmptyQuery, useEmptyReason } from '../../query/empty_reason.tsx';
 import { dataValues } from '../data/field_config.ts';
 import { FileLink } from '../links.tsx';
 
@@ -32,6 +33,26 @@ export function Placeholder({ tone = 'neutral', children }: { tone?: Tone; child
       {children}
     </div>
   );
+}
+
+/** The panel's first query, if none of its queries returned anything. */
+export const EmptyQueryContext = createContext<EmptyQuery | undefined>(undefined);
+
+export function NoData() {
+  const query = use(EmptyQueryContext);
+  return (
+    <Placeholder>
+      <div className="no-data">
+        No data
+        {query && <NoDataReason query={query} />}
+      </div>
+    </Placeholder>
+  );
+}
+
+function NoDataReason({ query }: { query: EmptyQuery }) {
+  const { message } = useEmptyReason(query);
+  return <small title={message}>{message}</small>;
 }
 
 /** Sets `--color`, from which the style sheet derives readable text and backgrounds. */

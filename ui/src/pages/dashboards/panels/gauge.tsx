@@ -1,6 +1,6 @@
 import { type Field, formattedValueToString, type GrafanaTheme2 } from '@grafana/data';
 import { panelReadings, shareOf } from '../data/reduce.ts';
-import { colored, figureWidth, type PanelProps, Placeholder, tiles } from './common.tsx';
+import { colored, figureWidth, NoData, type PanelProps, tiles } from './common.tsx';
 
 const sweep = (220 * Math.PI) / 180;
 
@@ -30,7 +30,7 @@ function thresholdBands(field: Field, theme: GrafanaTheme2) {
 export function Gauge(props: PanelProps) {
   const { panel, theme } = props;
   const readings = panelReadings(props);
-  if (readings.length === 0) return <Placeholder>No data</Placeholder>;
+  if (readings.length === 0) return <NoData />;
   const { columns } = tiles(readings.length, { ...props, panel: { ...panel, options: {} } }, 1.2);
   const widest = Math.max(...readings.map(({ display }) => figureWidth(display)));
   return (

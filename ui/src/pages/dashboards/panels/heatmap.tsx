@@ -5,7 +5,7 @@ import { at, type Fields, numberOf, textOf } from '../../../../../src/server/das
 import { heatOf } from '../data/heat.ts';
 import { align } from '../data/lines.ts';
 import { faded } from '../theme.ts';
-import { type PanelProps, Placeholder } from './common.tsx';
+import { NoData, type PanelProps } from './common.tsx';
 import { cellBox, rowChart } from './row_chart.ts';
 import { TimePlot } from './time_plot.tsx';
 
@@ -69,7 +69,7 @@ export function Heatmap(props: PanelProps) {
     );
     return { chart: rows.length > 0 ? chart : undefined, palette, legend: [countText(0), countText(max)] };
   }, [frames, stepMs, panel, theme]);
-  if (chart === undefined) return <Placeholder>No data</Placeholder>;
+  if (chart === undefined) return <NoData />;
   return (
     <div className="with-legend">
       <TimePlot {...props} chart={chart} />

@@ -1,7 +1,7 @@
 import { formattedValueToString, getFieldSeriesColor } from '@grafana/data';
 import { at, textsOf } from '../../../../../src/server/dashboards/index.ts';
 import { readingsOf } from '../data/reduce.ts';
-import { colored, type PanelProps, Placeholder } from './common.tsx';
+import { colored, NoData, type PanelProps } from './common.tsx';
 import { useIsolation, WithLegend } from './legend.tsx';
 
 const point = (radius: number, turn: number) => [
@@ -34,7 +34,7 @@ export function PieChart({ panel: { options }, frames, theme, width }: PanelProp
   const isolation = useIsolation(slices.map(({ name }) => name));
   const shown = slices.filter(({ name }) => isolation.selected?.includes(name) ?? true);
   const total = shown.reduce((sum, { amount }) => sum + amount, 0);
-  if (slices.length === 0) return <Placeholder>No data</Placeholder>;
+  if (slices.length === 0) return <NoData />;
   const textOf = (slice: (typeof slices)[number], part: string) => {
     if (part !== 'percent') return part === 'name' ? slice.name : slice.value;
     return shown.includes(slice) && total > 0 ? `${Number(((100 * slice.amount) / total).toFixed(1))}%` : '';

@@ -1,13 +1,13 @@
 import type { DisplayValue, Field } from '@grafana/data';
 import { textOf } from '../../../../../src/server/dashboards/index.ts';
 import { panelReadings, type Reading } from '../data/reduce.ts';
-import { colored, DataLink, Figure, figureWidth, type PanelProps, Placeholder, tiles } from './common.tsx';
+import { colored, DataLink, Figure, figureWidth, NoData, type PanelProps, tiles } from './common.tsx';
 
 export function Stat(props: PanelProps) {
   const { panel, values } = props;
   const { textMode = 'auto', colorMode = 'value', graphMode = 'area', prefix, postfix } = panel.options;
   const readings = panelReadings(props);
-  if (readings.length === 0) return <Placeholder>No data</Placeholder>;
+  if (readings.length === 0) return <NoData />;
   const hasNames =
     textMode === 'value_and_name' ||
     (textMode === 'auto' && (readings.length > 1 || Boolean(panel.defaults['displayName'])));

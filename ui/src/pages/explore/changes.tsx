@@ -1,0 +1,239 @@
+/** "What changed?": the metrics that differ most from the time before the selected range. */
+import { Button, Loader } from '@mantine/core';
+import { useInterval } from '@mantine/hooks';
+import { useQuery, useQueryClient } from '@tanstack/react-query';
+import { ScanSearch } from 'lucide-react';
+import { useMemo, useState } from 'react';
+import { postAs } from '../../api/client.ts';
+import { Empty, RequestNotices } from '../../components/feedback.tsx';
+import { Card, ShowMore } from '../../components/layout.tsx';
+import { formatInUnit, formatSeconds, plural } from '../../lib/format.ts';
+import { withMatcher } from '../../lib/matchers.ts';
+import { formatDuration } from '../../lib/time.ts';
+import { EmptyReason } from '../query/empty_reason.tsx';
+import { unitOfMetric } from '../query/expression.ts';
+import { MetricGraph } from './metric_graph.tsx';
+import { measureNames } from './metric_queries.ts';
+import {
+  currentFilter,
+  filterWith,
+  go,
+  type Selection,
+  selectorOfMatchers,
+  timeParams,
+  useLabels,
+} from './use_selection.ts';
+
+interface Change {
+  metric: string;
+  measure: 'rate' | 'value' | 'mean' | 'series';
+  score: number;
+  labels: Record<string, string[]>;
+  before: number;
+  after: number;
+  query: string;
+  similar: number;
+}
+
+/** Times are in seconds. */
+interface Result {
+  baselineStart: number;
+  start: number;
+  end: number;
+  step: number;
+  metrics: number;
+  series: number;
+  changes: Change[];
+}
+
+const jobsMax = 200;
+
+export function Changes({ selection }: { selection: Selection }) {
+  const selector = selectorOfMatchers(selection.matchers);
+  return selector ? (
+    <Comparison selector={selector} selection={selection} />
+  ) : (
+    <JobChoice selection={selection} />
+  );
+}
+
+function JobChoice({ selection }: { selection: Selection }) {
+  const jobs = useLabels(selection, undefined, 'job', jobsMax).data?.data ?? [];
+  return (
+    <Card>
+      <Empty
+        icon={ScanSearch}
+        title="Choose what to compare"
+        action={jobs.map((job) => (
+          <Button key={job} size="xs" onClick={() => go({ filter: filterWith('job', job) })}>
+            {job}
+          </Button>
+        ))}
+      >
+        Pick a job, or filter by any label above.
+      </Empty>
+    </Card>
+  );
+}
+
+function Comparison({
+  selector,
+  selection: { grid, panel, words },
+}: {
+  selector: string;
+  selection: Selection;
+}) {
+  const params = { 'match[]': selector, start: grid.end - panel.rangeMs / 1000, end: grid.end };
+  const queryKey = ['changes', params];
+  const client = useQueryClient();
+  const query = useQuery({
+    queryKey,
+    queryFn: async ({ signal }) => {
+      const startedMs = performance.now();
+      const response = await postAs<Result>(undefined, 'explore/changes', params, signal);
+      return { ...response, data: { ...response.data, seconds: (performance.now() - startedMs) / 1000 } };
+    },
+    staleTime: Infinity,
+    gcTime: 600_000,
+  });
+  const result = query.data?.data;
+  if (query.isFetching)
+    return (
+      <Progress key={String(Object.values(params))} onCancel={() => client.cancelQueries({ queryKey })} />
+    );
+  return (
+    <>
+      <RequestNotices query={query} what="the changes" />
+      {!result && !query.error && (
+        <Card>
+          <Empty
+            icon={ScanSearch}
+            title="Cancelled"
+            action={
+              <Button size="xs" onClick={() => query.refetch()}>
+                Compare again
+              </Button>
+            }
+          />
+        </Card>
+      )}
+      {result?.series === 0 && !query.data?.warnings?.length && (
+        <Card>
+          <EmptyReason expr={selector} times={grid} />
+        </Card>
+      )}
+      {result && result.series > 0 && <Ranking result={result} seconds={result.seconds} words={words} />}
+    </>
+  );
+}
+
+function Progress({ onCancel }: { onCancel: () => void }) {
+  const [seconds, setSeconds] = useState(0);
+  useInterval(() => setSeconds((before) => before + 1), 1_000, { autoInvoke: true });
+  return (
+    <div className="card padded toolbar" aria-busy>
+      <Loader size={16} />
+      <span>Comparing every metric with the time before… {seconds > 0 && `${seconds} s`}</span>
+      <Button size="xs" onClick={onCancel}>
+        Cancel
+      </Button>
+    </div>
+  );
+}
+
+function Ranking({ result, seconds, words }: { result: Result; seconds: number; words: string[] }) {
+  const { baselineStart, start, end, metrics, series } = result;
+  const changes = result.changes.filter(({ metric }) =>
+    words.every((word) => metric.toLowerCase().includes(word)),
+  );
+  const duration = (from: number, to: number) => formatDuration(1000 * Math.round(to - from), 2);
+  return (
+    <>
+      <p className="muted" role="status">
+        Compared the shaded {duration(start, end)} with the {duration(baselineStart, start)} before:{' '}
+        {plural(metrics, 'metric')}, {plural(series, 'series', 'series')}, {formatSeconds(seconds)}. The score
+        says how many times farther a metric is from its usual value than it was at any time before.
+      </p>
+      {changes.length === 0 && (
+        <Card>
+          <Empty icon={ScanSearch} title="Nothing stands out">
+            {result.changes.length > 0
+              ? 'No changed metric has these words in its name.'
+              : 'Select a range that starts just before the incident, and has some history before it.'}
+          </Empty>
+        </Card>
+      )}
+      <div className="graph-grid" data-wide>
+        <ShowMore items={changes} first={6}>
+          {(change, at) => <ChangeCard key={change.query} change={change} rank={at + 1} result={result} />}
+        </ShowMore>
+      </div>
+    </>
+  );
+}
+
+function unitOfChange({ metric, measure }: Change): string {
+  const unit = unitOfMetric(metric, undefined);
+  if (measure === 'rate') return unit === 'bytes' ? 'bytes/s' : '/s';
+  return measure === 'series' ? '' : unit;
+}
+
+function summaryOf(change: Change): string {
+  const { metric, measure, before, after, similar } = change;
+  if (measure === 'series') {
+    const others = similar > 0 ? `, as in ${plural(similar, 'other metric')}` : '';
+    return `${plural(Math.abs(after - before), 'series', 'series')} ${after < before ? 'stopped' : 'started'}${others}`;
+  }
+  if (metric.endsWith('start_time_seconds')) return 'Restarted';
+  const [from, to] = [before, after].map((value) => formatInUnit(value, unitOfChange(change), 3));
+  return `${measure === 'value' ? 'Value' : measureNames[measure]} ${after < before ? 'fell' : 'rose'} from ${from} to ${to}`;
+}
+
+function ChangeCard({ change, rank, result }: { change: Change; rank: number; result: Result }) {
+  const { metric, measure, score, labels, query } = change;
+  const { grid, band } = useMemo(() => {
+    const { baselineStart, start, end, step } = result;
+    return { grid: { start: baselineStart, end, step }, band: { start, end, color: '#3b82f6' } };
+  }, [result]);
+  const name = measure === 'mean' ? metric.replace(/_sum$/, '') : metric;
+  const open = () => {
+    const time = timeParams({ rangeMs: 1000 * Math.round(grid.end - grid.start), endMs: 1000 * grid.end });
+    // The other labels stay fixed, or the change might vanish in the sum.
+    const by = ['instance', 'pod'].find((label) => label in labels) ?? Object.keys(labels)[0] ?? '';
+    const fixed = Object.entries(labels).filter(([label, values]) => label !== by && values.length === 1);
+    const filter = fixed.reduce(
+      (text, [label, [value = '']]) => withMatcher(text, label, value),
+      currentFilter(),
+    );
+    go({ view: '', metric, as: measure, by, filter, ...time });
+    scrollTo(0, 0);
+  };
+  return (
+    <section className="card graph-card" aria-label={`${rank}. ${name}`}>
+      <header>
+        <button type="button" className="link" onClick={open}>
+          <code>{name}</code>
+        </button>
+        <small className="muted">Score {score.toFixed(score < 10 ? 1 : 0)}</small>
+      </header>
+      <p className="toolbar">
+        <b>{summaryOf(change)}</b>
+        {Object.entries(labels).flatMap(([label, values]) =>
+          values.map((value) => (
+            <button
+              key={`${label}=${value}`}
+              type="button"
+              className="chip"
+              title="Compare only these series"
+              onClick={() => go({ filter: filterWith(label, value) })}
+            >
+              <span className="muted">{label}=</span>
+              {value}
+            </button>
+          )),
+        )}
+      </p>
+      <MetricGraph drawing={{ queries: { '': query }, unit: unitOfChange(change) }} {...{ grid, band }} />
+    </section>
+  );
+}
