@@ -43,7 +43,7 @@ function recoveryText(plan: RecoveryView, isDone: boolean): string {
       ? ['No shard lost history.']
       : [
           `${lostShards.length} of ${shardCount} shards lost history, because no surviving node has a complete replica: ${lostShards.join(', ')}`,
-          'Queries will not warn of the missing samples. "torchring restore" brings back those that are in a backup.',
+          'The missing samples become a gap, which queries warn of. "torchring restore" brings back those that are in a backup.',
         ]),
     'A deletion of series that no running node has heard of is lost until a node that knows it returns. Repeat any recent one.',
     isDone
