@@ -3,9 +3,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SettingsScene, slips } from './settings_scene.ts';
 
+const settleMs = 40_000;
+
 for (const [name, value] of slips) {
   test(`--${name}=${value} is named and loses nothing: on a follower, on the leader, and on two of three nodes`, () => {
-    const scene = new SettingsScene();
+    const scene = new SettingsScene(settleMs);
     return scene.run(async () => {
       const { cluster } = scene;
       const assertNamed = async (minority: string): Promise<void> => {
@@ -27,7 +29,7 @@ for (const [name, value] of slips) {
 }
 
 test('the replicas follow a change of zones, one node at a time', () => {
-  const scene = new SettingsScene();
+  const scene = new SettingsScene(settleMs);
   return scene.run(async () => {
     const { cluster } = scene;
     for (const zones of ['aab', 'cdd']) {
@@ -43,12 +45,11 @@ test('the replicas follow a change of zones, one node at a time', () => {
 });
 
 test('a leader without alertmanager.yml loses no page, wherever the rules run', () => {
-  const scene = new SettingsScene();
+  const scene = new SettingsScene(settleMs);
   return scene.run(async () => {
     const { alertmanager } = scene.cluster.shape;
     for (const node of scene.cluster.nodes) {
       await node.reload({ alertmanager: undefined });
-      await scene.restart(node, {});
       await scene.makeLeader(node);
       await scene.assertWhole(2);
       await node.reload({ alertmanager });

@@ -43,7 +43,7 @@ export class SettingsScene {
   readonly cluster: VirtualCluster = new VirtualCluster({
     ...{ seed: 1, nodes: 3, copies: 2, shards: 4, pace: { lateMs: 20, copyMs: 20, diskMs: 0 } },
     rules:
-      'groups: [{name: g, rules: [{alert: Always, expr: vector(1)}, {alert: Incident, expr: "last_over_time(incident[1d])"}]}]',
+      'groups: [{name: g, interval: 20s, rules: [{alert: Always, expr: vector(1)}, {alert: Incident, expr: "last_over_time(incident[1d])"}]}]',
     alertmanager:
       '{route: {receiver: r, group_by: [...], group_wait: 1s}, receivers: [{name: r, webhook_configs: [{url: "http://r"}]}]}',
     onNotification: (_, { alerts, intent }) =>
@@ -54,7 +54,13 @@ export class SettingsScene {
         ),
       ),
   });
+  readonly #settleMs: number;
   #writes = 0;
+
+  /** The default leaves time for retention and compaction to act. */
+  constructor(settleMs: number = 3 * 60_000) {
+    this.#settleMs = settleMs;
+  }
 
   run(script: () => Promise<void>): Promise<void> {
     const { cluster } = this;
@@ -64,7 +70,7 @@ export class SettingsScene {
         const timeMs = Math.floor(cluster.world.clock.nowMs()) - ageMs;
         assert.equal((await cluster.node('node-1').ingest(ledgerBatch(instances, timeMs))).unavailable, 0);
       }
-      await cluster.pause(3 * 60_000);
+      await cluster.pause(this.#settleMs);
       await script();
       assert.deepEqual([this.#pages, cluster.faults], [this.#incidents, []]);
     };
@@ -75,7 +81,7 @@ export class SettingsScene {
     await node.stop();
     await node.reload({ flags });
     await node.start();
-    await this.cluster.pause(30_000);
+    await this.cluster.pause(this.#settleMs / 6);
   }
 
   async makeLeader({ id }: VirtualNode): Promise<void> {
@@ -98,7 +104,7 @@ export class SettingsScene {
       assert.equal((await cluster.node('node-3').ingest(batch)).unavailable, 0);
     this.#incidents.push(`${number} firing`);
     Object.assign(cluster.shape, { copies });
-    await cluster.pause(3 * 60_000);
+    await cluster.pause(this.#settleMs);
     await cluster.whole();
     assert.deepEqual(this.#pages, this.#incidents);
     for (const { inSync } of cluster.table.shards) assert.equal(inSync.length, copies);
