@@ -7,7 +7,7 @@ const exists = (path) => existsSync(new URL(`../${path}`, import.meta.url));
 // A global install from git or from a folder runs this script without installing any dependency.
 if (!exists('node_modules/esbuild')) {
   process.stderr.write(
-    'torchring: the build tools are not installed, as in any global install. In a checkout, run "npm ci" first.\nFor a git URL, run: npm install -g "$(npm pack URL | tail -n 1)"\n',
+    'torchring: the build tools are not installed, as in any global install. In a checkout, run "npm ci" first.\nFor a git URL, run "npm pack URL", and install the file that it writes.\n',
   );
   process.exit(1);
 }
