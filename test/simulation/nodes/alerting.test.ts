@@ -207,8 +207,7 @@ scenario(
   'an acknowledgement ends when a rule fires anew, even if the resolution was lost',
   { repeatInterval: '40s' },
   async (it) => {
-    const fire = (fence?: { shard: number; epoch: number }) =>
-      it.leader.services?.alerts.post([{ labels: { alertname: 'B' } }], fence);
+    const fire = (times = {}) => it.leader.services?.alerts.post([{ labels: { alertname: 'B' }, ...times }]);
     await fire();
     await it.expect(20, 'page');
     await acknowledge(it.leader, () => true);
@@ -216,7 +215,8 @@ scenario(
     // An outside sender may report a new start with each renewal.
     await fire();
     await it.expect(60);
-    await fire({ shard: 0, epoch: 1_000 });
+    const nowMs = it.cluster.world.clock.nowMs();
+    await fire({ startsAt: new Date(nowMs).toISOString(), endsAt: new Date(nowMs + 240_000).toISOString() });
     await it.expect(20, 'page');
   },
 );
