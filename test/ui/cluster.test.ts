@@ -291,7 +291,7 @@ describe('the web UI of a cluster', { skip: withoutBrowser }, () => {
     await see('Working directory');
     const findings: string[] = [];
     const links = await page.locator('nav a').all();
-    assert.equal(links.length, 18);
+    assert.equal(links.length, 19);
     for (const link of links) {
       await link.click();
       assert.equal((await fetch(page.url())).status, 200);

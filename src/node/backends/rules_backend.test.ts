@@ -139,13 +139,14 @@ class Api {
     return `${response.status} ${await response.text()}`;
   }
 
-  /** Applies no proposal until there are this many. */
+  /** Applies no proposal until there are this many, and the last one after the others have returned. */
   holdProposals(count: number): void {
     const { promise, resolve } = Promise.withResolvers<void>();
     let left = count;
     this.#beforeProposal = () => {
-      if (--left === 0) resolve();
-      return promise;
+      if (--left > 0) return promise;
+      resolve();
+      return new Promise((applied) => setImmediate(applied));
     };
   }
 
