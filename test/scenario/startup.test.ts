@@ -1,4 +1,4 @@
-/** What a supervisor does to a node: an early SIGHUP, and the image's health check. */
+/** What a supervisor does to a node: an early SIGHUP, a second start, and the image's health check. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
@@ -8,7 +8,7 @@ import { freePorts } from '../../src/lib/base/testing/ports.ts';
 import { until } from '../../src/lib/base/testing/until.ts';
 import { firstIdentity } from '../../src/lib/http/testing/identities.ts';
 import { Child } from '../harness/child.ts';
-import { testDirectory } from '../harness/nodes.ts';
+import { startNode, TestNodes, testDirectory } from '../harness/nodes.ts';
 
 const root = join(import.meta.dirname, '../..');
 
@@ -60,4 +60,13 @@ test("a node survives SIGHUP while it loads, and passes the image's health check
   } finally {
     await node.kill();
   }
+});
+
+test('a second start on the directory of a running node exits with 2, and names the directory', async (context) => {
+  const first = await startNode(context);
+  const flags = [`--storage.tsdb.path=${first.data}`];
+  const second = await new TestNodes(context).start({ name: 'second', flags, omit: ['node.id'] });
+  assert.equal(await until('the second node exits', () => second.exit ?? undefined), 2);
+  assert.ok(second.logLines().at(-1)?.includes(first.data), second.logTail());
+  assert.deepEqual((await first.view()).verdict.problems, []);
 });

@@ -5,6 +5,7 @@
  */
 
 import { ClassicLevel } from 'classic-level';
+import { CodedError } from '../../lib/base/index.ts';
 import { ClusterFormatError } from '../../lib/rpc/index.ts';
 import type { BootstrapStorage } from '../raft/bootstrap_storage.ts';
 import type { BootstrapRecord } from '../raft/bootstrap_types.ts';
@@ -72,7 +73,11 @@ export class LevelStorage implements ClusterStorage {
   /** Opens or creates the folder. Rejects when another process has it. */
   static async open(path: string): Promise<LevelStorage> {
     const store: Store = new ClassicLevel<string, Uint8Array>(path, { valueEncoding: 'view' });
-    await store.open();
+    await store.open().catch((cause: Error & { cause?: { code?: string } }) => {
+      if (cause.cause?.code !== 'LEVEL_LOCKED') throw cause;
+      const message = `${path} is in use by another process; stop that node, or use another --storage.tsdb.path`;
+      throw new CodedError('data_directory', message, { cause });
+    });
     try {
       return new LevelStorage(store, await ControlWriter.open(store), await readMembership(path));
     } catch (error) {
