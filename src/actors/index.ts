@@ -19,6 +19,7 @@ export { RuleEditor } from './rules/rule_editor.ts';
 export { RuleGroups } from './rules/rule_groups.ts';
 export { RuleManager } from './rules/rule_manager.ts';
 export { RuleSources } from './rules/rule_sources.ts';
+export { TableCheck } from './rules/table_check.ts';
 export { ruleSupportProps } from './rules/rule_support_actor.ts';
 export { startScraping } from './scrape/start_scraping.ts';
 export type { LargeTarget } from './worker/large_targets.ts';

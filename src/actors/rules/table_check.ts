@@ -1,4 +1,4 @@
-/** Confirms that a worker's shard table is current before a rule reads by it. See PresentTable for the reason. */
+/** Confirms that a worker's shard table is current before a rule reads, or deltas are added, by it. See PresentTable for the reason. */
 import type { Clock } from '../../lib/base/index.ts';
 import type { ActorRef } from '../../lib/runtime/index.ts';
 import { type ClusterView, tableValidMs } from '../../storage/shards/index.ts';

@@ -54,7 +54,7 @@ export class StepGaps {
     const lastMs = this.#lastSlotMs.get(rule) ?? slotMs;
     this.resume(rule, samples.length > 0 ? slotMs : undefined);
     const range = missedBetween(lastMs, slotMs, { intervalMs, startedMs: startedMs() });
-    if (range !== undefined) this.#report(rule, range);
+    if (range !== undefined) this.#report('rule_steps', rule, range);
   }
 
   /** A missed step was evaluated afterwards. A rule that reads its own results would differ at any second look. */
@@ -76,11 +76,11 @@ export class StepGaps {
       const samples = await evaluate(rule, slotMs).catch(() => undefined);
       if (samples === undefined) continue;
       if (samples.length !== series || Math.abs(totalOf(samples) - total) > total * toleranceShare)
-        this.#report(rule, { fromMs: firstSlotMs, toMs: slotMs + this.#options.intervalMs - 1 });
+        this.#report('rule_inputs', rule, { fromMs: firstSlotMs, toMs: slotMs + this.#options.intervalMs - 1 });
     }
   }
 
-  #report(rule: Rule, { fromMs, toMs }: Pick<KnownGap, 'fromMs' | 'toMs'>): void {
+  #report(cause: KnownGap['cause'], rule: Rule, { fromMs, toMs }: Pick<KnownGap, 'fromMs' | 'toMs'>): void {
     const { queryOffsetMs, report } = this.#options;
     const series =
       rule instanceof RecordingRule
@@ -89,6 +89,6 @@ export class StepGaps {
             [metricNameLabel]: name,
             alertname: rule.name,
           }));
-    report({ cause: 'rule_steps', fromMs: fromMs - queryOffsetMs, toMs: toMs - queryOffsetMs, series });
+    report({ cause, fromMs: fromMs - queryOffsetMs, toMs: toMs - queryOffsetMs, series });
   }
 }

@@ -2,6 +2,7 @@
 import { type BackfillPlan, decodeBackfillPart } from '../../alerts/replay/index.ts';
 import { counted, type Progress, shownTime } from '../../bulk/migrate/index.ts';
 import type { TransferClient, WriteCounts } from '../../storage/transfer/index.ts';
+import { reportFilled } from '../filled_gaps.ts';
 import { type ReplayedFile, replayRequest } from './requests.ts';
 
 interface Session {
@@ -81,5 +82,7 @@ async function backfillRule(
   for (const warning of warnings) progress.say(`Warning: ${warning}`);
   if (failed > 0)
     progress.say(`${name}: ${counted(failed, 'evaluation')} failed and left gaps, first ${firstError}`);
+  if (failed === 0 && warnings.size === 0)
+    await reportFilled(client, { fromMs: file.since, toMs: file.until, metric: name }, (text) => progress.say(text));
   return failed === 0;
 }

@@ -10,6 +10,7 @@ export type GapCause =
   | 'node_gone'
   | 'not_scraped'
   | 'rule_steps'
+  | 'rule_inputs'
   | 'total_restarted';
 
 /** Some labels, which stand for all series that have them. */
@@ -20,7 +21,7 @@ export interface KnownGap {
   /** Both ends are included. */
   readonly fromMs: number;
   readonly toMs: number;
-  /** The nodes that had the samples. For `node_gone`, the return of any of them ends the gap. */
+  /** The nodes that had the samples, or the other totals. For `node_gone`, the return of any of them ends the gap. */
   readonly nodes?: readonly string[];
   /** Ascending numbers, among `of` shards. They stand for all their halves after a split. Absent: all shards. */
   readonly shards?: { readonly numbers: readonly number[]; readonly of: number };
@@ -62,7 +63,8 @@ export function describeGap({ cause, nodes = [] }: KnownGap): string {
     damaged: `${who} lost samples to disk damage`,
     node_gone: `${who} left the cluster with samples that no other node has`,
     not_scraped: 'targets were not scraped',
-    rule_steps: 'rule results are missing or incomplete',
+    rule_steps: 'rule results are missing',
+    rule_inputs: 'rule results were computed from incomplete inputs',
     total_restarted: 'totals of OTLP deltas may have started again',
   };
   // A later release may know more causes.

@@ -12,6 +12,7 @@ import {
   ruleSupportName,
   SeriesLimiter,
   startScraping,
+  TableCheck,
   workerName,
   workerProps,
   writerNotes,
@@ -141,6 +142,7 @@ export async function startWorker(
   const control = thread.remoteRef<ControlMessage>(`/${controlName}`);
   const disk = thread.remoteRef<DiskMessage>(`/${diskName}`);
   const { layout, nodeId, version, limits, features, minInSync } = settings;
+  const { timeoutMs: queryTimeoutMs, memoryMax = 0 } = limits;
   const { hasRoom, reserve, quotas } = guardMemory(index, settings, { clock, log, registry });
   const hosted = await HostedShards.open(
     { ...settings, workerIndex: index, reserve, quotas, ...diskAccess(settings, deps) },
@@ -158,9 +160,8 @@ export async function startWorker(
   const replicasFor = (deadlineMs: number, query?: AskingQuery): RemoteReplicas =>
     new RemoteReplicas({ view, hosted, clock, peers }, deadlineMs, query);
   const engine = new Engine({ limits, features, clock, hasRoom });
-  const select = selector(replicasFor, engine);
-  const router = new Router(view, hosted, peers, clock, random, select, minInSync, log, shared.reportGap);
-  const { timeoutMs: queryTimeoutMs, memoryMax = 0 } = limits;
+  const [select, totals] = [selector(replicasFor, engine), totalsDeps(view, thread, shared)];
+  const router = new Router(view, hosted, peers, clock, random, select, minInSync, log, totals);
   const moves = new Moves(view, hosted, shared);
   const notesOf = (store: ShardReader) => remoteStorage.handoffNotes(store).concat(ingestNotes(store));
   const handOver = new Handoff(view, hosted, router, { ...shared, peers, moves, queryTimeoutMs, notesOf });
@@ -199,6 +200,11 @@ export async function startWorker(
 
 function gapReporter(disk: ActorRef<DiskMessage>): (gap: KnownGap) => void {
   return (gap) => void disk.tellWhenRoom({ type: 'gapFound', gap }).catch(() => undefined);
+}
+
+function totalsDeps(view: ClusterView, thread: ThreadLink, { clock, reportGap }: { clock: Clock; reportGap: (gap: KnownGap) => void }) {
+  const table = new TableCheck({ view, clock, support: thread.remoteRef(`/${ruleSupportName}`) });
+  return { reportGap, isTableCurrent: () => table.isCurrent() };
 }
 
 /** A write waits for these reads, so they end before its attempt does. */

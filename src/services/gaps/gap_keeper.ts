@@ -94,7 +94,7 @@ export class GapKeeper {
     return this.#pending.reduce(withGap, this.#committed);
   }
 
-  /** The gap is committed as soon as there is a quorum. */
+  /** The gap is committed once there is a quorum. One that names nodes is dropped if none of them was running at its time. */
   add(gap: KnownGap): void {
     const before = this.#pending;
     this.#pending = withGap(before, gap);
@@ -113,16 +113,24 @@ export class GapKeeper {
   async #commit(): Promise<void> {
     const { cluster, clock, log, keptMs } = this.#deps;
     const pending = this.#pending;
-    if (pending.length > 0) {
-      await this.change((gaps) => pending.reduce(withGap, gaps));
+    // Once this node has declared what it stored without a quorum, gossip tells which nodes ran meanwhile.
+    if (pending.length > 0 && cluster.member(cluster.nodeId)?.meta.hasUnlistedData !== true) {
+      const real = pending.filter((gap) => gap.nodes?.some((id) => this.#ranSince(id, gap.fromMs)) !== false);
+      await this.change((gaps) => real.reduce(withGap, gaps));
       this.#pending = this.#pending.filter((gap) => !pending.includes(gap));
-      for (const gap of pending) log.warn({ cause: gap.cause, time: gapTime(gap) }, 'Recorded a gap');
+      this.#deps.onChange();
+      for (const gap of real) log.warn({ cause: gap.cause, time: gapTime(gap) }, 'Recorded a gap');
     }
     if (!cluster.isLeader() || this.#committed.length === 0) return;
     // Blocks outlive the retention time by up to a tenth of it.
     const keptFromMs = (clock.confirmedMs?.() ?? clock.nowMs()) - keptMs() * 1.1;
     const isKept = ({ toMs }: KnownGap): boolean => toMs >= keptFromMs;
     if (!this.#committed.every(isKept)) await this.change((gaps) => gaps.filter(isKept));
+  }
+
+  #ranSince(nodeId: string, timeMs: number): boolean {
+    const member = this.#deps.cluster.member(nodeId);
+    return member?.state === 'alive' && member.meta.startedAtMs < timeMs;
   }
 
   /** A node that was given up, and is a member again, ends its gaps once it has handed off what it has. */

@@ -54,7 +54,7 @@ async function setUp(context: TestContext) {
   const totals = new EarlierTotals(view, new StoredSamples(view, select, clock), () => state.fence, {
     clock,
     log,
-    reportGap: () => undefined,
+    reportGap: () => undefined, isTableCurrent: async () => true,
   });
   const add = (store: ShardStore, second: number) => {
     const builder = new WriteBatchBuilder();

@@ -31,10 +31,10 @@ const endOfTimeMs = Number.MAX_SAFE_INTEGER;
 /** `at` is the place of the series' oldest delta in the batch. */
 type Needed = SeriesRange & { readonly at: number };
 
-interface Deps {
-  readonly clock: Clock;
-  readonly log: Logger;
+export interface TotalsDeps {
   readonly reportGap: (gap: KnownGap) => void;
+  /** Resolves with whether the worker's table was current a moment ago. */
+  readonly isTableCurrent: () => Promise<boolean>;
 }
 
 export class EarlierTotals {
@@ -43,7 +43,7 @@ export class EarlierTotals {
   readonly #writeNothing: (shard: number) => Promise<unknown>;
   readonly #clock: Clock;
   readonly #log: Logger;
-  readonly #reportGap: Deps['reportGap'];
+  readonly #deps: TotalsDeps;
   readonly #continued = new WeakMap<ShardReader, { term: string; totals: ContinuedTotals }>();
   /** In the same term, the series that have gone on without a dead node's totals. */
   readonly #forked = new WeakMap<ContinuedTotals, ContinuedTotals>();
@@ -55,9 +55,9 @@ export class EarlierTotals {
     view: ClusterView,
     stored: StoredSamples,
     writeNothing: (shard: number) => Promise<unknown>,
-    { clock, log, reportGap }: Deps,
+    { clock, log, ...deps }: TotalsDeps & { readonly clock: Clock; readonly log: Logger },
   ) {
-    this.#reportGap = reportGap;
+    this.#deps = deps;
     this.#clock = clock;
     this.#log = log;
     this.#view = view;
@@ -72,9 +72,12 @@ export class EarlierTotals {
     append: (earlier: ReadonlyMap<number, SeriesColumns>) => Promise<AppendOutcome>,
   ): Promise<AppendOutcome> {
     const { shard } = store;
+    const term = this.#termOf(shard);
+    // An owner that was suspended has missed deltas. Its totals would be handed off, although they are never acknowledged.
+    if (this.#view.hasQuorum && !(await this.#deps.isTableCurrent()))
+      throw unavailable('the shard table may be out of date');
     if (this.#view.awaitsHandoff(shard, handoffWaitMs))
       throw unavailable(`the totals of shard ${shard} are being handed off`);
-    const term = this.#termOf(shard);
     const ranges = rangesOf(batch, this.#clock.nowMs());
     const continued = this.#continuedIn(store, term);
     const placer = new Placer(this.#view.table);
@@ -94,6 +97,7 @@ export class EarlierTotals {
     const forks = this.#forksOf(store, ranges, continued);
     const outcome = await append(earlier);
     this.#warn(batch, forks);
+    if (this.#view.isProvisional) this.#noteApart(batch, ranges);
     for (const { at, labels } of forks)
       this.#forked.get(continued)?.note(labels, batch.timestamps[at] as number);
     for (const range of needed) {
@@ -173,18 +177,17 @@ export class EarlierTotals {
       throw unavailable(`a node that may have the total of ${labels} is unreachable`);
   }
 
+  /** Nodes that are unreachable, but running, may be adding other deltas to the same totals. */
+  #noteApart(batch: WriteBatch, ranges: readonly Needed[]): void {
+    const nodes = [...(this.#view.state.disks?.keys() ?? [])].filter((id) => !this.#view.isLive(id)).sort();
+    if (nodes.length > 0) this.#deps.reportGap({ ...gapOf(batch, ranges), nodes });
+  }
+
   /** For the series whose totals go on without those of an unreachable node. */
-  #warn({ timestamps }: WriteBatch, ranges: readonly Needed[]): void {
+  #warn(batch: WriteBatch, ranges: readonly Needed[]): void {
     const labels = ranges[0]?.labels;
     if (labels === undefined) return;
-    const times = ranges.map(({ at }) => timestamps[at] as number).sort((a, b) => a - b);
-    const series = ranges.map((range) => range.labels.toRecord());
-    this.#reportGap({
-      cause: 'total_restarted',
-      fromMs: times[0] as number,
-      toMs: times.at(-1) as number,
-      series,
-    });
+    this.#deps.reportGap(gapOf(batch, ranges));
     const nowMs = this.#clock.monotonicMs();
     if (nowMs - this.#warnedMs < warningIntervalMs) return;
     this.#warnedMs = nowMs;
@@ -206,6 +209,12 @@ export class EarlierTotals {
     }
     return this.#fence.passed;
   }
+}
+
+function gapOf({ timestamps }: WriteBatch, ranges: readonly Needed[]): KnownGap {
+  const times = ranges.map(({ at }) => timestamps[at] as number).sort((a, b) => a - b);
+  const series = ranges.map(({ labels }) => labels.toRecord());
+  return { cause: 'total_restarted', fromMs: times[0] as number, toMs: times.at(-1) as number, series };
 }
 
 const unavailable = (reason: string): CodedError => new CodedError(actorErrorCodes.unavailable, reason);

@@ -17,7 +17,6 @@ import {
   silentLogger,
 } from '../../lib/base/index.ts';
 import {
-  type KnownGap,
   type Labels,
   placementShard,
   type WriteBatch,
@@ -33,7 +32,7 @@ import {
 } from '../shards/index.ts';
 import { type AppendOptions, type AppendOutcome, hasDeltas, splitError } from '../tsdb/index.ts';
 import { type BatchPart, BatchSplitter, noVerdict, Placer } from './batch_split.ts';
-import { EarlierTotals } from './earlier_totals.ts';
+import { EarlierTotals, type TotalsDeps } from './earlier_totals.ts';
 import { addOutcome, emptyOutcome, type IngestOutcome } from './ingest_outcome.ts';
 import { BatchCutter, ingestParts, shortSamplesMax } from './long_batch.ts';
 import { OwnerWatch } from './owner_watch.ts';
@@ -125,7 +124,7 @@ export class Router {
     select: SelectFromCluster,
     minInSync = 1,
     log: Logger = silentLogger,
-    reportGap: (gap: KnownGap) => void = () => undefined,
+    totals: TotalsDeps = { reportGap: () => undefined, isTableCurrent: async () => true },
   ) {
     this.#minInSync = minInSync;
     this.#view = view;
@@ -145,7 +144,7 @@ export class Router {
       view,
       stored,
       (shard) => this.write(shard, new WriteBatchBuilder().finish()),
-      { clock, log, reportGap },
+      { ...totals, clock, log },
     );
     this.refusals = new RecentRefusals(clock);
     this.#owners = new OwnerWatch(view);
