@@ -4,6 +4,7 @@
  * - a sample is allowed unless every write of it had ended before an acknowledged deletion of it began.
  */
 import type { Labels } from '../../../../src/lib/model/index.ts';
+import { leastOfPair, standInsOfPair } from './pair_bounds.ts';
 
 /** One request. If it takes effect, it does so between these two times of the monotonic clock. */
 export interface Operation {
@@ -117,7 +118,7 @@ export class ModelSeries {
     }
     for (const sample of this.samples.values()) {
       if (times.has(sample.timeMs) || !this.isRequired(sample, read)) continue;
-      const [firstMs, lastMs] = this.#standIns(sample.timeMs);
+      const [firstMs, lastMs] = this.traits.coversMs ? standInsOfPair(sample, this.traits.coversMs, read) : this.#standIns(sample.timeMs);
       if (!points.some(([timeMs, value]) => timeMs >= firstMs && timeMs <= lastMs && value !== 'stale'))
         return `lacks ${this.#story(sample)}`;
     }
@@ -126,7 +127,7 @@ export class ModelSeries {
 
   /** The same for the count or the sum of the samples, which downsampling keeps. No value is negative. */
   faultOfTotal(kind: 'count' | 'sum', total: number, read: Read): string | undefined {
-    let [least, most] = [0, 0];
+    let [least, most] = [this.traits.coversMs === undefined ? 0 : leastOfPair(this, kind, read), 0];
     for (const sample of this.samples.values()) {
       const part = kind === 'count' ? 1 : sample.value;
       if (this.isAllowed(sample, read)) most += typeof part === 'number' ? part : Number.POSITIVE_INFINITY;
