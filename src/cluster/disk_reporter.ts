@@ -36,6 +36,7 @@ export class DiskReporter {
   readonly #losses: Loss[];
   /** The shards with samples that an older copy of the disk may lack. */
   #lostWithCopy: KnownGap['shards'];
+  #lostPowerSinceMs: number | undefined;
   /** When the node had caught up after starting from an older copy. */
   #wentBackMs: number | undefined;
   #isTelling = false;
@@ -49,12 +50,12 @@ export class DiskReporter {
 
   /** Before anything else is written to the storage. */
   static async open(
-    { nodeId, hasLostPower }: Pick<ClusterOptions, 'nodeId' | 'hasLostPower'>,
+    { nodeId, lostPowerSinceMs }: Pick<ClusterOptions, 'nodeId' | 'lostPowerSinceMs'>,
     deps: Deps,
   ): Promise<DiskReporter> {
     const { storage, log } = deps;
     if ((await storage.loadBootstrap()) === undefined) await storage.setNote('freshDisk', true);
-    if (hasLostPower === true) {
+    if (lostPowerSinceMs !== undefined) {
       log.warn(
         'The machine rebooted without a clean shutdown; recovering unsynced samples from other replicas',
       );
@@ -63,7 +64,9 @@ export class DiskReporter {
     const losses: Loss[] = [];
     for (const loss of ['freshDisk', 'lostPower'] as const)
       if (await storage.hasNote(loss)) losses.push(loss);
-    return new DiskReporter(nodeId, losses, deps);
+    const reporter = new DiskReporter(nodeId, losses, deps);
+    reporter.#lostPowerSinceMs = lostPowerSinceMs;
+    return reporter;
   }
 
   /** Whether the table may say that this node has what was on another disk. */
@@ -141,6 +144,7 @@ export class DiskReporter {
       } else {
         if (this.#lostWithCopy !== undefined) await this.#recordGap(node, this.#lostWithCopy);
         await propose({ kind: 'powerLost', nodeId });
+        await this.#recordPowerLoss(node);
         this.#settle();
       }
     } catch (error) {
@@ -169,6 +173,18 @@ export class DiskReporter {
         { shards: shards.numbers.length },
         'Samples that no other node has were lost with the data directory',
       );
+  }
+
+  /** Where this replica has stayed in sync, the others have lost their power too, or had left before. */
+  async #recordPowerLoss({ state }: GroupNode): Promise<void> {
+    const shards = state.table?.shards ?? [];
+    const { clock, propose } = this.#deps;
+    const [fromMs, toMs] = [this.#lostPowerSinceMs, clock.nowMs()];
+    const numbers = shards.flatMap(({ inSync }, shard) => (inSync.join() === this.#nodeId ? shard : []));
+    if (fromMs === undefined || fromMs > toMs || numbers.length === 0) return;
+    const gap = { cause: 'power_lost', fromMs, toMs, shards: { numbers, of: shards.length } } as const;
+    const command = changeGaps(state.entries('feature'), (gaps) => withGap(gaps, gap));
+    if (command !== undefined) await propose(command);
   }
 
   /** The first of the losses has been committed. */

@@ -38,8 +38,8 @@ export interface ClusterOptions {
   readonly replaceAfterMs?: number;
   /** Directory of the Raft store. */
   readonly dataPath: string;
-  /** The stores may lack what this node has acknowledged before this start. Default false. */
-  readonly hasLostPower?: boolean;
+  /** Set if the stores may lack what this node has acknowledged between then and this start. */
+  readonly lostPowerSinceMs?: number | undefined;
   /** Keeps the cluster version from rising to that of this release. */
   readonly holdsVersion?: boolean;
   readonly tls?: ClusterTlsFiles | undefined;

@@ -5,7 +5,7 @@
  */
 
 import { type ClusterNode, startCluster } from '../cluster/index.ts';
-import { type Clock, type Logger, Problems, type Random } from '../lib/base/index.ts';
+import { type Clock, type Logger, Problems, type Random, repeat, type Timer } from '../lib/base/index.ts';
 import { DiskFileTree } from '../lib/disk/index.ts';
 import type { ThreadGroup } from '../lib/runtime/index.ts';
 import { WebSettings } from '../server/web/index.ts';
@@ -42,6 +42,7 @@ import { workerSettings } from './worker/worker_settings.ts';
 import { workerThreads } from './worker/worker_threads.ts';
 
 const stopDeadlineMs = 10_000;
+const touchMs = 10_000;
 
 export interface NodeDeps {
   readonly clock: Clock;
@@ -53,6 +54,7 @@ export interface NodeDeps {
 export class TorchringNode {
   readonly #context: NodeContext;
   readonly #power: PowerMark;
+  #touching: Timer | undefined;
   readonly #stores: NodeStores;
   readonly #reloader: ConfigReloader;
   readonly #notifications: Notifications;
@@ -182,11 +184,12 @@ export class TorchringNode {
       hasStores: this.#stores.existedAtStart,
       hasWebAuthentication: this.#web.hasAuthentication || config.access !== undefined,
       configHash: config.hash,
-      hasLostPower: this.#power.hasLostPower(),
+      lostPowerSinceMs: this.#power.lostSinceMs(),
     });
     const cluster = await startCluster(options, { clock, random, log, registry, ready: threadsStarted });
     this.#cluster = cluster;
     this.#power.set();
+    this.#touching = repeat(clock, touchMs, () => this.#power.touch(clock.nowMs()));
     this.#services = startServices({
       ...this.#context,
       cluster,
@@ -309,6 +312,7 @@ export class TorchringNode {
     this.#access.stop();
     await this.#cluster?.leave();
     await this.#web.passwords.close();
+    this.#touching?.cancel();
     if (await this.#threads?.stop(stopDeadlineMs)) this.#power.clear();
     await this.#context.system.shutdown(stopDeadlineMs);
     await this.#context.queryLog.close();

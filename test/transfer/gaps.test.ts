@@ -15,7 +15,12 @@ const program = fileURLToPath(new URL('../../bin/torchring', import.meta.url));
 test('a lost disk is listed, shrinks with a restore, and warns until it is accepted', async (context) => {
   const config = join(testDirectory(context), 'prometheus.yml');
   writeFileSync(config, '{}');
-  const flags = ['--workers=1', '--web.enable-admin-api', '--cluster.shards=6', '--cluster.replication-factor=1'];
+  const flags = [
+    '--workers=1',
+    '--web.enable-admin-api',
+    '--cluster.shards=6',
+    '--cluster.replication-factor=1',
+  ];
   const [first, , lost] = await startCluster(context, 3, config, flags);
   assert.ok(first && lost);
   const run = (code: number, ...words: string[]): string => {
@@ -38,7 +43,10 @@ test('a lost disk is listed, shrinks with a restore, and warns until it is accep
   rmSync(lost.data, { recursive: true });
   lost.start();
   await until('the status shows the loss', async () => (await first.hasProblem('data_lost')) || undefined);
-  assert.match(run(3, 'cluster', 'gaps'), /^\w{8} {2}node \S+ lost samples with the data directory\n {2}Time: +before /);
+  assert.match(
+    run(3, 'cluster', 'gaps'),
+    /^\w{8} {2}node \S+ lost samples with the data directory\n {2}Time: +before /,
+  );
   assert.match(String((await count(nowMs - hourMs)).warnings), /lost samples/);
 
   run(0, 'restore', backup);

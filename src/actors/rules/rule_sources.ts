@@ -132,8 +132,8 @@ export class RuleSources {
         );
         const isReadable = reads && scopeTest(reads);
         return refused
-          .map(({ labels, timeMs }) => ({ labels: fromFlat(labels), timeMs }))
-          .filter(({ labels }) => isReadable?.(labels) !== false);
+          .map((one) => ({ ...one, labels: fromFlat(one.labels) }))
+          .filter(({ labels, isPartial }) => isPartial === true || isReadable?.(labels) !== false);
       },
       metricsRead: (expr) => this.#deps.queries.metricsRead(expr),
       beginCharge: () => this.#deps.engine.memoryFor({ ...this.#deps.limits, isEssential: true }),

@@ -15,6 +15,8 @@ import type { SeriesReader } from './types.ts';
 export interface RefusedSample {
   readonly labels: Labels;
   readonly timeMs: number;
+  /** It stands for every series that has these labels. */
+  readonly isPartial?: true;
 }
 
 export interface RefusedInputs extends Pick<StepInputs, 'plannedReads'> {
@@ -86,8 +88,14 @@ export async function alertsWithRefusedInputs(
   const refused = await inputs.refusedSamples(
     metrics.every((name) => name !== undefined) ? metrics : undefined,
   );
-  const selected = refused.filter(({ labels }) => selectors.some((matchers) => matchesAll(matchers, labels)));
-  const missing = await stillMissing(selected, evaluation, inputs);
+  const isSelected = ({ labels, isPartial }: RefusedSample): boolean =>
+    selectors.some((matchers) =>
+      matchesAll(isPartial ? matchers.filter(({ name }) => labels.get(name) !== '') : matchers, labels),
+    );
+  const { exact = [], partial = [] } = Object.groupBy(refused.filter(isSelected), ({ isPartial }) =>
+    isPartial ? 'partial' : 'exact',
+  );
+  const missing = [...partial, ...(await stillMissing(exact, evaluation, inputs))];
   const kept: Alert[] = [];
   await forEachPaced(missing.length > 0 ? ending : [], evaluation, (alert) => {
     const pairs = [...alert.labels].filter(([name]) => evaluation.ownLabels.get(name) === '');

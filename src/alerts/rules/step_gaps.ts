@@ -76,7 +76,10 @@ export class StepGaps {
       const samples = await evaluate(rule, slotMs).catch(() => undefined);
       if (samples === undefined) continue;
       if (samples.length !== series || Math.abs(totalOf(samples) - total) > total * toleranceShare)
-        this.#report('rule_inputs', rule, { fromMs: firstSlotMs, toMs: slotMs + this.#options.intervalMs - 1 });
+        this.#report('rule_inputs', rule, {
+          fromMs: firstSlotMs,
+          toMs: slotMs + this.#options.intervalMs - 1,
+        });
     }
   }
 

@@ -83,6 +83,8 @@ async function backfillRule(
   if (failed > 0)
     progress.say(`${name}: ${counted(failed, 'evaluation')} failed and left gaps, first ${firstError}`);
   if (failed === 0 && warnings.size === 0)
-    await reportFilled(client, { fromMs: file.since, toMs: file.until, metric: name }, (text) => progress.say(text));
+    await reportFilled(client, { fromMs: file.since, toMs: file.until, metric: name }, (text) =>
+      progress.say(text),
+    );
   return failed === 0;
 }

@@ -3,11 +3,12 @@ import { hash } from 'node:crypto';
 import { metricNameLabel } from './labels.ts';
 import type { Matcher } from './matcher.ts';
 
-/** After the first three, stored samples are gone. After the others, samples were never produced. */
+/** After the first three, stored samples are gone. After the others, samples never reached the disk. */
 export type GapCause =
   | 'disk_lost'
   | 'damaged'
   | 'node_gone'
+  | 'power_lost'
   | 'not_scraped'
   | 'rule_steps'
   | 'rule_inputs'
@@ -62,6 +63,7 @@ export function describeGap({ cause, nodes = [] }: KnownGap): string {
     disk_lost: `${who} lost samples with the data directory`,
     damaged: `${who} lost samples to disk damage`,
     node_gone: `${who} left the cluster with samples that no other node has`,
+    power_lost: 'the last writes before a power failure may be missing',
     not_scraped: 'targets were not scraped',
     rule_steps: 'rule results are missing',
     rule_inputs: 'rule results were computed from incomplete inputs',

@@ -28,3 +28,14 @@ for (const { fsync, end, boots, hasLost } of cases) {
     assert.equal(new PowerMark(directory, fsync).hasLostPower(), hasLost);
   });
 }
+
+test('writes may be lost from a minute before the last sign of life', async (context) => {
+  const directory = mkdtempSync(join(tmpdir(), 'torchring-power-'));
+  context.after(() => rmSync(directory, { recursive: true }));
+  const mark = new PowerMark(directory, 'interval');
+  mark.set();
+  assert.equal(mark.lostSinceMs(), undefined);
+  writeFileSync(join(directory, 'unsynced'), 'an earlier boot');
+  await mark.touch(5_000_000);
+  assert.equal(new PowerMark(directory, 'interval').lostSinceMs(), 4_940_000);
+});

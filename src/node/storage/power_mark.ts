@@ -3,7 +3,8 @@
  * unsynced data is lost with the power, and the stores cannot tell. So while a node may have unsynced writes, its
  * data directory records the machine's boot ID.
  */
-import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { utimes } from 'node:fs/promises';
 import { uptime } from 'node:os';
 import { join } from 'node:path';
 import { syncDirectorySync } from '../../lib/disk/index.ts';
@@ -12,6 +13,9 @@ import type { FsyncPolicy } from '../../storage/tsdb/index.ts';
 const fileName = 'unsynced';
 /** In a container, this is the host's boot ID. */
 const bootIdFile = '/proc/sys/kernel/random/boot_id';
+
+/** Linux writes dirty pages within about half a minute, so whatever is this much older than the mark was on the disk. */
+const writeBackMs = 60_000;
 
 /** Without a boot ID, the minute of the boot serves as one. A clock step then costs only a needless resync. */
 function thisBoot(): string {
@@ -35,6 +39,16 @@ export class PowerMark {
   /** Whether the stores may lack what was acknowledged before this start. */
   hasLostPower(): boolean {
     return existsSync(this.#file) && readFileSync(this.#file, 'utf8') !== thisBoot();
+  }
+
+  /** After a power loss: the time from which writes may be gone. */
+  lostSinceMs(): number | undefined {
+    return this.hasLostPower() ? statSync(this.#file).mtimeMs - writeBackMs : undefined;
+  }
+
+  /** Call periodically, so that `lostSinceMs` is recent. Never rejects. */
+  async touch(nowMs: number): Promise<void> {
+    if (this.#isOwn) await utimes(this.#file, nowMs / 1000, nowMs / 1000).catch(() => undefined);
   }
 
   /** Call after the result of `hasLostPower` is stored elsewhere, and before any write is acknowledged. */

@@ -16,7 +16,7 @@ interface StartState {
   readonly hasWebAuthentication: boolean;
   readonly zone: string;
   readonly configHash: string;
-  readonly hasLostPower: boolean;
+  readonly lostPowerSinceMs: number | undefined;
   readonly hasStores: boolean;
 }
 
@@ -47,7 +47,7 @@ export function clusterOptions({ flags, settings }: NodeContext, state: StartSta
     shards: settings.layout.shards,
     hasStores: state.hasStores,
     dataPath: join(settings.dataPath, 'control'),
-    hasLostPower: state.hasLostPower,
+    lostPowerSinceMs: state.lostPowerSinceMs,
     tls: tlsFiles(flags),
   };
 }

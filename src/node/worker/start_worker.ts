@@ -202,7 +202,11 @@ function gapReporter(disk: ActorRef<DiskMessage>): (gap: KnownGap) => void {
   return (gap) => void disk.tellWhenRoom({ type: 'gapFound', gap }).catch(() => undefined);
 }
 
-function totalsDeps(view: ClusterView, thread: ThreadLink, { clock, reportGap }: { clock: Clock; reportGap: (gap: KnownGap) => void }) {
+function totalsDeps(
+  view: ClusterView,
+  thread: ThreadLink,
+  { clock, reportGap }: { clock: Clock; reportGap: (gap: KnownGap) => void },
+) {
   const table = new TableCheck({ view, clock, support: thread.remoteRef(`/${ruleSupportName}`) });
   return { reportGap, isTableCurrent: () => table.isCurrent() };
 }

@@ -27,7 +27,7 @@ export function gapsOf(replicas: Replicas, matchers: readonly Matcher[]): KnownG
 export function gapsMet(replicas: Replicas, reads: readonly Read[]): KnownGap[] {
   const met = reads.flatMap(({ matchers, fromMs, toMs, newestAt }) =>
     gapsOf(replicas, matchers).filter((gap) => {
-      // A gap that is no loss ends with a new sample, so an instant selector after it has no need to look back into it.
+      // Samples resume where a gap that is no loss ends, so an instant selector after it has no need to look back into it.
       const firstMs = newestAt === undefined || isLoss(gap) ? fromMs : newestAt.firstMs;
       return gap.fromMs <= toMs && gap.toMs >= firstMs;
     }),

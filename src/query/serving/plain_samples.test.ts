@@ -89,3 +89,31 @@ test('a function that needs the raw samples is refused, unless its range has the
   const histograms = Array.from(points.timestamps, () => FloatHistogram.stale);
   assert.throws(() => plainSamplesFor('sum_over_time', { ...points, histograms }), /needs raw samples/);
 });
+
+test('a selector without a range finds a sample at every step, and a range that is too short is refused', () => {
+  const raw = sampledSeries({ a: 'b' }, originMs, originMs + dayMs, 60_000, (timeMs) => timeMs);
+  const points = downsampled(raw, 3_600_000);
+  const read = (func: string | undefined, lengthMs: number, stepMs: number, rangeMs: number) => {
+    const fromMs = originMs + 7_500_000;
+    return plainSamplesFor(func, points, { fromMs, toMs: fromMs + lengthMs, hints: { stepMs, rangeMs } });
+  };
+  for (const [lengthMs, stepMs] of [
+    [300_000, 0],
+    [36_000_000, 60_000],
+  ] as const) {
+    const { timestamps, values } = read(undefined, lengthMs, stepMs, 0);
+    for (let atMs = originMs + 7_800_000; atMs <= originMs + 7_500_000 + lengthMs; atMs += 60_000) {
+      const last = timestamps.findLastIndex((timeMs) => timeMs <= atMs);
+      assert.ok(atMs - (timestamps[last] as number) < 300_000);
+      assert.equal(values[last], points.values[points.timestamps.findLastIndex((timeMs) => timeMs <= atMs)]);
+    }
+  }
+  assert.equal(read(undefined, 7_200_000, 0, 0), points, 'a copy gets the points');
+  assert.throws(() => read('rate', dayMs, 60_000, 3_600_000), /rate over 1h needs raw samples/);
+  assert.throws(() => read('max_over_time', dayMs, 60_000, 300_000), /needs raw samples/);
+  for (const [func, rangeMs] of [
+    ['rate', 7_200_000],
+    ['sum_over_time', 300_000],
+  ] as const)
+    read(func, dayMs, 60_000, rangeMs);
+});

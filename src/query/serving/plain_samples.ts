@@ -3,8 +3,9 @@
  * or the read fails: the protocol has no warnings.
  */
 
-import { RemoteRequestError, remoteErrorCodes } from '../../formats/remote/index.ts';
+import { type ReadQuery, RemoteRequestError, remoteErrorCodes } from '../../formats/remote/index.ts';
 import {
+  followsPrevious,
   formatDuration,
   pickPoints,
   pointsOf,
@@ -33,25 +34,36 @@ const servedForFloats: ReadonlySet<string> = new Set([
   'avg_over_time',
 ]);
 
-interface Range {
-  readonly fromMs: number;
-  readonly toMs: number;
-}
+/** These get samples as close together as they were, so any range will do. */
+const expandedFunctions: ReadonlySet<string> = new Set(['count_over_time', 'sum_over_time', 'avg_over_time']);
+
+/** Less than the client's default lookback. */
+const repeatMs = 240_000;
+/** A longer read without a step or function copies data, and is no instant query. */
+const instantMsMax = 900_000;
+
+type Range = Pick<ReadQuery, 'fromMs' | 'toMs' | 'hints'>;
 
 /** A selection also has the point on either side of its range, whose samples may all be outside it. */
 function checkServed(func: string, series: SeriesColumns, summaries: Float64Array, range: Range): void {
   const { labels, timestamps, histograms } = series;
-  if (!rangeFunctions.has(func) || servedForHistograms.has(func)) return;
+  if (!rangeFunctions.has(func)) return;
+  const rangeMs = range.hints?.rangeMs || Number.POSITIVE_INFINITY;
+  const pointsMin = func === 'rate' || func === 'increase' ? 2 : Number(!expandedFunctions.has(func));
+  const isServed = (i: number): boolean =>
+    (histograms?.[i] ? servedForHistograms : servedForFloats).has(func) &&
+    rangeMs >= pointsMin * summaryAt(summaries, i, Summary.ResolutionMs);
   const point = timestamps.findIndex(
     (timeMs, i) =>
       summaryAt(summaries, i, Summary.Count) > 0 &&
       timeMs >= range.fromMs &&
       summarizedAfterMs(timestamps, summaries, i) < range.toMs &&
-      (Boolean(histograms?.[i]) || !servedForFloats.has(func)),
+      !isServed(i),
   );
   if (point < 0) return;
   const resolution = formatDuration(summaryAt(summaries, point, Summary.ResolutionMs));
-  const message = `${func} needs raw samples, but ${labels} is downsampled to ${resolution} in this time range; read a later range, or use the query API for an approximate result`;
+  const what = servedForHistograms.has(func) ? `${func} over ${formatDuration(rangeMs)}` : func;
+  const message = `${what} needs raw samples, but ${labels} is downsampled to ${resolution} in this time range; read a later range, or use the query API for an approximate result`;
   throw new RemoteRequestError(remoteErrorCodes.downsampled, message);
 }
 
@@ -65,11 +77,12 @@ export function plainSamplesFor(
   range: Range = { fromMs: Number.NEGATIVE_INFINITY, toMs: Number.POSITIVE_INFINITY },
 ): SeriesColumns {
   const { summaries, histograms } = series;
-  if (summaries === undefined || func === undefined) return series;
+  if (summaries === undefined) return series;
+  if (isPlainSelector(func, range)) return repeated(series, summaries, range);
+  if (func === undefined) return series;
   checkServed(func, series, summaries, range);
   if (func === 'rate' || func === 'increase') return withResets(series);
-  if (func === 'count_over_time' || func === 'sum_over_time' || func === 'avg_over_time')
-    return expanded(series, summaries);
+  if (expandedFunctions.has(func)) return expanded(series, summaries);
   if (func !== 'min_over_time' && func !== 'max_over_time') return series;
   const values = series.values.slice();
   for (let i = 0; i < values.length; i++) {
@@ -77,6 +90,31 @@ export function plainSamplesFor(
       values[i] = summaryAt(summaries, i, func === 'min_over_time' ? Summary.Min : Summary.Max);
   }
   return { ...series, values };
+}
+
+function isPlainSelector(func: string | undefined, { fromMs, toMs, hints }: Range): boolean {
+  if (hints === undefined || hints.rangeMs > 0 || func === 'series' || rangeFunctions.has(func ?? ''))
+    return false;
+  return func !== undefined || hints.stepMs > 0 || toMs - fromMs <= instantMsMax;
+}
+
+/** Repeats each point until the next one, because the client does not look back that far. */
+function repeated(series: SeriesColumns, summaries: Float64Array, { fromMs, toMs }: Range): SeriesColumns {
+  const { labels, timestamps, values, histograms } = series;
+  const [picks, times]: [number[], number[]] = [[], []];
+  for (const [point, timeMs] of timestamps.entries()) {
+    picks.push(point);
+    times.push(timeMs);
+    if (point + 1 === timestamps.length || !followsPrevious(timestamps, summaries, point + 1)) continue;
+    const endMs = Math.min(timestamps[point + 1] as number, toMs + 1);
+    for (let atMs = Math.max(timeMs + repeatMs, fromMs); atMs < endMs; atMs += repeatMs) {
+      picks.push(point);
+      times.push(atMs);
+    }
+  }
+  const all = pickPoints({ times: timestamps, values, histograms }, picks);
+  all.times.set(times);
+  return seriesOfPoints(labels, all);
 }
 
 /**

@@ -153,12 +153,9 @@ export class RemoteReads {
 }
 
 /** One at a time, because a downsampled series can grow. */
-function* plainSeries(
-  series: readonly SeriesColumns[],
-  { fromMs, toMs, func }: ReadQuery,
-): Generator<SeriesColumns> {
+function* plainSeries(series: readonly SeriesColumns[], query: ReadQuery): Generator<SeriesColumns> {
   for (const one of series) {
-    const plain = seriesWithin(plainSamplesFor(func, one, { fromMs, toMs }), fromMs, toMs);
+    const plain = seriesWithin(plainSamplesFor(query.func, one, query), query.fromMs, query.toMs);
     if (plain.timestamps.length > 0) yield plain;
   }
 }

@@ -149,7 +149,7 @@ export interface GapView {
   readonly id: string;
   readonly cause: string;
   readonly description: string;
-  /** True if stored samples are gone; false if they were never produced. */
+  /** True if stored samples are gone; false if they never reached a disk. */
   readonly lost: boolean;
   /** In milliseconds, both included. A `minTime` of 0 means that the start is unknown. */
   readonly minTime: number;

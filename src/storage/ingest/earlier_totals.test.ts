@@ -54,7 +54,8 @@ async function setUp(context: TestContext) {
   const totals = new EarlierTotals(view, new StoredSamples(view, select, clock), () => state.fence, {
     clock,
     log,
-    reportGap: () => undefined, isTableCurrent: async () => true,
+    reportGap: () => undefined,
+    isTableCurrent: async () => true,
   });
   const add = (store: ShardStore, second: number) => {
     const builder = new WriteBatchBuilder();

@@ -1,12 +1,14 @@
 /** The series whose samples this worker could not store lately, because of a limit or an unavailable shard. Rules ask for them. */
 import type { Clock } from '../../lib/base/index.ts';
-import { isStaleNaN, type Labels, type WriteBatch } from '../../lib/model/index.ts';
+import { fromFlat, isStaleNaN, Labels, metricNameLabel, type WriteBatch } from '../../lib/model/index.ts';
 import { SampleVerdict } from '../tsdb/index.ts';
 import { noVerdict } from './batch_split.ts';
 
 /** The default lookback: an older sample would no longer be in results. */
 const keptMs = 5 * 60_000;
-/** These bound the memory, and the CPU that an explosion of series can take. */
+/** A retry cannot be recognized for a partial entry, so it lasts only while refusals recur. */
+const partialKeptMs = 2 * 60_000;
+/** These bound the memory, and the CPU that an explosion of series can take. Further series get a partial entry. */
 const seriesMax = 5_000;
 const samplesMax = { perBatch: 1_000, perSecond: 2_000 };
 
@@ -14,12 +16,16 @@ export interface RefusedSeries {
   readonly labels: Labels['flat'];
   /** The timestamp of its last refused sample. */
   readonly timeMs: number;
+  /** It has only the metric name and the job, or no label at all, and stands for every series with those. */
+  readonly isPartial?: true;
 }
 
 export class RecentRefusals {
   readonly #clock: Clock;
   /** By the labels as JSON, oldest refusal first. */
   readonly #times = new Map<string, number>();
+  /** By metric name and job as JSON: when a series without an entry of its own was last refused. */
+  readonly #partial = new Map<string, number>();
   #second = 0;
   #samplesLeft = samplesMax.perSecond;
 
@@ -31,18 +37,35 @@ export class RecentRefusals {
     const second = Math.floor(this.#clock.monotonicMs() / 1000);
     if (second !== this.#second) [this.#second, this.#samplesLeft] = [second, samplesMax.perSecond];
     const leftMin = Math.max(0, this.#samplesLeft - samplesMax.perBatch);
-    for (let i = 0; i < refs.length && this.#samplesLeft > leftMin; i++) {
+    let last: Labels | undefined;
+    for (let i = 0; i < refs.length; i++) {
       if ((verdicts[i] !== SampleVerdict.limited && verdicts[i] !== noVerdict) || isStaleNaN(values, i))
         continue;
+      const labels = series.at(refs[i] as number) as Labels;
+      if (this.#samplesLeft <= leftMin) {
+        if (labels.metricName !== last?.metricName || labels.get('job') !== last.get('job'))
+          this.#notePartial(labels);
+        last = labels;
+        continue;
+      }
       this.#samplesLeft--;
-      const key = JSON.stringify((series.at(refs[i] as number) as Labels).flat);
+      const key = JSON.stringify(labels.flat);
       this.#times.delete(key);
       this.#times.set(key, timestamps[i] as number);
     }
     for (const oldest of this.#times.keys()) {
       if (this.#times.size <= seriesMax) break;
       this.#times.delete(oldest);
+      this.#notePartial(fromFlat(JSON.parse(oldest)));
     }
+  }
+
+  #notePartial(labels: Labels): void {
+    const key = JSON.stringify(
+      Labels.fromRecord({ [metricNameLabel]: labels.metricName, job: labels.get('job') }).flat,
+    );
+    const hasRoom = this.#partial.size < seriesMax || this.#partial.has(key);
+    this.#partial.set(hasRoom ? key : '[]', this.#clock.nowMs());
   }
 
   /** Those with any of these metric names, and perhaps others. Default: all. */
@@ -54,6 +77,11 @@ export class RecentRefusals {
       if (timeMs < oldestMs) this.#times.delete(key);
       else if (texts?.some((text) => key.includes(text)) !== false)
         found.push({ labels: JSON.parse(key), timeMs });
+    }
+    for (const [key, timeMs] of this.#partial) {
+      if (timeMs < this.#clock.nowMs() - partialKeptMs) this.#partial.delete(key);
+      else if (key === '[]' || texts?.some((text) => key.includes(text)) !== false)
+        found.push({ labels: JSON.parse(key), timeMs, isPartial: true });
     }
     return found;
   }

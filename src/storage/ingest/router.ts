@@ -16,12 +16,7 @@ import {
   type Random,
   silentLogger,
 } from '../../lib/base/index.ts';
-import {
-  type Labels,
-  placementShard,
-  type WriteBatch,
-  WriteBatchBuilder,
-} from '../../lib/model/index.ts';
+import { type Labels, placementShard, type WriteBatch, WriteBatchBuilder } from '../../lib/model/index.ts';
 import {
   actorErrorCodes,
   type ClusterView,

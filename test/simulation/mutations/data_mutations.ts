@@ -64,7 +64,7 @@ export const dataMutations: readonly Mutation[] = [
   }),
   broken('stays in sync without what it had not synced', {
     file: 'disk_reporter.ts',
-    find: 'hasLostPower === true',
+    find: 'lostPowerSinceMs !== undefined',
     replace: 'false',
   }),
   broken(

@@ -23,7 +23,7 @@ export class VirtualDisk {
   /** Until then, on the monotonic clock, no write to a store ends. */
   stalledUntilMs = 0;
   /** As src/node/storage/power_mark.ts finds it. */
-  hasLostPower = false;
+  lostPowerSinceMs: number | undefined;
 
   constructor(world: World) {
     this.#world = world;
@@ -44,7 +44,7 @@ export class VirtualDisk {
   }
 
   cutPower(): void {
-    this.hasLostPower = true;
+    this.lostPowerSinceMs ??= this.#world.clock.nowMs() - 60_000;
     this.bucketFiles.cutPower(() => this.#world.random.below(2) === 0);
     for (const store of this.#stores.values()) store.cutPower(() => this.#world.random.below(2) === 0);
     // The commit mark is never synced.

@@ -295,53 +295,70 @@ test('a step that was filled in before a backlog arrived is a gap', () => {
 });
 
 test('an owner that wakes after its job was spread adds no delta to its outdated totals', () =>
-  Scene.run({ copies: 2, flags: { 'enable-feature': 'otlp-deltatocumulative' } }, async (scene, [first, asleep]) => {
-    assert.ok(first && asleep);
-    const { cluster } = scene;
-    const [instance] = scene.instancesOf(asleep);
-    const all = [...'abcdefgh'].map((id) => new ModelSeries(Labels.fromRecord({ job: 'shop', instance, id })));
-    const send = (node: VirtualNode, timeMs: number): Promise<unknown> =>
-      Promise.all(all.map((series) => node.receive(otlpDelta(series, timeMs, 1))));
-    await send(first, scene.nowMs);
-    cluster.network.cut(asleep.id);
-    asleep.pause();
-    // The first thing that the node handles when it wakes. The sender has repeated it elsewhere by then.
-    const lastMs = scene.nowMs + 20_000;
-    const abandoned = send(asleep, lastMs);
-    await cluster.pause(15_000);
-    await send(first, scene.nowMs);
-    const sections = { scrape_configs: [{ job_name: 'shop', placement_labels: ['id'] }] };
-    await Promise.all(cluster.nodes.filter((node) => node !== asleep).map((node) => node.reload({ sections })));
-    await cluster.pause(15_000);
-    await send(first, lastMs);
-    asleep.resume();
-    await cluster.pause(300);
-    cluster.network.mend(asleep.id);
-    await abandoned;
-    await cluster.whole();
-    await cluster.pause(10_000);
-    const replicas = await Promise.all(
-      cluster.table.shards.flatMap(({ inSync }, shard) => inSync.map((id) => cluster.node(id).copyOf(shard, scene.nowMs))),
-    );
-    const totals = replicas.flat().flatMap(({ timestamps, values }) => values[timestamps.indexOf(lastMs)] ?? []);
-    assert.deepEqual([...new Set(totals)], [3]);
-  }));
+  Scene.run(
+    { copies: 2, flags: { 'enable-feature': 'otlp-deltatocumulative' } },
+    async (scene, [first, asleep]) => {
+      assert.ok(first && asleep);
+      const { cluster } = scene;
+      const [instance] = scene.instancesOf(asleep);
+      const all = [...'abcdefgh'].map(
+        (id) => new ModelSeries(Labels.fromRecord({ job: 'shop', instance, id })),
+      );
+      const send = (node: VirtualNode, timeMs: number): Promise<unknown> =>
+        Promise.all(all.map((series) => node.receive(otlpDelta(series, timeMs, 1))));
+      await send(first, scene.nowMs);
+      cluster.network.cut(asleep.id);
+      asleep.pause();
+      // The first thing that the node handles when it wakes. The sender has repeated it elsewhere by then.
+      const lastMs = scene.nowMs + 20_000;
+      const abandoned = send(asleep, lastMs);
+      await cluster.pause(15_000);
+      await send(first, scene.nowMs);
+      const sections = { scrape_configs: [{ job_name: 'shop', placement_labels: ['id'] }] };
+      await Promise.all(
+        cluster.nodes.filter((node) => node !== asleep).map((node) => node.reload({ sections })),
+      );
+      await cluster.pause(15_000);
+      await send(first, lastMs);
+      asleep.resume();
+      await cluster.pause(300);
+      cluster.network.mend(asleep.id);
+      await abandoned;
+      await cluster.whole();
+      await cluster.pause(10_000);
+      const replicas = await Promise.all(
+        cluster.table.shards.flatMap(({ inSync }, shard) =>
+          inSync.map((id) => cluster.node(id).copyOf(shard, scene.nowMs)),
+        ),
+      );
+      const totals = replicas
+        .flat()
+        .flatMap(({ timestamps, values }) => values[timestamps.indexOf(lastMs)] ?? []);
+      assert.deepEqual([...new Set(totals)], [3]);
+    },
+  ));
 
 for (const isCut of [true, false]) {
   test(`deltas without a quorum leave ${isCut ? 'a gap if the other node was running' : 'no gap if the other node was down'}`, () =>
-    Scene.run({ nodes: 2, copies: 2, flags: { 'enable-feature': 'otlp-deltatocumulative' } }, async (scene, [first, other]) => {
-      assert.ok(first && other);
-      const series = new ModelSeries(Labels.fromRecord({ job: 'shop', instance: 'i0', id: 'a' }));
-      await first.receive(otlpDelta(series, scene.nowMs, 1));
-      if (isCut) scene.cluster.network.cut(other.id);
-      else other.kill();
-      await scene.cluster.pause(20_000);
-      assert.equal((await first.receive(otlpDelta(series, scene.nowMs, 1))).status, 204);
-      await scene.cluster.pause(5_000);
-      if (isCut) scene.cluster.network.mend(other.id);
-      else await other.start();
-      await scene.cluster.whole();
-      await scene.cluster.pause(3_000);
-      assert.deepEqual(scene.gaps.map(({ cause }) => cause), isCut ? ['total_restarted'] : []);
-    }));
+    Scene.run(
+      { nodes: 2, copies: 2, flags: { 'enable-feature': 'otlp-deltatocumulative' } },
+      async (scene, [first, other]) => {
+        assert.ok(first && other);
+        const series = new ModelSeries(Labels.fromRecord({ job: 'shop', instance: 'i0', id: 'a' }));
+        await first.receive(otlpDelta(series, scene.nowMs, 1));
+        if (isCut) scene.cluster.network.cut(other.id);
+        else other.kill();
+        await scene.cluster.pause(20_000);
+        assert.equal((await first.receive(otlpDelta(series, scene.nowMs, 1))).status, 204);
+        await scene.cluster.pause(5_000);
+        if (isCut) scene.cluster.network.mend(other.id);
+        else await other.start();
+        await scene.cluster.whole();
+        await scene.cluster.pause(3_000);
+        assert.deepEqual(
+          scene.gaps.map(({ cause }) => cause),
+          isCut ? ['total_restarted'] : [],
+        );
+      },
+    ));
 }

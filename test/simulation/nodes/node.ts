@@ -169,9 +169,9 @@ export class VirtualNode {
       copies: flags.clusterReplicationFactor,
       zone: flags.nodeZone,
       ...(this.#config.flags?.['cluster.replace-after'] && { replaceAfterMs: flags.clusterReplaceAfterMs }),
-      hasLostPower: this.disk.hasLostPower,
+      lostPowerSinceMs: this.disk.lostPowerSinceMs,
     };
-    this.disk.hasLostPower = false;
+    this.disk.lostPowerSinceMs = undefined;
     const cluster = await startCluster(options, {
       ...{ ...deps, registry, storage: this.disk.controlOf(clock) },
       ...(replayMs > 0 && { ready: delay(clock, replayMs) }),

@@ -2,8 +2,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { VirtualCluster } from './cluster.ts';
 import { Clients } from './workload/clients.ts';
+import type { Value } from './workload/facts.ts';
 import { configOf, metricName } from './workload/features.ts';
-import type { ModelSeries, Value } from './workload/model.ts';
+import type { ModelSeries } from './workload/model.ts';
 import { remoteWrite, store } from './workload/requests.ts';
 
 const seed = Number(process.env['TORCHRING_SEED'] ?? 1);

@@ -7,7 +7,10 @@ import { ledgerBatch } from './ledger.ts';
 const instances = Array.from({ length: 30 }, (_, i) => `i${i}`);
 
 /** Three nodes have just acknowledged a sample in every shard, which none has synced; after `injure` all replicas have to have them. */
-function survives(injure: (cluster: VirtualCluster) => Promise<void>): Promise<void> {
+function survives(
+  injure: (cluster: VirtualCluster) => Promise<void>,
+  causes: readonly string[] = [],
+): Promise<void> {
   const cluster = new VirtualCluster({ seed: 1, nodes: 3, copies: 2, shards: 8 });
   const run = async (): Promise<void> => {
     await cluster.start();
@@ -17,6 +20,10 @@ function survives(injure: (cluster: VirtualCluster) => Promise<void>): Promise<v
     await injure(cluster);
     await cluster.whole();
     assert.equal(await cluster.differingShard(timeMs), undefined);
+    const gaps = cluster.node('node-1').services?.gaps;
+    assert.deepEqual([...new Set(gaps?.list.map(({ cause }) => cause))], causes);
+    await gaps?.change(() => []);
+    await cluster.pause(1_000);
     for (const node of cluster.nodes)
       assert.equal((await node.query('ledger', timeMs))?.length, instances.length);
   };
@@ -24,20 +31,23 @@ function survives(injure: (cluster: VirtualCluster) => Promise<void>): Promise<v
 }
 
 for (const first of ['node-1', 'node-2', 'node-3']) {
-  test(`when all lose power, ${first} before the others have synced, what any has is kept`, () =>
-    survives(async (cluster) => {
-      cluster.node(first).cutPower();
-      await cluster.pause(1_500);
-      for (const node of cluster.nodes) node.cutPower();
-      await Promise.all(cluster.nodes.map((node) => node.start()));
-    }));
+  test(`when all lose power, ${first} before the others have synced, what any has is kept, and the rest is a gap`, () =>
+    survives(
+      async (cluster) => {
+        cluster.node(first).cutPower();
+        await cluster.pause(1_500);
+        for (const node of cluster.nodes) node.cutPower();
+        await Promise.all(cluster.nodes.map((node) => node.start()));
+      },
+      ['power_lost'],
+    ));
 }
 
 test('a replica that has lost the end of its WAL unnoticed gets it back before it is in sync', () =>
   survives(async (cluster) => {
     const node = cluster.node('node-2');
     node.cutPower();
-    node.disk.hasLostPower = false;
+    node.disk.lostPowerSinceMs = undefined;
     await node.start();
   }));
 

@@ -40,9 +40,18 @@ export function useAlertmanager<T>(
 ) {
   return useQuery({
     queryKey: ['alertmanager', endpoint, params],
-    queryFn: async ({ signal }): Promise<Envelope<T>> => ({
-      data: await request<T>(`${alertmanagerPath}/${endpoint}?${encodeParams(params)}`, { signal }),
-    }),
+    queryFn: async ({ signal }): Promise<Envelope<T>> => {
+      const read = (more: Params): Promise<T> =>
+        request(`${alertmanagerPath}/${endpoint}?${encodeParams({ ...params, ...more })}`, { signal });
+      try {
+        return { data: await read({}) };
+      } catch (error) {
+        // Without a leader, a node lists its own copy of these only on request.
+        if (endpoint !== 'silences' && endpoint !== 'notifications') throw error;
+        const warnings = [`This list may be out of date: ${(error as Error).message}`];
+        return { data: await read({ partial_response: 'true' }), warnings };
+      }
+    },
     refetchInterval: refreshMs,
     placeholderData: keepPrevious ? keepPreviousData : undefined,
     enabled,

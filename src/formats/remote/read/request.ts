@@ -19,7 +19,9 @@ const queryFrom = 0x08;
 const queryTo = 0x10;
 const queryMatcher = 0x1a;
 const queryHints = 0x22;
+const hintsStep = 0x08;
 const hintsFunc = 0x12;
+const hintsRange = 0x38;
 const matcherType = 0x08;
 const matcherName = 0x12;
 const matcherValue = 0x1a;
@@ -37,6 +39,8 @@ export interface ReadQuery {
   readonly matchers: readonly Matcher[];
   /** The function or aggregation around the selector, if the client says so. */
   readonly func?: string;
+  /** The query's step and the selector's range, each 0 if there is none. Absent in a request without hints. */
+  readonly hints?: { readonly stepMs: number; readonly rangeMs: number };
 }
 
 export interface ReadRequest {
@@ -87,29 +91,31 @@ function readQuery(
 ): ReadQuery {
   let fromMs = 0;
   let toMs = 0;
-  let func = '';
+  let hinted: Pick<ReadQuery, 'func' | 'hints'> = {};
   const matchers: Matcher[] = [];
   while (reader.at < end) {
     const tag = reader.tag(end);
     if (tag === queryFrom) fromMs = clamped(reader.integer(end));
     else if (tag === queryTo) toMs = clamped(reader.integer(end));
-    else if (tag === queryHints) func = readHintedFunc(reader, reader.window(end));
+    else if (tag === queryHints) hinted = readHints(reader, reader.window(end));
     else if (tag === queryMatcher) {
       if (matchers.length >= matchersMax) throw tooMany(matchersMax, 'matchers in a query');
       matchers.push(readMatcher(reader, reader.window(end), externalLabels));
     } else reader.skipUnknown(tag, end, knownFields.query);
   }
-  return { fromMs, toMs, matchers, ...(func !== '' && { func }) };
+  return { fromMs, toMs, matchers, ...hinted };
 }
 
-function readHintedFunc(reader: ProtoReader, end: number): string {
-  let func = '';
+function readHints(reader: ProtoReader, end: number): Pick<ReadQuery, 'func' | 'hints'> {
+  let [func, stepMs, rangeMs] = ['', 0, 0];
   while (reader.at < end) {
     const tag = reader.tag(end);
     if (tag === hintsFunc) func = reader.text(reader.window(end)) ?? '';
+    else if (tag === hintsStep) stepMs = clamped(reader.integer(end));
+    else if (tag === hintsRange) rangeMs = clamped(reader.integer(end));
     else reader.skip(tag, end);
   }
-  return func;
+  return { ...(func !== '' && { func }), hints: { stepMs, rangeMs } };
 }
 
 function readMatcher(

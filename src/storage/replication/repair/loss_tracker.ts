@@ -107,7 +107,9 @@ export class LossTracker {
   #lostShards(): Set<number> {
     const { state, table, self } = this.#deps.view;
     const own =
-      state.gaps?.filter(({ cause, nodes }) => (cause === 'damaged' || cause === 'disk_lost') && nodes?.includes(self)) ?? [];
+      state.gaps?.filter(
+        ({ cause, nodes }) => (cause === 'damaged' || cause === 'disk_lost') && nodes?.includes(self),
+      ) ?? [];
     const listed = [...table.shards.keys()].filter(
       (shard) => this.#hosted.isMine(shard) && own.some((gap) => hasShard(gap, shard)),
     );

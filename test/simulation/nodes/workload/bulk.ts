@@ -9,8 +9,9 @@ import {
   TransferClient,
 } from '../../../../src/storage/transfer/index.ts';
 import type { Clients } from './clients.ts';
+import type { Sample } from './facts.ts';
 import { hourMs, metricName, minuteMs } from './features.ts';
-import type { ModelSeries, Sample } from './model.ts';
+import type { ModelSeries } from './model.ts';
 import { histogramOf } from './requests.ts';
 import { checkStored } from './results.ts';
 

@@ -5,8 +5,9 @@ import { Labels, placementShard } from '../../../../src/lib/model/index.ts';
 import type { VirtualCluster } from '../cluster.ts';
 import type { VirtualNode } from '../node.ts';
 import type { World } from '../world.ts';
+import type { Operation, Read, Traits } from './facts.ts';
 import { type Feature, metricName } from './features.ts';
-import { ModelSeries, type Operation, type Read, type Traits } from './model.ts';
+import { ModelSeries } from './model.ts';
 
 /** The job that gets `placement_labels`. */
 export const spreadJob = 'sent';

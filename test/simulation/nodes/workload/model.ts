@@ -4,54 +4,8 @@
  * - a sample is allowed unless every write of it had ended before an acknowledged deletion of it began.
  */
 import type { Labels } from '../../../../src/lib/model/index.ts';
+import type { Deletion, Operation, Point, Read, Sample, Traits } from './facts.ts';
 import { leastOfPair, standInsOfPair } from './pair_bounds.ts';
-
-/** One request. If it takes effect, it does so between these two times of the monotonic clock. */
-export interface Operation {
-  readonly beganMs: number;
-  endedMs: number;
-  outcome: 'acknowledged' | 'refused' | 'unknown';
-  /** Its node had no quorum and may have missed the deletions since then, so it has no order relative to them. */
-  apartSinceMs?: number;
-}
-
-/** A number is a float, or stands for the native histogram with that count. */
-export type Value = number | 'stale';
-export type Point = readonly [timeMs: number, value: Value];
-
-export interface Sample {
-  readonly timeMs: number;
-  /** `any`: a total of deltas that may have started again. */
-  value: Value | 'any';
-  readonly writes: Operation[];
-}
-
-export interface Deletion {
-  readonly fromMs: number;
-  /** No later than the time of its acknowledgement. */
-  toMs: number;
-  readonly operation: Operation;
-}
-
-export interface Traits {
-  readonly isHistogram?: boolean;
-  /** For redundant senders: a stored sample stands for the others within this distance. */
-  readonly coversMs?: number;
-  /** The series may be downsampled to this resolution. */
-  readonly resolutionMs?: number;
-  /** Samples before that time expire when the policy takes effect, whenever they are written. */
-  readonly expiry?: { readonly beforeMs: number; policy?: Operation };
-}
-
-export interface Read {
-  readonly beganMs: number;
-  /** Queries hide staleness markers; replicas and backups have them. */
-  readonly hasMarkers?: boolean;
-  /** What the result's warnings name. */
-  readonly mayLack?: (labels: Labels, timeMs: number) => boolean;
-  /** The result cache keeps expired samples for a while. */
-  readonly mayBeCached?: boolean;
-}
 
 const lookbackMs = 300_000;
 
@@ -118,7 +72,9 @@ export class ModelSeries {
     }
     for (const sample of this.samples.values()) {
       if (times.has(sample.timeMs) || !this.isRequired(sample, read)) continue;
-      const [firstMs, lastMs] = this.traits.coversMs ? standInsOfPair(sample, this.traits.coversMs, read) : this.#standIns(sample.timeMs);
+      const [firstMs, lastMs] = this.traits.coversMs
+        ? standInsOfPair(sample, this.traits.coversMs, read)
+        : this.#standIns(sample.timeMs);
       if (!points.some(([timeMs, value]) => timeMs >= firstMs && timeMs <= lastMs && value !== 'stale'))
         return `lacks ${this.#story(sample)}`;
     }

@@ -8,8 +8,9 @@ import { partLabel, scrapeIntervalMs } from '../targets.ts';
 import { useBucket } from './bucket_use.ts';
 import { type Backup, Bulk } from './bulk.ts';
 import { type Clients, spreadJob } from './clients.ts';
+import type { Traits } from './facts.ts';
 import { dayMs, hourMs, minuteMs, policyOf, retentionMs } from './features.ts';
-import type { ModelSeries, Traits } from './model.ts';
+import type { ModelSeries } from './model.ts';
 
 /** Nodes apply a policy once a minute, after 30 s with a quorum. */
 const appliedMs = 150_000;

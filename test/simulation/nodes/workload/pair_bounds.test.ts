@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Labels } from '../../../../src/lib/model/index.ts';
-import { ModelSeries, type Sample } from './model.ts';
+import type { Sample } from './facts.ts';
+import { ModelSeries } from './model.ts';
 import { leastOfPair, standInsOfPair } from './pair_bounds.ts';
 
 test("a pair's totals are at least one sender's, less what may still be held", () => {

@@ -1,5 +1,11 @@
 /** The least that a result must have of a pair's samples, of which the cluster stores only some. */
-import type { ModelSeries, Read, Sample } from './model.ts';
+import type { Read, Sample, Traits } from './facts.ts';
+
+interface Pair {
+  readonly traits: Traits;
+  readonly samples: ReadonlyMap<number, Sample>;
+  isRequired(sample: Sample, read: Read): boolean;
+}
 
 /** A sample that is not held any more has a stored one within this: 0.75 of the pairs' interval. */
 const settledReachMs = 3_000;
@@ -15,7 +21,7 @@ export function standInsOfPair({ timeMs, writes }: Sample, coversMs: number, rea
 }
 
 /** The smallest count or sum of written samples among which each required sample has a stand-in. */
-export function leastOfPair(series: ModelSeries, kind: 'count' | 'sum', read: Read): number {
+export function leastOfPair(series: Pair, kind: 'count' | 'sum', read: Read): number {
   const samples = [...series.samples.values()].filter(({ value }) => value !== 'stale');
   const ranges = samples
     .filter((sample) => series.isRequired(sample, read))

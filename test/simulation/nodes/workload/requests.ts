@@ -5,8 +5,9 @@ import { encodeRemoteWrite } from '../../../../src/formats/remote/testing/encode
 import { FloatHistogram, Labels, setStaleNaN, WriteBatchBuilder } from '../../../../src/lib/model/index.ts';
 import type { Permit, RemoteBackend, WriteResponse } from '../../../../src/server/api/index.ts';
 import type { Clients } from './clients.ts';
+import type { Point, Sample } from './facts.ts';
 import { metricName, replicaLabel } from './features.ts';
-import type { ModelSeries, Point, Sample } from './model.ts';
+import type { ModelSeries } from './model.ts';
 
 // Virtual time would run on while a node reads the module from disk.
 await loadOtlp();

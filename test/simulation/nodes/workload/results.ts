@@ -10,8 +10,9 @@ import {
 } from '../../../../src/lib/model/index.ts';
 import type { VirtualNode } from '../node.ts';
 import type { Clients } from './clients.ts';
+import type { Point, Read } from './facts.ts';
 import { dayMs, hourMs, metricName } from './features.ts';
-import { type ModelSeries, type Point, type Read, seconds } from './model.ts';
+import { type ModelSeries, seconds } from './model.ts';
 import { acceptRealGaps, warnedRead } from './warnings.ts';
 
 export const queryKinds = ['samples', 'count', 'sum', 'countByDay'] as const;

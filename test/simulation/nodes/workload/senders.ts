@@ -1,7 +1,8 @@
 /** Single senders: of the present, of the past, of deltas, and of more series than their limit. */
 import type { Clients } from './clients.ts';
+import type { Sample, Value } from './facts.ts';
 import { cappedSeriesMax, dayMs, hourMs, minuteMs } from './features.ts';
-import type { ModelSeries, Sample, Value } from './model.ts';
+import type { ModelSeries } from './model.ts';
 import { deliver, type Entry, otlpDelta, remoteWrite, store } from './requests.ts';
 
 const pauseMsMax = 1_500;

@@ -3,7 +3,7 @@ import { gapId, hasShard, isLoss, type KnownGap, type Labels } from '../../../..
 import { longestGap } from '../../../replication/target_watch.ts';
 import type { VirtualNode } from '../node.ts';
 import type { Clients } from './clients.ts';
-import type { Read } from './model.ts';
+import type { Read } from './facts.ts';
 
 /** A failover that takes less leaves no gap. */
 const failoverMs = 30_000;
@@ -46,6 +46,8 @@ export async function acceptRealGaps(clients: Clients, node: VirtualNode): Promi
   const { cluster, world } = clients;
   const isReal = async ({ cause }: KnownGap): Promise<boolean> => {
     if (cause === 'total_restarted') return cluster.wasForkedSince(0);
+    // No history cuts the power of a shard's last replica.
+    if (cause !== 'not_scraped') return false;
     const atMs = world.clock.nowMs();
     const { data } = await node.answer('up[1d]', { startMs: atMs, endMs: atMs, stepMs: 1, instant: true });
     const { result } = data as { result: Parameters<typeof longestGap>[0] };

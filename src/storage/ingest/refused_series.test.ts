@@ -1,0 +1,20 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { systemClock } from '../../lib/base/index.ts';
+import { Labels, WriteBatchBuilder } from '../../lib/model/index.ts';
+import { SampleVerdict } from '../tsdb/index.ts';
+import { RecentRefusals } from './refused_series.ts';
+
+test('refused series beyond the limit are remembered by their metric and job', () => {
+  const builder = new WriteBatchBuilder();
+  const add = (name: string, id: number): void =>
+    void builder.add(Labels.fromRecord({ __name__: name, job: 'shop', id: `${id}` }), systemClock.nowMs(), 1);
+  for (let id = 0; id < 1_000; id++) add('exploding', id);
+  add('watched', 0);
+  const refusals = new RecentRefusals(systemClock);
+  refusals.note(builder.finish(), new Uint8Array(1_001).fill(SampleVerdict.limited));
+  assert.deepEqual(
+    refusals.list(['watched']).map(({ labels, isPartial }) => [labels, isPartial]),
+    [[['__name__', 'watched', 'job', 'shop'], true]],
+  );
+});
