@@ -30,7 +30,7 @@ export async function storeScrape(batch: WriteBatch, sink: ScrapeSink): Promise<
   let { isHeld } = outcome;
   // After a retry, a later scrape by this node may have arrived first.
   const wasOvertaken = (): boolean =>
-    isRefusedAsOld(outcome) && (hasMoved() || elapsedMs() >= intervalMs / 2);
+    isRefusedAsOld(batch, outcome) && (hasMoved() || elapsedMs() >= intervalMs / 2);
   const isPending = (): boolean =>
     outcome.unavailable > 0 && hasMoved() && !isStopping() && elapsedMs() < movedRetryMs;
   for (let isFirst = true; (isFirst && wasOvertaken()) || isPending(); isFirst = false) {
@@ -41,8 +41,15 @@ export async function storeScrape(batch: WriteBatch, sink: ScrapeSink): Promise<
   return isHeld === undefined ? outcome : { ...outcome, isHeld };
 }
 
-/** A scrape ends with its report series. If those were accepted, the target has exposed old timestamps of its own. */
-function isRefusedAsOld({ outOfOrder, tooOld, verdicts }: IngestOutcome): boolean {
-  const report = verdicts?.at(-1);
-  return outOfOrder + tooOld > 0 && report !== SampleVerdict.ok && report !== SampleVerdict.duplicate;
+/** A scrape ends with its report series. Samples with another timestamp than those were exposed with it, and may be old by right. */
+function isRefusedAsOld(
+  { timestamps }: WriteBatch,
+  { outOfOrder, tooOld, verdicts }: IngestOutcome,
+): boolean {
+  if (outOfOrder + tooOld === 0) return false;
+  const scrapeMs = timestamps.at(-1);
+  // The series of a spread target are in several shards, of which only one may have held the scrape up.
+  const isOld = (verdict: number, i: number): boolean =>
+    timestamps[i] === scrapeMs && (verdict === SampleVerdict.outOfOrder || verdict === SampleVerdict.tooOld);
+  return verdicts?.some(isOld) ?? true;
 }

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { Labels } from '../../lib/model/index.ts';
+import { systemClock } from '../../lib/base/index.ts';
+import { Labels, type SeriesColumns } from '../../lib/model/index.ts';
 import { abandonedSeries, replacedSeries, type Search } from './ended_series.ts';
 import { heartbeatOf, type Writer } from './writer.ts';
 
@@ -46,7 +47,10 @@ for (const writer of writers) {
       };
       const markers = await find({
         ...{ writer, nowMs: 60_000, lookbackMs: 300_000, clock, signal: new AbortController().signal },
-        read: async () => counted,
+        read: async ({ isNewestOnly }) =>
+          isNewestOnly
+            ? counted
+            : [{ ...(series[0] as SeriesColumns), timestamps: Float64Array.of(10_000, 20_000) }],
         isRuleResult: () => false,
       });
       assert.equal(markers?.refs.length, 4096);
@@ -55,3 +59,17 @@ for (const writer of writers) {
     });
   }
 }
+
+test('no series is marked behind a scrape that has been deleted', async () => {
+  const markersWith = async (times: number[]): Promise<number> => {
+    const report = { labels: Labels.fromSortedFlat(heartbeat), timestamps: Float64Array.from(times) };
+    const search: Search = {
+      ...{ writer: writers[1] as Writer, nowMs: 60_000, lookbackMs: 300_000, clock: systemClock },
+      signal: new AbortController().signal,
+      read: async () => [{ ...report, values: report.timestamps }, ...series.slice(1, 2)],
+      isRuleResult: () => false,
+    };
+    return (await replacedSeries(search, { completedMs: 20_000, firstMs: 20_000 }))?.refs.length ?? 0;
+  };
+  assert.deepEqual([await markersWith([10_000, 20_000]), await markersWith([10_000])], [1, 0]);
+});

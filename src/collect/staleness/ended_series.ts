@@ -101,6 +101,9 @@ export async function replacedSeries(search: Search, successor: Successor): Prom
   const { completedMs, firstMs, exposes } = successor;
   const times = writer.kind === 'target' ? await scrapeTimes(writer, search) : undefined;
   if (times !== undefined && !((times[0] ?? firstMs) < firstMs)) return undefined;
+  // A deletion has removed the successor's scrape, so it does not show which series have ended.
+  const isScraped = writer.kind === 'target' && writer.heartbeat.includes(heartbeatName);
+  if (isScraped && (times?.at(-1) ?? 0) < completedMs) return undefined;
   const runs = runsOf(writer, times);
   const markers = new WriteBatchBuilder();
   let isExposed: ((labels: Labels) => boolean) | undefined;

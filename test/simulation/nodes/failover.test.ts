@@ -34,7 +34,8 @@ for (const fault of ['kill', 'killContainer'] as const) {
     for (const options of victims) {
       const { gapMs, writeWaitMs } = await costOf({ ...options, fault });
       assert.ok(gapMs > 1_000 && gapMs < 5_000, `the gap is ${gapMs} ms`);
-      assert.ok(writeWaitMs < 4_000, `a write waited ${writeWaitMs} ms`);
+      // Without a split vote, which takes another election timeout, it is below 4 s.
+      assert.ok(writeWaitMs < 5_000, `a write waited ${writeWaitMs} ms`);
     }
   });
 }

@@ -1,0 +1,25 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { systemClock } from '../../lib/base/index.ts';
+import { Labels, WriteBatchBuilder } from '../../lib/model/index.ts';
+import type { IngestOutcome } from '../../storage/ingest/index.ts';
+import { SampleVerdict } from '../../storage/tsdb/index.ts';
+import { storeScrape } from './store_scrape.ts';
+
+test('a series that a later scrape has overtaken is stored late, unless the target exposed its timestamp', async () => {
+  const writesWith = async (timeMs: number): Promise<number> => {
+    const builder = new WriteBatchBuilder();
+    builder.add(Labels.fromRecord({ __name__: 'spread' }), timeMs, 1);
+    builder.add(Labels.fromRecord({ __name__: 'up' }), 5_000, 1);
+    const verdicts = Uint8Array.of(SampleVerdict.outOfOrder, SampleVerdict.ok);
+    let writes = 0;
+    const ingest = async () => {
+      writes++;
+      return { outOfOrder: 1, tooOld: 0, unavailable: 0, verdicts } as IngestOutcome;
+    };
+    const sink = { router: { ingest }, clock: systemClock, intervalMs: 5_000, epoch: 1 };
+    await storeScrape(builder.finish(), { ...sink, hasMoved: () => true, isStopping: () => false });
+    return writes;
+  };
+  assert.deepEqual([await writesWith(5_000), await writesWith(1_000)], [2, 1]);
+});
