@@ -26,6 +26,7 @@ import { Operator } from './workload/operator.ts';
 import { startPair } from './workload/pairs.ts';
 import { checkQuery, checkReplicas, queryKinds } from './workload/results.ts';
 import { startCapped, startDeltas, startFlushes, startSenders } from './workload/senders.ts';
+import { acceptRealGaps } from './workload/warnings.ts';
 
 export interface HistoryOptions extends ClusterShape {
   /** Default: scrapes and flushes. */
@@ -175,9 +176,10 @@ class History {
     kinds: readonly (typeof queryKinds)[number][],
   ): Promise<void> {
     for (const node of nodes) {
-      await this.#cluster.until(`complete scrapes at ${node.id}`, () =>
-        this.#operator.checkDeletedScrapes(node),
-      );
+      await this.#cluster.until(`complete scrapes at ${node.id}`, async () => {
+        await acceptRealGaps(this.#clients, node).catch(() => undefined);
+        return this.#operator.checkDeletedScrapes(node);
+      });
       for (const kind of kinds)
         await this.#cluster.until(`a complete result at ${node.id}`, () =>
           checkQuery(this.#clients, node, kind),
