@@ -1,7 +1,7 @@
 /**
  * Keeps clusters apart that have the same name and secret. The cluster ID is the ID that the Raft group chose at
  * bootstrap; it is checked on every request. Also refuses nodes whose release is too old, or whose ID is in use.
- * See docs/design/identity-and-upgrades.md.
+ * See docs/design/membership.md.
  */
 import type { Clock, Logger, Problem, ProblemCode, Problems } from '../lib/base/index.ts';
 import {

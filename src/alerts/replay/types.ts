@@ -1,4 +1,4 @@
-/** A replay of rules over stored history, as the control thread hands it to a worker. See docs/design/rules.md. */
+/** A replay of rules over stored history, as the control thread hands it to a worker. See docs/design/alerting.md. */
 import type { Clock } from '../../lib/base/index.ts';
 import type { RuleAuthor } from '../../lib/model/index.ts';
 import type { Queries, QueryLimits } from '../../query/serving/index.ts';

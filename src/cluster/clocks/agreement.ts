@@ -1,4 +1,4 @@
-/** Chooses the cluster's time from the clocks of its nodes. See docs/design/clocks.md. */
+/** Chooses the cluster's time from the clocks of its nodes. See docs/design/membership.md. */
 import { clockToleranceMs } from '../../lib/base/index.ts';
 
 /** A node's clocks, each as its wall time at this node's monotonic time zero. */

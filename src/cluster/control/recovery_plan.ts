@@ -1,6 +1,6 @@
 /**
  * Plans the recovery from a quorum that is lost for good: whether it is safe, and the new Raft group's first state.
- * See docs/design/recovery.md.
+ * See docs/design/membership.md.
  */
 import { ProposalError, proposalErrorCodes } from '../errors.ts';
 import { generationOf, termsPerGeneration } from '../raft/generation.ts';

@@ -1,4 +1,4 @@
-/** Doubles the shard table. See docs/design/split.md. */
+/** Doubles the shard table. See docs/design/storage.md. */
 
 import { conflictingJobs, halfOf, type Labels, placementShard, type Split } from '../../lib/model/index.ts';
 import type { ShardTable } from './shard_table.ts';

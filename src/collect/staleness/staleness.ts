@@ -2,7 +2,7 @@
  * Writes the staleness markers that no running writer knows about. A target or rule marks the series that vanish
  * between two of its own runs, and writes nothing when it stops. Each writer is listed in the shard that places it, and
  * that shard's owner marks what the writer has left behind: after its successor's first run, or once it is clear that
- * there is none. See docs/design/staleness.md.
+ * there is none. See docs/design/ingestion.md.
  */
 import { setMaxListeners } from 'node:events';
 import { delay, errorText } from '../../lib/base/index.ts';

@@ -1,6 +1,6 @@
 /**
  * Counts who holds how much of a bounded resource, so that the largest consumer is refused or evicted first. A consumer is a
- * user or tenant, or '' if there is none. Pure. See docs/design/pools.md.
+ * user or tenant, or '' if there is none. Pure. See docs/design/runtime.md.
  */
 
 export interface PoolLimits {

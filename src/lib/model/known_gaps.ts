@@ -1,4 +1,4 @@
-/** What the cluster knows it lacks, and the changes of that list. docs/design/gaps.md has the rules. Pure. */
+/** What the cluster knows it lacks, and the changes of that list. docs/design/replication.md has the rules. Pure. */
 import { hash } from 'node:crypto';
 import { metricNameLabel } from './labels.ts';
 import type { Matcher } from './matcher.ts';

@@ -1,4 +1,4 @@
-/** How a split divides the series of a shard between its halves. See docs/design/split.md. */
+/** How a split divides the series of a shard between its halves. See docs/design/storage.md. */
 
 import type { Labels } from './labels.ts';
 import { type PlacementRule, placementShard } from './placement.ts';

@@ -1,6 +1,6 @@
 /**
  * Downsampled series. A point of one is a real sample, the last of its interval, with a summary of all samples since the
- * previous point. A point without a summary stands for itself. docs/design/history.md has the rules.
+ * previous point. A point without a summary stands for itself. docs/design/storage.md has the rules.
  */
 import type { FloatHistogram } from './histogram/float_histogram.ts';
 import { hashHistogram } from './histogram/hash.ts';

@@ -1,4 +1,4 @@
-/** Carries out `delete_series`: prepares the deletion on the nodes, commits it, and waits for them. See docs/design/deletion.md. */
+/** Carries out `delete_series`: prepares the deletion on the nodes, commits it, and waits for them. See docs/design/replication.md. */
 import type { LocalWorkers } from '../../actors/index.ts';
 import type { ClusterNode } from '../../cluster/index.ts';
 import { type Clock, CodedError, delay, errorText, type Logger, type Random } from '../../lib/base/index.ts';

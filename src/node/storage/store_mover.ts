@@ -1,6 +1,6 @@
 /**
  * Moves shards between the stores of a node before its workers start. node.json alone says which copy of a shard counts,
- * so replacing that file commits all moves at once. See docs/design/stores.md.
+ * so replacing that file commits all moves at once. See docs/design/storage.md.
  */
 import { existsSync } from 'node:fs';
 import { readdir, rm } from 'node:fs/promises';

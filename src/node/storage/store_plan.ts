@@ -1,4 +1,4 @@
-/** Decides which shards move to another store at a start. Pure. See docs/design/stores.md. */
+/** Decides which shards move to another store at a start. Pure. See docs/design/storage.md. */
 import { type StoreLayout, storeOfShard } from '../../storage/shards/index.ts';
 
 /** Unless it puts an idle worker to use, a plan must relieve the busiest worker by both of these. */

@@ -1,7 +1,7 @@
 /**
  * Keeps send positions in a shard's notes. A named entry has a note of its own. The unnamed entries of one URL share a
  * note, because an edit changes an entry's derived name, and only the list of the previous names shows which position
- * it continues. See docs/design/remote-write.md.
+ * it continues. See docs/design/ingestion.md.
  */
 import { type BatchMetadata, notePrefix } from '../../lib/model/index.ts';
 import { joinPositions, type Position, parsePosition, positionJson } from './position.ts';

@@ -1,7 +1,7 @@
 /**
  * What one owned shard has yet to send to one destination: first a queue of chunks in memory, then a backlog of time
  * ranges to read from the shard. While there is a backlog, new samples join it instead of the queue, which keeps each
- * series in order. See docs/design/remote-write.md.
+ * series in order. See docs/design/ingestion.md.
  */
 import { type Clock, Pace } from '../../lib/base/index.ts';
 import { Matcher, MatchType, metricNameLabel } from '../../lib/model/index.ts';

@@ -1,4 +1,4 @@
-/** Divides each series limit among the workers. Pure. See docs/design/series-limits.md. */
+/** Divides each series limit among the workers. Pure. See docs/design/ingestion.md. */
 import type { QuotaReport } from '../../actors/index.ts';
 import { assert } from '../../lib/base/index.ts';
 import type { Grant, GroupUse, MetricCount } from '../../storage/tsdb/index.ts';

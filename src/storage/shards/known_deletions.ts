@@ -1,4 +1,4 @@
-/** The cluster's deletions as a worker knows them. docs/design/deletion.md has the rules. */
+/** The cluster's deletions as a worker knows them. docs/design/replication.md has the rules. */
 import { parseSelector } from '../../lib/promql/index.ts';
 import { assertDeletion, type DeletedRange } from '../tsdb/index.ts';
 

@@ -1,4 +1,4 @@
-/** Keeps a worker's stores and its shard table at the same number of splits. See docs/design/split.md. */
+/** Keeps a worker's stores and its shard table at the same number of splits. See docs/design/storage.md. */
 
 import type { Registry } from 'prom-client';
 import { emptyTable, firstShardCount, splitCount, unknownSplit } from '../../cluster/index.ts';

@@ -1,4 +1,4 @@
-/** Which store holds a shard, and which worker opens it. Data moves between stores only at a start: see docs/design/stores.md. */
+/** Which store holds a shard, and which worker opens it. Data moves between stores only at a start: see docs/design/storage.md. */
 import type { Split } from '../../lib/model/index.ts';
 
 export interface StoreLayout {

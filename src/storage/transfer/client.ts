@@ -1,4 +1,4 @@
-/** The client of bulk transfer, which import, export, backup and restore share. docs/design/transfer.md has the rules. */
+/** The client of bulk transfer, which import, export, backup and restore share. docs/design/storage.md has the rules. */
 import { nextTurn } from '../../lib/base/index.ts';
 import type { HistoryRules, Labels, SeriesColumns } from '../../lib/model/index.ts';
 import { encodeBlock, type Pausing, PortableBlock } from '../tsdb/index.ts';

@@ -1,4 +1,4 @@
-/** "What changed?": ranks the metrics of a selector by how much a range differs from the time before. See docs/design/explore.md. */
+/** "What changed?": ranks the metrics of a selector by how much a range differs from the time before. See docs/design/queries.md. */
 import { Matcher, MatchType, metricNameLabel } from '../../../lib/model/index.ts';
 import { isMemoryError, parseSelector, QueryError } from '../../promql/index.ts';
 import type { Period, Reader } from '../reader.ts';

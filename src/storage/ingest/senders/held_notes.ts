@@ -1,6 +1,6 @@
 /**
  * The durable copy of held samples. A note is logged and replicated with the append that acknowledges them, so the
- * shard's next owner finds it. docs/design/senders.md gives the rules.
+ * shard's next owner finds it. docs/design/ingestion.md gives the rules.
  */
 import {
   type BatchMetadata,

@@ -1,6 +1,6 @@
 /**
  * Makes one series of the samples that redundant senders scraped from the same target. Pure, and driven by sample time
- * alone, so it does not matter when or in which order requests arrive. docs/design/senders.md gives the rules.
+ * alone, so it does not matter when or in which order requests arrive. docs/design/ingestion.md gives the rules.
  */
 import { assert } from '../../../lib/base/index.ts';
 import { gapIntervals, isCovered, silenceMsMax, skewMsMax } from './coverage.ts';

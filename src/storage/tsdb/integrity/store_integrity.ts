@@ -1,7 +1,7 @@
 /**
  * Opens a store whose files may be damaged, and keeps the record of what was lost. All repairs happen while the store
  * opens, in one order: record the incident, quarantine the damaged bytes, remove them from the store.
- * docs/design/repair.md gives the reasons.
+ * docs/design/replication.md gives the reasons.
  */
 
 import { type Clock, type Counter, errorText, type Logger, type Registry } from '../../../lib/base/index.ts';

@@ -1,6 +1,6 @@
 /**
  * A store's view of retention and downsampling: what results hide now, what may be removed from the disk, and how long blocks
- * may be. docs/design/history.md has the rules.
+ * may be. docs/design/storage.md has the rules.
  */
 import {
   compileScope,

@@ -1,4 +1,4 @@
-/** The times by which a store deletes and flushes, kept in the store across restarts. See docs/design/clocks.md. */
+/** The times by which a store deletes and flushes, kept in the store across restarts. See docs/design/membership.md. */
 import type { Clock } from '../../../lib/base/index.ts';
 import type { KeyOperation, StoreEngine } from '../engine.ts';
 import { storeKey } from '../wal/keys.ts';

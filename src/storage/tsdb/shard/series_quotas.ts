@@ -1,7 +1,7 @@
 /**
  * A worker's part of the policy's series limits. A group is the series of one limit with equal values of its `per` labels.
  * The worker accepts a new series while each of its groups is below its allowance. That is the worker's share of the limit,
- * by the shards that it owns, unless the leader has granted another. See docs/design/series-limits.md.
+ * by the shards that it owns, unless the leader has granted another. See docs/design/ingestion.md.
  */
 import type { Clock, OnRefusal } from '../../../lib/base/index.ts';
 import {

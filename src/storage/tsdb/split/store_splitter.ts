@@ -1,4 +1,4 @@
-/** Replaces every shard of a store by its two halves. docs/design/split.md has the steps. */
+/** Replaces every shard of a store by its two halves. docs/design/storage.md has the steps. */
 
 import { assert, errorText, inSlices } from '../../../lib/base/index.ts';
 import { halfOf, type Split } from '../../../lib/model/index.ts';

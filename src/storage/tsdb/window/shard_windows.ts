@@ -1,6 +1,6 @@
 /**
  * Serves a long window of a shard as one fold per series, most of which is cached between evaluations. All samples come
- * from the shard's ordinary read path. docs/design/long-windows.md has the rules.
+ * from the shard's ordinary read path. docs/design/queries.md has the rules.
  */
 import { type Clock, endsStep, inSlices, type Steps } from '../../../lib/base/index.ts';
 import {
