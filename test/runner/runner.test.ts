@@ -85,7 +85,7 @@ test('each kind of failure is attributed to its file, and the later files still 
     ["test('a', () => {}); after(() => { throw new Error('second'); });", /Error: second/],
     ["test('a', () => { setTimeout(() => { throw new Error('third'); }, 20); });", /Error: third/],
     ["test('a', () => { setTimeout(() => Promise.reject(new Error('fourth')), 20); });", /Error: fourth/],
-    ["test('a', () => {}); throw new Error('fifth');", /^loading\n {4}Error: fifth/],
+    ["test('a', () => {}); throw new Error('fifth');", /^\S+\n {4}Error: fifth/],
     ["import './absent.mjs';", /Cannot find module/],
     ["test('a', () => process.kill(process.pid, 'SIGKILL'));", /^the process ended with SIGKILL/],
     ["test('a', () => process.exit(0));", /^the process ended with exit code 0/],

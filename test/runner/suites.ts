@@ -16,7 +16,7 @@ export const longSuites: Readonly<Record<string, LongSuite>> = {
   },
   rollback: {
     description:
-      'An upgrade with --cluster.hold-version, and the return to the last release; needs the git history',
+      'The return to the last release after a held upgrade, and the refusal of the release before; needs the git history',
     program: ['test/upgrade/going_back.ts'],
   },
   simulation: {

@@ -45,7 +45,7 @@ test('a lost disk is listed, shrinks with a restore, and warns until it is accep
   await until('the status shows the loss', async () => (await first.hasProblem('data_lost')) || undefined);
   assert.match(
     run(3, 'cluster', 'gaps'),
-    /^\w{8} {2}node \S+ lost samples with the data directory\n {2}Time: +before /,
+    /^\w{8} {2}node \S+ lost samples with the data directory \[disk_lost\]\n {2}Time: +before /,
   );
   assert.match(String((await count(nowMs - hourMs)).warnings), /lost samples/);
 

@@ -1,4 +1,4 @@
-/** `npm run test:upgrade`: runs this checkout together with the last two releases, built from the git history. */
+/** `npm run test:upgrade`: runs this checkout together with the last release, built from the git history. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Labels, WriteBatchBuilder } from '../../src/lib/model/index.ts';
@@ -6,17 +6,13 @@ import { query } from '../harness/api.ts';
 import { currentProgram, type TestNode } from '../harness/node.ts';
 import { write } from '../replication/client.ts';
 import { metricsOfTenant, runCommand } from './fixture.ts';
-import './older_commands.ts';
-import { installRelease, refusedRelease, release } from './release.ts';
-import { type Name, names, UpgradingCluster } from './upgrading_cluster.ts';
+import { testOlderCommands } from './older_commands.ts';
+import { installRelease, release } from './release.ts';
+import { type Name, names, UpgradingCluster, untilProblem } from './upgrading_cluster.ts';
 
 const program = installRelease();
-const refusedProgram = installRelease(refusedRelease);
 
-const untilProblem = (node: TestNode, pattern: RegExp): Promise<void> =>
-  node.waitFor(`a problem like ${pattern}`, async () =>
-    ((await node.view()).problems ?? []).some(({ message }) => pattern.test(message)),
-  );
+testOlderCommands(release);
 
 /** Only `voters` load the new policy and placement rules, so each of their votes has to count on all nodes. */
 async function agree(
@@ -127,44 +123,4 @@ test(`three nodes upgrade from ${release.version} one at a time under writes and
   cluster.assertUninterrupted();
   assert.deepEqual(cluster.logLines(/level\W+error/i), []);
   await checkRefusals(cluster);
-});
-
-test(`running ${refusedRelease.version} nodes are refused, and upgrade all at once`, async (context) => {
-  const cluster = new UpgradingCluster(context);
-  await cluster.start(refusedProgram);
-  await cluster.stop('a');
-  await untilProblem(
-    cluster.launch('a', currentProgram),
-    /runs release 0\.3\.0 or older.* to 0\.4\.0 first, or stop all nodes/,
-  );
-  // The others go on without it.
-  await cluster.traffic.served();
-
-  await cluster.traffic.stop();
-  await Promise.all(names.map((name) => cluster.stop(name)));
-  const members = names.map((name) => cluster.launch(name, currentProgram));
-  for (const node of members) await node.ready();
-  for (const node of members) cluster.traffic.add(node);
-  await cluster.replicated();
-  await cluster.lead('a');
-  await cluster.assertNothingLost();
-});
-
-test(`a ${release.version} cluster that is held at ${refusedRelease.version} is refused until its nodes restart without the flag`, async (context) => {
-  const cluster = new UpgradingCluster(context);
-  await cluster.start(program, ['--cluster.hold-version']);
-  await cluster.stop('a');
-  const a = cluster.launch('a', currentProgram, ['--cluster.hold-version']);
-  await untilProblem(a, /holds the cluster at version 0\.3.* without --cluster\.hold-version first/);
-  await cluster.traffic.served();
-
-  await cluster.traffic.stop();
-  for (const name of ['b', 'c'] as const) {
-    await cluster.stop(name);
-    await cluster.launch(name, program, ['--cluster.hold-version']).ready();
-  }
-  await a.ready();
-  for (const name of names) cluster.traffic.add(cluster.node(name));
-  await cluster.replicated();
-  await cluster.lead('a');
 });

@@ -140,3 +140,8 @@ export class UpgradingCluster {
     });
   }
 }
+
+export const untilProblem = (node: TestNode, pattern: RegExp): Promise<void> =>
+  node.waitFor(`a problem like ${pattern}`, async () =>
+    ((await node.view()).problems ?? []).some(({ message }) => pattern.test(message)),
+  );

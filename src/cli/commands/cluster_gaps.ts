@@ -60,12 +60,12 @@ async function run(client: ApiClient, { json, accept }: Values, cli: Cli): Promi
   return gaps.some(({ lost }) => lost) ? 3 : 0;
 }
 
-function textOf({ id, description, minTime, maxTime, shards, series }: GapView): string {
+function textOf({ id, cause, description, minTime, maxTime, shards, series }: GapView): string {
   const [from, to] = [minTime, maxTime].map((ms) => new Date(ms).toISOString());
   const shown = series?.slice(0, seriesShownMax).map((labels) => String(Labels.fromRecord(labels))) ?? [];
   if (series !== null && series.length > shown.length) shown.push(`and ${series.length - shown.length} more`);
   const lines = [
-    `${id}  ${description}`,
+    `${id}  ${description} [${cause}]`,
     `  Time:    ${minTime > 0 ? `${from} to` : 'before'} ${to}`,
     ...(shards === null ? [] : [`  Shards:  ${formatShards(shards)}`]),
     ...(series === null ? [] : [`  Series:  ${shown.join(', ')}`]),

@@ -1,6 +1,7 @@
 /** `torchring rules backfill`: has a node compute each rule's missing results, and stores them as an import does. */
 import { type BackfillPlan, decodeBackfillPart } from '../../alerts/replay/index.ts';
 import { counted, type Progress, shownTime } from '../../bulk/migrate/index.ts';
+import { describeGap } from '../../lib/model/index.ts';
 import type { TransferClient, WriteCounts } from '../../storage/transfer/index.ts';
 import { reportFilled } from '../filled_gaps.ts';
 import { type ReplayedFile, replayRequest } from './requests.ts';
@@ -82,7 +83,9 @@ async function backfillRule(
   for (const warning of warnings) progress.say(`Warning: ${warning}`);
   if (failed > 0)
     progress.say(`${name}: ${counted(failed, 'evaluation')} failed and left gaps, first ${firstError}`);
-  if (failed === 0 && warnings.size === 0)
+  // A gap in the scrapes warns of the rule's results too, whether or not they are computed from scraped series.
+  const unscraped = describeGap({ cause: 'not_scraped' });
+  if (failed === 0 && [...warnings].every((text) => text.includes(unscraped)))
     await reportFilled(client, { fromMs: file.since, toMs: file.until, metric: name }, (text) =>
       progress.say(text),
     );

@@ -57,7 +57,7 @@ export function maySelect({ series }: KnownGap, matchers: readonly Matcher[]): b
   return series === undefined || series.some(passes);
 }
 
-export function describeGap({ cause, nodes = [] }: KnownGap): string {
+export function describeGap({ cause, nodes = [] }: Pick<KnownGap, 'cause' | 'nodes'>): string {
   const who = nodes.length === 0 ? 'nodes' : `${nodes.length === 1 ? 'node' : 'nodes'} ${nodes.join(', ')}`;
   const texts: Record<GapCause, string> = {
     disk_lost: `${who} lost samples with the data directory`,

@@ -119,7 +119,7 @@ export class GapKeeper {
       await this.change((gaps) => real.reduce(withGap, gaps));
       this.#pending = this.#pending.filter((gap) => !pending.includes(gap));
       this.#deps.onChange();
-      for (const gap of real) log.warn({ cause: gap.cause, time: gapTime(gap) }, 'Recorded a gap');
+      for (const gap of real) log.warn({ cause: gap.cause, range: gapTime(gap) }, 'Recorded a gap');
     }
     if (!cluster.isLeader() || this.#committed.length === 0) return;
     // Blocks outlive the retention time by up to a tenth of it.
@@ -160,7 +160,8 @@ export class GapKeeper {
         const time = `${gap.fromMs > 0 ? 'from ' : ''}${gapTime(gap)}`;
         const where =
           gap.shards === undefined ? '' : ` in ${gap.shards.numbers.length} of ${gap.shards.of} shards`;
-        const message = `${what}; samples ${time} may be missing${where}`;
+        const back = '. They come back with the node and its data directory, after "torchring cluster undrain" if it is forgotten';
+        const message = `${what}; samples ${time} may be missing${where}${gap.cause === 'node_gone' ? back : ''}`;
         return [{ code: 'data_lost', severity: 'error', message }];
       }
       if (clock.nowMs() > gap.toMs + shownMs) return [];

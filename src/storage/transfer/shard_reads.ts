@@ -95,8 +95,9 @@ export class ShardReads {
     const gap = this.#view.state.gaps?.find(
       (one) => isLoss(one) && hasShard(one, shard) && one.fromMs <= range.toMs && one.toMs >= range.fromMs,
     );
+    // Waiting does not help, so the client must not retry.
     if (gap !== undefined)
-      throw unavailable(
+      throw badRequest(
         `shard ${shard}: ${describeGap(gap)} (${gapTime(gap)}). Restore a backup, or run "torchring cluster gaps --accept ${gapId(gap)}"`,
       );
     return entry.epoch;

@@ -42,7 +42,9 @@ export class Bulk {
           return { status: 200, body: await world.oneOf(responsive).transfer(body.slice()) };
         } catch (error) {
           this.#failures++;
-          const status = (error as { code?: string }).code === 'bad_data' ? 400 : 503;
+          // The operator repeats a backup until the nodes that a recovery gave up have returned.
+          const isFinal = (error as { code?: string }).code === 'bad_data' && !errorText(error).includes('left the cluster');
+          const status = isFinal ? 400 : 503;
           return { status, body: Buffer.from(errorText(error)) };
         }
       },
