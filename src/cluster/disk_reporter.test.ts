@@ -31,7 +31,7 @@ async function startFresh(entry: ShardEntry) {
     onSettled: () => undefined,
   };
   const reporter: DiskReporter = await DiskReporter.open({ nodeId: 'a' }, deps);
-  const state = { table: { version: 4, shards: [entry] }, get: () => undefined };
+  const state = { table: { version: 4, shards: [entry] }, get: () => undefined, entries: () => [] };
   reporter.check({ isCurrent: true, hasToldOfDisk: false, guard: {}, state } as unknown as GroupNode);
   return { command: await proposed.promise, warnings };
 }

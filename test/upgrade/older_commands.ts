@@ -6,7 +6,7 @@ import { test } from 'node:test';
 import { currentProgram } from '../harness/node.ts';
 import { TestNodes, testDirectory } from '../harness/nodes.ts';
 import { runCommand } from './fixture.ts';
-import { installRelease, type release } from './release.ts';
+import { installRelease } from './release.ts';
 
 const firstSeconds = (Math.floor(Date.now() / 86_400_000) - 4) * 86_400;
 const linesOf = (metric: string): string[] =>
@@ -15,7 +15,7 @@ const linesOf = (metric: string): string[] =>
     (_, i) => `${metric}{instance="i${i >> 2}",job="j"} ${i} ${firstSeconds + (i % 4) * 40_000}`,
   );
 
-export function testOlderCommands(older: typeof release): void {
+export function testOlderCommands(older: { readonly version: string; readonly commit: string }): void {
   test(`${older.version} imports, exports, backs up and restores after two splits`, async (context) => {
     const [program, nodes, directory] = [
       installRelease(older),
