@@ -54,7 +54,8 @@ const outcomes: Readonly<Record<ClusterAction, (nodeId: string) => string>> = {
   drain: (nodeId) => `Draining ${nodeId}; "torchring cluster status" shows the progress`,
   undrain: (nodeId) => `${nodeId} takes shards again`,
   transfer: (nodeId) => `${nodeId} leads`,
-  forget: (nodeId) => `${nodeId} is forgotten: queries no longer wait for its data. "torchring cluster gaps" lists what only it had`,
+  forget: (nodeId) =>
+    `${nodeId} is forgotten: queries no longer wait for its data. "torchring cluster gaps" lists what only it had`,
 };
 
 function show(

@@ -160,7 +160,8 @@ export class GapKeeper {
         const time = `${gap.fromMs > 0 ? 'from ' : ''}${gapTime(gap)}`;
         const where =
           gap.shards === undefined ? '' : ` in ${gap.shards.numbers.length} of ${gap.shards.of} shards`;
-        const back = '. They come back with the node and its data directory, after "torchring cluster undrain" if it is forgotten';
+        const back =
+          '. They come back with the node and its data directory, after "torchring cluster undrain" if it is forgotten';
         const message = `${what}; samples ${time} may be missing${where}${gap.cause === 'node_gone' ? back : ''}`;
         return [{ code: 'data_lost', severity: 'error', message }];
       }

@@ -46,6 +46,8 @@ test('equal groups of two tenants page once each through an edit, a reload, fail
     await cluster.pause(20_000);
     await assert.rejects(scene.save(group(always)), /no quorum/);
     await scene.node.use(({ recovery }) => recovery.run(['node-2', 'node-3'], true));
+    // Accepts the loss of the shards that only those two had.
+    await scene.node.use(({ gaps }) => gaps.change(() => []));
     await assertUndisturbed();
     assert.equal(await scene.node.use(({ ruleEditor }) => ruleEditor.delete({ tenant: 'eu' }, {})), 1);
     await cluster.pause(120_000);

@@ -43,7 +43,9 @@ export class Bulk {
         } catch (error) {
           this.#failures++;
           // The operator repeats a backup until the nodes that a recovery gave up have returned.
-          const isFinal = (error as { code?: string }).code === 'bad_data' && !errorText(error).includes('left the cluster');
+          const isFinal =
+            (error as { code?: string }).code === 'bad_data' &&
+            !errorText(error).includes('left the cluster');
           const status = isFinal ? 400 : 503;
           return { status, body: Buffer.from(errorText(error)) };
         }
