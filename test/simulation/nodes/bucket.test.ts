@@ -188,6 +188,9 @@ test('cluster recover restores the pointers that the surviving Raft log lacks', 
           () => false,
         ),
     );
+    // Only the bucket's part of the shard is known to have survived.
+    assert.match((await scene.count())[1], /left the cluster with samples/);
+    await survivor.use(({ gaps }) => gaps.change(() => []));
     await scene.expect(2 * day);
   }));
 

@@ -78,6 +78,12 @@ test('a node that gave up its vote continues with the other after that one has l
     cluster.table = { version: 0, shards: [] };
     await Promise.all([resigned.start(), voter.start()]);
     await cluster.whole();
+    assert.deepEqual(
+      resigned.services?.gaps.list.map(({ cause }) => cause),
+      ['disk_lost'],
+      'it had scraped alone',
+    );
+    await resigned.services?.gaps.change(() => []);
     await cluster.pause(15_000);
     for (const node of cluster.nodes) {
       assert.equal((await node.query('m[1h]', clock.nowMs()))?.length, series);
