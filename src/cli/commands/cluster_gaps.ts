@@ -1,13 +1,13 @@
 /** `torchring cluster gaps`: lists what the cluster knows it lacks, and accepts it. */
 import { type Command, Option } from 'commander';
-import { errorText } from '../../lib/base/index.ts';
 import { Labels } from '../../lib/model/index.ts';
 import { formatShards } from '../../query/distributed/index.ts';
 import type { GapView } from '../../server/api/index.ts';
-import { ApiClient } from '../api_client.ts';
+import type { ApiClient } from '../api_client.ts';
 import { refusal } from '../cluster_command.ts';
 import type { Cli } from '../command.ts';
-import { httpConfigOption, type QueriedNodeValues, queriedNode, urlOption } from '../options.ts';
+import { httpConfigOption, type QueriedNodeValues, urlOption } from '../options.ts';
+import { withNode } from '../with_node.ts';
 
 const requestDeadlineMs = 15_000;
 const seriesShownMax = 5;
@@ -29,18 +29,9 @@ export function registerGaps(cluster: Command, cli: Cli): void {
         'json',
       ),
     )
-    .action(async (values: Values) => {
-      let client: ApiClient | undefined;
-      try {
-        client = await ApiClient.open(queriedNode(values));
-        cli.setExitCode(await run(client, values, cli));
-      } catch (error) {
-        cli.error(`torchring: ${errorText(error)}\n`);
-        cli.setExitCode(1);
-      } finally {
-        await client?.close();
-      }
-    });
+    .action((values: Values) =>
+      withNode(values, cli, async (client) => cli.setExitCode(await run(client, values, cli))),
+    );
 }
 
 async function run(client: ApiClient, { json, accept }: Values, cli: Cli): Promise<number> {

@@ -1,12 +1,13 @@
 /** The options of `torchring cluster wait` and `torchring cluster maintenance`. */
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import { errorText, systemClock } from '../../lib/base/index.ts';
+import { systemClock } from '../../lib/base/index.ts';
 import { formatDuration, parseDuration } from '../../lib/model/index.ts';
-import { ApiClient } from '../api_client.ts';
+import type { ApiClient } from '../api_client.ts';
 import { refusal } from '../cluster_command.ts';
 import type { Cli } from '../command.ts';
-import { httpConfigOption, type QueriedNodeValues, queriedNode, urlOption } from '../options.ts';
+import { httpConfigOption, type QueriedNodeValues, urlOption } from '../options.ts';
 import { runWait } from '../wait_command.ts';
+import { withNode } from '../with_node.ts';
 
 const requestDeadlineMs = 10_000;
 
@@ -21,21 +22,8 @@ function duration(text: string): number {
 }
 
 export function registerPlannedWork(cluster: Command, cli: Cli): void {
-  const run = async (
-    values: QueriedNodeValues,
-    use: (client: ApiClient) => Promise<number>,
-  ): Promise<void> => {
-    let client: ApiClient | undefined;
-    try {
-      client = await ApiClient.open(queriedNode(values));
-      cli.setExitCode(await use(client));
-    } catch (error) {
-      cli.error(`torchring: ${errorText(error)}\n`);
-      cli.setExitCode(1);
-    } finally {
-      await client?.close();
-    }
-  };
+  const run = (values: QueriedNodeValues, use: (client: ApiClient) => Promise<number>): Promise<void> =>
+    withNode(values, cli, async (client) => cli.setExitCode(await use(client)));
   cluster
     .command('wait')
     .description('Wait until the next node may be stopped; exits with 3 at the timeout')

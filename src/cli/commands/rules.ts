@@ -1,16 +1,16 @@
 /** The subcommands and options of `torchring rules`. */
 import { type Command, Option } from 'commander';
-import { errorText } from '../../lib/base/index.ts';
 import { diskFiles } from '../../node/index.ts';
-import { ApiClient } from '../api_client.ts';
+import type { ApiClient } from '../api_client.ts';
 import type { Cli } from '../command.ts';
 import { parseTime, withCluster } from '../history_options.ts';
-import { httpConfigOption, type QueriedNodeValues, queriedNode, urlOption, wholeNumber } from '../options.ts';
+import { httpConfigOption, type QueriedNodeValues, urlOption, wholeNumber } from '../options.ts';
 import { backfillRules } from '../rules/backfill.ts';
 import { loadRules } from '../rules/load.ts';
 import { type PreviewOptions, previewRules } from '../rules/preview.ts';
 import type { ReplayedFile, RuleFile } from '../rules/requests.ts';
 import { deleteRules, getRules, listRules } from '../rules/stored.ts';
+import { withNode } from '../with_node.ts';
 
 type Values = QueriedNodeValues & Omit<ReplayedFile, 'path' | 'text'> & PreviewOptions;
 
@@ -120,21 +120,4 @@ function withFile(
   return withNode(values, cli, async (client) =>
     cli.setExitCode(await work(client, { ...values, path, text: await diskFiles.readText(path) })),
   );
-}
-
-async function withNode(
-  values: QueriedNodeValues,
-  cli: Cli,
-  work: (client: ApiClient) => Promise<void>,
-): Promise<void> {
-  let client: ApiClient | undefined;
-  try {
-    client = await ApiClient.open(queriedNode(values));
-    await work(client);
-  } catch (error) {
-    cli.error(`torchring: ${errorText(error)}\n`);
-    cli.setExitCode(1);
-  } finally {
-    await client?.close();
-  }
 }

@@ -62,10 +62,6 @@ export class VirtualDisk {
     for (const files of this.#files.values()) files.freeBytes = bytes;
   }
 
-  removeQuarantine(): void {
-    for (const { incidents } of this.#files.values()) incidents.clear();
-  }
-
   setFull(isFull: boolean): void {
     this.bucketFiles.isFull = isFull;
     for (const files of this.#files.values()) files.isFull = isFull;
