@@ -42,7 +42,7 @@ function buildArchive() {
   return `${name}.tar.gz`;
 }
 
-/** Uses up the archive's directory. */
+/** Consumes the archive's directory, so it must run after `buildArchive`. */
 function buildDeb() {
   const tree = join(work, 'deb');
   const at = (path) => {

@@ -48,7 +48,7 @@ export class DiskReporter {
     this.#deps = deps;
   }
 
-  /** Before anything else is written to the storage. */
+  /** Must be called before anything else is written to the storage. */
   static async open(
     { nodeId, lostPowerSinceMs }: Pick<ClusterOptions, 'nodeId' | 'lostPowerSinceMs'>,
     deps: Deps,
@@ -69,12 +69,12 @@ export class DiskReporter {
     return reporter;
   }
 
-  /** Whether the table may say that this node has what was on another disk. */
+  /** Whether the table may still credit this node with the data of a former disk. */
   get isFresh(): boolean {
     return this.#losses.includes('freshDisk');
   }
 
-  /** Whether this node has all that the table says. */
+  /** Whether this node has all the data that the table lists for it. */
   get isSettled(): boolean {
     return this.#losses.length === 0;
   }
@@ -97,7 +97,7 @@ export class DiskReporter {
     return isRecent ? [{ code, severity: 'warning', message: wentBack }] : [];
   }
 
-  /** Its latest samples are gone, as after a power failure. */
+  /** An older copy lacks the latest samples, so it is handled like a power failure. */
   #noteOlderCopy({ state: { table } }: GroupNode): void {
     const { clock, log, storage } = this.#deps;
     this.#wentBackMs = clock.monotonicMs();
@@ -112,7 +112,7 @@ export class DiskReporter {
     });
   }
 
-  /** To be called whenever something was applied. */
+  /** To be called whenever Raft entries were applied. */
   check(node: GroupNode): void {
     if (node.isCurrent && node.guard.hasGoneBack && this.#wentBackMs === undefined) this.#noteOlderCopy(node);
     if (this.#isTelling || !node.isCurrent) return;
@@ -152,7 +152,7 @@ export class DiskReporter {
     }
   }
 
-  /** Comes before the change of the table, after which nothing shows what this node had. */
+  /** Must precede the change of the table, after which nothing shows which shards this node had. */
   async #recordGap({ state }: GroupNode, shards: NonNullable<KnownGap['shards']>): Promise<void> {
     const { clock, log, propose } = this.#deps;
     const gap = {
@@ -175,7 +175,10 @@ export class DiskReporter {
       );
   }
 
-  /** Where this replica has stayed in sync, the others have lost their power too, or had left before. */
+  /**
+   * Records a gap for the shards in which this node is the only in-sync replica: the others lost power too,
+   * or had left before.
+   */
   async #recordPowerLoss({ state }: GroupNode): Promise<void> {
     const shards = state.table?.shards ?? [];
     const { clock, propose } = this.#deps;

@@ -53,7 +53,7 @@ export function useVariables(context: Cleanup, variables: Record<string, string>
   });
 }
 
-/** Its retries do not wait. */
+/** Opens a bucket whose retries do not wait. */
 export async function open(context: Cleanup, location: string, isUnmanaged = false): Promise<Bucket> {
   const clock: Clock = { ...systemClock, after: (_, run) => systemClock.after(0, run) };
   const bucket = await openBucket(location, { isUnmanaged }, clock);
@@ -180,7 +180,7 @@ export async function startAzure(context: Cleanup): Promise<{ endpoint: string; 
   return { endpoint, signature };
 }
 
-/** A PUT without a body, for what the product never does. */
+/** Sends a PUT without a body, for setup requests that Torchring itself never makes. */
 export async function azureRequest(url: string, headers: Record<string, string> = {}): Promise<void> {
   const sent = tlsRequest(url, { method: 'PUT', headers, ca: firstIdentity.cert, agent: false }).end();
   const [response] = (await once(sent, 'response')) as [IncomingMessage];

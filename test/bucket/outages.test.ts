@@ -21,7 +21,7 @@ async function startS3(context: TestContext, variables: Record<string, string> =
   return bucket;
 }
 
-test('a replaced AWS credentials file is used, also by a signer that learns of no refusal', async (context) => {
+test('a replaced AWS credentials file is picked up, even by a signer whose requests were never refused', async (context) => {
   const profile = (id: string): string => `[default]\naws_access_key_id=${id}\naws_secret_access_key=s\n`;
   const file = tempFile(context, profile('OLD'));
   const bucket = await startS3(context, { AWS_SHARED_CREDENTIALS_FILE: file });
@@ -71,7 +71,7 @@ test('S3 and STS both use HTTPS_PROXY and AWS_CA_BUNDLE', async (context) => {
   assert.deepEqual([...tunnels], [stsUrl, s3Url]);
 });
 
-test('a denied key is missing only if a list says so', async (context) => {
+test('AccessDenied counts as a missing key only if a list confirms it', async (context) => {
   const bucket = await startS3(context);
   const store = await open(context, 's3://torchring/prod', true);
   for (const key of ['present', 'absent.1']) await store.put(key, one);
@@ -84,7 +84,7 @@ test('a denied key is missing only if a list says so', async (context) => {
   await assert.rejects(store.get('absent'), /HTTP 403 AccessDenied/);
 });
 
-test('a passing error costs one request: the first one, or one page of a list', async (context) => {
+test('a transient error repeats only the failed request, also if it is the first one or a page of a list', async (context) => {
   const bucket = await startS3(context);
   const store = await open(context, 's3://torchring');
   bucket.intercept = () => (bucket.requests.length === 1 ? [0] : undefined);

@@ -89,7 +89,10 @@ async function identityProvider(context: TestContext): Promise<{ issuer: string;
   return { issuer, token };
 }
 
-/** What a node needs to load its libraries for S3, Kubernetes, passwords, single sign-on, remote write and tracing. */
+/**
+ * Starts the servers and writes the files that make a node load its libraries for S3, Kubernetes, passwords,
+ * single sign-on, remote write and tracing.
+ */
 async function surroundings(context: TestContext, machine: Machine) {
   const [port = 0, alertmanagerPort, clusterPort] = await freePorts(3);
   const bucket = new XmlBucket();

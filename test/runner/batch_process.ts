@@ -83,6 +83,6 @@ for (const file of files) {
   const outcome = await runFile(file);
   await new Promise((resolve) => process.send?.(outcome, resolve));
   flushCompileCache();
-  // The last file has ended in `beforeExit`, which comes again only if the event loop has had more to do.
+  // The file ended in `beforeExit`, which fires again only after the event loop has had more work.
   await turn();
 }

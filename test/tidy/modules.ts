@@ -140,7 +140,10 @@ export const extraEntryPoints: readonly string[] = [
   'src/collect/scrape/settings.ts',
 ];
 
-/** The imports of types that may close a cycle, because the types are defined by each other: importing file to imported file. */
+/**
+ * Type imports that are allowed to close a cycle because the types are mutually recursive. Maps the importing
+ * file to the imported file.
+ */
 export const inherentCycles: Readonly<Record<string, string>> = {
   // A time is a template value, and its methods take and return values.
   'src/lib/template/value.ts': 'src/lib/template/time.ts',

@@ -1,4 +1,7 @@
-/** From a page to its cause in a browser, as an admin and as a restricted editor. With SCREENSHOTS=DIR, each step leaves a picture there. */
+/**
+ * Follows an alert to its cause in a browser, as an admin and as a restricted editor. With SCREENSHOTS=DIR,
+ * each step saves a screenshot there.
+ */
 import assert from 'node:assert/strict';
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
@@ -314,7 +317,7 @@ describe('finding a cause', { skip: withoutBrowser }, () => {
     ]);
   });
 
-  test('the second of two simultaneous saves is told, and loses nothing', async () => {
+  test('the second of two simultaneous saves reports the conflict and loses nothing', async () => {
     await follow('Rules');
     await follow('Create recording rule');
     await page.locator('.cm-content').fill('sum by (team) (rate(shop_requests_total[5m]))');
@@ -337,7 +340,7 @@ describe('finding a cause', { skip: withoutBrowser }, () => {
     assert.equal((await stored()).length, 3);
   });
 
-  test('rules are deleted after a confirmation, and their group with the last', async () => {
+  test('deleting a rule needs a confirmation, and deleting the last rule deletes its group', async () => {
     await page.setViewportSize(phone);
     for (const [at, name] of ['team:shop_requests:rate5m', 'Other', 'ShopSentBytes'].entries()) {
       await page.goto(`${url}/rules`);

@@ -97,7 +97,7 @@ const silencesPath = '/alertmanager/api/v2/silences';
 const endsAt = '2099-01-01T00:00:00.000Z';
 const incident = { labels: { alertname: 'Known' }, startsAt: '2024-06-01T11:00:00.000Z', endsAt };
 
-/** Posts the alert, as its sender does again and again, and returns it as the node lists it. */
+/** Posts the alert, as a sender does at every renewal, and returns it as the node lists it. */
 export async function postIncident(node: TestNode): Promise<ListedAlert> {
   await node.waitFor('the alert is accepted', async () => (await node.post(alertsPath, [incident])).ok);
   const [alert] = (await (await node.get(alertsPath)).json()) as ListedAlert[];

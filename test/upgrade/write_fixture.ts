@@ -1,4 +1,6 @@
-/** Has the release named in release.ts write its data directory into `fixtures/`. Run once per release. */
+/**
+ * Runs the release named in release.ts and saves its data directories in `fixtures/`. Run once per release.
+ */
 
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';

@@ -1,6 +1,7 @@
 /**
- * Finds the times in which nobody scraped a shard. A target's first scrape on this node, or one after a pause, is compared with
- * the scrape before it. That waits until the replica is complete, because another node may have scraped meanwhile.
+ * Finds the time ranges in which no node scraped a shard. A target's first scrape on this node, or its first
+ * after a pause, is compared with the previous scrape. The comparison waits until the replica is complete,
+ * because another node may have scraped meanwhile.
  */
 import type { Target } from '../../collect/scrape/index.ts';
 import { type Clock, errorText, type Logger } from '../../lib/base/index.ts';
@@ -10,10 +11,13 @@ import { lastScrape } from './missed_scrape.ts';
 
 /** Time for the scrapes that were in flight, and for the nodes that are starting. */
 const settleMs = 10_000;
-/** The targets of a shard are scraped by one node, so a few stand for all. The rest are looked at only if these are new. */
+/**
+ * One node scrapes all targets of a shard, so checking a few is enough. More are checked only if these have
+ * no previous scrape.
+ */
 const foundMax = 3;
 const suspectsMax = 32;
-/** How far back the previous scrape is looked for, one after the other. */
+/** How far back to search for the previous scrape, tried in this order. */
 const reachesMs = [600_000, 3 * 3_600_000, 7 * 86_400_000, Number.POSITIVE_INFINITY];
 
 interface Deps {
@@ -27,9 +31,9 @@ interface Deps {
 
 interface Suspect {
   readonly target: Target;
-  /** Of the scrape that may follow a gap. */
+  /** The timestamp of the scrape that may follow a gap. */
   readonly timestampMs: number;
-  /** It is the first with this configuration, so the interval may have been longer before. */
+  /** This is the first scrape with this configuration, so the interval may have been longer before. */
   readonly isFirst: boolean;
 }
 
@@ -45,7 +49,9 @@ export class ScrapeGaps {
     this.#startedMs = deps.clock.monotonicMs();
   }
 
-  /** Returns what to call with each stored scrape of the target. `isNew`: nobody has scraped it before. */
+  /**
+   * Returns a function to call with each stored scrape of the target. `isNew`: no node has scraped it before.
+   */
   watch(target: Target, isNew: boolean): (timestampMs: number) => void {
     const schedule = { intervalMs: target.intervalMs, startedMs: 0 };
     let lastMs = isNew ? Number.NaN : 0;
@@ -83,7 +89,7 @@ export class ScrapeGaps {
     let found = 0;
     for (const { target, timestampMs, isFirst } of suspects) {
       const [shard, of] = [shardOf(target), view.table.shards.length];
-      // A wrong clock has made that timestamp.
+      // A timestamp in the future comes from a wrong clock.
       if (found === foundMax || timestampMs > clock.nowMs()) continue;
       const before = (timeMs: number): ReturnType<typeof lastScrape> =>
         previousScrape(target, timeMs, () => hosted.store(shard));
@@ -100,7 +106,7 @@ export class ScrapeGaps {
     }
   }
 
-  /** Whether this node has all samples of the shard, or is not going to have them. */
+  /** Whether this node has all samples of the shard, or is no longer one of its replicas. */
   #isSettled(shard: number): boolean {
     const { hasQuorum, isSplitting, state, table, self } = this.#deps.view;
     const { replicas = [], inSync = [], holders = [] } = table.shards[shard] ?? {};

@@ -7,7 +7,7 @@ import { computeTable, hasTemporaryOwner, type RingMember, type Standing } from 
 import type { ControlCommand } from './commands.ts';
 import { type ControlMember, type MemberFacts, withFacts } from './members.ts';
 
-/** Joins and deaths that come together become one table. */
+/** Joins and failures within this many ticks of each other result in one table. */
 const graceTicks = 5;
 /** The first table waits this long for voters that are not there yet. */
 const firstTableTicks = 50;
@@ -17,7 +17,7 @@ const proposalTicks = 30;
 export interface KeeperOptions {
   /** Shards of the first table, unless a member has stores. */
   readonly shards: number;
-  /** Replicas of each shard, where there are as many members. It applies until members have committed theirs. */
+  /** The replication factor, until the members have committed their own values. */
   readonly copies: number;
   /** A member that is down for longer is replaced. Ownership of its shards moves at once. */
   readonly replaceTicks: number;
@@ -32,11 +32,14 @@ type LiveMember = MemberFacts & {
 
 /** What is known about members that are down. */
 export interface Absences {
-  /** It is replaying its WAL. That time does not count as down, but the time between failed starts does. */
+  /**
+   * The member is replaying its WAL. That time does not count as down, but the time between failed starts
+   * does.
+   */
   isStarting(id: string): boolean;
-  /** It is not replaced, however long it is down. */
+  /** The member is not replaced, however long it is down. */
   isUnderMaintenance(id: string): boolean;
-  /** The lost replica that this one is replacing, unless it has caught up. */
+  /** The lost replica that `replica` is replacing. Undefined once `replica` has caught up. */
   formerOf(shard: number, replica: string): string | undefined;
 }
 
@@ -59,7 +62,10 @@ export class TableKeeper {
   readonly #downSince = new Map<string, number>();
   /** The inputs of the last computation that changed nothing. */
   #settled = '';
-  /** The same while no member is down, so that time changes nothing either. */
+  /**
+   * The inputs of that computation if no member was down. The result then does not depend on time, so ticks
+   * can be skipped.
+   */
   #quiet: { readonly table: unknown; readonly members: unknown; readonly alive: unknown } | undefined;
 
   constructor(options: KeeperOptions, absences: Partial<Absences> = {}) {
@@ -105,7 +111,7 @@ export class TableKeeper {
     this.#downSince.clear();
   }
 
-  /** One tick of an established leader over the group's state; what to propose, if anything. */
+  /** Runs one tick on an established leader, and returns the command to propose, if any. */
   tick(
     state: { readonly table: ShardTable | undefined; readonly members: readonly ControlMember[] },
     voters: readonly string[],
@@ -176,7 +182,10 @@ export class TableKeeper {
     return this.#stillTicks >= graceTicks && (!isFirst || this.#leadingTicks >= firstTableTicks);
   }
 
-  /** Such a replica starts a handoff of the whole shard to its temporary owner, unless the table changes first. */
+  /**
+   * Whether a replica of a shard with a temporary owner is back. Unless the table changes first, it would
+   * hand the whole shard off to that owner.
+   */
   #hasReturnedWithData(table: ShardTable | undefined): boolean {
     const isAlive = (id: string): boolean => this.#alive.some((alive) => alive.id === id);
     return (table?.shards ?? []).some(
@@ -188,7 +197,10 @@ export class TableKeeper {
     return this.#alive.some((alive) => alive.id === id && alive.lacksState === true);
   }
 
-  /** A replica that returns with an empty disk must first report what it has lost, which it tells by its pending handoffs. */
+  /**
+   * A replica that returns with an empty disk must first report its loss, which it infers from its pending
+   * handoffs.
+   */
   #hasLossToReport({ id, status }: ControlMember, table: ShardTable | undefined): boolean {
     if (status !== 'active' || !this.#lacksState(id)) return false;
     return (table?.shards ?? []).some(
@@ -222,7 +234,7 @@ export class TableKeeper {
   #standing({ id, status }: ControlMember): Standing {
     if (this.#alive.some((alive) => alive.id === id)) {
       this.#downSince.delete(id);
-      // It keeps its replicas: moving them would fill the other disks too.
+      // A node with a full disk keeps its replicas: moving them would fill the other disks too.
       if (this.#isShortOfSpace(id)) return status === 'active' ? 'expected' : 'lost';
       return status === 'active' ? 'present' : 'leaving';
     }

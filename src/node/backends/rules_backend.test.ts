@@ -454,7 +454,7 @@ test('of two conditional changes to one version of a group, the second gets 412'
   assert.deepEqual(await statuses(save(1, create)), ['202']);
   assert.match(await save(2, create), /^412 group "g" in namespace "n" was changed by another request/);
   const first = { 'if-match': await api.etag('/n/g') };
-  // Both pass the check of the node that takes them, as requests to two nodes can.
+  // Both requests pass the receiving node's check, as they could if two nodes received them.
   api.holdProposals(2);
   const outcomes = await statuses(save(3, first), save(4, first));
   assert.deepEqual(outcomes.toSorted(), ['202', '412']);

@@ -38,7 +38,7 @@ const safeguarded: Partial<Record<keyof NodeFlags, keyof SafeguardedSettings>> =
   pushgatewayTtlMs: 'pushTtlMs',
   alertsPerNameMax: 'alertsPerName',
 };
-/** Bounds the Raft entry. The rest of a longer value is not compared. */
+/** Bounds the Raft entry. Longer values are compared only up to this length. */
 const textLengthMax = 500;
 
 /** The order of a list does not matter. */
@@ -120,7 +120,8 @@ export class SettingsAgreement {
 
   problems(): Problem[] {
     const { cluster } = this.#deps;
-    // The status lists the problems of all nodes, and one copy of this one is enough.
+    // Only the live node with the lowest ID reports this, because the status merges the problems of all
+    // nodes.
     if (cluster.members().some(({ state, meta }) => state === 'alive' && meta.id < cluster.nodeId)) return [];
     const found = differences(settingsOf(cluster));
     if (found.length === 0) return [];

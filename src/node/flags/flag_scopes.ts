@@ -2,8 +2,8 @@
 import type { NodeFlags } from './flags.ts';
 
 /**
- * `node`: it describes the machine or its listeners, or sizes a resource there. `checked`: it belongs to the cluster, and has a
- * check of its own, at the join or as a problem in the status.
+ * `node`: the flag describes the machine or its listeners, or sizes a resource there. `checked`: the flag
+ * belongs to the cluster, but has its own check, either at the join or as a problem in the status.
  */
 type FlagScope = 'cluster' | 'node' | 'checked';
 

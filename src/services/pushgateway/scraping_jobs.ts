@@ -33,7 +33,10 @@ export class ScrapingJobs {
     this.#deps = deps;
   }
 
-  /** Records the request's job and target, if it has them, for two to three of the job's intervals. */
+  /**
+   * If the request names a job and target of this cluster, records them for two to three of the job's
+   * intervals.
+   */
   noteRequest(headers: IncomingHttpHeaders): void {
     const { clock } = this.#deps;
     const [job, target] = [String(headers[jobHeader] ?? ''), String(headers[targetHeader] ?? '')];
@@ -82,7 +85,10 @@ export class ScrapingJobs {
     return active.length > 0;
   }
 
-  /** Those of jobs that are still configured. An entry cannot be renewed without a quorum, so none expires then. */
+  /**
+   * The recorded scrapers whose jobs are still configured. Without a quorum none expires, because none can be
+   * renewed.
+   */
   #recorded(): Scraper[] {
     const { cluster, clock } = this.#deps;
     const record = cluster.keyed('pushState').get(key);

@@ -1,6 +1,6 @@
 /**
- * The one alert that needs no rule. While a shard stores no samples, rules hold their state, and the nodes' own metrics may be
- * among those refused, so no rule could report it.
+ * The only alert that is sent without a rule. No rule could report a full disk: while a shard stores no
+ * samples, rules hold their state, and the nodes' own metrics may be among the refused samples.
  */
 import { type OutgoingOptions, outgoingLabels, type PostedAlert } from '../../alerts/rules/index.ts';
 import type { ClusterNode } from '../../cluster/index.ts';
@@ -10,7 +10,7 @@ import { fullOwners } from '../../storage/shards/index.ts';
 import type { ClusterStatus } from './cluster_status.ts';
 
 const checkMs = 10_000;
-/** Other replicas take over from a full disk well within this. */
+/** Other replicas take over from a full disk well within this time. */
 const pendingMs = 30_000;
 const lifetimeMs = 4 * 60_000;
 const labels = Labels.fromRecord({ alertname: 'TorchringDiskFull', severity: 'critical' });
@@ -48,7 +48,7 @@ export function watchFullDisks(deps: Deps): Timer {
       return;
     }
     sinceMs ??= clock.monotonicMs();
-    // One sender is enough.
+    // Only the owner of shard 0 sends the alert.
     if (clock.monotonicMs() < sinceMs + pendingMs || table.shards[0]?.owner !== cluster.nodeId) return;
     sent = await firingAlert(owners, sent?.startsAt ?? isoTime(clock.nowMs()), deps);
     if (sent !== undefined) await send([sent]);

@@ -1,4 +1,7 @@
-/** The series whose samples this worker could not store lately, because of a limit or an unavailable shard. Rules ask for them. */
+/**
+ * The series whose samples this worker recently failed to store, because of a limit or an unavailable shard.
+ * Rules check them before they resolve an alert.
+ */
 import type { Clock } from '../../lib/base/index.ts';
 import { fromFlat, isStaleNaN, Labels, metricNameLabel, type WriteBatch } from '../../lib/model/index.ts';
 import { SampleVerdict } from '../tsdb/index.ts';
@@ -6,7 +9,7 @@ import { noVerdict } from './batch_split.ts';
 
 /** The default lookback: an older sample would no longer be in results. */
 const keptMs = 5 * 60_000;
-/** A retry cannot be recognized for a partial entry, so it lasts only while refusals recur. */
+/** A partial entry cannot tell whether a retry succeeded, so it expires soon unless the refusals continue. */
 const partialKeptMs = 2 * 60_000;
 /** These bound the memory, and the CPU that an explosion of series can take. Further series get a partial entry. */
 const seriesMax = 5_000;
@@ -16,7 +19,10 @@ export interface RefusedSeries {
   readonly labels: Labels['flat'];
   /** The timestamp of its last refused sample. */
   readonly timeMs: number;
-  /** It has only the metric name and the job, or no label at all, and stands for every series with those. */
+  /**
+   * The entry has only the metric name and the job, or no label at all, and stands for every series that
+   * matches.
+   */
   readonly isPartial?: true;
 }
 
@@ -68,7 +74,7 @@ export class RecentRefusals {
     this.#partial.set(hasRoom ? key : '[]', this.#clock.nowMs());
   }
 
-  /** Those with any of these metric names, and perhaps others. Default: all. */
+  /** Returns at least the series with these metric names, and perhaps others. Default: all series. */
   list(metrics?: readonly string[]): RefusedSeries[] {
     const oldestMs = this.#clock.nowMs() - keptMs;
     const texts = metrics?.map((name) => JSON.stringify(name));

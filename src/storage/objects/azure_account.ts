@@ -10,7 +10,9 @@ export interface AzureAccount {
   refused(): boolean;
 }
 
-/** The first of an account key, a shared access signature and a Microsoft Entra identity. */
+/**
+ * Uses the first that is available: an account key, a shared access signature, or a Microsoft Entra identity.
+ */
 export function azureAccount(env: NodeJS.ProcessEnv): AzureAccount {
   const { name, key, signature, endpoint } = settingsOf(env);
   if (key) {

@@ -17,20 +17,23 @@ export class ServiceError extends Error {
 
 export interface Page {
   readonly objects: readonly StoredObject[];
-  /** Where the next page begins. Undefined on the last one. */
+  /** The token of the next page. Undefined on the last page. */
   readonly token: string | undefined;
 }
 
-/** One request for each call, with whole keys. Rejects with ServiceError, TransportError or an Error that a retry would not mend. */
+/**
+ * Each call makes one request, and keys include the prefix. Rejects with ServiceError, TransportError, or an
+ * Error that is not worth retrying.
+ */
 export interface Driver {
-  /** For messages. */
+  /** The service's name in error messages. */
   readonly service: string;
   put(key: string, bytes: Uint8Array): Promise<void>;
   /** `range` is the value of a Range header. */
   get(key: string, range?: string): Promise<Uint8Array>;
   list(prefix: string, token?: string): Promise<Page>;
   delete(key: string): Promise<void>;
-  /** The credentials were refused. Returns whether the next request may have others. */
+  /** Called when the credentials were refused. Returns whether the next request may use different ones. */
   refused(): boolean;
   close(): Promise<void>;
 }
@@ -39,7 +42,7 @@ export interface Place {
   /** As the user gave it. */
   readonly location: string;
   readonly scheme: string;
-  /** Of the bucket or container. */
+  /** The name of the bucket or container. */
   readonly name: string;
   /** Empty, or with a trailing slash. */
   readonly prefix: string;
@@ -109,7 +112,7 @@ export class RemoteStore implements Bucket {
     const below = folder === '' ? '' : `${folder}/`;
     let token: string | undefined;
     do {
-      // A caller could only repeat the whole list.
+      // Later pages are always retried, because the caller could only restart the whole list.
       const retries = !this.#isUnmanaged || token !== undefined;
       const page: Page = await this.#request(
         'list',
@@ -138,7 +141,10 @@ export class RemoteStore implements Bucket {
     return this.#driver.close();
   }
 
-  /** If listing is allowed only below a prefix, Ceph and Amazon S3 may deny a missing key. A list then tells which it is. */
+  /**
+   * If listing is allowed only below a prefix, Ceph and Amazon S3 may respond AccessDenied for a missing key.
+   * Listing that key then shows whether it exists.
+   */
   async #unlessMissing<T>(key: string, response: Promise<T>): Promise<T | undefined> {
     try {
       return await response;
@@ -149,7 +155,7 @@ export class RemoteStore implements Bucket {
       const { objects, token } = await this.#driver.list(key).catch((failure: unknown) => {
         throw isTransient(failure) ? failure : error;
       });
-      // The key would be the first one with its prefix.
+      // An existing key sorts first among the keys with its prefix, so one page is enough.
       if (objects.some((one) => one.key === key) || (objects.length === 0 && token !== undefined))
         throw error;
       return undefined;

@@ -26,7 +26,7 @@ export interface S3Options {
   /** Default: `AWS_ENDPOINT_URL_S3`, `AWS_ENDPOINT_URL`, or Amazon S3. */
   readonly endpoint?: string | undefined;
   readonly region?: string | undefined;
-  /** Address the bucket by host name also at another endpoint than Amazon's. */
+  /** Use virtual-hosted addressing even if the endpoint is not Amazon's. */
   readonly isVirtualHosted?: boolean | undefined;
 }
 
@@ -63,7 +63,7 @@ export async function openS3Driver(
   const client = new S3Client({
     ...(endpoint && { endpoint }),
     region,
-    // Unless it is marked, the client would keep credentials without an expiry for good.
+    // Without `memoized`, the SDK would cache credentials that have no expiry forever.
     credentials: Object.assign(() => signer.credentials(AbortSignal.timeout(credentialsDeadlineMs)), {
       memoized: true,
     }),

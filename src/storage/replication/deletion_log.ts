@@ -27,7 +27,10 @@ import { type CommittedDeletion, RememberedDeletions } from './remembered_deleti
 const formatVersion = 2;
 const pollMs = 2_000;
 const commitDeadlineMs = 10_000;
-/** Of the unexpired entries. Each new one sends the list to the workers, and Raft snapshots contain it. */
+/**
+ * Limits on the unexpired entries. Each new deletion sends the whole list to the workers, and Raft snapshots
+ * contain it.
+ */
 const limits = { entries: 40_000, bytes: 8 << 20 };
 /** Numbers stay safe integers up to this generation. */
 const generationMax = 1_000;
@@ -36,7 +39,7 @@ const decoder = new TextDecoder();
 
 interface Parts {
   readonly cluster: Pick<ClusterNode, 'keyed' | 'propose' | 'subscribe' | 'catchUp' | 'isFrozen' | 'term'>;
-  /** Passes on what each reachable node knows after that number. */
+  /** Calls `take` with each reachable node's deletions after that number. */
   readonly askPeers: (after: number, take: (list: DeletionList) => void) => void;
   readonly onChange: () => void;
   readonly files: FileTree;
@@ -51,7 +54,7 @@ export class DeletionLog {
   readonly #stopped = new AbortController();
   readonly #decoded = new WeakMap<object, CommittedDeletion>();
   #committed: DeletionList = { last: 0, entries: [] };
-  /** The generation and the last number for which `#committed` and `#lost` were worked out. */
+  /** The generation and the last number for which `#committed` and `#lost` were computed. */
   #seen = '';
   /** Deletions of a former Raft group that this node remembers and the present group lacks. */
   #lost: readonly CommittedDeletion[] = [];
@@ -74,15 +77,16 @@ export class DeletionLog {
   }
 
   /**
-   * Whether this node has yet to give the Raft group the deletions that a recovery has lost. Until then it must take no samples
-   * from other nodes, and its stores must keep the numbers that show which of those deletions they have applied.
+   * Whether this node still has to recommit deletions that a recovery has lost. Until it has, it must accept
+   * no samples from other nodes, and its stores must keep the numbers that show which of those deletions they
+   * have applied.
    */
   get isRestoring(): boolean {
     this.#refresh();
     return !this.#remembered.isLoaded || (this.#lost.length > 0 && !this.#parts.cluster.isFrozen);
   }
 
-  /** Resolves once a restart would remember the listed deletions, or the disk has refused them. */
+  /** Resolves once the listed deletions are saved to disk, or saving them has failed. */
   saved(): Promise<void> {
     this.#refresh();
     return this.#remembered.saved;
@@ -107,7 +111,7 @@ export class DeletionLog {
         expiresAtMs: stored.expiresAtMs,
       };
       this.#decoded.set(stored, one);
-      // Several nodes may bring back the same deletion.
+      // Several nodes may recommit the same deletion.
       if (!byId.has(one.id)) byId.set(one.id, one);
     }
     this.#remembered.add(byId.values());

@@ -18,7 +18,7 @@ interface Deps extends InboundDeps {
   readonly log: Logger;
   /** Sends a block to the followers that writes wait for. */
   readonly passOn: (copy: BlockCopy) => Promise<void>;
-  /** Resolves when they have everything that is here. */
+  /** Resolves when those followers have everything that this replica has. */
   readonly barrier: () => Promise<void>;
 }
 
@@ -35,7 +35,7 @@ export class FrameReceiver {
     this.#blocks = new BlockReceiver(store, deps);
   }
 
-  /** Resolves when the frames are in the WAL. Of a block's frames, the last decides the status. */
+  /** Resolves when the frames are in the WAL. For a block, the last frame decides the status. */
   async take(frames: readonly ReplicaFrame[]): Promise<FrameStatus> {
     const [first, ...rest] = frames;
     if (first?.kind === 'handOver') return this.#takeHandedOff(first, rest);
@@ -100,7 +100,10 @@ export class FrameReceiver {
     );
   }
 
-  /** The owner begins another stream when it hears that this one is unknown. */
+  /**
+   * Drops a stream that has defined too many series. The owner then gets `unknownStream` and begins a new
+   * one.
+   */
   #forgetGoneSeries(): void {
     const known = this.#stream?.batches.seriesCount ?? 0;
     if (known < this.#seriesMax) return;
@@ -108,7 +111,7 @@ export class FrameReceiver {
     if (known >= this.#seriesMax) this.#stream = undefined;
   }
 
-  /** Like a write, what is handed off is acknowledged once all awaited followers have it. */
+  /** Like a write, a handoff is acknowledged once all awaited followers have it. */
   async #takeHandedOff(
     { shard, epoch, dataEpoch: placedSince }: ReplicaFrame,
     frames: readonly ReplicaFrame[],
@@ -130,7 +133,7 @@ export class FrameReceiver {
         });
       else if (kind !== 'begin') {
         const taken = stream.take(frame);
-        // It may fail when nothing awaits it any more.
+        // Avoids an unhandled rejection if this method returns before it awaits the frame.
         taken.catch(() => undefined);
         if (stored.push(taken) % appendsAtOnce === 0 || stream.applied < stream.received) await taken;
       }
@@ -138,7 +141,7 @@ export class FrameReceiver {
     await Promise.all(stored);
     const last = frames.at(-1)?.kind;
     if (last !== 'block' && last !== 'piece') await barrier();
-    // What a former owner has accepted, or one without followers, does not count.
+    // The handoff does not count if this node has lost the ownership or the quorum meanwhile.
     if (!isOwner()) return 'stale';
     return view.isProvisional ? 'failed' : status;
   }

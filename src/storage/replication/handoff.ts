@@ -1,7 +1,8 @@
 /**
- * Hands off what a shard's owner lacks. If the table lists the handoff, the Raft group is then told to stop reading the shard
- * here, and a node that is no replica deletes its data after every query that may still read it. A replica also hands off
- * records that were never acknowledged, without the table.
+ * Hands off the data that a shard's owner lacks. If the table lists the handoff, the node then reports it to
+ * the Raft group, so that queries stop reading the shard here. A node that is not a replica deletes its data
+ * once every query that may still read it has ended. A replica also hands off unacknowledged records, which
+ * the table does not list.
  */
 
 import { dataNodes, type ShardEntry } from '../../cluster/index.ts';
@@ -25,7 +26,7 @@ import type { Moves } from './moves.ts';
 import { OwnerSync } from './sync/owner_sync.ts';
 import { type BlockDeps, sendBlock } from './sync/sent_blocks.ts';
 
-/** About what a sample takes in a batch. */
+/** The approximate size of a sample in a batch. */
 const sampleBytes = 20;
 /** Most shards are small, and each takes several round trips. */
 const shardsAtOnce = 4;
@@ -61,7 +62,7 @@ export class Handoff {
   #isStopped = false;
   /** At most one timer, however many shards failed. */
   #retry: Timer | undefined;
-  /** Shards whose owner has acknowledged all of it, with the epoch of that ownership. */
+  /** Shards whose owner has acknowledged the whole handoff, with the epoch of that ownership. */
   readonly #given = new Map<number, number>();
   /** Shards that are being handed off, unless this node has owned them since. */
   readonly #giving = new Set<number>();
@@ -125,9 +126,10 @@ export class Handoff {
   }
 
   /**
-   * Resolves when a committed table of at least that version lists all local data. Rejects with CodedError while this
-   * worker uses another table, when the Raft group is unreachable, or when a shard has no owner yet. `timesShared`
-   * counts how often owners without a quorum began to store data here, possibly after the rest was handed off.
+   * Resolves when a committed table of at least that version lists all local data. Rejects with CodedError
+   * while this worker uses another table, when the Raft group is unreachable, or when a shard has no owner
+   * yet. `timesShared` counts how often an owner without a quorum began to store data here; a change repeats
+   * the handoffs.
    */
   async declareAll(version: number, timesShared: number): Promise<void> {
     if (timesShared !== this.#timesShared) {
@@ -219,14 +221,14 @@ export class Handoff {
     return this.#view.table.shards[shard]?.epoch ?? 0;
   }
 
-  /** Handed off in the current epoch, or on the other replicas anyway. */
+  /** Whether the shard was handed off in the current epoch, or the other replicas have its data anyway. */
   #isGiven(shard: number): boolean {
     return this.#given.get(shard) === this.#epochOf(shard) || this.#view.isReleased(shard);
   }
 
   /**
-   * Handed off to an earlier owner and its in-sync replicas, so the table need not depend on this node again. The stamps of the
-   * new owner confirm that before the data is deleted.
+   * Whether the shard was handed off to an earlier owner and its in-sync replicas, so that the table need not
+   * list this node again. The new owner's stamps confirm this before the data is deleted.
    */
   #isLeftover(shard: number): boolean {
     const wasGiven = this.#given.has(shard) && !this.#isGiven(shard);
@@ -250,8 +252,9 @@ export class Handoff {
   }
 
   /**
-   * Returns a check of whether a handoff that begins now has been overtaken. A new owner needs all of the shard, and after a
-   * split its number means other series. The table that brings either starts another round.
+   * Returns a function that tells whether a handoff that begins now has become obsolete. A new owner needs
+   * the whole shard, and after a split the shard number means other series. In both cases the new table
+   * starts another round.
    */
   #watch(shard: number): () => boolean {
     const [{ splits }, epoch] = [this.#view, this.#epochOf(shard)];
@@ -331,7 +334,7 @@ export class Handoff {
     else if (delivery !== 'hasBlock') throw unavailable(`${owner} did not accept a block: ${delivery}`);
   }
 
-  /** Tells the Raft group, until the table shows it, that queries need not come here any more. */
+  /** Reports completed handoffs to the Raft group, and repeats that until the table shows them. */
   async #report(): Promise<void> {
     const shards = [...this.#given.keys()].filter((shard) => this.#isGiven(shard) && this.#isHolder(shard));
     if (shards.length === 0) return;

@@ -14,7 +14,7 @@ import type { ReplicaFrame } from './frames.ts';
 export interface InboundDeps {
   readonly view: ClusterView;
   readonly clock: Clock;
-  /** This replica has samples that its owner may lack. */
+  /** Called when this replica has samples that its owner may lack. */
   readonly onAhead: () => void;
 }
 
@@ -23,7 +23,10 @@ export class InboundStream {
   readonly batches: ReplicaBatches = new ReplicaBatches();
   /** The index of the next frame. */
   received = 1;
-  /** The frames before this index are in the head, whole. A later one would claim stamps that this replica lacks. */
+  /**
+   * All frames before this index are fully applied to the head. Applying a frame out of turn would record
+   * stamps for data that this replica lacks.
+   */
   applied = 1;
   /** Settles when the last frame is in the WAL. */
   last: Promise<unknown> = Promise.resolve();
@@ -51,7 +54,7 @@ export class InboundStream {
     const { kind, bytes, dataEpoch } = frame;
     const index = this.received - 1;
     const precondition = (): void => {
-      // Release 0.4.0 sends a frame again, out of its order.
+      // Release 0.4.0 resends frames out of order.
       const isInTurn = this.applied === index || frame.place === undefined;
       if (!isInTurn || this.#store.incarnation !== this.#incarnation)
         throw new CodedError(actorErrorCodes.unavailable, 'an earlier record of the stream was not stored');
@@ -94,7 +97,10 @@ export class InboundStream {
       throw new CodedError(actorErrorCodes.unavailable, `there is no room for ${limited} samples`);
   }
 
-  /** Undefined if the part has to be merged sample by sample. An owner's followers need it as records. */
+  /**
+   * Undefined if the part has to be merged sample by sample. That is always so in a handoff, because the
+   * owner's followers need records.
+   */
   #takeHeadPart(frame: ReplicaFrame): Promise<void> | undefined {
     const { view, clock } = this.#deps;
     if (this.#isHandoff || view.deletions.after(frame.lastDeletion ?? 0).length > 0) return undefined;

@@ -18,11 +18,13 @@ export interface MoveReport {
   readonly from: string;
   readonly to: string;
   readonly bytesDone: number;
-  /** An estimate; null while the shard waits behind others of which that node has lacked only some records. */
+  /** An estimate. Null while the shard is queued for a node that has so far lacked only WAL records. */
   readonly bytesTotal: number | null;
-  /** Until this worker has sent everything for that node, at the current rate; null without a rate. */
+  /**
+   * The time until this worker has sent everything for that node, at the current rate. Null without a rate.
+   */
   readonly secondsLeft: number | null;
-  /** Of all that this worker sends to that node; null during a pause. */
+  /** The rate of all of this worker's transfers to that node. Null during a pause. */
   readonly bytesPerSecond: number | null;
 }
 
@@ -78,7 +80,7 @@ export class Moves {
     for (const kind of ['records', 'head', 'blocks']) this.#sent.inc({ kind }, 0);
   }
 
-  /** About so many more bytes will be sent. */
+  /** Records an estimate of the bytes that are left to send. */
   expect(shard: number, to: string, bytes: number, isWholeShard: boolean): void {
     const progress = this.#progress.get(keyOf(shard, to));
     if (isWholeShard) this.#returning.delete(to);

@@ -4,7 +4,7 @@ import type { FileTree } from '../../lib/disk/index.ts';
 import type { NumberedDeletion } from '../shards/index.ts';
 
 export interface CommittedDeletion {
-  /** Random. It stays when the deletion is committed again. */
+  /** Random, and unchanged when the deletion is committed again. */
   readonly id: number;
   readonly number: number;
   readonly deletion: Omit<NumberedDeletion, 'number'>;

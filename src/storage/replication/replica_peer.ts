@@ -1,6 +1,6 @@
 /**
- * What the shards that a worker owns share towards one other node: the link, the replica timeout, the Raft proposals, and
- * the turns of their syncs.
+ * A worker's state for one other node, shared by all shards that the worker owns: the link, the replica
+ * timeout, the Raft proposals and the catch-up slots.
  */
 
 import { proposalErrorCodes } from '../../cluster/index.ts';
@@ -59,7 +59,7 @@ export class ReplicaPeer {
   #joinedMs = Number.NEGATIVE_INFINITY;
   /** The shard with the fewest replicas is last. */
   #waiting: Followed[] = [];
-  /** The followers that have a turn, and whether they are sent the whole shard. */
+  /** The followers that have a catch-up slot, and whether each is sent the whole shard. */
   readonly #catchingUp = new Map<Follower, boolean>();
   #probes: { readonly list: Probe[]; readonly results: Promise<Map<number, ProbeResult>> } | undefined;
   #roundSinceMs: number | undefined;
@@ -124,7 +124,7 @@ export class ReplicaPeer {
     if (this.#catchingUp.has(follower)) this.#copied.bytes += message.bytes;
   }
 
-  /** Tells the followers on this node how it stands, if that can change anything for them. */
+  /** Sends this node's status to its followers' state machines, skipping those that it cannot affect. */
   tick(followed: readonly Followed[]): void {
     // During a split the epochs are outdated, so a proposal would be void.
     if (this.#proposing > 0 || this.#deps.view.isSplitting) return;
@@ -156,7 +156,10 @@ export class ReplicaPeer {
     return isLate;
   }
 
-  /** The shards that propose the same after one tick share a Raft command. Never rejects: the next tick retries. */
+  /**
+   * Shards that make the same proposal after one tick share a Raft command. Never rejects: the next tick
+   * retries.
+   */
   propose(proposal: Proposal): Promise<void> {
     const key = `${proposal.joins} ${proposal.version}`;
     const batch = this.#batches.get(key) ?? { shards: [], epochs: [], done: this.#commit(key, proposal) };
@@ -188,7 +191,7 @@ export class ReplicaPeer {
     this.#proposing--;
   }
 
-  /** After a failure, the turn stays free until the next tick. */
+  /** After a failure, the catch-up slot stays free until the next tick. */
   endSync(follower: Follower, isDone: boolean): void {
     const isWholeShard = this.#catchingUp.get(follower);
     this.#catchingUp.delete(follower);

@@ -70,11 +70,11 @@ export interface ShardActorDeps {
   readonly log: Logger;
   /** Each actor is listed while it runs. */
   readonly running: Set<RunningReplica>;
-  /** By shard, an epoch in which an earlier life of the worker or the actor may have proposed joins. */
+  /** By shard: an epoch in which the worker or the actor may have proposed joins before it restarted. */
   readonly inheritedEpochs: Map<number, number>;
   readonly peer: (node: string) => ReplicaPeer;
   readonly sentRecords: Counter;
-  /** The shard has samples that its owner may lack. */
+  /** Called when this replica has samples that the shard's owner may lack. */
   readonly onAhead: (shard: number) => void;
 }
 
@@ -86,7 +86,7 @@ class ShardActor implements Behavior<ReplicaMessage>, RunningReplica {
   #receiver!: FrameReceiver;
   readonly #writes = new Map<number, PromiseWithResolvers<void>>();
   #lastWrite = 0;
-  /** Of each follower, the last. */
+  /** The latest sync of each follower. */
   readonly #syncs = new WeakMap<Follower, FollowerSync>();
   /** The streams whose followers have taken the block that is being added. */
   #hasBlock: ReadonlySet<number> = new Set();
@@ -152,7 +152,7 @@ class ShardActor implements Behavior<ReplicaMessage>, RunningReplica {
     );
   }
 
-  /** After a failure, the next message makes another attempt. */
+  /** Runs the operations that waited for deletions. If those failed, the next message tries them again. */
   #release(error: Error | undefined): void {
     if (error instanceof FatalStoreError) throw error;
     const held = this.#held ?? [];
@@ -161,7 +161,7 @@ class ShardActor implements Behavior<ReplicaMessage>, RunningReplica {
     for (const operation of held) {
       if (error === undefined || independentOfDeletions.has(operation.type)) this.#start(operation);
       else operation.replyTo.fail(error);
-      // `deleteAll` takes the store back before the first deletion.
+      // `deleteAll` resets the store's deletion number, so the deletions must be applied again.
       if (error === undefined) this.#applyDeletions();
     }
   }
@@ -258,7 +258,7 @@ class ShardActor implements Behavior<ReplicaMessage>, RunningReplica {
     return { stamps: new Map(source.stamps), isAhead, own };
   }
 
-  /** Comes before every message and record, so that none is handled under an older table than the worker's. */
+  /** Runs before every message and record, so that none is handled under an older table than the worker's. */
   #followCluster(): void {
     const { view, inheritedEpochs } = this.#deps;
     const { syncTarget, shard, splits } = this.#store;
@@ -272,7 +272,7 @@ class ShardActor implements Behavior<ReplicaMessage>, RunningReplica {
       syncTarget.stopExpectingRecord();
     }
     this.#dispatch({ type: 'cluster', cluster: view.state, inheritedEpoch: inheritedEpochs.get(shard) });
-    // An idle follower needs its peer's ticks too.
+    // Creates each follower's peer, because an idle follower needs its ticks too.
     for (const node of this.state.followers?.keys() ?? []) this.#deps.peer(node);
     // Without followers the store need not copy its records.
     this.#store.setReplicator(this.state.followers && this.#write);
@@ -304,7 +304,9 @@ class ShardActor implements Behavior<ReplicaMessage>, RunningReplica {
     for (const effect of step(this.state, event, now)) this.#perform(effect);
   }
 
-  /** The event comes back as a message, unless this incarnation has ended. A rejection fails the actor. */
+  /**
+   * Delivers the event as a message, unless the actor has restarted or stopped. A rejection fails the actor.
+   */
   #later(event: Promise<Event | undefined>): void {
     this.#context.pipe(event, asMessage, asFailure);
   }
@@ -343,7 +345,10 @@ class ShardActor implements Behavior<ReplicaMessage>, RunningReplica {
     }
   }
 
-  /** A sync that succeeds tells the machine itself, in the step in which it finds that the queue has the rest. */
+  /**
+   * Resolves with an event only on failure. A successful sync dispatches `synced` itself, synchronously with
+   * its check that the queue holds all remaining records.
+   */
   async #sync({ follower, stream }: OfStream): Promise<Event | undefined> {
     const { view, log, peer } = this.#deps;
     const sync = new FollowerSync({
@@ -445,7 +450,7 @@ export function shardProps(store: ShardStore, deps: ShardActorDeps): ActorProps<
     create: () => new ShardActor(store, deps),
     supervision: {
       onFailure: (error) => (error instanceof FatalStoreError ? 'escalate' : 'restart'),
-      // By then no former replica serves queries under a table that the lost state was waiting out.
+      // After this delay, any fence that the lost state was waiting for has expired.
       backoffMinMs: tableValidMs,
       restartsMax: 3,
     },

@@ -23,7 +23,7 @@ export interface SeriesLine {
   readonly startOffsets?: readonly number[];
 }
 
-/** `parsePoints` refuses more. */
+/** The limit of `parsePoints`. */
 const pointsMax = 1_000_000;
 
 export class ScriptError extends Error {
@@ -169,7 +169,7 @@ function parseHistogramRun(token: string): Run {
     const sum = sign === '-' ? histogram.sub(delta) : histogram.add(delta);
     return { ...point, histogram: sum.histogram.withHint(histogram.counterResetHint) };
   };
-  // Histograms that cannot be added are reported with their line.
+  // Add once now, so that incompatible histograms fail during parsing, where the line number is known.
   if (count > 1) next(first);
   return { first, count, next };
 }

@@ -7,7 +7,7 @@ import { TsdbShard } from '../../../src/storage/tsdb/shard/tsdb_shard.ts';
 import { DeletionScene, seriesCount } from './deletion_scene.ts';
 
 for (const isDeletedSince of [false, true])
-  test(`a returning node brings back the deletion that a recovery lost, ${isDeletedSince ? 'after' : 'without'} a later one`, () =>
+  test(`a returning node recommits the deletion that a recovery lost, ${isDeletedSince ? 'after' : 'without'} a later one`, () =>
     DeletionScene.run({ copies: 3 }, async (scene, a, b, c) => {
       const { cluster } = scene;
       for (const name of ['m', 'restored']) await scene.restore(a, name);
@@ -72,7 +72,7 @@ test('a replica with a damaged engine keeps the samples that were written after 
     const before = await stored();
     b.kill();
     b.disk.loseDeletions();
-    // The other replicas must not be what brings the samples back.
+    // Block the sync, so that the samples cannot come from the other replicas.
     const sync = mock.method(FollowerSync.prototype, 'run', async () =>
       cluster.pause(1_000).then(() => false),
     );

@@ -1,4 +1,4 @@
-/** The cluster remembers what it lacks, every read says so, and ordinary faults leave nothing to remember. */
+/** Lost samples are recorded as known gaps, and every read warns of them. Ordinary faults leave no gap. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { encodeReadRequest } from '../../../src/formats/remote/index.ts';
@@ -84,7 +84,7 @@ class Scene {
     return warnings.join('\n');
   }
 
-  /** An instance whose only replica is that node, and one elsewhere. */
+  /** Returns an instance whose only replica is on that node, and an instance on another node. */
   instancesOf({ id }: VirtualNode): [own: string, other: string] {
     const isOwn = (one: string): boolean =>
       this.cluster.table.shards[placementShard(labelsOf(one), shards)]?.owner === id;
@@ -119,7 +119,7 @@ class Scene {
   }
 }
 
-test('a lost disk is known to every read, also while its node is down, until a restore covers it', () =>
+test('every read warns of a lost disk, also while its node is down, until a restore fills the gap', () =>
   Scene.run({}, async (scene, [, lost, other]) => {
     assert.ok(lost && other);
     const [own, elsewhere] = scene.instancesOf(lost);
@@ -227,7 +227,7 @@ test('a long outage leaves gaps in the scrapes and in the results of rules, and 
     assert.ok(node.cluster?.problems.list().some(({ code }) => code === 'gap_recorded'));
   }));
 
-test('a shard that moves to a node without a link to the leader is not missed in silence', () =>
+test('results warn when a shard goes unscraped because its new owner is cut off from the leader', () =>
   Scene.run({ targets: 12, shards: 8 }, async (scene, nodes) => {
     const { cluster } = scene;
     const leader = nodes.find((node) => node.cluster?.isLeader());
@@ -245,7 +245,7 @@ test('a shard that moves to a node without a link to the leader is not missed in
     assert.deepEqual([...new Set(scene.gaps.map(({ cause }) => cause))], ['not_scraped']);
   }));
 
-test('a total of deltas that starts again is a gap of that series', () =>
+test('a restarted total of deltas is recorded as a gap of that series', () =>
   Scene.run({ flags: { 'enable-feature': 'otlp-deltatocumulative' } }, async (scene, [first, dead]) => {
     assert.ok(first && dead);
     const [own] = scene.instancesOf(dead);
@@ -270,7 +270,7 @@ test('a total of deltas that starts again is a gap of that series', () =>
     assert.equal(await scene.warnings('stock[5m]'), '');
   }));
 
-test('a step that was filled in before a backlog arrived is a gap', () => {
+test('a rule step that was filled in before its input backlog arrived is recorded as a gap', () => {
   const group = {
     name: 'g',
     interval: '5s',
@@ -309,7 +309,8 @@ test('an owner that wakes after its job was spread adds no delta to its outdated
       await send(first, scene.nowMs);
       cluster.network.cut(asleep.id);
       asleep.pause();
-      // The first thing that the node handles when it wakes. The sender has repeated it elsewhere by then.
+      // This write is the first request that the node handles when it wakes. By then the sender has retried
+      // it on another node.
       const lastMs = scene.nowMs + 20_000;
       const abandoned = send(asleep, lastMs);
       await cluster.pause(15_000);

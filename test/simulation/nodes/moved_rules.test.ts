@@ -28,7 +28,7 @@ async function acknowledge({ node, nowMs, sent }: RulesScene): Promise<void> {
 }
 
 for (const pending of ['0s', '6m']) {
-  test(`an acknowledged alert with for: ${pending} stays one incident wherever its rule goes`, () =>
+  test(`an acknowledged alert with for: ${pending} stays one incident when its rule changes group or source`, () =>
     RulesScene.run({ nodes: 2, pace }, async (scene) => {
       const { cluster, sent } = scene;
       const rule = { alert: 'Down', expr: 'absent(fine == 1)', for: pending };

@@ -13,7 +13,7 @@ const instances = Array.from({ length: 32 }, (_, i) => `i${i}`);
 class Scene {
   readonly cluster: VirtualCluster;
   #writes = 0;
-  /** False if results must warn in the end. */
+  /** False if results are expected to carry a warning at the end of the test. */
   isComplete = true;
 
   constructor(shape: Partial<ClusterShape>) {

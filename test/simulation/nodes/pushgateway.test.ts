@@ -89,7 +89,7 @@ test('2,100 groups that are wiped just before a crash go stale', () =>
     assert.deepEqual(await scene.query('count(value)'), []);
   }));
 
-test('a group goes stale after a partition that has outlasted the record of its removal', () =>
+test('a deleted group goes stale after a partition, even if the record of its removal has expired', () =>
   RulesScene.run({ nodes: 3, flags, sections: { global } }, async (scene) => {
     const { cluster } = scene;
     const leader = leaderOf(scene);

@@ -1,4 +1,7 @@
-/** Samples that are refused neither resolve nor fire an alert, and full disks page without a stored sample. */
+/**
+ * Refused samples neither resolve nor fire an alert. Full disks cause a notification although no sample can
+ * be stored.
+ */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { BucketScene, samplesPerDay } from './bucket_scene.ts';
@@ -52,7 +55,7 @@ for (const nodes of [1, 3]) {
   });
 }
 
-test('while other replicas take over from a full disk, rules go on', () =>
+test('rules keep running while other replicas take over from a full disk', () =>
   RulesScene.run(
     { nodes: 3, rules: rulesOf({ alert: 'High', expr: 'load > 0' }), alertmanager, pace },
     async (scene) => {
@@ -64,7 +67,7 @@ test('while other replicas take over from a full disk, rules go on', () =>
     },
   ));
 
-test('an alert stays while a series limit refuses what it may depend on, and others resolve', () => {
+test('an alert keeps firing while a series limit refuses its possible inputs, and other alerts resolve', () => {
   const policy = `series_limits: [{match: '{__name__="errors"}', max_series: 1}]`;
   const rules = rulesOf(
     { record: 'app:errors', expr: 'sum by (app) (errors)' },
@@ -111,7 +114,7 @@ test('a write that was refused and then repeated does not delay a resolution', (
     },
   ));
 
-test('the bucket cache gives way before new samples are refused', () =>
+test('the bucket cache is emptied before a full disk refuses new samples', () =>
   BucketScene.run({}, async (scene) => {
     const cachedAfterQuery = async (): Promise<number> => {
       assert.deepEqual(await scene.count(), [2 * samplesPerDay, '']);

@@ -9,7 +9,7 @@ import type { VirtualNode } from './node.ts';
 
 const hourMs = 3_600_000;
 const instances = Array.from({ length: 16 }, (_, i) => `i${i}`);
-/** Where `1` or `1s` is invalid or the default. */
+/** Values for the flags for which `1` or `1s` is invalid or the default. */
 const otherValues: Record<string, string> = {
   'cluster.min-insync': '2',
   'cluster.on-quorum-loss': 'hold',
@@ -25,7 +25,9 @@ const otherValues: Record<string, string> = {
   'operator.enforced-namespace-label': 'namespace',
 };
 
-/** Agents form a cluster of their own, so a server cannot have their flags. */
+/**
+ * A non-default value for each cluster flag. Agent flags are left out, because agents form their own cluster.
+ */
 export const slips: (readonly [name: string, value: string])[] = Object.entries(flagTable)
   .filter(
     ([key, { name }]) =>

@@ -53,7 +53,7 @@ export type RunningRules = (filter: RulesFilter, signal: AbortSignal) => Promise
 
 const editableFields: readonly string[] = ['name', 'interval', 'rules'];
 
-/** For one request. */
+/** An instance serves one request. */
 export class GrafanaRules {
   readonly #backend: RulesBackend;
   readonly #running: RunningRules;
@@ -76,11 +76,11 @@ export class GrafanaRules {
     ];
   }
 
-  /** Adds the fields that Grafana did not get to the group that it saves. Throws CodedError. */
+  /** Restores the fields that were hidden from Grafana to the group that it saves. Throws CodedError. */
   async complete(namespace: string, text: string): Promise<string> {
     const document = parseDocument(text, { version: '1.1' });
     const rules = isMap(document.contents) && document.get('rules');
-    // The backend says what is wrong with it.
+    // The backend reports the syntax error.
     if (document.errors.length > 0 || !isSeq(rules)) return text;
     const name = String(document.get('name'));
     const own = await this.#own({ namespace });
@@ -129,7 +129,7 @@ export class GrafanaRules {
     const [listed, stored] = [keysOf(own), keysOf(await this.#own({ namespace, group }, { tenant }))];
     return groups.filter((one) => {
       const key = keyOf(one.file, one.name);
-      // A deleted group runs for another moment.
+      // A deleted group keeps running for a moment, and must not be listed.
       if (listed.has(key) || (one.source === 'api' && one.tenant === tenant && !stored.has(key)))
         return false;
       listed.add(key);

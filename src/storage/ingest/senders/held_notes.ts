@@ -28,14 +28,14 @@ interface Fields {
 export const heldNotes = (store: ShardReader): BatchMetadata[] =>
   [...store.metadata().values()].filter(({ metric }) => metric.startsWith(prefix));
 
-/** The samples that one batch has left held for one sender. */
+/** The samples of one sender that are still held after a batch. */
 export class HeldNote<Series extends { readonly labels: Labels }> {
   readonly name: string;
   readonly sender: string;
-  /** By sample. */
+  /** One entry per sample, as in `times`. */
   readonly series: Series[] = [];
   readonly times: number[] = [];
-  /** By sample: its position in the batch. */
+  /** Each sample's position in the batch. */
   readonly #sources: number[] = [];
 
   /** IDs must be unique in the cluster. */
@@ -50,7 +50,7 @@ export class HeldNote<Series extends { readonly labels: Labels }> {
     this.#sources.push(source);
   }
 
-  /** Later deletions than `lastDeletion` apply to the samples. */
+  /** Deletions after `lastDeletion` will apply to the samples. */
   encode({ values, histograms, startTimes }: WriteBatch, lastDeletion: number): BatchMetadata {
     const builder = new WriteBatchBuilder();
     for (const [at, source] of this.#sources.splice(0).entries()) {

@@ -25,7 +25,10 @@ const unknownIntervalMs = 5 * 60_000;
 const usualIntervalMs = 60_000;
 const intervalMsMax = 24 * 3_600_000;
 const idleMsMin = 10 * 60_000;
-/** The interval is the shortest step of the last two rounds of this many, so an outage does not pass for one. */
+/**
+ * The interval is the shortest step between samples in the last two rounds of this many steps, so that an
+ * outage is not mistaken for a long interval.
+ */
 const stepsPerRound = 3;
 const pendingMax = 64;
 const sendersMax = 8;
@@ -34,13 +37,13 @@ const forgetSenderMs = 3_600_000;
 class Feed {
   readonly sender: string;
   newestMs = Number.NEGATIVE_INFINITY;
-  /** Of the newest sample that is no staleness marker. */
+  /** The level of the newest sample that is not a staleness marker. */
   level = Number.NaN;
   /** Its newest sample is a staleness marker, or an `up` of 0. */
   isFailing = false;
   /** When its level last fell. */
   fellMs = Number.NEGATIVE_INFINITY;
-  /** Its last sample that was stored in a gap. */
+  /** The time of this sender's last sample that was stored in a gap. */
   filledMs = Number.NEGATIVE_INFINITY;
   /** The first `pendingCount` are newer than the newest stored sample. The objects are reused. */
   pending: Sample[] = [];
@@ -103,15 +106,24 @@ export class SenderChoice {
   #isLastDeleted = false;
   /** NaN after a staleness marker. */
   #lastLevel = Number.NaN;
-  /** One bit for each of the last eight stored samples that fell, except in a lone reset. None: it may be a counter. */
+  /**
+   * One bit for each of the last eight stored samples, set if its level fell other than in an isolated reset.
+   * Zero means that the series may be a counter.
+   */
   #decreases = 0;
-  /** The last stored sample that was below half of the one before, and the level of that one. */
+  /**
+   * The time of the last stored sample that was below half of its predecessor, and the level of that
+   * predecessor.
+   */
   #resetMs = Number.NEGATIVE_INFINITY;
   #levelBeforeReset = 0;
   #shortestStepMs = Number.POSITIVE_INFINITY;
   #shortestOfRoundMs = Number.POSITIVE_INFINITY;
   #steps = 0;
-  /** From here to `#lastMs` this owner has stored samples at most `#runStepMs` apart, so copies need no read. */
+  /**
+   * From this time to `#lastMs`, this owner has stored samples at most `#runStepMs` apart. Duplicates in that
+   * range can be dropped without a read.
+   */
   #runFromMs = Number.POSITIVE_INFINITY;
   #runStepMs = 0;
   /** The newest good sample of a former owner. Its sender may be one that this owner has not heard from yet. */
@@ -141,7 +153,7 @@ export class SenderChoice {
     return this.#target;
   }
 
-  /** Stored samples that are further from a late one do not matter for `judgeLate`. */
+  /** `judgeLate` needs only the stored samples within this distance of an out-of-order one. */
   get reachMs(): number {
     return Math.ceil(silenceMsMax(this.#intervalMs));
   }
@@ -167,7 +179,7 @@ export class SenderChoice {
     return undefined;
   }
 
-  /** Whether the newest stored sample stands for a held one, whatever follows. */
+  /** Whether the newest stored sample makes a held one unnecessary, whatever arrives later. */
   covers(held: Sample): boolean {
     if (this.#isLastDeleted || Number.isNaN(this.#lastLevel) || this.#isFailure(held)) return false;
     return this.#hasInterval && held.timeMs - this.#lastMs <= this.#intervalMs / 2;
@@ -224,8 +236,8 @@ export class SenderChoice {
   }
 
   /**
-   * `stored` has the series' samples around a late one, in ascending order. A `fill` is added to it. A `repeat` is stored
-   * already, but perhaps not replicated.
+   * `stored` has the series' samples around the out-of-order one, in ascending order. A `fill` is inserted
+   * into `stored`. A `repeat` is stored already, but perhaps not replicated.
    */
   judgeLate(sender: string, sample: Sample, stored: Sample[]): 'fill' | 'repeat' | 'copy' {
     const feed = this.#feedOf(sender, sample.timeMs);
@@ -357,7 +369,7 @@ export class SenderChoice {
   #mayFollow(feed: Feed, at: number): boolean {
     const sample = feed.pending[at] as Sample;
     const stepMs = sample.timeMs - this.#lastMs;
-    // The sender has recovered since, and the other one was in use meanwhile.
+    // Skip a failure if its sender has recovered since, because the other sender was in use meanwhile.
     if (this.#isFailure(sample)) return feed.isFailing && at === feed.pendingCount - 1;
     if (this.#isLastDeleted) return true;
     if (stepMs < this.#intervalMs / 10 && stepMs < 1_000) return false;
@@ -368,7 +380,7 @@ export class SenderChoice {
       const isOwnReset = hasFallen && feed.fellMs > this.#resetMs + 2 * skewMs;
       return !this.#mayBeCounter || isOwnReset || stepMs > Math.max(2 * this.#intervalMs, skewMsMax);
     }
-    // A clock that is ahead can put a value from before the stored reset behind it.
+    // If the sender's clock is ahead, a value from before the stored reset can have a timestamp after it.
     const isNearReset = sample.timeMs - this.#resetMs <= skewMs && !this.#isUp;
     return !isNearReset || hasFallen || level <= this.#levelBeforeReset / 2;
   }

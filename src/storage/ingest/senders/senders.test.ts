@@ -137,7 +137,7 @@ test('the new owner applies deletions to the held samples of the former one', as
   assert.deepEqual([await stored(), notes()], ['0 15 30', 0]);
 });
 
-test('a held sample outlasts failed appends', async (context) => {
+test('a held sample survives failed appends', async (context) => {
   const { state, send, wait, stored, notes } = await cluster(context);
   await send('a0 a15 a30 b42');
   state.failures = 3;
@@ -198,7 +198,7 @@ for (const [interval, offset] of [
   [600, 500],
   [3_600, 1_500],
 ] as const)
-  test(`a pair that scrapes every ${interval} s is stored once, from its second scrape on`, async (context) => {
+  test(`a pair that scrapes every ${interval} s yields one sample per interval, from its second scrape on`, async (context) => {
     const { send, stored } = await cluster(context);
     for (let at = 0; at < 4 * interval; at += interval) await send(`a${at} b${at + offset}`);
     const later = (await stored()).split(' ').filter((second) => Number(second) >= interval);

@@ -44,7 +44,10 @@ export class Senders {
     });
   }
 
-  /** Stores one series of those that differ only in their sender label. Resent samples have a `lastDeletion`. */
+  /**
+   * Merges series that differ only in their sender label, and stores the result. `lastDeletion` is set for
+   * resent samples.
+   */
   append(
     store: ShardReader,
     batch: WriteBatch,
@@ -55,7 +58,8 @@ export class Senders {
     const { clock } = this.#deps;
     const term = this.#termOf(store.shard);
     let known = this.#shards.get(store.shard);
-    // Another owner may have stored samples between two ownerships, and another shard under other placement rules.
+    // Start over in a new term: another owner may have stored samples meanwhile, or another shard if the
+    // placement rules changed.
     if (known?.term !== term || known.store !== store) {
       known = { term, store, senders: this.#newSenders(store) };
       this.#shards.set(store.shard, known);
@@ -76,7 +80,8 @@ export class Senders {
   }
 
   #newSenders(store: ShardReader): ShardSenders {
-    // Without the samples on other nodes some copies are stored too, which is better than refusing the write.
+    // If the cluster-wide read fails, use the local samples. Some duplicates are then stored, which is better
+    // than refusing the write.
     const read = (range: SeriesRange) =>
       this.#stored
         .read(store, range)

@@ -1,4 +1,7 @@
-/** The choice between redundant senders for all series of one shard, during one ownership of it. */
+/**
+ * Chooses between redundant senders for all series of one shard. Each ownership of the shard has a new
+ * instance.
+ */
 import { CodedError } from '../../../lib/base/index.ts';
 import {
   type LabelSets,
@@ -40,7 +43,10 @@ const batchesMax = 1024;
 const siteLabels = ['cluster', 'site', 'prometheus'];
 const senderLabels = new Set([senderLabel]);
 
-/** Appends to the shard. With `fill` the samples are older than their series' newest; with `repeat` some may be stored. */
+/**
+ * Appends to the shard. `fill`: the samples are older than the newest of their series. `repeat`: some may
+ * already be stored.
+ */
 export type Append = (
   batch: WriteBatch,
   kind: 'next' | 'fill' | 'repeat',
@@ -53,7 +59,7 @@ interface Write {
   readonly append: Append;
   /** Whether the caller has stopped waiting. */
   readonly isOverdue: () => boolean;
-  /** For samples that were held before: the deletions since then. */
+  /** For resent held samples: returns the deletions since they were first received. */
   readonly missedDeletions: (() => readonly DeletedRange[]) | undefined;
 }
 
@@ -74,12 +80,14 @@ interface Target extends TargetChoice {
 interface Series extends StoredSeries {
   readonly labels: Labels;
   readonly choice: SenderChoice;
-  /** When a sender last sent it, in the time that sweeps count. */
+  /** The value of `#sweptMs` when a sample of the series last arrived. */
   usedMs: number;
   isForgotten: boolean;
-  /** The last one that the choice knows of. */
+  /** The last deletion that was applied to `choice`. */
   deletion: DeletionCursor;
-  /** Resolves when the samples chosen so far are stored. Their copies are not acknowledged before. */
+  /**
+   * Resolves when the samples chosen so far are stored. Their duplicates are acknowledged only after that.
+   */
   written: Promise<void> | undefined;
 }
 
@@ -90,13 +98,13 @@ interface Slot {
   readonly stored: StoredSeries;
 }
 
-/** By the series' place in the received batch. */
+/** Indexed like the series of the received batch. */
 type Slots = (Slot | undefined)[];
 
 interface LateSample {
   readonly sender: string;
   readonly sample: Sample;
-  /** The place of its series in the received batch. */
+  /** The index of its series in the received batch. */
   readonly ref: number;
   /** See ChosenBatch. */
   readonly source: number;
@@ -112,18 +120,21 @@ export class ShardSenders {
   readonly #siteLabels: ReadonlySet<string>;
   readonly #series = new Map<string, Series>();
   readonly #targets = new Map<string, Target>();
-  /** Senders repeat their list of series. */
+  /** Cached, because senders repeat the same list of series. */
   readonly #slots = new WeakMap<LabelSets, Slots>();
   #lastTargets:
     | { readonly prefix: string; readonly find: (senders: readonly string[]) => Target }
     | undefined;
   /** Batches are judged in order, although some must wait for the store. */
   #turn: Promise<unknown> = Promise.resolve();
-  /** The late samples of a batch are judged when those of earlier batches are stored. */
+  /** A batch's out-of-order samples are judged only after those of earlier batches are stored. */
   #lateTurn: Promise<unknown> = Promise.resolve();
   readonly #batches = new Set<Promise<AppendOutcome>>();
   readonly #notes = new Set<HeldNote<Series>>();
-  /** Counts sweeps, so that neither a clock step nor a suspended process passes for the senders' silence. */
+  /**
+   * Time as counted by sweeps, so that a clock step or a suspended process is not mistaken for silent
+   * senders.
+   */
   #sweptMs = 0;
 
   constructor(stored: Stored, tenantLabel: string | undefined) {
@@ -190,7 +201,7 @@ export class ShardSenders {
   async sweep(): Promise<Map<string, NoteState>> {
     this.#sweptMs += sweepMs;
     const states = [...this.#notes].map((note) => [note, this.#stateOf(note)] as const);
-    // The batches that have released held samples may yet fail to store them.
+    // Batches in progress may have released held samples, and may still fail to store them.
     await Promise.allSettled(this.#batches);
     const byName = new Map<string, NoteState>();
     for (const [note, state] of states) {
@@ -245,7 +256,7 @@ export class ShardSenders {
   }
 
   async #slotsOf({ batch, nowMs, missedDeletions }: Write): Promise<Slots> {
-    // A note may be days old, which must not cost a read of all that time.
+    // A note may be days old. This bound avoids reading all samples since then.
     const oldestMs = missedDeletions === undefined ? Number.NEGATIVE_INFINITY : nowMs - inOrderAgeMsMax;
     const slots = this.#slots.get(batch.series) ?? [];
     this.#slots.set(batch.series, slots);
@@ -311,7 +322,7 @@ export class ShardSenders {
     return series;
   }
 
-  /** In a method of its own, so that the function keeps nothing else alive. */
+  /** A separate method, so that the returned closure retains no other variables. */
   #targetsAt(prefix: string, site: Labels): (senders: readonly string[]) => Target {
     return (senders) => {
       const key = prefix + JSON.stringify(senders);
@@ -363,7 +374,7 @@ export class ShardSenders {
     return { next, late, released, notes, earlier };
   }
 
-  /** Starts the append before it first waits. */
+  /** Starts the append synchronously, before the first `await`. */
   async #choose(write: Write, slots: Slots): Promise<AppendOutcome> {
     const { batch, append } = write;
     const { next, late, released, notes, earlier } = this.#offer(write, slots);
@@ -408,7 +419,7 @@ export class ShardSenders {
     return outcomeOf(batch, slots, appended);
   }
 
-  /** Stores the late samples whose time the stored series does not cover. */
+  /** Stores the out-of-order samples at times that the stored series does not cover. */
   async #fill(
     write: Write,
     slots: Slots,
@@ -451,7 +462,10 @@ function requireInTime({ isOverdue }: Write): void {
 const hasRefusals = ({ limited, tooOld, outOfOrder }: AppendOutcome): boolean =>
   limited + tooOld + outOfOrder > 0;
 
-/** The choice has moved past samples that were not stored. It starts again from the store, and from the series' notes. */
+/**
+ * Called when chosen samples were not stored. The series' choice is then rebuilt from the store and from its
+ * notes.
+ */
 function forget(slot: Slot | undefined): void {
   if (slot?.series !== undefined) slot.series.isForgotten = true;
 }
@@ -468,7 +482,10 @@ const storedLabels =
   (ref: number): Labels =>
     (series.at(ref) as Labels).without(senderLabels);
 
-/** The outcome by the samples of the received batch. Losing to the other sender's sample of the same time is no error. */
+/**
+ * Maps the verdicts back to the samples of the received batch. A conflict with the other sender's sample of
+ * the same timestamp counts as a duplicate, not as an error.
+ */
 function outcomeOf(batch: WriteBatch, slots: Slots, appended: readonly Appended[]): AppendOutcome {
   const total = { ...emptyOutcome(), duplicates: batch.refs.length };
   const verdicts = new Uint8Array(batch.refs.length).fill(SampleVerdict.duplicate);

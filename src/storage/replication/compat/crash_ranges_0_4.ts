@@ -36,7 +36,7 @@ export class CrashRanges {
   readonly #deps: CrashDeps;
   /** Each shard's newest timestamp at the start, before a catch-up could add any. */
   readonly #replayedMs: Map<number, number>;
-  /** By shard, of the last committed table. */
+  /** Each shard's epoch in the last committed table. */
   #epochs: readonly number[] | undefined;
 
   /** To be created after the WAL replay and before the first table. */
@@ -78,8 +78,9 @@ export class CrashRanges {
   }
 
   /**
-   * An owner may return from a crash with samples that no other node has, and take the shard back with the remote write
-   * position of its substitute. They are then duplicates to it, which it would never send.
+   * An owner may return from a crash with samples that no other node has, and take the shard back with its
+   * substitute's remote write position. It would treat those samples as duplicates and never send them, so
+   * these writes widen the position.
    */
   get resendingRouter(): Pick<Router, 'write'> {
     const { router, resendNotes } = this.#deps;
@@ -89,7 +90,10 @@ export class CrashRanges {
     };
   }
 
-  /** Without an independent replica, no comparison shows which samples only this one had: remote write repeats them all. */
+  /**
+   * Without an independent replica, no comparison shows which samples only this one had, so remote write
+   * resends the whole range.
+   */
   async resendIfAlone(crash: CrashRange, inSync: readonly string[]): Promise<void> {
     const { router, resendNotes } = this.#deps;
     const independent = crash.independent.filter((node) => inSync.includes(node));

@@ -6,7 +6,7 @@ import { diskOf, endWait, isAwaited, isInSync } from './state.ts';
 
 /** Pause before the next sync of a follower that writes wait for. */
 const retryMs = 200;
-/** Of the records queued during a sync. Older ones are read from the WAL. */
+/** Limit on the records queued during a sync. Older ones are read from the WAL. */
 const queuedBytesMax = 8 << 20;
 
 export function newFollower(state: ReplicaState, node: string): Follower {
@@ -21,7 +21,10 @@ export function newFollower(state: ReplicaState, node: string): Follower {
 export const isCaughtUp = ({ progress }: Follower): boolean =>
   progress.name === 'replicating' && progress.confirmedMs !== undefined;
 
-/** Whether it waits for its turn. A follower with a pending handoff completes that first. */
+/**
+ * Whether the follower is waiting for a catch-up slot. A follower with a pending handoff completes that
+ * first.
+ */
 export const needsSync = (state: ReplicaState, follower: Follower): boolean =>
   follower.progress.name === 'idle' &&
   !isAwaited(state, follower) &&
@@ -46,7 +49,7 @@ export function becomeReplicating(state: ReplicaState, follower: Follower, seque
   state.effects.push({ type: 'syncEnded', follower, isDone: true });
 }
 
-/** After any failure, the next sync finds out what has arrived. */
+/** Called after any failure. The next sync finds out which records have arrived. */
 export function becomeIdle(state: ReplicaState, follower: Follower, pauseMs: number = retryMs): void {
   const { name } = follower.progress;
   if (name === 'syncing') state.effects.push({ type: 'syncEnded', follower, isDone: false });
@@ -80,7 +83,10 @@ export function addRecord(state: ReplicaState, follower: Follower, record: Queue
     });
 }
 
-/** The WAL's last record stands for a block that the follower was not sent, so only a sync can bring that record. */
+/**
+ * The WAL's last record refers to a block that the follower was not sent, so only a sync can deliver that
+ * record.
+ */
 export function skipBlock(state: ReplicaState, follower: Follower): void {
   follower.queuedAfter = state.now.sequence;
   if (follower.progress.name === 'replicating') becomeIdle(state, follower, 0);

@@ -14,7 +14,7 @@ export interface Write {
 
 export interface LiveRecord extends ReplicateOptions {
   readonly bytes: Uint8Array;
-  /** The shard's last deletion at that moment. */
+  /** The number of the shard's last deletion when the record was written. */
   readonly lastDeletion: number;
 }
 
@@ -49,7 +49,7 @@ export interface Follower {
   readonly node: string;
   readonly shard: number;
   readonly epoch: number;
-  /** The disk on which it has what it was sent. */
+  /** The ID of the follower's disk. If it changes, the data sent so far is gone. */
   disk: number;
   /** Events about a closed follower are ignored. */
   isClosed: boolean;
@@ -60,11 +60,17 @@ export interface Follower {
   /** In the order of their IDs. */
   readonly writes: Write[];
   lastWrite: number;
-  /** The last sequence that it is known to have. Used only while it has no stamps. */
+  /** The last sequence that the follower is known to have. Used only while the follower has no stamps. */
   storedThrough: number | undefined;
-  /** Its join was proposed under that table version. `isUnsure`: or may have been, before a restart. */
+  /**
+   * Set if a join was proposed under that table version. With `isUnsure`, it may have been proposed before a
+   * restart.
+   */
   joining: { readonly version: number; readonly atMs: number; readonly isUnsure: boolean } | undefined;
-  /** Its removal was proposed. Once that is committed, it may serve queries by the old table until `untilMs`. */
+  /**
+   * Set if a removal was proposed. Once that is committed, the follower may serve queries by the old table
+   * until `untilMs`.
+   */
   leaving: { readonly untilMs: number | undefined } | undefined;
 }
 
@@ -93,14 +99,14 @@ export interface ReplicaState {
 
 export interface Now {
   readonly monotonicMs: number;
-  /** Of the WAL's last record. */
+  /** The sequence of the WAL's last record. */
   readonly sequence: number;
   readonly isStamping: boolean;
 }
 
-/** What holds for a follower's node across all shards of the worker. */
+/** The status of a follower's node, across all shards of the worker. */
 export interface PeerStatus {
-  /** A write has waited too long for it. */
+  /** A write has waited for the node for longer than the replica timeout. */
   readonly isLate: boolean;
   readonly mayJoin: boolean;
 }
@@ -110,16 +116,22 @@ export interface OfStream {
   readonly stream: number;
 }
 
-/** Live frames, with which the follower has everything up to that write and that sequence. */
+/**
+ * A message of live frames. Once it is stored, the follower has everything up to that write and that
+ * sequence.
+ */
 export interface Sent extends OfStream {
   readonly throughWrite: number;
   readonly throughSequence: number;
 }
 
 export type Event =
-  /** `inheritedEpoch`: one in which an earlier life of this replica may have proposed joins. */
+  /** `inheritedEpoch`: an epoch in which this replica may have proposed joins before it restarted. */
   | { readonly type: 'cluster'; readonly cluster: ClusterState; readonly inheritedEpoch: number | undefined }
-  /** Without a record, it waits for the fence only. `hasBlock`: the streams whose followers were sent the record's block. */
+  /**
+   * A write without a record waits only for the fence. `hasBlock`: the streams whose followers were sent the
+   * record's block.
+   */
   | {
       readonly type: 'write';
       readonly id: number;
@@ -132,9 +144,9 @@ export type Event =
   | ({ readonly type: 'tick'; readonly follower: Follower } & PeerStatus)
   /** A proposal was committed or has failed; the table shows whether it took effect. */
   | { readonly type: 'proposed'; readonly follower: Follower; readonly joins: boolean }
-  /** `turn`: for a follower that no write waits for. `retry`: for one that they do. */
+  /** Both start a sync: `retry` for a follower that writes wait for, and `turn` for any other. */
   | { readonly type: 'turn' | 'retry'; readonly follower: Follower }
-  /** The store has started to give stamps, so all streams begin again. */
+  /** The store has started to stamp its records, so all streams restart. */
   | { readonly type: 'stamping' }
   /** Without `delivery`, the node is to be probed again. */
   | {
@@ -150,7 +162,7 @@ export type Event =
 export type Effect =
   | { readonly type: 'acknowledge'; readonly id: number }
   | { readonly type: 'reject'; readonly id: number }
-  /** `isFirst`: these end the sync. */
+  /** `isFirst`: the first live records of the stream, which complete the sync. */
   | ({ readonly type: 'send'; readonly records: readonly QueuedRecord[]; readonly isFirst: boolean } & Sent)
   | {
       readonly type: 'propose';
@@ -159,7 +171,7 @@ export type Effect =
       readonly version: number;
     }
   | ({ readonly type: 'sync' } & OfStream)
-  /** Frees the follower's turn, if it had one. */
+  /** Frees the follower's catch-up slot, if it had one. */
   | { readonly type: 'syncEnded'; readonly follower: Follower; readonly isDone: boolean }
   | { readonly type: 'fenceProbe'; readonly fence: Fence; readonly node: string }
   | { readonly type: 'after'; readonly delayMs: number; readonly event: Event };

@@ -62,7 +62,7 @@ class Owner {
     for (const { event } of this.take('after')) this.step(event);
   }
 
-  /** Returns the proposals that follow. */
+  /** Sends a tick, and returns the proposals that it causes. */
   tick(isLate = false): string[] {
     this.step({ type: 'tick', follower: this.follower, isLate, mayJoin: !isLate });
     return this.take('propose').map(({ joins }) => (joins ? 'join' : 'leave'));
@@ -95,7 +95,7 @@ test('an in-sync follower is synced at once, and writes wait until it has confir
   );
 });
 
-test('after a failure later confirmations do not count, and a new stream continues where the follower is', () => {
+test("after a failed send, later confirmations are ignored and a new stream resumes at the follower's position", () => {
   const owner = new Owner();
   owner.sync(0);
   for (let i = 0; i < 3; i++) owner.write();
@@ -137,7 +137,7 @@ test('an in-sync follower that is far behind is removed, although no write waits
   assert.deepEqual(owner.tick(), ['leave']);
 });
 
-test('a follower joins only soon after it has responded', () => {
+test('a follower is not proposed to join if its last response is more than 5 s old', () => {
   const owner = new Owner(['a']);
   owner.turn();
   owner.sync(0);

@@ -120,14 +120,15 @@ function onCluster(state: ReplicaState, { cluster, inheritedEpoch }: EventOf<'cl
     );
 }
 
-/** `isInherited`: joins may have been proposed that this state does not know of. */
+/** `isInherited`: joins may have been proposed before a restart. */
 function updateFollowers(state: ReplicaState, isInherited: boolean): void {
   const { entry, cluster } = state;
   const nodes = new Set([...entry.replicas, ...entry.inSync].filter((node) => node !== cluster.self));
   const followers = state.followers ?? new Map<string, Follower>();
   for (const [node, follower] of followers) {
     if (nodes.has(node)) continue;
-    // Without a quorum it may have a new owner, so the writes that wait for it have to be repeated.
+    // Without a quorum the follower may have a new owner, so the writes that wait for it fail and must be
+    // retried.
     if (cluster.isProvisional !== true) release(state, follower);
     close(state, follower);
     followers.delete(node);
@@ -196,7 +197,10 @@ function beginFence(state: ReplicaState, before: ShardEntry): void {
   for (const node of nodes) effects.push({ type: 'fenceProbe', fence, node });
 }
 
-/** A node that refuses the owner's frames as stale has the table in which it is not a replica. */
+/**
+ * A node that refuses the owner's frames as stale has applied the new table, so the fence need not wait for
+ * it.
+ */
 function onFenceProbe(state: ReplicaState, { fence, node, delivery }: EventOf<'fenceProbe'>): void {
   const probe = { type: 'fenceProbe', fence, node } as const;
   if (delivery === undefined) state.effects.push(probe);

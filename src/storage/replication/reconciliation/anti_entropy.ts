@@ -33,7 +33,7 @@ const lookBackMs = 2 * 3_600_000;
 /** Spreads the quarter-hourly work of many shards. */
 const periodicPerTickMax = 2;
 const retryMs = { crash: 0, periodic: 30_000, deletion: 10_000 } as const;
-/** What still differs after this many attempts is left to the next trigger. */
+/** After this many attempts, remaining differences wait for the next trigger. */
 const attemptsMax = 20;
 const jobsPerShardMax = 8;
 /** A replica may have to decode a day of samples, or to send its block. */
@@ -187,7 +187,7 @@ export class AntiEntropy {
     this.#jobs.add({ trigger, shard, reconciliation, range, independent, attempts: 0, dueMs: 0 });
   }
 
-  /** A shard has one such job, so that many deletions cost one comparison. */
+  /** Merges the range into the shard's single deletion job, so that many deletions cost one comparison. */
   #addDeletion(shard: number, range: TimeRange): void {
     const earlier = [...this.#jobs].filter((job) => job.shard === shard && job.trigger === 'deletion');
     const ranges = [range, ...earlier.map((job) => job.range)];
@@ -198,7 +198,7 @@ export class AntiEntropy {
     });
   }
 
-  /** What was still to be compared for a shard is compared for each of its halves. */
+  /** After a split, both halves of a shard inherit its pending comparisons. */
   #followSplits(): void {
     const later = this.#deps.view.table.splits?.slice(this.#splits) ?? [];
     if (later.length === 0) return;

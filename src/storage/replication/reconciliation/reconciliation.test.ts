@@ -244,7 +244,7 @@ test('samples that the owner or a replica lacks are exchanged, in blocks and in 
   assert.deepEqual([await pair.a.counted('merged_samples'), await pair.a.counted('differences')], [13, 1]);
 });
 
-test('samples that the owner or a replica has expired are no difference; newer ones are', async () => {
+test('expired samples do not count as a difference, but newer missing ones do', async () => {
   for (const side of ['a', 'b'] as const) {
     const retainedFromMs = beginMs + 5 * hourMs + 1;
     const skips = (node: string, timeMs: number): boolean =>
@@ -256,7 +256,7 @@ test('samples that the owner or a replica has expired are no difference; newer o
   }
 });
 
-test("of two values for one timestamp the higher epoch's wins on both, or else the owner's", async () => {
+test("of two values for one timestamp, both replicas keep that of the higher epoch, or else the owner's", async () => {
   for (const timeMs of [beginMs + hourMs + 1, nowMs - hourMs + 1]) {
     for (const [epochOnB, winner] of [
       [4, 1],
@@ -306,7 +306,7 @@ for (const place of ['the head', 'a block', 'a block of release 0.4.0'])
     assert.deepEqual([...(await bucketsOn(pair.a)), ...(await bucketsOn(pair.b))], [1, 2, 1, 2]);
   });
 
-test('equal histograms are no difference, whatever their empty buckets and the release of their blocks', async () => {
+test('equal histograms match despite empty buckets or blocks of an earlier release', async () => {
   const pair = await Pair.open();
   await pair.a.append(histogramAt(nowMs - 1, [1, 2]));
   await pair.b.append(histogramAt(nowMs - 1, [1, 2, 0]));
@@ -353,7 +353,7 @@ test('a large difference is read in pages of one pass', async () => {
   assert.equal(await pair.a.counted('merged_samples'), 760 * 288);
 });
 
-test('a difference that passes or changes is not repaired', async () => {
+test('a difference that disappears or changes between comparisons is not repaired', async () => {
   const pair = await Pair.open();
   const reconciliation = pair.a.antiEntropy.reconciliation(0, { fromMs: 0, toMs: nowMs });
   const rows = [extra(nowMs - 3), extra(nowMs - 2)];
@@ -381,7 +381,7 @@ test('a deletion that only one replica has applied so far is not undone', async 
   }
 });
 
-test('a replica that is out of sync or in another epoch refuses, as does any replica a malformed request', async () => {
+test('a replica refuses a request if it is out of sync or in another epoch, or if the request is malformed', async () => {
   const pair = await Pair.open();
   const { table } = pair.b.view;
   for (const change of [{ inSync: ['a'] }, { epoch: 2 }]) {
@@ -458,7 +458,7 @@ const historyRules: HistoryRules = {
   downsampling: [{ match: matching('coarse'), afterMs: 30 * dayMs, resolutionMs: hourMs }],
 };
 
-test('a replica that has yet to apply the policy, or to learn of it, does not differ', async () => {
+test('a replica that has not yet applied or received the policy is not reported as different', async () => {
   const pair = await Pair.open();
   for (const { store } of [pair.a, pair.b])
     await importSeries(store, [ofHistory('coarse'), ofHistory('short')]);

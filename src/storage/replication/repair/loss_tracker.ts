@@ -83,7 +83,7 @@ export class LossTracker {
   /** Passes each cluster state on to `follow`; a committed table is withheld until the losses are reported. */
   onCluster(state: ClusterState, follow: (state: ClusterState) => void): void {
     this.#latest = state;
-    // Without a quorum the worker goes on, and results name the lost range.
+    // Without a quorum the worker keeps serving, and results warn of the lost range.
     if (!isCommitted(state)) {
       follow(state);
       return;
@@ -135,7 +135,10 @@ export class LossTracker {
     return Promise.race([this.#reporting, delay(this.#deps.clock, queryWaitMs)]).then(run);
   }
 
-  /** Passes the losses that no replica covers on to the cluster, and withdraws those that the operator has accepted here. */
+  /**
+   * Commits unrepairable losses as gaps, and removes the gaps of losses that the operator has accepted on
+   * this node.
+   */
   async syncGaps(): Promise<void> {
     const { disk } = this.#deps;
     for (const { integrity } of this.#hosted.damage.stores)
@@ -190,7 +193,7 @@ export class LossTracker {
         if (state !== undefined && isCommitted(state) && state.table.version >= version) {
           await repeatDeletions(this.#hosted, this.#deps.view, this.#repairable(state.table, state.self));
           this.#advance(state);
-          // Before another replica can copy the shard from here.
+          // Commit the gaps before another replica can copy the shard from this node.
           await this.#commitGaps(state);
           this.#isReported = true;
         } else await delay(clock, tablePollMs, signal);

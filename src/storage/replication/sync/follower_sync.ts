@@ -18,9 +18,9 @@ export interface FollowerSyncDeps {
   readonly isAwaited: () => boolean;
   /** Without stamps: the sequence up to which the follower is taken to have this WAL. */
   readonly position: number | undefined;
-  /** The follower lacks more than the queued records. */
+  /** Called when the follower lacks more than the queued records. */
   readonly onBehind: () => void;
-  /** It has been sent everything up to this sequence, and the queue has the rest. */
+  /** Called when the follower has been sent everything up to this sequence, and the queue has the rest. */
   readonly onSynced: (sequence: number) => void;
 }
 
@@ -34,7 +34,9 @@ export class FollowerSync implements SyncRoute {
     this.#deps = deps;
   }
 
-  /** Resolves with false if the follower has to hand off first. Rejects when it or the store fails. */
+  /**
+   * Resolves with false if the follower has to hand off first. Rejects if the follower or the store fails.
+   */
   async run(): Promise<boolean> {
     const { store, view, follower, onBehind, onSynced } = this.#deps;
     const peer = await this.#probe();
@@ -45,7 +47,8 @@ export class FollowerSync implements SyncRoute {
     });
     const sync = new Sync(store, view, this, { stamps: peer.stamps ?? noStamps, sequence: peer.sequence });
     for (let { missing } = sync; missing !== undefined; { missing } = sync) {
-      // A flush may have taken the series of a queued record.
+      // The queue is not enough after a flush, which may have removed the series of a queued record from the
+      // head.
       if (
         missing.from > follower.queuedAfter &&
         store.syncSource.blockRangesSince(missing.from, true).length === 0
@@ -66,17 +69,18 @@ export class FollowerSync implements SyncRoute {
     const { stamps } = store.syncSource;
     const probe = (purpose: 'compare' | 'follow') => peer.probe({ shard: follower.shard, purpose, stamps });
     let result = await probe(position === undefined ? 'follow' : 'compare');
-    // An empty owner has nothing that could stand for the follower's data.
+    // An empty owner has no stamp under which it could adopt the follower's data.
     this.#isAdopted =
       position !== undefined && isUnstamped(result) && store.syncTarget.ownStamp() !== undefined;
     if (this.#isAdopted) return { stamps: noStamps, sequence: position };
     if (!result.isAhead || isAwaited()) return result;
-    // It must not take over remote write's position while it has samples that the position does not cover.
+    // The follower must not receive the remote write position while it has samples that the position does not
+    // cover.
     if (position !== undefined) result = await probe('follow');
     return result.isAhead ? undefined : result;
   }
 
-  /** `isFirst` ends the sync. */
+  /** `isFirst`: these are the first live records, and their frames complete the sync. */
   framesOf(records: readonly QueuedRecord[], isFirst: boolean): ReplicaFrame[] {
     for (const record of records) this.stream.record(this.stream.prepare(record.bytes), record);
     if (isFirst) this.stream.finish(this.#isAdopted);

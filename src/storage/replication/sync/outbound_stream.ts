@@ -17,7 +17,7 @@ import { type FrameKind, type FrameTarget, frameOf, type ReplicaFrame } from '..
 export interface StreamOptions extends FrameTarget {
   /** The stamps that the receiver has reported. Undefined for a stream in the format of release 0.4.0. */
   readonly peerStamps: StampVector | undefined;
-  /** Of an owner: a stamp that stands for everything that it has now. */
+  /** Set on an owner. Returns a stamp that covers all its current data. */
   readonly ownStamp?: () => Stamp | undefined;
 }
 
@@ -34,9 +34,9 @@ export class OutboundStream {
   readonly #records: StreamRecords;
   #frames: ReplicaFrame[] = [];
   #index = 0;
-  /** Of the frames that have not been taken. */
+  /** The size of the frames that have not been taken. */
   bytes = 0;
-  /** Of all records and batches. */
+  /** The number of samples in all records and batches so far. */
   samples = 0;
 
   constructor(store: ShardReader, options: StreamOptions) {
@@ -89,8 +89,8 @@ export class OutboundStream {
   }
 
   /**
-   * Ends a sync, after which the follower has everything here. Live records follow. With `isAdopted`, its data without stamps
-   * counts as the same as this replica's.
+   * Ends a sync: the follower now has all of this replica's data, and live records follow. With `isAdopted`,
+   * the follower's unstamped data counts as equal to this replica's.
    */
   finish(isAdopted: boolean): void {
     const { syncSource } = this.#store;

@@ -40,7 +40,7 @@ export class OwnerSync implements SyncRoute {
     const sync = new Sync(this.#store, this.#deps.view, this, before);
     for (let { missing } = sync; missing !== undefined && missing.from <= sequence; { missing } = sync)
       await sync.send(missing);
-    // Even an empty message is confirmed only once the followers have all that the owner has.
+    // Even an empty message is confirmed only once the followers have all of the owner's data.
     await this.flush('records');
     const { own: stamp } = await this.#probe();
     if (stamp.writer !== before.own.writer || this.isOver())
@@ -57,7 +57,7 @@ export class OwnerSync implements SyncRoute {
     return { ...result, own };
   }
 
-  /** Each message is a stream, so that the owner keeps nothing for the nodes that hand off. */
+  /** Each message is a separate stream, so that the owner keeps no state for the nodes that hand off. */
   get stream(): OutboundStream {
     const target = { shard: this.#store.shard, epoch: this.#epoch, stream: 0 };
     this.#stream ??= new OutboundStream(this.#store, { ...target, peerStamps: new Map() });

@@ -13,15 +13,16 @@ import {
 } from '../../tsdb/index.ts';
 
 /**
- * `compare` has no effect. `follow` comes from the owner: the replica hands off whatever the owner lacks. `handoff` goes to the
- * owner, which names a stamp for all that it has. The index is the wire value.
+ * `compare` has no side effect. `follow` comes from the owner, and makes the replica hand off whatever the
+ * owner lacks. `handoff` goes to the owner, which returns a stamp that covers all its data. The index is the
+ * wire value.
  */
 const purposes = ['compare', 'follow', 'handoff'] as const;
 
 export interface Probe {
   readonly shard: number;
   readonly purpose: (typeof purposes)[number];
-  /** The sender's. */
+  /** The sender's stamps. */
   readonly stamps: StampVector;
 }
 
@@ -34,7 +35,7 @@ export interface ProbeResult {
 
 export const emptyReplica: ProbeResult = { stamps: noStamps, isAhead: false };
 
-/** It has data but no stamps: from release 0.4.0, or after damage. */
+/** Whether the replica has data but no stamps: data from release 0.4.0, or after damage. */
 export const isUnstamped = ({ stamps, isAhead }: ProbeResult): boolean => isAhead && stamps.size === 0;
 
 const formatVersion = 1;
@@ -96,7 +97,7 @@ export interface ProbeRoute {
   readonly deadlineMs?: number;
 }
 
-/** By shard, as far as the node could respond. */
+/** Resolves with the results by shard. Shards for which the node had no result are missing. */
 export async function sendProbes(
   probes: readonly Probe[],
   { peers, node, ...options }: ProbeRoute,

@@ -21,7 +21,10 @@ export interface BlockRoute {
   readonly placedSince?: number;
   /** The last deletion that was applied to the block. */
   readonly lastDeletion: number;
-  /** When a stream with stamps brings the record that stands for the block. Its frames have the index 0 or 1. */
+  /**
+   * Set in a stamped stream: whether the block's WAL record is sent before or after the block. The block's
+   * frames then have the index 0 or 1.
+   */
   readonly record?: 'earlier' | 'later' | undefined;
   /** The node no longer needs the block. */
   readonly isOver: () => boolean;
@@ -35,7 +38,10 @@ export interface BlockDeps {
   readonly random: Random;
 }
 
-/** Resolves with `ok`, with `hasBlock` if the node had it, or with why it refused. Rejects if the block can't be read. */
+/**
+ * Resolves with `ok`, with `hasBlock` if the node already had it, or with the reason for a refusal. Rejects
+ * if the block cannot be read.
+ */
 export async function sendBlock(copy: BlockCopy, route: BlockRoute, deps: BlockDeps): Promise<Delivery> {
   const { node, shard, epoch, placedSince, lastDeletion } = route;
   const target = { shard, epoch, stream: deps.random.below(2 ** 47) };

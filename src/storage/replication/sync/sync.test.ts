@@ -50,7 +50,7 @@ for (const [version, text] of [
   });
 }
 
-test('restarts of both replicas and a deletion leave a catch-up at the missed records', async (context) => {
+test('a catch-up sends only the missed records, even after a deletion and restarts of both replicas', async (context) => {
   const pair = await Pair.open(context);
   await pair.miss(async () => {
     await pair.restart();
@@ -156,7 +156,7 @@ test('a block that the owner passed on and never stored is handed off to it', as
   assert.equal((await pair.stores[0].select(named('c'), 0, beginMs)).length, 1);
 });
 
-test('a block that the owner has already is offered to a replica that was down when it was added again', async (context) => {
+test('a replica that was down during a repeated import is still offered the block', async (context) => {
   const pair = await Pair.open(context);
   for (const store of pair.stores) await store.flushHead();
   pair.second = 7_200;
@@ -193,7 +193,7 @@ test('a replica that has forgotten its stamps after damage offers and gets every
   assert.deepEqual(pair.counts('headPart'), [1]);
 });
 
-test('a message that a busy replica could not store is sent again alone; a lost block starts over', async (context) => {
+test('a message that a busy replica failed to store is resent; a block that it lost is sent from the start', async (context) => {
   for (const [status, blocks] of [
     ['failed', 1],
     ['noBlock', 2],
@@ -247,7 +247,7 @@ test('a deletion at any step of a copy applies to the copied samples', async (co
   }
 });
 
-test("a record keeps the owner's order with a deletion, whichever replica learns of that first", async (context) => {
+test('both replicas order a record and a deletion as the owner did, whichever learns of the deletion first', async (context) => {
   for (const [first, second, left] of [
     ['a', 'b', 1],
     ['b', 'a', 0],
@@ -263,7 +263,7 @@ test("a record keeps the owner's order with a deletion, whichever replica learns
   }
 });
 
-test('a handed-off batch loses what was deleted since it was read, and waits for a deletion that it has seen', async (context) => {
+test('a handed-off batch is subject to later deletions, and is refused until the owner has the earlier ones', async (context) => {
   const pair = await Pair.open(context);
   const handOff = (lastDeletion: number) =>
     pair.scheduler.runUntilSettled(

@@ -17,7 +17,7 @@ import {
 } from '../../tsdb/index.ts';
 import type { OutboundStream } from './outbound_stream.ts';
 
-/** Small enough for the receiver to store within its deadline, and not to hold up its scrapes. */
+/** Small enough for the receiver to store within its deadline without delaying its scrapes. */
 const messageBytes = 1 << 20;
 /** Few enough for a busy node of release 0.4.0. */
 const batchSamples = 5_000;
@@ -28,7 +28,7 @@ const allTime: readonly TimeRange[] = [{ fromMs: Number.NEGATIVE_INFINITY, toMs:
 
 export type Cargo = 'records' | 'head' | 'blocks';
 
-/** The way to the other replica. Its methods reject unless that has stored what they send. */
+/** The connection to the other replica. Its methods reject unless the replica has stored what they send. */
 export interface SyncRoute {
   /** The stream for the next message. */
   readonly stream: OutboundStream;
@@ -36,7 +36,7 @@ export interface SyncRoute {
   /** Sends the stream's frames. */
   flush(cargo: Cargo): Promise<void>;
   sendBlock(copy: BlockCopy): Promise<void>;
-  /** About so many bytes are left. */
+  /** Reports an estimate of the bytes that are left to send. */
   expect(bytes: number, isWholeShard: boolean): void;
   isOver(): boolean;
 }
@@ -50,7 +50,7 @@ export class Sync {
   readonly #copied = new Set<BlockHeader>();
   /** The receiver has everything up to this sequence. */
   #sentThrough: number;
-  /** And the blocks that were received here up to this one. */
+  /** The receiver has been sent the blocks that this replica received up to this sequence. */
   #blocksThrough = -1;
 
   constructor(
@@ -67,13 +67,13 @@ export class Sync {
     this.#incarnation = store.incarnation;
   }
 
-  /** The first records that are still to be sent. Throws once the sync is pointless. */
+  /** The first records that are still to be sent. Throws if the sync is no longer needed. */
   get missing(): Missing | undefined {
     this.#assertWanted();
     return this.#store.syncSource.missing(this.#peerStamps, this.#sentThrough);
   }
 
-  /** Sends some of what is missing, from its start. */
+  /** Sends the first part of the missing data. */
   async send(missing: Missing): Promise<void> {
     const source = this.#store.syncSource;
     const { from, span } = missing;
@@ -102,7 +102,7 @@ export class Sync {
     await this.#sendBlocks(ranges);
   }
 
-  /** The head, and the blocks that were written since that record; without one, all blocks. */
+  /** Sends the head and the blocks written since record `from`, or all blocks if `from` is undefined. */
   async #sendStored(from: number | undefined): Promise<void> {
     const { syncSource: source, lastSequence } = this.#store;
     const ranges = (): readonly TimeRange[] =>
@@ -111,7 +111,7 @@ export class Sync {
     this.#route.expect(blocksBytes + source.headSamples * headBytesPerSample, true);
     await this.#sendBlocks(ranges());
     await this.#sendHead();
-    // Samples leave the head only after their block has appeared.
+    // A flush may have moved samples from the head to a new block meanwhile.
     await this.#sendBlocks(ranges());
     this.#sentThrough = lastSequence;
   }
@@ -127,7 +127,8 @@ export class Sync {
       const { stream } = this.#route;
       if (part instanceof Uint8Array) stream.headPart(part, lastDeletion());
       else stream.batch(part, atStart);
-      // An owner decodes what it is handed, and batches are compressed.
+      // Use smaller messages where the receiver has more work per byte: an owner decodes a handoff, and
+      // batches are compressed.
       const isDense = this.#route.isHandoff || !(part instanceof Uint8Array);
       if (stream.bytes < (isDense ? messageBytes / 4 : messageBytes)) continue;
       await this.#route.flush('head');

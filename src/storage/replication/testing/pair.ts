@@ -27,7 +27,7 @@ export class Pair {
   /** Sees each message first, and may respond in b's place. */
   intercept: (frames: readonly ReplicaFrame[]) => FrameStatus | undefined = () => undefined;
   entry: Partial<ShardEntry> = {};
-  /** Of the next scrape. */
+  /** The time of the next scrape, in seconds after `beginMs`. */
   second = 0;
   readonly #context: TestContext;
   #version: number | undefined;
@@ -70,13 +70,13 @@ export class Pair {
     });
     this.a.probed = async (request) => reach().followed.probe(request, 0);
     this.b.probed = (request) => this.a.followed.probe(request, 0);
-    // The worker has seen an earlier table, so it has proposed no join that it does not know of.
+    // An earlier table comes first, so that the owner does not assume it proposed joins before a restart.
     this.a.clusterVersion = this.#version;
     this.a.table({ owner: 'b', epoch: 0, inSync: ['b'] });
     this.#table(this.entry);
   }
 
-  /** Both are killed and start again; b perhaps with another disk. */
+  /** Kills and restarts both nodes. With `disk`, node b restarts on that disk. */
   async restart(disk?: MemoryDisk | 'empty'): Promise<void> {
     for (const { replication } of [this.a, this.b]) replication.stop();
     await this.scheduler.runUntilSettled(
@@ -114,7 +114,7 @@ export class Pair {
     this.#table({ inSync: ['a'] });
   }
 
-  /** Each has a series of its own. */
+  /** Each scrape also creates one new series. */
   scrapeNow(): Promise<unknown> {
     const second = this.second++;
     const rows = ['a', 'b', `new_${second}`].map(

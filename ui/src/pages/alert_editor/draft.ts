@@ -25,7 +25,10 @@ export interface GroupConfig {
   rules: RuleConfig[];
 }
 
-/** As typed. `kind` is `alert` or `record`. Without an operator, `value` is the whole condition. */
+/**
+ * The fields as the user typed them. `kind` is `alert` or `record`. Without an operator, `value` is the whole
+ * condition.
+ */
 export type Draft = Record<
   | 'kind'
   | 'name'
@@ -172,7 +175,7 @@ export function readDraft(
   return Object.keys(errors).length > 0 ? { errors } : { errors, rule };
 }
 
-/** Whatever the order of fields and the spelling of durations. */
+/** Ignores the order of fields and the spelling of durations. */
 export function isSameRule(...pair: [RuleConfig, RuleConfig]): boolean {
   const [a, b] = pair.map(({ alert, record, expr, for: hold, keep_firing_for: keep, labels, annotations }) =>
     JSON.stringify([
@@ -187,8 +190,8 @@ export function isSameRule(...pair: [RuleConfig, RuleConfig]): boolean {
 }
 
 /**
- * The group with `rule` added, or in place of `original`, which is removed without a `rule`. Throws rather than
- * overwrite or duplicate another's work.
+ * Returns the group with `rule` added, or with `original` replaced by it. Without `rule`, `original` is
+ * removed. Throws rather than overwrite or duplicate another user's rule.
  */
 export function withRule(
   group: GroupConfig,

@@ -15,7 +15,7 @@ export interface Form {
   draft: Draft;
   errors: Partial<Draft>;
   change: (fields: Partial<Draft>) => void;
-  /** The query's text when it was last replaced, and how often it has been. */
+  /** The text that last replaced the query, and the number of replacements so far. */
   given: { value: string; count: number };
   /** Replaces the query. */
   choose: (value: string, fields?: Partial<Draft>) => void;
@@ -108,7 +108,7 @@ function Sentence({ form }: { form: Form }) {
   );
 }
 
-/** What to use in place of an alert's query that is a raw counter. Null while the metric's type loads. */
+/** Suggests a replacement if the alert's query is a raw counter. Null while the metric's type loads. */
 export function useCounter(draft: Draft) {
   const metric = draft.operator ? plainMetric(draft.value) : undefined;
   const metadata = useMetadata(metric ? [metric] : []);

@@ -44,7 +44,7 @@ export function useDrawing({ queries }: Drawing, grid: TimeGrid, { isGrouped = f
         color: seriesColor(at),
       }),
     );
-    // Other warnings are about a query that the user has not written.
+    // Hide PromQL's own warnings, because the user did not write this query.
     const warnings = responses
       .flatMap(({ warnings = [] }) => warnings)
       .filter((text) => !text.startsWith('PromQL'));

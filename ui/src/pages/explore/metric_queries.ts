@@ -17,7 +17,7 @@ export interface Metric {
   /** Without the suffix of a histogram or summary. */
   family: string;
   type: 'plain' | 'classic' | 'summary' | 'native';
-  /** The one that suits it best comes first. */
+  /** The most suitable measure comes first. */
   measures: [Measure, ...Measure[]];
   help: string;
   unit: string;
@@ -62,7 +62,7 @@ export function selectorFor(name: string, matchers: Matcher[]): string {
 }
 
 export interface Drawing {
-  /** By the name of their line. A single query has the empty name. */
+  /** Keyed by the name of the line in the graph. A single query has the empty name. */
   queries: Record<string, string>;
   unit: string;
 }
