@@ -71,7 +71,8 @@ function resolveImport({ path, kind, importer, namespace, resolveDir }) {
   if (externalPackages.has(path) || (isOwn && kind === 'require-call' && requiredPackages.includes(path)))
     return { path, external: true };
   if (kind !== 'dynamic-import') return undefined;
-  // The chunk of a CommonJS module has no named exports. `import()` of a module that exports `then` resolves with what that gives.
+  // The chunk of a CommonJS module has no named exports, so a wrapper exports `then`: `import()` then
+  // resolves with the value that `then` passes on.
   const name = `${relative(root, resolveDir)}/${path}.mjs`;
   return { path: name, namespace: 'lazy', pluginData: { path, resolveDir } };
 }
@@ -95,8 +96,8 @@ function setUp(plugin, inputs) {
 }
 
 /**
- * One of Node's own modules that is loaded when something of it is used first. An import would load it into each thread, and run
- * all of its getters, which bring streams, WebCrypto and more.
+ * Returns a stub that loads a built-in module of Node.js on first use. An import would load it into each
+ * thread and run all of its getters, which pull in streams, WebCrypto and more.
  */
 function lateBuiltin(path) {
   const load = `process.getBuiltinModule(${JSON.stringify(path)})`;

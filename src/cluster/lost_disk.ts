@@ -1,7 +1,8 @@
 /**
- * Tells a node that has lost its disk from one that is new. The table can name either as a shard's only replica before
- * the node has seen it, so each node leaves a mark in the Raft group once it uses a table. The mark also says how
- * far the node's Raft log is, by which it later recognizes an older copy of its disk (`control/log_guard.ts`).
+ * Distinguishes a node that has lost its disk from a new one. The table can name either as a shard's only
+ * replica before the node has seen it, so each node commits a mark to the Raft group once it uses a table.
+ * The mark also records the node's Raft log index, by which it later recognizes an older copy of its disk
+ * (`control/log_guard.ts`).
  */
 import type { ControlCommand } from './control/commands.ts';
 import type { ControlState } from './control/control_state.ts';
@@ -23,7 +24,7 @@ export function markDisk(nodeId: string, mark?: LogMark): ControlCommand {
   return { kind: 'updateEntries', updates: [{ space: 'feature', put }] };
 }
 
-/** The index that this disk's log has reached at least; 0 if unknown. */
+/** The log index in this disk's mark, which its log has reached at least. 0 if unknown. */
 export function markedIndex(state: Pick<ControlState, 'get'>, raftId: string): number {
   const payload = state.get('feature', diskMarkKey(nodeOf(raftId)))?.payload;
   const [marked, index] = new TextDecoder().decode(payload).split(' ');
@@ -38,7 +39,7 @@ export function shardsLostWithCopy({ shards }: ShardTable, nodeId: string): numb
   });
 }
 
-/** For a node with an empty disk. */
+/** For a node with an empty disk: the shards with samples that only its former disk had. */
 export function shardsLostWithDisk(state: Pick<ControlState, 'table' | 'get'>, nodeId: string): number[] {
   if (state.table === undefined || state.get('feature', diskMarkKey(nodeId)) === undefined) return [];
   return state.table.shards.flatMap(({ inSync, holders }, shard) => {

@@ -1,6 +1,7 @@
 /**
- * A cluster that grew from one node has a member without seeds. If that loses its disk, only a call tells it that it must not
- * found a cluster of its own. So it listens for a moment at its start, and the others call unreachable seeds more often than that.
+ * In a cluster that grew from one node, that node has no seeds. If it loses its disk, only a call from
+ * another member can keep it from bootstrapping a new cluster. It therefore listens briefly at its start, and
+ * the others call unreachable seeds at a shorter interval.
  */
 import { type Clock, delay, type Logger, type Timer } from '../lib/base/index.ts';
 import type { ClusterOptions } from './options.ts';
@@ -9,7 +10,10 @@ const callEveryMs = 200;
 /** Counted from when the node listens, so most of it passes while its workers start. */
 const founderListensMs = 4 * callEveryMs;
 
-/** Call once the node listens. The result resolves with whether it has to join the cluster of a caller. */
+/**
+ * Call once the node listens. The returned function resolves with whether the node must join a caller's
+ * cluster.
+ */
 export function listenForCluster(
   { join, expect }: ClusterOptions,
   { groupId }: { readonly groupId: string | undefined },
@@ -27,7 +31,7 @@ export function listenForCluster(
 }
 
 export class SeedCalls {
-  /** As last resolved. */
+  /** The seeds' addresses at the last resolution. */
   addresses: readonly string[] = [];
   readonly #clock: Clock;
   readonly #call: (address: string) => void;

@@ -1,6 +1,7 @@
 /**
- * Tells the other members that this node is replaying its WAL, so that the leader does not replace it. The claim has the
- * state `left`, so nodes of every release send it no work, and it is repeated, so it lapses if the start fails.
+ * Tells the other members that this node is replaying its WAL, so that the leader does not replace it. The
+ * claim has the state `left`, so that nodes of every release send it no work. It must be repeated, and
+ * therefore lapses if the start fails.
  */
 import { type Clock, repeat } from '../lib/base/index.ts';
 import { type Calls, resolveAddresses } from '../lib/rpc/index.ts';
@@ -11,7 +12,10 @@ import { packetToWire } from './wire/gossip_codec.ts';
 const intervalMs = 5_000;
 
 export class StartAnnouncer {
-  /** Set during the start. It is also the response to all gossip, since a node that is a seed may have none itself. */
+  /**
+   * Set during the start. It is also the response to all incoming gossip, because a seed may have no seeds of
+   * its own to announce to.
+   */
   packet: GossipPacket | undefined;
   readonly #clock: Clock;
   readonly #seeds: readonly string[];
@@ -27,7 +31,7 @@ export class StartAnnouncer {
     if (ready === undefined || own.lacksState === true) return void (await ready);
     const meta = { ...own, isStarting: true };
     const announce = async (): Promise<void> => {
-      // Below the first incarnation of the started node, which is the time of its start.
+      // Stay below the node's first real incarnation, which is the time at which it finishes starting.
       const incarnation = this.#clock.nowMs() - 1;
       const updates = [{ meta, state: 'left', incarnation, by: meta.id, ageMs: 0 } as const];
       this.packet = { from: meta.id, fromAddress: meta.advertiseAddress, body: { kind: 'updates' }, updates };

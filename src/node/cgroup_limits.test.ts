@@ -17,7 +17,7 @@ test('on cgroup v2, the lowest limit of the cgroup and its ancestors applies', (
   assert.equal(limitOf('', {}), Infinity);
 });
 
-test("on cgroup v1, a reservation is no limit, and a container's cgroup is found at the root", () => {
+test("on cgroup v1, a reservation does not count as a limit, and a container's cgroup is found at the root", () => {
   const files = {
     'memory/memory.soft_limit_in_bytes': '1000\n',
     'memory/memory.stat': 'cache 5\nhierarchical_memory_limit 4000\nhierarchical_memsw_limit 8000\n',

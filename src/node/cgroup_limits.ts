@@ -1,7 +1,8 @@
 /**
- * The limits of this process' cgroup and its ancestors, such as a systemd slice. `process.constrainedMemory` ignores the
- * ancestors, and on cgroup v1 it takes the soft limit for one, which is only a reservation. `os.availableParallelism` misses
- * the CPU quota on cgroup v1, and on v2 it takes that of the topmost ancestor instead of the lowest.
+ * The limits of this process' cgroup and its ancestors, such as a systemd slice. Node.js gets them wrong:
+ * `process.constrainedMemory` ignores the ancestors, and on cgroup v1 mistakes the soft limit, which is only
+ * a reservation, for a limit. `os.availableParallelism` misses the CPU quota on cgroup v1, and on v2 uses the
+ * quota of the topmost ancestor instead of the lowest quota.
  */
 import { readFileSync } from 'node:fs';
 
@@ -46,7 +47,9 @@ export function cgroupMemoryBytes(read: Read = readIfThere): number {
   return lowest(texts.map(Number));
 }
 
-/** The CPU quota in cores, which may be a fraction. Infinity without a quota; shares and weights are none. */
+/**
+ * The CPU quota in cores, which may be a fraction. Infinity without a quota; shares and weights do not count.
+ */
 export function cgroupCores(read: Read = readIfThere): number {
   const { isV1, directories } = cgroupsOf('cpu', read);
   const quotas = directories.map((directory) => {

@@ -264,7 +264,7 @@ export class TorchringNode {
     this.#cluster?.setConfigHash(config.hash);
   }
 
-  /** Reads the configuration again. Rejects with what is wrong; the old one goes on then. */
+  /** Reloads the configuration. If it is invalid, this rejects and the old one stays in force. */
   reload(): Promise<void> {
     return this.#reloader.reload();
   }

@@ -7,7 +7,7 @@ import { TestNodes } from '../harness/nodes.ts';
 import { write } from '../replication/client.ts';
 import { Ledger } from '../replication/ledger.ts';
 
-test('a first node with an empty disk rejoins, and a second node with an ID is refused', async (context) => {
+test('the first node rejoins with an empty disk, and a node with a duplicate ID is refused', async (context) => {
   const nodes = new TestNodes(context);
   const first = await nodes.start({ name: 'node-1', flags: ['--cluster.shards=6'] });
   await first.waitFor('it has a table', async () => (await first.view()).shards.length === 6);

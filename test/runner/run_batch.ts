@@ -14,7 +14,7 @@ export interface FileResult extends Outcome {
 
 export interface BatchOptions {
   readonly fileDeadlineMs: number;
-  /** Leaves the cores to real nodes when they need them. */
+  /** Lowers the priority, so that tests with real nodes get the cores first. */
   readonly isBackground: boolean;
   readonly onResult: (result: FileResult) => void;
 }

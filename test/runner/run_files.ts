@@ -10,7 +10,7 @@ import { type FileResult, runBatch } from './run_batch.ts';
 import { batchesOf, isTier, startsProcesses, testFiles } from './tiers.ts';
 
 const slowestShown = 15;
-/** `--no-skips` tolerates what no installation can provide: a privilege, or IPv6. */
+/** `--no-skips` tolerates skips that installing software cannot fix: a missing privilege, or no IPv6. */
 const isUnavoidable = ({ test, reason }: FileResult['skips'][number]): boolean =>
   /\b(mount|mounted|cgroup|namespaces?|root)\b/.test(reason) || test.includes('IPv6');
 

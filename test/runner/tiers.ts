@@ -69,7 +69,7 @@ const core = [
   ...Object.values(parts),
 ];
 
-/** These start no cluster that a stall would disturb, so they run side by side. */
+/** These start no cluster that a stall would disturb, so they run in parallel. */
 const computing = [
   'src/**',
   'ui/**',

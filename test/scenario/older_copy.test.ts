@@ -16,7 +16,7 @@ before(async () => {
 
 after(() => cluster.close());
 
-/** Undefined while the node is not ready, or says that the result lacks something. */
+/** Undefined while the node is not ready, or the result has a warning. */
 async function counted({ url }: ProcessNode): Promise<number | undefined> {
   const response = await query(url, 'sum(count_over_time(ledger[1h]))');
   if (response.status !== 'success' || response.warnings !== undefined) return undefined;

@@ -1,4 +1,7 @@
-/** A node that is back within seconds gets what it missed, and no shard as a whole; then it has everything that it is to have. */
+/**
+ * A node that returns within seconds receives only the samples that it missed, and no whole shard. It then
+ * has all its samples.
+ */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { until } from '../../src/lib/base/testing/until.ts';
@@ -16,7 +19,7 @@ before(async () => {
 
 after(() => cluster.close());
 
-/** The sum of a field over all that the nodes have sent to others that lacked something. */
+/** Sums a field over the nodes' log lines about completed catch-ups. */
 function sent(nodes: readonly ProcessNode[], field: string): number {
   const lines = nodes.flatMap((node) => node.logLines()).filter((line) => line.includes(sentText));
   return lines.reduce((sum, line) => sum + Number(new RegExp(` ${field}=(\\d+)`).exec(line)?.[1]), 0);

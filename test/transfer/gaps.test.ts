@@ -1,4 +1,4 @@
-/** An operator's way through a lost disk, with the real commands. */
+/** Handles a lost disk as an operator would, with the real commands. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { rmSync, writeFileSync } from 'node:fs';
@@ -12,7 +12,7 @@ import { connect, hourMs, json, someSeries, writeAll } from './samples.ts';
 
 const program = fileURLToPath(new URL('../../bin/torchring', import.meta.url));
 
-test('a lost disk is listed, shrinks with a restore, and warns until it is accepted', async (context) => {
+test('a lost disk is listed as a gap, which shrinks with a restore and warns until it is accepted', async (context) => {
   const config = join(testDirectory(context), 'prometheus.yml');
   writeFileSync(config, '{}');
   const flags = [

@@ -14,7 +14,7 @@ import {
 } from './fixture.ts';
 
 for (const archive of archivesSince('0.4.0')) {
-  test(`the directory in ${archive} that was held at the release before opens whole, and is upgraded`, async (context) => {
+  test(`the directory in ${archive} that was held at the previous version opens completely, and is upgraded`, async (context) => {
     const nodes = unpack(context, archive);
     const node = await nodes.start({ name: fixtureHeldNode, flags: fixtureFlags });
     await node.ready();

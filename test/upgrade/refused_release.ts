@@ -1,4 +1,7 @@
-/** This checkout beside the release before the last, whose nodes it refuses and whose commands it serves. */
+/**
+ * Runs this checkout with the release before the last. It must refuse that release's nodes, and still serve
+ * its commands.
+ */
 import { test } from 'node:test';
 import { currentProgram } from '../harness/node.ts';
 import { testOlderCommands } from './older_commands.ts';

@@ -81,7 +81,7 @@ for (const archive of archivesSince('0.1.0')) {
   test(`the released cluster in ${archive} keeps its history, placement, policy and logins, and finishes a deletion`, async (context) => {
     const nodes = unpack(context, archive);
     const nowMs = writtenAtMs + 3_600_000;
-    // One of two nodes is no majority, so only the stored policy and placement rules can be in force.
+    // One of two nodes is not a majority, so only the stored policy and placement rules can be in force.
     const [first, second] = await startFixtureCluster(nodes, {
       nowMs,
       configured: ['first'],

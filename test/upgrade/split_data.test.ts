@@ -41,7 +41,8 @@ for (const archive of archivesSince('0.4.0')) {
     const [left, right] = members;
     await left.replicated(2);
     assert.equal((await left.view()).shards.length, 4);
-    // The old series cannot be continued: the rule's results have moved their shards on by months.
+    // Write new series. The old ones cannot be continued, because the rule's results have advanced their
+    // shards by months.
     const ledger = new Ledger();
     const { batch, acknowledge } = ledger.next('sender', nowMs);
     assert.equal(await write(left.url, batch), 204);

@@ -103,7 +103,7 @@ export interface AlertServiceDeps {
   readonly metrics: AlertmanagerMetrics;
   /** Where receivers find the alert pages. */
   readonly externalUrl: string;
-  /** Has every rule group of this node send its alerts again. */
+  /** Makes every rule group of this node resend its alerts. */
   readonly resendAlerts: () => void;
 }
 
@@ -183,7 +183,10 @@ export class AlertService {
     this.#handoff.send();
   }
 
-  /** Looks for the leader's dispatcher until it is found. No post would miss it if all alerts come from nodes without the file. */
+  /**
+   * Polls the leader until its dispatcher is found. A failed post would not reveal a missing dispatcher if
+   * all alerts come from nodes without alertmanager.yml.
+   */
   async #checkLeader(): Promise<void> {
     const { cluster, clock } = this.#deps;
     const check = ++this.#leaderChecks;
@@ -294,7 +297,7 @@ export class AlertService {
       send: (request, signal, retries) =>
         this.#deps.notify?.(request, signal) ?? this.#deliver(request, signal, retries),
       holdIntents: (keys) => this.#holdIntents(keys),
-      // The next leader may run without --shadow, and must not take these outcomes for deliveries.
+      // The next leader may run without --shadow, and must not mistake these outcomes for deliveries.
       handOff: (outcomes, alerts) => this.#handoff.add(this.#deps.isShadow === true ? [] : outcomes, alerts),
     });
     this.#term = term;
@@ -379,7 +382,10 @@ export class AlertService {
     throw new CodedError('no_alertmanager_config', 'this node has no --alertmanager.config.file');
   }
 
-  /** Posts alerts to the leader. Rejects when nobody took them, or with `bad_alerts` when some are malformed. */
+  /**
+   * Posts alerts to the leader. Rejects if no dispatcher accepted them, or with `bad_alerts` if some are
+   * malformed.
+   */
   async post(alerts: unknown, fence?: ShardFence, consumer?: string): Promise<void> {
     const isConfigured = this.#dispatching !== undefined;
     if (!isConfigured && (this.notifier === undefined || this.notifier === this.#deps.cluster.nodeId)) return;
@@ -404,7 +410,10 @@ export class AlertService {
     return this.notifier !== this.#deps.cluster.nodeId;
   }
 
-  /** `leader` led when the request began. If it has had no dispatcher since, it lacks alertmanager.yml. */
+  /**
+   * `leader` was the leader when the request began. If it still is and has no dispatcher, it lacks
+   * alertmanager.yml.
+   */
   #failureAt(leader: string | undefined, error: unknown): unknown {
     const lacksDispatcher = error instanceof CodedError && error.code === runtimeErrorCodes.notFound;
     const isSilent = lacksDispatcher && leader !== undefined && leader === this.notifier;
@@ -460,7 +469,7 @@ export class AlertService {
     }
   }
 
-  /** Those of this node's dispatcher. */
+  /** The alert counts of this node's dispatcher. */
   async counts(): Promise<AlertCounts> {
     const counting = this.#actor?.ask<AlertCounts>(
       (replyTo) => ({ type: 'count', replyTo }),

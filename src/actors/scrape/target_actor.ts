@@ -41,7 +41,10 @@ export interface TargetDeps {
   /** First called for the first scrape. */
   readonly loop: () => ScrapeLoop;
   readonly offsetMs: number;
-  /** When this node took the target. A busy worker starts the actor later, and no scrape may fall in between. */
+  /**
+   * When this node took over the target. A busy worker starts the actor later, and must not skip a scrape
+   * that was due in between.
+   */
   readonly sinceMs?: number;
   readonly status: TargetStatus;
   /** Non-empty: every scrape fails for this reason without being tried. */
@@ -54,10 +57,10 @@ export interface TargetDeps {
   readonly onStored: (timestampMs: number) => void;
 }
 
-/** What outlives a restart after a failure. */
+/** The state that survives a restart of the actor. */
 interface TargetLife {
   hasMoved: boolean;
-  /** Until the first start. */
+  /** Cleared at the first start. */
   sinceMs: number | undefined;
 }
 
@@ -122,7 +125,10 @@ class TargetBehavior implements Behavior<TargetMessage> {
     }
   }
 
-  /** The slot after `lastMs`, also where the timer of that one came a little early by the wall clock. */
+  /**
+   * Schedules the scrape after `lastMs`, even if the timer for `lastMs` fired slightly early by the wall
+   * clock.
+   */
   #schedule(context: ActorContext<TargetMessage>, lastMs: number, sinceMs = Infinity): void {
     const { intervalMs } = this.#deps;
     const nowMs = context.clock.nowMs();
@@ -201,7 +207,7 @@ class TargetBehavior implements Behavior<TargetMessage> {
     );
   }
 
-  /** One line per kind and scrape, as Prometheus has it. */
+  /** Logs one line per kind of refusal and scrape, as Prometheus does. */
   #noteRefused(result: ScrapeResult, outcome: IngestOutcome, context: ActorContext<TargetMessage>): void {
     const { loop, status } = this.#deps;
     this.#limitError =

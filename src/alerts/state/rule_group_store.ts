@@ -20,15 +20,23 @@ const ownerLimits = { entries: 1_000, bytes: 2 * 1024 * 1024 };
 export interface StoredGroup {
   readonly namespace: string;
   readonly group: GroupDefinition;
-  /** With their selectors when the group was saved, which apply if the owner leaves the access file. */
+  /**
+   * The owners, with their selectors at the time of saving. Those apply if an owner is removed from the
+   * access file.
+   */
   readonly owners?: readonly RuleOwner[] | undefined;
   /** The last editor of a group with `source_tenants`, whose present rights decide which of them it reads. */
   readonly savedBy?: readonly AccessEntry[] | undefined;
-  /** That of the policy when the group was saved, which applies if the policy loses its tenants section. */
+  /**
+   * The policy's tenant label when the group was saved. It applies if the policy loses its tenants section.
+   */
   readonly tenantLabel?: string | undefined;
 }
 
-/** Whose limits the group counts against. A restricted editor has one share, whichever tenants they name. */
+/**
+ * The consumer whose limits the group counts against. A restricted editor has one share, whichever tenants
+ * they name.
+ */
 export const consumerOfGroup = ({ owners, group }: StoredGroup): string | undefined =>
   owners?.map(({ name }) => name).join(', ') ?? group.tenant;
 
@@ -82,7 +90,7 @@ export class RuleGroupStore {
     return entry && groupOf(entry);
   }
 
-  /** Of the stored group with the same tenant, namespace and name. Empty if there is none. */
+  /** The version of the stored group with the same tenant, namespace and name. Empty if there is none. */
   versionOf(stored: StoredGroup): string {
     return entryVersion(this.#cluster.keyed(space).get(keyOf(stored)));
   }

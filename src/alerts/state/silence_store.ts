@@ -130,7 +130,7 @@ export class SilenceStore {
     return 'added';
   }
 
-  /** One that has expired already stays as it is. Rejects with SilenceNotFoundError, ProposalError. */
+  /** Does nothing if the silence has already expired. Rejects with SilenceNotFoundError, ProposalError. */
   async expire(id: string): Promise<void> {
     const known = this.get(id);
     if (known !== undefined && silenceState(known, this.#clock.nowMs()) === 'expired') return;

@@ -128,7 +128,10 @@ export type ControlCommand =
   | { readonly kind: 'resign'; readonly nodeId: string }
   /** No effect unless the node is a member. */
   | { readonly kind: 'reportPlacement'; readonly report: PlacementReport }
-  /** Removes what expired before this time; the leader proposes it, so that all drop the same. */
+  /**
+   * Removes the entries that expired before this time. The leader proposes it, so that all nodes drop the
+   * same entries.
+   */
   | { readonly kind: 'expire'; readonly nowMs: number }
   /** Raises the cluster version; never lowers it. Proposed only when every member understands that version. */
   | { readonly kind: 'raiseVersion'; readonly version: number };
@@ -344,7 +347,7 @@ const writeNumber = (writer: ByteWriter, number: number): void => writer.varint(
 /** A number per shard. */
 const readNumbers = (reader: ByteReader): number[] => readList(reader, (from) => from.varint(), shardsMax);
 
-/** The nodes once, then shards by number of node. */
+/** Writes the node IDs once, and then the shards, which refer to nodes by index. */
 export function writeTable(writer: ByteWriter, table: ShardTable): void {
   const numbers = new Map<string, number>();
   const add = (node: string): void => {
@@ -414,8 +417,8 @@ export function writeKeyed(writer: ByteWriter, { key, payload, expiresAtMs }: Ke
   writer.varint(expiresAtMs);
 }
 
-/** What writeKeyed wrote; throws as ByteReader does when it is cut short. */
+/** The inverse of `writeKeyed`. Throws as ByteReader does if the input is truncated. */
 export function readKeyed(reader: ByteReader): KeyedEntry {
-  // A copy: the bytes belong to a network or log buffer that would otherwise be kept whole.
+  // Copy the payload, so that it does not keep the whole network or log buffer alive.
   return { key: reader.text(), payload: new Uint8Array(reader.block()), expiresAtMs: reader.varint() };
 }

@@ -10,7 +10,7 @@ const prefix = 'gap/';
 
 const decoded = new WeakMap<KeyedEntry, KnownGap>();
 
-/** Of the entries of the `feature` space, oldest first. */
+/** The gaps among the entries of the `feature` space, oldest first. */
 export function gapsIn(entries: Iterable<KeyedEntry>): KnownGap[] {
   const gaps: KnownGap[] = [];
   for (const entry of entries) {

@@ -63,7 +63,7 @@ export interface GroupPeer {
   readonly raftId: string;
   readonly groupId: string;
   readonly expect: number;
-  /** Empty when its operator named none. */
+  /** Empty if no zone is configured. */
   readonly zone: string;
   readonly role: NodeRole;
   readonly protocolMax: number;
@@ -72,17 +72,17 @@ export interface GroupPeer {
   readonly isStopping?: boolean;
   readonly lacksState?: boolean;
   readonly storedShards?: number;
-  /** Two members at one address: the older is gone, and gossip has not noticed yet. */
+  /** If two members have one address, the older is gone and gossip has not noticed yet. */
   readonly advertiseAddress: string;
   readonly startedAtMs: number;
 }
 
 export type GroupEvent =
-  /** Whole milliseconds of a clock that never falls. */
+  /** Whole milliseconds of a monotonic clock. */
   | { readonly kind: 'tick'; readonly nowMs: number }
   /** The first snapshot of a new generation. */
   | { readonly kind: 'recover'; readonly snapshot: Snapshot }
-  /** `starting` has the members that are replaying their WAL, and until when to believe it, by the clock of the ticks. */
+  /** `starting` maps each member that is replaying its WAL to the tick time at which that claim lapses. */
   | {
       readonly kind: 'peers';
       readonly peers: readonly GroupPeer[];
@@ -108,7 +108,7 @@ export interface LogPosition {
 /** The log is kept in memory, so it is also compacted once the commands since the snapshot are this large. */
 const logBytesMax = 16 * 1024 * 1024;
 const votersEveryTicks = 10;
-/** A node that is about to stop has stopped by then, or changed its mind. */
+/** A resignation lapses after this many ticks. By then the node has stopped, or is not going to. */
 const resignTicks = 50;
 /** Two gossip reconnect rounds, in which a third node finds a restarted pair that does not know of it. */
 const thirdNodeWaitTicks = 130;
@@ -119,7 +119,10 @@ function raftIdOf(nodeId: string, bootstrap: BootstrapRecord | undefined): strin
   return bootstrap.group?.voters.includes(nodeId) ? nodeId : undefined;
 }
 
-/** What a node needs of its log before it has a leader. An uncommitted version was understood by every member too. */
+/**
+ * The facts that a node needs from its log before it has a leader. An uncommitted version counts too, because
+ * it is proposed only when every member understands it.
+ */
 function summaryOf(
   { snapshot, entries }: StoredRaft,
   decode: typeof decodeCommand,
@@ -200,7 +203,7 @@ export class GroupNode {
     if (this.#bootstrap.group !== undefined) this.#startRaft(this.#bootstrap.group);
   }
 
-  /** This node has no seeds, but must not found a group. */
+  /** Keeps this node from bootstrapping a group, although it has no seeds. */
   awaitExistingGroup(): void {
     this.#bootstrap.isCalled = true;
   }
@@ -245,7 +248,7 @@ export class GroupNode {
   get applied(): LogPosition {
     return this.#applied;
   }
-  /** For checkers: the consensus itself. */
+  /** Exposed for the simulator's checkers. */
   get raft(): RaftCore | undefined {
     return this.#raft;
   }
@@ -282,7 +285,9 @@ export class GroupNode {
     return to !== undefined && this.#raft?.transfer(to) === true;
   }
 
-  /** Whether the state is no older than this node's start: a restarted node first sees what it had been told before. */
+  /**
+   * Whether the state is at least as new as this node's start. A restarted node first replays older entries.
+   */
   get isCurrent(): boolean {
     const index = this.#raft?.caughtUpIndex;
     return index !== undefined && this.#applied.index >= index;
@@ -367,7 +372,7 @@ export class GroupNode {
     return effects;
   }
 
-  /** Carries out a `restore` or `apply` effect; what it changed in the state. */
+  /** Carries out a `restore` or `apply` effect, and returns the parts of the state that changed. */
   apply(effect: Extract<GroupEffect, { kind: 'restore' | 'apply' }>): ReadonlySet<ControlChange> {
     const changes = new Set<ControlChange>();
     if (effect.kind === 'restore') {
@@ -475,7 +480,7 @@ export class GroupNode {
     this.#tellKeeper(alive);
   }
 
-  /** A silent member gives up its ownerships and keeps its replicas, as one does that is stopping. */
+  /** A silent member is treated like a stopping one: it gives up its ownerships and keeps its replicas. */
   #tellKeeper(alive: readonly GroupPeer[]): void {
     this.#keeper.setAlive(
       alive.map((peer) => (this.#silent.has(peer.id) ? { ...peer, isStopping: true } : peer)),
@@ -511,7 +516,8 @@ export class GroupNode {
   }
 
   #keepVoters(raft: RaftCore): void {
-    // Every voter is a member in the log of all earlier voters: see `#findHeir`.
+    // Only committed members become voters, so that every earlier voter's log lists them. `#findHeir` relies
+    // on that.
     const members = new Set(this.state.members.map(({ id }) => id));
     const alive = this.#aliveInGroup().filter(
       ({ id, raftId }) => members.has(id) || raft.voters.includes(raftId),
@@ -547,7 +553,7 @@ export class GroupNode {
     }
   }
 
-  /** By id. This node may not have told gossip yet that it belongs to the group. */
+  /** Sorted by ID. Includes this node, which may not have announced its group in gossip yet. */
   #aliveInGroup(): readonly GroupPeer[] {
     const newest = new Map<string, number>();
     for (const { advertiseAddress: address, startedAtMs } of this.#peers) {

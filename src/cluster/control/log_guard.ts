@@ -35,7 +35,10 @@ export class LogGuard {
     this.#stuckTicks = isStuck ? this.#stuckTicks + 1 : 0;
   }
 
-  /** Call when the state is current. Only the first call counts, since later marks are this process' own. */
+  /**
+   * Call when the state is current. Only the first call counts, because later marks were written by this
+   * process.
+   */
   caughtUp(state: ControlState): void {
     if (this.#hasCaughtUp) return;
     this.#hasCaughtUp = true;
@@ -48,11 +51,15 @@ export class LogGuard {
     const isAhead = (body.markedIndex ?? 0) > this.#indexAtStart;
     this.#hasGoneBack ||= isAhead;
     if (!this.#hasGoneBack) return true;
-    // Of two voters, the other has every committed entry. If most voters went back, a newer log is the best there is.
+    // With two voters, the other one has every committed entry. If most voters started from older copies, a
+    // newer log is the best available.
     return isAhead && (voters <= 2 || this.#stuckTicks >= electionTicks);
   }
 
-  /** The message as it is to be sent, if at all. `logged` is the state by this node's whole log. */
+  /**
+   * Returns the message to send, or undefined to drop it. `logged` is the state that results from this node's
+   * whole log.
+   */
   outgoing(message: RaftMessage, logged: () => ControlState): RaftMessage | undefined {
     if (message.body.kind !== 'voteRequest') return message;
     if (this.abstains) return undefined;

@@ -1,4 +1,4 @@
-/** The gaps that open when the cluster gives up the data of some members. Pure. */
+/** Computes the gaps that arise when the cluster gives up the data of some members. Pure. */
 import { type KnownGap, withGap } from '../../lib/model/index.ts';
 import type { Member } from '../gossip/types.ts';
 import type { ShardTable } from '../ring/shard_table.ts';
@@ -24,7 +24,7 @@ export function withLostShards(
   { gone, emptied = [], unlisted = [], nowMs }: GivenUp,
 ): readonly KnownGap[] {
   const isLost = (id: string): boolean => gone.includes(id) || emptied.includes(id);
-  // The mark of an emptied member is about its new disk.
+  // For an emptied member, `unlisted` refers to its new disk, which is not lost.
   const marked = unlisted.filter((id) => gone.includes(id));
   const losses = shards.flatMap(({ inSync, holders }, shard) =>
     [inSync, ...[...new Set([...holders, ...marked])].map((id) => [id])]
@@ -42,7 +42,10 @@ export function withLostShards(
   }, gaps);
 }
 
-/** What to commit before a node is forgotten, after which nothing shows what it had. `seen` is its state in gossip. */
+/**
+ * The gaps to commit before a node is forgotten; afterwards nothing shows which shards it had. `seen` is its
+ * state in gossip.
+ */
 export function gapsOfForgetting(
   state: ControlState,
   nodeId: string,

@@ -1,6 +1,7 @@
 /**
- * Remembers which lost replica each new one stands in for, so that the copy can be cancelled if the lost one returns
- * first. Every node derives this from the tables that it applies. It is in no snapshot: without it a copy just completes.
+ * Remembers which lost replica each new one replaces, so that the transfer can be cancelled if the lost one
+ * returns first. Every node derives this from the tables that it applies. Snapshots omit it, because without
+ * it a transfer merely runs to its end.
  */
 import type { ShardTable } from '../ring/shard_table.ts';
 
@@ -31,7 +32,7 @@ export class Replacements {
     });
   }
 
-  /** The node has lost its disk, so it has no more than its successors. */
+  /** Call when the node has lost its disk: it then has no more data than its successors. */
   forget(nodeId: string): void {
     this.#pending = this.#pending.filter(({ former }) => former !== nodeId);
   }

@@ -1,6 +1,7 @@
 /**
- * Each node commits its values of the settings that belong to the cluster. Of one that can destroy data, redundancy or pages
- * the largest applies, so it falls only when all nodes agree, whichever of them leads.
+ * Each node commits its values of the cluster-wide settings. For a setting that can destroy data, replicas or
+ * notifications, the largest value applies. It is therefore lowered only when all nodes agree, whichever of
+ * them leads.
  */
 import type { ControlCommand, KeyedEntry } from './commands.ts';
 import type { ControlMember } from './members.ts';

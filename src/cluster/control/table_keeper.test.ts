@@ -9,7 +9,7 @@ const voters = ['a', 'b', 'c'];
 const facts = (...ids: string[]): MemberFacts[] => ids.map(factsOfId);
 const replaceTicks = 100;
 
-/** A keeper over a state that takes what it proposes. */
+/** A TableKeeper whose proposals are applied at once. */
 class World {
   readonly keeper: TableKeeper;
   table: ShardTable | undefined;
@@ -45,7 +45,7 @@ class World {
   }
 }
 
-test('the first table comes at once when all voters are there', () => {
+test('the first table is proposed at once when all voters are up', () => {
   const world = new World();
   world.keeper.setAlive(facts(...voters));
   assert.equal(world.next(), 1);
@@ -63,13 +63,13 @@ test('the first table has the shards of a member with stores, whichever node lea
   }
 });
 
-test('the first table waits for a voter that is not there, but not for ever', () => {
+test('the first table waits a limited time for a missing voter', () => {
   const world = new World();
   world.keeper.setAlive(facts('a', 'b'));
   assert.equal(world.next(), 50);
 });
 
-test('later tables wait until the members have been still for a moment', () => {
+test('later tables wait until the membership has been stable for a moment', () => {
   const world = new World();
   world.keeper.setAlive(facts(...voters));
   world.next();
@@ -169,7 +169,7 @@ test('a witness gets no shards, nor does a forgotten member that is back', () =>
   assert.equal(world.hosts, 'a');
 });
 
-test('a draining member gives its shards away, unless nobody else is there', () => {
+test('a draining member gives its shards away, unless no other node is up', () => {
   const world = new World();
   world.keeper.setAlive(facts('a', 'b', 'c'));
   world.next();

@@ -9,7 +9,10 @@ import { computeTable, type RingMember, type Standing } from './table.ts';
 const shards = 128;
 const names = (count: number): string[] => Array.from({ length: count }, (_, i) => `node-${i + 1}`);
 
-/** Members that are present, in so many zones in turn (0: none named), but for those of another standing. */
+/**
+ * `count` members, spread over `zones` zones in turn (0: no zones). All are present, unless `standings` says
+ * otherwise.
+ */
 function ring(
   count: number,
   { zones = 0, ...standings }: { zones?: number; [id: string]: unknown } = {},
@@ -67,7 +70,7 @@ function assertBalanced(table: ShardTable, members: readonly RingMember[], copie
   }
 }
 
-/** Replicas that `after` has and `before` has not. */
+/** The replicas that are in `after` but not in `before`. */
 const gained = (before: ShardTable, after: ShardTable): string[] =>
   after.shards.flatMap(({ replicas }, i) =>
     replicas.filter((id) => before.shards[i]?.replicas.includes(id) !== true),
@@ -86,12 +89,12 @@ test('a preference order does not depend on the order of the members, and a join
 });
 
 for (const copies of [1, 2, 3]) {
-  test(`${copies} replicas: 3 to 50 nodes have at most ceil(1.1 × the mean), owned and in all`, () => {
+  test(`${copies} replicas: of 3 to 50 nodes, none has more than ceil(1.1 × the mean) replicas or owned shards`, () => {
     for (let count = 3; count <= 50; count++)
       assertBalanced(bootstrapped(ring(count), copies), ring(count), copies);
   });
 
-  test(`${copies} replicas: one node joining moves at most 1.3 × the ideal share, and at least most of it`, () => {
+  test(`${copies} replicas: a joining node moves between the ideal share, rounded down, and 1.3 × that share`, () => {
     for (let count = 2; count <= 50; count++) {
       const before = bootstrapped(ring(count - 1), copies);
       const after = computeTable(before, ring(count), copies);
@@ -107,7 +110,7 @@ for (const copies of [1, 2, 3]) {
   });
 }
 
-test('nobody has more than ceil(1.1 × the mean) for 1 to 50 nodes, whoever was there before', () => {
+test('no node exceeds ceil(1.1 × the mean) with 1 to 50 nodes, whatever the earlier membership', () => {
   const sets = fc.uniqueArray(fc.integer({ min: 1, max: 50 }), { minLength: 1, maxLength: 50 });
   const replicaCountOf = fc.integer({ min: 1, max: 3 });
   fc.assert(
@@ -141,7 +144,7 @@ test('no zone has two replicas of a shard where there are enough zones, also whe
   }
 });
 
-test('zones of equal size keep the bound; a small one has a replica of everything and no more', () => {
+test('zones of equal size keep the balance; a small zone has exactly one replica of each shard', () => {
   for (const count of [6, 9, 30]) assertBalanced(bootstrapped(ring(count, { zones: 3 }), 3), ring(count), 3);
   const uneven = ring(5).map((member, i) => ({ ...member, zone: i === 0 ? 'small' : 'large' }));
   const counts = loads(bootstrapped(uneven, 2).shards.map(({ replicas }) => replicas));
@@ -149,7 +152,7 @@ test('zones of equal size keep the bound; a small one has a replica of everythin
   for (const id of names(5).slice(1)) assert.ok((counts.get(id) ?? 0) <= loadMax(shards, 4));
 });
 
-/** As few members as can be found, beginning with `first`, that have every shard between them. */
+/** A small set of members, beginning with `first`, that together have every shard. */
 function readersFrom(first: string, { shards }: ShardTable): readonly string[] {
   const readers = [first];
   for (;;) {
@@ -160,7 +163,7 @@ function readersFrom(first: string, { shards }: ShardTable): readonly string[] {
   }
 }
 
-test('with n replicas, hardly more than an nth of the members have every shard between them', () => {
+test('with n replicas, about an nth of the members together have every shard', () => {
   for (const copies of [2, 3]) {
     const histories = [[6], [12], [3, 6], [1, 6], [6, 12], [12, 6], [6, 5, 6], [3, 4, 5, 6, 7, 8]];
     for (const history of histories) {
@@ -232,7 +235,7 @@ test("with several replicas a dead node's shards fail over at once to one in syn
   }
 });
 
-test('a rolling restart moves no replica, and in the end everybody owns its share again', () => {
+test('a rolling restart moves no replica, and every node ends up with its share of ownerships', () => {
   const before = bootstrapped(ring(7), 2);
   let table = before;
   for (const id of names(7)) {
@@ -243,7 +246,7 @@ test('a rolling restart moves no replica, and in the end everybody owns its shar
   assertBalanced(table, ring(7), 2);
 });
 
-test('a node that is lost is replaced, only where it had replicas', () => {
+test('a lost node is replaced only in the shards that it replicated', () => {
   const before = bootstrapped(ring(6), 2);
   const without = ring(6, { 'node-1': 'lost' });
   const after = computeTable(before, without, 2);
@@ -316,7 +319,7 @@ test('a temporary owner becomes a replica only in the place of a lost one', () =
   ]);
 });
 
-test('with several replicas a leaving node stays in sync until others have caught up, then it has nothing', () => {
+test('with several replicas, a leaving node stays in sync until its successors have caught up, and is then removed', () => {
   for (const copies of [2, 3]) {
     const before = bootstrapped(ring(5), copies);
     const leaving = ring(5, { 'node-1': 'leaving' });
@@ -331,7 +334,7 @@ test('with several replicas a leaving node stays in sync until others have caugh
   }
 });
 
-test('the last in sync goes on owning while it leaves', () => {
+test('the last in-sync replica stays the owner while it is leaving', () => {
   const entry = {
     owner: 'node-1',
     epoch: 3,
@@ -356,7 +359,7 @@ test('the last in sync goes on owning while it leaves', () => {
   });
 });
 
-test('with one replica a leaving node gives everything away at once, and holds its data until it is handed over', () => {
+test('with one replica, a leaving node gives up its shards at once, and has a pending handoff for each', () => {
   const before = bootstrapped(ring(4), 1);
   const after = computeTable(before, ring(4, { 'node-1': 'leaving' }), 1);
   for (const [shard, { replicas, inSync, holders }] of after.shards.entries()) {
@@ -365,7 +368,7 @@ test('with one replica a leaving node gives everything away at once, and holds i
   }
 });
 
-test('nobody waits for the data of a node that is no member any more', () => {
+test('the pending handoffs of a node that is no longer a member are dropped', () => {
   const before = bootstrapped(ring(2), 1);
   const dead = computeTable(before, ring(2, { 'node-1': 'lost' }), 1);
   assert.ok(dead.shards.some(({ holders }) => holders.includes('node-1')));
@@ -394,7 +397,7 @@ test('after any changes, the table lists the nodes with the acknowledged writes,
     fc.property(histories, settings, (history, { shards, copies, zones }) => {
       let table = emptyTable(shards);
       for (const { members: drawn, caughtUp: bits } of history) {
-        // The first is always there.
+        // The first member is always present.
         const members = ring(12, { zones }).map((member, i) => ({
           ...member,
           standing: i === 0 ? 'present' : (drawn[i] ?? 'lost'),
@@ -456,7 +459,7 @@ function assertSound(
   }
 }
 
-test('a stopping member stays in sync and owns only what no other in-sync replica can', () => {
+test('a stopping member stays in sync and owns only the shards that no other in-sync replica can take', () => {
   const stopping = (...ids: string[]): RingMember[] =>
     ring(4).map((member) => ({ ...member, isStopping: ids.includes(member.id) }));
   const before = bootstrapped(ring(4), 2);

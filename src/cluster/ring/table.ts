@@ -12,7 +12,7 @@ export type Standing = 'present' | 'leaving' | 'expected' | 'lost';
 
 export interface RingMember {
   readonly id: string;
-  /** Empty where it is not named: then the member is a zone of its own. */
+  /** Empty if no zone is configured. The member then counts as its own zone. */
   readonly zone: string;
   readonly standing: Standing;
   /** It keeps its replicas, and owns only the shards that no other in-sync replica can. */
@@ -52,7 +52,7 @@ export function computeTable(
   return isSame ? previous : { version: previous.version + 1, shards: entries };
 }
 
-/** Whether the owner is one replica too many, and lacks data that another replica has. */
+/** Whether the owner is an extra replica that lacks data which another replica has. */
 export function hasTemporaryOwner({ replicas, holders }: ShardEntry, copies: number): boolean {
   return replicas.length > copies && replicas.some((id) => holders.includes(id));
 }
@@ -68,7 +68,7 @@ class Ring {
     this.#standings = new Map(sorted.map(({ id, standing }) => [id, standing]));
     this.#stopping = new Set(sorted.filter(({ isStopping }) => isStopping).map(({ id }) => id));
     this.present = [...this.#standings.keys()].filter((id) => this.is(id, 'present'));
-    // No id has a slash.
+    // The slash keeps zone names distinct from node IDs, which have none.
     this.zoneOf = new Map(sorted.map(({ id, zone }) => [id, zone === '' ? id : `/${zone}`]));
   }
 
@@ -134,7 +134,7 @@ class ShardChange implements ShardNeed {
     return replicas.some((other) => other !== member && this.#presentSurvivors().includes(other));
   }
 
-  /** Whether a complete replica keeps the shard, so that no data is on former replicas alone. */
+  /** Whether an in-sync replica remains, so that no data is left only on former replicas. */
   #goesOn(replicas: readonly string[]): boolean {
     const heirs = this.#survivors;
     const movesAtOnce = this.#copies === 1 || this.#isTemporary;

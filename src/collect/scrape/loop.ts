@@ -417,7 +417,7 @@ export class ScrapeLoop {
   }
 }
 
-/** The last headers that were made for each job. Its targets mostly have the same timeout, and share them. */
+/** The latest headers of each job. Most targets of a job have the same timeout, and so can share them. */
 const jobHeaders = new WeakMap<ScrapeConfig, Readonly<Record<string, string>>>();
 const timeoutHeader = 'x-prometheus-scrape-timeout-seconds';
 

@@ -1,8 +1,8 @@
 /**
- * Writes the staleness markers that no running writer knows about. A target or rule marks the series that vanish
- * between two of its own runs, and writes nothing when it stops. Each writer is listed in the shard that places it, and
- * that shard's owner marks what the writer has left behind: after its successor's first run, or once it is clear that
- * there is none. See docs/design/ingestion.md.
+ * Writes the staleness markers that no running writer knows about. A target or rule marks the series that
+ * vanish between two of its own runs, and writes nothing when it stops. Each writer is listed in the shard
+ * that places it. That shard's owner marks the series that the writer has left behind, either after the
+ * successor's first run or once it is clear that there is no successor. See docs/design/ingestion.md.
  */
 import { setMaxListeners } from 'node:events';
 import { delay, errorText } from '../../lib/base/index.ts';
@@ -44,7 +44,7 @@ export interface WriterLease {
    * by a search for leftovers, returns a promise of the first attempt, which never rejects.
    */
   wrote(timestampMs: number): Promise<unknown> | undefined;
-  /** `describe` returns something new. */
+  /** Call when `describe` returns something new. */
   changed(): void;
   close(): void;
 }
@@ -156,7 +156,7 @@ export class Staleness {
     );
   }
 
-  /** Samples that another node wrote to these shards have arrived, as after a network partition. */
+  /** Call when samples that another node wrote to these shards have arrived, as after a network partition. */
   received(shards: ReadonlySet<number>): void {
     this.review();
     for (const running of this.#running.values()) {
@@ -164,7 +164,7 @@ export class Staleness {
     }
   }
 
-  /** This node has begun to store the pushed groups. Never rejects. */
+  /** Call when this node has begun to store the pushed groups. Never rejects. */
   markPushed(takeover: PushTakeover): Promise<void> {
     const { signal } = this.#stop;
     const heartbeat = Labels.fromRecord({ [metricNameLabel]: pushHeartbeatName });

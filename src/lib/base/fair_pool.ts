@@ -1,6 +1,6 @@
 /**
- * Counts who holds how much of a bounded resource, so that the largest consumer is refused or evicted first. A consumer is a
- * user or tenant, or '' if there is none. Pure. See docs/design/runtime.md.
+ * Tracks each consumer's share of a bounded resource, so that the largest consumer is refused or evicted
+ * first. A consumer is a user or tenant, or '' if there is none. Pure. See docs/design/runtime.md.
  */
 
 export interface PoolLimits {
@@ -38,8 +38,9 @@ export class FairPool<K> {
   }
 
   /**
-   * Whether the item may be added, or grow to this size. Beyond the limit, a consumer may have no more than is left of the
-   * reserve, so each leaves room for the next. The first half of the reserve is also open to all but the largest consumer.
+   * Whether the item may be added, or grow to this size. Beyond the limit, a consumer's total may not exceed
+   * the unused part of the reserve, so each leaves room for the next. The first half of the reserve is also
+   * open to all but the largest consumer.
    */
   admits(limits: PoolLimits, key: K, consumer: string, size = 1): boolean {
     const { ceiling = Number.POSITIVE_INFINITY } = limits;

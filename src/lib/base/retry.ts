@@ -13,7 +13,7 @@ export interface Backoff {
   readonly jitter?: readonly [from: number, to: number];
 }
 
-/** The delay after a number of failures in a row, which is at least 1. */
+/** The delay after `failures` consecutive failures. `failures` must be at least 1. */
 export function backoffMs(backoff: Backoff, failures: number, random?: Random): number {
   const { firstMs, maxMs = Number.POSITIVE_INFINITY, factor = 2, jitter } = backoff;
   // The exponent is limited because 0 times infinity is NaN.
@@ -29,7 +29,9 @@ export interface RetryOptions {
   readonly random?: Random;
   /** Default: no limit. */
   readonly attemptsMax?: number;
-  /** Called after each failure but the last that `attemptsMax` allows. Default: every error is retried. */
+  /**
+   * Called after each failure, except the last that `attemptsMax` allows. Default: every error is retried.
+   */
   readonly retryIf?: (error: unknown, failures: number) => boolean;
   /** Ends a pause and prevents further attempts. It does not interrupt an attempt. */
   readonly signal?: AbortSignal;

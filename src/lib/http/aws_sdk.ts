@@ -32,7 +32,10 @@ export interface AwsSigner {
   readonly endpoint: string;
   /** `AWS_CA_BUNDLE` or the profile's `ca_bundle`. Empty if neither is set. */
   readonly caFile: string;
-  /** Lets a client of the AWS SDK use ours, for its proxy rules, certificate authorities and error messages. */
+  /**
+   * Lets an AWS SDK client use our HTTP client, with its proxy rules, certificate authorities and error
+   * messages.
+   */
   requestHandler(send: CloudClient['send']): RequestHandler;
   /** See `Renewable.refused`. */
   refused(): boolean;
@@ -45,7 +48,10 @@ export interface AwsSigner {
   sign(request: AwsRequest, signal: AbortSignal): Promise<Record<string, string>>;
 }
 
-/** Without a logger the SDK prints a failed renewal to the console. It is reported once the credentials expire. */
+/**
+ * Without a logger, the SDK prints a failed renewal to the console. Torchring reports the failure once the
+ * credentials expire.
+ */
 const logger = { debug() {}, info() {}, warn() {}, error() {} };
 const stsLimits = { perOriginMax: 1, deadlineMs: 30_000 };
 

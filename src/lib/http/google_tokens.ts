@@ -24,7 +24,7 @@ export function googleTokens(scope: string, keyFile = ''): Tokens {
     const client = await auth.getClient();
     // Unlike Google's libraries for Go and Python, this one ignores the token_uri of a key.
     const { token_uri: tokenUrl } = (auth.jsonContent ?? {}) as { token_uri?: string };
-    // An interceptor would run after the choice of a proxy.
+    // Wrap `request`, because an interceptor would run only after the proxy is chosen.
     const request = client.transporter.request.bind(client.transporter);
     client.transporter.request = (options) =>
       request(tokenUrl && String(options?.url) === defaultTokenUrl ? { ...options, url: tokenUrl } : options);

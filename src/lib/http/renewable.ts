@@ -3,7 +3,7 @@ import { statSync } from 'node:fs';
 import { systemClock } from '../base/index.ts';
 
 const checkIntervalMs = 1_000;
-/** A new provider may call a token service, which a wrong permission must not flood. */
+/** Limits new providers after refusals, so that a wrong permission does not flood the token service. */
 const refusalIntervalMs = 10_000;
 
 export class Renewable<T> {
@@ -31,7 +31,9 @@ export class Renewable<T> {
     if (this.#provider === provider) this.#provider = undefined;
   }
 
-  /** Call when a server has refused the credentials. Returns whether the next request may have others. */
+  /**
+   * Call when a server has refused the credentials. Returns whether the next request may use different ones.
+   */
   refused(): boolean {
     this.#check();
     const nowMs = systemClock.monotonicMs();
@@ -56,7 +58,7 @@ function stampOf(file: string | undefined): string {
     const { ino, size, ctimeMs } = statSync(file);
     return `${ino} ${size} ${ctimeMs}`;
   } catch {
-    // The library reports a file that it needs.
+    // If the library needs this file, it reports the error itself.
     return '';
   }
 }

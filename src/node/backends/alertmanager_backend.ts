@@ -101,7 +101,8 @@ export class NodeAlertmanagerBackend implements AlertmanagerBackend {
     if (!cluster.isFrozen && (await cluster.catchUp(catchUpDeadlineMs))) return;
     const voters = cluster.group()?.voters ?? [];
     const isInEveryQuorum = voters.length <= 2 && voters.includes(cluster.nodeId);
-    // A provisional node reads its whole log. Notifications go on without a quorum, so no log has all their records.
+    // Without a quorum, the node reads its whole log, which is enough for silences. Notifications continue
+    // without a quorum, so no log has all their records.
     if (copy === 'silences' && cluster.isProvisional && isInEveryQuorum) return;
     throw new CodedError(
       'unavailable',

@@ -67,8 +67,9 @@ export class SeriesDeletion {
   }
 
   /**
-   * Resolves when the reachable nodes have applied the deletion, and every later write is ordered after it, with a warning if it
-   * may have missed samples. Rejects with QueryError on a bad selector, and with CodedError `unavailable`.
+   * Resolves when the reachable nodes have applied the deletion, and every later write is ordered after it.
+   * The result is a warning if the deletion may have missed samples. Rejects with QueryError on a bad
+   * selector, and with CodedError `unavailable`.
    */
   async run({ selectors, ...range }: Deletion): Promise<string | undefined> {
     // JSON has no infinite numbers.
@@ -76,7 +77,8 @@ export class SeriesDeletion {
     const wanted = { selectors, fromMs, toMs: Math.min(Math.floor(range.toMs), Number.MAX_SAFE_INTEGER) };
     if (rangesOf(wanted).length === 0) return undefined;
     const { reached, ...bounds } = await this.#prepare(wanted);
-    // A node that is cut off learns of the deletion late, and has to keep what it scrapes until then.
+    // End the range at the present: a node that is cut off learns of the deletion late, and must keep what it
+    // scrapes until then.
     const toMs = Math.min(wanted.toMs, bounds.newestMs);
     const { unreached, withOwnSamples } = this.#unreached(reached);
     if (fromMs <= toMs) await this.#apply({ ...wanted, toMs }, bounds);
@@ -88,7 +90,10 @@ export class SeriesDeletion {
     return text(unreached);
   }
 
-  /** The members with data that did not respond. Any may be accepting writes, and some have samples that no reached node has. */
+  /**
+   * The data nodes that did not respond; any of them may be accepting writes. `withOwnSamples` are those with
+   * samples that no reached node has.
+   */
   #unreached(reached: ReadonlySet<string>): { unreached: string[]; withOwnSamples: string[] } {
     const { cluster } = this.#parts;
     const own = (cluster.table()?.shards ?? []).flatMap(({ inSync, holders }) =>
@@ -178,7 +183,7 @@ export class SeriesDeletion {
     }
   }
 
-  /** This node's part. */
+  /** Carries out this node's part of a deletion. */
   async serve(payload: Uint8Array): Promise<Uint8Array> {
     const { cluster, workers, isAdminAllowed } = this.#parts;
     const request = decode<Request>(payload);

@@ -76,7 +76,10 @@ export class ConfigAgreement {
   readonly #summaries = new Map<string, ConfigSummary>();
   readonly #unsubscribe: () => void;
   readonly #privateChecks: Timer;
-  /** The differences in secrets and target files: at the last check, and at the last two. */
+  /**
+   * The differences in secrets and target files. `seen`: at the last check. `confirmed`: at both of the last
+   * two.
+   */
   #private: { readonly seen: readonly string[]; readonly confirmed: readonly string[] } = {
     seen: [],
     confirmed: [],
@@ -185,12 +188,15 @@ export class ConfigAgreement {
     this.#report(differences(summaries, (id) => placement.options.place(keyOf(id))));
   }
 
-  /** The status lists the problems of all nodes, so one of them is enough to report a difference. */
+  /** Only the first node by ID reports a difference, because the status merges the problems of all nodes. */
   get #isFirst(): boolean {
     return this.#compared().every(({ meta }) => meta.id >= this.#deps.cluster.nodeId);
   }
 
-  /** Only while the rest of the configuration is the same. A node that does not respond, as one of release 0.4.0, is left out. */
+  /**
+   * Compares secrets and target files, provided that the rest of the configuration is the same. A node that
+   * does not respond, such as one of release 0.4.0, is left out.
+   */
   async #checkPrivate(): Promise<void> {
     const { cluster, reports } = this.#deps;
     const members = cluster.members().filter(isUp);

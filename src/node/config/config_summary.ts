@@ -76,8 +76,8 @@ export function summarize(
 }
 
 /**
- * By `KIND/NAME`, the digests of the jobs, sections and alertmanager.yml with their secrets, which must not leave the node
- * without a key. `written` has the files' texts by path.
+ * Digests of the jobs, sections and alertmanager.yml including their secrets, keyed by `KIND/NAME`. They must
+ * not leave the node until they are hashed with a key. `written` has the files' texts by path.
  */
 export function secretDigestsOf(
   paths: Paths,

@@ -30,10 +30,10 @@ import { ruleFileChecks } from '../config/config_files.ts';
 import { largestOfOthers } from '../config/settings_agreement.ts';
 import type { ClusterContext } from './context.ts';
 
-/** An alert that is about to resolve waits this long to hear of refused samples. */
+/** How long an alert that is about to resolve waits for the nodes' lists of refused samples. */
 const refusalsDeadlineMs = 1_000;
 
-/** To the built-in Alertmanager and the external ones. */
+/** Sends alerts to the built-in Alertmanager and the external ones. */
 type SendAlerts = (alerts: readonly PostedAlert[], fence?: ShardFence, consumer?: string) => Promise<void>;
 
 export interface AlertingServices {
@@ -129,7 +129,8 @@ function wireCatalog(
   };
   context.onStop(() => ruleCatalog.stop());
   context.onStop(cluster.subscribe({ onEntries }));
-  // One report is enough. The leader may be a witness, which need not have the access file.
+  // Only the owner of shard 0 reports these. The leader would not do, because it may be a witness without the
+  // access file.
   cluster.problems.watch(() =>
     cluster.table()?.shards[0]?.owner === cluster.nodeId ? ruleCatalog.problems() : [],
   );

@@ -5,7 +5,7 @@ import { type Clock, repeat } from '../../lib/base/index.ts';
 import type { GapKeeper } from '../../services/gaps/index.ts';
 import type { ClusterContext } from './context.ts';
 
-/** Of all nodes together, so that a large cluster marks less often. */
+/** The limit for all nodes together, so each node of a large cluster writes its mark less often. */
 const marksPerMinuteMax = 10;
 const drainDeadlineMs = 7_000;
 /** The next owner continues from the stored position, so flushing only spares the receiver some repeats. */
@@ -38,12 +38,13 @@ export function wireDisk(context: ClusterContext, gaps: GapKeeper): void {
 }
 
 /**
- * Marks at the start and then periodically. A proposal that fails is repeated at the next change of the table, the
- * members or the leader.
+ * Commits the disk mark at the start and then periodically. A failed proposal is repeated at the next change
+ * of the table, the members or the leader.
  */
 function keepDiskMarked(cluster: ClusterNode, clock: Clock): () => void {
   const { nodeId } = cluster;
-  // The first mark may name the index that the log had before the start. The second is beyond it.
+  // Two marks are due at the start: the first may only repeat the log index from before the start, while the
+  // second exceeds it.
   let marksDue = 2;
   let isProposing = false;
   const check = (): void => {

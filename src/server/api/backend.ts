@@ -18,7 +18,7 @@ export interface Reply {
 }
 
 export interface Scoped {
-  /** Only what has labels in this scope. Absent: everything. */
+  /** Restricts the response to items whose labels are in this scope. Absent: no restriction. */
   readonly scope?: SeriesScope | undefined;
 }
 
@@ -102,7 +102,7 @@ export interface LiveNotifications {
 
 /** Each operation runs on all nodes, and rejects with CodedError `unavailable`, naming the nodes where it failed. */
 export interface AdminBackend {
-  /** Resolves with a warning if it may have missed samples. */
+  /** Resolves with a warning if the deletion may have missed samples. */
   deleteSeries(selectors: readonly string[], fromMs: number, toMs: number): Promise<string | undefined>;
   cleanTombstones(): Promise<void>;
   /** Resolves with the name of the snapshot. */
@@ -165,7 +165,7 @@ export interface GapView {
 export interface GapsBackend {
   list(): readonly GapView[];
   accept(ids: readonly string[]): Promise<void>;
-  /** Removes from the list what a restore has brought back, or a backfill of that metric has filled in. */
+  /** Removes the gaps that a restore, or a backfill of `metric`, has filled in this range. */
   fill(range: {
     readonly fromMs: number;
     readonly toMs: number;
@@ -190,7 +190,10 @@ export interface MoveProgressView {
   readonly bytesDone: number;
   /** An estimate; null if the node only receives what it missed while it was down. */
   readonly bytesTotal: number | null;
-  /** Of all transfers between the two nodes together; null if nothing is being sent. Absent before release 0.5.0. */
+  /**
+   * The rate of all transfers between the two nodes; null if nothing is being sent. Absent before release
+   * 0.5.0.
+   */
   readonly bytesPerSecond?: number | null;
   /** Estimated time until all transfers between the two nodes end; null if nothing is being sent. */
   readonly secondsLeft: number | null;
@@ -212,7 +215,7 @@ export interface JobPlacementView {
 /** The cluster as the responding node knows it. */
 export interface ClusterState {
   readonly name: string;
-  /** The answering node. */
+  /** The responding node. */
   readonly self: string;
   /** Null while no leader is known. */
   readonly leader: string | null;
@@ -318,7 +321,10 @@ export interface PrometheusBackend {
    * Rejects with CodedError: `bad_data` when the cluster's state forbids the change, `unavailable` without a leader.
    */
   changeCluster(action: ClusterAction, nodeId: string): Promise<void>;
-  /** Keeps a node from being replaced for that long from now; 0 ends that. Rejects as `changeCluster` does. */
+  /**
+   * Keeps a node from being replaced for `forMs` from now; 0 ends the maintenance. Rejects as `changeCluster`
+   * does.
+   */
   setMaintenance(nodeId: string, forMs: number): Promise<void>;
   gaps(): GapsBackend;
   /** The progress of each node's scrub. `start` first starts one at full speed wherever none is running. */
@@ -353,11 +359,11 @@ export interface AlertsQuery {
   readonly unprocessed: boolean;
   /** For groups: whether to include those muted by a time interval. */
   readonly muted: boolean;
-  /** Matchers, one each, that all must hold for an alert's labels. */
+  /** An alert's labels must satisfy all of these matchers. */
   readonly filter: readonly string[];
-  /** Matchers that all must hold for the labels of one of its receivers. */
+  /** The labels of one of the alert's receivers must satisfy all of these matchers. */
   readonly receiverMatchers: readonly string[];
-  /** A pattern that compiles, for the whole name of one of its receivers. */
+  /** A valid regular expression that must match the whole name of one of the alert's receivers. */
   readonly receiver?: string;
 }
 

@@ -47,7 +47,8 @@ export function clusterView(
       ...memberView(member, clock),
       status: statuses.get(id) ?? 'active',
       shards: owned.get(id) ?? 0,
-      // A node whose announcements have ended has failed to start, and was not stopped.
+      // If the start announcements have lapsed, the node failed to start. It is shown as dead rather than
+      // stopped.
       ...(starting.has(id) && !isStarting && { state: 'dead' }),
       ...(isStarting && { isStarting, since: new Date(startedAtMs).toISOString() }),
       ...(until !== undefined && { maintenanceUntil: until }),

@@ -1,6 +1,7 @@
 /**
- * Finds the totals that deltas continue where the owner's head lacks them: in a block, on a former owner, or in the shard
- * that the series was in before its job's placement changed. src/storage/tsdb/shard/delta_totals.ts adds them up.
+ * Finds the running total to which a delta is added, if the owner's head lacks it. The total may be in a
+ * block, on a former owner, or in the shard that had the series before its job's placement changed.
+ * src/storage/tsdb/shard/delta_totals.ts does the adding.
  */
 import { type Clock, CodedError, type Logger } from '../../lib/base/index.ts';
 import {
@@ -28,7 +29,7 @@ const outageGapMs = 10 * 60_000;
 const warningIntervalMs = 60_000;
 const endOfTimeMs = Number.MAX_SAFE_INTEGER;
 
-/** `at` is the place of the series' oldest delta in the batch. */
+/** `at` is the index of the series' oldest delta in the batch. */
 type Needed = SeriesRange & { readonly at: number };
 
 export interface TotalsDeps {
@@ -45,7 +46,7 @@ export class EarlierTotals {
   readonly #log: Logger;
   readonly #deps: TotalsDeps;
   readonly #continued = new WeakMap<ShardReader, { term: string; totals: ContinuedTotals }>();
-  /** In the same term, the series that have gone on without a dead node's totals. */
+  /** For each term, the series that have continued without a dead node's totals. */
   readonly #forked = new WeakMap<ContinuedTotals, ContinuedTotals>();
   #outage: { readonly sinceMs: number; lastMs: number } | undefined;
   #warnedMs = Number.NEGATIVE_INFINITY;
@@ -73,7 +74,8 @@ export class EarlierTotals {
   ): Promise<AppendOutcome> {
     const { shard } = store;
     const term = this.#termOf(shard);
-    // An owner that was suspended has missed deltas. Its totals would be handed off, although they are never acknowledged.
+    // An owner that was suspended has missed deltas. Its outdated totals would later be handed off, even
+    // though the write is never acknowledged.
     if (this.#view.hasQuorum && !(await this.#deps.isTableCurrent()))
       throw unavailable('the shard table may be out of date');
     if (this.#view.awaitsHandoff(shard, handoffWaitMs))
@@ -85,7 +87,7 @@ export class EarlierTotals {
       throw unavailable('the deltas were routed by former placement rules');
     const needed = ranges.filter((range) => {
       const timeMs = batch.timestamps[range.at] as number;
-      // A retry is recognized by the total before it, which may have left the head.
+      // Recognizing a retried delta needs the preceding total, which may have left the head.
       if (timeMs <= (store.bySeries.newestMs(range.labels) ?? timeMs)) return true;
       return (
         this.#stored.mayBeElsewhere(shard, range) && timeMs <= (continued.sinceMs(range.labels) ?? timeMs)
@@ -111,7 +113,10 @@ export class EarlierTotals {
     return outcome;
   }
 
-  /** A dead node may never return, so deltas do not wait for its handoff. Returns the series that now first go on without it. */
+  /**
+   * Returns the series that now continue for the first time without a dead node's totals. That node may never
+   * return, so deltas do not wait for its handoff.
+   */
   #forksOf(store: ShardReader, ranges: readonly Needed[], continued: ContinuedTotals): readonly Needed[] {
     const view = this.#view;
     if (view.table.shards[store.shard]?.holders.every((nodeId) => view.isLive(nodeId)) !== false) return [];
@@ -183,7 +188,7 @@ export class EarlierTotals {
     if (nodes.length > 0) this.#deps.reportGap({ ...gapOf(batch, ranges), nodes });
   }
 
-  /** For the series whose totals go on without those of an unreachable node. */
+  /** Reports a gap for the series whose totals continue without those of an unreachable node. */
   #warn(batch: WriteBatch, ranges: readonly Needed[]): void {
     const labels = ranges[0]?.labels;
     if (labels === undefined) return;

@@ -36,9 +36,9 @@ import { Senders } from './senders/senders.ts';
 import { SentBatches } from './sent_batches.ts';
 import { type SelectFromCluster, StoredSamples } from './stored_samples.ts';
 
-/** How long a batch may look for its owner: longer than a failover takes. */
+/** How long a batch is retried while its shard has no reachable owner. Longer than a failover takes. */
 const routeDeadlineMs = 15_000;
-/** As long as another node waits for an append. */
+/** The same deadline that another node has for an append. */
 const attemptDeadlineMs = 5_000;
 /** Pause before the next attempt unless a new table comes first. */
 const retryPauseMs = 200;
@@ -60,9 +60,12 @@ type PartOutcome = AppendOutcome & Pick<IngestOutcome, 'verdicts'>;
 export interface RouteOptions {
   /** An earlier attempt may have stored some of the samples. */
   readonly isRepeated?: boolean;
-  /** Handed-over data: merged at any age under its own epoch. */
+  /** Set for a handoff. The samples are merged at any age, under this epoch. */
   readonly handOverEpoch?: number;
-  /** With `handOverEpoch`, see AppendOptions. With `hasSenders`, an owner has held the samples, and `lastDeletion` applies. */
+  /**
+   * With `handOverEpoch`, see AppendOptions. With `hasSenders`, these are held samples that an owner resends,
+   * and `lastDeletion` applies.
+   */
   readonly isLate?: boolean;
   /** With `handOverEpoch`, for stored samples: the last deletion that was applied to them. The owner applies later ones. */
   readonly lastDeletion?: number | undefined;
@@ -102,7 +105,7 @@ export class Router {
   readonly #owners: OwnerWatch;
   readonly #stored: StoredSamples;
   readonly #totals: EarlierTotals;
-  /** Shard of a target's labels, as long as the set lives. */
+  /** Caches the shard of each target's label set. */
   #shardOf = new WeakMap<Labels, number>();
   /** The shard count that the cache is valid for. */
   #shards = 0;
@@ -146,12 +149,15 @@ export class Router {
     this.#sent = new SentBatches(random.below(2 ** 32), clock);
   }
 
-  /** No further attempts: what is under way ends with this one. */
+  /** Lets the attempts in progress finish, and starts no more. */
   stop(): void {
     this.#isStopped = true;
   }
 
-  /** Where the target with these labels is scraped: its job and instance decide, whatever rules its series are placed by. */
+  /**
+   * The shard that decides where this target is scraped. Only its job and instance count, whatever placement
+   * rules its series have.
+   */
   shardOf(labels: Labels): number {
     const shards = this.#view.table.shards.length;
     if (shards !== this.#shards) {
@@ -167,7 +173,10 @@ export class Router {
     return shard;
   }
 
-  /** Never rejects: what could not be stored is counted in the outcome. Long batches go piece by piece (long_batch.ts). */
+  /**
+   * Never rejects: samples that could not be stored are counted in the outcome. Long batches are written in
+   * pieces (long_batch.ts).
+   */
   ingest(batch: WriteBatch, options: RouteOptions = {}): Promise<IngestOutcome> {
     return batch.refs.length <= shortSamplesMax
       ? this.#ingest(batch, options)
@@ -193,7 +202,8 @@ export class Router {
     const parts = await inSlices(this.#splitter.splitInSteps(batch, table), pace);
     // Each piece waits for the one before.
     const inTurn = { ...options, mayWait: false };
-    // A target may be spread during its first scrape. The rest of its series then need not be created twice.
+    // A target may be spread during its first scrape. Route the remaining pieces by the new rules, so that
+    // their series are not created twice.
     const ingest = (piece: BatchPart): Promise<IngestOutcome> =>
       parts[0]?.batch === batch && this.#view.placedSince !== placedSince
         ? this.#ingest(piece.batch, inTurn)
@@ -317,7 +327,8 @@ export class Router {
   ): Promise<PartOutcome> {
     const hosted = await this.#hosted.host(shard);
     if (this.#view.isSplitting || this.#isRenumbered(attempts)) throw splitError();
-    // Opening a shard takes a while, and the handoff would miss what a former owner accepted now.
+    // Check again, because opening a shard takes time, and the handoff would miss samples that a former owner
+    // accepted now.
     if (!this.#view.owns(shard)) throw notOwnerError(shard, this.#view.self);
     const epoch = options.handOverEpoch ?? this.#view.sampleEpoch(shard);
     const bypassOutOfOrder = options.handOverEpoch !== undefined;
@@ -457,7 +468,7 @@ function isReturned(error: unknown): boolean {
   return error instanceof CodedError && codes.includes(error.code);
 }
 
-/** The samples themselves are at fault: sent again, they would be refused again. */
+/** Whether the samples themselves are invalid, so that a retry would be refused too. */
 function isRefusal(error: unknown): boolean {
   return error instanceof CodedError && error.code === 'bad_batch';
 }

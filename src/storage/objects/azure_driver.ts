@@ -17,7 +17,7 @@ interface Blob {
 }
 
 interface Listing {
-  /** An empty element is a string. */
+  /** The parser returns a string for an empty element. */
   readonly Blobs?: { readonly Blob?: readonly Blob[] };
   readonly NextMarker?: string;
 }

@@ -50,7 +50,7 @@ export async function openGoogleDriver(bucket: string, limits: CloudLimits): Pro
       // An incomplete list of manifests would make blocks look unused.
       if (token === undefined && IsTruncated !== 'false')
         throw new Error('the server did not respond with a complete object list');
-      // Objects of every storage class can be read at once.
+      // Google has no storage class that must be restored before a read.
       const objects = Contents.filter(({ Key }) => !Key.endsWith('/')).map(({ Key, Size, LastModified }) => ({
         key: Key,
         bytes: Number(Size),

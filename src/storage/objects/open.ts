@@ -27,7 +27,7 @@ export interface BucketOptions extends S3Options {
   readonly isUnmanaged?: boolean | undefined;
 }
 
-/** Undefined if `location` is a path. The bucket is to be closed. */
+/** Undefined if `location` is a path. The caller must close the bucket. */
 export async function openBucket(
   location: string,
   { isUnmanaged = false, ...s3 }: BucketOptions,

@@ -1,4 +1,4 @@
-/** Takes in the blocks that a ShardActor receives, one at a time. */
+/** Receives the blocks of a ShardActor, one at a time. */
 import { type Clock, CodedError, errorText, type Logger, noteStreamed } from '../../lib/base/index.ts';
 import { runtimeErrorCodes } from '../../lib/runtime/index.ts';
 import type { ClusterView } from '../shards/index.ts';
@@ -34,7 +34,7 @@ export class BlockReceiver {
     this.#deps = deps;
   }
 
-  /** The sender of another block keeps its turn until it has been silent for `turnMs`. */
+  /** Refuses a new block until the sender of the current one has been silent for `turnMs`. */
   async take(
     { shard, stream, kind, bytes, lastDeletion = 0 }: ReplicaFrame,
     turnMs: number,
@@ -47,7 +47,8 @@ export class BlockReceiver {
       if (kind === 'block') {
         if (block !== undefined && block.stream !== stream && nowMs - block.lastFrameMs < turnMs)
           return 'failed';
-        // The sender has to apply the deletions up to the start of the intake. Later ones cover the block with tombstones.
+        // The sender must have applied all deletions up to the start of the transfer. Later ones become
+        // tombstones on the block.
         const isBehind = (): boolean => lastDeletion < this.#deps.view.deletions.appliedTo(this.#store);
         if (isBehind()) return (await this.#store.hasBlock(bytes)) ? 'hasBlock' : 'noBlock';
         const intake = await this.#store.receiveBlock(bytes, options);

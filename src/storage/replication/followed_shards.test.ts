@@ -96,7 +96,10 @@ class World {
     return decodeStatuses(await statuses).get(0);
   }
 
-  /** What the shard was told to append: the epochs, with `handed off` for what it does not take as a follower. */
+  /**
+   * Settles the pending appends and returns their epochs, marked `handed off` unless they were appended as a
+   * follower.
+   */
   appended(outcome: Partial<ReturnType<typeof emptyOutcome>> | Error = {}): string[] {
     return this.appends.splice(0).map(({ resolve, reject, epoch, isReplica }) => {
       if (outcome instanceof Error) reject(outcome);
@@ -240,7 +243,7 @@ test('no appends are added while timed-out ones are still in progress', async ()
   assert.equal(await taken, 'ok');
 });
 
-test('thousands of records are stored in portions, with turns for other work', async () => {
+test('thousands of records are stored in portions, yielding to other work in between', async () => {
   const world = new World();
   world.table({});
   const records = Array.from({ length: 600 }, () => ({ bytes: plain }));

@@ -23,7 +23,7 @@ const frameKinds = [
 
 export type FrameKind = (typeof frameKinds)[number];
 
-/** Frames that a block comes in. */
+/** The frame kinds that carry a block. */
 export const blockKinds: ReadonlySet<FrameKind> = new Set(['block', 'piece', 'blockEnd']);
 
 export interface ReplicaFrame {
@@ -43,7 +43,9 @@ export interface ReplicaFrame {
    */
   readonly kind: FrameKind;
   readonly dataEpoch: number;
-  /** Of a record, batch or block: the number of the last deletion that was applied to its samples. Default 0. */
+  /**
+   * For a record, batch or block: the number of the last deletion that was applied to its samples. Default 0.
+   */
   readonly lastDeletion?: number;
   /** From cluster version 0.5: the frame's place in its stream, from 0, and the stamp that stands for its samples. */
   readonly place?: ({ readonly index: number } & ForeignOrigin) | undefined;
@@ -111,7 +113,7 @@ export function encodeFrames(frames: readonly ReplicaFrame[]): Uint8Array<ArrayB
   return writer.bytes.subarray(0, writer.length);
 }
 
-/** The frames' bytes share the message's memory. Throws CodedError for what encodeFrames did not write. */
+/** The frames' bytes share the message's memory. Throws CodedError on malformed input. */
 export function decodeFrames(bytes: Uint8Array): ReplicaFrame[] {
   return decoded(bytes, (reader) => {
     const frames: ReplicaFrame[] = [];
@@ -160,7 +162,7 @@ export function encodeStatuses(statuses: ReadonlyMap<number, FrameStatus>): Uint
   return writer.finish();
 }
 
-/** By shard. Throws CodedError for what encodeStatuses did not write. */
+/** Returns the statuses by shard. Throws CodedError on malformed input. */
 export function decodeStatuses(bytes: Uint8Array): Map<number, FrameStatus> {
   return decoded(bytes, (reader) => {
     const statuses = new Map<number, FrameStatus>();

@@ -164,7 +164,7 @@ test('nothing is handed off to an owner that is down, or while this node owns th
   assert.deepEqual(world.written, []);
 });
 
-test('a failed attempt is repeated after a pause, by one timer, and then from the beginning', async () => {
+test('a failed attempt restarts from the beginning after a pause, with a single timer', async () => {
   const world = new World();
   let failures = 2;
   world.onWrite = () => {
@@ -230,7 +230,7 @@ test('a node that becomes a replica again keeps its data for a full query timeou
   assert.equal(world.events.at(-1), 'deleted');
 });
 
-test('an owner that changes midway receives everything, and only its epoch is reported', async () => {
+test('a new owner that takes over during a handoff receives everything, and only its epoch is reported', async () => {
   const world = new World();
   let moved = false;
   world.onWrite = () => {
@@ -288,7 +288,7 @@ test('nothing counts as declared under an old or provisional table', async () =>
   assert.deepEqual(world.events, ['settled'], 'what was under way is counted, too');
 });
 
-test('what a former owner writes without a quorum is handed off again, in the same epoch', async () => {
+test('samples that a former owner writes without a quorum are handed off again, in the same epoch', async () => {
   const world = new World();
   world.table('b', 4, ['b', 'a']);
   await world.reports();

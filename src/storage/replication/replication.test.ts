@@ -65,7 +65,7 @@ class World {
       if (message.type === 'changeInSync') this.changes.push(message);
   }
 
-  /** What the Raft group was asked for since, as `+b` and `-b`. */
+  /** The changes proposed to the Raft group since the last call, as `+b` and `-b`. */
   asked(): string[] {
     return this.changes.splice(0).map(({ nodeId, isInSync, replyTo }) => {
       replyTo.ok(undefined);
@@ -81,7 +81,7 @@ function newOwner(): World {
   return world;
 }
 
-test('an append waits for the replica in sync, and for nobody else', async () => {
+test('an append waits for the in-sync replica, and for no other node', async () => {
   const world = newOwner();
   world.table({});
   world.append('one');
@@ -171,14 +171,14 @@ test('a node whose sync keeps failing can still be removed from the in-sync set'
   world.peer = undefined;
   await world.pass(1_000);
   assert.ok(world.probes > 0);
-  // Another way to be awaited than by joining: the leader's table has it in sync.
+  // The replica can also become awaited without a join, if the leader's table lists it as in sync.
   world.table({});
   world.append('one');
   await world.pass(3_000);
   assert.deepEqual(world.asked(), ['-b']);
 });
 
-test('with another owner, or by an ownership that is over, nothing is acknowledged', async () => {
+test('no write is acknowledged once another node owns the shard or the epoch has ended', async () => {
   const world = newOwner();
   world.table({});
   world.peer = 'stale';
@@ -205,7 +205,7 @@ test('a write that waits for replicas fails, to be repeated, when the quorum is 
   assert.deepEqual(world.settled, ['no one', 'one']);
 });
 
-test('a node that is down, or does not answer, is not asked to join, whatever it had', async () => {
+test('a node that is down or does not respond is not proposed to join, even if it was caught up', async () => {
   const world = newOwner();
   world.table({});
   await world.pass(100);
@@ -240,7 +240,8 @@ test('a new owner acknowledges nothing while a former replica can serve queries 
     world.append('one');
     await world.pass(600);
     assert.deepEqual(world.settled, []);
-    // It has heard of the table; or it does not answer, and its table is too old by now.
+    // The fence ends when the node has the new table, or, if it does not respond, when its old table has
+    // expired.
     if (peer === 'failed') world.peer = 'stale';
     await world.pass(peer === 'failed' ? 50 : 500);
     assert.deepEqual(world.settled, ['one']);

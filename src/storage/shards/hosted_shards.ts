@@ -95,7 +95,7 @@ interface HostedShard {
 
 type StartActor = (store: ShardStore) => ActorRef<ShardMessage>;
 
-/** Of pages and indexes that were read lately. */
+/** The node's default cache of block pages and indexes. */
 const cacheBytesOfNode = 256 << 20;
 /** Shards that are opened at the same time. */
 const opensAtOnce = 4;
@@ -114,20 +114,20 @@ export class HostedShards {
   #startActor: StartActor | undefined;
   #splits: readonly Split[] = [];
   #isDividing = false;
-  /** The cluster's, once it is known. */
+  /** The cluster's number of shards, once it is known. */
   shardCount: number;
   /** Shards with data here that can't be read, and why. */
   readonly #unopened = new Map<number, string>();
   readonly #unopenedCount: Gauge;
-  /** Queries ask with the same lists as long as no table comes. */
+  /** Cached, because queries pass the same shard lists until the next table. */
   readonly #ownOf = new WeakMap<readonly number[], readonly number[]>();
   readonly #pastChanges = new PastChanges();
   readonly #groups: ShardGroups;
-  /** Of the whole cluster, as the control thread last reported it. */
+  /** For the whole cluster, as the control thread last reported it. */
   unevenRetention: readonly UnevenRetention[] = [];
   /** The shards that `openForReads` is opening. */
   readonly opening: Map<number, Promise<unknown>> = new Map();
-  /** Called when a shard was opened, before it takes anything. */
+  /** Called when a shard was opened, before it accepts any change. */
   onOpened: (shard: number) => void = () => undefined;
 
   private constructor(options: HostedShardsOptions, deps: Deps) {
@@ -235,7 +235,7 @@ export class HostedShards {
     return this.#splits;
   }
 
-  /** Before any split, according to the data directory. */
+  /** The number of shards before any split, according to the data directory. */
   get firstShardCount(): number {
     return this.#splits[0]?.from ?? this.#options.layout.shards;
   }
@@ -278,7 +278,8 @@ export class HostedShards {
     const divided = this.directories.map(divide);
     await Promise.allSettled(divided);
     const halves = (await Promise.all(divided)).flat();
-    // Only now: a store that is not retired would acknowledge writes without its actor's replicas.
+    // Stop the actors only now: a store that is not retired and has no actor would acknowledge writes without
+    // replicating them.
     await stopActors();
     const stores = new Set([...this.#stores.values(), ...halves].filter(({ isRetired }) => !isRetired));
     this.#noteSplits();
@@ -296,7 +297,7 @@ export class HostedShards {
     return [...this.#directories.values()];
   }
 
-  /** The node's present retention limits keep no older sample of the shard. */
+  /** The oldest time that the node's current retention limits keep for the shard. */
   async retainedFromMs(shard: number): Promise<number> {
     const directory = this.#directories.get(storeOfShard(shard, this.#options.layout));
     return (await directory?.retentionStatus())?.retainedFromMs ?? Number.NEGATIVE_INFINITY;
@@ -307,7 +308,7 @@ export class HostedShards {
     return this.#directories.get(storeOfShard(shard, this.#options.layout))?.stage ?? { id: 0, beforeMs: 0 };
   }
 
-  /** A new node gets its map with its first table, before it stores anything. */
+  /** A new node gets its shard-to-store map with its first table, before it stores anything. */
   adoptStoreMap(storeOf: StoreLayout['storeOf']): void {
     this.#options.layout.storeOf ??= storeOf;
   }
@@ -406,7 +407,7 @@ export class HostedShards {
     for (const directory of this.#directories.values()) await directory.maintain(appliesAllDeletions);
   }
 
-  /** Of what the wanted shards have in memory, one for each store. */
+  /** The cardinality of the wanted shards' heads, with one result per store. */
   cardinality(isWanted: (shard: number) => boolean, topMax: number): Promise<Cardinality[]> {
     const counted = [...this.#directories].map(([store, directory]) => {
       const hosted = this.hosted.filter((shard) => storeOfShard(shard, this.#options.layout) === store);
@@ -431,7 +432,7 @@ export class HostedShards {
     }
   }
 
-  /** The shards in groups that are worth reading one after the other. */
+  /** Divides the shards into groups that a query reads one after the other. */
   groups(shards: readonly number[], plan: PartsPlan): readonly (readonly number[])[] {
     return this.#grouped(shards, plan).groups;
   }
@@ -449,7 +450,7 @@ export class HostedShards {
     );
   }
 
-  /** Of the given shards those whose stores this worker has. */
+  /** The given shards that belong to this worker's stores. */
   ownOf(shards: readonly number[]): readonly number[] {
     let own = this.#ownOf.get(shards);
     if (own === undefined) {
@@ -459,7 +460,7 @@ export class HostedShards {
     return own;
   }
 
-  /** The given shards, as far as they are here, for a query to read. */
+  /** The stores of the given shards that are open here, for a query to read. */
   readable(shards: readonly number[]): ReadableShards {
     const stores: ShardReader[] = [];
     const unopened = new Map<number, string>();
@@ -473,7 +474,7 @@ export class HostedShards {
     return { stores, unopened, pastChanges: this.#pastChanges, groups: this.#groups, onRead };
   }
 
-  /** Tries again what could not be opened. */
+  /** Retries the shards that could not be opened. */
   async reopen(): Promise<void> {
     await this.#openAll([...this.#unopened.keys()]);
   }
@@ -483,7 +484,7 @@ export class HostedShards {
   }
 }
 
-/** Limits of the node as those of one store. */
+/** One store's share of the node's limits. */
 function shareOf(settings: StoreSettings, { stores }: StoreLayout): StoreSettings {
   return {
     ...settings,

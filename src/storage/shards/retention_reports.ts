@@ -75,7 +75,10 @@ function droppedBlocks(replicas: readonly Replica[]): UnevenRetention[] {
   });
 }
 
-/** Under retention entries a node's retention time acts within the blocks, so the oldest samples do not show it. */
+/**
+ * With retention entries in the policy, a node's retention time hides series inside blocks, so the oldest
+ * sample does not reveal it.
+ */
 function hiddenSeries(replicas: readonly Replica[], nowMs: number): UnevenRetention[] {
   const hiding = replicas.flatMap(({ nodeId, oldestMs, hiddenAgeMs }) =>
     hiddenAgeMs === undefined ? [] : [{ nodeId, oldestMs, toMs: nowMs - hiddenAgeMs }],

@@ -1,4 +1,4 @@
-/** The writer, the block format and a shard's side together, without a cluster. */
+/** Tests the writer, the block format and the receiving shard together, without a cluster. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { crc32 } from 'node:zlib';
@@ -79,7 +79,7 @@ test('series in any order arrive once, in their shards, also when the placement 
   assert.deepEqual([added, present], [expected.size, 600 - expected.size]);
 });
 
-test('the writer sends blocks of bounded size before it holds more than two of them', async () => {
+test('the writer bounds the size of blocks, and buffers at most two before it sends', async () => {
   let [given, sent] = [0, 0];
   const send = async (_: number, { header }: PortableBlock) => {
     assert.ok(header.samples * 16 < 1.1 * decodedBlockBytes);
@@ -96,7 +96,7 @@ test('the writer sends blocks of bounded size before it holds more than two of t
   await assert.rejects(writer.add(seriesOf({ a: 'b' }, [2, 2])), /timestamp 2 of \{a="b"\} is out of order/);
 });
 
-test('a changed block is refused, and with a matching outer checksum never yields other samples', async () => {
+test('a corrupted block is refused, and never yields other samples even if its outer checksum matches', async () => {
   const series = ['a', 'b'].map((name) => seriesOf({ __name__: name }, [day.startMs + 5, day.startMs + 9]));
   const bytes = Buffer.from((await encodeBlock(day, series, pausing)) ?? []);
   const decode = async (block: Uint8Array) => shown(new PortableBlock(block).series(pausing));
@@ -261,7 +261,7 @@ test('the head is found in a few ranges although it has samples that are years a
   assert.ok(extents.reduce((sum, { minTimeMs, maxTimeMs }) => sum + maxTimeMs - minTimeMs, 0) <= 4 * dayMs);
 });
 
-test('an imported block leaves the floor alone, and is taken again after a deletion', async (context) => {
+test('an imported block does not raise the floor, and can be imported again after a deletion', async (context) => {
   const { clock } = pausing;
   const openEngine = new MemoryDisk().openEngine;
   const directory = await openStoreDirectory('unused', storeOptions({ clock, openEngine, fsync: 'always' }));

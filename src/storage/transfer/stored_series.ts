@@ -32,11 +32,14 @@ type Store = Pick<ShardStore, 'series' | 'select' | 'keptFromMs' | 'labelSource'
 /** Series are read in groups of about this decoded size. */
 const groupBytes = 4 << 20;
 const groupSeriesMin = 16;
-/** Sizes differ widely between metrics, so a group must stay affordable when its series are much larger than the last. */
+/**
+ * Series sizes differ widely between metrics, so this bounds a group whose series are much larger than the
+ * previous group's.
+ */
 const groupSeriesMax = 512;
 /** Label sets that are listed at a time. Each page takes a pass over the shard's index. */
 const listedMax = 1 << 15;
-/** A group is halved if it takes more, with the other series that its matchers select. */
+/** A group is halved if its read exceeds this size, including the other series that its matchers select. */
 const selectedBytesMax = 32 << 20;
 const sliceMs = 2;
 /** Samples that are further apart leave a gap in queries, with the default lookback. */
@@ -183,8 +186,9 @@ function withoutReplacing(given: SeriesColumns, stored: SeriesColumns | undefine
 }
 
 /**
- * Whether the summary `i` stands for more samples than the store has within its span, from `first` on, and those have a gap.
- * Samples without a gap stay, however many more another server has scraped.
+ * Whether summary `i` closes a gap: it stands for more samples than the store has within its span, starting
+ * at index `first`, and the stored samples have a gap there. Stored samples without a gap are kept, even if
+ * another server scraped more often.
  */
 function closesGap(given: SeriesColumns, i: number, stored: SeriesColumns, first: number): boolean {
   const { timestamps: times, summaries } = stored;
@@ -194,7 +198,7 @@ function closesGap(given: SeriesColumns, i: number, stored: SeriesColumns, first
   for (let j = first; (times[j] ?? Number.POSITIVE_INFINITY) <= endMs; j++) {
     const [count, spanMs] = [summaryAt(summaries, j, Summary.Count), summaryAt(summaries, j, Summary.SpanMs)];
     const sinceMs = (times[j] as number) - spanMs - previousMs;
-    // This summary has earlier samples too.
+    // The stored summary also covers samples before this span.
     if (sinceMs < 0) return false;
     samples += count || 1;
     gapMs = Math.max(gapMs, sinceMs);

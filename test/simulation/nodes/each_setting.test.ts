@@ -6,7 +6,7 @@ import { SettingsScene, slips } from './settings_scene.ts';
 const settleMs = 40_000;
 
 for (const [name, value] of slips) {
-  test(`--${name}=${value} is named and loses nothing: on a follower, on the leader, and on two of three nodes`, () => {
+  test(`--${name}=${value} is reported and loses nothing: on a follower, on the leader, and on two of three nodes`, () => {
     const scene = new SettingsScene(settleMs);
     return scene.run(async () => {
       const { cluster } = scene;
@@ -44,7 +44,7 @@ test('the replicas follow a change of zones, one node at a time', () => {
   });
 });
 
-test('a leader without alertmanager.yml loses no page, wherever the rules run', () => {
+test('a leader without alertmanager.yml loses no notification, wherever the rules run', () => {
   const scene = new SettingsScene(settleMs);
   return scene.run(async () => {
     const { alertmanager } = scene.cluster.shape;

@@ -33,7 +33,10 @@ export interface HistoryOptions extends ClusterShape {
   readonly features?: readonly Feature[];
   /** Whether the history ends by waiting for retention and downsampling, and then removes them from the policy. */
   readonly liftsPolicy?: boolean;
-  /** The injuries of a round come to different nodes within seconds; the next round begins when the cluster is whole again. */
+  /**
+   * A round's injuries hit different nodes within seconds. The next round begins when the cluster has
+   * recovered.
+   */
   readonly rounds: readonly (readonly Injury[])[];
 }
 
@@ -61,7 +64,7 @@ const keepsData: readonly Injury[] = [
 export function drawHistory(seed: number, rounds = 1): HistoryOptions {
   const random = seededRandom(~seed);
   const nodes = pick(random, [2, 2, 3, 3, 3, 4, 5]);
-  // A sequence of its own, so that the other draws of known seeds stay.
+  // A separate random sequence, so that known seeds keep their other draws.
   const restarts = seededRandom(seed * 7919);
   const orRestart = (injuries: Injury[]): Injury[] =>
     restarts.below(4) === 0 ? [pick<Injury>(restarts, ['restartAll', 'restoreCopy'])] : injuries;
@@ -215,7 +218,9 @@ class History {
     if (!injuries.some((injury) => mayLose.includes(injury))) await this.#checkStored(startMs);
   }
 
-  /** Just before the first injury, so that it interrupts the division, or while the injuries last. */
+  /**
+   * Splits the shards just before the first injury, which then interrupts the split, or during the injuries.
+   */
   async #split(): Promise<void> {
     const cluster = this.#cluster;
     const { world } = cluster;

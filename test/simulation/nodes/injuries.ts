@@ -1,4 +1,4 @@
-/** What is done to the nodes of a virtual cluster. Each is over, and the node runs again, when it resolves. */
+/** The faults of a virtual cluster. Each resolves when it is over and the node is running again. */
 
 import type { SettableStatus } from '../../../src/cluster/index.ts';
 import { shuffle } from '../../../src/lib/base/index.ts';
@@ -7,10 +7,10 @@ import { type diskFaults, injureDisk } from './disk_faults.ts';
 import type { VirtualNode } from './node.ts';
 import { scrapeIntervalMs } from './targets.ts';
 
-/** These destroy nothing that was stored: any number of them may come together. */
+/** These destroy no stored data, so any number of them may coincide. */
 export const passingInjuries = ['kill', 'restart', 'pause', 'stallDisk', 'cut', 'cutLink', 'split'] as const;
 export const moves = ['join', 'drain'] as const;
-/** What they take has to be with others: no other node is hurt meanwhile. */
+/** These destroy data that another replica must still have, so no other node is injured meanwhile. */
 export const losses = ['cutPower', 'loseDisk'] as const;
 export const clockFaults = ['stepClock', 'startWithWrongClock'] as const;
 /** The largest is beyond the nodes' retention time of 100 years. */
@@ -26,7 +26,10 @@ export type Injury =
 
 type Injure = (cluster: VirtualCluster, node: VirtualNode) => Promise<void>;
 
-/** Too short to be missed, about as long as that takes, or long enough for the others to go on without it. */
+/**
+ * Pauses for a random time: too short for the node to be missed, about as long as detection takes, or long
+ * enough for the others to go on without it.
+ */
 function awhile(cluster: VirtualCluster): Promise<void> {
   const { world } = cluster;
   if (world.random.below(10) === 0) return cluster.pause(world.between(35_000, 50_000));
@@ -118,7 +121,7 @@ const injure: Readonly<Record<Injury, Injure>> = {
   stepClock: (cluster, node) =>
     withWrongClock(cluster, node, () => cluster.pause(cluster.world.between(2_000, 70_000))),
   startWithWrongClock: async (cluster, node) => {
-    // Of two nodes, the other is believed only if it has run a minute longer.
+    // With two nodes, the other's clock is trusted only if that node has run a minute longer.
     if (cluster.nodes.length === 2) await cluster.pause(61_000);
     node.kill();
     await withWrongClock(cluster, node, () => node.start().then(() => awhile(cluster)));

@@ -243,7 +243,7 @@ test('voters that are down must be named; if they return, they rejoin with their
     await scene.assertWhole([]);
   }));
 
-test('voters that were only cut off give up their group for the recovered one, and keep their samples', () =>
+test('voters that were only cut off abandon their group for the recovered one, and keep their samples', () =>
   Scene.run(
     { copies: 1, flags: { 'cluster.on-quorum-loss': 'hold' } },
     async (scene, [survivor, ...others]) => {

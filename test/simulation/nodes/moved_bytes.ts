@@ -1,8 +1,8 @@
-/** Checks that an outage costs what was missed, not what is stored. */
+/** Checks that the bytes moved after an outage depend on the missed writes, not on the size of the shards. */
 import { Labels, placementShard, WriteBatchBuilder } from '../../../src/lib/model/index.ts';
 import type { VirtualCluster } from './cluster.ts';
 
-/** Of a label value, which makes a copy of the head large without making it slow to check. */
+/** The size of a label value that makes a copy of the head large, without making it slow to check. */
 const ballastBytes = 60_000;
 /** A missed record can travel as a handoff and back again, and a sync can be interrupted. */
 const movedPerWrittenMax = 2;
@@ -25,7 +25,10 @@ export async function addBallast(cluster: VirtualCluster, shards: readonly numbe
     cluster.fault(`the ballast was refused: ${JSON.stringify(outcome)}`);
 }
 
-/** The returned function compares the bytes that syncs have sent since with those that all nodes have written. */
+/**
+ * The returned function compares the bytes that syncs have sent since this call with the bytes that all nodes
+ * have written.
+ */
 export function watchMovedBytes(cluster: VirtualCluster): () => void {
   const { bytes } = cluster.world;
   const [before, { placements }] = [{ ...bytes }, cluster];

@@ -55,7 +55,7 @@ import type { VirtualTargets } from './targets.ts';
 import type { VirtualTransports } from './transport.ts';
 import { VirtualProcess, type World } from './world.ts';
 
-/** From a start to its end. */
+/** One run of the node's process. */
 interface Life {
   readonly process: VirtualProcess;
   readonly cluster: ClusterNode;
@@ -144,7 +144,7 @@ export class VirtualNode {
     return this.cluster?.isFrozen === true || this.#thawedMs >= sinceMs;
   }
 
-  // ---- its lives
+  // ---- Starting and stopping
 
   /** `replayMs` is how long the replay of the WAL seems to take. */
   async start(replayMs = 0): Promise<void> {
@@ -280,7 +280,7 @@ export class VirtualNode {
     });
   }
 
-  /** As a process ends that is killed. */
+  /** Ends the process at once, like SIGKILL. */
   kill(): void {
     this.#life?.process.end();
     this.#life = undefined;
@@ -297,7 +297,7 @@ export class VirtualNode {
     this.disk.cutPower();
   }
 
-  /** In order; it takes no requests meanwhile. */
+  /** A clean stop. The node takes no requests meanwhile. */
   async stop(): Promise<void> {
     const life = this.#life;
     this.#life = undefined;
@@ -327,7 +327,7 @@ export class VirtualNode {
     return logger as unknown as Logger;
   }
 
-  // ---- its clients: all reject when it is away or not ready, or ends before it has answered
+  // ---- Client requests. All reject if the node is down or not ready, or stops before it responds.
 
   #serve<T>(run: (life: Life) => Promise<T>): Promise<T> {
     const life = this.#life;
@@ -374,7 +374,10 @@ export class VirtualNode {
     });
   }
 
-  /** The series of an instant query, a vector as a matrix of one point. Undefined: by its own words the answer is not complete. */
+  /**
+   * The series of an instant query; a vector becomes a matrix with one point. Undefined if the result has
+   * warnings.
+   */
   async query(expr: string, atMs: number): Promise<readonly Series[] | undefined> {
     const { data, warnings = [] } = await this.answer(expr, {
       startMs: atMs,
@@ -397,7 +400,7 @@ export class VirtualNode {
     });
   }
 
-  /** Everything in its own replica of a shard up to then, stale markers included. */
+  /** All samples up to `toMs` in this node's replica of a shard, including staleness markers. */
   copyOf(shard: number, toMs: number, waitedMs = 0): Promise<readonly SeriesColumns[]> {
     return this.#serve(async ({ workers, process }) => {
       const splits = this.cluster?.table()?.splits?.length ?? 0;

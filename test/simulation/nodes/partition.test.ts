@@ -17,10 +17,10 @@ const labelsOf = (instance: string): Labels =>
   new LabelsBuilder().set('__name__', 'split').set('job', 'j').set('instance', instance).labels();
 const shardOf = (instance: string): number => placementShard(labelsOf(instance), shards);
 
-/** Five nodes of which no three see each other. */
+/** Five nodes in three partitions, none of which has a quorum. */
 const sides = [['node-1', 'node-2'], ['node-3', 'node-4'], ['node-5']];
 
-/** A sample in so much time, where a split has lasted long. */
+/** The time between samples in a long partition. */
 const stepMs = 30 * 60_000;
 const hourMs = 3_600_000;
 
@@ -47,7 +47,7 @@ const isOnItsOwn = ({ id, cluster }: VirtualNode): boolean =>
 
 class Split {
   readonly #cluster: VirtualCluster;
-  /** By side and instance the epoch under which it stored. */
+  /** For each side, the epoch under which it stored each instance. */
   readonly #epochs: ReadonlyMap<string, number>[] = [];
   readonly #lastedMs: number;
 
@@ -57,7 +57,10 @@ class Split {
     this.#cluster = new VirtualCluster({ seed, nodes: 5, copies: 3, shards });
   }
 
-  /** On all sides series get other values for the same time; then the sides are joined in this order. */
+  /**
+   * Each side writes its own values for the same series and timestamps. Then the sides are rejoined in this
+   * order.
+   */
   run(order: readonly (readonly number[])[]): Promise<void> {
     return this.#cluster.world.runUntil(this.#run(order));
   }
@@ -105,7 +108,7 @@ class Split {
     });
   }
 
-  /** The side that has stored under the highest epoch, of those that have written then. */
+  /** The winning side: of those that wrote at that time, the one with the highest epoch. */
   #standing(instance: string, at: number): number {
     const epochOf = (side: number): number => this.#epochs[side]?.get(instance) ?? 0;
     const written = [...sides.keys()].filter((side) => hasWritten(side, at));
@@ -142,7 +145,7 @@ for (const [name, order] of Object.entries(orders)) {
   });
 }
 
-test('what a cut-off node has handed off does not depend on its disk again when the owners change', () => {
+test('a completed handoff of a cut-off node does not become pending again when the owners change', () => {
   const cluster = new VirtualCluster({ seed: 1, nodes: 4, copies: 2, shards: 8 });
   const run = async (): Promise<void> => {
     await cluster.start();

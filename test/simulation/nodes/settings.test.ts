@@ -1,9 +1,12 @@
-/** A node with other values of the cluster's flags is named, and destroys nothing, even as the leader. */
+/**
+ * A node with different values of the cluster's flags is reported in the status, and destroys nothing, even
+ * as the leader.
+ */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SettingsScene, slips } from './settings_scene.ts';
 
-test('a leader with another value of every cluster setting is named, also halfway through a rolling change', () => {
+test('a leader that differs in every cluster setting is reported, also halfway through a rolling change', () => {
   const scene = new SettingsScene();
   return scene.run(async () => {
     const [second, third] = [scene.cluster.node('node-2'), scene.cluster.node('node-3')];

@@ -1,4 +1,4 @@
-/** The targets of a virtual cluster, which see who scrapes them when. */
+/** The targets of a virtual cluster. They record which node scrapes them, and when. */
 
 import type { HttpClient } from '../../../src/collect/scrape/index.ts';
 import { scrapeConfig, targetAt } from '../../../src/collect/scrape/testing/fixtures.ts';
@@ -31,24 +31,27 @@ export const partLabel = 'part';
 const offsetsMs = [-2, -1, 0, 1, 2];
 
 interface Seen {
-  /** Of the first scrape: all others come whole intervals later. */
+  /** The time of the first scrape. All others must follow at whole intervals. */
   readonly firstMs: number;
   lastMs: number;
   lastBy: string;
-  /** When two nodes that could reach each other came for the same scrape. */
+  /** When two nodes that could reach each other last made the same scrape. */
   twiceMs: number;
   takeoverMs: number;
 }
 
 interface Deps {
-  /** Whether the nodes that run could all have heard of each other, for a scrape interval at least. */
+  /** Whether all running nodes have been able to reach each other for at least one scrape interval. */
   readonly isConnected: () => boolean;
   readonly fault: (text: string) => void;
 }
 
 export class VirtualTargets {
   readonly count: number;
-  /** How far a scrape may be from its offset: 0, except while a node works by a time that it measured at its peers. */
+  /**
+   * How far a scrape may be from its offset: 0, except while a node uses the time that it measured at its
+   * peers.
+   */
   toleranceMs = 0;
   responseMs = 2;
   /** The expositions of targets that a test has configured itself. Their schedule is not checked. */
@@ -71,7 +74,7 @@ export class VirtualTargets {
     return Array.from({ length: this.count }, (_, i) => `target-${i}:80`);
   }
 
-  /** Whether the series of any target lie in that shard, of so many. */
+  /** Whether any target's series are in `shard`, given `shards` shards. */
   lieIn(shard: number, shards: number): boolean {
     return this.addresses.some(
       (address) => placementShard(targetAt(address, config).publicLabels, shards) === shard,
@@ -136,7 +139,7 @@ export class VirtualTargets {
     const { isConnected, fault } = this.#deps;
     const seen = this.#seen.get(url) ?? { firstMs: nowMs, lastMs: 0, lastBy: '', twiceMs: 0, takeoverMs: 0 };
     this.#seen.set(url, seen);
-    // A new owner makes up for a scrape that it does not find stored, and its next one may have to wait for that.
+    // A new owner makes up for a missing scrape at once, which may delay its next scheduled one.
     const isTakeover = by !== seen.lastBy || nowMs - seen.lastMs > this.intervalMs;
     if (isTakeover) seen.takeoverMs = nowMs;
     if (isConnected()) {
@@ -172,7 +175,7 @@ export class VirtualTargets {
     return this.served.filter((scrape) => !isStored(scrape));
   }
 
-  /** No target ever goes away, so that no series of them ends. */
+  /** No target is ever removed, so no series may have a staleness marker. */
   checkStored(series: readonly SeriesColumns[]): void {
     for (const { labels, values } of series)
       if (values.some((_, i) => isStaleNaN(values, i))) this.#deps.fault(`${labels} has a stale marker`);

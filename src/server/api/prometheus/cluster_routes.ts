@@ -91,7 +91,7 @@ function registerGapRoutes(app: FastifyInstance, backend: PrometheusBackend): vo
   app.get('/cluster/gaps', needs.viewer, async (request, reply) => {
     const gaps = backend.gaps().list();
     const isRestricted = permitOf(request).scope !== undefined;
-    // The series may be those of other users.
+    // Hide the series from a restricted user, because they may belong to other users.
     return sendData(reply, isRestricted ? gaps.map((gap) => ({ ...gap, series: null })) : gaps);
   });
   app.post('/cluster/gaps/accept', needs.admin('accept_gaps'), async (request, reply) => {

@@ -50,7 +50,7 @@ export function registerExploreRoutes(app: FastifyInstance, backend: ExploreBack
     if (selector === undefined || second !== undefined)
       throw badParam('match[]', 'one selector is required, such as {job="shop"}');
     const nowMs = Math.floor(clock.nowMs());
-    // In the future, every series would seem to have stopped.
+    // Cut the range off at the present, or every series would seem to have stopped.
     const endMs = Math.min(nowMs, params.timeMs('end', nowMs));
     const startMs = params.timeMs('start', endMs - rangeMsDefault);
     if (startMs >= endMs || startMs < 0)

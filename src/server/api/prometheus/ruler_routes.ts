@@ -39,7 +39,9 @@ function grafanaOf(
   return new GrafanaRules(backend, running, permitOf(request), clientSignal(request, reply));
 }
 
-/** A label with replaced characters would miss its route, so other encodings are refused. */
+/**
+ * Refuses invalid UTF-8, because an alert with replacement characters in a label would not match its route.
+ */
 function bodyText(request: FastifyRequest): string {
   const bytes = (request.body ?? new Uint8Array()) as Uint8Array;
   const text = decodeFileText(bytes);

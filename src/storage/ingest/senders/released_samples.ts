@@ -7,7 +7,7 @@ export const isInRanges = (ranges: readonly DeletedRange[], labels: Labels, time
 
 /** The held samples that one batch may store. */
 export class ReleasedSamples {
-  /** By sample: the place of its series in the batch. */
+  /** For each sample, the index of its series in the batch. */
   readonly refs: number[] = [];
   readonly #times: number[] = [];
   readonly #deletion: DeletionCursor;

@@ -47,7 +47,7 @@ function shard() {
   return { stored, state, send, senders };
 }
 
-test('sites that share their targets and sender names are kept apart, and series without a sender pass', async () => {
+test('sites with the same targets and sender names are kept apart, and series without a sender are stored unchanged', async () => {
   const { stored, send, senders } = shard();
   const [eu, us] = [{ cluster: 'eu' }, { cluster: 'us', kind: 'histogram' }];
   await send('a', 0, eu, us);
@@ -82,7 +82,7 @@ test("samples whose append failed are stored from the other sender's retry, and 
   assert.ok(senders.isIdle);
 });
 
-test('a copy is not acknowledged if the append of the sample that covers it fails', async () => {
+test('a duplicate is not acknowledged if the append of the sample that covers it fails', async () => {
   const senders = new ShardSenders(nothingStored, undefined);
   const append = Promise.withResolvers<never>();
   const sent = ['a', 'b'].map((sender) => senders.append(batchOf(sender, 0), startMs, () => append.promise));
@@ -187,7 +187,7 @@ test("a deletion removes the standby's held samples, and none that arrives after
   assert.deepEqual(await stored(), [10, 50]);
 });
 
-test("a deleted sample does not stand for the other sender's sample just after it", async (context) => {
+test("a deleted sample does not suppress the other sender's sample just after it", async (context) => {
   const { store, send, stored } = await storedPair(context);
   await send('a', [0, 15, 30]);
   await store.delete([Matcher.create('=', '__name__', 'm')], 0, 2 * startMs);
@@ -199,7 +199,7 @@ for (const [role, sender] of [
   ['continues the series', 'b'],
   ['fills a gap', 'a'],
 ] as const)
-  test(`a held sample that ${role} stays deleted if the deletion overtakes its append`, async (context) => {
+  test(`a held sample that ${role} stays deleted if the deletion arrives during its append`, async (context) => {
     const { store, send, stored, delays } = await storedPair(context);
     await send('a', [0, 15, 30]);
     await send('b', [44]);

@@ -29,7 +29,7 @@ export class DeletionEnds {
     this.#lastDeletion = Math.min(...stores.map(({ lastDeletion }) => lastDeletion));
   }
 
-  /** The days that the policy has changed, each once per deletion. */
+  /** Returns the watched days that the policy has downsampled or expired, each once per deletion. */
   take(): TimeRange[] {
     const { view, hosted, clock } = this.#deps;
     for (const { fromMs, toMs } of view.deletions.entriesAfter(this.#lastDeletion))

@@ -1,13 +1,13 @@
 /**
- * The table says that a replica was in sync, but not that this disk is the one that it had then. So a worker compares its
- * stamps with those of the other replicas before it serves a committed table.
+ * The table says that a replica was in sync, but not whether the node still has the same disk contents. A
+ * worker therefore compares its stamps with those of the other replicas before it serves a committed table.
  */
 import type { ShardEntry } from '../../../cluster/index.ts';
 import type { ClusterState, HostedShards, PeerChannel } from '../../shards/index.ts';
 import { noStamps } from '../../tsdb/index.ts';
 import { isUnstamped, type Probe, sendProbes } from '../sync/probe.ts';
 
-/** A node that is slower counts as down. Whatever it has besides, it hands off when it returns. */
+/** A slower node counts as down. It hands off any additional data when it returns. */
 const deadlineMs = 2_000;
 
 type Shards = Pick<HostedShards, 'isMine' | 'store' | 'splits'>;

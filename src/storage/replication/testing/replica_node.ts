@@ -39,7 +39,7 @@ export class ReplicaNode {
   readonly registry: Registry = new Registry();
   readonly replication: Replication;
   readonly followed: FollowedShards;
-  /** The errors with which the actor has given up. */
+  /** The errors that the actor has escalated. */
   readonly escalated: unknown[] = [];
   actor!: ActorRef<ShardMessage>;
   /** The cluster version; default: that of this release. */

@@ -42,7 +42,7 @@ export interface Read {
   readonly beganMs: number;
   /** Queries hide staleness markers; replicas and backups have them. */
   readonly hasMarkers?: boolean;
-  /** What the result's warnings name. */
+  /** Whether the result's warnings allow this sample to be missing. */
   readonly mayLack?: (labels: Labels, timeMs: number) => boolean;
   /** The result cache keeps expired samples for a while. */
   readonly mayBeCached?: boolean;

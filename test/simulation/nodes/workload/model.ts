@@ -1,7 +1,10 @@
 /**
- * What clients did to the cluster, and what a result may therefore contain. It knows nothing of shards or replicas:
- * - a sample is required if a write of it was acknowledged before the read, and began after all its deletions had ended;
- * - a sample is allowed unless every write of it had ended before an acknowledged deletion of it began.
+ * A model of what clients did to the cluster, and of what a result may therefore contain. It knows nothing of
+ * shards or replicas.
+ *
+ * A sample is required if a write of it was acknowledged before the read, and began after all its deletions
+ * had ended. A sample is allowed unless every write of it had ended before an acknowledged deletion of it
+ * began.
  */
 import type { Labels } from '../../../../src/lib/model/index.ts';
 import type { Deletion, Operation, Point, Read, Sample, Traits } from './facts.ts';
@@ -59,7 +62,7 @@ export class ModelSeries {
     return writes.some(({ outcome, endedMs }) => outcome !== 'refused' && endedMs >= deletedMs);
   }
 
-  /** What is wrong with these points as the whole series, if anything. */
+  /** Checks these points as the complete series, and describes the first error, if any. */
   faultOfPoints(points: readonly Point[], read: Read): string | undefined {
     const times = new Set<number>();
     for (const [timeMs, value] of points) {

@@ -31,7 +31,9 @@ export class Operator {
   readonly #bulk: Bulk;
   readonly #imported: ModelSeries[] = [];
   readonly #expiry: NonNullable<Traits['expiry']>;
-  /** Two hours before a midnight, on both sides of the policy's ages and never near them. */
+  /**
+   * Times two hours before a midnight, some older and some newer than the policy's ages, and none near them.
+   */
   readonly #eveningsMs: readonly number[];
   /** Scraped samples that a result showed before an acknowledged deletion of them. */
   readonly #deletedScrapes = new Set<string>();
@@ -52,7 +54,7 @@ export class Operator {
     return this.#clients.has('retention') || this.#clients.has('downsampling');
   }
 
-  /** Stores history, and lets so much time pass that the policy is applied to it before or during the faults. */
+  /** Stores history, and then waits so that the policy is applied to it before or during the faults. */
   async prepare(): Promise<void> {
     const clients = this.#clients;
     const { cluster, world } = clients;
@@ -95,7 +97,10 @@ export class Operator {
     if (clients.has('spreading')) clients.repeat(20_000, () => this.#toggleSpreading());
   }
 
-  /** Without the policy, results show what is still stored: expired samples must not come back. */
+  /**
+   * Removes the policy, so that results show everything that is still stored. Expired samples must not come
+   * back.
+   */
   async liftPolicy(): Promise<void> {
     const { cluster, world, series } = this.#clients;
     await cluster.pause(appliedMs);

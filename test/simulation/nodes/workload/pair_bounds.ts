@@ -1,4 +1,4 @@
-/** The least that a result must have of a pair's samples, of which the cluster stores only some. */
+/** Lower bounds for a result over a pair of senders, of whose samples the cluster stores only some. */
 import type { Read, Sample, Traits } from './facts.ts';
 
 interface Pair {
@@ -7,7 +7,7 @@ interface Pair {
   isRequired(sample: Sample, read: Read): boolean;
 }
 
-/** A sample that is not held any more has a stored one within this: 0.75 of the pairs' interval. */
+/** Once a sample is no longer held, a stored one is within this distance: 0.75 of the pairs' interval. */
 const settledReachMs = 3_000;
 /** By then the owner has stored or dropped a held sample, even if it is a new owner and both senders are silent. */
 const settleMs = 60_000;

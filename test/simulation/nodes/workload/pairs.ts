@@ -13,7 +13,7 @@ const markerWaitMs = 2 * intervalMs + 10_000;
 
 interface Sender {
   readonly name: string;
-  /** Of its next scrape. */
+  /** The time of its next scrape. */
   nextMs: number;
   silentUntilMs: number;
   /** Its newest scrape, while that is a successful one and acknowledged. */
@@ -31,7 +31,7 @@ class Pair {
   readonly #clients: Clients;
   readonly #series: readonly ModelSeries[];
   readonly #startMs: number;
-  /** Acknowledged, and not followed by a good scrape yet. */
+  /** The markers that are acknowledged and not yet followed by a good scrape. */
   #markers: Marker[] = [];
 
   constructor(clients: Clients) {
@@ -43,7 +43,10 @@ class Pair {
     this.#startMs = clients.world.clock.nowMs();
   }
 
-  /** With backlogs, the link has been down: `a` has restarted and is heard first, and only `b` has the time before. */
+  /**
+   * With backlogs, the scenario begins after a link outage: `a` has restarted and arrives first, and only `b`
+   * has the earlier samples.
+   */
   async start(): Promise<void> {
     const clients = this.#clients;
     const { world } = clients;

@@ -32,7 +32,7 @@ interface JsonSeries {
   readonly histograms?: readonly JsonPoint[];
 }
 
-/** By the text of the series' labels. */
+/** Keyed by the series' labels as text. */
 type Found = Map<string, Point[]>;
 
 const days = 90;

@@ -1,11 +1,13 @@
-/** What the warnings of a result excuse, and whether the cluster's known gaps are real. */
+/**
+ * Decides which missing samples a result's warnings explain, and whether the cluster's known gaps are real.
+ */
 import { gapId, hasShard, isLoss, type KnownGap, type Labels } from '../../../../src/lib/model/index.ts';
 import { longestGap } from '../../../replication/target_watch.ts';
 import type { VirtualNode } from '../node.ts';
 import type { Clients } from './clients.ts';
 import type { Read } from './facts.ts';
 
-/** A failover that takes less leaves no gap. */
+/** A shorter failover leaves no gap. */
 const failoverMs = 30_000;
 
 function shardsIn(list: string): number[] {
@@ -15,10 +17,12 @@ function shardsIn(list: string): number[] {
   });
 }
 
-/** The read as its warnings describe it. A warning of an unknown kind is a fault. */
+/**
+ * Returns the read, relaxed by what its warnings declare missing. A warning of an unknown kind is a fault.
+ */
 export function warnedRead(clients: Clients, read: Read, warnings: readonly string[]): Read {
   const { cluster } = clients;
-  // A series is in one of the halves of its first shard.
+  // After splits, a series is in a descendant of its original shard.
   const isIn = (labels: Labels, shards: readonly number[]): boolean =>
     shards.some((shard) => clients.shardsOf(labels).includes(shard % cluster.shape.shards));
   const excuses: NonNullable<Read['mayLack']>[] = [];

@@ -80,7 +80,7 @@ function useDraft(original: Original | undefined) {
     });
   }, [settled, base]);
   const change = (fields: Partial<Draft>) => setDraft((before) => ({ ...before, ...fields }));
-  // The query's editor owns its text, so it starts again when the query is replaced from outside.
+  // The query editor keeps its own text, so it is remounted when the query is replaced from outside.
   const [given, setGiven] = useState({ value: draft.value, count: 0 });
   const choose = (value: string, fields?: Partial<Draft>) => {
     change({ ...fields, value });

@@ -67,7 +67,10 @@ export async function loadOriginal(
   return { namespace: file, group, tenant, source, rule };
 }
 
-/** The API replaces whole groups. So the group is read again, and replaced only if it is still that version. */
+/**
+ * The API replaces whole groups, so this reads the group again and replaces it only if it has not changed
+ * since that read.
+ */
 async function changeGroup(
   { namespace, group: { name }, tenant }: Place,
   rule?: RuleConfig,

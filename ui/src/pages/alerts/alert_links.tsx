@@ -57,7 +57,7 @@ export function ChangesButton({ alert }: { alert: Alert }) {
   if (isAlertmanagerOnly) return null;
   const expr = expressionOf(alert);
   const { labels, activeAt } = alert.ofRule ?? { labels: alert.labels, activeAt: alert.since };
-  // The labels that a rule adds are on no series.
+  // Leave out the labels that the rule adds, because no series has them.
   const own = Object.entries(labels).filter(([name]) => alert.rule?.labels?.[name] === undefined);
   const href = changesLink(
     targetFilter(Object.fromEntries(own), expr),

@@ -1,4 +1,7 @@
-/** A panel's title, actions and status. It queries while it is in view, and keeps its failures to itself. */
+/**
+ * A panel's title, actions and status. The panel runs its queries while it is in view, and its errors do not
+ * affect other panels.
+ */
 import { ActionIcon, Tooltip } from '@mantine/core';
 import { useElementSize, useIntersection } from '@mantine/hooks';
 import { BellPlus, ChartLine, CircleAlert, Info, Maximize2, ScanSearch, TriangleAlert } from 'lucide-react';

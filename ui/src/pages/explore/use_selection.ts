@@ -1,4 +1,4 @@
-/** The labels, words and time that Explore looks at. All of it is in the URL. */
+/** The labels, search words and time range that Explore shows. All of it is in the URL. */
 import { useDebouncedValue } from '@mantine/hooks';
 import { useMemo, useState } from 'react';
 import { useApi } from '../../api/hooks.ts';
@@ -10,7 +10,9 @@ import { emptyPanel, type Panel, timeGrid } from '../query/panel_state.ts';
 import { uncounted } from '../status/series_counts.ts';
 
 const settleMs = 300;
-/** Finer steps draw stairs at usual scrape intervals, so only the shortest ranges get them. */
+/**
+ * Finer steps make graphs look like stairs at usual scrape intervals, so only the shortest ranges use them.
+ */
 const stepMsMin = 15_000;
 
 export type Selection = ReturnType<typeof useSelection>;
@@ -58,7 +60,9 @@ export const filterWith = (name: string, value: string) => withMatcher(currentFi
 const matchesEmpty = ({ value, isEqual, isRegex }: Matcher) =>
   (isRegex ? anchoredRegex(value)?.test('') === true : value === '') === isEqual;
 
-/** The API refuses a selector that every series may match. */
+/**
+ * Adds a matcher on the name if all others match the empty value, because the API refuses such a selector.
+ */
 export function selectorOfMatchers(matchers: Matcher[]): string | undefined {
   if (matchers.length === 0) return undefined;
   return `{${matchers.every(matchesEmpty) ? '__name__=~".+", ' : ''}${formatMatchers(matchers)}}`;

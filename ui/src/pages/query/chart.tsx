@@ -27,7 +27,7 @@ export function Chart({
   onPick,
 }: {
   content: PlotContent;
-  /** Those of the result. The gaps that they name are shaded. */
+  /** The result's warnings. The gaps that they name are shaded. */
   warnings?: string[];
   onZoom?: (fromMs: number, toMs: number) => void;
   /** Called with the value at a click, and the height of one pixel there. */

@@ -21,7 +21,7 @@ export interface EmptyQuery {
   tenant?: string;
 }
 
-/** A graph that refreshes asks again once a minute. */
+/** A graph that refreshes requests the reason at most once a minute. */
 export function useEmptyReason({ expr, times, tenant }: EmptyQuery) {
   const minutes = Object.values(times).map((seconds) => Math.floor(seconds / 60));
   const { restrictions } = useSession();

@@ -56,7 +56,7 @@ export function QueryPanel({
   const typed = () => editor.current?.text() ?? '';
   const moreEditors = useRef<(EditorHandle | null)[]>([]);
   const typedMore = () => panel.more.map((text, at) => moreEditors.current[at]?.text() ?? text);
-  /** Of the further expressions; -1 for the first. */
+  /** The index of the focused additional expression, or -1 for the first expression. */
   const focused = useRef(-1);
   const withBuiltIns = useBuiltIns();
   const createAlert = async () =>
