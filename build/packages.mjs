@@ -1,8 +1,9 @@
 /** The packages that the server's bundle leaves out. */
 
 /**
- * These ship as one file each in dist/server/node_modules: native addons, and libraries that are loaded synchronously on first use,
- * which a part of the bundle cannot be. An `import` of the latter is bundled.
+ * These ship as one file each in dist/server/node_modules: native addons, and libraries that are loaded
+ * synchronously on first use, which is impossible for a part of the bundle. Where such a library is loaded
+ * with `import`, it is bundled as usual.
  */
 export const nativePackages = ['classic-level', '@nxtedition/rocksdb'];
 export const requiredPackages = ['re2js', 'yaml'];

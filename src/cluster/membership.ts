@@ -28,9 +28,12 @@ import { SeedCalls } from './seed_calls.ts';
 import { packetFromWire, packetToWire } from './wire/gossip_codec.ts';
 
 const callDeadlineMs = 2_000;
-/** A node that reaches nobody for this long says so. */
+/** A node that reaches no other node for this long logs a warning. */
 const lonelyAfterMs = 10_000;
-/** Packets under way to one address; beyond, the network is slower than gossip and drops are right. */
+/**
+ * The maximum of packets in flight to one address. Further ones are dropped, because the network is slower
+ * than gossip.
+ */
 const callsPerAddressMax = 16;
 
 export interface MembershipDeps {
@@ -49,7 +52,7 @@ export class Membership {
   readonly #seeds: readonly string[];
   readonly #selfId: string;
   readonly #node: GossipNode;
-  /** Calls under way, all and by address. */
+  /** The calls in flight, and their number by address. */
   readonly #underWay = new Set<Promise<void>>();
   readonly #calls = new Map<string, number>();
   readonly #throttle: LogThrottle;
@@ -59,7 +62,7 @@ export class Membership {
   #resolving = false;
   #stopped = false;
   #timer: Timer | undefined;
-  /** When that timer ends. */
+  /** When `#timer` fires. */
   #timerMs = Number.POSITIVE_INFINITY;
 
   constructor(meta: MemberMeta, seeds: readonly string[], options: GossipOptions, deps: MembershipDeps) {
@@ -81,7 +84,7 @@ export class Membership {
     return this.#node.members();
   }
 
-  /** How many there are of each state. */
+  /** The number of members in each state. */
   counts(isCounted: (id: string) => boolean): Readonly<Partial<Record<MemberState, number>>> {
     const counts: Partial<Record<MemberState, number>> = { alive: 0, suspect: 0, dead: 0, left: 0 };
     for (const { state, meta } of this.members())
@@ -110,12 +113,15 @@ export class Membership {
     this.#step({ kind: 'meta', changes });
   }
 
-  /** Drops a member that is gone for good, here and everywhere; a living one stays, unless the caller found it silent. */
+  /**
+   * Removes a member that is gone for good, on all nodes. A live member stays, unless the caller found it
+   * silent.
+   */
   forget(id: string, { isSilent = false }: { isSilent?: boolean } = {}): void {
     this.#step({ kind: 'forget', id, isSilent });
   }
 
-  /** Tells the others that this node leaves; resolves when they were told, or after the calls' deadline. */
+  /** Announces that this node is leaving. Resolves when the calls have completed or timed out. */
   async leave(): Promise<void> {
     this.#step({ kind: 'leave' });
     await Promise.all(this.#underWay);
@@ -141,14 +147,14 @@ export class Membership {
     return effects;
   }
 
-  /** One timer, for when there is something to do: a node that is alone is never woken. */
+  /** Sets one timer for the next due event, so a node without peers is never woken. */
   #setTimer(): void {
     const { dueMs } = this.#node;
     if (dueMs === this.#timerMs || this.#stopped) return;
     this.#timer?.cancel();
     this.#timerMs = dueMs;
     if (dueMs === Number.POSITIVE_INFINITY) return;
-    // Platform timers end up to a millisecond early; the next whole one is late enough.
+    // Platform timers can fire up to a millisecond early, so add one.
     const delayMs = Math.ceil(Math.max(0, dueMs - this.#deps.clock.monotonicMs())) + 1;
     this.#timer = this.#deps.clock.after(delayMs, () => {
       this.#timerMs = Number.POSITIVE_INFINITY;

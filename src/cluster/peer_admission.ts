@@ -1,7 +1,7 @@
 /**
- * Keeps clusters apart that have the same name and secret. The cluster ID is the ID that the Raft group chose at
- * bootstrap; it is checked on every request. Also refuses nodes whose release is too old, or whose ID is in use.
- * See docs/design/membership.md.
+ * Separates clusters that have the same name and secret. The cluster ID is the ID that the Raft group chose
+ * at bootstrap; it is checked on every request. Also refuses nodes whose release is too old, or whose ID is
+ * in use. See docs/design/membership.md.
  */
 import type { Clock, Logger, Problem, ProblemCode, Problems } from '../lib/base/index.ts';
 import {
@@ -44,14 +44,17 @@ function releaseRefusal(
 }
 
 export class PeerAdmission {
-  /** The last member of a cluster that called while this node had none. */
+  /** The last cluster member that called while this node belonged to no cluster. */
   caller: string | undefined;
   readonly #deps: Deps;
   readonly #throttle: LogThrottle;
   /** The latest refusal in each direction, by problem code. */
   readonly #refusals = new Map<ProblemCode, { readonly message: string; readonly atMs: number }>();
 
-  /** By node ID: the processes that were refused for their release. Most of their packets do not show it. */
+  /**
+   * By node ID: the processes that were refused for their release. They are remembered because most packets
+   * do not name the release.
+   */
   readonly #outdated = new Map<string, { readonly reason: string; readonly startedAtMs: number }>();
 
   constructor(deps: Deps) {

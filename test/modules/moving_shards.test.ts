@@ -33,7 +33,10 @@ const layout = { shards, stores: 2, workers: 1 };
 const limits = { samplesMax: 1_000_000, timeoutMs: 5_000, lookbackMs: 3_600_000 };
 const nowMs = Math.floor(systemClock.nowMs() / 1000) * 1000;
 
-/** Nodes with one worker each over real stores, calls between them, and a table that is told to them one by one. */
+/**
+ * Nodes with one worker each, real stores and calls between them. Each node receives a new table at its own
+ * time.
+ */
 class Cluster {
   readonly nodes = new Map<string, Member>();
   table: ShardTable = { version: 0, shards: [] };
@@ -44,7 +47,7 @@ class Cluster {
     this.random = seededRandom(seed);
   }
 
-  /** Shards get owners; who held data of them keeps it until it says otherwise. */
+  /** Assigns owners. A former owner has a pending handoff until it reports completion. */
   own(owner: (shard: number) => string): void {
     const before = this.table.shards;
     const entries = Array.from({ length: shards }, (_, shard): ShardEntry => {
@@ -77,7 +80,7 @@ class Cluster {
     );
   }
 
-  /** A change that concerns nobody, after which everybody looks again at what is to be done. */
+  /** Commits an unchanged table, which makes every node check for pending work. */
   touch(): void {
     this.#commit([...this.table.shards]);
   }
@@ -96,7 +99,7 @@ class Cluster {
     this.table = { version: this.table.version + 1, shards: entries };
     this.#onCommit();
     const { table } = this;
-    // Nodes hear of tables at different times, and of some that follow closely only the last.
+    // Nodes receive tables at different times, and may skip to the last of several.
     for (const node of this.nodes.values()) {
       node.unheard.push(table);
       setTimeout(() => node.hear(), this.random.below(8));
@@ -163,7 +166,7 @@ class Member implements Peers {
     await this.#system.shutdown(1_000);
   }
 
-  /** One more table, or all of them as one. */
+  /** Receives either the next table or, at random, only the newest. */
   hear(): void {
     const isMerged = this.#cluster.random.below(2) === 0;
     const table = isMerged ? this.unheard.at(-1) : this.unheard.shift();
@@ -260,7 +263,7 @@ for (const seed of [7, 8])
         const outcome = await writer.remoteWrite(round(firstMs + rounds * 1000));
         assert.equal(outcome.status, 204, outcome.message);
         const reader = members[random.below(3)] as Member;
-        // Whoever asks by the newest table is answered in full, whatever the others have heard of by then.
+        // A reader with the newest table gets a complete result, whichever tables the other nodes have.
         reader.catchUp();
         const { samples, warnings } = await reader.vector('sum(count_over_time(m[1h]))');
         assert.deepEqual(warnings, []);

@@ -120,7 +120,7 @@ before(async () => {
 });
 after(() => rmSync(root, { recursive: true, force: true }));
 
-test('the package holds only what runs, with source maps and no absolute paths', () => {
+test('the package holds only runtime files, with source maps and no absolute paths', () => {
   const files = shippedFiles();
   assert.ok(files.includes('dist/server/main.mjs.map'));
   for (const path of files) {

@@ -139,14 +139,16 @@ function assertBetween(share: number, min: number, below = 1): void {
 
 for (const engine of engineNames) {
   const skip = testedEngines.find(({ name }) => name === engine)?.skip ?? false;
-  test(`${engine}: damage to the WAL is named and quarantined`, { skip }, async () => {
+  test(`${engine}: damage to the WAL is reported and quarantined`, { skip }, async () => {
     assertBetween(await survives(engine, (path) => flipBit(path, 0.5), wal), 0.7);
     assertBetween(await survives(engine, (path) => flipBit(path, 0.999), wal), 0.99);
     assertBetween(await survives(engine, (path) => cutOff(path, 0.9), wal), 0.9);
     assert.equal(await survives(engine, rmSync, wal), 0.5);
   });
 
-  test(`${engine}: a damaged table of a WAL segment, or a missing segment, is named`, { skip }, async () => {
+  test(`${engine}: a damaged table of a WAL segment, or a missing segment, is reported`, {
+    skip,
+  }, async () => {
     const damageTable = async (path: string): Promise<void> => {
       // Opening a database writes its log to a table.
       await (await engineNamed(engine)(path, { number: 2 })).close();
@@ -190,12 +192,12 @@ for (const engine of engineNames) {
   });
 }
 
-test('a missing table or store is named', async () => {
+test('a missing table or store is reported', async () => {
   assertBetween(await survives('level', rmSync, table), 0);
   assert.equal(await survives('level', (path) => rmSync(path, { recursive: true })), 0);
 });
 
-test('a damaged table is named and quarantined although a compaction rewrites it before the repair', async () => {
+test('a damaged table is reported and quarantined although a compaction rewrites it before the repair', async () => {
   const path = await copyOfStore('level');
   const { directory, integrity } = await open(path, 'level');
   const target = largestFile(path, table);

@@ -1,6 +1,7 @@
 /**
- * A cluster that grows and shrinks again under remote write, scrapes and queries. No query may fail, no result may
- * lack anything that was acknowledged without saying so, and not much more may be sent than has to be somewhere else.
+ * A cluster that grows and shrinks again under remote write, scrapes and queries. No query may fail, no
+ * result may lack an acknowledged sample without a warning, and the transfers may not greatly exceed the data
+ * that has to move.
  */
 import { delay, systemClock } from '../../src/lib/base/index.ts';
 import { until } from '../../src/lib/base/testing/until.ts';
@@ -15,7 +16,7 @@ export interface ScaleOptions {
   readonly newcomers: number;
   /** Written before anything moves. */
   readonly samples: number;
-  /** A newcomer and an owner die while shards are on their way, and come back. */
+  /** Kills and restarts a new node and an owner during shard transfers. */
   readonly kills: boolean;
   readonly report: (text: string) => void;
 }
@@ -85,7 +86,10 @@ class ScaleOut {
     return this.#living[this.#turn++ % this.#living.length] as ProcessNode;
   }
 
-  /** Each of the newcomers' shares is sent once, or has to be sent back once: that is what can't be less. */
+  /**
+   * Runs one change. The minimum transfer is the new nodes' share of the data, sent once when they join or
+   * leave.
+   */
   async #step(what: string, change: () => Promise<void>): Promise<void> {
     const { shards } = await clusterView(this.#next().url);
     const [sentBefore, complete, incomplete] = [this.#sent(), this.#complete, this.#incomplete];
@@ -118,9 +122,7 @@ class ScaleOut {
       .reduce((sum, line) => sum + Number(/ wholeShards=(\d+)/.exec(line)?.[1] ?? 0), 0);
   }
 
-  /**
-   * Writes to one node after the other, and repeats itself as Prometheus does until there is a result that is final.
-   */
+  /** Writes to the nodes in turn, and retries as Prometheus does until the result is final. */
   async #send(sender: string): Promise<void> {
     while (this.#isRunning) {
       const { batch, acknowledge } = this.#ledger.next(sender, Date.now());
@@ -145,7 +147,10 @@ class ScaleOut {
     }
   }
 
-  /** Why there was no complete result; undefined when there was, and then it was right or is a fault. */
+  /**
+   * Returns why there was no complete result. A complete one gives undefined, and its errors are added to the
+   * faults.
+   */
   async #check({ id, url }: ProcessNode): Promise<string | undefined> {
     const expected = this.#ledger.expected(undefined);
     const response = await samplesSince(url, 'ledger', this.#startMs);
@@ -256,7 +261,7 @@ function preloaded(instance: number, endMs: number): WriteBatch {
   return builder.finish();
 }
 
-/** Rejects, with the nodes' last words, when anything is not as promised. */
+/** Rejects, with the end of the nodes' logs, if any check fails. */
 export async function scaleOut(options: ScaleOptions): Promise<void> {
   const { bootstrapNodes, newcomers, kills } = options;
   const flags = kills ? slowly : [];

@@ -1,4 +1,7 @@
-/** The program runs from its bundle, which is made anew when a source has changed, and from its sources where there is none. */
+/**
+ * The program runs from its bundle, which is rebuilt when a source has changed. Without a bundle it runs from
+ * its sources.
+ */
 import assert from 'node:assert/strict';
 import { execFile, execFileSync, spawnSync } from 'node:child_process';
 import {
@@ -62,7 +65,7 @@ function run(): string {
 
 const builds = (): string[] => readdirSync(cache).filter((name) => name.startsWith('server-'));
 
-test('the bundle is what runs, and finds its files beside the sources', () => {
+test('the program runs from the bundle, and finds its files beside the sources', () => {
   const output = run();
   assert.match(output, /^one bundled file:.*\/src\/cli\/main\.ts\nworker bundled\n$/);
   assert.equal(run(), output);
@@ -79,7 +82,7 @@ test('libraries are bundled, and a CommonJS one keeps its named exports when it 
   assert.match(run(), /^inner bundled/);
 });
 
-test('a source that has changed makes a new one', () => {
+test('a changed source rebuilds the bundle', () => {
   assert.match(run(), /^one bundled/);
   write('src/cli/word.ts', "export const word: string = 'two';\n");
   assert.match(run(), /^two bundled/);
@@ -98,7 +101,7 @@ test('modification times that an image has truncated to seconds are not a change
   assert.equal(builds().length, 1);
 });
 
-test('without a place for it the sources run as they are', () => {
+test('the sources run if the bundle cannot be written', () => {
   writeFileSync(join(root, 'dist'), 'no folder');
   assert.match(run(), /^one source/);
 });
@@ -131,7 +134,7 @@ test('without optional dependencies, installing says what is missing, and the so
   assert.equal(prepare('pack').status, 1);
 });
 
-test('a source that is no program is said so, and runs into its own error', () => {
+test('a source with a syntax error is reported, and the program then fails on it', () => {
   write('src/cli/word.ts', 'export const word = ;\n');
   assert.throws(run, /running from source.*\n(.*\n)*.*word\.ts/);
 });

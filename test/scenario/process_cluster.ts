@@ -22,7 +22,7 @@ const companion = fileURLToPath(new URL('./companion.ts', import.meta.url));
 const bootstrapNodesDefault = 3;
 const exporterCount = 2;
 
-/** Where the nodes of a cluster live, when that is not where the test does. */
+/** The network locations of the nodes, if they differ from the test's. */
 export interface NodePlaces {
   /** The test's address for all nodes. */
   readonly hostAddress: string;
@@ -109,7 +109,7 @@ export class ProcessNode implements ScenarioNode {
         rmSync(join(this.#data, name), { recursive: true });
         renameSync(join(kept, name), join(this.#data, name));
       }
-      // Not made: the node has to have left it.
+      // `r+` fails if the file is missing: the node must have created it.
       writeFileSync(join(this.#data, 'unsynced'), 'an earlier boot', { flag: 'r+' });
     };
   }
@@ -268,7 +268,7 @@ export class ProcessCluster implements ScenarioCluster {
       '--cluster.name=scenario',
       ...joinFlags(peers, index, this.#bootstrapNodes),
       ...(isWitness ? ['--cluster.role=witness'] : []),
-      // One node with more shard workers than the others, so that both ways of the threads are walked.
+      // The first node has two workers, so that both one and several workers per node are tested.
       `--workers=${index === 0 ? 2 : 1}`,
       ...(this.#options.flags ?? []),
     ];

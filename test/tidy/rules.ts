@@ -1,6 +1,6 @@
 /**
- * The rules of tidiness, each a function from the parsed tree to findings. In the sense of TigerBeetle's tidy.zig:
- * what a reviewer would say every time is said by a check, with the name of what to use instead.
+ * The tidiness rules, each a function from the parsed tree to findings. As in TigerBeetle's tidy.zig, a check
+ * replaces a recurring review comment, and names what to use instead.
  */
 import {
   extraEntryPoints,
@@ -152,7 +152,7 @@ export function checkHeavyImports(files: readonly SourceFile[]): Finding[] {
     );
 }
 
-/** Time and chance come in as arguments; pure folders do no I/O. */
+/** Time and randomness must be passed as arguments, and pure folders do no I/O. */
 export function checkBannedCalls(files: readonly SourceFile[]): Finding[] {
   const findings: Finding[] = [];
   for (const file of files) {
@@ -180,8 +180,8 @@ export function checkBannedCalls(files: readonly SourceFile[]): Finding[] {
 }
 
 /**
- * Functions fit on a screen and files in a head. `known` holds the lengths that are tolerated today, as a ratchet:
- * they may shrink, not grow, and an entry that is no longer needed must go.
+ * Limits the length of functions and files. `known` holds the lengths that are tolerated today, as a ratchet:
+ * they may shrink but not grow, and an entry that is no longer needed must be removed.
  */
 export function checkLengths(
   files: readonly SourceFile[],

@@ -15,7 +15,7 @@ import { parseSource } from './source.ts';
 const messages = (findings: readonly { message: string }[]): string[] =>
   findings.map((finding) => finding.message);
 
-test('an import against the arrows is found', () => {
+test('an import that the module map forbids is found', () => {
   const file = parseSource(
     'src/lib/base/x.ts',
     `import { Labels } from '../model/index.ts';\nexport const a = Labels;\n`,
@@ -32,7 +32,7 @@ test('a folder imports neither from a higher layer nor from its own, and a new f
   assert.match(found('src/new/x.ts', 'lib'), /src\/new is in no layer/);
 });
 
-test('an import along the arrows, through the index, is fine', () => {
+test('an allowed import through the index passes', () => {
   const file = parseSource(
     'src/storage/tsdb/x.ts',
     `import { Labels } from '../../lib/model/index.ts';\nexport const a = Labels;\n`,
@@ -40,7 +40,7 @@ test('an import along the arrows, through the index, is fine', () => {
   assert.deepEqual(checkArrows([file]), []);
 });
 
-test("reaching past another module's index is found, and so is importing one's own", () => {
+test("an import that bypasses another module's index is found, and so is one of the module's own index", () => {
   const past = parseSource(
     'src/storage/tsdb/x.ts',
     `import { Labels } from '../../lib/model/labels.ts';\nexport const a = Labels;\n`,
@@ -75,7 +75,7 @@ test("an import of Node's HTTP modules is found, one of their types is fine", ()
   assert.deepEqual(checkHeavyImports([file(`import type { Server } from 'node:http';`)]), []);
 });
 
-test('a clock, a timer and chance of its own are found', () => {
+test('direct use of the clock, timers or randomness is found', () => {
   const text = 'export const x = () => [Date.now(), Math.random(), setTimeout(() => {}, 1), new Date()];\n';
   assert.equal(checkBannedCalls([parseSource('src/cluster/raft/x.ts', text)]).length, 4);
   assert.deepEqual(checkBannedCalls([parseSource('src/lib/base/x.ts', text)]), []);

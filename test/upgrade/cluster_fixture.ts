@@ -11,7 +11,7 @@ import type { TestNodes } from '../harness/nodes.ts';
 export const clusterNames = ['first', 'second', 'witness'] as const;
 export const clusterShards = 2;
 export const writtenAtMs: number = Date.UTC(2024, 5, 1, 12);
-/** Has the cookies of a login that lasts and of one that has ended. */
+/** The file with the cookies of one valid login and one that has ended. */
 export const cookiesFile = 'cookies.json';
 export const loginToken = 'the-token-of-the-upgrade-fixture';
 

@@ -20,7 +20,10 @@ export const fixtureFlags: readonly string[] = [
   '--web.enable-admin-api',
   '--web.enable-pushgateway',
 ];
-/** Since 0.2.0: a node with a pushed group. It is apart, because a push stores samples of the present. */
+/**
+ * Since 0.2.0: a node with a pushed group. It is a separate node, because a push stores samples at the
+ * current time.
+ */
 export const fixturePushNode = 'pushed';
 /** Since 0.4.0: a node with the same samples that ran with `--cluster.hold-version`, and so has the formats of the release before. */
 export const fixtureHeldNode = 'held';

@@ -47,7 +47,7 @@ export class UpgradingCluster {
       'rules.yml',
       'groups: [{name: g, rules: [{alert: Always, expr: vector(1), labels: {team: shop, site: eu}}]}]',
     );
-    // This alert fires once, and then only its state holds it.
+    // The condition holds only once, so afterwards only the saved rule state keeps the alert firing.
     const held = { alert: 'Held', expr: 'absent(ALERTS{alertname="Held"})', keep_firing_for: '1h' };
     nodes.file('more.yml', JSON.stringify({ groups: [{ name: 'g', rules: [held] }] }));
     this.writeConfig();

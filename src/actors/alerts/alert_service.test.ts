@@ -29,7 +29,7 @@ class World {
   standIn: string | undefined;
   readonly hooks = new Map<string, ClusterHooks>();
   resends = 0;
-  /** Of the node that was made last. */
+  /** The registry of the node that was created last. */
   registry = new Registry();
   readonly transfers: string[] = [];
   /** How far the services' monotonic clocks have jumped, as after a pause. */
@@ -189,7 +189,7 @@ test('a node without alertmanager.yml posts to a leader that has one, and notifi
   await bare.post(d);
 });
 
-test('a node with alertmanager.yml reports a leader without one, and asks for the leadership', async () => {
+test('a node with alertmanager.yml reports a leader without one, and requests the leadership', async () => {
   const world = new World();
   const a = world.node('a');
   world.node('b', false);
@@ -228,7 +228,7 @@ test('alerts that are posted during an election reach the new leader', async () 
   await world.scheduler.runUntilSettled(Promise.all([fromA, fromB]));
 });
 
-test('without a quorum the stand-in takes the alerts of its partition, unless they are to be held', async () => {
+test('without a quorum, the stand-in takes the alerts of its partition, unless notifications are on hold', async () => {
   const world = new World();
   const [a, b] = [world.node('a'), world.node('b')];
   const holding = world.node('c', true, 'hold');
@@ -319,7 +319,7 @@ test('rule groups resend all alerts when the leader changes, and again when the 
   assert.equal(world.resends, 6);
 });
 
-test('a node that leads again while its last dispatcher is stopping starts one after it', async () => {
+test('a node that leads again starts its new dispatcher only after the old one has stopped', async () => {
   const world = new World();
   const service = world.node('a');
   world.elect('a');

@@ -68,7 +68,7 @@ export class DiscoveryManager {
     for (const counter of [receivedUpdates, sentUpdates, delayedUpdates]) counter.inc({ name }, 0);
   }
 
-  /** Takes a new set of jobs; sections that are in use already go on. */
+  /** Applies a new set of jobs. Sections that are already in use keep running. */
   configure(configs: readonly JobConfig[]): void {
     const before = new Map(this.#jobs);
     this.#jobs.clear();

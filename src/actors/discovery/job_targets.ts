@@ -42,7 +42,7 @@ export interface Placing {
 }
 
 const noShard = -1;
-/** The same for all numbers of shards that splits lead to. */
+/** The highest shard count that splits can reach from `shards`. */
 export const finestCount = (shards: number): number =>
   2 * shards > shardsMax ? shards : finestCount(2 * shards);
 const allDropped: readonly PlacedTarget[] = [];
@@ -224,7 +224,7 @@ export class JobTargets {
   }
 }
 
-/** A target's own labels over its group's. */
+/** A target's labels, which override those of its group. */
 export function discoveredLabels({ group, index }: Pick<PlacedTarget, 'group' | 'index'>): Labels {
   const own = fromFlat(group.targets[index] ?? []);
   if (group.labels.length === 0) return own;

@@ -27,10 +27,13 @@ const arrivalMs = 1_000;
 /** All targets of a crashed node are overdue at once; their scrapes are spread over this time at most. */
 const spreadMs = 500;
 const historyIntervals = 10;
-/** A scrape that is closer than this share of the interval to a scheduled one stands for it. */
+/** A scrape within this share of the interval from a scheduled time counts as that scheduled scrape. */
 const nearShare = 0.1;
 
-/** Resolves when the target should be scraped out of turn, or with false. To be called at the takeover. */
+/**
+ * Resolves with true when the target should be scraped out of turn, and otherwise with false. To be called at
+ * the takeover.
+ */
 export async function isScrapeMissed(takeover: Takeover, clock: Clock): Promise<boolean> {
   const { target, offsetMs, isFormerOwnerUp } = takeover;
   const { intervalMs } = target;

@@ -98,14 +98,16 @@ export class ScrapeManager {
   readonly #columns = new ColumnPool();
   readonly #bodyRoom = new BodyRoom();
   #jobs = new Map<string, Job>();
-  /** Taken over by another node, and finishing a scrape. */
+  /** Targets that another node has taken over, and that are finishing a scrape. */
   readonly #moved = new Set<RunningTarget>();
   /** By shard, in the last table. */
   #owners: readonly string[] = [];
   /** The former owners of the shards that this node has taken over, until their targets have arrived. */
   readonly #formerOwners = new Map<number, string>();
   #sync: TargetsSync | undefined;
-  /** Actors alive per pool: a pool that was replaced keeps its client until the last of them has stopped. */
+  /**
+   * The number of running actors per pool. A replaced pool keeps its client until its last actor has stopped.
+   */
   readonly #users = new Map<ScrapePool, number>();
   /** Logs of failed scrapes, by path. */
   #logs: ReadonlyMap<string, FailureLog> = new Map();
@@ -135,17 +137,17 @@ export class ScrapeManager {
   }
 
   /**
-   * Takes a new set of jobs, one set after the other; unchanged jobs go on as they are. Rejects when a job's client can't
-   * be made: nothing changes then. Only the first set is taken all the same, since there is no older one that could go on: the
-   * scrapes of such a job fail until its files are there.
+   * Applies a new set of jobs, one set at a time; unchanged jobs keep running. Rejects and changes nothing if
+   * a job's client cannot be created. The first set is applied even then, since there is no older one to
+   * keep: that job's scrapes fail until its files exist.
    */
   configure(settings: Omit<ScrapeSettings, 'storage'> & Partial<ScrapeSettings>): Promise<void> {
     this.#sampleAgeMsMax = Math.max(lagMaxMs, settings.storage?.outOfOrderWindowMs ?? 0);
     const { configs, timestampToleranceMs = timestampToleranceMsDefault } = settings;
-    // The flags of a process: the same every time.
+    // This comes from the flags, so it is the same in every call.
     this.#timestampToleranceMs = timestampToleranceMs;
     const done = this.#configuring.then(() => this.#configure(configs, settings.isPartial === true));
-    // A failure is the caller's; the next set is taken all the same.
+    // The caller gets the failure, which must not block the next set.
     this.#configuring = done.catch(() => undefined);
     return done;
   }
@@ -171,7 +173,7 @@ export class ScrapeManager {
     this.#useLogs(logs);
   }
 
-  /** `isReload`: the job is there already, with another configuration. */
+  /** `isReload`: the job already exists with another configuration. */
   async #createPool(config: ScrapeConfig, isReload: boolean): Promise<ScrapePool> {
     const { clock, log, createClient = createHttpClient } = this.#deps;
     const client = [config.httpClientConfig, clock, this.#bodyRoom] as const;
@@ -482,7 +484,7 @@ export class ScrapeManager {
     }
   }
 
-  /** What this worker's targets say of their metric families. */
+  /** The metadata that this worker's targets expose. */
   *metadata(): Generator<{ readonly target: Labels; readonly families: readonly MetricMetadata[] }> {
     for (const { target, loop } of this.#allRunning()) {
       yield { target: target.publicLabels, families: loop?.metadata.list() ?? [] };
@@ -490,7 +492,10 @@ export class ScrapeManager {
   }
 }
 
-/** Configurations are plain data; equal text means nothing to do. How targets are found and series placed is no matter of the pool. */
+/**
+ * Configurations are plain data, so they are compared as text. Discovery and placement labels do not affect
+ * the pool.
+ */
 function sameConfig(a: ScrapeConfig, b: ScrapeConfig): boolean {
   const text = (config: ScrapeConfig): string =>
     JSON.stringify({ ...config, serviceDiscoveryConfigs: [], placementLabels: [] });

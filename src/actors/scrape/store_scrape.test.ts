@@ -6,7 +6,7 @@ import type { IngestOutcome } from '../../storage/ingest/index.ts';
 import { SampleVerdict } from '../../storage/tsdb/index.ts';
 import { storeScrape } from './store_scrape.ts';
 
-test('a series that a later scrape has overtaken is stored late, unless the target exposed its timestamp', async () => {
+test('samples that a later scrape has overtaken are stored out of order, unless the target exposed their timestamp', async () => {
   const writesWith = async (timeMs: number): Promise<number> => {
     const builder = new WriteBatchBuilder();
     builder.add(Labels.fromRecord({ __name__: 'spread' }), timeMs, 1);

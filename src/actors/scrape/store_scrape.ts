@@ -18,7 +18,10 @@ export interface ScrapeSink {
   readonly isStopping: () => boolean;
 }
 
-/** A target that has moved is not scraped here any more, so the scrapes that wait this long do not pile up. */
+/**
+ * The retry time can be long, because a target that has moved is no longer scraped here, so scrapes do not
+ * pile up.
+ */
 const movedRetryMs = 120_000;
 const retryPauseMs = 1_000;
 
@@ -41,14 +44,17 @@ export async function storeScrape(batch: WriteBatch, sink: ScrapeSink): Promise<
   return isHeld === undefined ? outcome : { ...outcome, isHeld };
 }
 
-/** A scrape ends with its report series. Samples with another timestamp than those were exposed with it, and may be old by right. */
+/**
+ * Whether the store refused samples of the scrape's own timestamp as too old. The batch ends with the report
+ * series, which have that timestamp. Samples with another one were exposed with it, and may really be old.
+ */
 function isRefusedAsOld(
   { timestamps }: WriteBatch,
   { outOfOrder, tooOld, verdicts }: IngestOutcome,
 ): boolean {
   if (outOfOrder + tooOld === 0) return false;
   const scrapeMs = timestamps.at(-1);
-  // The series of a spread target are in several shards, of which only one may have held the scrape up.
+  // A spread target's series are in several shards, and only some of those may have refused the scrape.
   const isOld = (verdict: number, i: number): boolean =>
     timestamps[i] === scrapeMs && (verdict === SampleVerdict.outOfOrder || verdict === SampleVerdict.tooOld);
   return verdicts?.some(isOld) ?? true;

@@ -62,7 +62,7 @@ test('a scrape that is late within the configured tolerance has the time of its 
   }
 });
 
-test('a timer that comes early by the wall clock does not have the same slot scraped twice', async () => {
+test('a timer that fires early by the wall clock does not scrape the same slot twice', async () => {
   const deps = depsOf(() => new Promise(() => undefined));
   const kit = new BehaviorTestKit<TargetMessage>(targetProps(deps).create());
   const [first] = await kit.start();
@@ -84,7 +84,7 @@ test('a slot that passes between the takeover and the start of the actor is scra
   assert.deepEqual([first.message, first.delayMs], [{ type: 'scrape', scheduledMs: 1_000 }, 0]);
 });
 
-test('when the wall clock is set back the target is scraped within an interval all the same', async () => {
+test('after the wall clock is set back, the target is still scraped within an interval', async () => {
   const kit = new BehaviorTestKit<TargetMessage>(
     targetProps(depsOf(() => new Promise(() => undefined))).create(),
   );
@@ -93,7 +93,7 @@ test('when the wall clock is set back the target is scraped within an interval a
   assert.ok(next?.effect === 'timerStarted' && next.delayMs <= intervalMs);
 });
 
-test('a target that has moved stays so over a failure of its actor', async () => {
+test('a target that has moved is not scraped again after its actor fails', async () => {
   const { scheduler, system } = testWorld();
   let fail: (error: Error) => void = () => undefined;
   let scrapes = 0;

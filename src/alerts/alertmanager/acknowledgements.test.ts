@@ -45,7 +45,7 @@ function acknowledge(time: Timeline, id: string, matched = id): Silence {
   return silence;
 }
 
-test('repeats stop, the resolution is sent, and the next incident pages before the silence has expired', () => {
+test('an acknowledgement stops repeats but not the resolution, and the next incident pages before it has expired', () => {
   const time = firing('a');
   time.pass(minuteMs);
   acknowledge(time, 'a');
@@ -78,7 +78,7 @@ test('an alert that is acknowledged during group_wait pages only when the acknow
   assert.deepEqual(time.pass(minuteMs), ['team first notification: +a']);
 });
 
-test('the matchers, which limit a restricted user, must match too', () => {
+test('an acknowledgement applies only if its matchers match too, which confines a restricted user', () => {
   const time = firing('a', 'b');
   acknowledge(time, 'a', 'b');
   assert.deepEqual(time.pass(minuteMs), ['team first notification: +a +b']);
@@ -136,7 +136,7 @@ test('repeats stay acknowledged if they lack a start or an end, or began before 
   }
 });
 
-test('an acknowledged alert that was muted for a while still holds its group open, and resolves', () => {
+test('an acknowledged alert that was muted for a while still keeps its group open, and resolves', () => {
   const time = firing('a', 'b');
   time.pass(minuteMs);
   const acknowledgement = acknowledge(time, 'a');

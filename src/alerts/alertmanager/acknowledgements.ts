@@ -68,8 +68,9 @@ export class Acknowledgements {
   }
 
   /**
-   * What to decide on for an integration whose last notification was `entry`. An acknowledged alert counts as `known`,
-   * so it causes no notification. It is still listed, or the receiver would see its group resolve without it.
+   * Selects the alerts to consider for an integration whose last notification was `entry`. An acknowledged
+   * alert counts as `known`, so it causes no notification. It is still listed, or the receiver would see its
+   * group resolve without it.
    */
   select(
     alerts: readonly StoredAlert[],

@@ -6,7 +6,7 @@ import { isResolved, mergeAlerts, type StoredAlert } from './alert.ts';
 const allAlerts = { limit: 200_000 };
 const charactersPerAlert = 2_048;
 
-/** A user's large alert counts as several, which bounds their memory too. */
+/** A user's large alert counts as several, so the limit also bounds the user's memory. */
 function weightOf({ consumer, labels, annotations, generatorUrl }: StoredAlert): number {
   if (consumer === undefined) return 1;
   const texts = [...labels.flat, ...Object.entries(annotations).flat(), generatorUrl];

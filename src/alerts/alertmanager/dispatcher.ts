@@ -81,7 +81,7 @@ type Phase = 'inherited' | 'intent' | 'sending' | 'outcome';
 /** A notification under way. */
 interface InFlight {
   readonly request: NotifyRequest;
-  /** The group that began it; undefined: another leader did. */
+  /** The group that began it. Undefined if another leader began it. */
   readonly groupId: string | undefined;
   phase: Phase;
 }
@@ -102,7 +102,7 @@ export class Dispatcher {
   readonly #alerts: AlertStore;
   #groups = new GroupTable();
   readonly #inFlight = new Map<string, InFlight>();
-  /** Keys of `#inFlight` by integration and group: one at a time. */
+  /** The key in `#inFlight` for each integration and group, which has at most one notification in flight. */
   readonly #running = new Map<string, string>();
   /** Outcomes that could not be committed yet, by integration and group; they count as committed here. */
   readonly #uncommitted = new Map<string, UncommittedOutcome>();
@@ -122,7 +122,7 @@ export class Dispatcher {
     this.#integrations = integrationsByReceiver(options.config);
   }
 
-  /** Called once, on becoming leader: notifications that were begun and not concluded are completed. */
+  /** Called once, on becoming the leader. Completes the notifications that have an intent but no outcome. */
   start(nowMs: number, alerts: readonly StoredAlert[] = []): DispatcherEffect[] {
     this.#startAtMs = nowMs + this.#options.startDelayMs;
     this.#lastGcMs = nowMs;
@@ -256,7 +256,7 @@ export class Dispatcher {
     return groups.filter((group) => group.alerts.has(fingerprint));
   }
 
-  /** Timers and the lifetimes of firing alerts measure elapsed time. */
+  /** Shifts timers and the lifetimes of firing alerts, because they measure elapsed time. */
   #clockStepped(stepMs: number): void {
     this.#startAtMs += stepMs;
     this.#inherited.shift(stepMs);
@@ -296,7 +296,7 @@ export class Dispatcher {
     let lastMs: number | undefined;
     for (const { target } of this.#loggedIntegrations(group)) {
       const entry = this.#entry(target);
-      // Without firing alerts the incident was over, and this is another.
+      // An entry without firing alerts belongs to an earlier incident.
       if (entry === undefined || entry.firing.length === 0) continue;
       lastMs = Math.max(lastMs ?? entry.timestampMs, entry.timestampMs);
     }
@@ -438,7 +438,7 @@ export class Dispatcher {
     return [{ kind: 'notify', request: flight.request }];
   }
 
-  /** Takes up a notification that another leader began. */
+  /** Takes over a notification that another leader began. */
   #inherit(intent: Intent, nowMs: number): void {
     const request = requestFor(intent, alertsOfIntent(intent, this.#alerts), this.#entry(intent), nowMs);
     // Without its alerts there is nothing to send; the group's next flush decides anew.
@@ -490,7 +490,7 @@ export class Dispatcher {
 
   #keepUncommitted(id: string, record: Outcome): void {
     const before = this.#uncommitted.get(id)?.record;
-    // A failure must not hide what was delivered.
+    // A failed attempt must not replace the record of an earlier delivery.
     const kept = before?.entry !== undefined && record.entry === undefined ? before : record;
     this.#uncommitted.set(id, { record: kept, offered: false });
   }

@@ -21,7 +21,10 @@ function equalKey(labels: Labels, names: readonly string[]): string {
   return JSON.stringify(names.map((name) => labels.get(name)));
 }
 
-/** Begins the consumer of alerts from confined rule groups. Such an alert mutes only those of the same consumer. */
+/**
+ * The prefix of the consumer of alerts from confined rule groups. Such an alert mutes only those of the same
+ * consumer.
+ */
 export const confinedConsumerPrefix = 'rules of ';
 
 export class Inhibitor {
@@ -38,7 +41,7 @@ export class Inhibitor {
     }));
   }
 
-  /** Learns an alert, or its newer state. */
+  /** Adds or updates an alert. */
   put(alert: StoredAlert): void {
     if (isCanary(alert.labels)) return;
     if (alert.consumer?.startsWith(confinedConsumerPrefix))

@@ -40,7 +40,7 @@ function world(countMax: number) {
   return { state, clock, seen, store, put };
 }
 
-test('a silence reads as many entries beside 2,000 others as beside one', async () => {
+test('creating a silence reads no more entries with 2,000 existing silences than with one', async () => {
   const { seen, put } = world(10_000);
   const reads = [];
   for (let i = 0; i <= 2_000; i++) {
@@ -88,7 +88,7 @@ test('the Raft state holds more than 50,000 silences only from cluster version 0
   assert.equal([...restored.entries('silence')].length, 50_001);
 });
 
-test('an acknowledgement is still one after a restore', async () => {
+test("an acknowledgement keeps its alert's fingerprint and start through a restore", async () => {
   const fields = { acknowledges: { fingerprint: 'f', startsAt: new Date(5_000).toISOString() } };
   const [first, second] = [world(10), world(10)];
   const id = await first.put('shop', '', fields);

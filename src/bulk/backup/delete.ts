@@ -5,7 +5,9 @@ import { Lock } from './lock.ts';
 import { blocksOf, clusterOf } from './manifest.ts';
 import { blockKey, type Repository } from './repository.ts';
 
-/** A block that cannot be deleted does not keep the others, but this many suggest an outage. */
+/**
+ * A block that cannot be deleted does not stop the other deletions, but this many failures suggest an outage.
+ */
 const failuresMax = 32;
 
 /** The backups of `newest`'s cluster beyond the latest `keep`. A new, empty cluster must not displace the old one's. */

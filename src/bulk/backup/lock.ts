@@ -1,6 +1,7 @@
 /**
- * Keeps deletion away from a running backup, whose blocks no manifest lists yet. Each side writes a lock and then looks
- * for one of the other kind, so at least one sees the other. Backups do not exclude each other.
+ * Keeps a deletion from running during a backup, whose blocks no manifest lists yet. Each side writes a lock
+ * and then looks for one of the other kind, so at least one sees the other. Backups do not exclude each
+ * other.
  */
 import { randomUUID } from 'node:crypto';
 import { type Clock, repeat, type Timer } from '../../lib/base/index.ts';
@@ -52,12 +53,14 @@ export class Lock {
     return true;
   }
 
-  /** False for good once others may have taken the lock for expired, as after a suspend of this machine. */
+  /**
+   * Becomes false permanently once others may consider the lock expired, as after a suspend of this machine.
+   */
   get isHeld(): boolean {
     return this.#clock.nowMs() - this.#renewedMs < lockExpiryMs / 2;
   }
 
-  /** Never rejects: a lock that stays expires. */
+  /** Never rejects: a lock that cannot be deleted expires. */
   async release(): Promise<void> {
     this.#timer?.cancel();
     await this.#renewing;

@@ -53,7 +53,7 @@ test("deletion keeps shared blocks, other clusters' backups and foreign files", 
   assert.equal(String(await repository.store.get('blocks/notes.txt')), 'mine');
 });
 
-test('a block that cannot be deleted is named, and keeps no other', async (context) => {
+test('a block that cannot be deleted is reported, and the other blocks are still deleted', async (context) => {
   const { repository } = await withBackups(context, { [first]: [...'abcdefghijklmnopqrstuvwxyz'] });
   const { store } = repository;
   const [held = ''] = (await repository.blockSizes()).keys();
@@ -82,7 +82,7 @@ test('nothing is deleted while a manifest is unreadable or a backup runs', async
   assert.deepEqual(readdirSync(join(directory, 'locks')), []);
 });
 
-test('a location that is probably mistyped is not taken for a directory', async () => {
+test('a location that is probably mistyped is not treated as a directory', async () => {
   for (const location of ['', 's3:/bucket', 'gcs://bucket', 'azblob://', 'gs://bucket/..'])
     await assert.rejects(openRepository(location, {}, systemClock), /neither a directory nor s3:/);
   await assert.rejects(openRepository('bucket/x', { region: 'r' }, systemClock), /--s3 options need/);

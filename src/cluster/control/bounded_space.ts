@@ -48,7 +48,7 @@ const consumerFields: Partial<
   rule: { of: 'payload', fields: ['holder'] },
   history: { of: 'payload', fields: ['receiver'] },
   session: { of: 'payload', fields: ['identity'] },
-  // With the outcome, so that failed requests do not push out the same user's changes.
+  // The outcome is part of the consumer, so that failed requests do not evict the same user's changes.
   audit: { of: 'payload', fields: ['user', 'outcome'] },
 };
 
@@ -68,7 +68,7 @@ export function consumerOfEntry(space: EntrySpace, { key, payload }: KeyedEntry)
 export interface EntryChanges {
   /** The keys that were put or removed. Undefined if they are not known, so that the caller must read all entries. */
   readonly keys: Iterable<string> | undefined;
-  /** For the next call. */
+  /** Pass this to the next `changesSince`. */
   readonly mark: object;
 }
 
@@ -99,7 +99,7 @@ export class BoundedSpace {
     return this.#entries.values();
   }
 
-  /** Serves one reader: each call ends the previous mark. */
+  /** Supports a single reader: each call invalidates the previous mark. */
   changesSince(mark: object | undefined): EntryChanges {
     const keys = mark === this.#changed ? this.#changed : undefined;
     this.#changed = new Set();
@@ -137,7 +137,7 @@ export class BoundedSpace {
     return this.#consumers.nextToEvict();
   }
 
-  /** An entry weighs the larger of its shares of the two limits. */
+  /** An entry's weight is the larger of its shares of the entry limit and the byte limit. */
   #hold(entry: KeyedEntry): void {
     const { entries, bytes } = this.#limits;
     const weight = bytes === undefined ? 1 : Math.max(sizeOf(entry), Math.floor(bytes / entries));

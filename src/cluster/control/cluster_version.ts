@@ -11,11 +11,11 @@ export type ClusterVersion = keyof typeof clusterVersions;
 
 /** The version of a cluster that has not committed one, and of releases 0.1.0 and 0.2.0. */
 export const oldestVersion = 1;
-/** That of release 0.3.0, at which release 0.4.0 can hold a cluster. */
+/** The version of release 0.3.0, at which release 0.4.0 can hold a cluster. */
 export const version03 = 2;
 /**
- * That of release 0.4.0. Older nodes are refused, so every cluster may be raised to it. Log entries from before it are
- * replayed by the rules of their time.
+ * The version of release 0.4.0. Older nodes are refused, so every cluster may be raised to it. Earlier log
+ * entries are replayed by the rules of their time.
  */
 export const version04 = 3;
 export const newestVersion: number = clusterVersions['0.5'];
@@ -28,7 +28,10 @@ export function memberHasVersion(
   return meta !== undefined && meta.protocolMax >= clusterVersions[version];
 }
 
-/** Remembers what each node announced last, so that a member that went down after its upgrade holds nothing back. */
+/**
+ * Remembers what each node announced last, so that a member that went down after its upgrade does not block
+ * the new version.
+ */
 export class AnnouncedVersions {
   readonly #announced = new Map<string, number>();
   #alive: readonly string[] = [];

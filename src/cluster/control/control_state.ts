@@ -48,7 +48,7 @@ const placementVersion = 3;
 const leaveVersion = 4;
 const deletionVersion = 5;
 const spacesVersion = 6;
-/** With the cluster version. */
+/** Adds the cluster version. */
 const snapshotVersion = 7;
 /** Written only after a split. */
 const splitsVersion = 8;
@@ -177,7 +177,10 @@ export class ControlState {
     return [];
   }
 
-  /** A report may arrive late: since then its node may have owned the shard, taken samples and lost it again. */
+  /**
+   * The report may arrive late. Its node may meanwhile have owned the shard, stored samples and lost it
+   * again.
+   */
   #holderDone({
     shard,
     epoch,
@@ -226,7 +229,7 @@ export class ControlState {
 
   #holderFound(command: NodeShards): readonly ControlChange[] {
     const [{ nodeId }, found] = [command, this.#presentShards(command)];
-    // Nobody waits for a forgotten node, so the next table would remove it again.
+    // Ignore a forgotten node: queries do not wait for it, and the next table would remove it again.
     if (this.members.some(({ id, status }) => id === nodeId && status === 'forgotten')) return [];
     return this.#changeShards((entry, shard, version) => {
       if (!found.has(shard) || entry.owner === '' || dataNodes(entry).includes(nodeId)) return entry;

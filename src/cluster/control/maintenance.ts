@@ -1,4 +1,7 @@
-/** A node under maintenance is not replaced while it is down. That is a Raft entry, which ends by expiring. */
+/**
+ * A node under maintenance is not replaced while it is down. The maintenance is a Raft entry, and ends when
+ * that expires.
+ */
 import type { ControlCommand } from './commands.ts';
 
 export const maintenanceKey = (nodeId: string): string => `maintenance/${nodeId}`;

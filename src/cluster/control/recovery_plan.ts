@@ -13,7 +13,10 @@ import type { ControlState } from './control_state.ts';
 import { changeGaps } from './gap_entries.ts';
 import { withLostShards } from './lost_shards.ts';
 
-/** Per generation, these numbers skip more than the old group can have used in entries that no survivor has. */
+/**
+ * Each generation skips these amounts. They exceed what the old group can have used in entries that no
+ * survivor has.
+ */
 const skipped = { indexes: 1_000_000_000, tableVersions: 1_000_000, epochs: 100 };
 const generationStepMax = 64;
 
@@ -21,7 +24,7 @@ const generationStepMax = 64;
 export interface LogReport {
   readonly nodeId: string;
   readonly raftId: string;
-  /** Empty if it follows none. */
+  /** Empty if the node knows no leader. */
   readonly leader: string;
   readonly term: number;
   readonly lastTerm: number;
@@ -76,10 +79,10 @@ export function lostVoters(
 export interface RecoveryInput {
   /** The node with the most complete log. */
   readonly source: LogReport;
-  /** By that log, committed or not. `planRecovery` turns it into the new group's state. */
+  /** The state by that whole log, committed or not. `planRecovery` turns it into the new group's state. */
   readonly state: ControlState;
   readonly voters: readonly string[];
-  /** Of every node that responded. */
+  /** The reports of all nodes that responded. */
   readonly reports: readonly LogReport[];
   readonly gone: readonly string[];
   /** Members that have announced samples which the table does not list. */

@@ -21,7 +21,7 @@ const participantsMax = 1_000;
 type WireBody = WireMessage['body'];
 
 function bodyToWire(body: RaftBody): WireBody {
-  // The oneof's members are completed by `create`; the casts only say that these are initializers.
+  // `create` fills in the oneof's members, so the cast only marks these values as initializers.
   const wire = (value: unknown): WireBody => value as WireBody;
   switch (body.kind) {
     case 'voteRequest': {

@@ -51,7 +51,7 @@ export interface ScrapeCounts {
 export interface UnconfirmedSample {
   /** Its position in the batch. */
   readonly at: number;
-  /** Of the series cache. */
+  /** Its entry in the series cache. */
   readonly entry: number;
 }
 

@@ -15,7 +15,7 @@ export interface ScrapeReport {
   readonly durationMs: number;
   readonly scraped: number;
   readonly kept: number;
-  /** Undefined leaves its sample to `addedBatch`. */
+  /** If undefined, `addedBatch` writes this sample later. */
   readonly seriesAdded: number | undefined;
   /** Uncompressed; 0 when the scrape failed, -1 when it was too large. */
   readonly bodyBytes: number;

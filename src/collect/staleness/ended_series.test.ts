@@ -60,7 +60,7 @@ for (const writer of writers) {
   }
 }
 
-test('no series is marked behind a scrape that has been deleted', async () => {
+test('no staleness marker is written after a scrape that has been deleted', async () => {
   const markersWith = async (times: number[]): Promise<number> => {
     const report = { labels: Labels.fromSortedFlat(heartbeat), timestamps: Float64Array.from(times) };
     const search: Search = {

@@ -51,7 +51,7 @@ test('the largest consumer loses its oldest item, and equal consumers go by age'
   assert.deepEqual(pool.evictTo(0), ['b2', 'b3', 'a1', 'c1', 'b1']);
 });
 
-test('a refusal is in the status for five minutes, however many another pool has', () => {
+test('a refusal stays in the status for five minutes, even while another pool refuses many consumers', () => {
   let nowMs = 0;
   const registry = new Registry();
   const refuse = refusalReporter({ registry, log: silentLogger, clock: { monotonicMs: () => nowMs } });

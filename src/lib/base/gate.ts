@@ -2,9 +2,15 @@
 import { FairPool } from './fair_pool.ts';
 
 export interface GateOptions {
-  /** Maximum number of entries at a time, beyond which only callers with few enter; 0 means no limit. */
+  /**
+   * The maximum number of concurrent entries. Beyond it, only callers that hold few may enter. 0 means no
+   * limit.
+   */
   readonly max: number;
-  /** Per caller. Beyond `fullQueuesMax` times as many in all, the callers with the most are refused. */
+  /**
+   * The queue length per caller. Once the total reaches `fullQueuesMax` times this, the callers with the
+   * longest queues are refused.
+   */
   readonly waitingMax: number;
   /** Creates the error for a caller that finds the queue full. */
   readonly whenFull: (caller: string) => Error;

@@ -7,9 +7,12 @@ import type { Clock } from './clock.ts';
 import { repeat } from './repeat.ts';
 
 const intervalMs = 2_000;
-/** Or half of the live size if that is more, since the cost of a collection grows with it. */
+/**
+ * A collection starts at this much garbage, or at half of the live size if that is more, since its cost grows
+ * with the live size.
+ */
 const garbageBytesMax = 12 * 1024 * 1024;
-/** Larger ones, which queries make, are left to V8 alone. */
+/** Larger heaps, which queries cause, are left to V8. */
 const heapBytesMax = 128 * 1024 * 1024;
 /** V8 keeps the pages that a collection emptied unless told to shrink. More than this is worth a second collection. */
 const emptiedBytesMax = 4 * 1024 * 1024;
@@ -32,7 +35,7 @@ export interface HeapWatch {
 export function watchHeap({ clock, usedBytes, heldBytes, beginCollection, shrink }: HeapWatch): () => void {
   /** The minimum since the last collection, which approximates the live size. */
   let leastBytes = usedBytes();
-  /** Set if the last check started a collection; otherwise 0. */
+  /** The heap's size at the last check if that started a collection; otherwise 0. */
   let heldBeforeBytes = 0;
   const timer = repeat(clock, intervalMs, () => {
     if (heldBeforeBytes - heldBytes() > emptiedBytesMax && usedBytes() <= shrunkBytesMax) shrink();

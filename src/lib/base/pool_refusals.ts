@@ -1,4 +1,4 @@
-/** Shows whom a full pool has refused: in the status, the log and a metric. */
+/** Reports the consumers that a full pool has refused, in the status, the log and a metric. */
 import type { Clock } from './clock.ts';
 import { FairPool } from './fair_pool.ts';
 import type { Logger } from './log.ts';

@@ -15,7 +15,7 @@ test('a JSON syntax error has its line and column', () => {
     assert.throws(() => parseJson(text ?? ''), { name: 'SyntaxError', message });
 });
 
-test('every deletion of a character that JSON.parse refuses is located', () => {
+test('every syntax error that deleting one character causes is located', () => {
   const valid = '[{"a\\n\\u00e9": [-1.5e+3, true, null, {}], "b": {"c": []}}, "d"]';
   let refused = 0;
   for (let at = 0; at < valid.length; at++) {

@@ -19,7 +19,7 @@ test('the restart delay doubles up to 10 s, with up to a fifth added', () => {
   assert.deepEqual(delays(1), [1_200, 2_400, 4_800, 9_600, 12_000]);
 });
 
-test('more restarts than the limit within the window escalate, and the window forgets', () => {
+test('too many restarts within the window escalate, and older restarts do not count', () => {
   const random = seededRandom(1);
   const tracker = new RestartTracker({ restartsMax: 2 });
   assert.equal(tracker.decide(new Error(), 0, random).action, 'restart');
@@ -78,7 +78,7 @@ test('escalation fails the parent, which restarts with new children', async () =
   assert.deepEqual(escalated, []);
 });
 
-test('a failure that nobody takes stops the top-level actor and is reported', async () => {
+test('an unhandled failure stops the top-level actor and is reported', async () => {
   const { scheduler, child, parent, escalated } = family(
     { onFailure: 'escalate' },
     { onFailure: 'escalate' },
@@ -108,7 +108,7 @@ test('an actor whose start fails is restarted like any other', async () => {
   assert.equal(await scheduler.runUntilSettled(reply), 3);
 });
 
-test('an actor given up in the middle of a message stays dead when that message fails at last', async () => {
+test('an actor that was killed during a message stays dead when that message later fails', async () => {
   const { system, scheduler } = testWorld();
   let starts = 0;
   const hang = async (context: ActorContext<Job>): Promise<void> => {
@@ -135,7 +135,7 @@ test('an actor given up in the middle of a message stays dead when that message 
   assert.equal(system.stats.of('child').failures, 0);
 });
 
-/** What the chaos test keeps of the truth. */
+/** The chaos test's record of what happened. */
 interface Ledger {
   readonly delivered: Map<number, number>;
   readonly stoppedAt: Map<string, number>;
@@ -157,7 +157,7 @@ function chaosBehavior(name: string, ledger: Ledger): Behavior<Job> {
         throw new Error('boom');
       }
       if (message.ms > 0) await delay(context.clock, message.ms);
-      // Every seventh ask is forgotten, so that deadlines have work.
+      // Every seventh ask gets no reply, to exercise the deadlines.
       if (message.type === 'ask' && message.id % 7 !== 0) message.replyTo.ok(message.id);
     },
   };

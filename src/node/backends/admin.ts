@@ -22,7 +22,7 @@ import {
   throwFailed,
 } from './store_actions.ts';
 
-/** Marks such a request among those that execute parts of queries. */
+/** The request kind that distinguishes admin requests from query fragments. */
 export const adminKind = 'admin';
 
 const snapshotsFolder = 'snapshots';
@@ -89,7 +89,7 @@ export class Admin {
     return `${time}-${id}`;
   }
 
-  /** This node's part; `bytes` are what a peer sent. */
+  /** Carries out this node's part of the action that a peer sent in `bytes`. */
   async local(bytes: Uint8Array): Promise<void> {
     assertAdminAllowed(this.#deps.isAdminAllowed);
     const action = JSON.parse(decoder.decode(bytes)) as AdminAction;
@@ -105,7 +105,7 @@ export class Admin {
     }
   }
 
-  /** Has the worker with the shard respond to a request of bulk transfer. */
+  /** Passes a bulk transfer request to the worker that has its shard. */
   async transfer(payload: Uint8Array): Promise<Uint8Array> {
     assertAdminAllowed(this.#deps.isAdminAllowed);
     const { layout } = this.#workers;

@@ -59,7 +59,10 @@ import {
 import { verifyCluster } from './verification.ts';
 
 const encoder = new TextEncoder();
-/** A restricted caller's cardinality counts the series with a sample in this time, in place of those in the head. */
+/**
+ * For a restricted caller, cardinality counts the series with a sample in this period instead of those in the
+ * head.
+ */
 const scopedCardinalityMs = 2 * 3_600_000;
 
 /** Available once the node has joined its cluster. */

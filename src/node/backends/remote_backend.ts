@@ -48,7 +48,9 @@ export interface RemoteBackendDeps {
   readonly isTablePresent: () => Promise<boolean>;
   /** Undefined until the configuration is loaded. */
   readonly config: () => Pick<PrometheusConfig, 'global' | 'otlp'> | undefined;
-  /** That of the policy in force. Throws CodedError `unavailable` while it is not known. */
+  /**
+   * The replica label of the policy in force. Throws CodedError `unavailable` while the policy is not known.
+   */
   readonly replicaLabel?: () => string | undefined;
   readonly onWritten?: (permit: Permit, samples: number) => void;
   readonly onRefusal?: OnRefusal;
@@ -246,7 +248,7 @@ export class NodeRemoteBackend implements RemoteBackend {
 const incomplete = (): CodedError =>
   new CodedError('incomplete', 'nodes that may hold some of the data are unreachable');
 
-/** The parts of a streamed answer, as the worker makes them. */
+/** The parts of a streamed response, as the worker produces them. */
 async function* pieces(
   worker: ActorRef<WorkerMessage>,
   id: number,

@@ -82,7 +82,7 @@ test('a caller that fills its queue is refused, and others are still served', as
   assert.deepEqual([...new Set(await Promise.all(flood))], ['served', 'unavailable']);
 });
 
-test('a long response is encoded in steps, to the text of JSON.stringify', () => {
+test('a long response is encoded in steps, with the same result as JSON.stringify', () => {
   const b = instances(30_000).map((i) => ({ i, text: '"\u{1f525}' }));
   const value = { absent: undefined, a: [{ x: 1, b, y: [] }, { b: null }, { b: [] }, {}], b, z: 'end' };
   assert.equal(textOf(atOnce(jsonInSteps(value, ['a', 'b']))), JSON.stringify(value));

@@ -16,7 +16,7 @@ export interface RuleListingParts {
 export class RuleListings {
   readonly #parts: () => RuleListingParts;
   readonly #clock: Clock;
-  /** A request holds all alerts of the cluster in memory. */
+  /** Limits concurrency, because each request holds all alerts of the cluster in memory. */
   readonly #gate = new Gate({
     max: 4,
     waitingMax: 1000,

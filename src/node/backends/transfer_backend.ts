@@ -70,7 +70,7 @@ export function transferBackend(
   };
 }
 
-/** A node that hangs is given up when gossip declares it dead. */
+/** A request to a hanging node is aborted when gossip declares the node dead. */
 async function executeAt(cluster: ClusterNode, nodeId: string, payload: Uint8Array): Promise<Uint8Array> {
   const abort = new AbortController();
   const onMembers = onMemberDeath((dead) => {

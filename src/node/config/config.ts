@@ -40,7 +40,7 @@ export type {
   StorageConfig,
 } from './config_types.ts';
 
-/** Access to files, given from outside. */
+/** The injected access to files. */
 export interface FileReader {
   /** The text of a file. Rejects when there is none. */
   readText(path: string): Promise<string>;
@@ -249,7 +249,7 @@ export async function loadRuleGroups(
   return groups;
 }
 
-/** Names of the discovery mechanisms that the configuration asks for and that do nothing yet. */
+/** The discovery mechanisms that the configuration uses but Torchring does not support yet. */
 export function ignoredMechanisms(
   config: Pick<PrometheusConfig, 'scrapeConfigs' | 'alerting'>,
 ): readonly MechanismName[] {

@@ -86,7 +86,7 @@ export class ConfigApplier {
   readonly #flags: Flags;
   #config: LoadedConfig | undefined;
   #applying: Promise<void> = Promise.resolve();
-  /** What each worker runs with. */
+  /** The configuration that each worker is running. */
   readonly #taken = new WeakMap<ActorRef<WorkerMessage>, LoadedConfig>();
   /** The last deletion that each worker was sent. */
   readonly #toldDeletion = new WeakMap<ActorRef<WorkerMessage>, number>();
@@ -98,7 +98,7 @@ export class ConfigApplier {
     this.#flags = flags;
   }
 
-  /** What was applied last. */
+  /** The configuration that was applied last. */
   get config(): LoadedConfig | undefined {
     return this.#config;
   }
@@ -109,7 +109,7 @@ export class ConfigApplier {
    */
   apply(config: LoadedConfig): Promise<void> {
     const done = this.#applying.then(() => this.#apply(config));
-    // A failure is the caller's; the next one is applied all the same.
+    // The caller gets the failure, which must not block the next configuration.
     this.#applying = done.catch(() => undefined);
     return done;
   }

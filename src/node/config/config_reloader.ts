@@ -32,9 +32,9 @@ const twoPaths: Problem = {
 
 interface Deps {
   readonly source: ConfigSource;
-  /** Rejects when a part of the node refuses it; the old one is in force everywhere then. */
+  /** Rejects if a part of the node refuses the configuration. The old one then stays in force everywhere. */
   readonly apply: (config: LoadedConfig) => Promise<void>;
-  /** How a reload ended. */
+  /** Called with the outcome of each reload. */
   readonly onReload?: (isGood: boolean) => void;
   readonly clock: Clock;
   readonly log: Logger;
@@ -73,16 +73,16 @@ export class ConfigReloader {
     return [...(this.#failure === undefined ? [] : [failed]), ...(this.#pagesTwice ? [twoPaths] : [])];
   }
 
-  /** The first configuration. */
+  /** Applies the first configuration. */
   async start(config: LoadedConfig): Promise<void> {
     await this.#apply(config);
     this.#started.resolve();
   }
 
-  /** One reload after the other, the first when the node has started. Rejects with CodedError. */
+  /** Reloads run one at a time, and not before the node has started. Rejects with CodedError. */
   reload(): Promise<void> {
     const done = this.#reloading.then(() => this.#reload());
-    // A failure is the caller's; the next reload is tried all the same.
+    // The caller gets the failure, which must not block the next reload.
     this.#reloading = done.catch(() => undefined);
     return done;
   }
@@ -144,7 +144,10 @@ export class ConfigReloader {
     this.#lastConfigMs = clock.nowMs();
   }
 
-  /** Reloads from now on whenever a file has changed, and as long as the last reload failed. 0: never. */
+  /**
+   * Checks the files every `intervalMs`, and reloads if one has changed or the last reload failed. 0 disables
+   * this.
+   */
   watch(intervalMs: number): void {
     if (intervalMs <= 0 || this.#isStopped) return;
     this.#timer = repeat(this.#deps.clock, Math.max(lookIntervalMsMin, intervalMs), () =>
@@ -162,7 +165,7 @@ export class ConfigReloader {
     await this.#reloading;
     if (this.#isLastReloadGood && !(await source.hasChanged())) return;
     log.info({}, 'configuration file change detected, reloading the configuration');
-    // What went wrong is logged already.
+    // `reload` has logged the error.
     await this.reload().catch(() => undefined);
   }
 
@@ -174,7 +177,7 @@ export class ConfigReloader {
   }
 }
 
-/** In one line, as logs and answers have it. */
+/** The error on one line, for logs and responses. */
 function reasonOf(error: unknown): string {
   if (!(error instanceof ConfigError)) return errorText(error);
   const problems = error.problems.map(

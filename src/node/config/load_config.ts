@@ -1,4 +1,4 @@
-/** Everything that a node reads at start and at reload, read whole before any of it is applied. */
+/** Loads all configuration files at a start or reload. All are read before any is applied. */
 
 import { type AlertmanagerConfig, loadAlertmanagerConfig } from '../../alerts/alertmanager/index.ts';
 import type { RuleGroupConfig } from '../../alerts/rules/index.ts';
@@ -50,8 +50,9 @@ export interface LoadedConfig {
 }
 
 /**
- * Reads all files that `paths` name or lead to. `enabledFeatures` are names of --enable-feature, by which rules
- * are judged; `environment` is what external labels may name. Rejects with ConfigError, or with what the reader says about a file.
+ * Reads all files that `paths` name, directly or indirectly. `enabledFeatures` are names of --enable-feature,
+ * against which rules are checked. External labels may refer to the variables in `environment`. Rejects with
+ * ConfigError, or with the reader's error.
  */
 export async function loadConfig(
   paths: ConfigPaths,

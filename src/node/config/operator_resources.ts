@@ -37,7 +37,7 @@ const deadlineMs = 10_000;
 
 interface Outcome {
   readonly kind: OperatorKind;
-  /** Of the translation; an object is decoded again only when this changes. */
+  /** The digest of the object's translation. The object is decoded again only when this changes. */
   readonly digest?: string;
   /** Absent if the object is invalid. */
   readonly config?: ObjectConfig;

@@ -26,7 +26,7 @@ export interface ClusterFlags {
   readonly workers: number;
   readonly clusterName: string;
   readonly clusterListenAddress: string;
-  /** Empty: found out from the listen address. */
+  /** Empty: derived from the listen address. */
   readonly clusterAdvertiseAddress: string;
   /** `host:port` or a DNS name that may stand for several addresses. */
   readonly clusterJoin: readonly string[];

@@ -29,7 +29,7 @@ for (const { fsync, end, boots, hasLost } of cases) {
   });
 }
 
-test('writes may be lost from a minute before the last sign of life', async (context) => {
+test('after a power loss, writes count as lost from a minute before the mark was last touched', async (context) => {
   const directory = mkdtempSync(join(tmpdir(), 'torchring-power-'));
   context.after(() => rmSync(directory, { recursive: true }));
   const mark = new PowerMark(directory, 'interval');

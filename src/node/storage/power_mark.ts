@@ -14,7 +14,10 @@ const fileName = 'unsynced';
 /** In a container, this is the host's boot ID. */
 const bootIdFile = '/proc/sys/kernel/random/boot_id';
 
-/** Linux writes dirty pages within about half a minute, so whatever is this much older than the mark was on the disk. */
+/**
+ * Linux writes dirty pages within about half a minute, so data that is this much older than the mark has
+ * reached the disk.
+ */
 const writeBackMs = 60_000;
 
 /** Without a boot ID, the minute of the boot serves as one. A clock step then costs only a needless resync. */
@@ -23,7 +26,7 @@ function thisBoot(): string {
   return `${Math.round((Date.now() / 1000 - uptime()) / 60)}\n`;
 }
 
-/** All of its methods throw what the file system does. */
+/** Its methods pass on the file system's errors. */
 export class PowerMark {
   readonly #directory: string;
   readonly #file: string;
@@ -36,7 +39,7 @@ export class PowerMark {
     this.#fsync = fsync;
   }
 
-  /** Whether the stores may lack what was acknowledged before this start. */
+  /** Whether the stores may lack writes that were acknowledged before this start. */
   hasLostPower(): boolean {
     return existsSync(this.#file) && readFileSync(this.#file, 'utf8') !== thisBoot();
   }
@@ -54,14 +57,14 @@ export class PowerMark {
   /** Call after the result of `hasLostPower` is stored elsewhere, and before any write is acknowledged. */
   set(): void {
     this.#isOwn = true;
-    // What was written earlier in this boot may still wait for the disk, whatever the policy is now.
+    // Keep the mark: earlier writes of this boot may still be unsynced, whatever the fsync policy is now.
     if (existsSync(this.#file) && !this.hasLostPower()) return;
     if (this.#fsync === 'always') rmSync(this.#file, { force: true });
     else writeFileSync(this.#file, thisBoot(), { flush: true });
     syncDirectorySync(this.#directory);
   }
 
-  /** The stores are closed, which syncs them unless that is left to the system. */
+  /** Call after the stores are closed. Closing syncs them, unless the fsync policy is `os`. */
   clear(): void {
     if (this.#isOwn && this.#fsync !== 'os') rmSync(this.#file, { force: true });
   }

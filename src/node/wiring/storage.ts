@@ -18,7 +18,7 @@ const longestMs = 10 * 365 * 86_400_000;
 const ignoredText = 'Ignored a deletion from another node: --web.enable-admin-api is not set';
 
 export interface StorageServices {
-  /** What the workers have to apply. */
+  /** The deletions that the workers have to apply. */
   readonly deletions: () => DeletionList;
   readonly bucketState: () => BucketState;
   readonly awaitsDeletions: () => boolean;
@@ -35,7 +35,7 @@ export function wireStorage(context: ClusterContext, onChange: () => void): Stor
   context.onStop(cluster.subscribe({ onTable: () => peers.announcePorts() }));
   system.spawn(controlProps(workers, peers, moves), controlName);
   system.spawn(bucketProps(cluster), bucketActorName);
-  // A node that nobody configured as a cluster member must not let its cluster port bypass the admin flag.
+  // On a node without cluster flags, the cluster port must not bypass --web.enable-admin-api.
   const isAdminAllowed = context.flags.webEnableAdminApi || context.flags.hasClusterFlags;
   const deletions03 = new Deletions03({
     cluster,

@@ -1,6 +1,6 @@
 /**
- * Starts the shard worker threads as soon as their number is known, so that they load their code while the control
- * thread loads its own. Imports next to nothing, so that nothing delays them.
+ * Starts the shard worker threads as soon as their number is known, so that they load their code while the
+ * control thread loads its own. It has almost no imports, so that nothing delays them.
  */
 import { availableParallelism } from 'node:os';
 import { Worker } from 'node:worker_threads';
@@ -30,13 +30,13 @@ export class EarlyWorkers {
   start(count: number): void {
     for (; this.#started < count; this.#started++) {
       const worker = new Worker(entry, { name: `worker-${this.#started}` });
-      // A process that can't start must end all the same.
+      // Lets the process exit if the start fails.
       worker.unref();
       this.#waiting.set(this.#started, worker);
     }
   }
 
-  /** The worker with that number, once. */
+  /** Hands out the worker with that index. A second call returns undefined. */
   take(index: number): Worker | undefined {
     const worker = this.#waiting.get(index);
     this.#waiting.delete(index);

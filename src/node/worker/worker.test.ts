@@ -249,7 +249,7 @@ test('the status of a remote write tells the sender whether to retry', async () 
   });
 });
 
-test('what was acknowledged is there after a restart, staleness markers too', async () => {
+test('acknowledged samples and staleness markers survive a restart', async () => {
   await withNode(async (node, restart) => {
     node.own(() => 'a');
     await node.remoteWrite(request(instances.map((instance, i) => [instance, nowMs - 1000, i])));
@@ -295,7 +295,7 @@ test('a series stays one series in every result while its placement rules are ad
       return JSON.parse(text(response)).length;
     };
     node.own(() => 'a');
-    // Of one metric any label can be tried.
+    // With a single metric, any label can serve as the placement label.
     const changes: (() => void)[] = [
       () => undefined,
       () => node.place('__name__'),
@@ -346,7 +346,7 @@ test('malformed bytes do not harm the worker', async () => {
   });
 });
 
-test('a node that does not answer is named, and its part alone is missing', async () => {
+test('a node that does not respond is named in a warning, and only its data is missing', async () => {
   await withNode(async (node) => {
     node.own(() => 'a');
     await node.remoteWrite(request(instances.map((instance) => [instance, nowMs - 1000, 1])));
@@ -382,7 +382,9 @@ test("series are counted on their shard's owner, not on every replica", async ()
   });
 });
 
-test('a cancelled query ends at once, also where another node works on it', { timeout: 10_000 }, async () => {
+test('a cancelled query ends at once, also on another node that is working on it', {
+  timeout: 10_000,
+}, async () => {
   await withNode(async (node) => {
     node.own((shard) => (shard === 0 ? 'b' : 'a'), ['a', 'b']);
     const toldThere = new Promise<void>((resolve) => {
@@ -401,7 +403,7 @@ test('a cancelled query ends at once, also where another node works on it', { ti
   });
 });
 
-test('work for another node needs a shard table', async () => {
+test('a request from another node fails without a shard table', async () => {
   await withNode(async (node, restart) => {
     node.own((shard) => (shard === 0 ? 'b' : 'a'), ['a', 'b']);
     const asked = Promise.withResolvers<ChannelRequest>();
@@ -410,7 +412,7 @@ test('work for another node needs a shard table', async () => {
       return [];
     };
     await node.query('sum(m)');
-    // The same for the shards that are here.
+    // Replay that request for the shards of this node.
     const request = { ...(await asked.promise), shards: [1, 2, 3] };
     const [whole] = await node.request(request);
     assert.equal(whole?.[0], 0);
@@ -419,7 +421,7 @@ test('work for another node needs a shard table', async () => {
   });
 });
 
-test('a query whose data takes more memory than it may is refused, and the next one is answered', async () => {
+test('a query that exceeds its memory limit is refused, and the next one succeeds', async () => {
   await withNode(async (node) => {
     node.own(() => 'a');
     await node.remoteWrite(request(instances.map((instance) => [instance, nowMs - 1000, 1])));

@@ -26,7 +26,7 @@ export function whenOver({ raw, request }: FastifyReply, release: () => void): v
     release();
     return;
   }
-  // A pipelined response that waits for its turn gets no event of its own.
+  // A pipelined response that is still queued emits no `close`, so listen on the socket.
   const isPipelined = raw.socket === null;
   const end = (): void => {
     if (isPipelined) socket.off('close', end);
@@ -37,7 +37,10 @@ export function whenOver({ raw, request }: FastifyReply, release: () => void): v
   if (isPipelined) socket.setMaxListeners(0).on('close', end);
 }
 
-/** A client has a share for each kind, so that its queries block neither its writes nor the means to cancel them. */
+/**
+ * A client has a separate share for each kind of request, so that its queries block neither its writes nor
+ * the requests that cancel them.
+ */
 const kindOf = (url: string, role = ''): string =>
   /\/(metrics|cluster|status\/usage)$/.test(url) && role === 'viewer' ? 'status' : role;
 

@@ -18,7 +18,7 @@ export interface ReplayRequest {
   readonly namespace: string | undefined;
   readonly startMs: number;
   readonly endMs: number;
-  /** Of a backfill: the position of the rule in the plan. Absent: respond with the plan. */
+  /** For a backfill: the position of the rule in the plan. If absent, the response is the plan. */
   readonly rule?: number | undefined;
 }
 

@@ -1,4 +1,7 @@
-/** Commits a placement rule for the job of a target that is much larger than the others. A rule stays, so that it cannot flap. */
+/**
+ * Commits a placement rule for the job of a target that is much larger than the others. Rules are never
+ * removed, so they cannot flap.
+ */
 import type { LargeTarget, Reports } from '../../actors/index.ts';
 import { neverMs, putJson } from '../../alerts/state/index.ts';
 import { type ClusterNode, type EntryUpdate, spreadKey, spreadRules } from '../../cluster/index.ts';
@@ -27,7 +30,7 @@ interface Deps {
 /** Why the target cannot be spread, if there is a reason. */
 export function obstacleOf(target: LargeTarget, policy: Policy, freeBytes: number): string | undefined {
   if (target.labels.length === 0) return 'none of its labels has enough values';
-  // The series of the whole job would be new in their new shards, and so be refused.
+  // All series of the job would count as new in their new shards, and a series limit could refuse them.
   const limits = compileScope((policy.seriesLimits ?? []).map(({ match }) => match));
   if (limits.some((matchers) => matchers.every((one) => one.name !== 'job' || one.matches(target.job))))
     return 'a series limit may apply to its job';

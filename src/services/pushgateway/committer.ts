@@ -18,7 +18,9 @@ import { newPace, runSteps, type Steps } from './steps.ts';
 
 export type Outcome =
   | { readonly kind: 'committed' }
-  /** The change may have been committed, but cannot be after one that is submitted later. */
+  /**
+   * The change may have been committed, but it cannot be committed after a change that is submitted later.
+   */
   | { readonly kind: 'retry' }
   | { readonly kind: 'refused'; readonly status: number; readonly message: string };
 
@@ -92,7 +94,7 @@ export class Committer {
 
   async #commitBatch(term: number): Promise<void> {
     if (this.#current?.term !== term) {
-      // Once this is applied, so is every earlier proposal that will ever be.
+      // Once this marker is applied, every earlier proposal has either been applied or never will be.
       await this.#propose(term, [{ space: 'pushState', put: inUseMarker }]);
       this.#current = { term, index: await runSteps(newPace(this.#clock), this.#buildIndex()) };
     }

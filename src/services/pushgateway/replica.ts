@@ -72,7 +72,10 @@ export class Replica {
     return decodeAll(this.liveEntries());
   }
 
-  /** A stand-in may have stored groups long after the other side of a partition removed them and forgot their IDs. */
+  /**
+   * After acting as a stand-in, this node compares its groups with the Raft state. It may have kept storing
+   * groups that the other side of the partition removed so long ago that their IDs have expired.
+   */
   async #leaveToOtherNode(): Promise<void> {
     const { cluster } = this.#deps;
     if (this.#wasStandIn && !cluster.isFrozen && (await cluster.catchUp(catchUpDeadlineMs)))

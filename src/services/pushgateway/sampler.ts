@@ -28,7 +28,7 @@ interface Deps {
 }
 
 const batchSamplesMax = 5_000;
-/** A series that gets no marker ends after the lookback delta. */
+/** Bounds the series that wait for a marker. The others end after the lookback delta. */
 const endedMax = 200_000;
 
 const staleMarker = new Float64Array(1);
@@ -69,7 +69,7 @@ export class Sampler {
     this.#deps = deps;
   }
 
-  /** Another node writes from now on. */
+  /** Call when another node takes over the writes. */
   reset(): void {
     this.#writtenSlot = undefined;
     this.#writtenMs = undefined;

@@ -27,7 +27,7 @@ export interface ClusterProblem extends Problem {
   readonly member?: string;
 }
 
-/** A restart takes less. After this, a node that stopped cleanly counts as down. */
+/** A node that stopped cleanly counts as down after this time, which is longer than a restart. */
 const stoppedMsMax = 3 * 60_000;
 
 const isUp = ({ state }: ClusterMemberView): boolean => state === 'alive' || state === 'suspect';
@@ -101,7 +101,7 @@ function memberProblem(one: ClusterMemberView, facts: ClusterFacts): ClusterProb
       ? problem('node_drained', 'warning', 'is drained and stopped, but still a member')
       : undefined;
   }
-  // Never negative, because clocks differ.
+  // Clamped at zero, because clocks differ.
   const downMs = Math.max(0, Math.round((facts.nowMs - Date.parse(one.since)) / 1000)) * 1000;
   const ago = `${formatDuration(downMs)} ago`;
   if (one.isStarting === true)

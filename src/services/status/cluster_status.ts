@@ -1,4 +1,4 @@
-/** Gathers what the verdict is derived from, for `/api/v1/cluster` and for the status metrics. */
+/** Gathers the inputs of the verdict, for `/api/v1/cluster` and for the status metrics. */
 
 import type { Reports } from '../../actors/index.ts';
 import type { ClusterNode } from '../../cluster/index.ts';
@@ -31,7 +31,7 @@ export class ClusterStatus {
     this.#deps = deps;
   }
 
-  /** With the problems of all live nodes. */
+  /** Includes the problems of all live nodes. */
   async view(): Promise<ClusterView> {
     const { cluster, reports } = this.#deps;
     // Makes a change just made through another node visible here. That needs a leader.

@@ -28,7 +28,9 @@ export function movementsOf(shards: ShardTable['shards'], members: readonly Memb
 /** Release 0.4.0 reports no rate and no worker. */
 export type WorkerMoveReport = Omit<MoveReport, 'bytesPerSecond'> & {
   readonly bytesPerSecond?: number | null;
-  /** Equal in the reports of one worker, which all repeat its rate to a node. */
+  /**
+   * Identifies the worker. All of its reports for one node repeat the same rate, which must be counted once.
+   */
   readonly worker?: number;
 };
 

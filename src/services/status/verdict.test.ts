@@ -32,7 +32,7 @@ const withC = (changes: Partial<ClusterMemberView>): Partial<ClusterState> => ({
   members: [member('a'), member('b'), member('c', changes)],
 });
 
-test('all is well only without any problem, and a warning is one', () => {
+test('the verdict is ok only without any problem, including warnings', () => {
   assert.deepEqual(verdict({}), { state: 'ok', summary: 'all is well', problems: [] });
   const reported = { code: 'remote_write_refused', severity: 'warning', message: 'Refused' } as const;
   assert.deepEqual(verdict({ problems: ['a', 'b'].map((node) => ({ node, ...reported })) }), {
@@ -79,7 +79,7 @@ for (const [changes, expected] of [
   });
 }
 
-test('a member that gossip does not know is down, and one that does not report is named', () => {
+test('a member that gossip does not know is down, and one that does not report is unresponsive', () => {
   assert.deepEqual(found({}, { unseen: ['d'], silent: ['b'] }), [
     'error node_down d',
     'warning node_unresponsive b',

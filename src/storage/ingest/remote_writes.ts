@@ -25,7 +25,10 @@ const limitedMax = 20_000;
 
 /** Senders with other tenants or selectors need their own series cache. */
 const decodersMax = 128;
-/** Of the worker's memory, for all series caches. A sample whose series is not cached costs several times the CPU. */
+/**
+ * The share of the worker's memory for all series caches. A sample whose series is not cached costs several
+ * times the CPU.
+ */
 const cacheShare = 0.15;
 const cacheBytesMin = 200 * 1024 * 1024;
 

@@ -89,7 +89,7 @@ function batchOf(...instances: string[]): WriteBatch {
   return builder.finish();
 }
 
-/** Whether the owner is told that it may have some of the batch. */
+/** Whether the owner is told that it may already have some of the batch. */
 function isRepeated(route: Route | undefined): boolean | undefined {
   return (
     route &&
@@ -123,7 +123,7 @@ test("samples go to their shard's owner: local ones to its actor, others over th
   assert.equal(outcome.unavailable, 0);
 });
 
-test('a shard that moves meanwhile is followed, by the next table at once', async () => {
+test('a write follows a shard that moves, as soon as the next table arrives', async () => {
   const world = new World();
   world.owners(() => 'b');
   const done = world.router.write(0, batchOf('i'));
@@ -137,7 +137,7 @@ test('a shard that moves meanwhile is followed, by the next table at once', asyn
   assert.equal(append?.epoch, sampleEpoch(singleEntry('a', 2)));
 });
 
-test('what a former owner stores after it has lost the shard goes to the next one, too', async () => {
+test('samples that a former owner stores after losing the shard are also sent to the new owner', async () => {
   const world = new World();
   world.owners(() => 'a');
   const done = world.router.write(0, batchOf('i'));
@@ -176,7 +176,7 @@ test('a slow append to a local shard is not repeated, unless the shard moves', a
   assert.deepEqual([outcome.appended, outcome.isHeld], [1, true]);
 });
 
-test('an owner that does not know the series is told of them at once', async () => {
+test('a batch is resent with its labels at once if the owner does not know its series', async () => {
   const world = new World();
   world.owners(() => 'b');
   const batch = { ...batchOf('i'), storeRefs: new Int32Array(1).fill(-1) };
@@ -216,7 +216,7 @@ test('an acknowledged write needs enough in-sync replicas before and after the a
   assert.equal((await scraped).unavailable, 0);
 });
 
-test('a shard that is lost while it is being opened takes nothing in any more', async () => {
+test('nothing is appended to a shard that moves away while it is being opened', async () => {
   const world = new World();
   world.owners(() => 'a');
   world.onHost = () => world.owners(() => 'b', 2);
@@ -228,7 +228,7 @@ test('a shard that is lost while it is being opened takes nothing in any more', 
   assert.equal((await done).appended, 1);
 });
 
-test('without a reachable owner the samples count as unavailable when the time is up', async () => {
+test('without a reachable owner, the samples count as unavailable at the deadline', async () => {
   const world = new World();
   world.owners(() => 'b');
   let outcome: Awaited<ReturnType<Router['ingest']>> | undefined;
@@ -246,7 +246,7 @@ test('without a reachable owner the samples count as unavailable when the time i
   assert.equal(world.scheduler.clock.pending, 0);
 });
 
-test('a batch that is malformed is refused for good and not tried again', async () => {
+test('a malformed batch is refused and not retried', async () => {
   const world = new World();
   world.owners(() => 'b');
   const done = world.router.ingest(batchOf('i'));
@@ -268,7 +268,7 @@ test('a failed store or a bug ends the attempts at once, and the sender must ret
   }
 });
 
-test('handed-over data keeps its epoch and is merged at any age', async () => {
+test('handed-off data keeps its epoch and is merged at any age', async () => {
   const world = new World();
   world.owners(() => 'b', 9);
   const done = world.router.write(0, batchOf('i'), { handOverEpoch: 4 });
@@ -295,7 +295,7 @@ test("the limits on new series apply to a late scrape and to redundant senders' 
   }
 });
 
-test('after the stop an attempt under way is the last', async () => {
+test('after a stop, a failed attempt is not retried', async () => {
   const world = new World();
   world.owners(() => 'b');
   const done = world.router.ingest(batchOf('i'));
@@ -305,7 +305,7 @@ test('after the stop an attempt under way is the last', async () => {
   assert.equal((await done).unavailable, 1);
 });
 
-test('labels are placed anew when the table turns out to have another number of shards', () => {
+test('cached shards are recomputed when the table has a different number of shards', () => {
   const world = new World();
   const labels = Labels.fromRecord({ instance: 'i7' });
   assert.equal(world.router.shardOf(labels), placementShard(labels, shards));
@@ -323,7 +323,7 @@ test('a write that waits for the first table is placed by its number of shards',
   assert.equal(route?.shard, placementShard(Labels.fromRecord({ instance: 'i7' }), 128));
 });
 
-test('the verdicts of all parts come back by the positions of the samples', async () => {
+test('the verdicts of all parts are returned in the order of the original samples', async () => {
   const world = new World();
   const instances = ['i0', 'i1', 'i2', 'i3', 'i4', 'i5'];
   world.owners(() => 'a');

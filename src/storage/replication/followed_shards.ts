@@ -10,7 +10,7 @@ import { emptyReplica, type Probe, type ProbeResult, respondToProbes } from './s
 const responseDeadlineMs = 4_000;
 /** The end of a handed-off block includes sending it to the followers, within the rate limit. */
 const storeDeadlineMs = 3_600_000;
-/** How long the table may take that the sender has already. */
+/** How long to wait for a newer table that the sender already has. */
 const newerTableMs = 1_000;
 
 type Shards = Pick<HostedShards, 'host' | 'isMine' | 'hasData' | 'splits'>;
@@ -63,17 +63,18 @@ export class FollowedShards {
   async #takeAll(shard: number, frames: ReplicaFrame[]): Promise<FrameStatus> {
     const { splits } = this.#view;
     const deletion = frames.reduce((max, { lastDeletion = 0 }) => Math.max(max, lastDeletion), 0);
-    // Applied later, the deletion would remove samples that were written after it.
+    // Wait for the deletion: if it were applied later, it would remove samples that were written after it.
     if (deletion > this.#view.deletions.last && !(await this.#view.learnsOfDeletion(deletion)))
       return 'failed';
     const epoch = Math.max(...frames.map((frame) => frame.epoch));
     const isAhead = (): boolean => epoch > (this.#view.table.shards[shard]?.epoch ?? 0);
-    // By its older table this node may own the shard, and would wait for followers of its own.
+    // Wait for the newer table. Under its old one this node may own the shard, and would wait for its own
+    // followers.
     if (isAhead()) await this.#view.changed(newerTableMs);
     if (isAhead()) return 'failed';
     const isHandoff = frames[0]?.kind === 'handOver';
     if (!isHandoff && frames.some((frame) => this.#isStale(frame))) return 'stale';
-    // Records need not wait for a block that arrives beside them.
+    // Blocks and records have separate lanes, so that a slow block does not delay records.
     const lane = `${shard} ${isHandoff || frames.every(({ kind }) => blockKinds.has(kind))}`;
     if (this.#clogged.has(lane)) return 'failed';
     try {

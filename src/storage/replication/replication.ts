@@ -19,7 +19,7 @@ type Shards = Pick<HostedShards, 'startActors' | 'store' | 'isMine' | 'host'>;
 interface Deps extends Omit<PeerDeps, 'view' | 'catchUps'> {
   readonly system: Pick<ActorSystem, 'spawn' | 'kill'>;
   readonly registry: Registry;
-  /** The shard has samples that its owner may lack. */
+  /** Called when this replica has samples that the shard's owner may lack. */
   readonly onAhead: (shard: number) => void;
 }
 
@@ -145,7 +145,7 @@ export class Replication {
     return followed;
   }
 
-  /** Ticks go on while there is a peer. */
+  /** Ticks continue as long as there is a peer. */
   #tickLater(): void {
     if (this.#isStopped) return;
     this.#tickTimer ??= this.#deps.clock.after(tickMs, () => {

@@ -22,7 +22,9 @@ import { assignmentOf, isListed, isSameOwnership, shardsMoved } from './table_vi
 
 /** How many past tables are kept to tell whether the shards of a request have moved since. */
 const pastTablesMax = 64;
-/** A node that does not answer is either found dead within this, or asked again. */
+/**
+ * How long a node that failed to respond is avoided. By then it is either declared dead or worth another try.
+ */
 const avoidMs = 10_000;
 const deletionWaitMs = 1_000;
 /** How long a request waits for news of a split, and for this worker to divide its stores. */
@@ -31,7 +33,7 @@ const splitWaitMs = { unknown: 2_000, dividing: 10_000 } as const;
 export class ClusterView {
   /** Set when the worker begins to divide its stores. */
   awaitedSplits = 0;
-  /** The last attempt to divide them has failed, so requests do not wait for the next. */
+  /** The last attempt to divide the stores has failed, so requests do not wait for the next. */
   isSplitStalled = false;
   readonly #clock: Clock;
   readonly #past = new Map<number, ShardTable>();
@@ -44,11 +46,11 @@ export class ClusterView {
   #assignment: Assignment;
   /** The assignment for small queries, computed on first use. */
   #near: Assignment | undefined;
-  /** When the present ownership of each shard was first heard of, on the monotonic clock. */
+  /** When this worker first saw the current ownership of each shard, on the monotonic clock. */
   #ownedSinceMs: number[] = [];
   /** Shards for which this node was an in-sync replica and no longer is one. Other nodes have all their data. */
   readonly #released = new Set<number>();
-  /** Until it is told, nothing is settled. */
+  /** Infinite until `setSettleTime`, so no shard counts as settled before that. */
   #settleMs = Number.POSITIVE_INFINITY;
 
   constructor(self: string, shards: number, clock: Clock) {
@@ -67,7 +69,7 @@ export class ClusterView {
     return this.#settleMs;
   }
 
-  /** Another object after every update. */
+  /** A new object after every update. */
   get state(): ClusterState {
     return this.#state;
   }
@@ -84,7 +86,7 @@ export class ClusterView {
     return this.#deletions.last >= number;
   }
 
-  /** The number of splits in the table. Whatever names a shard is valid only under the same number. */
+  /** The number of splits in the table. A shard number is valid only under the same number of splits. */
   get splits(): number {
     return splitCount(this.table);
   }
@@ -94,7 +96,7 @@ export class ClusterView {
     return this.awaitedSplits > this.splits;
   }
 
-  /** Whether a shard that was chosen under that number of splits means the same in the table and the stores. */
+  /** Whether a shard number chosen under that number of splits is valid for both the table and the stores. */
   isAt(splits: number): boolean {
     return splits === this.splits && !this.isSplitting;
   }
@@ -129,12 +131,12 @@ export class ClusterView {
   }
 
   get assignment(): Assignment {
-    // Time alone settles shards, so an assignment with unsettled ones is not kept.
+    // Shards become settled as time passes, so an assignment with unsettled ones is recomputed.
     if (this.#assignment.missing.some(({ isSettled }) => !isSettled)) this.#assign();
     return this.#assignment;
   }
 
-  /** For a small query: read here as far as this node has what there is, and on few others. */
+  /** The assignment for a small query: it prefers this node's replicas, and uses few other nodes. */
   get nearAssignment(): Assignment {
     if (this.#near?.missing.some(({ isSettled }) => !isSettled) === true) this.#near = undefined;
     this.#near ??= this.assignmentWithout(this.#avoided, true);
@@ -181,7 +183,9 @@ export class ClusterView {
     this.#near = undefined;
   }
 
-  /** `avoided` nodes are not asked where others will do; `isNear` as in `nearAssignment`. */
+  /**
+   * `avoided` nodes are read only where no other replica is available. `isNear` is as in `nearAssignment`.
+   */
   assignmentWithout(avoided: NodeSet, isNear = false): Assignment {
     const nowMs = this.#clock.monotonicMs();
     const { table, live, unlisted } = this.#state;
@@ -228,7 +232,7 @@ export class ClusterView {
     return this.#state.disks?.size === 1;
   }
 
-  /** Whether any other node is there. */
+  /** Whether any other node is live. */
   get hasOthers(): boolean {
     return this.#state.live.some((nodeId) => nodeId !== this.self);
   }
@@ -243,7 +247,7 @@ export class ClusterView {
     return this.#state.isFrozen !== true && !this.isProvisional;
   }
 
-  /** Whether this node may have data that the table does not know of, and others may lack. */
+  /** Whether this node may have data that the table does not list, and that other nodes may lack. */
   get isUnlisted(): boolean {
     return this.#state.unlisted?.includes(this.self) === true;
   }

@@ -1,11 +1,11 @@
-/** Head samples of a copy, a handoff or a repair on the wire: in a zstd frame. */
+/** Compresses the head samples of a sync, a handoff or a repair into a zstd frame for the wire. */
 import { constants, zstdCompressSync, zstdDecompressSync } from 'node:zlib';
 import { ByteFormatError, errorText } from '../../lib/base/index.ts';
 
-/** The first byte of a zstd frame, and of no batch, WAL record or page of series. */
+/** The first byte of a zstd frame. No batch, WAL record or page of series begins with it. */
 const zstdMark = 0x28;
 const bytesMin = 512;
-/** More is sent as it is, so that a receiver can bound what it unpacks. */
+/** Larger payloads are sent uncompressed, so that a receiver can bound what it decompresses. */
 const bytesMax = 64 << 20;
 
 export function compressSamples<Bytes extends Uint8Array>(bytes: Bytes): Bytes | Uint8Array<ArrayBuffer> {

@@ -9,6 +9,6 @@ const reserveShareMax = 0.2;
 export const diskReserveBytes = (minFreeBytes: number, totalBytes: number): number =>
   minFreeBytes || Math.min(reserveBytesMax, totalBytes * reserveShareMax);
 
-/** Those of the `full` nodes that own a shard, which therefore stores no samples. */
+/** The `full` nodes that own a shard. Such a shard stores no samples. */
 export const fullOwners = ({ shards }: ShardTable, full: readonly string[]): string[] =>
   full.filter((id) => shards.some(({ owner }) => owner === id)).sort();

@@ -46,7 +46,10 @@ export class KnownDeletions {
     this.#entries = entries;
   }
 
-  /** Without those that data of this number has seen in a former Raft group. */
+  /**
+   * The deletions after `lastDeletion`, except those that data with this number has already applied under a
+   * former Raft group.
+   */
   entriesAfter(lastDeletion: number): DeletionList['entries'] {
     const isApplied = (former: number): boolean =>
       former <= lastDeletion && generationOfDeletion(former) === generationOfDeletion(lastDeletion);

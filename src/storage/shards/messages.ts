@@ -14,9 +14,9 @@ export interface StreamListeners {
 }
 
 export interface BucketState extends BucketEntries {
-  /** Those that have or may get data. */
+  /** The members that have or may get data. */
   readonly members: readonly string[];
-  /** Of the Raft group. */
+  /** The generation of the Raft group. */
   readonly generation: number;
   readonly lastDeletion: number;
 }
@@ -38,13 +38,13 @@ export interface ClusterState {
   readonly disks?: ReadonlyMap<string, number>;
   /** No older than the table. */
   readonly gaps?: readonly KnownGap[] | undefined;
-  /** Of other nodes, as far as they have any. */
+  /** The listeners of the other nodes that have any. */
   readonly listeners?: ReadonlyMap<string, StreamListeners>;
   /** The committed cluster version. Absent: that of this release. */
   readonly version?: number;
   /** The policy in force, if any. */
   readonly policy?: Policy | undefined;
-  /** Its retention and downsampling. */
+  /** The retention and downsampling of the policy in force. */
   readonly history?: HistoryInForce | undefined;
   /** The longest retention time of the other nodes. */
   readonly othersRetentionMs?: number;
@@ -79,7 +79,7 @@ export interface SplitStatus {
   readonly isMigrating: boolean;
 }
 
-/** What a new deletion has to exceed on some shards. */
+/** Lower bounds for a new deletion's end time and number, from some shards. */
 export interface DeletionBounds {
   /** No matching sample is newer. At least the present time. */
   readonly newestMs: number;
@@ -95,11 +95,11 @@ export type StoreAction =
   /** A deletion without a number, which a cluster of version 0.3 left behind. */
   | ({ readonly type: 'delete' } & Deletion)
   | { readonly type: 'cleanTombstones' }
-  /** `path` is a new directory's: each store is copied to a folder in it. */
+  /** `path` is a new directory. Each store is copied to a folder in it. */
   | { readonly type: 'snapshot'; readonly path: string };
 
 export type ControlMessage =
-  /** Connects the port to the worker of that node, which may be this one, that has the shard. */
+  /** Connects the port to the worker that has the shard on `nodeId`, which may be this node. */
   | {
       readonly type: 'connect';
       readonly nodeId: string;
@@ -128,7 +128,7 @@ export type ControlMessage =
       readonly isInSync: boolean;
       readonly shards: readonly number[];
       readonly epochs: readonly number[];
-      /** Of the table that this follows from. */
+      /** The version of the table on which the proposal is based. */
       readonly version: number;
       readonly replyTo: ReplyTo<void>;
     }

@@ -98,7 +98,7 @@ export class PeerChannel {
     return (await Promise.all(responses)).flat();
   }
 
-  /** Carries what the receiver's quorum fence needs to know. */
+  /** Builds a request with the fields that the receiver's quorum fence needs. */
   #storeRequest(
     kind: string,
     shards: readonly number[],

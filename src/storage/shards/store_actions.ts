@@ -1,4 +1,6 @@
-/** What the admin endpoints have every worker do: delete series, give the space of deletions back, copy the stores. */
+/**
+ * A worker's part of the admin endpoints: deleting series, reclaiming their space, and copying the stores.
+ */
 import { isBucketError } from '../tsdb/index.ts';
 import type { ClusterView } from './cluster_view.ts';
 import { missedDeletionError } from './errors.ts';
@@ -6,7 +8,7 @@ import type { HostedShards } from './hosted_shards.ts';
 import { type Deletion, rangesOf } from './known_deletions.ts';
 import type { DeletionBounds, StoreAction } from './messages.ts';
 
-/** Rejects with QueryError on a selector that can't be read, and with what the stores say. */
+/** Rejects with QueryError on an invalid selector, or with a store's error. */
 export async function actOnStores(
   hosted: HostedShards,
   view: ClusterView,
@@ -64,7 +66,8 @@ export async function repeatDeletions(
 ): Promise<void> {
   for (const { integrity, shards: own } of hosted.damage.stores) {
     const unnumbered = (await integrity.files.readNote('deletions')) ?? [];
-    // A block holds no tombstone, and a lost tail takes the shard's deletion number with it.
+    // Damage to a block or to the WAL's tail undoes no deletion: a block holds no tombstone, and a lost tail
+    // also loses the deletion number.
     const mayBeUndone = integrity.incidents.some(
       ({ losses = [], findings }) =>
         losses.some(({ state }) => state === 'detected') &&
@@ -83,7 +86,8 @@ export async function repeatDeletions(
           .catch((error: unknown) => (isBucketError(error) ? undefined : Promise.reject(error)));
         if (found?.length === 0) continue;
         await hosted.change(store.shard, { type: 'delete', matchers, fromMs, toMs });
-        // Until it is rewritten, a block counts as equal to the replica's and is not copied.
+        // Compact now: until a block is rewritten, it counts as equal to the other replica's and is not
+        // copied.
         await hosted.change(store.shard, { type: 'compact' });
       }
     }

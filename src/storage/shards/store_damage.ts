@@ -18,7 +18,7 @@ export interface GuardedStore {
   readonly integrity: StoreIntegrity;
   /** All shards that can live in the store. */
   readonly shards: readonly number[];
-  /** Those that were unfinished when the store was opened. */
+  /** The WAL copies of a split that were unfinished when the store was opened. */
   readonly walCopies?: StoreDirectory['splitter']['record']['walCopies'];
 }
 

@@ -34,7 +34,9 @@ export interface ReadableMembers {
   readonly unlisted?: readonly string[] | undefined;
   /** Default false. */
   readonly isCommitted?: boolean;
-  /** For a small query of this node; absent: the owners read, so that all share the work. */
+  /**
+   * The node whose replicas a small query prefers. If absent, the owners are read, which spreads the load.
+   */
   readonly near?: string;
 }
 
@@ -79,7 +81,7 @@ export function assignmentOf(table: ShardTable, members: ReadableMembers): Assig
   return { tableVersion: table.version, whole: whole.list(), scattered: inTurn, missing };
 }
 
-/** Whether the table has the node keep what it has of the shard. */
+/** Whether the table requires the node to keep its data of the shard. */
 export function isListed({ owner, replicas, inSync, holders }: ShardEntry, node: string): boolean {
   return owner === node || [replicas, inSync, holders].some((nodes) => nodes.includes(node));
 }

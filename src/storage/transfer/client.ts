@@ -36,14 +36,14 @@ const isSplit = (header: object): header is SplitResponse => 'splitInto' in head
 type Cursor = Selection & { readonly shards?: number; readonly after?: readonly string[] | undefined };
 
 /**
- * Every method rejects with a message for the user, after it has retried what may pass. Shards keep the meaning that they
- * had when the client was opened: after a split, both halves are read.
+ * Every method retries transient errors, and then rejects with a message for the user. Shard numbers keep the
+ * meaning that they had when the client was opened: after a split, both halves are read.
  */
 export class TransferClient {
   readonly #api: ClusterApi;
   readonly #pausing: Pausing;
   #info: ClusterInfo;
-  /** The cluster's, as far as writes have found out. */
+  /** The cluster's current number of shards, as far as writes have revealed it. */
   #presentShards: number;
   readonly #replicas = new Map<string, string | undefined>();
   #shardOf: (labels: Labels) => number;
@@ -139,7 +139,7 @@ export class TransferClient {
     }
   }
 
-  /** After a split, it ends with what is left to read of each half. */
+  /** Yields the blocks. After a split, the last item is a cursor for the rest of each half. */
   async *#pages({
     after,
     shards = this.#info.shards,
@@ -173,7 +173,7 @@ export class TransferClient {
     return this.#replicas.get(key);
   }
 
-  /** The same as series, each once, by metric name and then by labels. */
+  /** Like `blocks`, but yields each series once, ordered by metric name and then by labels. */
   async *read(selection: Cursor): AsyncGenerator<SeriesColumns> {
     for await (const page of this.#pages(selection))
       yield* Array.isArray(page) ? joinSeries(this.read(page[0]), this.read(page[1])) : this.decode(page);
@@ -183,7 +183,7 @@ export class TransferClient {
     return new PortableBlock(block).series(this.#pausing);
   }
 
-  /** As a replica encodes one of its `ranges`. Undefined without samples. */
+  /** Encodes the series as a replica encodes one of its `ranges`. Undefined without samples. */
   encode({ fromMs, toMs }: TimeRange, series: AsyncIterable<SeriesColumns>): Promise<Uint8Array | undefined> {
     return encodeBlock({ startMs: fromMs, lengthMs: toMs + 1 - fromMs }, series, this.#pausing);
   }

@@ -24,7 +24,7 @@ function post(node: VirtualNode): Promise<void> {
   return node.use(({ alerts }) => alerts.post([{ labels: { alertname: 'A' } }]));
 }
 
-/** The names in the Alertmanager API, or the status of its error. */
+/** The names of the alerts that the Alertmanager API lists, or the status of its error. */
 function listed(node: VirtualNode): Promise<string | number> {
   return node
     .use(({ alerts }) => alerts.view('alerts', { ...states, filter: [], receiver: '' }))
@@ -46,7 +46,7 @@ for (const [nodes, successor] of [
   [3, 'the next leader'],
   [2, 'the stand-in'],
 ] as const) {
-  test(`an alert that the leader acknowledged as it crashed stays listed, and ${successor} pages`, () =>
+  test(`an alert that the leader acknowledged just before its crash stays listed, and ${successor} notifies`, () =>
     RulesScene.run({ nodes }, async ({ cluster, sent }) => {
       const [leader, follower] = rolesIn(cluster);
       await post(leader);
@@ -61,7 +61,7 @@ for (const [nodes, successor] of [
     }));
 }
 
-test('a node that is cut off does not list the alerts that it last heard of', () =>
+test('a node that is cut off does not list its outdated alerts', () =>
   RulesScene.run({ nodes: 3 }, async ({ cluster }) => {
     const [leader, follower] = rolesIn(cluster);
     cluster.network.cut(follower.id);
@@ -88,7 +88,7 @@ for (const [nodes, whileCut] of [
   [3, [503, 503]],
   [2, [200, 503]],
 ] as const) {
-  test(`one of ${nodes} nodes that is cut off lists only the copies that cannot have changed`, () =>
+  test(`one of ${nodes} nodes that is cut off lists silences and notifications only if they cannot have changed`, () =>
     RulesScene.run({ nodes }, async ({ cluster }) => {
       const [, follower] = rolesIn(cluster);
       assert.deepEqual(await copyStatuses(cluster, follower), [200, 200]);

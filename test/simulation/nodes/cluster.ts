@@ -14,7 +14,7 @@ import { type Pace, World } from './world.ts';
 
 export interface ClusterShape extends NodeShape {
   readonly seed: number;
-  /** With data. */
+  /** The number of nodes with data. */
   readonly nodes: number;
   readonly shards: number;
   readonly copies: number;
@@ -41,9 +41,9 @@ export class VirtualCluster {
   readonly bucket: VirtualBucket;
   readonly targets: VirtualTargets;
   readonly nodes: VirtualNode[] = [];
-  /** What was done, what the nodes said, and how the table changed. */
+  /** The actions, the nodes' log lines and the changes of the table. */
   readonly trace: string[] = [];
-  /** Promises that were broken. */
+  /** The checks that failed. */
   readonly faults: string[] = [];
   readonly shape: ClusterShape;
   readonly #parts: NodeParts;
@@ -68,7 +68,7 @@ export class VirtualCluster {
       fault: (text) => this.fault(text),
     });
     const [transports, lines] = [new VirtualTransports(this.network), new VirtualStreams(this.network)];
-    // So that every scenario also runs through the control threads.
+    // Every fourth seed blocks the worker ports, so that scenarios also run through the control threads.
     lines.isBlocked = shape.seed % 4 === 3;
     // Supervision would hide a violated invariant by restarting the actor.
     const log = (line: string): void =>
@@ -117,7 +117,7 @@ export class VirtualCluster {
     await this.whole();
   }
 
-  /** A node more, yet to be started. */
+  /** Adds a node without starting it. */
   add(role: NodeRole): VirtualNode {
     const { nodes, hasWitness, shards, copies, replaceAfterMs } = this.shape;
     const expect = hasWitness === true ? nodes + 1 : nodes;
@@ -164,7 +164,7 @@ export class VirtualCluster {
     return delay(this.world.clock, ms);
   }
 
-  /** Rejects when it is not so within five minutes, or a promise is broken meanwhile. */
+  /** Rejects if the condition is not met within five minutes, or a check fails meanwhile. */
   async until(what: string, isSo: () => boolean | Promise<boolean>): Promise<void> {
     const endMs = this.world.clock.monotonicMs() + untilMs;
     while (this.faults.length === 0 && !(await isSo())) {
@@ -196,8 +196,8 @@ export class VirtualCluster {
   }
 
   /**
-   * All replicas of each shard have the same samples up to now, within that time. The default leaves time for
-   * anti-entropy.
+   * Waits until all replicas of each shard have the same samples up to now. The default `withinMs` leaves
+   * time for anti-entropy.
    */
   async converged(withinMs: number = comparedMs, isCompared?: (labels: Labels) => boolean): Promise<void> {
     const nowMs = this.world.clock.nowMs();

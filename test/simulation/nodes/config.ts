@@ -24,7 +24,7 @@ export interface VirtualConfig {
   readonly outOfOrderWindow?: string;
   /** How long receivers take to respond. Default: up to 200 ms. */
   readonly notificationMs?: number;
-  /** Stands for every receiver. */
+  /** Called in place of every receiver. */
   readonly onNotification?: (nodeId: string, request: NotifyRequest) => void;
 }
 

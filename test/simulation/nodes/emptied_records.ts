@@ -1,11 +1,11 @@
-/** A defect in replication, which only a comparison of the replicas can find. */
+/** Injects a defect into replication that only anti-entropy can find. */
 import { mock } from 'node:test';
 import { ByteWriter } from '../../../src/lib/base/index.ts';
 import { recordOf } from '../../../src/storage/tsdb/shard/replica_records.ts';
 import { StreamRecords } from '../../../src/storage/tsdb/shard/stream_records.ts';
 import { noSamples } from '../../../src/storage/tsdb/wal/record.ts';
 
-/** Meanwhile, followers get the stamp of each record without its samples. */
+/** While `write` runs, followers get the stamp of each record without its samples. */
 export async function withEmptiedRecords(write: () => Promise<unknown>): Promise<void> {
   const { prepare } = StreamRecords.prototype;
   const faulty = mock.method(

@@ -12,7 +12,7 @@ const stepMs = 5 * minuteMs;
 const labelsOf = (i: number): Labels =>
   new LabelsBuilder().set('__name__', 'm').set('job', 'j').set('instance', `i${i}`).labels();
 
-test('the survivor of two sends what was stored meanwhile, but not the blocks that both already had', async () => {
+test('the survivor of two nodes sends the samples that the other missed, but not the blocks that both have', async () => {
   const cluster = new VirtualCluster({ seed: 3, nodes: 2, copies: 2, shards: 8 });
   const run = async (): Promise<void> => {
     await cluster.start();
@@ -111,7 +111,7 @@ test('a node that gave up its vote leaves leadership to a third node that has jo
   await cluster.world.runUntil(run());
 });
 
-test('one of two that restarts has its vote again as soon as it is back', async () => {
+test('a restarted node of two regains its vote as soon as it is back', async () => {
   const cluster = new VirtualCluster({ seed: 3, nodes: 2, copies: 2, shards: 8 });
   const run = async (): Promise<void> => {
     await cluster.start();

@@ -97,7 +97,7 @@ class Run {
 
 const runOf = (seed: number): Run => new Run(seed);
 
-test('a node that misses the undoing of a policy removes nothing when the grace period ends', () =>
+test('a node that misses the reversal of a policy removes nothing when the grace period ends', () =>
   forSeeds(4, runOf, async (run) => {
     const { cluster } = run;
     const { world, nodes, network } = cluster;
@@ -123,7 +123,7 @@ test('a node that misses the undoing of a policy removes nothing when the grace 
     assert.equal(await cluster.differingShard(world.clock.nowMs()), undefined);
   }));
 
-test('the longest retention time of all nodes applies, also beside a longer entry', () =>
+test('the longest retention time of all nodes applies, also when the policy has a longer entry', () =>
   forSeeds(1, runOf, async (run) => {
     const { cluster } = run;
     const warnings = async (expr: string): Promise<string> => {

@@ -46,7 +46,8 @@ export function useAlertmanager<T>(
       try {
         return { data: await read({}) };
       } catch (error) {
-        // Without a leader, a node lists its own copy of these only on request.
+        // Without a leader, a node lists its own copy of silences and notifications only with
+        // partial_response=true.
         if (endpoint !== 'silences' && endpoint !== 'notifications') throw error;
         const warnings = [`This list may be out of date: ${(error as Error).message}`];
         return { data: await read({ partial_response: 'true' }), warnings };

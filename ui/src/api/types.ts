@@ -86,7 +86,7 @@ export interface RuleGroup {
   file: string;
   source?: 'file' | 'operator' | 'api';
   tenant?: string;
-  /** Those of the group's owners, which limit what it reads. */
+  /** The selectors of the group's owners, which limit what it reads. */
   selectors?: string;
   sourceTenants?: string[];
   queryOffset?: number;

@@ -15,7 +15,7 @@ test('the job and instance come from the labels, and else from the expression', 
   );
 });
 
-test("an alert's period starts one range before it, and ends ten minutes after it or now", () => {
+test("an alert's period starts one range before the alert, and ends ten minutes after it or now", () => {
   assert.deepEqual(alertPeriod(600_000, 'rate(a[5m]) > 1', 9e9), [900_000, 1_200_000]);
   assert.deepEqual(alertPeriod(600_000, 'up == 0', 620_500), [80_000, 620_000]);
 });

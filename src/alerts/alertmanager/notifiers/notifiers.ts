@@ -84,8 +84,9 @@ export class Notifiers {
   }
 
   /**
-   * Undefined: delivered. It ends as `contextCanceled`, which counts as no failure, when `signal` is aborted, when a
-   * retry is due after `close` or `retries.stop`, or when a reload has removed the integration.
+   * Resolves with undefined if the notification was delivered. The result is `contextCanceled`, which is not
+   * counted as a failure, when `signal` is aborted, when a retry is due after `close` or `retries.stop`, or
+   * when a reload has removed the integration.
    */
   async notify(
     request: NotifyRequest,

@@ -154,7 +154,7 @@ function tooMany(max: number, what: string): RemoteRequestError {
   return new RemoteRequestError(remoteErrorCodes.tooLarge, `the request has more than ${max} ${what}`);
 }
 
-/** The labels of a series with external ones added where it has none of that name: name, value, name, value... */
+/** Adds the external labels that the series lacks. Both lists are flat: name, value, name, value... */
 export function withExternalLabels(
   flat: readonly string[],
   externalLabels: Readonly<Record<string, string>>,

@@ -19,7 +19,10 @@ import type { FromThread, ThreadData, ToThread } from './protocol.ts';
 
 export interface ThreadGroupOptions<D> {
   readonly entry: URL;
-  /** Gives a worker of the entry file, without workerData, that runs already and was told nothing; for first starts. */
+  /**
+   * For first starts: returns a worker of the entry file that is already running, without workerData, and has
+   * had no message.
+   */
   readonly early?: (index: number) => Worker | undefined;
   readonly count: number;
   /** Made anew for every start; must be cloneable. */
@@ -34,7 +37,10 @@ export interface ThreadGroupOptions<D> {
   readonly onCrashed?: (index: number, error: Error, delayMs: number) => void;
   /** Default 1 s. */
   readonly probeIntervalMs?: number;
-  /** First delay before a restart, doubled up to 10 s, forgotten after a minute of life; default 200 ms. */
+  /**
+   * The first delay before a restart. It doubles up to 10 s, and resets after a minute without a crash.
+   * Default 200 ms.
+   */
   readonly backoffMinMs?: number;
 }
 
@@ -59,7 +65,10 @@ export class ThreadGroup<D> {
     }
   }
 
-  /** Asks all to stop; those that haven't after `deadlineMs` are terminated. Whether all did it in order. */
+  /**
+   * Stops all threads, terminating those still running after `deadlineMs`. Resolves with whether all stopped
+   * cleanly.
+   */
   async stop(deadlineMs: number): Promise<boolean> {
     const ends = await Promise.all(this.#threads.map((thread) => thread.stop(deadlineMs)));
     return !ends.includes(false);

@@ -50,7 +50,7 @@ const gets: [HTTPMethods, string, string][] = [
 ];
 
 for (const [method, url, expected] of gets) {
-  test(`${method} ${url} answers ${expected.trim()}`, async () => {
+  test(`${method} ${url} responds with ${expected.trim()}`, async () => {
     assert.equal(await ask(await alertmanagerServer(), method, url), expected);
   });
 }
@@ -150,7 +150,7 @@ for (const [body, expected] of refusedSilences) {
   });
 }
 
-test('alerts are posted as they came, null as none', async () => {
+test('alerts are passed on unchanged, and null counts as an empty list', async () => {
   const server = await alertmanagerServer();
   const alerts = [
     { labels: { alertname: 'a', __proto__x: '' }, generatorURL: 'http://x/', startsAt: 'later' },
@@ -183,7 +183,7 @@ for (const [body, expected] of refusedAlerts) {
   });
 }
 
-test('hostile bodies are refused and the server goes on', async () => {
+test('malformed and oversized bodies are refused, and the server keeps running', async () => {
   const server = await alertmanagerServer();
   const url = '/api/v2/alerts';
   const bodies = ['[', '['.repeat(1_000_000), '[{"labels":{"a":"b"}}] x', '"\\ud800', '\0'];
@@ -207,7 +207,7 @@ const failures: [string, number][] = [
   ['anything', 500],
 ];
 for (const [code, status] of failures) {
-  test(`a backend that rejects with ${code} is answered with ${status} and its message`, async () => {
+  test(`a backend error ${code} gives status ${status} and the error's message`, async () => {
     const alerts = (): Promise<never> => Promise.reject(new CodedError(code, 'no'));
     assert.equal(
       await ask(await alertmanagerServer({ alerts }), 'GET', '/api/v2/alerts'),
@@ -242,7 +242,7 @@ test('every origin may read, and a preflight is answered', async () => {
   assert.equal(preflight.headers['access-control-allow-headers'], 'content-type');
 });
 
-test('mounted under a prefix, all is below it, and messages name paths without it', async () => {
+test('under a prefix, all routes are below it, and messages name paths without it', async () => {
   const server = await alertmanagerServer({}, { prefix: '/alertmanager' });
   assert.equal(await ask(server, 'GET', '/alertmanager/api/v2/alerts'), '200 []\n');
   assert.equal(await ask(server, 'GET', '/alertmanager/-/ready'), '200 OK');
@@ -254,7 +254,7 @@ test('mounted under a prefix, all is below it, and messages name paths without i
   assert.match(await ask(server, 'GET', '/alertmanager'), /^200 Torchring/);
 });
 
-test('metrics are served where they are given', async () => {
+test('/metrics is served if the server was given metrics', async () => {
   const metrics = async (): Promise<{ contentType: string; body: string }> => ({
     contentType: 'text/plain; version=0.0.4',
     body: 'up 1\n',
@@ -262,7 +262,7 @@ test('metrics are served where they are given', async () => {
   assert.equal(await ask(await alertmanagerServer({}, { metrics }), 'GET', '/metrics'), '200 up 1\n');
 });
 
-test('a copy that may be out of date is read only with partial_response=true', async () => {
+test('possibly outdated silences and notifications are listed only with partial_response=true', async () => {
   const server = await alertmanagerServer({
     catchUp: (copy) => Promise.reject(new CodedError('unavailable', copy)),
   });

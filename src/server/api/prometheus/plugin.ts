@@ -57,7 +57,7 @@ export interface PrometheusApiOptions extends ManagementOptions, AdminOptions, T
   readonly registry: Registry;
 }
 
-/** Forms become Form, everything else stays bytes. */
+/** Parses forms into Form, and leaves other bodies as bytes. */
 function registerBodyParsers(app: FastifyInstance): void {
   app.removeAllContentTypeParsers();
   app.addContentTypeParser(
@@ -86,8 +86,8 @@ function registerCors(app: FastifyInstance, origin: PrometheusApiOptions['corsOr
 }
 
 /**
- * Mounts `/api/v1`, `/-/...`, `/metrics` and `/`, and answers 404 for the rest of its prefix. The server is one with
- * httpServerOptions.
+ * Mounts `/api/v1`, `/-/...`, `/metrics` and `/`, and responds 404 for the rest of its prefix. The server
+ * must have been created with httpServerOptions.
  */
 export const prometheusApi: FastifyPluginAsync<PrometheusApiOptions> = async (app, options) => {
   const { backend, clock, remoteWrite, otlp, corsOrigin, registry, rules } = options;
@@ -156,7 +156,7 @@ export const prometheusApi: FastifyPluginAsync<PrometheusApiOptions> = async (ap
   refuseTheRest();
 };
 
-/** What fastify itself refuses (a body too large, a malformed header) is the client's mistake. */
+/** A request that fastify itself refuses, such as a body that is too large, is a client error. */
 function asApiError(error: unknown): unknown {
   return statusOf(error) === 500 ? error : new ApiError('bad_data', errorText(error), { cause: error });
 }

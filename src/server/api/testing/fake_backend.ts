@@ -1,4 +1,4 @@
-/** A backend that records what it is asked, answers with fixed data, and fails on request. */
+/** A backend that records its calls, returns fixed data, and can be made to fail. */
 import fastify, { type FastifyInstance } from 'fastify';
 import { Registry } from 'prom-client';
 import { CodedError, systemClock } from '../../../lib/base/index.ts';
@@ -36,7 +36,7 @@ interface Fake {
   readonly script: Script;
 }
 
-/** The first argument of a selector method or query that the fake cannot parse. */
+/** Throws the parse error that the real backend gives for an empty or unbalanced selector or query. */
 function checkText(text: string): void {
   if (text === '') {
     throw new FakeQueryError('bad_data', 'unknown position: parse error: no expression found in input');
@@ -194,7 +194,7 @@ export interface Server extends Fake {
   readonly registry: Registry;
 }
 
-/** A server as a node has it, with the fake behind it; not listening yet. */
+/** A node's HTTP server over the fake backend. It is not listening yet. */
 export async function prometheusServer(
   overrides: Partial<PrometheusBackend> = {},
   options: Partial<PrometheusApiOptions> = {},

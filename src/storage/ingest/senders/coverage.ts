@@ -3,7 +3,7 @@ import { levelOf, type Sample } from './sample.ts';
 
 /** Stored samples that are up to this many intervals apart cover the time between them. */
 export const gapIntervals = 1.5;
-/** A difference between the senders' clocks is hidden up to this, or one interval if that is longer. */
+/** The largest clock skew between senders that is compensated, or one interval if that is longer. */
 export const skewMsMax = 5_000;
 
 /** How long after its last sample a sender still counts as scraping the series. */
@@ -26,7 +26,8 @@ export function isCovered(sample: Sample, around: Surroundings): boolean {
   const untilMs = (after?.timeMs ?? Number.POSITIVE_INFINITY) - sample.timeMs;
   if (sinceMs + untilMs <= gapIntervals * intervalMs) return true;
   if (sample.isStale) {
-    // The other sender's backlog may continue after its last sample so far, so a marker ends only its own sender's.
+    // A marker is stored only after a sample of its own sender, because the other sender's backlog may
+    // continue.
     if (!around.followsOwn) return true;
     // A held marker is dropped too if the series continues this soon.
     return after?.isStale === false && untilMs <= silenceMsMax(intervalMs);

@@ -49,7 +49,7 @@ class World {
   }
 }
 
-test('a replica that left lacks the records of the last 30 seconds before, and any it never confirmed', () => {
+test('a replica that left is assumed to lack its last 30 seconds of records, and any it never confirmed', () => {
   const world = new World();
   world.pass(300);
   assert.equal(world.since, undefined);

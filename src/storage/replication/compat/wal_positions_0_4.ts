@@ -40,7 +40,8 @@ export function updatePositions(state: ReplicaState): void {
   const { inSync, absent } = state.positions;
   for (const [node, disk] of inSync)
     if (!entry.inSync.includes(node)) noteLeft(state, state.positions, node, disk);
-  // A table from before a partition lists it as in sync, but it lacks everything since the partition began.
+  // A table from before a partition lists the node as in sync, but the node lacks everything since the
+  // partition began.
   for (const node of isUnlisted(state) ? entry.inSync : []) {
     if (inSync.has(node) || absent.has(node)) continue;
     absent.set(node, { sequence: undefined, disk: diskOf(state, node), backSinceMs: undefined });
@@ -49,7 +50,7 @@ export function updatePositions(state: ReplicaState): void {
     entry.inSync.map((node) => [node, inSync.get(node) ?? diskOf(state, node)]),
   );
   for (const [node, absence] of absent) {
-    // It may delete its data.
+    // A node that the table no longer lists may delete its data.
     if (![entry.replicas, entry.inSync, entry.holders].some((nodes) => nodes.includes(node)))
       absent.delete(node);
     const isBack = entry.inSync.includes(node) && !isUnlisted(state);
@@ -57,7 +58,7 @@ export function updatePositions(state: ReplicaState): void {
   }
 }
 
-/** With stamps, a position serves only until its node is in sync again. */
+/** With stamps, a position is needed only until its node is in sync again. */
 function forgetReturned({ positions, entry }: ReplicaState): void {
   for (const node of positions?.absent.keys() ?? [])
     if (entry.inSync.includes(node) || ![...entry.replicas, ...entry.holders].includes(node))

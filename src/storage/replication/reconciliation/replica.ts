@@ -15,7 +15,7 @@ import {
 
 /** Replicas apply the retention time at different moments. */
 const expiryMarginMs = 10 * 60_000;
-/** An exchange with a replica that is applying a deletion without a number would undo it. */
+/** Exchanges pause for this long after a deletion without a number, which they could otherwise undo. */
 const deletionPauseMs = 60_000;
 
 export interface SliceDigests {
@@ -24,16 +24,16 @@ export interface SliceDigests {
   readonly digests: Digests;
   /** How far the policy has removed and downsampled samples. Replicas at different stages agree only from `beforeMs` on. */
   readonly stage: { readonly id: number; readonly beforeMs: number };
-  /** Series were deleted lately, so the replica refuses the other requests. */
+  /** Series were deleted recently, so the replica refuses the other requests. */
   readonly isDeleting: boolean;
 }
 
 export interface Replica {
-  /** By slice of time. `ours` are the requester's digests. */
+  /** One digest per time slice. `ours` are the requester's digests. */
   sliceDigests(range: TimeRange, ours: Digests): Promise<SliceDigests>;
-  /** The same by day, each under its first slice. */
+  /** One digest per day, keyed by the day's first slice. */
   dayDigests(range: TimeRange): Promise<SliceDigests>;
-  /** By `groupOf` the series. */
+  /** One digest per group of series (`groupOf`). */
   groupDigests(range: TimeRange): Promise<Digests>;
   /** In the order of `compareMetricFirst`. */
   series(range: TimeRange, groups: ReadonlySet<number>): AsyncIterable<StoredSeries>;
@@ -98,7 +98,7 @@ export class LocalReplica implements Replica {
   async #digests(range: TimeRange, unitMs: number): Promise<SliceDigests> {
     const { hosted } = this.#deps;
     const retainedMs = comparableFromMs(await hosted.retainedFromMs(this.#shard));
-    // A part of a day has no stored digest, and would be downloaded at every scrub.
+    // Start at a whole day: a partial day has no stored digest, and would be downloaded at every scrub.
     const isInBucket = retainedMs <= (hosted.store(this.#shard)?.bucket.list.range.toMs ?? -1);
     const fromMs = Math.max(
       range.fromMs,

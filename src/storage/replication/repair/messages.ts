@@ -3,7 +3,10 @@ import type { KnownGap } from '../../../lib/model/index.ts';
 import type { ReplyTo } from '../../../lib/runtime/index.ts';
 
 export type DiskMessage =
-  /** Answered with the version of a committed table that no longer relies on this node's data alone, where it has a choice. */
+  /**
+   * The reply is the version of a committed table that no longer relies on this node's data alone, where
+   * another replica exists.
+   */
   | {
       readonly type: 'dataLost';
       readonly shards: readonly number[];
@@ -12,7 +15,7 @@ export type DiskMessage =
     }
   /** To be committed when there is a quorum. */
   | { readonly type: 'gapFound'; readonly gap: KnownGap }
-  /** These two are answered when they are committed. */
+  /** For these two, the reply follows the commit. */
   | { readonly type: 'commitGap'; readonly gap: KnownGap; readonly replyTo: ReplyTo<void> }
   | { readonly type: 'acceptGap'; readonly id: string; readonly replyTo: ReplyTo<void> }
   | {

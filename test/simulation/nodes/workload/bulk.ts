@@ -119,7 +119,7 @@ export class Bulk {
     for (const { writes } of possible) writes.push(attempt);
     for (const one of columns) await writer.add(one);
     const counts = await writer.flush();
-    // A request that failed and was repeated may still be on its way.
+    // A request that failed and was retried may still be in flight.
     if (this.#failures > failures) for (const { writes } of certain) writes.push(attempt);
     clients.end(write, 'acknowledged');
     clients.end(attempt, 'unknown');

@@ -23,11 +23,11 @@ export class Clients {
   readonly features: readonly Feature[];
   /** By their `id` label. */
   readonly series: Map<string, ModelSeries> = new Map();
-  /** How often each thing happened, to show that a run proves something. */
+  /** How often each event happened, to show that a run exercised it. */
   readonly counts: Record<string, number> = {};
   /** The shards without a target. */
   readonly unscrapedShards: number[];
-  /** It gets only samples of long ago, which would be refused beside those of the present. */
+  /** This shard gets only old samples, which a shard with current ones would refuse. */
   readonly pastShard: number | undefined;
   readonly #loops: Promise<void>[] = [];
   readonly #unsettled: Operation[] = [];

@@ -5,7 +5,7 @@ import type { Sample } from './facts.ts';
 import { ModelSeries } from './model.ts';
 import { leastOfPair, standInsOfPair } from './pair_bounds.ts';
 
-test("a pair's totals are at least one sender's, less what may still be held", () => {
+test("a pair's totals are at least those of one sender, minus the samples that may still be held", () => {
   const series = new ModelSeries(Labels.fromRecord({ id: 'pair' }), { coversMs: 7_000 });
   for (const second of [0, 4, 8, 12, 0.5, 4.5, 8.5, 12.5])
     series.add([second * 1000, second]).writes.push({ beganMs: 0, endedMs: 1, outcome: 'acknowledged' });

@@ -18,7 +18,7 @@ test('the threshold applies to the whole query, and a condition keeps its meanin
     assert.equal(readDraft({ ...newDraft(query, ''), threshold: '5' }).rule?.expr, expr);
 });
 
-test('an edit keeps what it does not change', () => {
+test('an edit preserves the fields that it does not change', () => {
   for (const expr of ['# why\n(a)>1e3\n', 'a unless b']) {
     const rule = {
       alert: 'A',

@@ -76,7 +76,10 @@ export function NodeCard({
   );
 }
 
-/** The keys close an open dialog when the node's state changes, instead of turning it into another action's. */
+/**
+ * The keys close an open dialog when the node's state changes. Otherwise it would turn into the dialog of
+ * another action.
+ */
 function NodeAction({ member }: { member: Member }) {
   const { id } = member;
   const props = (label: string) => ({

@@ -1,4 +1,4 @@
-/** The events of a dashboard's Prometheus annotation queries, which every graph marks. */
+/** The events of a dashboard's Prometheus annotation queries. Every graph marks them. */
 import { createContext, type ReactNode, use, useMemo } from 'react';
 import { type Dashboard, requestsOf, textOf } from '../../../../src/server/dashboards/index.ts';
 import { gapColor, useGapsOf } from '../../api/gaps.ts';

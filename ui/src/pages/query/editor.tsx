@@ -55,7 +55,7 @@ const theme = EditorView.theme({
 function promql() {
   const extension = new PromQLExtension().setComplete({ remote: { url: baseUrl } });
   const lint = extension.getLinter().promQL();
-  // The linter takes Grafana's variables for syntax errors.
+  // The linter would report Grafana's variables as syntax errors.
   const promQL = () => (view: EditorView) => (hasBuiltIns(view.state.doc.toString()) ? [] : lint(view));
   return extension.setLinter({ promQL }).asExtension();
 }
@@ -63,7 +63,7 @@ function promql() {
 export interface EditorHandle {
   text(): string;
   replace(text: string): void;
-  /** In place of the selection. */
+  /** Replaces the selection. */
   insert(text: string): void;
 }
 

@@ -6,7 +6,7 @@ import { formatTime } from '../../lib/time.ts';
 import { axisLabels, type Exemplar, type Heatmap, type Line, stack, timestamps } from './chart_data.ts';
 import type { TimeGrid } from './panel_state.ts';
 
-/** A shaded time, in seconds. */
+/** A shaded time range, in seconds. */
 export interface Band {
   start: number;
   end: number;

@@ -62,7 +62,7 @@ async function execute(panel: Panel, withBuiltIns: ReturnType<typeof useBuiltIns
     warnings: [...new Set(all.flatMap(({ warnings = [] }) => warnings))],
     infos: [...new Set(all.flatMap(({ infos = [] }) => infos))],
     query,
-    /** As they were sent. */
+    /** The expressions as they were sent, with their variables replaced. */
     exprs,
     tab,
     grid,

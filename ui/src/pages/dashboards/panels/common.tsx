@@ -100,7 +100,7 @@ export function DataLink({
   );
 }
 
-/** The columns and tile size that show `count` tiles of about `aspect` (width by height) largest. */
+/** The column count and tile size that make `count` tiles largest, for an `aspect` of width by height. */
 export function tiles(count: number, { panel, width, height }: PanelProps, aspect: number) {
   const sizeAt = (columns: number) => ({
     columns,
