@@ -7,6 +7,7 @@ import type { ClusterView, HostedShards } from '../../storage/shards/index.ts';
 import type { ShardReader } from '../../storage/tsdb/index.ts';
 import type { ScrapeManager } from '../scrape/scrape_manager.ts';
 import { storedMetadata } from './stored_metadata.ts';
+import { heartbeatsIn } from './writer_storage.ts';
 
 interface Deps {
   readonly view: ClusterView;
@@ -39,7 +40,11 @@ export class RemoteStorage {
     const { RemoteReader, RemoteWriter, deleteSentSamples } = await import('../../remote/index.ts');
     if (this.#isStopped) return;
     if (write.length > 0)
-      this.#writer ??= new RemoteWriter({ ...this.#deps, metadata: () => this.#metadata() });
+      this.#writer ??= new RemoteWriter({
+        ...this.#deps,
+        metadata: () => this.#metadata(),
+        heartbeats: () => heartbeatsIn(this.#deps.hosted),
+      });
     if (read.length > 0) this.#reader ??= new RemoteReader(this.#deps);
     const writer = this.#writer;
     writer?.configure(write, { externalLabels, nameScheme });

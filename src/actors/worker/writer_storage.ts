@@ -1,12 +1,12 @@
 /** Connects staleness to a worker's shards. A writer is listed as a note, which is replicated and moves with its shard. */
 
-import { type MarkerDeps, Staleness, type WriterLists } from '../../collect/staleness/index.ts';
+import { decodeWriter, type MarkerDeps, Staleness, type WriterLists } from '../../collect/staleness/index.ts';
 import { type Clock, CodedError, type Logger } from '../../lib/base/index.ts';
-import { type BatchMetadata, notePrefix, WriteBatchBuilder } from '../../lib/model/index.ts';
+import { type BatchMetadata, Labels, notePrefix, WriteBatchBuilder } from '../../lib/model/index.ts';
 import { type Replicas, selectSeries } from '../../query/distributed/index.ts';
 import type { Engine } from '../../query/promql/index.ts';
 import type { Router } from '../../storage/ingest/index.ts';
-import type { ClusterView, HostedShards } from '../../storage/shards/index.ts';
+import { type ClusterView, type HostedShards, notesOf } from '../../storage/shards/index.ts';
 import type { ShardReader } from '../../storage/tsdb/index.ts';
 
 export interface StalenessParts {
@@ -24,8 +24,21 @@ const writerPrefix = `${notePrefix}writer/`;
 const readDeadlineMs = 30_000;
 
 /** For a handoff, which carries no notes by itself. */
-export const writerNotes = (store: ShardReader): BatchMetadata[] =>
-  [...store.metadata().values()].filter(({ metric }) => metric.startsWith(writerPrefix));
+export const writerNotes = (store: ShardReader): BatchMetadata[] => notesOf(store, writerPrefix);
+
+const heartbeats = new WeakMap<BatchMetadata, readonly Labels[]>();
+
+/** Of the targets that are listed in a worker's shards. */
+export function heartbeatsIn(hosted: HostedShards): Labels[] {
+  const stores = hosted.hosted.flatMap((shard) => hosted.store(shard) ?? []);
+  return stores.flatMap(writerNotes).flatMap((note) => {
+    if (!heartbeats.has(note)) {
+      const writer = decodeWriter(note.help);
+      heartbeats.set(note, writer?.kind === 'target' ? [Labels.fromSortedFlat(writer.heartbeat)] : []);
+    }
+    return heartbeats.get(note) ?? [];
+  });
+}
 
 export function createStaleness(parts: StalenessParts): Staleness {
   const staleness = new Staleness(writerLists(parts), { ...parts, ...markerAccess(parts) });

@@ -3,4 +3,4 @@ export { type PushTakeover, pushedGroupId } from './pushed_groups.ts';
 export { type GroupOutput, ruleWriters } from './rule_writers.ts';
 export { Staleness, type WriterLease, type WriterLists, type WriterSpec } from './staleness.ts';
 export { TargetSelector } from './target_selector.ts';
-export { heartbeatOf, selectorOf, type TargetWriter, writerId } from './writer.ts';
+export { decodeWriter, heartbeatOf, selectorOf, type TargetWriter, writerId } from './writer.ts';

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { type RemoteWriteConfig, remoteWriteConfig } from '../../formats/remote/index.ts';
 import { Registry, silentLogger, systemClock } from '../../lib/base/index.ts';
 import { decodeYaml } from '../../lib/config/index.ts';
-import type { BatchMetadata, WriteBatch } from '../../lib/model/index.ts';
+import type { BatchMetadata, Labels, WriteBatch } from '../../lib/model/index.ts';
 import {
   type AppendOptions,
   openStoreDirectory,
@@ -33,6 +33,7 @@ export class TestNode {
   readonly writer: RemoteWriter;
   readonly registry: Registry = new Registry();
   readonly metadata: Map<string, BatchMetadata> = new Map();
+  readonly heartbeats: Labels[] = [];
   readonly disk: MemoryDisk;
   #isOwner = false;
 
@@ -54,6 +55,7 @@ export class TestNode {
       },
       ...{ registry: this.registry, clock: systemClock, log: silentLogger, workers: 1, version: '1.2.3' },
       metadata: () => this.metadata,
+      heartbeats: () => this.heartbeats,
     });
   }
 

@@ -5,8 +5,9 @@
 
 import type { RemoteWriteConfig } from '../../formats/remote/index.ts';
 import type { Clock, Logger } from '../../lib/base/index.ts';
-import { type Chunk, type Counts, noCounts, type Segment } from './chunk.ts';
+import { type Counts, noCounts, type Segment } from './chunk.ts';
 import type { QueueMetrics } from './metrics.ts';
+import { type ListHeartbeats, RefusedBatch } from './refused_batch.ts';
 import {
   type Describe,
   type EncodedRequest,
@@ -26,6 +27,7 @@ interface Deps {
   readonly client: WriteClient;
   readonly metrics: QueueMetrics;
   readonly describe: Describe;
+  readonly heartbeats: ListHeartbeats;
   readonly clock: Clock;
   readonly log: Logger;
 }
@@ -50,6 +52,12 @@ const logIntervalMs = 10_000;
 const version2RetryMs = 10 * 60_000;
 /** With the default backoff these take about 20 s. */
 const unconfirmedMax = 10;
+/** Halving down to single samples takes two requests for each repeat. For a whole head, it would hold up new samples for hours. */
+const singlyMsMax = 5 * 60_000;
+/** A refusal after this long without one belongs to another run of repeats. */
+const repeatsEndMs = 60_000;
+const unsortedText =
+  '; there are too many repeats to send them singly, so new samples among them may be lost. Enable remote write 2.0 or an out-of-order window on the receiver';
 
 const total = ({ samples, histograms, exemplars }: Counts): number => samples + histograms + exemplars;
 
@@ -79,6 +87,8 @@ export class Delivery {
   /** The last time that the receiver refused data for good. */
   refusal: { readonly atMs: number; readonly reason: string } | undefined;
   #loggedMs = Number.NEGATIVE_INFINITY;
+  #halvedMs = Number.NEGATIVE_INFINITY;
+  #repeatsSinceMs = 0;
 
   constructor(config: RemoteWriteConfig, deps: Deps) {
     this.#config = config;
@@ -164,19 +174,26 @@ export class Delivery {
       }
       this.#mayTakeVersion2 = false;
     }
-    const { count, indexOf } = scrapesOf(segments);
+    const { clock, heartbeats } = this.#deps;
+    if (clock.monotonicMs() - this.#halvedMs > repeatsEndMs) this.#repeatsSinceMs = clock.monotonicMs();
+    const batch = new RefusedBatch(segments, heartbeats());
     const split = async (from: number, to: number, known?: Exchange): Promise<void> => {
-      const keep: Keep = (chunk, at) => indexOf(chunk, at) >= from && indexOf(chunk, at) < to;
-      const exchange = known ?? (await this.#exchange(1, segments, { keep }));
+      const exchange = known ?? (await this.#exchange(1, segments, { keep: batch.keep(from, to) }));
       if (exchange === undefined) return;
-      if (to - from === 1 || !isRollback(exchange.response)) {
-        this.#settle(exchange);
-        return;
+      this.#halvedMs = clock.monotonicMs();
+      if (to - from === 1 || !isRollback(exchange.response)) return this.#settle(exchange);
+      const boundary = batch.boundary(from, to);
+      if (boundary === undefined) {
+        // "out of bounds" depends on the timestamp alone.
+        if (batch.isScraped(from) || exchange.response.text.startsWith('out of bounds'))
+          return this.#settle(exchange);
+        if (this.#halvedMs - this.#repeatsSinceMs > singlyMsMax) return this.#settle(exchange, unsortedText);
       }
-      await split(from, (from + to) >> 1);
-      await split((from + to) >> 1, to);
+      const middle = boundary ?? (from + to) >> 1;
+      await split(from, middle);
+      await split(middle, to);
     };
-    await split(0, count, refused);
+    await split(0, batch.count, refused);
   }
 
   async #exchange(
@@ -208,7 +225,7 @@ export class Delivery {
     return { protocol, request, response };
   }
 
-  #settle({ protocol, request, response }: Exchange): void {
+  #settle({ protocol, request, response }: Exchange, remark = ''): void {
     const { metrics, clock, log } = this.#deps;
     const fallback = isSuccess(response) ? request.counts : noCounts();
     const failed = minus(request.counts, (protocol === 2 ? response.written : undefined) ?? fallback);
@@ -219,40 +236,10 @@ export class Delivery {
     const atMs = clock.monotonicMs();
     const reason = isSuccess(response)
       ? 'the receiver wrote fewer samples than were sent'
-      : responseError(response);
+      : responseError(response) + remark;
     this.refusal = { atMs, reason };
     if (atMs - this.#loggedMs < logIntervalMs) return;
     this.#loggedMs = atMs;
     log.error({ ...failed, err: reason }, 'The remote write receiver refused samples; they are not retried');
   }
-}
-
-/**
- * Numbers the scrapes in a batch by time: the samples of one target with one timestamp. A scrape is sent before the next
- * one, so a receiver that calls one of its samples out of order already has all of them.
- */
-function scrapesOf(segments: readonly Segment[]): {
-  count: number;
-  indexOf: (chunk: Chunk, at: number) => number;
-} {
-  const scrapes = new Map<string, { readonly timeMs: number; index: number }>();
-  const byEntry = new Map<Chunk, Map<number, { readonly index: number }>>();
-  for (const { chunk, from, to } of segments) {
-    const entries = new Map<number, { readonly index: number }>();
-    byEntry.set(chunk, entries);
-    for (let at = from; at < to; at++) {
-      const [series, timeMs] = [chunk.series[at] as number, chunk.times[at] as number];
-      const key = JSON.stringify([
-        timeMs,
-        chunk.table.label(series, 'job'),
-        chunk.table.label(series, 'instance'),
-      ]);
-      const scrape = scrapes.get(key) ?? { timeMs, index: 0 };
-      scrapes.set(key, scrape);
-      entries.set(at, scrape);
-    }
-  }
-  for (const [index, scrape] of [...scrapes.values()].sort((a, b) => a.timeMs - b.timeMs).entries())
-    scrape.index = index;
-  return { count: scrapes.size, indexOf: (chunk, at) => byEntry.get(chunk)?.get(at)?.index ?? 0 };
 }

@@ -3,7 +3,7 @@ import test from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { seededRandom } from '../../lib/base/index.ts';
 import { until } from '../../lib/base/testing/until.ts';
-import { WriteBatchBuilder } from '../../lib/model/index.ts';
+import { Labels, WriteBatchBuilder } from '../../lib/model/index.ts';
 import { batchOf, type Row } from '../../storage/tsdb/testing/fixtures.ts';
 import { TestReceiver } from '../testing/receiver.ts';
 import { TestNode, writeConfig } from '../testing/world.ts';
@@ -62,6 +62,29 @@ for (const takesVersion2 of [true, false]) {
     await follower.append(batchOf(...scrape(nowMs + 1, 'b'), ...scrape(nowMs + 4)), { isReplica: true });
     await follower.own().writer.flush();
     assert.equal(receiver.count, 18);
+  });
+}
+
+for (const isScraped of [false, true]) {
+  const outcome = isScraped
+    ? 'a repeated scrape is not sent singly'
+    : 'a pushed sample beside a repeat is saved';
+  test(`at a receiver without 2.0, ${outcome}`, async (context) => {
+    const receiver = await TestReceiver.start(context);
+    receiver.takesVersion2 = false;
+    const node = (await TestNode.start(context, writeConfig(receiver.url))).own();
+    node.heartbeats.push(Labels.fromRecord({ __name__: 'z', instance: isScraped ? 'a' : 'b' }));
+    const nowMs = Date.now();
+    for (const name of isScraped ? 'xyz' : 'xz')
+      receiver.stored.set(`${name}{instance="a"}`, [nowMs, nowMs + 1]);
+    await node.append(batchOf(...scrape(nowMs)));
+    await node.writer.flush();
+    assert.equal(receiver.stored.get('y{instance="a"}')?.[0], nowMs);
+    assert.equal(await node.metric('samples_failed_total'), isScraped ? 3 : 2);
+    assert.equal(
+      receiver.requests.some(({ samples }) => samples === 1),
+      !isScraped,
+    );
   });
 }
 

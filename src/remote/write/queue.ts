@@ -13,6 +13,7 @@ import { Delivery } from './delivery.ts';
 import { type ListMetadata, MetadataLookup, sendMetadataPeriodically } from './metadata.ts';
 import { QueueMetrics, type QueueStatus, type WriteMetrics } from './metrics.ts';
 import type { Position } from './position.ts';
+import type { ListHeartbeats } from './refused_batch.ts';
 import { type Buffers, type FeedStore, readSamplesMax, ShardFeed } from './shard_feed.ts';
 import { WriteClient } from './write_client.ts';
 
@@ -20,6 +21,7 @@ export interface QueueDeps extends EndpointDeps {
   /** The node's workers share `max_shards` and the memory that it implies. */
   readonly workers: number;
   readonly metadata: ListMetadata;
+  readonly heartbeats: ListHeartbeats;
   readonly metrics: WriteMetrics;
   readonly log: Logger;
 }
@@ -85,7 +87,7 @@ export class Queue {
       metrics.dropped(reason, counts),
     );
     this.#lookup = new MetadataLookup(deps.metadata, clock);
-    const delivery = new Delivery(config, { client, metrics, describe: this.#lookup.describe, clock, log });
+    const delivery = new Delivery(config, { ...deps, client, metrics, log, describe: this.#lookup.describe });
     this.#delivery = delivery;
     const metadataDeps = { list: deps.metadata, client, delivery, metrics, clock, log };
     this.#metadataTimer = sendMetadataPeriodically(config.metadataConfig, metadataDeps);

@@ -22,6 +22,7 @@ export type {
   StoreAction,
   StreamListeners,
 } from './messages.ts';
+export { notesOf } from './notes.ts';
 export { PeerChannel } from './peer_channel.ts';
 export { PresentTable } from './present_table.ts';
 export type {

@@ -12,7 +12,7 @@ import {
   type WriteBatch,
   WriteBatchBuilder,
 } from '../../../lib/model/index.ts';
-import { compressSamples, decompressSamples } from '../../shards/index.ts';
+import { compressSamples, decompressSamples, notesOf } from '../../shards/index.ts';
 import type { ShardReader } from '../../tsdb/index.ts';
 
 const prefix = `${notePrefix}held/`;
@@ -25,8 +25,7 @@ interface Fields {
   readonly samples: string;
 }
 
-export const heldNotes = (store: ShardReader): BatchMetadata[] =>
-  [...store.metadata().values()].filter(({ metric }) => metric.startsWith(prefix));
+export const heldNotes = (store: ShardReader): BatchMetadata[] => notesOf(store, prefix);
 
 /** The samples of one sender that are still held after a batch. */
 export class HeldNote<Series extends { readonly labels: Labels }> {
