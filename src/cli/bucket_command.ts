@@ -83,7 +83,7 @@ export class BucketCommand {
     const outcome = await this.#act('discard', { object });
     this.#print(outcome, [
       `Discarded ${blocksText(outcome)}.`,
-      'Queries no longer warn of the missing samples. "torchring restore" brings back those that are in a backup.',
+      'Queries of that time warn, and backups fail, until "torchring restore" brings the samples back or "torchring cluster gaps --accept" accepts the loss.',
     ]);
   }
 

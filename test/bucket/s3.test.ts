@@ -200,6 +200,9 @@ async function damage(world: World): Promise<void> {
   assert.match(await torchring(node, `cluster bucket discard ${missing} --yes`), /^Discarded 1 block/);
   const restored = await torchring(node, `restore ${join(group.directory, 'backup')} --match={job="old"}`);
   assert.match(restored, /Restored [1-9][\d,]* samples/);
+  // A restore of some series leaves the gap.
+  const [gap] = (await torchring(node, 'cluster gaps', 3)).split(' ');
+  await torchring(node, `cluster gaps --accept ${gap}`);
   await untilMoved(world);
   await untilResults(node, world.expected);
   await untilOutput(node, 'cluster verify', /No damage found/);

@@ -27,7 +27,7 @@ import { QueryAccounting, type Turn } from '../query/query_accounting.ts';
 import type { QueryActivity } from '../query/query_activity.ts';
 import { FullDisks } from './full_disks.ts';
 import type { RuleOptions, RuleSupportMessage } from './messages.ts';
-import { TableCheck } from './table_check.ts';
+import type { TableCheck } from './table_check.ts';
 
 const readDeadlineMs = 30_000;
 
@@ -51,6 +51,7 @@ export interface RuleSourcesDeps {
   /** Delays a query until the worker has reported any data that it lost. */
   readonly whenServing: <T>(run: () => Promise<T>) => Promise<T>;
   readonly support: ActorRef<RuleSupportMessage>;
+  readonly tableCheck: TableCheck;
   readonly limits: QueryLimits;
   readonly tracer: Tracer;
   readonly clock: Clock;
@@ -71,7 +72,7 @@ export class RuleSources {
 
   constructor(deps: RuleSourcesDeps) {
     this.#deps = deps;
-    this.#table = new TableCheck(deps);
+    this.#table = deps.tableCheck;
     this.#disks = new FullDisks(deps.view, deps.clock);
     this.#accounting = new QueryAccounting({
       ...deps,

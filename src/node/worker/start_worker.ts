@@ -123,6 +123,7 @@ export interface WorkerDeps {
 }
 
 const shutdownDeadlineMs = 5_000;
+const commitGapDeadlineMs = 15_000;
 /** How long a stop waits for the trace collector. */
 const lastSpansMs = 2_000;
 
@@ -149,7 +150,7 @@ export async function startWorker(
     { clock, log, registry },
   );
   const tracer = new Tracing({ nodeId, version, log, registry });
-  const shared = { control, clock, random, log, registry, tracer, reportGap: gapReporter(disk) };
+  const shared = { control, clock, random, log, registry, tracer, ...gapReporters(disk) };
   const view = new ClusterView(nodeId, layout.shards, clock);
   const bucket = await WorkerBucket.open(index, settings, { ...deps, ...shared, view, hosted, thread });
   const connections = new WorkerConnections(view, {
@@ -160,7 +161,11 @@ export async function startWorker(
   const replicasFor = (deadlineMs: number, query?: AskingQuery): RemoteReplicas =>
     new RemoteReplicas({ view, hosted, clock, peers }, deadlineMs, query);
   const engine = new Engine({ limits, features, clock, hasRoom });
-  const [select, totals] = [selector(replicasFor, engine), totalsDeps(view, thread, shared)];
+  const tableCheck = new TableCheck({ view, clock, support: thread.remoteRef(`/${ruleSupportName}`) });
+  const [select, totals] = [
+    selector(replicasFor, engine),
+    { ...shared, isTableCurrent: () => tableCheck.isCurrent() },
+  ];
   const router = new Router(view, hosted, peers, clock, random, select, minInSync, log, totals);
   const moves = new Moves(view, hosted, shared);
   const notesOf = (store: ShardReader) => remoteStorage.handoffNotes(store).concat(ingestNotes(store));
@@ -186,7 +191,7 @@ export async function startWorker(
   };
   const requests: PeerRequests = servePeers({ ...parts, peers, engine });
   const remoteStorage: RemoteStorage = startRemoteStorage(parts, settings);
-  const rules = startRules({ ...parts, engine }, settings, system, thread);
+  const rules = startRules({ ...parts, engine, tableCheck }, settings, system, thread);
   const limiter = new SeriesLimiter(index, settings, { ...parts, quotas });
   system.spawn(workerProps({ ...parts, remoteStorage, rules, limiter }), workerName);
   const stoppable = [remoteStorage, parts.repair, connections, handOver, router, replication, antiEntropy];
@@ -198,17 +203,14 @@ export async function startWorker(
   };
 }
 
-function gapReporter(disk: ActorRef<DiskMessage>): (gap: KnownGap) => void {
-  return (gap) => void disk.tellWhenRoom({ type: 'gapFound', gap }).catch(() => undefined);
-}
-
-function totalsDeps(
-  view: ClusterView,
-  thread: ThreadLink,
-  { clock, reportGap }: { clock: Clock; reportGap: (gap: KnownGap) => void },
-) {
-  const table = new TableCheck({ view, clock, support: thread.remoteRef(`/${ruleSupportName}`) });
-  return { reportGap, isTableCurrent: () => table.isCurrent() };
+function gapReporters(disk: ActorRef<DiskMessage>): {
+  reportGap: (gap: KnownGap) => void;
+  commitGap: (gap: KnownGap) => Promise<void>;
+} {
+  return {
+    reportGap: (gap) => void disk.tellWhenRoom({ type: 'gapFound', gap }).catch(() => undefined),
+    commitGap: (gap) => disk.ask((replyTo) => ({ type: 'commitGap', gap, replyTo }), commitGapDeadlineMs),
+  };
 }
 
 /** A write waits for these reads, so they end before its attempt does. */
@@ -265,7 +267,11 @@ function sendLastSpans(tracer: Tracing, clock: Clock): Promise<void> {
 type Parts = Omit<Parameters<typeof workerProps>[0], 'remoteStorage' | 'rules' | 'limiter'>;
 
 function startRules(
-  parts: Parts & { readonly engine: Engine; readonly reportGap: (gap: KnownGap) => void },
+  parts: Parts & {
+    readonly engine: Engine;
+    readonly tableCheck: TableCheck;
+    readonly reportGap: (gap: KnownGap) => void;
+  },
   { nodeId, limits }: WorkerSettings,
   system: ActorSystem,
   thread: ThreadLink,

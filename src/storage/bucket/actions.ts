@@ -75,7 +75,7 @@ function assertRoomForRecall({ nodes }: BucketState): void {
 async function discard(parts: BucketParts, state: BucketState, object: string): Promise<Amount> {
   const { objects } = parts;
   const parsed = parseName(object);
-  let found: ManifestEntry | undefined;
+  const found: { revision: Revision; entry: ManifestEntry; kept: ManifestEntry[] }[] = [];
   for (const [shard, { manifest, blocks }] of state.pointers.entries()) {
     if (parsed === undefined || shard % parsed.shards !== parsed.shard || blocks === 0) continue;
     const revision = new Revision(parts, state, shard);
@@ -83,10 +83,14 @@ async function discard(parts: BucketParts, state: BucketState, object: string): 
     const entry = entries.find(({ id }) => id === parsed.name);
     if (entry === undefined) continue;
     if ((await objects.faultOf(entry)) === undefined) throw refusal(`${object} is intact`);
-    if ((await revision.commit(entries.filter((one) => one !== entry))) === undefined)
-      throw new Error(`shard ${shard} has changed meanwhile; try again`);
-    found = entry;
+    found.push({ revision, entry, kept: entries.filter((one) => one !== entry) });
   }
-  if (found === undefined) throw refusal(`no block of this cluster is stored in ${object}`);
-  return { ...found, blocks: 1 };
+  if (found[0] === undefined) throw refusal(`no block of this cluster is stored in ${object}`);
+  const shards = { numbers: found.map(({ revision }) => revision.origin.shard), of: state.pointers.length };
+  // Comes first: without the manifest's entry, nothing shows that the samples existed.
+  await parts.commitGap({ cause: 'damaged', ...spanOf(found.map(({ entry }) => entry)), shards });
+  for (const { revision, kept } of found)
+    if ((await revision.commit(kept)) === undefined)
+      throw new Error(`shard ${revision.origin.shard} has changed meanwhile; try again`);
+  return { ...found[0].entry, blocks: 1 };
 }

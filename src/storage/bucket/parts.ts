@@ -1,4 +1,5 @@
 import type { Clock, Logger, Random } from '../../lib/base/index.ts';
+import type { KnownGap } from '../../lib/model/index.ts';
 import type { S3Options } from '../objects/index.ts';
 import type { ClusterView, HostedShards } from '../shards/index.ts';
 import type { BucketObjects } from './bucket_objects.ts';
@@ -21,6 +22,8 @@ export interface BucketParts {
   readonly hosted: HostedShards;
   readonly objects: BucketObjects;
   readonly raft: BucketRaft;
+  /** Resolves when the Raft group has the gap. */
+  readonly commitGap: (gap: KnownGap) => Promise<void>;
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Logger;

@@ -128,8 +128,13 @@ test('verify finds missing and damaged objects, and an emptied location is no da
     assert.deepEqual(await scene.problems(), ['bucket_object_damaged']);
     await assert.rejects(scene.act({ type: 'discard', object: intact }), /is intact/);
     for (const object of [missing, damaged]) await scene.act({ type: 'discard', object });
-    await scene.expect(day);
     await scene.untilProblems();
+    const [count, warnings] = await scene.count();
+    assert.deepEqual([count, /lost samples/.test(warnings)], [day, true]);
+    assert.deepEqual(await scene.count('1d'), [0, '']);
+    await scene.node.services?.gaps.change(() => []);
+    await scene.cluster.pause(1_000);
+    await scene.expect(day);
   }));
 
 test('another cluster is refused, and can adopt the bucket with its splits and deletions', async () => {
