@@ -29,6 +29,7 @@ import { type ClusterOptions, checkClusterOptions } from './options.ts';
 import { PeerOutbox } from './outbox.ts';
 import { ownMeta } from './own_meta.ts';
 import { PeerAdmission } from './peer_admission.ts';
+import { PendingGaps } from './pending_gaps.ts';
 import { PlacementReporter } from './placement_reporter.ts';
 import { Proposer } from './proposer.ts';
 import { ProvisionalMode } from './provisional_mode.ts';
@@ -52,6 +53,7 @@ interface Parts extends Transport {
   readonly storage: ClusterStorage;
   readonly disk: DiskReporter;
   readonly unlisted: UnlistedData;
+  readonly gaps: PendingGaps;
   readonly membership: Membership;
   readonly group: RaftGroup;
   readonly proposer: Proposer;
@@ -249,6 +251,9 @@ export class ClusterNode {
   get recovery(): QuorumRecovery {
     return this.#started().recovery;
   }
+  get pendingGaps(): PendingGaps {
+    return this.#started().gaps;
+  }
   /** How far this node's Raft log is on disk; undefined while that is unknown, or the committed table is not in use. */
   get logMark(): LogMark | undefined {
     const { group, storage } = this.#started();
@@ -432,6 +437,7 @@ export class ClusterNode {
         incarnation: () => this.member(this.nodeId)?.incarnation ?? 0,
         onChange: () => this.#tableChanged(),
       });
+      const gaps = await PendingGaps.open({ log, storage });
       const group = await this.#openGroup(storage, pool, unlisted);
       this.#advertiseAddress = await startListener(server, this.#options, group.node, log);
       const meta = (): MemberMeta =>
@@ -455,7 +461,7 @@ export class ClusterNode {
       const recovery = new QuorumRecovery({ ...this.#deps, nodeId: this.nodeId, group, disk, membership });
       this.problems.watch(() => [...recovery.problems(), ...disk.problems(group.node)]);
       this.#generation = group.node.generation;
-      this.#parts = { storage, disk, unlisted, pool, server, membership, group, proposer, recovery };
+      this.#parts = { storage, disk, unlisted, gaps, pool, server, membership, group, proposer, recovery };
     } catch (error) {
       server.stop();
       pool.close();

@@ -15,7 +15,7 @@ async function startFresh(entry: ShardEntry) {
   const storage = {
     loadBootstrap: async () => undefined,
     setNote: async (note: string) => void notes.add(note),
-    hasNote: async (note: string) => notes.has(note),
+    readNote: async (note: string) => (notes.has(note) ? '' : undefined),
   } as unknown as ClusterStorage;
   const proposed = Promise.withResolvers<ControlCommand>();
   const propose = async (command: ControlCommand) => {

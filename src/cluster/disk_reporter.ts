@@ -55,17 +55,20 @@ export class DiskReporter {
   ): Promise<DiskReporter> {
     const { storage, log } = deps;
     if ((await storage.loadBootstrap()) === undefined) await storage.setNote('freshDisk', true);
+    const noted = await storage.readNote('lostPower');
+    let sinceMs = noted ? Number(noted) : undefined;
     if (lostPowerSinceMs !== undefined) {
       log.warn(
         'The machine rebooted without a clean shutdown; recovering unsynced samples from other replicas',
       );
-      await storage.setNote('lostPower', true);
+      sinceMs = Math.min(sinceMs ?? lostPowerSinceMs, lostPowerSinceMs);
+      await storage.setNote('lostPower', true, String(sinceMs));
     }
     const losses: Loss[] = [];
     for (const loss of ['freshDisk', 'lostPower'] as const)
-      if (await storage.hasNote(loss)) losses.push(loss);
+      if ((await storage.readNote(loss)) !== undefined) losses.push(loss);
     const reporter = new DiskReporter(nodeId, losses, deps);
-    reporter.#lostPowerSinceMs = lostPowerSinceMs;
+    reporter.#lostPowerSinceMs = sinceMs;
     return reporter;
   }
 
@@ -107,7 +110,7 @@ export class DiskReporter {
       of: table.shards.length,
     };
     if (!this.#losses.includes('lostPower')) this.#losses.push('lostPower');
-    storage.setNote('lostPower', true).catch((error: unknown) => {
+    storage.setNote('lostPower', true, String(this.#lostPowerSinceMs ?? '')).catch((error: unknown) => {
       log.warn({ err: errorText(error) }, 'Failed to record that the data directory is an older copy');
     });
   }
@@ -153,8 +156,8 @@ export class DiskReporter {
   }
 
   /** Must precede the change of the table, after which nothing shows which shards this node had. */
-  async #recordGap({ state }: GroupNode, shards: NonNullable<KnownGap['shards']>): Promise<void> {
-    const { clock, log, propose } = this.#deps;
+  async #recordGap(node: GroupNode, shards: NonNullable<KnownGap['shards']>): Promise<void> {
+    const { clock, log } = this.#deps;
     const gap = {
       cause: 'disk_lost',
       fromMs: 0,
@@ -163,11 +166,10 @@ export class DiskReporter {
       shards,
     } as const;
     const isLost = shards.numbers.length > 0;
-    const command = changeGaps(state.entries('feature'), (known) => {
+    await this.#changeGaps(node, (known) => {
       const gaps = withoutDiskOf(known, this.#nodeId);
       return isLost ? withGap(gaps, gap) : gaps;
     });
-    if (command !== undefined) await propose(command);
     if (isLost)
       log.error(
         { shards: shards.numbers.length },
@@ -179,15 +181,18 @@ export class DiskReporter {
    * Records a gap for the shards in which this node is the only in-sync replica: the others lost power too,
    * or had left before.
    */
-  async #recordPowerLoss({ state }: GroupNode): Promise<void> {
-    const shards = state.table?.shards ?? [];
-    const { clock, propose } = this.#deps;
-    const [fromMs, toMs] = [this.#lostPowerSinceMs, clock.nowMs()];
+  async #recordPowerLoss(node: GroupNode): Promise<void> {
+    const shards = node.state.table?.shards ?? [];
+    const [fromMs, toMs] = [this.#lostPowerSinceMs, this.#deps.clock.nowMs()];
     const numbers = shards.flatMap(({ inSync }, shard) => (inSync.join() === this.#nodeId ? shard : []));
     if (fromMs === undefined || fromMs > toMs || numbers.length === 0) return;
     const gap = { cause: 'power_lost', fromMs, toMs, shards: { numbers, of: shards.length } } as const;
-    const command = changeGaps(state.entries('feature'), (gaps) => withGap(gaps, gap));
-    if (command !== undefined) await propose(command);
+    await this.#changeGaps(node, (gaps) => withGap(gaps, gap));
+  }
+
+  async #changeGaps({ state }: GroupNode, change: Parameters<typeof changeGaps>[1]): Promise<void> {
+    const command = changeGaps(state.entries('feature'), change);
+    if (command !== undefined) await this.#deps.propose(command);
   }
 
   /** The first of the losses has been committed. */

@@ -20,7 +20,7 @@ class World {
       clock: this.#clock,
       log: silentLogger,
       storage: {
-        hasNote: () => Promise.resolve(this.isWritten),
+        readNote: () => Promise.resolve(this.isWritten ? '' : undefined),
         setNote: async (_, holds) => {
           await Promise.resolve();
           this.isWritten = holds;

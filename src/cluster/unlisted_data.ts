@@ -19,7 +19,7 @@ const requestDeadlineMs = 1_000;
 interface Deps {
   readonly clock: Clock;
   readonly log: Logger;
-  readonly storage: Pick<ClusterStorage, 'hasNote' | 'setNote'>;
+  readonly storage: Pick<ClusterStorage, 'readNote' | 'setNote'>;
   /** Announces the flag to the other members. */
   readonly tell: (isThere: boolean) => void;
   /** This node's current gossip incarnation. */
@@ -46,7 +46,7 @@ export class UnlistedData {
 
   /** Restores the flag from the disk. */
   static async open(deps: Deps): Promise<UnlistedData> {
-    return new UnlistedData(await deps.storage.hasNote('unlistedData'), deps);
+    return new UnlistedData((await deps.storage.readNote('unlistedData')) !== undefined, deps);
   }
 
   get isThere(): boolean {

@@ -70,12 +70,14 @@ test('a note holds until it is taken back', async () => {
   const path = join(folder, 'notes');
   const first = await LevelStorage.open(path);
   await first.setNote('unlistedData', true);
+  await first.setNote('lostPower', true, '17');
   await first.close();
   const second = await LevelStorage.open(path);
-  assert.ok(await second.hasNote('unlistedData'));
-  assert.ok(!(await second.hasNote('freshDisk')));
+  assert.equal(await second.readNote('unlistedData'), '');
+  assert.equal(await second.readNote('lostPower'), '17');
+  assert.equal(await second.readNote('freshDisk'), undefined);
   await second.setNote('unlistedData', false);
-  assert.ok(!(await second.hasNote('unlistedData')));
+  assert.equal(await second.readNote('unlistedData'), undefined);
   await second.close();
 });
 

@@ -40,18 +40,19 @@ export interface SalvagedRaft {
 }
 
 /**
- * Flags that a node keeps until the Raft group has recorded them. `freshDisk`: the data that the shard table lists
- * for this node was on another disk. `lostPower`: the latest writes may be gone. `unlistedData`: samples were stored
- * here without a quorum.
+ * What a node keeps until the Raft group has recorded it. `freshDisk`: the data that the shard table lists
+ * for this node was on another disk. `lostPower`: the latest writes may be gone; its text is the time from which, if that is known. `unlistedData`: samples were stored
+ * here without a quorum. `pendingGaps`: the gaps that were found here, as JSON.
  */
-export type Note = 'freshDisk' | 'lostPower' | 'unlistedData';
+export type Note = 'freshDisk' | 'lostPower' | 'unlistedData' | 'pendingGaps';
 
 export interface ClusterStorage extends RaftStorage, BootstrapStorage {
   /** Where present, `persist` resolves even if the disk refuses, and nothing may be promised to a peer while `failure` is set. */
   readonly writer?: Pick<ControlWriter, 'failure' | 'retry'>;
-  hasNote(note: Note): Promise<boolean>;
+  /** The note's text, which may be empty. Undefined if the note does not hold. */
+  readNote(note: Note): Promise<string | undefined>;
   /** Resolves when it is on disk. */
-  setNote(note: Note, holds: boolean): Promise<void>;
+  setNote(note: Note, holds: boolean, text?: string): Promise<void>;
   close(): Promise<void>;
 }
 
@@ -199,13 +200,16 @@ export class LevelStorage implements ClusterStorage {
     await this.#keepMembership(record, { entries: [] });
   }
 
-  async hasNote(note: Note): Promise<boolean> {
-    return (await this.#store.get(notePrefix + note)) !== undefined;
+  async readNote(note: Note): Promise<string | undefined> {
+    const bytes = await this.#store.get(notePrefix + note);
+    return bytes && new TextDecoder().decode(bytes);
   }
 
-  async setNote(note: Note, holds: boolean): Promise<void> {
+  async setNote(note: Note, holds: boolean, text = ''): Promise<void> {
     const key = notePrefix + note;
-    const operation: Operation = holds ? { type: 'put', key, value: new Uint8Array() } : { type: 'del', key };
+    const operation: Operation = holds
+      ? { type: 'put', key, value: new TextEncoder().encode(text) }
+      : { type: 'del', key };
     await this.#writeDurably(operation);
   }
 

@@ -23,6 +23,7 @@ interface Deps {
     ClusterNode,
     | 'nodeId'
     | 'keyed'
+    | 'pendingGaps'
     | 'propose'
     | 'catchUp'
     | 'subscribe'
@@ -46,8 +47,6 @@ interface Deps {
 
 export class GapKeeper {
   readonly #deps: Deps;
-  /** Found here and not committed yet. Reads on this node warn of them already. */
-  #pending: readonly KnownGap[] = [];
 
   constructor(deps: Deps) {
     this.#deps = deps;
@@ -90,6 +89,11 @@ export class GapKeeper {
     return gapsIn(this.#deps.cluster.keyed('feature').entries());
   }
 
+  /** Reads on this node warn of them already. */
+  get #pending(): readonly KnownGap[] {
+    return this.#deps.cluster.pendingGaps.list;
+  }
+
   get list(): readonly KnownGap[] {
     return this.#pending.reduce(withGap, this.#committed);
   }
@@ -97,7 +101,7 @@ export class GapKeeper {
   /** The gap is committed once there is a quorum. One that names nodes is dropped if none of them was running at its time. */
   add(gap: KnownGap): void {
     const before = this.#pending;
-    this.#pending = withGap(before, gap);
+    this.#deps.cluster.pendingGaps.set(withGap(before, gap));
     if (before.length === 0) this.#deps.onChange();
   }
 
@@ -115,9 +119,13 @@ export class GapKeeper {
     const pending = this.#pending;
     // Once this node has declared what it stored without a quorum, gossip tells which nodes ran meanwhile.
     if (pending.length > 0 && cluster.member(cluster.nodeId)?.meta.hasUnlistedData !== true) {
-      const real = pending.filter((gap) => gap.nodes?.some((id) => this.#ranSince(id, gap.fromMs)) !== false);
-      await this.change((gaps) => real.reduce(withGap, gaps));
-      this.#pending = this.#pending.filter((gap) => !pending.includes(gap));
+      let real = pending;
+      await this.change((gaps) => {
+        // Only with a quorum: just after a start, gossip knows no other node.
+        real = pending.filter((gap) => gap.nodes?.some((id) => this.#ranSince(id, gap.fromMs)) !== false);
+        return real.reduce(withGap, gaps);
+      });
+      cluster.pendingGaps.set(this.#pending.filter((gap) => !pending.includes(gap)));
       this.#deps.onChange();
       for (const gap of real) log.warn({ cause: gap.cause, range: gapTime(gap) }, 'Recorded a gap');
     }

@@ -19,7 +19,7 @@ export class VirtualDisk {
   readonly bucketFiles: MemoryFileTree = new MemoryFileTree();
   #control = new SimDisk(false);
   #controlFiles = new MemoryFileTree();
-  readonly #notes = new Set<Note>();
+  readonly #notes = new Map<Note, string>();
   /** Until then, on the monotonic clock, no write to a store ends. */
   stalledUntilMs = 0;
   /** As src/node/storage/power_mark.ts finds it. */
@@ -39,7 +39,7 @@ export class VirtualDisk {
     copy.#control = this.#control.copy();
     for (const name of this.#controlFiles.names)
       copy.#controlFiles.set(name, this.#controlFiles.contents(name).slice());
-    for (const note of this.#notes) copy.#notes.add(note);
+    for (const [note, text] of this.#notes) copy.#notes.set(note, text);
     return copy;
   }
 
@@ -114,7 +114,7 @@ export class VirtualDisk {
     this.#control = new SimDisk(false);
     this.#controlFiles = new MemoryFileTree();
     this.#control.saveBootstrap({ selfId: '', group: { groupId, voters: [] }, promise: undefined });
-    this.#notes.add('lostPower').add('unlistedData');
+    this.#notes.set('lostPower', '').set('unlistedData', '').delete('pendingGaps');
   }
 
   #someKeys(store: MemoryDisk, count: number): string[] {
@@ -186,8 +186,9 @@ export class VirtualDisk {
       persist: (persist) => this.#write(process, () => disk.persist(persist)),
       loadBootstrap: async () => disk.bootstrap,
       saveBootstrap: (record) => this.#write(process, () => disk.saveBootstrap(record)),
-      hasNote: async (note) => notes.has(note),
-      setNote: (note, holds) => this.#write(process, () => (holds ? notes.add(note) : notes.delete(note))),
+      readNote: async (note) => notes.get(note),
+      setNote: (note, holds, text = '') =>
+        this.#write(process, () => (holds ? notes.set(note, text) : notes.delete(note))),
       close: async () => undefined,
     };
   }

@@ -178,6 +178,20 @@ for (const isEmpty of [false, true]) {
     }));
 }
 
+test('a gap that was found without a quorum survives a crash', () =>
+  Scene.run({ nodes: 2 }, async (scene, [first, other]) => {
+    assert.ok(first && other);
+    const gap = { cause: 'not_scraped', fromMs: scene.nowMs - 1_000, toMs: scene.nowMs } as const;
+    other.kill();
+    first.services?.gaps.add(gap);
+    await scene.cluster.pause(500);
+    first.kill();
+    await Promise.all([first.start(), other.start()]);
+    await scene.cluster.pause(10_000);
+    assert.match(await scene.warnings('stock[1h]', other), /targets were not scraped/);
+    assert.deepEqual(first.cluster?.pendingGaps.list, []);
+  }));
+
 test('restarts, failovers and moves leave no gap', () =>
   Scene.run({ copies: 2, targets: 4, rules }, async (scene, nodes) => {
     const { cluster } = scene;

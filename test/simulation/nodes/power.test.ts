@@ -43,6 +43,21 @@ for (const first of ['node-1', 'node-2', 'node-3']) {
     ));
 }
 
+test('a power failure is a gap even if the nodes crash again before they have a quorum', () =>
+  survives(
+    async (cluster) => {
+      await cluster.pause(1_500);
+      for (const node of cluster.nodes) node.cutPower();
+      for (const node of cluster.nodes) {
+        void node.start().catch(() => undefined);
+        await cluster.pause(1_000);
+        node.kill();
+      }
+      await Promise.all(cluster.nodes.map((node) => node.start()));
+    },
+    ['power_lost'],
+  ));
+
 test('a replica that has lost the end of its WAL unnoticed gets it back before it is in sync', () =>
   survives(async (cluster) => {
     const node = cluster.node('node-2');
