@@ -10,10 +10,11 @@ import {
   type ShardTable,
   singleEntry,
 } from '../cluster/index.ts';
+import { freePorts } from '../lib/base/testing/ports.ts';
 import { VirtualClock } from '../lib/runtime/testing/index.ts';
 import type { ClusterMemberView, ClusterState, ClusterView } from '../server/api/index.ts';
 import { clusterView, type KnownCluster, verdictOf } from '../services/status/index.ts';
-import { type ClusterArguments, runCluster } from './cluster_command.ts';
+import { runCli } from './cli.ts';
 import { runWait } from './wait_command.ts';
 
 function member(id: string, changes: Partial<ClusterMemberView> = {}): ClusterMemberView {
@@ -100,7 +101,8 @@ interface Outcome {
 async function run(
   context: TestContext,
   responses: readonly unknown[],
-  asked: (url: string) => ClusterArguments = (url) => ({ action: 'status', json: false, url }),
+  words = 'status',
+  urlOf = (url: string): string => url,
 ): Promise<Outcome> {
   const requests: string[] = [];
   const server = createServer(({ method, url }, response) => {
@@ -114,7 +116,7 @@ async function run(
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/`;
   const out: string[] = [];
   const error: string[] = [];
-  const code = await runCluster(asked(url), {
+  const code = await runCli(['cluster', ...words.split(' '), '--url', urlOf(url)], {
     out: (text) => out.push(text),
     error: (text) => error.push(text),
   });
@@ -141,10 +143,10 @@ test('a cluster is shown as tables or JSON, and the exit code says how it is', a
     /\nb +a +2 +1\.0 of 15 MB +0\.2 MB\/s +1m30s +sending\nb +c +1 +- +- +- +queued\n$/,
   );
   const frozen = [{ data: view({ leader: null, frozen: true }) }];
-  const ill = await run(context, frozen, (url) => ({ action: 'status', json: true, url }));
+  const ill = await run(context, frozen, 'status --json');
   assert.equal(ill.code, 3);
   assert.equal((JSON.parse(ill.out) as ClusterView).frozen, true);
-  const shards = await run(context, frozen, (url) => ({ action: 'shards', json: false, url }));
+  const shards = await run(context, frozen, 'shards');
   assert.match(shards.out, /\n1 +a +2 +b\n$/);
 });
 
@@ -209,11 +211,7 @@ test("nodes are described in the UI's words", async (context) => {
     member('c', { state: 'dead', status: 'draining' }),
     member('d', { state: 'left' }),
   ];
-  const { out } = await run(context, [{ data: view({ members }) }], (url) => ({
-    action: 'members',
-    json: false,
-    url,
-  }));
+  const { out } = await run(context, [{ data: view({ members }) }], 'members');
   const rows = out
     .trimEnd()
     .split('\n')
@@ -261,7 +259,7 @@ test('a node is drained, and waited for', async (context) => {
     }),
   });
   const responses = [204, draining(2), draining(1), draining(0, 'drained')];
-  const drained = await run(context, responses, (url) => ({ action: 'drain', nodeId: 'b', wait: true, url }));
+  const drained = await run(context, responses, 'drain b --wait');
   assert.deepEqual([drained.code, drained.error], [0, '']);
   assert.deepEqual(drained.requests.slice(0, 2), ['POST /api/v1/cluster/drain?id=b', 'GET /api/v1/cluster']);
   assert.deepEqual(drained.out.split('\n').slice(1), [
@@ -271,9 +269,9 @@ test('a node is drained, and waited for', async (context) => {
     '',
   ]);
   const other = [204, draining(2, 'active')];
-  const calledOff = await run(context, other, (url) => ({ action: 'drain', nodeId: 'b', wait: true, url }));
+  const calledOff = await run(context, other, 'drain b --wait');
   assert.deepEqual([calledOff.code, calledOff.error], [1, 'torchring: b is active, not draining\n']);
-  const refused = await run(context, [503], (url) => ({ action: 'forget', nodeId: 'b', wait: false, url }));
+  const refused = await run(context, [503], 'forget b');
   assert.deepEqual([refused.code, refused.out], [1, '']);
 });
 
@@ -282,9 +280,9 @@ test('a node that is starting, is not Torchring or is down gives exit code 1 and
   assert.deepEqual([starting.code, starting.out], [1, '']);
   assert.equal(starting.error, 'torchring: this node is starting\n');
   assert.match((await run(context, [[]])).error, /is this a Torchring node/);
-  const requestAt = (url: string) => run(context, [], () => ({ action: 'status', json: false, url }));
-  const away = await requestAt('http://127.0.0.1:2');
-  assert.match(away.error, /^torchring: no response from http:\/\/127.0.0.1:2: .*connection refused/);
+  const requestAt = (url: string) => run(context, [], 'status', () => url);
+  const away = await requestAt(`http://127.0.0.1:${(await freePorts(1))[0]}`);
+  assert.match(away.error, /^torchring: no response from http:\/\/127.0.0.1:\d+: .*connection refused/);
   assert.match((await requestAt('nonsense')).error, /no response from nonsense: .*scheme/);
 });
 
@@ -292,17 +290,13 @@ test('a drain that leaves two voters says that a crash would cost the quorum', a
   const drain = async (...remaining: string[]): Promise<string> => {
     const members = [member('b', { status: 'drained' }), ...remaining.map((id) => member(id))];
     const responses = [204, { data: view({ members }) }];
-    return (await run(context, responses, (url) => ({ action: 'drain', nodeId: 'b', wait: true, url }))).out;
+    return (await run(context, responses, 'drain b --wait')).out;
   };
   assert.match(await drain('a', 'c'), /lose their quorum if either crashes/);
   assert.doesNotMatch(await drain('a', 'c', 'd'), /quorum/);
 });
 
 test('HOST:PORT without a scheme means HTTP', async (context) => {
-  const { code, requests } = await run(context, [{ data: view() }], (url) => ({
-    action: 'status',
-    json: false,
-    url: new URL(url).host,
-  }));
+  const { code, requests } = await run(context, [{ data: view() }], 'status', (url) => new URL(url).host);
   assert.deepEqual([code, requests], [0, ['GET /api/v1/cluster']]);
 });

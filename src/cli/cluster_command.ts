@@ -1,53 +1,45 @@
 /** `torchring cluster`: shows and changes a running cluster through any of its nodes. */
 
-import { delay, errorText, systemClock } from '../lib/base/index.ts';
+import { delay, systemClock } from '../lib/base/index.ts';
 import { statusText as httpStatusText } from '../lib/http/index.ts';
 import type { ClusterAction, ClusterView } from '../server/api/index.ts';
-import { ApiClient, type NodeResponse, type QueriedNode } from './api_client.ts';
+import type { ApiClient, NodeResponse } from './api_client.ts';
 import { count, membersText, shardsText, statusText, timeLeft } from './cluster_report.ts';
 
-export type ClusterArguments = QueriedNode &
-  (
-    | {
-        readonly action: 'status' | 'members' | 'shards';
-        /** Prints the API's data instead of text. */
-        readonly json: boolean;
-      }
-    | {
-        readonly action: ClusterAction;
-        readonly nodeId: string;
-        /** For a drain: waits until all shards are handed off. */
-        readonly wait: boolean;
-      }
-  );
+export type ClusterArguments =
+  | {
+      readonly action: 'status' | 'members' | 'shards';
+      /** Prints the API's data instead of text. */
+      readonly json: boolean;
+    }
+  | {
+      readonly action: ClusterAction;
+      readonly nodeId: string;
+      /** For a drain: waits until all shards are handed off. */
+      readonly wait: boolean;
+    };
 
 export interface ClusterOutput {
   readonly out: (text: string) => void;
   readonly error: (text: string) => void;
 }
 
-/** Exit codes for a request that failed or was refused, and for a cluster that needs attention. */
-const exitFailed = 1;
+/** The exit code for a cluster that needs attention. */
 const exitUnwell = 3;
 const deadlineMs = 10_000;
 const lookMs = 1_000;
 
-/** Resolves with the exit code: 0, or 1 when the node failed or refused, or, of `status`, 3 when something is wrong in the cluster. */
-export async function runCluster(asked: ClusterArguments, output: ClusterOutput): Promise<number> {
-  let client: ApiClient | undefined;
-  try {
-    client = await ApiClient.open(asked);
-    if ('json' in asked) return show(asked.action, asked.json, await queryCluster(client), output);
-    await change(client, asked.action, asked.nodeId);
-    output.out(`${outcomes[asked.action](asked.nodeId)}\n`);
-    if (asked.wait) await waitUntilDrained(client, asked.nodeId, output);
-    return 0;
-  } catch (error) {
-    output.error(`torchring: ${errorText(error)}\n`);
-    return exitFailed;
-  } finally {
-    await client?.close();
-  }
+/** Resolves with the exit code: 0 or, of `status`, 3 when something is wrong in the cluster. Rejects when the node fails or refuses. */
+export async function runCluster(
+  client: ApiClient,
+  asked: ClusterArguments,
+  output: ClusterOutput,
+): Promise<number> {
+  if ('json' in asked) return show(asked.action, asked.json, await queryCluster(client), output);
+  await change(client, asked.action, asked.nodeId);
+  output.out(`${outcomes[asked.action](asked.nodeId)}\n`);
+  if (asked.wait) await waitUntilDrained(client, asked.nodeId, output);
+  return 0;
 }
 
 const outcomes: Readonly<Record<ClusterAction, (nodeId: string) => string>> = {

@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { type TestContext, test } from 'node:test';
+import { freePorts } from '../lib/base/testing/ports.ts';
 import { runCli } from './cli.ts';
 
 /** A server that records requests and gives one response; `run` is the command line. */
@@ -49,7 +50,7 @@ test('a query error and an unreachable node are reported with exit code 1', asyn
   const { url, said, run } = await serve(context, { status: 'error', error: 'bad query' });
   assert.equal(await run('--url', url, ')'), 1);
   assert.equal(said.error, 'bad query\n');
-  assert.equal(await run('--url', 'http://127.0.0.1:1', 'up'), 1);
-  assert.match(said.error, /no response from http:\/\/127.0.0.1:1/);
+  assert.equal(await run('--url', `http://127.0.0.1:${(await freePorts(1))[0]}`, 'up'), 1);
+  assert.match(said.error, /no response from http:\/\/127.0.0.1:\d+/);
   assert.equal(said.out, '');
 });

@@ -1,8 +1,7 @@
 /** `torchring query explain`: has a running node answer a query and shows what its operators did, and where. */
-import { errorText } from '../lib/base/index.ts';
-import { ApiClient, type QueriedNode } from './api_client.ts';
+import type { ApiClient } from './api_client.ts';
 
-export interface ExplainArguments extends QueriedNode {
+export interface ExplainArguments {
   readonly expr: string;
   /** As the API takes them. With a start it is a range query, which needs an end and a step. */
   readonly start: string | undefined;
@@ -26,25 +25,20 @@ interface ApiResponse {
   readonly infos?: readonly string[];
 }
 
-/** Resolves with the exit code: 1 when the query or the node failed. */
-export async function explainQuery(asked: ExplainArguments, output: QueryOutput): Promise<number> {
+/** Resolves with the exit code: 1 when the query failed. Rejects when the node does not respond. */
+export async function explainQuery(
+  client: ApiClient,
+  asked: ExplainArguments,
+  output: QueryOutput,
+): Promise<number> {
   const { expr, start, end, step, time } = asked;
   const form = new URLSearchParams({ query: expr, explain: 'true' });
   for (const [name, value] of Object.entries({ start, end, step, time })) {
     if (value !== undefined) form.set(name, value);
   }
   const path = start === undefined ? 'query' : 'query_range';
-  let client: ApiClient | undefined;
-  try {
-    client = await ApiClient.open(asked);
-    const { json } = await client.ask('POST', path, deadlineMs, form);
-    return show((json ?? {}) as ApiResponse, output);
-  } catch (error) {
-    output.error(`${errorText(error)}\n`);
-    return 1;
-  } finally {
-    await client?.close();
-  }
+  const { json } = await client.ask('POST', path, deadlineMs, form);
+  return show((json ?? {}) as ApiResponse, output);
 }
 
 function show({ status, error, data, warnings = [], infos = [] }: ApiResponse, output: QueryOutput): number {

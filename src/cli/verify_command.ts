@@ -1,35 +1,23 @@
 /** `torchring cluster verify`: scrubs all nodes at full speed and shows the progress. */
 
-import { delay, errorText, systemClock } from '../lib/base/index.ts';
+import { delay, systemClock } from '../lib/base/index.ts';
 import type { NodeVerification } from '../server/api/index.ts';
-import { ApiClient, type QueriedNode } from './api_client.ts';
+import type { ApiClient } from './api_client.ts';
 import { type ClusterOutput, refusal } from './cluster_command.ts';
 import { count } from './cluster_report.ts';
 
-const exitCodes = { intact: 0, failed: 1, findings: 3 } as const;
+const exitCodes = { intact: 0, findings: 3 } as const;
 const requestDeadlineMs = 15_000;
 const pollMs = 500;
 /** A worker that repairs its store does not respond until it has finished. */
 const stalledMs = 15 * 60_000;
 
 /** Resolves with the exit code: 3 when damage was found or some data could not be verified. */
-export async function runVerify(
-  asked: QueriedNode & { readonly json: boolean },
-  output: ClusterOutput,
-): Promise<number> {
-  let client: ApiClient | undefined;
-  try {
-    client = await ApiClient.open(asked);
-    const nodes = await follow(client, output);
-    const isIntact = nodes.every((node) => findingsOf(node).length === 0);
-    output.out(`${asked.json ? JSON.stringify({ nodes }, undefined, 2) : report(nodes, isIntact)}\n`);
-    return isIntact ? exitCodes.intact : exitCodes.findings;
-  } catch (error) {
-    output.error(`torchring: ${errorText(error)}\n`);
-    return exitCodes.failed;
-  } finally {
-    await client?.close();
-  }
+export async function runVerify(client: ApiClient, isJson: boolean, output: ClusterOutput): Promise<number> {
+  const nodes = await follow(client, output);
+  const isIntact = nodes.every((node) => findingsOf(node).length === 0);
+  output.out(`${isJson ? JSON.stringify({ nodes }, undefined, 2) : report(nodes, isIntact)}\n`);
+  return isIntact ? exitCodes.intact : exitCodes.findings;
 }
 
 async function follow(client: ApiClient, output: ClusterOutput): Promise<readonly NodeVerification[]> {

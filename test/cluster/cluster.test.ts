@@ -1,7 +1,7 @@
 /** Membership with real processes: killed leaders, foreign nodes and quorum loss. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { runCluster } from '../../src/cli/cluster_command.ts';
+import { runCli } from '../../src/cli/cli.ts';
 import { reportFigure } from '../../src/lib/base/testing/measure.ts';
 import { until } from '../../src/lib/base/testing/until.ts';
 import type { ClusterAction, ClusterView } from '../../src/server/api/index.ts';
@@ -125,7 +125,7 @@ test('when one of two nodes with a witness dies, the other has a quorum and take
 async function ask(node: TestNode, action: ClusterAction, nodeId: string): Promise<string> {
   const said: string[] = [];
   const output = { out: (text: string) => said.push(text), error: (text: string) => said.push(text) };
-  const code = await runCluster({ action, nodeId, wait: false, url: node.url }, output);
+  const code = await runCli(['cluster', action, nodeId, '--url', node.url], output);
   return `${code} ${said.join('')}`;
 }
 

@@ -3,8 +3,9 @@
 import type { Command } from 'commander';
 import { runCluster } from '../cluster_command.ts';
 import type { Cli } from '../command.ts';
-import { httpConfigOption, type QueriedNodeValues, queriedNode, urlOption } from '../options.ts';
+import { httpConfigOption, type QueriedNodeValues, urlOption } from '../options.ts';
 import { runVerify } from '../verify_command.ts';
+import { withNode } from '../with_node.ts';
 import { registerBucket } from './cluster_bucket.ts';
 import { registerDrill } from './cluster_drill.ts';
 import { registerGaps } from './cluster_gaps.ts';
@@ -38,17 +39,8 @@ export function register(program: Command, cli: Cli): void {
       .option(...httpConfigOption)
       .option('--json', 'Print the API response as JSON.')
       .action(async (values: QueriedNodeValues & { json?: boolean }) => {
-        const { json = false } = values;
-        cli.setExitCode(
-          await runCluster(
-            {
-              ...queriedNode(values),
-              action: action as keyof typeof clusterViews,
-              json,
-            },
-            cli,
-          ),
-        );
+        const asked = { action: action as keyof typeof clusterViews, json: values.json === true };
+        await withNode(values, cli, async (client) => cli.setExitCode(await runCluster(client, asked, cli)));
       });
   }
   registerPlannedWork(cluster, cli);
@@ -67,7 +59,9 @@ export function register(program: Command, cli: Cli): void {
     .option(...httpConfigOption)
     .option('--json', 'Print the result as JSON.')
     .action(async (values: QueriedNodeValues & { json?: boolean }) => {
-      cli.setExitCode(await runVerify({ ...queriedNode(values), json: values.json === true }, cli));
+      await withNode(values, cli, async (client) =>
+        cli.setExitCode(await runVerify(client, values.json === true, cli)),
+      );
     });
   for (const [name, description] of Object.entries(clusterChanges)) {
     const action = name as keyof typeof clusterChanges;
@@ -79,9 +73,8 @@ export function register(program: Command, cli: Cli): void {
       .option(...httpConfigOption);
     if (action === 'drain') command.option('--wait', 'Wait until the node is drained.');
     command.action(async (nodeId: string, values: QueriedNodeValues & { wait?: boolean }) => {
-      cli.setExitCode(
-        await runCluster({ ...queriedNode(values), action, nodeId, wait: values.wait === true }, cli),
-      );
+      const asked = { action, nodeId, wait: values.wait === true };
+      await withNode(values, cli, async (client) => cli.setExitCode(await runCluster(client, asked, cli)));
     });
   }
 }

@@ -1,10 +1,10 @@
 /** The subcommands and options of `torchring cluster bucket`. */
 import type { Command } from 'commander';
-import { errorText, systemClock } from '../../lib/base/index.ts';
-import { ApiClient } from '../api_client.ts';
+import { systemClock } from '../../lib/base/index.ts';
 import type { BucketCommand } from '../bucket_command.ts';
 import type { Cli } from '../command.ts';
-import { httpConfigOption, type QueriedNodeValues, queriedNode, urlOption } from '../options.ts';
+import { httpConfigOption, type QueriedNodeValues, urlOption } from '../options.ts';
+import { withNode } from '../with_node.ts';
 
 interface BucketValues extends QueriedNodeValues {
   readonly json?: boolean;
@@ -23,16 +23,9 @@ export function registerBucket(cluster: Command, cli: Cli): void {
       .option('--json', 'Print the API response as JSON.');
   const run = async (values: BucketValues, work: (bucket: BucketCommand) => Promise<void>): Promise<void> => {
     const { BucketCommand } = await import('../bucket_command.ts');
-    let client: ApiClient | undefined;
-    try {
-      client = await ApiClient.open(queriedNode(values));
-      await work(new BucketCommand(client, cli, systemClock, values.json === true));
-    } catch (error) {
-      cli.error(`torchring: ${errorText(error)}\n`);
-      cli.setExitCode(1);
-    } finally {
-      await client?.close();
-    }
+    await withNode(values, cli, (client) =>
+      work(new BucketCommand(client, cli, systemClock, values.json === true)),
+    );
   };
   add(
     'status',

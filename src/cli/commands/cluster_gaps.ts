@@ -1,6 +1,6 @@
 /** `torchring cluster gaps`: lists what the cluster knows it lacks, and accepts it. */
 import { type Command, Option } from 'commander';
-import { Labels } from '../../lib/model/index.ts';
+import { gapTime, type KnownGap, Labels } from '../../lib/model/index.ts';
 import { formatShards } from '../../query/distributed/index.ts';
 import type { GapView } from '../../server/api/index.ts';
 import type { ApiClient } from '../api_client.ts';
@@ -52,12 +52,11 @@ async function run(client: ApiClient, { json, accept }: Values, cli: Cli): Promi
 }
 
 function textOf({ id, cause, description, minTime, maxTime, shards, series }: GapView): string {
-  const [from, to] = [minTime, maxTime].map((ms) => new Date(ms).toISOString());
   const shown = series?.slice(0, seriesShownMax).map((labels) => String(Labels.fromRecord(labels))) ?? [];
   if (series !== null && series.length > shown.length) shown.push(`and ${series.length - shown.length} more`);
   const lines = [
     `${id}  ${description} [${cause}]`,
-    `  Time:    ${minTime > 0 ? `${from} to` : 'before'} ${to}`,
+    `  Time:    ${gapTime({ fromMs: minTime, toMs: maxTime } as KnownGap)}`,
     ...(shards === null ? [] : [`  Shards:  ${formatShards(shards)}`]),
     ...(series === null ? [] : [`  Series:  ${shown.join(', ')}`]),
   ];

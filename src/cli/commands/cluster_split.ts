@@ -1,10 +1,10 @@
 /** The options of `torchring cluster split`. */
 import { type Command, InvalidArgumentError } from 'commander';
-import { errorText, systemClock } from '../../lib/base/index.ts';
-import { ApiClient } from '../api_client.ts';
+import { systemClock } from '../../lib/base/index.ts';
 import type { Cli } from '../command.ts';
-import { httpConfigOption, type QueriedNodeValues, queriedNode, urlOption } from '../options.ts';
+import { httpConfigOption, type QueriedNodeValues, urlOption } from '../options.ts';
 import type { SplitArguments } from '../split_command.ts';
+import { withNode } from '../with_node.ts';
 
 function shardCount(text: string): number {
   if (!/^[1-9]\d*$/.test(text)) throw new InvalidArgumentError('It must be a positive whole number.');
@@ -26,15 +26,8 @@ export function registerSplit(cluster: Command, cli: Cli): void {
     .option('--json', 'Print the API response as JSON.')
     .action(async (values: QueriedNodeValues & SplitArguments) => {
       const { runSplit } = await import('../split_command.ts');
-      let client: ApiClient | undefined;
-      try {
-        client = await ApiClient.open(queriedNode(values));
-        cli.setExitCode(await runSplit(values, { ...cli, client, clock: systemClock }));
-      } catch (error) {
-        cli.error(`torchring: ${errorText(error)}\n`);
-        cli.setExitCode(1);
-      } finally {
-        await client?.close();
-      }
+      await withNode(values, cli, async (client) =>
+        cli.setExitCode(await runSplit(values, { ...cli, client, clock: systemClock })),
+      );
     });
 }

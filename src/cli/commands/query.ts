@@ -2,8 +2,9 @@
 import type { Command } from 'commander';
 import type { QueriedNode } from '../api_client.ts';
 import type { Cli } from '../command.ts';
-import { httpConfigOption, type QueriedNodeValues, queriedNode, urlOption } from '../options.ts';
+import { httpConfigOption, type QueriedNodeValues, urlOption } from '../options.ts';
 import { type ExplainArguments, explainQuery } from '../query_command.ts';
+import { withNode } from '../with_node.ts';
 
 type ExplainValues = QueriedNodeValues & Omit<ExplainArguments, 'expr' | keyof QueriedNode>;
 
@@ -22,6 +23,8 @@ export function register(program: Command, cli: Cli): void {
     .option('--step <duration>', 'Step of a range query.')
     .action(async (expr: string, values: ExplainValues) => {
       const { time, start, end, step } = values;
-      cli.setExitCode(await explainQuery({ ...queriedNode(values), expr, time, start, end, step }, cli));
+      await withNode(values, cli, async (client) =>
+        cli.setExitCode(await explainQuery(client, { expr, time, start, end, step }, cli)),
+      );
     });
 }
