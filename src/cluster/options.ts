@@ -32,7 +32,10 @@ export interface ClusterOptions {
   readonly shards: number;
   /** The data directory had stores at the start, so its `shards` take precedence over those of empty nodes. */
   readonly hasStores?: boolean;
-  /** Replicas of each shard, given enough nodes; 1 by default. The leader's value applies. */
+  /**
+   * Replicas of each shard, given enough nodes; 1 by default. The leader's value applies until the nodes have
+   * committed their settings, and then the largest.
+   */
   readonly copies?: number | undefined;
   /** How long a node may be down before its replicas are rebuilt on others. The leader's value applies. */
   readonly replaceAfterMs?: number;

@@ -78,7 +78,7 @@ const range = {
 const heavy = 'sum(quantile_over_time(0.5, (queue * 2)[1h:1s]))';
 const heavyRange = { ...range, step: '0.1' };
 
-test('limits of samples, memory, time and the line end queries with texts and statuses of Prometheus', async (context) => {
+test("the sample, memory, time and queue limits end queries with Prometheus' messages and statuses", async (context) => {
   const { url } = await start(context, [
     '--query.max-samples=5000',
     '--query.max-concurrency=1',
@@ -100,7 +100,7 @@ test('limits of samples, memory, time and the line end queries with texts and st
   assert.match(steps.error ?? '', /^exceeded maximum resolution of 11,000 points per timeseries/);
 });
 
-test('a query that takes too long ends, and so does one that waits too long for it', async (context) => {
+test('a query times out while it runs, and also while it waits in the queue', async (context) => {
   const { url } = await start(context, ['--query.max-concurrency=1', '--query.max-samples=1000000000']);
   const abort = new AbortController();
   const body = new URLSearchParams({ query: heavy, ...heavyRange });
@@ -113,7 +113,7 @@ test('a query that takes too long ends, and so does one that waits too long for 
   );
   const waiting = await ask(url, '1', { timeout: '300ms' });
   assert.deepEqual([waiting.code, waiting.error], [503, 'query timed out in query queue']);
-  // The client goes away, and the place is free again at once.
+  // When the client disconnects, its slot is freed at once.
   abort.abort();
   assert.equal((await ask(url, '1', { timeout: '30s' })).code, 200);
   const late = await ask(url, heavy, { ...heavyRange, timeout: '300ms' });

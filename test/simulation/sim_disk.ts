@@ -1,6 +1,6 @@
 /**
- * A disk that survives its node's crashes. A persist is one checksummed record, so a crash in the middle leaves all of it
- * or, torn, none. The broken variant forgets terms and votes: the canary.
+ * A disk that survives its node's crashes. A persist is one checksummed record, so a crash leaves either all
+ * of it or none. The broken variant forgets terms and votes, to show that the checkers notice.
  */
 
 import type { BootstrapRecord } from '../../src/cluster/raft/bootstrap_types.ts';

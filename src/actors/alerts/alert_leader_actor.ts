@@ -31,8 +31,8 @@ import { settle } from '../../lib/runtime/index.ts';
 import { jsonMessages } from '../json_messages.ts';
 
 /**
- * A post's place in the order of posts, which a node takes before it forwards one. The network may deliver a post after
- * its sender has given up on it and sent a newer one through another node.
+ * A post's position in the order of posts. A node obtains one before it forwards a post, because the network
+ * may deliver a post after its sender has given up on it and sent a newer one through another node.
  */
 export interface Ticket {
   /** The start time of the dispatcher that issued it. */
@@ -43,7 +43,10 @@ export interface Ticket {
 
 export type AlertLeaderMessage =
   | { readonly type: 'ticket'; readonly replyTo: ReplyTo<Ticket> }
-  /** The body of a POST /api/v2/alerts; fails with the first alert that is malformed, the others count. */
+  /**
+   * The body of a POST /api/v2/alerts. The reply names the first malformed alert; the valid ones are
+   * accepted.
+   */
   | {
       readonly type: 'alerts';
       readonly alerts: unknown;
@@ -53,7 +56,7 @@ export type AlertLeaderMessage =
       readonly holder?: string | undefined;
       /** Sent by a former stand-in. Alerts that this leader received directly are newer. */
       readonly isHandoff?: boolean;
-      /** Without it the post counts from its arrival. */
+      /** Without a ticket, the post is ordered by its arrival. */
       readonly ticket?: Ticket | undefined;
       readonly replyTo: ReplyTo<void>;
     }
@@ -256,7 +259,8 @@ class AlertLeaderBehavior implements Behavior<AlertLeaderMessage> {
     }
     const origin = {
       ...(consumer !== undefined && { consumer }),
-      // Handed-over alerts are older than their post, so they must not overtake one that is on its way.
+      // Handed-off alerts are older than their post, so they must not supersede a post that is still in
+      // flight.
       ...(isHandoff !== true && { turn: ticket.issuedMs }),
     };
     const alerts = outcome.alerts.map((alert) => ({ ...alert, ...origin }));

@@ -54,7 +54,7 @@ export class PeerLists {
     deps.system.spawn<Message>({ kind, create: () => ({ receive }) }, kind);
   }
 
-  /** Until `signal` is aborted. The key must not reveal secrets. */
+  /** Offers the list until `signal` is aborted. The key must not reveal secrets. */
   offer(key: string, list: Offer, signal: AbortSignal): void {
     this.#offers.set(key, list);
     signal.addEventListener('abort', () => this.#offers.get(key) === list && this.#offers.delete(key));

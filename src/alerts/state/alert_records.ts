@@ -10,7 +10,7 @@ import { neverMs, putJson, readJson } from './replication.ts';
 
 /** Annotations that contain `$value` change at every renewal. */
 const annotationsIntervalMs = 10 * 60_000;
-/** An alert with a longer lifetime has a fixed end until it is seen to be renewed. */
+/** An alert with a longer lifetime is assumed to have a fixed end, until a renewal is seen. */
 const presumedRenewalMsMax = 10 * 60_000;
 /** The time that rule groups and outside senders get to reach a new leader. */
 const restoredLifetimeMsMin = 30_000;

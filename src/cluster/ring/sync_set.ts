@@ -33,7 +33,7 @@ export function changeSync(entry: ShardEntry, change: SyncChange, version: numbe
   return { ...entry, inSync: entry.inSync.filter((id) => id !== nodeId), lastLeave: version };
 }
 
-/** `next` with what it has to remember of `before`, whose place it takes in the table of this version. */
+/** Returns `next` with its `lastLeave`, given that it replaces `before` in the table of this version. */
 export function withLastLeave(before: ShardEntry | undefined, next: ShardEntry, version: number): ShardEntry {
   const { lastLeave: _, ...entry } = next;
   if (before === undefined || before.epoch !== entry.epoch) return entry;

@@ -29,7 +29,7 @@ export function parseGroupList(text: string, syntax: 'json' | 'yaml'): ListedGro
   return content.map((group, index) => decodeGroup(withLowerCaseKeys(group), index));
 }
 
-/** Fields of JSON are known whatever their case, as Go knows them. */
+/** Go matches JSON field names case-insensitively, so Prometheus accepts any case. */
 function withLowerCaseKeys(group: unknown): unknown {
   if (!isRecord(group)) return group;
   return Object.fromEntries(Object.entries(group).map(([field, value]) => [field.toLowerCase(), value]));

@@ -162,7 +162,7 @@ class Checker {
     };
   }
 
-  /** Of an argument that only says which labels are meant. */
+  /** Checks an argument that is used only to select labels. */
   #checkLabelSelector(expr: CallExpr, { selectorAt }: FunctionSignature): void {
     const selector = selectorAt === undefined ? undefined : expr.args[selectorAt];
     if (selector === undefined) return;

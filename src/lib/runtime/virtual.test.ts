@@ -107,7 +107,7 @@ function where(node: Node, key: string, id: number, deadlineMs = 10_000): Promis
   return node.actors.ref(key).ask<string>((replyTo) => ({ type: 'where', id, replyTo }), deadlineMs);
 }
 
-test('a key is answered by the node that the placement names, from every node', async () => {
+test('a message from any node reaches the actor on the node that the placement names', async () => {
   const cluster = new Cluster(1, ['a', 'b'], view(1, { x: 'a', y: 'b' }));
   const asks = ['a', 'b'].flatMap((from) => [
     where(cluster.node(from), 'x', 1),
@@ -132,7 +132,7 @@ test('eager keys start without a message, and stop when they are no longer eager
   assert.deepEqual(Object.fromEntries(cluster.alive), { x: ['b'], y: [] });
 });
 
-test('what waits in the mailbox follows its actor to the new place, asks included', async () => {
+test('queued messages and asks follow their actor to its new node', async () => {
   const cluster = new Cluster(1, ['a', 'b'], view(1, { x: 'a' }));
   const a = cluster.node('a');
   a.actors.ref('x').tell({ type: 'work', id: 1, ms: 50 });
@@ -163,7 +163,7 @@ test('a key without a place: ask fails, tell is refused, tellWhenRoom waits for 
   assert.equal(await cluster.scheduler.runUntilSettled(waiting), 'queued');
 });
 
-test('a dead previous place does not keep an actor from starting', async () => {
+test('a dead previous node does not keep an actor from starting', async () => {
   const cluster = new Cluster(1, ['a', 'b'], view(1, { x: 'a' }));
   cluster.network.cut('b', 'a');
   void cluster.learn('b', view(2, { x: 'b' }, { x: 'a' }));
@@ -180,7 +180,7 @@ test('a node that released a key does not reclaim it with a placement older than
   assert.deepEqual(cluster.alive.get('x'), ['b']);
 });
 
-test('300 seeds of moving keys: never two of a key in a connected cluster, nothing handled twice, every ask ends', async () => {
+test('300 seeds of moving keys: no key runs twice in a connected cluster, no message is handled twice, every ask ends', async () => {
   const names = ['a', 'b', 'c'];
   const keys = ['x', 'y'];
   let replies = 0;
@@ -212,7 +212,7 @@ test('300 seeds of moving keys: never two of a key in a connected cluster, nothi
         );
       }
       if (id % 10 === 0) {
-        // Placement changes are further apart than it takes to learn of one, as the committed table's are.
+        // As with the committed table, all nodes learn of one placement before the next is made.
         await cluster.scheduler.runFor(300);
         const next = view(current.version + 1, draw(), Object.fromEntries(current.place));
         current = next;

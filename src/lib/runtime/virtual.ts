@@ -1,16 +1,17 @@
 /**
- * Virtual actors, after Orleans (Bernstein et al. 2014): always addressable by key, started by their first message (or
- * eagerly) on the node that the placement names, moved when the placement changes.
+ * Virtual actors, after Orleans (Bernstein et al. 2014). Each is addressed by its key, starts at its first
+ * message (or eagerly) on the node that the placement names, and moves when the placement changes. It loses
+ * its state with each move, so the behavior's `started` must load what it needs.
  *
- * Fate of messages: those in the mailbox of an actor that must move are not handled here any more; they follow it with
- * their asks. While an actor is stopping here, or is still held by the node that had it before, its messages wait in a
- * line of `heldMax`; beyond that a sender sees `full`. A key that has no place at present: `tell` answers `full`, `ask`
- * fails with `actor_unplaced`, `tellWhenRoom` waits for a place. State is lost with each move: the behavior's `started`
- * must load what it needs.
+ * Messages and asks in the mailbox of a moving actor follow it to the new node. While an actor is stopping
+ * here, or has not been released by its previous node, up to `heldMax` messages wait; further senders get
+ * `full`. For a key without a node, `tell` returns `full`, `ask` fails with `actor_unplaced`, and
+ * `tellWhenRoom` waits.
  *
- * Never twice: nodes learn of a new placement at different times, so the new place asks the previous ones to let go
- * (`handOff`) before it starts the actor, and waits until each has, is unreachable, or the deadline has passed. Who let go sends
- * messages on to the new place until its own view has caught up. A placement's version decides who is behind.
+ * Nodes learn of a new placement at different times. To avoid running an actor twice, the new node first asks
+ * the previous ones to release it (`handOff`), and waits until each has done so, is unreachable or has timed
+ * out. A node that has released a key forwards its messages until its own placement has caught up. The
+ * placement's version shows which node is behind.
  */
 import type { Transferable } from 'node:worker_threads';
 import { CodedError, errorText, type Logger } from '../base/index.ts';
@@ -30,11 +31,11 @@ export interface VirtualOptions<M> {
   /** The node that a key belongs to by this node's view; undefined when the view names none. */
   readonly place: (key: string) => string | undefined;
   readonly selfNodeId: string;
-  /** The way to other nodes; absent on a node that is alone. */
+  /** The connection to other nodes. Absent on a node that is alone. */
   readonly link?: NodeLink;
   /** Needed with `link`. */
   readonly codec?: PayloadCodec<M>;
-  /** Started without a message where they belong. */
+  /** Keys whose actors start on their node without waiting for a message. */
   readonly eagerKeys?: readonly string[];
   readonly handOff?: HandOff;
 }
@@ -42,9 +43,9 @@ export interface VirtualOptions<M> {
 export interface HandOff {
   /** The nodes that may have had the key before the current placement, and may not know of it yet. */
   readonly previous: (key: string) => readonly string[];
-  /** Of the placement that `place` answers from; grows. */
+  /** The version of the placement that `place` uses. It only grows. */
   readonly version: () => number;
-  /** After this time without an answer the actor is started all the same. */
+  /** After this time without a response, the actor is started anyway. */
   readonly deadlineMs: number;
 }
 
@@ -60,10 +61,10 @@ export interface VirtualHost {
 const heldMax = 1024;
 
 interface Entry<M> {
-  /** Undefined while the previous place is asked to let go. */
+  /** Undefined while the previous nodes are being asked to release the key. */
   cell: Cell<M> | undefined;
   state: 'active' | 'stopping' | 'claiming';
-  /** What to do again when the key has settled. */
+  /** The sends to retry once the actor has stopped or the claim has ended. */
   readonly held: (() => void)[];
 }
 
@@ -78,9 +79,12 @@ export class VirtualActors<M> {
   readonly #options: VirtualOptions<M>;
   readonly #stats: KindStats;
   readonly #entries: Map<string, Entry<M>> = new Map();
-  /** Keys let go to a node whose placement is newer than ours; until ours is as new as that. */
+  /**
+   * Keys released to a node with a newer placement. Each stays until this node's placement reaches that
+   * version.
+   */
   readonly #releasedTo: Map<string, { readonly nodeId: string; readonly version: number }> = new Map();
-  /** What waits for the next placement. */
+  /** The sends to retry after the next change of placement. */
   #unplaced: (() => void)[] = [];
   #eagerKeys: Set<string>;
   #closed = false;
@@ -108,8 +112,8 @@ export class VirtualActors<M> {
   }
 
   /**
-   * To be called whenever `place` answers differently: actors that belong elsewhere stop here after their current
-   * message, eager ones that belong here start. Resolves when those that had to stop have stopped.
+   * To be called whenever the results of `place` change. Actors that belong elsewhere stop after their
+   * current message, and eager ones that belong here start. Resolves when the former have stopped.
    */
   async placementChanged(): Promise<void> {
     for (const [key, { version }] of this.#releasedTo) {
@@ -173,7 +177,7 @@ export class VirtualActors<M> {
       const target = this.#target(key);
       if (target.at === 'here') {
         const outcome = await target.cell.tellWhenRoom(message);
-        // It stopped or moved while the message waited, and didn't take it.
+        // Retry if the actor stopped or moved before it accepted the message.
         if (outcome === 'queued' || this.#closed) return outcome;
       } else if (target.at === 'there') {
         const outcome = await this.#link().offer(this.#address(key, target.nodeId), message);
@@ -192,7 +196,10 @@ export class VirtualActors<M> {
     else this.#holdAsk(key, target.held, make, deadlineMs, onOk, onFail);
   }
 
-  /** The deadline runs while the ask is held; what is asked later, with a deadline of its own, answers this slot. */
+  /**
+   * Holds an ask while its deadline runs. The ask is sent later with its own deadline, and its reply
+   * completes this slot.
+   */
   #holdAsk<R>(
     key: string,
     held: (() => void)[],
@@ -215,7 +222,7 @@ export class VirtualActors<M> {
     if (!this.#hold(held, again)) slot.fail(fullError(this.#path(key)));
   }
 
-  /** Runs `again` when the key has settled; false when the line is full. */
+  /** Queues `again` until the key has settled. Returns false if the queue is full. */
   #hold(held: (() => void)[], again: () => void): boolean {
     if (held.length >= heldMax) return false;
     held.push(again);
@@ -295,7 +302,7 @@ export class VirtualActors<M> {
     const { cell } = entry;
     if (cell === undefined) return Promise.resolve();
     entry.state = 'stopping';
-    // What was in the mailbox is older than what was held meanwhile, and goes first.
+    // Messages from the mailbox are older than those held meanwhile, so they go first.
     const moved: (() => void)[] = [];
     cell.onStopped(() => entry.held.unshift(...moved));
     return cell.stop('discard', (message, slot) => moved.push(() => this.#sendAgain(key, message, slot)));
@@ -325,11 +332,14 @@ export class VirtualActors<M> {
     }
   }
 
-  /** The key is free here; what waited for that looks for its place again. */
+  /**
+   * Removes the key's entry after its actor has stopped or its claim has ended, and routes the held messages
+   * again.
+   */
   #settle(key: string, entry: Entry<M>): void {
     if (this.#entries.get(key) !== entry) return;
     this.#entries.delete(key);
-    // After the other listeners to the same stop, one of which puts what was in the mailbox first.
+    // Wait for the other stop listeners, one of which puts the mailbox's messages ahead of the held ones.
     queueMicrotask(() => this.#runHeld(entry));
   }
 
@@ -358,7 +368,10 @@ export class VirtualActors<M> {
       this.#link().refuse(request, fullError(path));
   }
 
-  /** Another node claims a key. It gets it unless our placement is newer and gives the key to somebody else. */
+  /**
+   * Handles another node's claim of a key. It is granted unless this node's placement is newer and names a
+   * different node.
+   */
   #release(request: Request): void {
     const key = request.target;
     if (this.#version() > request.version && this.#options.place(key) !== request.origin) {

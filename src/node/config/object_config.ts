@@ -81,7 +81,10 @@ function withRouting(
   };
 }
 
-/** The hash stays that of the files: nodes see a changed object at slightly different times, which is no mismatch. */
+/**
+ * The hash covers only the files. Nodes see a changed object at slightly different times, which must not
+ * count as a mismatch.
+ */
 export function withObjects(files: LoadedConfig, objects: readonly ObjectConfig[]): LoadedConfig {
   const sources = [files.prometheus, ...objects];
   return {

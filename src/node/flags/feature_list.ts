@@ -1,4 +1,7 @@
-/** What this node can do, by category, in the names of Prometheus' /api/v1/features: tools look here before they ask. */
+/**
+ * This node's features by category, named as in Prometheus' /api/v1/features. Tools check them before they
+ * send a request.
+ */
 
 import { supportedMechanisms } from '../../collect/discovery/index.ts';
 import { functionSignatures } from '../../lib/promql/index.ts';

@@ -10,7 +10,10 @@ import { type Clock, CodedError, delay, errorText, type Logger, pause } from '..
 const requestDeadlineMs = 60_000;
 const catchUpMs = 5_000;
 const retryMs = 2_000;
-/** Peers may learn that everything is declared before they receive the table that records it. */
+/**
+ * Without this pause, peers could learn that all data is declared before they receive the table that records
+ * it.
+ */
 const pauseMs = 2_000;
 
 interface Parts {

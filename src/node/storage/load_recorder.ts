@@ -9,7 +9,7 @@ import { writeShardLoad } from './shard_load.ts';
 import { planStores } from './store_plan.ts';
 
 const intervalMs = 60_000;
-/** A worker with fewer series needs no relief that would justify a restart. */
+/** Below this many series on a worker, rebalancing is not worth a restart. */
 const busySeriesMin = 500_000;
 /** Beyond these, shards spread unevenly and take long to move. */
 const shardSizeMax = { series: 500_000, bytes: 200e9 } as const;
@@ -19,7 +19,7 @@ interface Deps {
   readonly layout: StoreLayout;
   /** May exceed the running workers. */
   readonly workersWanted: number;
-  /** Of the move at this start. */
+  /** Why the shard move at this start failed, if it did. */
   readonly failure: string | undefined;
   readonly cluster: Pick<ClusterNode, 'table' | 'subscribe' | 'problems'>;
   readonly reports: Pick<Reports, 'here'>;
@@ -107,7 +107,10 @@ export function unbalancedWorkers(
     : warning(`A restart would reduce the busiest worker from ${now} series to ${then}`);
 }
 
-/** Goes by the majority, because a split does not divide the one large target that may fill a single shard. */
+/**
+ * Reports only if most shards are large, because a split does not divide one large target that fills a single
+ * shard.
+ */
 export function largeShards(sizes: readonly ShardSize[], shardCount: number): Problem[] {
   const used = sizes.filter(({ series, bytes }) => series + bytes > 0);
   const large = used.filter(

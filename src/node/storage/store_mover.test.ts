@@ -1,4 +1,4 @@
-/** Moves between real stores, with a crash and a full disk at every write. */
+/** Tests shard moves between real stores, with a crash and a full disk at every write. */
 
 import assert from 'node:assert/strict';
 import { cpSync, existsSync, globSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
@@ -190,7 +190,7 @@ test('stores with blocks in the engine stay as they are', () =>
     await assertRefused(path, /store-0 has not finished its storage migration/);
   }));
 
-test('nothing moves without space, beside another process, by an outdated load, or over unknown data', () =>
+test('no shard moves on a full disk, beside another process, with an outdated load record, or onto unknown data', () =>
   withFolder(async (path) => {
     await fill(path);
     await assertRefused(path, /the disk has less than/, { freeBytesMin: 2 ** 60 });
@@ -229,7 +229,7 @@ test('a slow move commits what it has copied, and the next start goes on', () =>
     assert.deepEqual(await read(path, layout), expected);
   }));
 
-test('a moved shard takes along its place in the split record, and how far retention has deleted', () =>
+test('a moved shard keeps its entry in the split record, and its retention progress', () =>
   withFolder(async (path) => {
     await fill(path);
     const open = async (store: number) => {

@@ -13,7 +13,10 @@ import { OfflineStore, type OfflineStoreDeps } from '../../storage/tsdb/index.ts
 import { currentIdentity, layoutOf, type NodeIdentity, type writeIdentity } from './data_directory.ts';
 import type { StorePlan } from './store_plan.ts';
 
-/** No further shard is begun after this long, because the node's shards lack a replica until it has started. */
+/**
+ * No further shard move starts after this time, because the node's shards lack a replica until it has
+ * started.
+ */
 const budgetMs = 120_000;
 const progressMs = 5_000;
 
@@ -86,7 +89,7 @@ async function assertMovable(
     store.assertUndamaged();
     await store.assertMigrated();
     const splits = await store.splits();
-    // With any other length, the map would part a shard from a half that the store has yet to split off.
+    // With any other length, the map would separate a shard from a half that the store has yet to split off.
     if ((splits[0]?.from ?? identity.shards) * 2 ** splits.length !== storeOf.length)
       throw new Error('the number of shards has changed since their load was recorded');
     const [first = store] = stores;
@@ -107,13 +110,13 @@ async function assertMovable(
   }
 }
 
-/** Deletes the copies that do not count: the sources of committed moves, and the targets of all others. */
+/** Deletes the leftover copies: the sources of committed moves, and the targets of all others. */
 export async function deleteLeftovers(deps: MoverDeps): Promise<void> {
   const { dataPath } = deps;
   const identity = currentIdentity(dataPath);
   const { movingToStores, ...settled } = identity;
   if (movingToStores === undefined) return;
-  // A power failure must not bring back an earlier node.json, by which the deleted copies would count.
+  // A power failure must not bring back an earlier node.json, which would point to the deleted copies.
   await syncDirectory(dataPath);
   const deleteUnusedStores = async (): Promise<void> => {
     for (let store = identity.stores; store < movingToStores; store++)

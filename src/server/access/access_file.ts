@@ -60,7 +60,7 @@ export interface Access extends AccessFile {
 const grantFields: Fields<Grant & { name: string }> = {
   name: field('name', string),
   role: field('role', oneOf(roles)),
-  // A field without a value reads as an empty list, which must not pass for no restriction.
+  // A field without a value is read as an empty list, which must not be mistaken for no restriction.
   selectors: field<Grant['selectors']>(
     'selectors',
     list(selectorField, { nullItem: 'a selector is missing' }),

@@ -9,8 +9,8 @@ import { plainError } from './refusals.ts';
 import { consumerOf, retryAfterSeconds, whenOver } from './request_pool.ts';
 
 /**
- * Holds the routes that are added to `app` from now on to the budget. A body with a Content-Length is charged before it is
- * read; a chunked one is charged as it arrives.
+ * Applies the budget to the routes that are added to `app` from now on. A body with a Content-Length is
+ * charged before it is read; a chunked one is charged as it arrives.
  */
 export function limitBodies(
   app: FastifyInstance,

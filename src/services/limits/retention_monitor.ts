@@ -1,4 +1,7 @@
-/** Polls what retention has left on every node, and passes what follows from it to this node's workers. */
+/**
+ * Polls every node for the data that its retention has kept, and tells this node's workers where replicas
+ * differ.
+ */
 import type { LocalWorkers } from '../../actors/index.ts';
 import type { ClusterNode } from '../../cluster/index.ts';
 import { type NodeClock, repeat, type Timer } from '../../lib/base/index.ts';
@@ -73,7 +76,7 @@ export class RetentionMonitor {
     const { cluster, workers, clock } = this.#deps;
     const table = cluster.table();
     const own = this.#reports.get(cluster.nodeId) ?? [];
-    // A witness has no stores, and goes by those of its peers.
+    // A witness has no stores, so it uses the reports of its peers.
     const evidence = own.length > 0 ? own : [...this.#reports.values()].flat();
     clock.confirmedUpToMs = Math.max(...evidence.map(({ confirmedMs }) => confirmedMs));
     const nodeBytes = own.reduce((sum, { bytes }) => sum + bytes, 0);

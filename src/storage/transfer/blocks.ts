@@ -39,7 +39,10 @@ export function decodedBytes({
   return bytes;
 }
 
-/** The range of the block that compaction leaves for this time: a day once that is over, and two hours until then. */
+/**
+ * The range of the block that compaction leaves for this time: a whole day once the day is over, and two
+ * hours until then.
+ */
 export function spanAt(timeMs: number, nowMs: number): BlockSpan {
   const dayMs = timeMs - (timeMs % compactedBlockRangeMs);
   if (dayMs + compactedBlockRangeMs + blockRangeMs <= nowMs)

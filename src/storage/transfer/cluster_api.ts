@@ -18,7 +18,7 @@ export interface NodeConnection {
 
 export interface ClusterApiOptions {
   readonly clock: Clock;
-  /** Hears why requests are being repeated, at most every ten seconds. */
+  /** Called with the reason for retries, at most every ten seconds. */
   readonly onRetry?: ((reason: string) => void) | undefined;
   /** How long one request is repeated. Default: three minutes. */
   readonly waitMaxMs?: number | undefined;
@@ -28,7 +28,7 @@ const backoff: Backoff = { firstMs: 200, maxMs: 2_000 };
 const reportEveryMs = 10_000;
 /** Longer than a node works on a request. */
 const responseDeadlineMs = 150_000;
-/** Also those of a proxy whose backend restarts. */
+/** Includes the statuses of a proxy whose backend is restarting. */
 const retriedStatuses: ReadonlySet<number> = new Set([429, 502, 503, 504]);
 
 export class ClusterApi {

@@ -9,7 +9,7 @@ import type { HistoryRules } from '../../lib/model/index.ts';
 import type { Usage } from '../tsdb/index.ts';
 import type { ClusterState, StateItem, StateKeeper } from './cluster_state.ts';
 
-/** Marks these messages among the requests that nodes execute for each other. */
+/** The request kind that distinguishes these messages from other requests between nodes. */
 export const transferKind = 'transfer';
 /** Below the limit of a message between nodes. */
 export const blockBytesMax: number = 48 << 20;
@@ -22,7 +22,7 @@ export interface ClusterInfo {
   readonly clusterId: string;
   readonly shards: number;
   readonly placement?: ShardTable['placement'];
-  /** The longest for which the called node keeps any series; 0: no limit. */
+  /** The longest time for which the called node keeps any series; 0: no limit. */
   readonly retentionMs: number;
   /** For series that match no entry of the policy. Absent before release 0.3.0. */
   readonly nodeRetentionMs?: number;
@@ -112,11 +112,11 @@ export interface BlockCounts {
   expired: number;
 }
 
-/** What a policy entry has reached in a shard. */
+/** The effect of one policy entry on a shard. */
 export interface EntryUsage extends Usage {
   /** Its selector matches a stored series of any age. */
   readonly matches: boolean;
-  /** No earlier entry takes precedence for one of those. */
+  /** For at least one of those series, no earlier entry takes precedence. */
   readonly applies: boolean;
 }
 

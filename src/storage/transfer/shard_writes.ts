@@ -107,7 +107,7 @@ export class ShardWrites {
 
   async #store(shard: number, { copy }: PortableBlock): Promise<void> {
     const { view, hosted } = this.#deps;
-    // Its blocks and this one would displace each other.
+    // The blocks of the handoff and this one would displace each other.
     if (view.table.shards[shard]?.holders.some((node) => view.isLive(node)) === true)
       throw unavailable(`shard ${shard} has a pending handoff`);
     await hosted.change(shard, { type: 'addBlock', copy });

@@ -1,4 +1,4 @@
-/** A drill from start to end. It only writes, reads and watches; faults are the caller's business. */
+/** Runs a drill from start to end. It only writes, reads and watches; the caller injects the faults. */
 
 import { type Clock, pause } from '../../lib/base/index.ts';
 import type { ClusterView } from '../../server/api/index.ts';

@@ -32,7 +32,7 @@ export class Reader {
     this.#acknowledged = acknowledged;
   }
 
-  /** A slow query does not hold up the next ones: failovers are when they matter. */
+  /** A slow query does not delay the next ones, which matter most during a failover. */
   async run(signal: AbortSignal): Promise<void> {
     const { clock, endpoints } = this.#context;
     const inFlight = new Set<Promise<unknown>>();

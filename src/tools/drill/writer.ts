@@ -5,7 +5,10 @@ import { type Context, runEvery, seconds } from './context.ts';
 import { type Batch, writeRequest } from './samples.ts';
 
 const intervalMs = 250;
-/** A write without a response goes to the next endpoint too after this long, so one paused node is no outage. */
+/**
+ * After this time without a response, a write is also sent to the next endpoint, so that one paused node does
+ * not count as an outage.
+ */
 const hedgeMs = 1_000;
 const retryMs = 100;
 /** Longer than a node waits for its replicas. */
@@ -27,7 +30,7 @@ export class Writer {
     this.#context = context;
   }
 
-  /** The current wait included. */
+  /** Includes the current wait. */
   get longestOutageMs(): number {
     const { nowMs } = this.#context;
     return Math.max(this.#longestMs, nowMs() - (this.#waitingSinceMs ?? Number.POSITIVE_INFINITY));

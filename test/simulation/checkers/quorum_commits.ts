@@ -1,4 +1,4 @@
-/** Nothing is applied anywhere that was not on the disks of most voters. */
+/** Every applied entry was on the disks of a majority of the voters. */
 import type { Config, Entry } from '../../../src/cluster/raft/types.ts';
 import { type Checker, Violation } from './checker.ts';
 import { placeOf } from './log_matching.ts';
@@ -7,7 +7,9 @@ export function quorumCommits(): Checker {
   /** The nodes that ever had an entry on disk, by index and term; a disk may be lost later. */
   const storedBy = new Map<number, Set<string>>();
   const judged = new Set<number>();
-  /** Every change of the voters that was written anywhere; a leader counts by one as soon as it has it. */
+  /**
+   * Every change of the voters that was written on any node. A leader uses one as soon as it is in its log.
+   */
   const written = new Map<number, Config>();
   /** The voters as of the last checked entry. */
   let agreed: readonly string[] = [];

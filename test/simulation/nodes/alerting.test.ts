@@ -156,7 +156,8 @@ for (const [fault, quietSeconds] of [
       for (const node of others) node[fault]();
       await it.expect(25);
       await it.signal(1, survivor);
-      // Silent machines may be behind a partition; refused connections prove that they are not.
+      // Silent machines may be behind a partition, while a refused connection proves that the process is
+      // down.
       await it.expect(quietSeconds);
       await it.expect(45, 'page');
       await Promise.all(others.map((node) => node.start()));

@@ -7,7 +7,7 @@ import { runHistory } from './history.ts';
 import { ledgerBatch } from './ledger.ts';
 
 for (const fault of diskFaults) {
-  test(`${fault}, again and again, loses nothing that was acknowledged`, async () => {
+  test(`repeated ${fault} loses no acknowledged sample`, async () => {
     const rounds = Array.from({ length: 5 }, () => [fault]);
     const { violation, trace } = await runHistory({
       seed: 1,

@@ -55,7 +55,7 @@ export interface PageRoute {
   needs?: Need;
 }
 
-// The editor and the graph are half of the code.
+// Loaded lazily, because the editor and the graph are half of the UI's code.
 const QueryPage = lazy(() => import('../pages/query/query_page.tsx'));
 const ExplorePage = lazy(() => import('../pages/explore/explore_page.tsx'));
 const DashboardListPage = lazy(() => import('../pages/dashboards/list_page.tsx'));

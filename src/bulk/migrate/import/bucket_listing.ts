@@ -18,7 +18,7 @@ export interface ListedBlock {
   readonly meta: BlockMeta;
   /** Empty, or with a trailing slash. */
   readonly folder: string;
-  /** Of its files, by their path within the folder. */
+  /** The sizes of its files, by their path within the folder. */
   readonly sizes: ReadonlyMap<string, number>;
 }
 
@@ -46,7 +46,7 @@ export async function listBlocks(bucket: Bucket, findings: Findings, progress: P
     whole = [],
   } = Object.groupBy(names, (name) => {
     if (isMarked(name)) return 'marked';
-    // It is uploaded last and deleted first.
+    // meta.json is uploaded last and deleted first.
     return folders.get(name)?.has('meta.json') ? 'whole' : 'partial';
   });
   if (partial.length > 0) {

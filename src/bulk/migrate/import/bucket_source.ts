@@ -23,14 +23,14 @@ export interface BucketLimits {
   readonly freeBytes: number;
 }
 
-/** Importing several days together raises the need for temporary space to at most this. */
+/** Several days are imported together only if they need at most this much temporary space. */
 const joinedBytesMax = 2 ** 30;
 
 /** A scanned block. */
 interface Wanted {
   readonly listed: ListedBlock;
   readonly chunkNames: readonly string[];
-  /** Of these and the index. */
+  /** The size of those chunk files and the index. */
   readonly bytes: number;
 }
 

@@ -97,7 +97,7 @@ export class Scope {
     return this.rewrite(labels);
   }
 
-  /** The same for a series that was admitted before. */
+  /** Like `admit`, for a series that was admitted before. */
   rewrite(labels: Labels): Labels {
     const { normalizes, labels: added } = this.#selection;
     const result = normalizes ? normalized(labels) : labels;

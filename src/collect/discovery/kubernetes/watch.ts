@@ -266,7 +266,7 @@ class BadEventError extends Error {}
 function needsList(error: unknown): boolean {
   // 410: the version is too old. 403 to 405: an account or a resource that cannot watch still gets updates by listing.
   if ([410, 403, 404, 405].some((status) => hasStatus(error, status))) return true;
-  // The second is a server that was restored from a backup.
+  // "Too large resource version" comes from a server that was restored from a backup.
   return error instanceof BadEventError || errorText(error).includes('Too large resource version');
 }
 

@@ -1,4 +1,4 @@
-/** /api/v1/notifications, and the same live as server-sent events. */
+/** /api/v1/notifications, and its live form with server-sent events. */
 
 import type { FastifyInstance } from 'fastify';
 import { needs, permitOf } from '../access.ts';
@@ -10,7 +10,7 @@ import { sendData } from '../respond.ts';
 /** A listener with more unread bytes than this is disconnected. */
 const unreadBytesMax = 64 * 1024;
 
-/** The live ones end with the connection, or with 204 at once when there are too many listeners. */
+/** The live stream ends with the connection. With too many listeners, the response is 204. */
 export function registerNotificationRoutes(app: FastifyInstance, backend: PrometheusBackend): void {
   app.get('/notifications', needs.viewer, (_request, reply) => sendData(reply, backend.notifications.list()));
   app.get('/notifications/live', needs.viewer, (request, reply) => {

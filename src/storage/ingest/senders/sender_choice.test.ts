@@ -80,7 +80,7 @@ test('a value from before a reset does not follow it when the clock of the stand
   assert.equal(play('a0:1000 b2:998 a15:5 b17:3 b32:18').text(), '0:1000 15:5 32:18');
 });
 
-test('a sample that no stored one covers is not held back', () => {
+test('a sample that no stored one covers is stored at once', () => {
   assert.equal(play('a0:0 a15:15 b200:200').text(), '0:0 15:15 200:200');
   assert.equal(play('a0:1 a15:1 b30:0 b45:0 b60:1', { isUp: true }).text(), '0:1 15:1 30:0 45:0 60:1');
 });

@@ -46,7 +46,7 @@ export function startRepair(
   const watch = new DiskWatch(hosted.damage.stores, { ...deps, workerIndex, minFreeBytes });
   repeat('anti-entropy', () => deps.antiEntropy.tick());
   repeat('scrub', () => scrubber.tick());
-  // The control thread listens once it has named the members.
+  // The control thread is ready for this message once it has sent the members.
   repeat('space', () => watch.measure().finally(() => (view.live.length > 0 ? watch.tell() : undefined)));
   repeat('quarantine', () => losses.syncGaps());
   const stop = (): void => {

@@ -102,7 +102,7 @@ export async function deliver(
   }
 }
 
-/** A refusal is a fault, except of a repeated request whose first attempt has been deleted in part. */
+/** A refusal is a fault, unless the request is a retry and part of its first attempt has been deleted. */
 export async function store(clients: Clients, entries: readonly Entry[], sender?: string): Promise<void> {
   if (entries.length === 0) return;
   const samples = entries.map(([series, point]) => series.add(point));

@@ -43,7 +43,7 @@ const visualizations: Record<(typeof panelTypes)[number], ComponentType<PanelPro
   histogram: Histogram,
 };
 
-/** These say themselves what an empty result means. */
+/** These panel types show an empty result in their own way. */
 const shownWithoutData = ['stat', 'gauge', 'bargauge', 'text', 'dashlist', 'alertlist'];
 const seriesMax = 500;
 
