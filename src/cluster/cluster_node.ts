@@ -147,7 +147,7 @@ export class ClusterNode {
   get advertiseAddress(): string {
     return this.#advertiseAddress;
   }
-  /** All known members, this one included, dead and left ones for a day. */
+  /** All known members, including this one. Members that are dead or have left stay listed for a day. */
   members(): readonly Member[] {
     return this.#parts?.membership.members() ?? [];
   }
@@ -162,7 +162,7 @@ export class ClusterNode {
   table(): ShardTable | undefined {
     return this.#provisional.table(this.#committed);
   }
-  /** Undefined until this node, since its start, has caught up. */
+  /** Undefined until this node has caught up for the first time since its start. */
   get #committed(): ShardTable | undefined {
     const { group: { node } = {}, disk } = this.#parts ?? {};
     return node?.isCurrent === true && disk?.isSettled === true ? node.state.table : undefined;
@@ -254,7 +254,10 @@ export class ClusterNode {
   get pendingGaps(): PendingGaps {
     return this.#started().gaps;
   }
-  /** How far this node's Raft log is on disk; undefined while that is unknown, or the committed table is not in use. */
+  /**
+   * The position up to which this node's Raft log is on disk. Undefined while that is unknown, or the
+   * committed table is not in use.
+   */
   get logMark(): LogMark | undefined {
     const { group, storage } = this.#started();
     if (this.#committed === undefined || storage.writer?.failure !== undefined) return undefined;
@@ -341,7 +344,7 @@ export class ClusterNode {
     return this.#parts?.group.node.diskOf(nodeId) ?? 0;
   }
 
-  /** Whether a member may have data that the table does not know of. */
+  /** Whether a member may have data that the table does not list. */
   hasUnlistedData({ meta, incarnation }: Member): boolean {
     return meta.hasUnlistedData || this.#parts?.unlisted.isNewsOf(meta.id, incarnation) === true;
   }
@@ -371,7 +374,7 @@ export class ClusterNode {
     this.#parts?.membership.setMeta({ streamPorts });
   }
 
-  /** Tells the other members what this node's configuration is now. */
+  /** Announces the hash of this node's current configuration. */
   setConfigHash(configHash: string): void {
     this.#parts?.membership.setMeta({ configHash });
   }

@@ -96,7 +96,7 @@ export interface WorkerSettings {
   /** The size of the range query cache; the default 0 disables it. */
   readonly queryCacheBytes?: number;
   readonly blockCacheBytes?: number;
-  /** Of the whole process. Default: none. */
+  /** The limit of the whole process. Default: none. */
   readonly memoryLimitBytes?: number;
   /** The listener for streams from other nodes' workers; absent if there is none. */
   readonly listener?: ListenerOptions;

@@ -5,7 +5,7 @@ import type { VirtualNode } from './node.ts';
 
 const uncached = { ...flags, 'storage.bucket.cache-size': '0' };
 
-test('blocks move once for all replicas, and a start, an idle cluster and a new disk need none of them', () =>
+test('blocks are uploaded once for all replicas, and not read by a start, an idle cluster or a new disk', () =>
   BucketScene.run({ nodes: 3 }, async (scene) => {
     const { cluster } = scene;
     await scene.import([60, 5]);
@@ -66,7 +66,7 @@ test('a node without the flag warns, until the blocks are recalled', () =>
     await scene.untilProblems();
   }));
 
-test('late samples, deletion, downsampling and retention change the objects', () =>
+test('out-of-order samples, deletion, downsampling and retention change the objects', () =>
   BucketScene.run({ nodes: 2 }, async (scene) => {
     const { cluster } = scene;
     const bytes = async (): Promise<number> => {
@@ -104,7 +104,7 @@ test('late samples, deletion, downsampling and retention change the objects', ()
     await scene.expect(day);
   }));
 
-test('verify finds missing and damaged objects, and an emptied location is no damage', () =>
+test('verify finds missing and damaged objects, and does not report an emptied location as damage', () =>
   BucketScene.run({ flags: uncached }, async (scene) => {
     const { bucket } = scene.cluster;
     await scene.import([60, 5]);
@@ -260,7 +260,7 @@ test('an archived object is not damaged, and cannot be discarded', () =>
     await scene.untilProblems();
   }));
 
-test('an object that cannot be deleted is named, and holds up neither uploads nor the sweep', () =>
+test('an object that cannot be deleted is reported, and blocks neither uploads nor the sweep', () =>
   BucketScene.run({ shards: 1 }, async (scene) => {
     const { cluster } = scene;
     const { bucket } = cluster;
@@ -370,7 +370,7 @@ test('adoption finds the series of former placement rules, and no shard is silen
   });
 });
 
-test("another cluster's prefix is not taken for damage, and gets no write", () =>
+test("another cluster's prefix is neither reported as damage nor written to", () =>
   BucketScene.run({}, async (scene) => {
     const { objects } = scene.cluster.bucket;
     await scene.import([60]);

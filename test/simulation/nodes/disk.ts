@@ -1,4 +1,6 @@
-/** The disk of a node, in memory: it outlives the processes which use it, and without power loses what was not synced. */
+/**
+ * A node's disk, in memory. It outlives the processes that use it, and loses unsynced writes in a power cut.
+ */
 
 import type { ClusterStorage, Note } from '../../../src/cluster/storage/level_storage.ts';
 import { delay } from '../../../src/lib/base/index.ts';
@@ -20,16 +22,16 @@ export class VirtualDisk {
   #control = new SimDisk(false);
   #controlFiles = new MemoryFileTree();
   readonly #notes = new Map<Note, string>();
-  /** Until then, on the monotonic clock, no write to a store ends. */
+  /** No write to a store completes before this time, on the monotonic clock. */
   stalledUntilMs = 0;
-  /** As src/node/storage/power_mark.ts finds it. */
+  /** The value that src/node/storage/power_mark.ts would find. */
   lostPowerSinceMs: number | undefined;
 
   constructor(world: World) {
     this.#world = world;
   }
 
-  /** As a snapshot of the volume has it. */
+  /** Copies the disk like a volume snapshot. */
   copy(): VirtualDisk {
     const copy = new VirtualDisk(this.#world);
     for (const [path, store] of this.#stores) copy.#stores.set(path, store.copy());
@@ -73,7 +75,7 @@ export class VirtualDisk {
     for (const store of this.#stores.values()) store.cutPower(() => true);
   }
 
-  /** Neighbouring keys vanish, and the check of the table files names them. */
+  /** Removes a run of adjacent keys, which the check of the table files then reports as lost. */
   loseTableBlock(): void {
     for (const [path, store] of this.#stores) {
       const keys = this.#someKeys(store, 1 + this.#world.random.below(30));
@@ -95,7 +97,7 @@ export class VirtualDisk {
     }
   }
 
-  /** In a value or a block file, where only its own checksum shows it. */
+  /** Flips a bit in a value or a block file, where only that value's own checksum reveals it. */
   flipBit(): void {
     for (const store of this.#stores.values()) {
       const { names } = store.files;
@@ -108,7 +110,7 @@ export class VirtualDisk {
     }
   }
 
-  /** Leaves what src/cluster/storage/recovery.ts does. */
+  /** Leaves the state that src/cluster/storage/recovery.ts leaves after damage. */
   damageRaftLog(): void {
     const groupId = this.#control.bootstrap?.group?.groupId ?? '';
     this.#control = new SimDisk(false);

@@ -6,7 +6,10 @@ import { ledgerBatch } from './ledger.ts';
 
 const instances = Array.from({ length: 30 }, (_, i) => `i${i}`);
 
-/** Three nodes have just acknowledged a sample in every shard, which none has synced; after `injure` all replicas have to have them. */
+/**
+ * Three nodes acknowledge a sample in every shard without syncing it to disk. After `injure`, all replicas
+ * must have these samples.
+ */
 function survives(
   injure: (cluster: VirtualCluster) => Promise<void>,
   causes: readonly string[] = [],
@@ -31,7 +34,7 @@ function survives(
 }
 
 for (const first of ['node-1', 'node-2', 'node-3']) {
-  test(`when all lose power, ${first} before the others have synced, what any has is kept, and the rest is a gap`, () =>
+  test(`when all nodes lose power, ${first} before the others have synced, surviving samples are kept and the rest is a gap`, () =>
     survives(
       async (cluster) => {
         cluster.node(first).cutPower();
@@ -66,7 +69,7 @@ test('a replica that has lost the end of its WAL unnoticed gets it back before i
     await node.start();
   }));
 
-test('anti-entropy finds, counts and repairs what replicas lack in spite of their stamps', () =>
+test('anti-entropy finds, counts and repairs missing samples that the stamps do not reveal', () =>
   survives(async (cluster) => {
     const batch = ledgerBatch(instances, cluster.world.clock.nowMs() + 1);
     await withEmptiedRecords(() => cluster.node('node-1').ingest(batch));
