@@ -1,7 +1,4 @@
-/**
- * The cluster module's facade over gossip, the Raft group and the transport. It provides the members, the leader, the
- * shard table, calls to peers, and Raft proposals.
- */
+/** The cluster module's facade: members, the leader, the shard table, calls to peers and Raft proposals. */
 import { Problems } from '../lib/base/index.ts';
 import type { PlacementRule } from '../lib/model/index.ts';
 import { type Calls, PeerClient } from '../lib/rpc/index.ts';
@@ -174,10 +171,7 @@ export class ClusterNode {
   leader(): string | undefined {
     return this.#parts?.group.node.leader;
   }
-  /**
-   * The node that acts as the leader on this side of a partition, once the side has taken over without a quorum. All
-   * nodes on the side name the same one. Changes come with `onTable`.
-   */
+  /** The acting leader of this partition without a quorum, the same on all its nodes. Changes come with `onTable`. */
   standIn(): string | undefined {
     return this.#provisional.standIn;
   }
@@ -254,10 +248,7 @@ export class ClusterNode {
   get pendingGaps(): PendingGaps {
     return this.#started().gaps;
   }
-  /**
-   * The position up to which this node's Raft log is on disk. Undefined while that is unknown, or the
-   * committed table is not in use.
-   */
+  /** This node's Raft log position on disk. Undefined if unknown, or while the committed table is not in use. */
   get logMark(): LogMark | undefined {
     const { group, storage } = this.#started();
     if (this.#committed === undefined || storage.writer?.failure !== undefined) return undefined;
