@@ -163,6 +163,7 @@ export class GroupNode {
   #ticks = 0;
   #bootstrapEffects: BootstrapEffect[] = [];
   #applied: LogPosition = { index: 0, term: 0 };
+  #copiesReadAt: LogPosition | undefined;
   #bytesSinceSnapshot = 0;
   #leaderlessTicks = 0;
   #hasToldOfDisk = false;
@@ -463,8 +464,11 @@ export class GroupNode {
     const voters = this.group?.voters ?? [];
     // First, so that a new cluster has its version before its first table.
     if (this.state.version < newestVersion) this.#raiseVersion(voters);
-    const settings = committedSettings(this.state.members, (key) => this.state.get('feature', key));
-    this.#keeper.setCopies(largestSetting(settings.values(), 'copies'));
+    if (this.#copiesReadAt !== this.#applied) {
+      this.#copiesReadAt = this.#applied;
+      const settings = committedSettings(this.state.members, (key) => this.state.get('feature', key));
+      this.#keeper.setCopies(largestSetting(settings.values(), 'copies'));
+    }
     const command = this.#keeper.tick(this.state, voters);
     if (command !== undefined) this.propose(encodeCommand(command));
   }
