@@ -26,6 +26,7 @@ import { SeriesCounter } from './series_counts.ts';
 const deadlineMs = 30_000;
 /** Labels whose values are counted at the same time: most have few, and cost less than their round trip. */
 const labelsAtOnce = 8;
+const textsAtOnce = 256;
 const truncated = 'results truncated due to limit';
 const encoder = new TextEncoder();
 
@@ -129,7 +130,7 @@ export class Lookups {
       spec.what === 'labelValues' ? label : undefined,
       budget,
     );
-    const data = await listOf(found.values, JSON.stringify, budget);
+    const data = await textListOf(found.values, budget);
     return { data, warnings: [...warningsOf(found, spec), ...past], infos: [] };
   }
 }
@@ -140,6 +141,12 @@ function listOf<T>(
   { pace, charge }: ReadBudget,
 ): Promise<Uint8Array<ArrayBuffer>> {
   return inSlices(jsonList(values, print, charge), pace);
+}
+
+/** One call of JSON.stringify for many texts is several times faster than one for each. */
+function textListOf(texts: readonly string[], budget: ReadBudget): Promise<Uint8Array<ArrayBuffer>> {
+  const starts = Array.from({ length: Math.ceil(texts.length / textsAtOnce) }, (_, i) => i * textsAtOnce);
+  return listOf(starts, (from) => JSON.stringify(texts.slice(from, from + textsAtOnce)).slice(1, -1), budget);
 }
 
 function labelsJson(labels: Labels): string {

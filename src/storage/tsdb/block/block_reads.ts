@@ -143,7 +143,7 @@ export abstract class BlockReads {
 
   /** Adds the label names or values of those series. */
   labels(query: LabelQuery, found: FoundLabels, pace: Pace = this.pace()): Promise<void> {
-    return this.#listing(query, pace, (listing, all) => listLabels(query.name, listing, found, all));
+    return this.#listing(query, pace, (listing) => listLabels(query.name, listing, found));
   }
 
   /** As `labels`, if that needs no read. Returns whether it did. */
@@ -152,7 +152,7 @@ export abstract class BlockReads {
     const all = this.#within(query.fromMs, query.toMs);
     const isHidden = (one: Tombstone): boolean => all.blocks.some(({ header }) => covers(one, header));
     if (all.blocks.length === 0) return true;
-    return !this.hiding(query.fromMs).some(isHidden) && addKnownLabels(all, query, found);
+    return !this.hiding(query.fromMs).some(isHidden) && addKnownLabels(all.blocks, query, found);
   }
 
   protected countDamage(error: unknown): void {
@@ -188,10 +188,10 @@ export abstract class BlockReads {
   #listing<T>(
     { matchers, fromMs, toMs }: SeriesQuery,
     pace: Pace,
-    list: (listing: Listing, all: SharedFindings) => Promise<T>,
+    list: (listing: Listing) => Promise<T>,
   ): Promise<T> {
     return this.reading(fromMs, toMs, (all) =>
-      list({ blocks: all.blocks, tombstones: this.hiding(fromMs), matchers, fromMs, toMs, pace }, all),
+      list({ blocks: all.blocks, tombstones: this.hiding(fromMs), matchers, fromMs, toMs, pace }),
     );
   }
 

@@ -3,13 +3,13 @@
  * counts, names and values come from its dictionary and no series is looked at.
  */
 import { inSlices, type Pace, type SortedPage, sortInSteps } from '../../../lib/base/index.ts';
-import { type Labels, type Matcher, metricNameLabel } from '../../../lib/model/index.ts';
+import { type Labels, labelTextBytes, type Matcher, metricNameLabel } from '../../../lib/model/index.ts';
 import type { FoundLabels, LabelQuery } from '../label_query.ts';
 import { type Block, selectionKey } from './block.ts';
 import type { LabelSpan } from './index_reader.ts';
-import { blocksAtOnceMax } from './limits.ts';
+import { blocksAtOnceMax, keptTextsMax } from './limits.ts';
 import { inTurn, mapAtOnce, mapPaced } from './pace.ts';
-import type { SharedFindings } from './shared_findings.ts';
+import { SharedFindings } from './shared_findings.ts';
 import { covers, deletesAll, type Tombstone } from './tombstone.ts';
 
 /** What is asked for, of which blocks. */
@@ -21,6 +21,9 @@ export interface Listing {
   readonly toMs: number;
   readonly pace: Pace;
 }
+
+type Range = Pick<Listing, 'fromMs' | 'toMs'>;
+type Texts = Pick<FoundLabels, 'add'>;
 
 /** Steps between two looks at the clock. */
 const stepsAtOnce = 256;
@@ -68,11 +71,27 @@ function labelsKey(name: string | undefined, matchers: readonly Matcher[]): stri
   return `[${name?.length ?? -1}]${name ?? ''}${selectionKey(matchers)}`;
 }
 
-/** As `listLabels` of blocks without deletions, if that needs no read. Returns whether it did. */
-export function addKnownLabels(all: SharedFindings, query: LabelQuery, found: FoundLabels): boolean {
-  const spans = all.known<readonly LabelSpan[]>(labelsKey(query.name, query.matchers));
-  if (spans !== undefined) addSpans(spans, query, found);
-  return spans !== undefined;
+/** Whether all series of the block count, whatever their times. */
+function isInside({ header }: Block, { fromMs, toMs }: Range): boolean {
+  return header.minTimeMs >= fromMs && header.maxTimeMs <= toMs;
+}
+
+/** As `listLabels` of blocks without deletions, if that needs no read and no pause. Returns whether it did. */
+export function addKnownLabels(blocks: readonly Block[], query: LabelQuery, found: FoundLabels): boolean {
+  const key = labelsKey(query.name, query.matchers);
+  const inside = blocks.filter((block) => isInside(block, query));
+  const texts = inside.length === 0 ? [] : new SharedFindings(inside).known<readonly string[]>(key);
+  if (texts === undefined || texts.length > stepsAtOnce) return false;
+  const spans: LabelSpan[] = [];
+  for (const block of blocks) {
+    if (isInside(block, query)) continue;
+    const known = block.source.known<readonly LabelSpan[]>(key);
+    if (known === undefined || known.length > stepsAtOnce) return false;
+    spans.push(...known);
+  }
+  for (const text of texts) found.add(text);
+  addSpans(spans, query, found);
+  return true;
 }
 
 /** Adds the values that a label has in `listSeries(...)`, or without a name the names of all labels. */
@@ -80,32 +99,50 @@ export async function listLabels(
   name: string | undefined,
   listing: Listing,
   found: FoundLabels,
-  all: SharedFindings,
 ): Promise<void> {
-  const { tombstones, matchers, fromMs, toMs } = listing;
-  const key = labelsKey(name, matchers);
-  const spans: LabelSpan[] = [];
+  const inside: Block[] = [];
   const reading: (() => Promise<void>)[] = [];
   for (const block of listing.blocks) {
-    const { header, source } = block;
-    if (tombstones.some((tombstone) => covers(tombstone, header))) {
+    if (listing.tombstones.some((tombstone) => covers(tombstone, block.header)))
       reading.push(() => addUndeleted(name, { ...listing, blocks: [block] }, found));
-    } else if (
-      matchers.length === 0 &&
-      block.share === undefined &&
-      header.minTimeMs >= fromMs &&
-      header.maxTimeMs <= toMs
-    ) {
-      reading.push(() => addDictionary(name, block, listing.pace, found));
-    } else {
-      const known = source.known<readonly LabelSpan[]>(key);
-      if (known !== undefined && known.length <= stepsAtOnce) spans.push(...known);
-      else reading.push(() => addMatching(name, key, block, listing, found));
-    }
+    else if (isInside(block, listing)) inside.push(block);
+    else reading.push(() => addMatching(name, block, listing, found));
   }
-  addSpans(spans, listing, found);
-  if (reading.length > 0) await mapAtOnce(reading, blocksAtOnceMax, (read) => inTurn(listing.pace, read));
-  else all.keep(key, { value: spans, bytes: bytesOfSpans(spans) });
+  const kinds: (() => Promise<unknown>)[] = [
+    () => addInside(name, { ...listing, blocks: inside }, found),
+    () => mapAtOnce(reading, blocksAtOnceMax, (read) => inTurn(listing.pace, read)),
+  ];
+  await mapAtOnce(kinds, kinds.length, (add) => add());
+}
+
+/**
+ * Of blocks that lie inside the range and have no deletions. Their texts are cached as one list, which serves a moving range
+ * until a block crosses its edge. The list is sorted, so that sorting the result only has to merge the shards.
+ */
+async function addInside(name: string | undefined, listing: Listing, found: FoundLabels): Promise<void> {
+  const { blocks, matchers, pace } = listing;
+  const key = labelsKey(name, matchers);
+  const all = new SharedFindings(blocks);
+  const known = blocks.length === 0 ? [] : all.known<readonly string[]>(key);
+  if (known !== undefined) return addTexts(known, pace, found);
+  const distinct = new Set<string>();
+  const collected: Texts = {
+    add: (text) => void (distinct.size < keptTextsMax ? distinct : found).add(text),
+  };
+  const read = (block: Block): Promise<void> =>
+    matchers.length === 0 && block.share === undefined
+      ? addDictionary(name, block, pace, collected)
+      : addMatching(name, block, listing, collected);
+  let texts: string[];
+  try {
+    await mapAtOnce(blocks, blocksAtOnceMax, (block) => inTurn(pace, () => read(block)));
+  } finally {
+    // Beside an unreadable block the others still count. The order only saves work later, so it need not be byte order.
+    texts = [...distinct].sort();
+    await addTexts(texts, pace, found);
+  }
+  if (texts.length < keptTextsMax)
+    all.keep(key, { value: texts, bytes: texts.reduce((sum, text) => sum + labelTextBytes(text), 0) });
 }
 
 async function addUndeleted(name: string | undefined, listing: Listing, found: FoundLabels): Promise<void> {
@@ -117,22 +154,31 @@ async function addDictionary(
   name: string | undefined,
   { index }: Block,
   pace: Pace,
-  found: FoundLabels,
+  found: Texts,
 ): Promise<void> {
-  const texts = await (name === undefined ? index.labelNames() : index.labelValues(name, pace));
-  await mapPaced(texts, (text) => found.add(text), pace);
+  await addTexts(
+    await (name === undefined ? index.labelNames() : index.labelValues(name, pace)),
+    pace,
+    found,
+  );
+}
+
+async function addTexts(texts: readonly string[], pace: Pace, found: Texts): Promise<void> {
+  for (let at = 0; at < texts.length; at++) {
+    found.add(texts[at] as string);
+    if (at % stepsAtOnce === stepsAtOnce - 1 && pace.due) await pace.pauseIfDue();
+  }
 }
 
 /** What is cached does not depend on the time range, so that it serves a dashboard whose range moves. */
 async function addMatching(
   name: string | undefined,
-  key: string,
   { index, source }: Block,
   listing: Listing,
-  found: FoundLabels,
+  found: Texts,
 ): Promise<void> {
   const { matchers, pace } = listing;
-  const spans = await source.derived(key, async () => {
+  const spans = await source.derived(labelsKey(name, matchers), async () => {
     const value = await index.labelSpans(name, await index.find(matchers, pace), pace);
     return { value, bytes: bytesOfSpans(value) };
   });
@@ -146,11 +192,7 @@ function bytesOfSpans(spans: readonly LabelSpan[]): number {
   return spans.reduce((sum, { text }) => sum + text.length + spanBytes, 0);
 }
 
-function addSpans(
-  spans: readonly LabelSpan[],
-  { fromMs, toMs }: Pick<Listing, 'fromMs' | 'toMs'>,
-  found: FoundLabels,
-): void {
+function addSpans(spans: readonly LabelSpan[], { fromMs, toMs }: Range, found: Texts): void {
   for (const { text, minTimeMs, maxTimeMs } of spans)
     if (minTimeMs <= toMs && maxTimeMs >= fromMs) found.add(text);
 }

@@ -35,6 +35,8 @@ export const blockSamplesMax = 8192;
 export const chunkBytesMax: number = 64 * 1024;
 /** An index up to this size, that of a few hundred series, is read whole: one read instead of five in a row. */
 export const smallIndexBytesMax: number = 16 * 1024;
+/** A shard's list of label names or values is cached only if it is shorter. */
+export const keptTextsMax: number = 1 << 14;
 /** No step of a flush or compaction blocks the thread longer. */
 const sliceMs = 20;
 /** When work pauses: early enough that a last page or chunk still fits the slice. */

@@ -1,8 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
 import fc from 'fast-check';
 import { VirtualClock } from '../../../lib/base/testing/virtual_clock.ts';
 import { compareBytes, Matcher } from '../../../lib/model/index.ts';
+import { keptTextsMax } from '../block/limits.ts';
+import { FoundLabels } from '../label_query.ts';
 import { batchOf, storeOptions } from '../testing/fixtures.ts';
 import { labelsOf } from '../testing/labels_of.ts';
 import { MemoryDisk } from '../testing/memory_engine.ts';
@@ -92,6 +95,39 @@ test('what is remembered of all blocks of a shard gives way to a new block and t
   await directory.close();
 });
 
+test('a repeated label lookup needs no read, and follows blocks and deletions', async () => {
+  const { directory, shards } = await filled();
+  const shard = shards[0] as ShardStore;
+  const expect = async (fromMs: number, isCached = true) => {
+    const pods = (await shard.series([], fromMs, nowMs)).map((labels) => labels.get('pod'));
+    assert.deepEqual(await labelsOf(shard, 'pod', [], fromMs, nowMs), pods.sort(compareBytes));
+    const query = { name: 'pod', matchers: [], fromMs, toMs: nowMs };
+    await setImmediate();
+    assert.equal(shard.labelSource.blocks.addKnownLabels(query, new FoundLabels()), isCached);
+    assert.deepEqual(await labelsOf(shard, 'pod', [], fromMs, nowMs), pods);
+    return pods;
+  };
+  assert.ok((await expect(0)).includes('p0'));
+  assert.ok(!(await expect(1)).includes('p0'));
+  await shard.append(batchOf([{ pod: 'new' }, 8 * hourMs, 1]), { epoch: 1, nowMs });
+  await shard.flushHead();
+  assert.ok((await expect(0)).includes('new'));
+  await shard.delete([Matcher.create('=', 'pod', 'p0')], 0, nowMs);
+  assert.ok(!(await expect(0, false)).includes('p0'));
+  await directory.close();
+});
+
+test('a shard with more values than the cache takes lists them all, each time', async () => {
+  const options = storeOptions({ openEngine: new MemoryDisk().openEngine, clock: new VirtualClock(nowMs) });
+  const directory = await openStoreDirectory('', options);
+  const shard = await directory.openShard(0);
+  const pods = Array.from({ length: keptTextsMax + 2 }, (_, i) => `p${i}`).sort();
+  await shard.append(batchOf(...pods.map((pod) => [{ pod }, 8 * hourMs, 1] as const)), { epoch: 1, nowMs });
+  await shard.flushHead();
+  for (let round = 0; round < 2; round++) assert.deepEqual(await labelsOf(shard, 'pod', [], 0, nowMs), pods);
+  await directory.close();
+});
+
 test('the cardinality of some shards counts their series alone', async () => {
   const { directory, shards } = await filled();
   const some = [shards[1], shards[3]] as ShardStore[];
@@ -121,5 +157,21 @@ test('a shard with a damaged block is named, and the others are listed', async (
     [true, true, false],
   );
   await assert.rejects(findLabels(sources, query), { code: 'window_damaged' });
+  await directory.close();
+});
+
+test('beside a damaged block the other blocks of its shard are listed, and the partial list is not cached', async () => {
+  const disk = new MemoryDisk();
+  const { directory, shards } = await filled(disk);
+  const name = disk.files.names.find((one) => one.startsWith('0/0-')) as string;
+  disk.files.set(name, new Uint8Array(9));
+  const query = { name: 'pod', matchers: [], fromMs: 0, toMs: nowMs };
+  for (let round = 0; round < 2; round++) {
+    const found = new FoundLabels();
+    await assert.rejects((shards[0] as ShardStore).labelSource.blocks.labels(query, found), {
+      code: 'window_damaged',
+    });
+    assert.deepEqual([found.has('p0'), found.has('p4')], [false, true]);
+  }
   await directory.close();
 });

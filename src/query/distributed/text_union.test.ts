@@ -1,0 +1,29 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { atOnce, seededRandom } from '../../lib/base/index.ts';
+import { compareBytes, labelTextBytes } from '../../lib/model/index.ts';
+import { TextUnion } from './text_union.ts';
+
+test('texts of many lists come in byte order without repeats, and only those that are kept stay charged', () => {
+  const random = seededRandom(72);
+  const listOf = (length: number, letters: readonly string[]): string[] =>
+    Array.from({ length }, () => `${letters[random.below(letters.length)]}${random.below(3000)}`);
+  const plain = [9000, 0, 3, 700, 5000].map((length) => listOf(length, ['', 'a', 'é', '\uffee']));
+  // In UTF-16, but not in UTF-8, the emoji sorts before U+FFEE.
+  for (const lists of [[], plain, [...plain, listOf(50, ['😀', '\uffee']), ...plain]]) {
+    const distinct = [...new Set(lists.flat())].sort(compareBytes);
+    for (const limit of [0, 1, 5000]) {
+      let bytes = 0;
+      const union = new TextUnion(limit, (more) => {
+        bytes += more;
+      });
+      for (const list of lists) atOnce(union.add(list));
+      const expected = distinct.slice(0, limit || undefined);
+      assert.deepEqual(atOnce(union.sorted()), expected);
+      assert.equal(
+        bytes,
+        expected.reduce((sum, text) => sum + labelTextBytes(text), 0),
+      );
+    }
+  }
+});
