@@ -163,7 +163,7 @@ async function otherArguments(
 
 /** A function of each window of a range vector and of scalars. */
 export function windowed(kernel: WindowKernel, options: WindowFunctionOptions = {}): FunctionSpec {
-  const { rangeAt = 0, check, inspect } = options;
+  const { rangeAt = 0, check } = options;
   const kernels = {
     floats: kernel,
     column: options.column,
@@ -192,7 +192,7 @@ export function windowed(kernel: WindowKernel, options: WindowFunctionOptions = 
       const cells = new StepColumns(evaluator);
       const args = await run(call, evaluator, cells, (one) => void series.push(cells.counted(one)));
       check?.(call, evaluator, usedArguments(args, series));
-      if (inspect !== undefined) for (const one of series) inspect(call, evaluator, one);
+      if (options.inspect !== undefined) series.forEach(inspector(options, call, evaluator));
       if (options.keepsName === true) return { type: 'vector', series };
       return {
         type: 'vector',
@@ -209,22 +209,33 @@ type Run = (call: CallExpr, evaluator: Evaluator, cells: ColumnSource, take: Tak
 
 async function pass(
   run: Run,
-  { inspect, keepsName }: WindowFunctionOptions,
+  options: WindowFunctionOptions,
   call: CallExpr,
   evaluator: Evaluator,
   take: TakeSeries,
 ): Promise<void> {
   const names = new PassingNames(evaluator.context.options.delayedNameRemoval);
-  let inspected: string | undefined;
+  const inspect = inspector(options, call, evaluator);
   await run(call, evaluator, new PassingColumns(evaluator.grid.steps), (series) => {
-    const { labels, histograms } = series;
-    // Most series have the name of the one before.
-    if (inspect !== undefined && (histograms !== undefined || labels.metricName !== inspected)) {
-      inspect(call, evaluator, series);
-      if (histograms === undefined && !evaluator.context.options.typeLabels) inspected = labels.metricName;
-    }
-    return take(keepsName === true ? series : names.drop(series));
+    inspect(series);
+    return take(options.keepsName === true ? series : names.drop(series));
   });
+}
+
+/** Skips a float series that has the name of the one before, as most have. */
+function inspector(
+  { inspect }: WindowFunctionOptions,
+  call: CallExpr,
+  evaluator: Evaluator,
+): (series: StepSeries) => void {
+  let inspected: string | undefined;
+  return (series) => {
+    if (inspect === undefined) return;
+    const { labels, histograms } = series;
+    if (histograms === undefined && labels.metricName === inspected) return;
+    inspect(call, evaluator, series);
+    if (histograms === undefined && !evaluator.context.options.typeLabels) inspected = labels.metricName;
+  };
 }
 
 /** The columns without the steps at which no series has a result. */

@@ -307,13 +307,15 @@ function pickNewest(
 ): number {
   const { firstMs, stepMs, steps } = lookups;
   let count = 0;
-  let next = from;
-  for (let step = 0; step < steps; step++) {
+  for (let next = from, step = 0; next < to; step++) {
+    const timeMs = times[next] as number;
+    // Skips the steps that have no new sample, which are most of a long range for a short-lived series.
+    if (timeMs > firstMs + step * stepMs) step = Math.ceil((timeMs - firstMs) / stepMs);
+    if (step >= steps) break;
     const atMs = firstMs + step * stepMs;
-    const before = next;
-    while (next < to && (times[next] as number) <= atMs) next++;
-    if (next > before) picks[count++] = next - 1;
-    if (next === to) break;
+    do next++;
+    while (next < to && (times[next] as number) <= atMs);
+    picks[count++] = next - 1;
   }
   return count;
 }
