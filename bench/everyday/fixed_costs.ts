@@ -3,8 +3,8 @@
  * their processes. They hold an hour of 5,500 series on 220 targets, and a day of 100 of those, at 15 s. No result cache is
  * used, and the results must equal those of the first server.
  *
- * "Early" is the mean of a query's first 20 requests, while V8 compiles its code. "Warm" is the median of the later batches
- * of 20. TORCHRING_BENCH_ROWS chooses among the keys of `requestsAt`.
+ * "Early" is the mean of a query's first batch of requests, while V8 compiles its code. "Warm" is the median of the later
+ * batches. TORCHRING_BENCH_ROWS chooses among the keys of `requestsAt`.
  */
 import type { Figure } from '../figure.ts';
 import { bodiesOf, cpuMsOf } from '../peers/loaded.ts';
@@ -20,17 +20,21 @@ const hourMs = 3_600_000;
 /** Well inside of the hour by which samples may lag behind the newest. */
 const requestSpanMs = hourMs / 2;
 const config = 'global: { evaluation_interval: 15s }\n';
-const batchRequests = 20;
 const batchesMin = 4;
 const batchesMax = 50;
 const enoughMs = 15_000;
 
-export function requestsAt(endMs: number): Record<string, TimedRequest> {
+interface Row extends TimedRequest {
+  readonly batchRequests: number;
+}
+
+export function requestsAt(endMs: number): Record<string, Row> {
   const end = endMs / 1000;
-  const instant = (query: string, results: number): TimedRequest => ({
+  const instant = (query: string, results: number, batchRequests: number): Row => ({
     path: 'query',
     parameters: { query, time: end - 120 },
     results,
+    batchRequests,
   });
   const panel = 'rate(requests_total{instance=~"host-1:8080|host-2:8080",handler="/v1/handler/0"}[2m])';
   return {
@@ -38,10 +42,11 @@ export function requestsAt(endMs: number): Record<string, TimedRequest> {
       path: 'query_range',
       parameters: { query: panel, start: end - 3600, end, step: 15 },
       results: 2,
+      batchRequests: 20,
     },
-    increase: instant('increase(requests_total[2m:] offset -2m)', 1100),
-    'quantile of a day': instant('quantile_over_time(0.99, sum by (job) (requests_total)[24h:])', 10),
-    'quantile of new series': instant('quantile_over_time(0.99, sum by (job) (memory_bytes)[24h:])', 10),
+    increase: instant('increase(requests_total[2m:] offset -2m)', 1100, 20),
+    'quantile of a day': instant('quantile_over_time(0.99, sum by (job) (requests_total)[24h:])', 10, 3),
+    'quantile of new series': instant('quantile_over_time(0.99, sum by (job) (memory_bytes)[24h:])', 10, 3),
   };
 }
 
@@ -80,8 +85,9 @@ export async function load(servers: readonly Server[], endMs: number): Promise<v
 export async function* measure(
   row: string,
   servers: readonly Server[],
-  request: TimedRequest,
+  request: Row,
 ): AsyncGenerator<Figure> {
+  const { batchRequests } = request;
   const batches = servers.map((): number[] => []);
   const endMs = performance.now() + enoughMs;
   for (let batch = 0; batch < batchesMin || (batch < batchesMax && performance.now() < endMs); batch++) {
@@ -104,7 +110,8 @@ export async function* measure(
 }
 
 async function query({ name, urls }: Server, { path, parameters = {} }: TimedRequest): Promise<string> {
-  const search = new URLSearchParams(Object.entries(parameters).map(([key, value]) => [key, `${value}`]));
+  const search = new URLSearchParams();
+  for (const [key, value] of Object.entries(parameters)) search.set(key, `${value}`);
   const headers = { 'accept-encoding': 'identity' };
   const response = await fetch(`${urls[0]}/api/v1/${path}?${search}`, { headers });
   const body = await response.text();

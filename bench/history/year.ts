@@ -1,11 +1,12 @@
 /**
  * A year of 500 counters on 100 instances, and as many on pods that live one day, with a sample every five minutes. Each program
  * gets the same blocks and is measured alone, once its compaction is at rest. None caches results. Each request is first sent to
- * a newly started process, whose files are in the page cache; "again" is the median of three more.
+ * a newly started process, whose files are in the page cache; "again" is the median of three more. The "warm"
+ * rows come from one process that has first served requests for other series and other labels, so it has also read the indexes.
  *
  * TORCHRING_BENCH_SERIES and TORCHRING_BENCH_DAYS change the size. TORCHRING_BENCH_ONLY chooses among `Torchring node`,
- * `Prometheus` and `VictoriaMetrics`, and TORCHRING_BENCH_ROWS among `queries`, `limit` and `copy`. TORCHRING_BENCH_DATA names
- * a directory that keeps the blocks and each program's data for the next run.
+ * `Prometheus` and `VictoriaMetrics`, and TORCHRING_BENCH_ROWS among `queries`, `warm`, `limit` and `copy`.
+ * TORCHRING_BENCH_DATA names a directory that keeps the blocks and each program's data for the next run.
  */
 import { existsSync } from 'node:fs';
 import { cp, mkdtemp, rm } from 'node:fs/promises';
@@ -15,15 +16,15 @@ import { freePorts, peersDirectory } from '../../src/lib/base/testing/peer.ts';
 import { untilSettled } from '../cluster/support/bench_cluster.ts';
 import type { Figure } from '../figure.ts';
 import { whileRunning } from '../peers/alone.ts';
-import { cpuMsOf } from '../peers/loaded.ts';
+import { cpuMsOf, type Server } from '../peers/loaded.ts';
 import { victoriaMetrics } from '../peers/peer.ts';
 import { bytesBelow, type PeerProcess } from '../peers/process.ts';
 import { hasRow, isChosen, ownMetric } from '../peers/side_by_side.ts';
-import { type Timing, timeOnce } from '../peers/timed_requests.ts';
+import { type TimedRequest, type Timing, timeOnce } from '../peers/timed_requests.ts';
 import { median } from '../tsdb/support/goal.ts';
 import { type Loaded, withHistory } from './support/loading.ts';
 import { programs, torchring, untilIdle } from './support/programs.ts';
-import { checkRates, labelValues, requestsOf } from './support/requests.ts';
+import { checkRates, labelValues, oneSeries, requestsOf, warmUpsOf } from './support/requests.ts';
 
 const repeats = 3;
 
@@ -54,6 +55,7 @@ async function* measure(loaded: Loaded): AsyncGenerator<Figure> {
     return [{ figure: 'blocks', value, unit: 'blocks' }, ...rows];
   });
   if (hasRow('queries')) yield* await queries(loaded);
+  if (hasRow('warm') && program.peer !== victoriaMetrics) yield* await warmQueries(loaded);
   if (program !== torchring) return;
   if (hasRow('limit')) yield* (await queries(loaded, ['--memory.limit=1GB'])).slice(-1);
   if (hasRow('copy')) yield* await copy(loaded);
@@ -73,18 +75,38 @@ async function queries(
       () => start(flags),
       async (running) => {
         await untilIdle(running);
-        const server = { name: program.peer.name, url: running.url, cpuMs: () => cpuMsOf(running.pid) };
-        const timings: Timing[] = [];
-        for (let run = 0; run <= repeats; run++) timings.push(...(await timeOnce([server], request)));
-        const [first = 0, ...again] = timings.map(({ cpuMs }) => Math.round(cpuMs));
-        rows.push({ figure: `${what}, first`, value: first, unit: 'CPU ms' });
-        rows.push({ figure: `${what}, again`, value: median(again), unit: 'CPU ms' });
+        rows.push(...(await firstAndAgain(what, running, request)));
         peakBytes = Math.max(peakBytes, running.usage().peakBytes);
         if (what.startsWith('sum')) await checkRates(running, request, history);
       },
     );
   }
   return [...rows, { figure: ['peak memory', ...flags].join(' with '), value: peakBytes / 1e6, unit: 'MB' }];
+}
+
+function warmQueries({ history, start }: Loaded): Promise<Figure[]> {
+  return whileRunning(start, async (running) => {
+    for (const request of warmUpsOf(history)) await timeOnce([serverOf(running)], request);
+    const rows: Figure[] = [];
+    for (const [what, request] of Object.entries(requestsOf(history))) {
+      if (what !== oneSeries && what !== labelValues) continue;
+      await untilIdle(running);
+      rows.push(...(await firstAndAgain(`${what}, warm`, running, request)));
+    }
+    return rows;
+  });
+}
+
+const serverOf = ({ url, pid }: PeerProcess): Server => ({ name: url, url, cpuMs: () => cpuMsOf(pid) });
+
+async function firstAndAgain(what: string, running: PeerProcess, request: TimedRequest): Promise<Figure[]> {
+  const timings: Timing[] = [];
+  for (let run = 0; run <= repeats; run++) timings.push(...(await timeOnce([serverOf(running)], request)));
+  const [first = 0, ...again] = timings.map(({ cpuMs }) => Math.round(cpuMs));
+  return [
+    { figure: `${what}, first`, value: first, unit: 'CPU ms' },
+    { figure: `${what}, again`, value: median(again), unit: 'CPU ms' },
+  ];
 }
 
 /** Joining changes the first node's data, so that node runs on a copy of its directory. */

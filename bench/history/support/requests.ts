@@ -4,18 +4,32 @@ import type { TimedRequest } from '../../peers/timed_requests.ts';
 import { dayMs, type History, meanRate, seriesPerInstance } from './blocks.ts';
 
 export const labelValues = 'label values without a range';
+export const oneSeries = 'one series without job';
 
-export function requestsOf({ instances, startMs, endMs }: History): Record<string, TimedRequest> {
-  // At noon, so that each step's hour lies within the life of the pods.
-  const daily = (query: string): TimedRequest => ({
+/** At noon, so that each step's hour lies within the life of the pods. */
+function dailyOver({ startMs, endMs }: History, query: string): TimedRequest {
+  return {
     path: 'query_range',
     parameters: { query, start: (startMs + dayMs / 2) / 1000, end: endMs / 1000, step: dayMs / 1000 },
     results: 1,
-  });
+  };
+}
+
+/** Requests like `oneSeries` and `labelValues`, for other instances and other labels. */
+export function warmUpsOf(history: History): TimedRequest[] {
+  return Array.from({ length: Math.min(30, history.instances - 1) }, (_, i) => [
+    dailyOver(history, `requests_total{instance="host-${i + 1}",path="/0"}`),
+    { path: `label/${['job', 'path', '__name__'][i % 3]}/values` },
+  ]).flat();
+}
+
+export function requestsOf(history: History): Record<string, TimedRequest> {
+  const { instances, startMs, endMs } = history;
+  const daily = (query: string): TimedRequest => dailyOver(history, query);
   return {
     'sum(rate)': daily('sum(rate(requests_total[1h]))'),
     'sum(rate) of pods': daily('sum(rate(pod_requests_total[1h]))'),
-    'one series without job': daily('requests_total{instance="host-0",path="/0"}'),
+    [oneSeries]: daily('requests_total{instance="host-0",path="/0"}'),
     'series of one metric': {
       path: 'series',
       parameters: { 'match[]': 'requests_total', start: startMs / 1000, end: endMs / 1000 },
