@@ -161,11 +161,7 @@ export async function startWorker(
   const replicasFor = (deadlineMs: number, query?: AskingQuery): RemoteReplicas =>
     new RemoteReplicas({ view, hosted, clock, peers }, deadlineMs, query);
   const engine = new Engine({ limits, features, clock, hasRoom });
-  const tableCheck = new TableCheck({ view, clock, support: thread.remoteRef(`/${ruleSupportName}`) });
-  const [select, totals] = [
-    selector(replicasFor, engine),
-    { ...shared, isTableCurrent: () => tableCheck.isCurrent() },
-  ];
+  const [select, totals] = [selector(replicasFor, engine), totalsDeps(view, thread, shared)];
   const router = new Router(view, hosted, peers, clock, random, select, minInSync, log, totals);
   const moves = new Moves(view, hosted, shared);
   const notesOf = (store: ShardReader) => remoteStorage.handoffNotes(store).concat(ingestNotes(store));
@@ -191,7 +187,7 @@ export async function startWorker(
   };
   const requests: PeerRequests = servePeers({ ...parts, peers, engine });
   const remoteStorage: RemoteStorage = startRemoteStorage(parts, settings);
-  const rules = startRules({ ...parts, engine, tableCheck }, settings, system, thread);
+  const rules = startRules({ ...parts, engine, tableCheck: totals.tableCheck }, settings, system, thread);
   const limiter = new SeriesLimiter(index, settings, { ...parts, quotas });
   system.spawn(workerProps({ ...parts, remoteStorage, rules, limiter }), workerName);
   const stoppable = [remoteStorage, parts.repair, connections, handOver, router, replication, antiEntropy];
@@ -211,6 +207,16 @@ function gapReporters(disk: ActorRef<DiskMessage>): {
     reportGap: (gap) => void disk.tellWhenRoom({ type: 'gapFound', gap }).catch(() => undefined),
     commitGap: (gap) => disk.ask((replyTo) => ({ type: 'commitGap', gap, replyTo }), commitGapDeadlineMs),
   };
+}
+
+/** Rules share the table check. */
+function totalsDeps(
+  view: ClusterView,
+  thread: ThreadLink,
+  { clock, reportGap }: { clock: Clock; reportGap: (gap: KnownGap) => void },
+) {
+  const tableCheck = new TableCheck({ view, clock, support: thread.remoteRef(`/${ruleSupportName}`) });
+  return { reportGap, tableCheck, isTableCurrent: () => tableCheck.isCurrent() };
 }
 
 /** A write waits for these reads, so they end before its attempt does. */
