@@ -57,7 +57,11 @@ export default async function* monitoring(): AsyncGenerator<Figure> {
     const data = new Data(root, scenario);
     const programs = chosenPrograms();
     progress('Loading the history');
-    const wanted = programs.filter((program) => !hasRow('run') || !data.has(program));
+    const wanted = programs.filter(
+      (program) =>
+        programs.find(({ folder }) => folder === program.folder) === program &&
+        (!hasRow('run') || !data.has(program)),
+    );
     const loads = wanted.map((program) =>
       data.prepare(program, true).then(
         () => progress(`${program.name}: loaded`),

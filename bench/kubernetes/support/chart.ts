@@ -14,9 +14,9 @@ export const headlines: readonly Headline[] = [
   { title: 'Peak memory', unit: 'MB', of: (one) => one.peakMegabytes },
 ];
 
-const [margin, panelWidth, nameWidth, barWidthMax, rowHeight, captionHeight] = [20, 420, 135, 190, 24, 50];
+const [margin, panelWidth, nameWidth, barWidthMax, rowHeight, captionHeight] = [20, 440, 165, 180, 24, 50];
 
-const isOurs = (name: string): boolean => /nodes?$/.test(name);
+const isOurs = (name: string): boolean => /(workers?|nodes)$/.test(name);
 
 export function chartOf(caption: string, measurements: Readonly<Record<string, Measurement>>): string {
   const rows = Object.entries(measurements).sort(([a], [b]) => Number(isOurs(b)) - Number(isOurs(a)));

@@ -109,8 +109,8 @@ export class Data {
     };
   }
 
-  #directoryOf({ name }: Program): string {
-    return join(this.#root, name.replace(' ', '-'));
+  #directoryOf({ folder }: Program): string {
+    return join(this.#root, folder);
   }
 
   /** Resolves with the first scrape that is still missing. */

@@ -4,6 +4,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { gzip } from 'node:zlib';
 import type { Target } from './cluster.ts';
+import type { Work } from './programs.ts';
 import { type Series, tickOf, valueAt } from './series.ts';
 
 const valueBytesMax = 25;
@@ -56,7 +57,7 @@ function filled({ text, gaps }: Template, tick: number): Buffer {
 }
 
 export interface Exporters {
-  readonly scrapeConfigs: readonly object[];
+  readonly scrapeConfigs: Work['scrapeConfigs'];
   close(): void;
 }
 

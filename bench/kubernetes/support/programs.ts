@@ -1,4 +1,4 @@
-/** Starts the compared programs. They have their default settings, but no result cache, and send no notifications. */
+/** Starts the compared programs. They have no result cache, and send no notifications. */
 import { existsSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -9,12 +9,14 @@ import { type PeerProcess, startProcess } from '../../peers/process.ts';
 import { isChosen } from '../../peers/side_by_side.ts';
 
 export interface Work {
-  readonly scrapeConfigs: readonly object[];
+  readonly scrapeConfigs: readonly { readonly job_name: string | undefined }[];
   readonly ruleFile: string;
 }
 
 export interface Program {
   readonly name: string;
+  /** Programs with the same value share their history. */
+  readonly folder: string;
   /** MetricsQL differs from PromQL on purpose. */
   readonly isPromql: boolean;
   /** Without `work` it only takes remote writes. The first process serves queries, and the last lists the rules. */
@@ -23,10 +25,14 @@ export interface Program {
 
 const scraping = { scrape_interval: '30s', scrape_timeout: '30s' };
 
-const configOf = (work: Work | undefined): string =>
+const configOf = (
+  work: Work | undefined,
+  jobs: readonly object[] | undefined = work?.scrapeConfigs,
+): string =>
   stringify({
     global: { ...scraping, evaluation_interval: '30s' },
-    ...(work && { scrape_configs: work.scrapeConfigs, rule_files: [work.ruleFile] }),
+    scrape_configs: jobs,
+    rule_files: work && [work.ruleFile],
   });
 
 async function startPeer(
@@ -48,6 +54,7 @@ async function startPeer(
 
 export const prometheus: Program = {
   name: 'Prometheus',
+  folder: 'Prometheus',
   isPromql: true,
   async start(directory, work) {
     const config = join(directory, 'prometheus.yml');
@@ -63,6 +70,7 @@ export const prometheus: Program = {
 
 const victoriaMetrics: Program = {
   name: 'VictoriaMetrics',
+  folder: 'VictoriaMetrics',
   isPromql: false,
   async start(directory, work) {
     const config = join(directory, 'scrape.yml');
@@ -91,15 +99,31 @@ const victoriaMetrics: Program = {
   },
 };
 
-const torchring = (nodes: number): Program => ({
-  name: nodes === 1 ? '1 node' : `${nodes} nodes`,
+interface Layout {
+  readonly nodes: number;
+  readonly workers: number;
+  /** kube-state-metrics is spread over the shards in all of the history. Otherwise a cluster spreads it at the start of the run. */
+  readonly isSettled?: boolean;
+}
+
+const largeJob = 'kube-state-metrics';
+
+/** The scrape configurations, with `placement_labels` for the large job even while nothing is scraped. */
+function withPlacement(work: Work | undefined): object[] {
+  const jobs = work?.scrapeConfigs ?? [{ job_name: largeJob }];
+  return jobs.map((job) => (job.job_name === largeJob ? { ...job, placement_labels: ['pod'] } : job));
+}
+
+const torchring = (name: string, { nodes, workers, isSettled = false }: Layout): Program => ({
+  name,
+  folder: nodes === 1 ? '1-node' : `${nodes}-nodes${isSettled ? '-settled' : ''}`,
   isPromql: true,
   async start(directory, work) {
-    // kube-state-metrics is always spread at the start of the run, so queries cross that change of placement.
     const policy = join(directory, 'policy.yml');
     await writeFile(policy, stringify({ spread_large_targets: work !== undefined }));
-    const flags = ['--query.cache-size=0', `--policy.file=${policy}`];
-    const options = { directory, nodes, copies: Math.min(2, nodes), flags, config: configOf(work) };
+    const flags = ['--query.cache-size=0', `--policy.file=${policy}`, `--workers=${workers}`];
+    const config = configOf(work, isSettled ? withPlacement(work) : undefined);
+    const options = { directory, nodes, copies: Math.min(2, nodes), flags, config };
     return (await BenchCluster.start(options)).nodes;
   },
 });
@@ -109,8 +133,11 @@ export function chosenPrograms(): Program[] {
   const has = (program: string): boolean => existsSync(join(peersDirectory, program));
   return [
     ...(has('prometheus') ? [prometheus] : []),
-    torchring(1),
-    torchring(3),
+    torchring('1 worker', { nodes: 1, workers: 1 }),
+    torchring('2 workers', { nodes: 1, workers: 2 }),
+    torchring('4 workers', { nodes: 1, workers: 4 }),
+    torchring('3 nodes', { nodes: 3, workers: 1 }),
+    torchring('3 settled nodes', { nodes: 3, workers: 1, isSettled: true }),
     ...(has('victoria-metrics') && has('vmalert') ? [victoriaMetrics] : []),
   ].filter(({ name }) => isChosen(name));
 }
