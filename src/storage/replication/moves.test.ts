@@ -49,4 +49,6 @@ test('a transfer waits for its budget and reports its progress', async () => {
   assert.equal(moves.report()[0]?.bytesPerSecond, 2_500);
   await scheduler.runFor(10_000);
   assert.deepEqual(left()[1], [1, 0, 10_000, null], 'nothing is sent any more');
+  await moves.awaitBudget(1, 'b', { cargo: 'head', bytes: 10, isUrgent: true });
+  assert.deepEqual(left()[1], [1, 0, 10_000, null], 'ten bytes predict nothing');
 });

@@ -11,6 +11,8 @@ import { type Cargo, headBytesPerSample } from './sync/sync.ts';
 const budgetDeadlineMs = 600_000;
 /** A longer pause restarts the rate measurement. */
 const pauseMs = 5_000;
+/** The first messages of a transfer are small, and their rate would predict days. */
+const predictingBytesMin = 1 << 20;
 
 /** A shard transfer as its sender sees it. */
 export interface MoveReport {
@@ -21,7 +23,7 @@ export interface MoveReport {
   /** An estimate. Null while the shard is queued for a node that has so far lacked only WAL records. */
   readonly bytesTotal: number | null;
   /**
-   * The time until this worker has sent everything for that node, at the current rate. Null without a rate.
+   * The time until this worker has sent everything for that node, at the current rate. Null until enough was sent to tell.
    */
   readonly secondsLeft: number | null;
   /** The rate of all of this worker's transfers to that node. Null during a pause. */
@@ -125,7 +127,9 @@ export class Moves {
       left.set(to, (left.get(to) ?? 0) + (bytesTotal ?? bytesDone) - bytesDone);
     return moves.map((move) => {
       const bytesPerSecond = this.#rateTo(move.to);
-      const secondsLeft = bytesPerSecond && Math.ceil((left.get(move.to) ?? 0) / bytesPerSecond);
+      const bytesLeft = left.get(move.to) ?? 0;
+      const isKnown = (this.#paceOf(move.to)?.bytes ?? 0) >= Math.min(predictingBytesMin, bytesLeft / 10);
+      const secondsLeft = isKnown ? bytesPerSecond && Math.ceil(bytesLeft / bytesPerSecond) : null;
       return { ...move, from: self, bytesPerSecond, secondsLeft };
     });
   }
