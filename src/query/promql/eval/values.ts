@@ -66,6 +66,22 @@ export function isWhole(present: Uint8Array): boolean {
   return present.length === 1 ? present[0] === 1 : !present.includes(0);
 }
 
+/** Up to so many steps, a loop is faster than a call of memchr. */
+const searchedStepsMin = 256;
+
+/** No earlier step has a value. */
+export function firstStepOf(present: Uint8Array): number {
+  if (present.length < searchedStepsMin || present[0] === 1) return 0;
+  return Math.max(0, Buffer.prototype.indexOf.call(present, 1));
+}
+
+/** This step and later ones have no value. */
+export function endStepOf(present: Uint8Array): number {
+  const { length } = present;
+  if (length < searchedStepsMin || present[length - 1] === 1) return length;
+  return Buffer.prototype.lastIndexOf.call(present, 1) + 1;
+}
+
 /** Values that are present, over all series and steps: what the limit on samples counts. */
 export function sampleCount(series: readonly StepSeries[]): number {
   let count = 0;
@@ -78,7 +94,8 @@ export function samplesOf({ present, histograms }: StepSeries): number {
   let count = 0;
   // Searching is much faster than adding up, and most series have a value at every step.
   if (isWhole(present)) count = present.length;
-  else for (let i = 0, { length } = present; i < length; i++) count += present[i] as number;
+  else
+    for (let i = firstStepOf(present), end = endStepOf(present); i < end; i++) count += present[i] as number;
   return histograms === undefined ? count : count + histogramSurplus(histograms, present);
 }
 

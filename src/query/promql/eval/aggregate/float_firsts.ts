@@ -8,7 +8,7 @@ import { ByteFormatError, type ByteWriter } from '../../../../lib/base/index.ts'
 import type { Labels } from '../../../../lib/model/index.ts';
 import type { StepSeries } from '../../types.ts';
 import { LabelPlace } from '../passing.ts';
-import { isWhole } from '../values.ts';
+import { endStepOf, firstStepOf, isWhole } from '../values.ts';
 import type { ReadContext } from './group_state.ts';
 
 export class FloatFirsts {
@@ -38,7 +38,7 @@ export class FloatFirsts {
     // Neighbouring steps mostly have the same first series, so one comparison serves many.
     let rival: LabelPlace | undefined;
     let wins = true;
-    for (let step = 0, { length } = present; step < length; step++) {
+    for (let step = firstStepOf(present), end = endStepOf(present); step < end; step++) {
       if (present[step] !== 1) continue;
       if (firsts[step] !== rival) {
         rival = firsts[step];

@@ -17,7 +17,7 @@ import {
 import type { ByteWriter } from '../../../../lib/base/index.ts';
 import type { StepSeries } from '../../types.ts';
 import { isInfinite, lostBits } from '../kahan.ts';
-import { isEmptyColumn, isWhole } from '../values.ts';
+import { endStepOf, firstStepOf, isEmptyColumn, isWhole } from '../values.ts';
 import type { ReadContext } from './group_state.ts';
 
 const down = 2 ** -128;
@@ -67,7 +67,7 @@ export class FloatSums {
     const cells = this.#cells;
     const sums = this.#sums;
     const lost = this.#lost;
-    for (let i = 0, { length } = values; i < length; i++) {
+    for (let i = firstStepOf(present), end = endStepOf(present); i < end; i++) {
       if (present[i] !== 1) continue;
       const value = values[i] as number;
       const sum = cells[sums + i] as number;
