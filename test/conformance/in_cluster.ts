@@ -87,9 +87,12 @@ async function runCases(cluster: VirtualCluster, batch: WriteBatch, cases: reado
     await Promise.all(asked);
   };
   await cluster.start();
-  const { appended, firstError } = await world.oneOf(nodes).ingest(batch);
-  if (appended !== batch.refs.length)
-    throw new Error(`not all series of a script were stored: ${firstError}`);
+  const outcome = await world.oneOf(nodes).ingest(batch);
+  // An append is repeated if its shard moves meanwhile.
+  if (outcome.appended + outcome.duplicates !== batch.refs.length)
+    throw new Error(
+      `not all ${batch.refs.length} samples of a script were stored: ${JSON.stringify(outcome)}`,
+    );
   await queryAll(nodes.length === 1 ? 'at one node' : 'at five nodes', 0);
   if (nodes.length === 1) return;
   const victim = world.oneOf(nodes);
