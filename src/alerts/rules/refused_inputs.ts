@@ -3,10 +3,9 @@ import { type Clock, forEachPaced } from '../../lib/base/index.ts';
 import {
   type Labels,
   type Matcher,
-  MatchType,
   matchersCovering,
   matchesAll,
-  metricNameLabel,
+  metricNameOf,
 } from '../../lib/model/index.ts';
 import type { Alert } from './alert.ts';
 import { readBytesMax, type StepInputs } from './step_inputs.ts';
@@ -36,9 +35,6 @@ interface Evaluation {
   readonly signal: AbortSignal;
 }
 
-const metricOf = (matchers: readonly Matcher[]): string | undefined =>
-  matchers.find(({ type, name }) => type === MatchType.Equal && name === metricNameLabel)?.value;
-
 /** Also those of the recording rules that the expression reads. */
 async function selectorsOf(
   { expr, timeMs }: Evaluation,
@@ -49,7 +45,7 @@ async function selectorsOf(
   for (const one of expressions)
     for (const { matchers } of await inputs.plannedReads(one, timeMs)) {
       selectors.push(matchers);
-      for (const input of inputs.expressionsOf(metricOf(matchers) ?? '')) expressions.add(input);
+      for (const input of inputs.expressionsOf(metricNameOf(matchers) ?? '')) expressions.add(input);
     }
   return selectors;
 }
@@ -84,7 +80,7 @@ export async function alertsWithRefusedInputs(
 ): Promise<Alert[]> {
   const selectors = await selectorsOf(evaluation, inputs);
   if (selectors.length === 0) return [];
-  const metrics = selectors.map(metricOf);
+  const metrics = selectors.map(metricNameOf);
   const refused = await inputs.refusedSamples(
     metrics.every((name) => name !== undefined) ? metrics : undefined,
   );

@@ -74,7 +74,7 @@ export {
   withoutLabels,
 } from './label_cache.ts';
 export { sortByLabels } from './label_order.ts';
-export { labelSetBytes, labelTextBytes, seriesPage, textPage } from './label_pages.ts';
+export { labelSetBytes, labelTextBytes, seriesPage } from './label_pages.ts';
 export { type LabelSets, LabelSetTable, NumberedLabelSets } from './label_sets.ts';
 export {
   compareBytes,
@@ -87,7 +87,7 @@ export {
 } from './labels.ts';
 export { readLabels, writeLabels } from './labels_codec.ts';
 export { LabelsIndex, LabelsMap } from './labels_map.ts';
-export { Matcher, MatchType, matchersCovering, matchesAll } from './matcher.ts';
+export { Matcher, MatchType, matchersCovering, matchesAll, metricNameOf } from './matcher.ts';
 export { bucketReason, lostSamplesReason, type UnevenRetention } from './missing_data.ts';
 export {
   type EscapingScheme,

@@ -61,7 +61,7 @@ export function describeGap({ cause, nodes = [] }: Pick<KnownGap, 'cause' | 'nod
   const who = nodes.length === 0 ? 'nodes' : `${nodes.length === 1 ? 'node' : 'nodes'} ${nodes.join(', ')}`;
   const texts: Record<GapCause, string> = {
     disk_lost: `${who} lost samples with the data directory`,
-    damaged: `${who} lost samples to disk damage`,
+    damaged: nodes.length === 0 ? 'damaged samples were lost' : `${who} lost samples to disk damage`,
     node_gone: `${who} left the cluster with samples that no other node has`,
     power_lost: 'the last writes before a power failure may be missing',
     not_scraped: 'targets were not scraped',

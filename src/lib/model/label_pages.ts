@@ -1,6 +1,6 @@
 /** Results of series and label lookups, with estimates of their memory. */
 import { type PageOptions, SortedPage } from '../base/index.ts';
-import { compareBytes, type Labels } from './labels.ts';
+import type { Labels } from './labels.ts';
 
 /** Without the strings, which label sets share. */
 export const labelSetBytes = ({ size }: Labels): number => 150 + size * 16;
@@ -12,8 +12,4 @@ export function seriesPage(
   compare: (a: Labels, b: Labels) => number = (a, b) => a.compare(b),
 ): SortedPage<Labels> {
   return new SortedPage(compare, labelSetBytes, options);
-}
-
-export function textPage(options: PageOptions<string>): SortedPage<string> {
-  return new SortedPage(compareBytes, labelTextBytes, options);
 }

@@ -2,7 +2,7 @@
  * Label matchers: the four tests of a PromQL selector, also used by routes, silences and the series API. An
  * absent label counts as the empty value.
  */
-import type { Labels } from './labels.ts';
+import { type Labels, metricNameLabel } from './labels.ts';
 import { isValidLabelName } from './names.ts';
 import { quoteGo } from './quote.ts';
 import { AnchoredRegex } from './regex/anchored_regex.ts';
@@ -105,3 +105,7 @@ export function matchersCovering(series: readonly Labels[], otherNames: Iterable
   for (const { flat } of series) for (let i = 0; i < flat.length; i += 2) names.add(flat[i] as string);
   return Array.from(names, (name) => Matcher.oneOf(name, new Set(series.map((labels) => labels.get(name)))));
 }
+
+/** The metric name, if the matchers fix it. */
+export const metricNameOf = (matchers: readonly Matcher[]): string | undefined =>
+  matchers.find(({ type, name }) => type === MatchType.Equal && name === metricNameLabel)?.value;

@@ -1,7 +1,7 @@
 /** Runs queries over the cluster in this worker, and turns results into what the control thread hands out. */
 
 import { type Clock, Pace } from '../../lib/base/index.ts';
-import { isLoss, Labels, type Matcher, MatchType, metricNameLabel } from '../../lib/model/index.ts';
+import { isLoss, Labels, type Matcher, metricNameOf } from '../../lib/model/index.ts';
 import { collectingAfter } from '../../lib/promql/index.ts';
 import {
   type CoordinatedResult,
@@ -249,9 +249,6 @@ export class Queries {
     return selectSeries(replicas, request, limits, this.#engine.budgetFor(signal, limits));
   }
 }
-
-const metricNameOf = (matchers: readonly Matcher[]): string | undefined =>
-  matchers.find(({ type, name }) => type === MatchType.Equal && name === metricNameLabel)?.value;
 
 function limited(value: QueryValue, seriesMax: number): { value: QueryValue; isCut: boolean } {
   if (seriesMax <= 0) return { value, isCut: false };
