@@ -6,6 +6,7 @@ import { type Points, sliceSummaries } from './summaries.ts';
 /**
  * One series' samples as columns of equal length, ascending in time, at most one sample per timestamp.
  * `values` keeps NaN bits (stale markers), so move it with `set`/`subarray`/`slice`, never through arithmetic.
+ * Series may share columns, so they are read-only.
  */
 export interface SeriesColumns {
   readonly labels: Labels;

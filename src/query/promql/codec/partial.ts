@@ -60,6 +60,7 @@ const partialOps: readonly AggregateOp[] = [
 const cellsMax = 1 << 26;
 /** As many as a query may have. */
 const stepsMax = 1 << 20;
+const firstBytesMax = 1 << 20;
 
 export function encodePartial(partial: PartialAggregate): Uint8Array<ArrayBuffer> {
   return atOnce(encodePartialInSteps(partial));
@@ -76,7 +77,8 @@ export function* encodePartialInSteps({
 }: PartialAggregate): Steps<Uint8Array<ArrayBuffer>> {
   const { steps, parameter, label } = state.setup;
   const groups = state.groups.values();
-  const writer = new ByteWriter(256 + groups.length * (64 + steps * 8));
+  // A constant group takes a few bytes at any number of steps, and even unused buffers bring on full collections.
+  const writer = new ByteWriter(Math.min(256 + groups.length * (64 + steps * 8), firstBytesMax));
   writer.u8(pairNotes.length > 0 ? withPairsVersion : partialVersion);
   writer.u8(partialOps.indexOf(state.op));
   writer.f64(startMs);

@@ -8,6 +8,10 @@ import { nextBlockLength, type PartColumn, type PartMemory } from '../../../lib/
 const loopedMax = 48;
 /** The size of the first slab: a result of a few samples must not cost 64 KiB in each shard. */
 const blockLengthMin = 256;
+/** Shorter columns are copied faster than they are found. */
+const constantLengthMin = 8;
+/** An arena remembers 2 to this power of constant columns. */
+const constantBits = 4;
 /** The cache of joined columns is cleared when it exceeds this size. */
 const joinedBytesMax: number = 16 * 2 ** 20;
 
@@ -18,6 +22,8 @@ interface Joined {
 
 const noBlock = new Float64Array(0);
 const noWords = new Uint32Array(0);
+const one = new Float64Array(1);
+const oneWords = new Uint32Array(one.buffer);
 
 /** Allocates its buffers and maps lazily, because even a small query creates an arena for each shard. */
 export class ColumnArena {
@@ -32,6 +38,8 @@ export class ColumnArena {
   /** The last result of `shared`, and its earlier results by `keyOf`. */
   #lastTimes: Float64Array | undefined;
   #earlierTimes: Map<number, Float64Array> | undefined;
+  /** Results of `constant`, by a hash of their value. */
+  #constants: (Float64Array | undefined)[] | undefined;
 
   /** If `memory` is given, columns are allocated from it, and are valid until it is reused. */
   constructor(memory?: PartMemory) {
@@ -80,6 +88,30 @@ export class ColumnArena {
       target[at++] = words[from + 1] as number;
     }
     return values;
+  }
+
+  /**
+   * If the elements `[from, to)` are one number, returns a read-only column with `count` of it, which other series share.
+   * Many series of a large target are constant, and fresh memory for them would cause most of a dashboard's full collections.
+   */
+  constant(words: Uint32Array, from: number, to: number, count: number): Float64Array | undefined {
+    if (count < constantLengthMin) return undefined;
+    const low = words[from * 2] as number;
+    const high = words[from * 2 + 1] as number;
+    for (let k = to * 2 - 2; k > from * 2; k -= 2)
+      if (words[k] !== low || words[k + 1] !== high) return undefined;
+    oneWords[0] = low;
+    oneWords[1] = high;
+    const value = one[0] as number;
+    // A staleness marker would lose its bits.
+    if (Number.isNaN(value)) return undefined;
+    this.#constants ??= new Array(1 << constantBits);
+    const at = Math.imul(low ^ high, 0x9e3779b1) >>> (32 - constantBits);
+    const known = this.#constants[at];
+    if (known?.length === count && Object.is(known[0], value)) return known;
+    const column = this.take(count).fill(value);
+    this.#constants[at] = column;
+    return column;
   }
 
   /** Allocates a column, and returns it with a 32-bit view of its buffer and its offset in that view. */

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { Labels, type Lookups, SymbolTable } from '../../../lib/model/index.ts';
+import { Labels, type Lookups, SymbolTable, setStaleNaN } from '../../../lib/model/index.ts';
 import { HeadStore } from './head_store.ts';
 
 const shard = 3;
@@ -128,4 +128,21 @@ test('an instant brings one sample of each series, and the bits of a NaN', () =>
   for (const { timestamps } of found) assert.deepEqual([...timestamps], [2000]);
   const bits = found.map(({ values }) => new BigUint64Array(values.slice().buffer)[0]);
   assert.ok(bits.includes(0x7ff0000000000002n));
+});
+
+test('constant series share a column only if their bits and lengths are equal', () => {
+  const { head } = filled([]);
+  const constant = (value: number, length = 40): Float64Array => new Float64Array(length).fill(value);
+  const stale = constant(0);
+  for (const i of stale.keys()) setStaleNaN(stale, i);
+  const changed = [0, 20, 39].map((at) => constant(1).fill(2, at, at + 1));
+  const columns = [constant(1), constant(0), constant(-0), constant(1), constant(1, 30), stale, ...changed];
+  for (const [s, values] of columns.entries()) {
+    const ref = head.ref(shard, Labels.fromRecord({ s: String(s) }));
+    for (const i of values.keys()) head.append(ref, i * 1000, values, i);
+  }
+  const found = head.reader.select(shard, [], 0, 100_000, {})?.map(({ values }) => values) ?? [];
+  const bits = (values: Float64Array): BigUint64Array => new BigUint64Array(values.slice().buffer);
+  assert.deepEqual(found.map(bits), columns.map(bits));
+  assert.equal(found[0], found[3]);
 });

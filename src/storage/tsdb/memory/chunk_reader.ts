@@ -277,11 +277,10 @@ export class ChunkReader {
       words[at * 2 + 1] = page.tailWords[tailAt + word++] as number;
     }
     const picks = this.#picks;
-    if (picks === undefined) {
-      this.values = this.#arena.copied(words, from, to);
-      return;
-    }
-    this.values = this.#arena.picked(words, picks);
+    const count = picks?.length ?? to - from;
+    this.values =
+      this.#arena.constant(words, from, to, count) ??
+      (picks === undefined ? this.#arena.copied(words, from, to) : this.#arena.picked(words, picks));
   }
 
   #block(chunk: number): number {
