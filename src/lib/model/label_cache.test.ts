@@ -64,7 +64,11 @@ test('ranks from earlier sorts of overlapping lists never change a comparison', 
   const property = fc.property(fc.array(labelSet, { minLength: 8 }), picks, (sets, lists) => {
     for (const list of lists) atOnce(sortByLabels(list, (i) => sets[i] as Labels));
     return sets.every((a) =>
-      sets.every((b) => Math.sign(a.compare(b)) === Math.sign(copy(a).compare(copy(b)))),
+      sets.every(
+        (b) =>
+          Math.sign(a.compare(b)) === Math.sign(copy(a).compare(copy(b))) &&
+          a.equals(b) === copy(a).equals(copy(b)),
+      ),
     );
   });
   fc.assert(property, { seed: 1 });
@@ -75,4 +79,12 @@ test('setting one label gives the same as a builder', () => {
     assert.deepEqual(labels.with(name, value).flat, new LabelsBuilder(labels).set(name, value).labels().flat),
   );
   fc.assert(property, { seed: 1 });
+});
+
+test('equal label sets get the same rank', () => {
+  const sets = ['2', '1', '2'].map((a) => Labels.fromRecord({ a }));
+  atOnce(sortByLabels([...sets], (labels) => labels));
+  const [first, other, same] = sets;
+  assert.ok(first.isRankedWith(same) && first.isRankedWith(other));
+  assert.deepEqual([first.compare(same), first.equals(same), first.equals(other)], [0, true, false]);
 });

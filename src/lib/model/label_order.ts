@@ -23,10 +23,14 @@ export function* sortByLabels<T>(
     return order;
   });
   if (hasEqual) onEqual?.();
-  if (hasEqual || isRanked) return sorted;
+  if (isRanked) return sorted;
   const ranking = ++lastRanking;
-  for (let i = 0; i < sorted.length; i++) {
-    labelsOf(sorted[i] as T).setRank(ranking, i);
+  let before: Labels | undefined;
+  for (let i = 0, rank = 0; i < sorted.length; i++) {
+    const labels = labelsOf(sorted[i] as T);
+    if (!hasEqual || before?.equals(labels) !== true) rank++;
+    labels.setRank(ranking, rank);
+    before = labels;
     if (endsStep(i)) yield;
   }
   return sorted;

@@ -172,6 +172,7 @@ export class Labels {
 
   equals(other: Labels): boolean {
     if (this === other) return true;
+    if (this.isRankedWith(other)) return this.#rank === other.#rank;
     const a = this.flat;
     const b = other.flat;
     if (a.length !== b.length) return false;
@@ -179,7 +180,7 @@ export class Labels {
     return true;
   }
 
-  /** For sortByLabels: the ranks of one ranking must ascend strictly with the labels. */
+  /** For sortByLabels: the ranks of one ranking must ascend with the labels, and be equal only for equal labels. */
   setRank(ranking: number, rank: number): void {
     this.#ranking = ranking;
     this.#rank = rank;
