@@ -121,7 +121,8 @@ const torchring = (name: string, { nodes, workers, isSettled = false }: Layout):
   async start(directory, work) {
     const policy = join(directory, 'policy.yml');
     await writeFile(policy, stringify({ spread_large_targets: work !== undefined }));
-    const flags = ['--query.cache-size=0', `--policy.file=${policy}`, `--workers=${workers}`];
+    // More workers would add stores to the history that they share.
+    const flags = ['--query.cache-size=0', `--policy.file=${policy}`, `--workers=${work ? workers : 1}`];
     const config = configOf(work, isSettled ? withPlacement(work) : undefined);
     const options = { directory, nodes, copies: Math.min(2, nodes), flags, config };
     return (await BenchCluster.start(options)).nodes;
