@@ -84,7 +84,7 @@ test('setting one label gives the same as a builder', () => {
 test('equal label sets get the same rank', () => {
   const sets = ['2', '1', '2'].map((a) => Labels.fromRecord({ a }));
   atOnce(sortByLabels([...sets], (labels) => labels));
-  const [first, other, same] = sets;
+  const [first, other, same] = sets as [Labels, Labels, Labels];
   assert.ok(first.isRankedWith(same) && first.isRankedWith(other));
   assert.deepEqual([first.compare(same), first.equals(same), first.equals(other)], [0, true, false]);
 });
