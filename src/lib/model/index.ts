@@ -74,7 +74,7 @@ export {
   withoutLabels,
 } from './label_cache.ts';
 export { sortByLabels } from './label_order.ts';
-export { labelSetBytes, labelTextBytes, seriesPage } from './label_pages.ts';
+export { labelSetBytes, labelTextBytes, seriesPage, textPage } from './label_pages.ts';
 export { type LabelSets, LabelSetTable, NumberedLabelSets } from './label_sets.ts';
 export {
   compareBytes,

@@ -2,7 +2,7 @@
 
 import { decodeLabelSets } from '../../formats/series/index.ts';
 import { inSlices, type ReadBudget, type SortedPage, type Steps } from '../../lib/base/index.ts';
-import { type Labels, type SeriesColumns, seriesPage } from '../../lib/model/index.ts';
+import { type Labels, type SeriesColumns, seriesPage, textPage } from '../../lib/model/index.ts';
 import { BatchMemory, MemoryScope } from '../../lib/promql/index.ts';
 import { bytesOfSeries, type SelectRequest } from '../promql/index.ts';
 import { ClusterStorage, type ReadLimits } from './cluster_storage.ts';
@@ -10,7 +10,6 @@ import { FanOut } from './fan_out.ts';
 import { Gaps } from './missing.ts';
 import { decodeStrings, ExecuteKind, encodeLookup, type LookupRequest } from './payload.ts';
 import type { OpenShards, Replicas } from './replicas.ts';
-import { TextUnion } from './text_union.ts';
 
 export interface LookupResult<T> {
   readonly values: readonly T[];
@@ -127,7 +126,7 @@ export async function findStrings(
   const { values, warnings } = await gather(
     replicas,
     lookup,
-    new TextUnion(asked.limit, budget.charge),
+    textPage({ limit: asked.limit, charge: budget.charge }),
     budget,
   );
   return { ...cut(values, request), warnings };

@@ -164,10 +164,7 @@ async function addDictionary(
 }
 
 async function addTexts(texts: readonly string[], pace: Pace, found: Texts): Promise<void> {
-  for (let at = 0; at < texts.length; at++) {
-    found.add(texts[at] as string);
-    if (at % stepsAtOnce === stepsAtOnce - 1 && pace.due) await pace.pauseIfDue();
-  }
+  await mapPaced(texts, (text) => found.add(text), pace);
 }
 
 /** What is cached does not depend on the time range, so that it serves a dashboard whose range moves. */

@@ -13,7 +13,7 @@ export async function mapPaced<T, U>(items: readonly T[], map: (item: T) => U, p
   const mapped: U[] = [];
   for (const item of items) {
     mapped.push(map(item));
-    if (mapped.length % mappedAtOnce === 0) await pace.pauseIfDue();
+    if (mapped.length % mappedAtOnce === 0 && pace.due) await pace.pauseIfDue();
   }
   return mapped;
 }

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { atOnce, seededRandom } from '../../lib/base/index.ts';
-import { compareBytes, labelTextBytes } from '../../lib/model/index.ts';
-import { TextUnion } from './text_union.ts';
+import { atOnce, seededRandom } from '../base/index.ts';
+import { labelTextBytes, textPage } from './label_pages.ts';
+import { compareBytes } from './labels.ts';
 
 test('texts of many lists come in byte order without repeats, and only those that are kept stay charged', () => {
   const random = seededRandom(72);
@@ -14,12 +14,13 @@ test('texts of many lists come in byte order without repeats, and only those tha
     const distinct = [...new Set(lists.flat())].sort(compareBytes);
     for (const limit of [0, 1, 5000]) {
       let bytes = 0;
-      const union = new TextUnion(limit, (more) => {
+      const charge = (more: number) => {
         bytes += more;
-      });
-      for (const list of lists) atOnce(union.add(list));
+      };
+      const page = textPage({ limit, charge });
+      for (const list of lists) atOnce(page.add(list));
       const expected = distinct.slice(0, limit || undefined);
-      assert.deepEqual(atOnce(union.sorted()), expected);
+      assert.deepEqual(atOnce(page.sorted()), expected);
       assert.equal(
         bytes,
         expected.reduce((sum, text) => sum + labelTextBytes(text), 0),
