@@ -43,6 +43,29 @@ async function counted(query: string, asked = range): Promise<SampleStats> {
   return stats.samples;
 }
 
+test('short-lived series in a long range are summed and counted at each of their steps', async () => {
+  const lives = [0, 1, 100, 104, 294, 295].map((first) => Array.from({ length: 5 }, (_, i) => first + i));
+  const series = lives.map((steps, i) => ({
+    labels: Labels.fromRecord({ __name__: 'c', i: String(i) }),
+    timestamps: Float64Array.from(steps, (step) => step * 10 * minuteMs),
+    values: new Float64Array(steps.length).fill(2),
+  }));
+  const long = { startMs: 0, endMs: 2990 * minuteMs, stepMs: 10 * minuteMs, instant: false };
+  const given = { storage: new GivenStorage(series) };
+  const { value, stats } = await engine.evaluate('sum(c)', long, given, never);
+  assert.equal(value.type, 'matrix');
+  const steps = [...new Set(lives.flat())];
+  assert.deepEqual(
+    [...value.series[0].timestamps],
+    steps.map((step) => step * 10 * minuteMs),
+  );
+  assert.deepEqual(
+    [...value.series[0].values],
+    steps.map((step) => 2 * lives.filter((life) => life.includes(step)).length),
+  );
+  assert.equal(stats.samples.totalSamples, 30);
+});
+
 // As a real Prometheus 3.5 counts them, except where it is said.
 const wanted: readonly [query: string, perStep: number, peak: number][] = [
   ['1', 0, 3],
