@@ -35,6 +35,8 @@ export class TestNode {
   readonly metadata: Map<string, BatchMetadata> = new Map();
   readonly heartbeats: Labels[] = [];
   readonly disk: MemoryDisk;
+  /** Added to the writer's monotonic time. */
+  skippedMs = 0;
   #isOwner = false;
 
   private constructor(stores: readonly ShardStore[], disk: MemoryDisk, takeoverWaitMs: number) {
@@ -53,7 +55,9 @@ export class TestNode {
           await this.append(batchOf(), { mayWait: true }, shard);
         },
       },
-      ...{ registry: this.registry, clock: systemClock, log: silentLogger, workers: 1, version: '1.2.3' },
+      ...{ registry: this.registry, workers: 1, version: '1.2.3' },
+      clock: { ...systemClock, monotonicMs: () => systemClock.monotonicMs() + this.skippedMs },
+      log: silentLogger,
       metadata: () => this.metadata,
       heartbeats: () => this.heartbeats,
     });

@@ -88,6 +88,24 @@ for (const isScraped of [false, true]) {
   });
 }
 
+test('repeats are sent singly for five minutes at most, and the samples after that count as failed', async (context) => {
+  const receiver = await TestReceiver.start(context);
+  receiver.takesVersion2 = false;
+  const node = (await TestNode.start(context, writeConfig(receiver.url))).own();
+  receiver.intercept = () => {
+    node.skippedMs += 20_000;
+    return false;
+  };
+  const nowMs = Date.now();
+  const names = Array.from({ length: 64 }, (_, i) => `x${i}`);
+  for (const name of names.slice(1, -1)) receiver.stored.set(`${name}{instance="a"}`, [nowMs, nowMs + 1]);
+  await node.append(batchOf(...names.map((name): Row => [{ __name__: name, instance: 'a' }, nowMs, 1])));
+  await node.writer.flush();
+  assert.deepEqual(receiver.stored.get('x0{instance="a"}'), [nowMs]);
+  assert.equal(await node.metric('samples_failed_total'), 63);
+  assert.ok(receiver.requests.length < 30, `${receiver.requests.length} requests`);
+});
+
 test('a scrape of the former owner that arrives after a newer one is sent before it', async (context) => {
   const receiver = await TestReceiver.start(context);
   const config = writeConfig(receiver.url);

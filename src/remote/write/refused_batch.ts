@@ -12,6 +12,8 @@ interface Group {
   readonly timeMs: number;
   readonly entries: number[];
   isScrape: boolean;
+  /** The number of its first entry. */
+  first: number;
 }
 
 const keyOf = (...parts: readonly (string | number)[]): string => JSON.stringify(parts);
@@ -29,6 +31,7 @@ export class RefusedBatch {
     for (const group of groups.sort((a, b) => a.timeMs - b.timeMs)) {
       const numbers = this.#numbers.get(group.chunk) ?? new Map<number, number>();
       this.#numbers.set(group.chunk, numbers);
+      group.first = this.#groups.length;
       for (const at of group.entries) numbers.set(at, this.#groups.push(group) - 1);
     }
   }
@@ -46,9 +49,8 @@ export class RefusedBatch {
 
   /** The start of a group near the middle. Undefined if the entries are all in one group. */
   boundary(from: number, to: number): number | undefined {
-    const middle = this.#groups[(from + to) >> 1] as Group;
-    const edges = [this.#groups.indexOf(middle), this.#groups.lastIndexOf(middle) + 1];
-    return edges.find((edge) => edge > from && edge < to);
+    const { first, entries } = this.#groups[(from + to) >> 1] as Group;
+    return [first, first + entries.length].find((edge) => edge > from && edge < to);
   }
 
   /** A scrape is sent before the next one, so a receiver that calls one of its samples out of order has all of them. */
@@ -68,7 +70,7 @@ function groupsOf(
   for (let at = from; at < to; at++) {
     const timeMs = chunk.times[at] as number;
     const key = keyOf(timeMs, ...targetAt(at));
-    const group = groups.get(key) ?? { chunk, timeMs, entries: [], isScrape: false };
+    const group = groups.get(key) ?? { chunk, timeMs, entries: [], isScrape: false, first: 0 };
     groups.set(key, group);
     group.entries.push(at);
   }
