@@ -9,7 +9,6 @@ import {
   type Problem,
   type Registry,
   repeat,
-  type Timer,
 } from '../../lib/base/index.ts';
 import { describeGap, gapId, gapTime, isLoss, type KnownGap, withGap } from '../../lib/model/index.ts';
 
@@ -48,8 +47,6 @@ interface Deps {
 
 export class GapKeeper {
   readonly #deps: Deps;
-  #isStarted = false;
-  #timers: readonly Timer[] | undefined;
 
   constructor(deps: Deps) {
     this.#deps = deps;
@@ -57,7 +54,7 @@ export class GapKeeper {
 
   /** Returns a function that stops it. */
   start(): () => void {
-    const { cluster, registry, onChange } = this.#deps;
+    const { cluster, clock, log, registry, onChange } = this.#deps;
     const gauge: Gauge<'cause'> = new Gauge({
       name: 'torchring_cluster_gaps',
       help: 'Time ranges in which the cluster is known to lack samples, by cause.',
@@ -74,35 +71,18 @@ export class GapKeeper {
       const before = known;
       known = this.#committed;
       if (known.length !== before.length || known.some((gap, i) => gap !== before[i])) onChange();
-      this.#schedule();
     };
-    this.#isStarted = true;
-    const stops = [
-      cluster.subscribe({ onEntries, onTable: () => this.#schedule() }),
-      cluster.problems.watch(() => this.#problems()),
-    ];
-    this.#schedule();
-    return () => {
-      for (const stop of stops) stop();
-      this.#isStarted = false;
-      this.#schedule();
-    };
-  }
-
-  /** The timers run only while there is a gap. */
-  #schedule(): void {
-    const { cluster, clock, log } = this.#deps;
-    if (!this.#isStarted || this.#pending.length + this.#committed.length === 0) {
-      for (const timer of this.#timers ?? []) timer.cancel();
-      this.#timers = undefined;
-      return;
-    }
+    const stops = [cluster.subscribe({ onEntries }), cluster.problems.watch(() => this.#problems())];
     const failed = (error: unknown): void =>
       log.debug({ err: errorText(error) }, 'Failed to change the list of gaps; retrying');
     // Separate, because a node that has returned may wait long for its handoffs.
-    this.#timers ??= [() => this.#commit(), () => this.#endReturned()].map((task) =>
+    const timers = [() => this.#commit(), () => this.#endReturned()].map((task) =>
       repeat(clock, tickMs, () => (cluster.isFrozen ? undefined : task().catch(failed))),
     );
+    return () => {
+      for (const stop of stops) stop();
+      for (const timer of timers) timer.cancel();
+    };
   }
 
   get #committed(): readonly KnownGap[] {
@@ -122,7 +102,6 @@ export class GapKeeper {
   add(gap: KnownGap): void {
     const before = this.#pending;
     this.#deps.cluster.pendingGaps.set(withGap(before, gap));
-    this.#schedule();
     if (before.length === 0) this.#deps.onChange();
   }
 
@@ -147,7 +126,6 @@ export class GapKeeper {
         return real.reduce(withGap, gaps);
       });
       cluster.pendingGaps.set(this.#pending.filter((gap) => !pending.includes(gap)));
-      this.#schedule();
       this.#deps.onChange();
       for (const gap of real) log.warn({ cause: gap.cause, range: gapTime(gap) }, 'Recorded a gap');
     }
