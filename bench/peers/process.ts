@@ -10,7 +10,7 @@ import { type NodeSpec, portsPerNode, TestNode } from '../../test/harness/node.t
 
 const readyDeadlineMs = 600_000;
 const readyIntervalMs = 10;
-/** Stopping writes what is in memory. */
+/** A peer flushes its in-memory data on shutdown, which can be slow. */
 const stopDeadlineMs = 120_000;
 /** Of /proc/PID/stat on every Linux that Node runs on. */
 const ticksPerSecond = 100;
@@ -46,7 +46,7 @@ export function childrenCpuSeconds(): number {
   return (Number(fields[13]) + Number(fields[14])) / ticksPerSecond;
 }
 
-/** Those after the command's name, which is in parentheses and may hold blanks. */
+/** The fields of /proc/PID/stat after the command name, which is in parentheses and may contain spaces. */
 function statFields(pid: number): string[] {
   return readFileSync(`/proc/${pid}/stat`, 'utf8')
     .replace(/^.*\) /s, '')

@@ -26,7 +26,7 @@ interface Body {
   readonly timeMs: number;
 }
 
-/** Writes `rounds` scrapes of each target into the file; each request behind its length in four bytes. */
+/** Writes `rounds` scrapes of each target to the file. Each request has a four-byte length prefix. */
 export async function recordRequests(path: string, set: ScrapeSource, rounds: number): Promise<Recorded> {
   const file = createWriteStream(path, { highWaterMark: readBytes });
   const total = { requests: 0, samples: 0, bytes: 0, lastTimeMs: 0 };
@@ -65,13 +65,14 @@ export async function* readRequests(path: string): AsyncGenerator<Uint8Array<Arr
 interface Template {
   readonly series: readonly Labels[];
   readonly bytes: Uint8Array<ArrayBuffer>;
-  /** Behind the last byte of each series. */
+  /** The end offset of each series in `bytes`. */
   readonly ends: Uint32Array;
 }
 
 /**
- * The scrapes of a target differ in time and values only: the first goes through the encoder, in the later ones these bytes
- * are replaced. Each series' message ends with its sample: a double, a tag and a varint that has six bytes in these centuries.
+ * The scrapes of a target differ only in timestamps and values, so the first is encoded and later ones patch
+ * a copy of it. Each series' message ends with its sample: a double, a tag and a varint, which has six bytes
+ * for any present-day timestamp.
  */
 export class Templates {
   readonly #templates = new Map<ScrapedTarget, Template>();
@@ -113,7 +114,10 @@ function templateOf({ target, timeMs, values }: Scrape): Template {
   return { series, bytes, ends };
 }
 
-/** Bodies of whole scrapes, no two of one target: messages of one kind, one behind the other, are one message. */
+/**
+ * Request bodies of whole scrapes, at most one per target. Concatenated protobuf messages of one type form a
+ * valid message.
+ */
 export function* bodies(
   set: ScrapeSource,
   rounds: number,

@@ -119,7 +119,7 @@ const heldBytes = (): number => {
 };
 
 async function allocated(pass: Pass): Promise<number> {
-  // Buffers are given back only after the collection that finds them free.
+  // The memory of a buffer is released only some time after the collection that finds it unreachable.
   for (let i = 0; i < 3; i++) {
     globalThis.gc?.();
     await new Promise((resolve) => setImmediate(resolve));
@@ -134,7 +134,7 @@ async function measure(): Promise<void> {
   const figures: Figure[] = [];
   for (const [name, create] of passes) {
     const pass = await create();
-    // Until everything is known and the code is optimised.
+    // Warm-up: fills the series caches and lets V8 optimize the code.
     for (let round = 0; round < rounds; round++) await pass();
     figures.push({ figure: `${name}: allocated`, value: await allocated(pass), unit: 'bytes/sample' });
     figures.push({ figure: name, value: Math.round(await speed(pass)), unit: 'samples/s' });

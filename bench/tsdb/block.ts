@@ -1,8 +1,9 @@
 /**
- * Blocks: 10 k series of a node exporter's kind (counters, gauges with noise, gauges that hardly move), 2 h at 15 s,
- * each scrape a few ms late, over LevelDB on a real disk. Flushing, the longest time it held the thread, bytes per
- * sample with the index, selecting everything with cold and with warm caches and before as much of the head, one
- * metric of a hundred, and joining blocks.
+ * Blocks of 10 k series like a node exporter's (counters, noisy gauges, nearly constant gauges), 2 h at 15 s,
+ * each scrape a few ms late, over LevelDB on a real disk. Measures the flush rate, the longest time that a
+ * flush blocks the thread, bytes per sample including the index, and the compaction rate. Also times
+ * selecting all series (with cold caches, with warm caches, and merged with 2 h of head samples) and one
+ * metric of a hundred.
  */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -120,7 +121,7 @@ async function* selections(set: BlockSet): AsyncGenerator<Figure> {
   };
 }
 
-/** The same samples again, half an interval later, joined with the first. */
+/** Flushes a second block with the same samples, shifted by half an interval, and compacts the two. */
 async function* compactions(set: BlockSet, series: readonly FlushSeries[]): AsyncGenerator<Figure> {
   const later = series.map((one) => ({ ...one, times: one.times.map((timeMs) => timeMs + 7_000) }));
   await set.flush({ startMs: 0, epoch: 1, series: later.map(clipped) });

@@ -1,8 +1,9 @@
 /**
- * How long the thread is held in one go while 200 k series x 2 x 2 h are flushed, compacted and exported through
- * their stores: in one shard, and in 128. A second loop takes its turn whenever the thread is free and notes how long
- * it had to wait, by this thread's CPU (on a busy machine the clock says little), less what the garbage collector
- * took, which is a figure of its own. A scrape every four minutes, since it is series that make long slices.
+ * The longest time that the thread is blocked while 200 k series x 2 x 2 h are flushed, compacted and
+ * exported, in one shard and in 128. A second loop runs whenever the event loop is free and records how long
+ * it waited. The wait is measured in this thread's CPU time, because wall time is unreliable on a busy
+ * machine. Garbage collection pauses are subtracted and reported separately. The scrape interval is four
+ * minutes, because the length of a slice depends on the number of series rather than samples.
  */
 import { type PerformanceEntry, PerformanceObserver } from 'node:perf_hooks';
 import { setImmediate as turn } from 'node:timers/promises';

@@ -44,7 +44,7 @@ const responseBytesMax = 256 * 1024 * 1024;
 const lineLengthMax = 200;
 const probeDeadlineMs = 5_000;
 
-/** Never empty. A comma in a password separates nothing. */
+/** Splits at commas, except those in a password. Never returns an empty list. */
 export function splitUrls(text: string): string[] {
   const urls = text.split(/,(?![^/@]*@)/).filter((url) => url.trim() !== '');
   return urls.length === 0 ? [text] : urls.map((url) => url.trim());

@@ -41,7 +41,7 @@ async function file(name: string, text: string): Promise<string> {
 
 const experimentalRules = 'groups: [{name: g, rules: [{record: a, expr: "limitk(1, up)"}]}]';
 
-test('rules may use what a feature enables, and only then', async () => {
+test('rules may use an experimental function only if its feature is enabled', async () => {
   const path = await file('rules.yml', experimentalRules);
   const refused = await check('rules', path);
   assert.equal(refused.exitCode, 1);
@@ -63,7 +63,7 @@ test('a node judges the rule files by the features it was started with', async (
   assert.equal(loaded.ruleGroups.length, 1);
 });
 
-test('a file for credentials, a certificate or a key that is not there is named with its line', async () => {
+test('a missing credentials, certificate or key file is reported with its line', async () => {
   const sections = [
     ['authorization: {credentials_file: gone}', 'authorization credentials or bearer token file'],
     ['bearer_token_file: gone', 'authorization credentials or bearer token file'],
@@ -82,7 +82,7 @@ test('a file for credentials, a certificate or a key that is not there is named 
     assert.match(error, new RegExp(`prometheus.yml:[23]: .*${what} "${directory}/gone": no such file`));
     assert.equal((await check('config', '--syntax-only', path)).exitCode, 0, section);
   }
-  // Left for the scrape to complain about, as promtool leaves them.
+  // Like promtool, the check ignores a missing password file or CA file. The scrape reports it.
   const path = await file(
     'prometheus.yml',
     'scrape_configs:\n- {job_name: a, basic_auth: {username: a, password_file: gone}}\n' +
@@ -91,7 +91,7 @@ test('a file for credentials, a certificate or a key that is not there is named 
   assert.equal((await check('config', path)).exitCode, 0);
 });
 
-test('files of targets are read as their job would read them, and named when they are not there', async () => {
+test('file_sd files are validated with the settings of their job, and a missing one gives a warning', async () => {
   const config = await file(
     'targets.yml',
     'scrape_configs:\n- job_name: a\n  file_sd_configs: [{files: ["sd-*.json", none.yml]}]\n',
@@ -124,7 +124,7 @@ test('each rule file that a configuration names has its own result', async () =>
   assert.match(error, /^ {2}FAILED: .*r-b\.yml:1: /);
 });
 
-test('a target of a job in another file is named by that file and its line there', async () => {
+test('an invalid target in an included scrape config file is reported with that file and line', async () => {
   await file(
     'jobs.yml',
     'scrape_configs:\n- job_name: x\n- job_name: b\n  relabel_configs: [{target_label: __address__, replacement: a/b}]\n  static_configs: [{targets: [x]}]\n',

@@ -81,7 +81,7 @@ test("defaults are Prometheus' own", async () => {
   assert.equal(parsed.flagTexts['storage.tsdb.retention.time'], '0s');
 });
 
-test('flags are taken as Go programs take them', async () => {
+test('flags are parsed with the syntax that Go programs accept', async () => {
   const parsed = await flags([
     '-config.file=a.yml',
     '--storage.tsdb.path',
@@ -124,7 +124,7 @@ test('a bad value names its flag or variable', async () => {
   await assert.rejects(flags([], { TORCHRING_WORKERS: 'x' }), /TORCHRING_WORKERS: bad value/);
 });
 
-test('the version is told where Prometheus tells it, and the external URL may be a path', async () => {
+test('--version works with or without the node command, and the external URL may be a path', async () => {
   for (const words of [['--version'], ['node', '--config.file=x', '--version']]) {
     const { exitCode, given, versions } = await run(...words);
     assert.deepEqual([exitCode, given, versions], [0, undefined, 1]);

@@ -22,7 +22,10 @@ function writeLabel(writer: ProtoWriter, name: string, value: string): number {
   return writer.length;
 }
 
-/** A request, and where each series' instance, job and value end. A series stays below 128 bytes, so nothing moves. */
+/**
+ * A request, and the end offsets of each series' instance, job and value. A series stays below 128 bytes, so
+ * its length prefix is one byte and the offsets do not shift.
+ */
 function template(timeMs: number, hasExemplars: boolean) {
   const writer = new ProtoWriter();
   const writePoint = (valueTag: number, timeTag: number): number => {

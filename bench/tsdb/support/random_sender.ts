@@ -9,7 +9,10 @@ export const intervalMs = 15_000;
 const seriesPerInstance = 50;
 /** With one sample each, Prometheus' default for `max_samples_per_send`. */
 const seriesPerRequest = 2000;
-/** An encoded series ends with its samples. Each ends with its value, a tag, and a timestamp that has six bytes in these centuries. */
+/**
+ * An encoded series ends with its samples. Each ends with its value, a tag, and a timestamp, which has six
+ * bytes for any present-day time.
+ */
 const timeBytes = 6;
 const valueBytes = 8;
 const sampleBytes = 4 + valueBytes + timeBytes;
@@ -62,7 +65,7 @@ export class RandomSender {
         const at = end - (count - 1 - k) * sampleBytes - timeBytes;
         view.setInt32(at, times.getInt32(k * timeBytes));
         view.setUint16(at + 4, times.getUint16(k * timeBytes + 4));
-        // The root fills all bits of the mantissa.
+        // Taking the square root makes all bits of the mantissa random.
         view.setFloat64(at - 1 - valueBytes, Math.sqrt(this.#random.next()), true);
       }
     }

@@ -53,7 +53,7 @@ export async function clusterViewOf(node: LocalNode): Promise<ClusterView | unde
   return (reply as { data?: ClusterView }).data;
 }
 
-/** `/-/in-sync` alone does not do: it stays 200 once it is, also through a pause. */
+/** `/-/in-sync` is not enough: once it has returned 200 it keeps doing so, even after the node was paused. */
 export async function isInSync(node: LocalNode): Promise<boolean> {
   if (!(await passesProbe(node, '/-/in-sync'))) return false;
   const view = await clusterViewOf(node);
@@ -114,7 +114,7 @@ export async function lookAtCluster(nodes: readonly LocalNode[]): Promise<Readin
 
 interface Wait {
   readonly nodeCount: number;
-  /** Until then, counted from the start, the wait is also for all targets to be up. */
+  /** How long after the start to also wait for all targets to be up. */
   readonly targetsDeadlineMs: number;
   readonly look: () => Promise<Readiness>;
   readonly report: (text: string) => void;

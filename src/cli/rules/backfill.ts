@@ -70,7 +70,8 @@ async function backfillRule(
     return writer.flush();
   };
   let counts = await fillUpTo(file.until);
-  // A live rule that has begun meanwhile did not find these results, so it has not marked the series that ended before it.
+  // A live rule that started meanwhile did not see these results, so it wrote no staleness markers for series
+  // that had ended.
   if (file.reachesPresent) counts = await fillUpTo(Math.floor(await client.presentMs()));
   const skipped = Object.entries({
     'already present': present + counts.present + counts.conflicting,
@@ -83,7 +84,7 @@ async function backfillRule(
   for (const warning of warnings) progress.say(`Warning: ${warning}`);
   if (failed > 0)
     progress.say(`${name}: ${counted(failed, 'evaluation')} failed and left gaps, first ${firstError}`);
-  // A gap in the scrapes warns of the rule's results too, whether or not they are computed from scraped series.
+  // Ignore warnings of scrape gaps: the rule's results get them even if they use no scraped series.
   const unscraped = describeGap({ cause: 'not_scraped' });
   if (failed === 0 && [...warnings].every((text) => text.includes(unscraped)))
     await reportFilled(client, { fromMs: file.since, toMs: file.until, metric: name }, (text) =>

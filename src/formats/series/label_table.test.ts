@@ -31,7 +31,7 @@ test('a repeated table is not parsed again, nor mistaken for a similar or trunca
     const sets = decode(bytes);
     assert.equal(`${sets}`, `${pods(last)}`);
     assert.deepEqual(encode(sets), bytes);
-    // The caller owns both.
+    // The cache must keep its own copies, so changing these must not affect the next round.
     sets.reverse();
     bytes.fill(0);
   }
@@ -39,7 +39,7 @@ test('a repeated table is not parsed again, nor mistaken for a similar or trunca
   assert.throws(() => decode(encode(pods('a')).slice(0, -2)), ByteFormatError);
 });
 
-test('decoded label sets are found by the originals, also outside ASCII', () => {
+test('decoded label sets match the originals in an index, also with non-ASCII values', () => {
   const sets = ['a', 'é', 'Ã©', '\u{1f600}'].map((value) => Labels.fromRecord({ value }));
   const index = new LabelsIndex();
   for (const labels of sets) index.add(labels);

@@ -1,10 +1,13 @@
 /** The parts of a series that a reader may do without. */
 import { CounterResetHint, FloatHistogram, type SeriesColumns } from '../../lib/model/index.ts';
 
-/** What series have beside their times, as bits. Of `values` the stale markers are always needed, of `buckets` what they tell of resets. */
+/**
+ * Bit flags for the columns of a series other than its timestamps. Staleness markers are kept even without
+ * `values`, and counter reset hints even without `buckets`.
+ */
 export const Column = { values: 1, buckets: 2, startTimes: 4 } as const;
 
-/** The same samples, histograms with their totals alone. */
+/** The same samples, with each histogram reduced to its count, sum and counter reset hint. */
 export function withoutBuckets(series: SeriesColumns): SeriesColumns {
   if (series.histograms === undefined) return series;
   let previous: FloatHistogram | undefined;

@@ -28,7 +28,7 @@ import { Column, withoutBuckets } from './needed_columns.ts';
 import { floatColumn, seriesObjectBytes } from './short_columns.ts';
 
 const seriesVersion = 2;
-/** A series with more samples is a step of its own. */
+/** The encoder yields before any series with more samples than this. */
 const shortSeriesMax = 32;
 const flags = { histograms: 1, startTimes: 2, noValues: 4, summaries: 8 } as const;
 const flagsMax = flags.histograms | flags.startTimes | flags.noValues | flags.summaries;

@@ -89,7 +89,7 @@ test('the positions that 0.2.0 stored apply until newer ones are written', () =>
   assert.deepEqual(shard.read('b', 'a'), [40, 30]);
 });
 
-test('an entry that is removed along with the upgrade costs no samples, and an abandoned one no repeats', () => {
+test('removing an entry during the upgrade loses no samples, and a long-abandoned position causes no resends', () => {
   const nowMs = Date.now();
   const first = numberedNote('u', nowMs);
   assert.deepEqual(shardNotes(first, numberedNote('u-2', nowMs - 60_000)).read('b'), [nowMs - 60_000]);

@@ -235,7 +235,7 @@ export class ShardFeed {
     const exemplars = sendsExemplars ? this.store.exemplars([everySeries], ...range) : [];
     const stored = await this.store.select(everySeries, ...range, { charge });
     if (stored.length > 0 && this.#readSpanMs > readSpanMsMax) {
-      // A long span only serves to cross a gap: reading starts over at its end.
+      // A long span is only for skipping a gap. Restart with a normal span at the first sample found.
       this.#putBack([stored.reduce((min, one) => Math.min(min, one.timestamps[0] ?? min), range[1]), toMs]);
       this.#readSpanMs = readSpanMsMax;
       return;

@@ -171,7 +171,7 @@ export class BucketObjects {
 
   readManifest(name: string): Promise<Manifest> {
     const [key, copy] = manifestKeys(name);
-    // The damage of another cluster's object is not a DamagedObjectError.
+    // Try the copy after any error: damage under another cluster's claim is not a DamagedObjectError.
     return this.readRecord<Manifest>(key, name).catch((error: unknown) =>
       this.readRecord<Manifest>(copy, name).catch(() => Promise.reject(error)),
     );

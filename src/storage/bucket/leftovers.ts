@@ -1,7 +1,7 @@
 /** Unused objects that could not be deleted. They are tried again in the background, so that they hold up no other work. */
 import type { BucketClient } from './client.ts';
 
-/** A later sweep finds the others, as it does after a restart. */
+/** Keys beyond this limit are not remembered. A later sweep finds them, as it does after a restart. */
 const keysMax = 10_000;
 const keysPerRetry = 8;
 

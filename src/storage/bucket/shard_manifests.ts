@@ -29,7 +29,7 @@ import type { RangeCache } from './range_cache.ts';
 import { RestoreCheck } from './restore_check.ts';
 
 const folder = 'manifests';
-/** How long a read waits for the Raft group to remove a doubt. */
+/** How long a read waits for the shard's manifest pointer to become reliable. See `#doubtOf`. */
 const doubtWaitMs = 2_000;
 
 export class ShardManifests {
@@ -42,7 +42,7 @@ export class ShardManifests {
   /** By shard, the name of the one on the disk. */
   readonly #saved = new Map<number, string>();
   readonly #fetching = new Map<string, Promise<Manifest>>();
-  /** Everything that a store's list depends on. */
+  /** For each store, a key of the inputs from which its list of bucket blocks was last built. */
   readonly #shown = new WeakMap<ShardReader, string>();
 
   constructor(parts: BucketParts, files: FileTree, cache: RangeCache) {
@@ -122,7 +122,10 @@ export class ShardManifests {
     store.bucket.expect({ fromMs: -Infinity, toMs: movedBeforeMs(clock.nowMs(), afterMs) - 1 }, load);
   }
 
-  /** Local blocks were dropped under the saved manifest, so an older pointer of a restarted node does not count. */
+  /**
+   * Prefers the saved manifest to an older pointer, as a restarted node may have: local blocks were already
+   * dropped on the basis of that manifest.
+   */
   pointerOf(shard: number): BucketPointer {
     const { view } = this.#parts;
     const { pointers = [] } = view.state.bucket ?? {};

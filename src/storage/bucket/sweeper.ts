@@ -1,6 +1,7 @@
 /**
- * Deletes the objects that no manifest names. It goes by the pointers of one moment: an object whose revision has been passed
- * can never be committed. The delay is for running queries, and for a copy of the cluster to report the conflict.
+ * Deletes the objects that no manifest references. A sweep uses the manifest pointers as of the time it was
+ * planned: an unreferenced object at or below its shard's revision can never be committed. The delay before
+ * deleting lets running queries finish, and lets a copy of the cluster report the conflict.
  */
 
 import type { BucketClaim } from '../../cluster/index.ts';
@@ -87,13 +88,13 @@ async function deleteListed(
     );
   const left: string[] = [];
   const deleteOne = async (key: string): Promise<void> => {
-    // Unlike other names, that of an earlier Raft group's deletion record is used again.
+    // Other keys are never reused, but that of an earlier Raft group's deletion record can be.
     const isUnused = async (): Promise<boolean> =>
       (folder !== deletionsFolder || (await obsoleteRecords(parts)).includes(key)) && isClaimKept();
     if (!(await objects.leftovers.delete(key, isUnused))) left.push(key);
   };
   for (let at = 0; at < keys.length; at += deletesAtOnce) {
-    // After the listing, which thus has no object of a cluster that has taken over. A conflict ends a sweep under way.
+    // Checked after the listing, so no listed object is from a cluster that took over. Stops on a conflict.
     await objects.assertClaim(own);
     await Promise.all(keys.slice(at, at + deletesAtOnce).map(deleteOne));
     if (objects.client.outage !== undefined) throw bucketError(objects.client.outage);

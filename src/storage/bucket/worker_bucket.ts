@@ -199,14 +199,20 @@ export class WorkerBucket {
     return space ?? { freeBytes: Infinity, totalBytes: 0 };
   }
 
-  /** For blocks. The caches count as free, because they give way; those of the other workers are taken to be as large. */
+  /**
+   * Disk space available for blocks. Range caches count as free, because they shrink on demand. Each worker's
+   * cache is assumed to be as large as this one's.
+   */
   async #spareDiskBytes(): Promise<number> {
     const { freeBytes, totalBytes } = await this.#space();
     const reserve = this.#minFreeBytes + Math.min(diskReserve.bytes, totalBytes * diskReserve.share);
     return freeBytes + this.#cache.bytes * this.#workers - reserve;
   }
 
-  /** The workers divide spare space. Each frees all that is missing, since the other caches may be empty. */
+  /**
+   * Spare space is divided among the workers. A shortfall is not, because the other workers' caches may be
+   * empty.
+   */
   async #spareCacheBytes(): Promise<number> {
     const { freeBytes, totalBytes } = await this.#space();
     const spare = freeBytes - cacheReserveFactor * diskReserveBytes(this.#minFreeBytes, totalBytes);

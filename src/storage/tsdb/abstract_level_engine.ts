@@ -48,7 +48,7 @@ export interface LevelDatabase {
   close(): Promise<void>;
 }
 
-/** What not every database has. */
+/** Optional operations that only some databases support. */
 export interface LevelExtras {
   /** Reads a range's size from the engine's index; without it `approximateSize` adds up what it reads. */
   readonly sizeOf?: (range: KeyRange) => Promise<number>;
@@ -89,7 +89,7 @@ export class AbstractLevelEngine implements StoreEngine {
       for (;;) {
         const block = await next;
         if (block.length === 0) return;
-        // Read while the caller looks at this one.
+        // Prefetch the next batch while the caller processes this one.
         next = iterator.nextv(blockRowsMax);
         yield block;
       }

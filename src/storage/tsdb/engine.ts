@@ -1,7 +1,7 @@
 /**
- * What a store directory asks of the ordered key-value engine under it, and nothing more: keys sort by their bytes,
- * batches are atomic, ranges can be read, sized and dropped. An engine plugs in by giving its own `OpenEngine`; what it
- * can't do well it says in its capabilities, so that nobody has to look at which engine it is.
+ * The interface that a store directory needs from its ordered key-value engine: keys sort bytewise, batches
+ * are atomic, and ranges can be read, sized and deleted. An engine provides an `OpenEngine` function, and
+ * declares its limitations in `capabilities`, so that callers need not know which engine they use.
  */
 import { join } from 'node:path';
 import type { FileTree } from '../../lib/disk/index.ts';
@@ -28,14 +28,19 @@ export interface ReadOptions {
 }
 
 export interface EngineCapabilities {
-  /** Whether `approximateSize` looks at an index only; where false it reads the range, so it is not for every second. */
+  /**
+   * Whether `approximateSize` only consults an index. If not, it reads the whole range, so call it rarely.
+   */
   readonly sizeFromIndex: boolean;
 }
 
 /** Key and value. */
 export type Entry = readonly [Uint8Array, Uint8Array];
 
-/** Keys and values that an engine hands out are the caller's own and, but for those of blocks, plain `Uint8Array`s. */
+/**
+ * The caller owns the keys and values that an engine returns. They are plain `Uint8Array`s, except those from
+ * `blocks`.
+ */
 export interface StoreEngine {
   readonly capabilities: EngineCapabilities;
   /** The block files, which are opened and closed with the database that has their catalog. */
@@ -45,8 +50,8 @@ export interface StoreEngine {
   /** In the order of `keys`; undefined where there is no such key. */
   getMany(keys: readonly Uint8Array[]): Promise<(Uint8Array | undefined)[]>;
   /**
-   * In key order and of bounded size, as everything was when the first was asked for. A promise for each entry would cost
-   * more than most entries. The bytes may be Buffers.
+   * Yields the entries in key order, in batches of bounded size, from a snapshot taken when the first batch
+   * is requested. Batching avoids the cost of a promise per entry. Keys and values may be Buffers.
    */
   blocks(range: KeyRange, options?: ReadOptions): AsyncIterable<readonly Entry[]>;
   firstKey(range: KeyRange): Promise<Uint8Array | undefined>;
@@ -61,7 +66,7 @@ export interface StoreEngine {
   close(): Promise<void>;
 }
 
-/** What `engine.blocks` gives, one by one. */
+/** Yields the entries of `engine.blocks` one at a time. */
 export async function* entriesOf(
   engine: StoreEngine,
   range: KeyRange,
@@ -72,7 +77,7 @@ export async function* entriesOf(
   }
 }
 
-/** Of a Buffer, whose `slice` shares memory where that of a Uint8Array copies. */
+/** A plain Uint8Array view of the bytes. A Buffer's `slice` shares memory, while a Uint8Array's copies. */
 export function plainBytes(bytes: Uint8Array): Uint8Array {
   return new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }

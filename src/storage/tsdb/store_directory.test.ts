@@ -21,7 +21,7 @@ test('a store of an unknown version is left alone', () =>
     await assert.rejects(openStoreDirectory(path, storeOptions()), /version 9/);
   }));
 
-test('what was flushed gives its place in the log back to the disk', () =>
+test('flushing frees the disk space of the WAL', () =>
   withFolder(async (path) => {
     const directory = await openStoreDirectory(path, storeOptions());
     const shard = await directory.openShard(7);
@@ -29,7 +29,7 @@ test('what was flushed gives its place in the log back to the disk', () =>
     const count = 2000;
     const series = Array.from({ length: count }, (_, i) => Labels.fromRecord({ __name__: 'm', i: `${i}` }));
     const refs = Uint32Array.from(series, (_, i) => i);
-    // Enough for LevelDB to have written most of it to tables: what is in its write buffer stays.
+    // Enough that LevelDB writes most records to tables. Space in its write buffer is not freed.
     const rounds = 800;
     for (let k = 0; k < rounds; k++) {
       const timestamps = new Float64Array(count).fill(k * 1000);
@@ -41,6 +41,6 @@ test('what was flushed gives its place in the log back to the disk', () =>
     await directory.close();
     let bytes = 0;
     for (const name of await readdir(path, { recursive: true })) bytes += (await stat(join(path, name))).size;
-    // A hundred values take seven bits each; the log, larger than what LevelDB keeps in memory, is gone.
+    // A sample with one of 100 values needs about seven bits, so this holds only if the WAL was freed.
     assert.ok(bytes < 1.5 * count * rounds, `${bytes} bytes for ${count * rounds} samples`);
   }));

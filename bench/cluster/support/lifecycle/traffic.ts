@@ -48,7 +48,10 @@ export class Writer {
     }
   }
 
-  /** Since the last call, with repetitions, and without the time in which no node was ready. */
+  /**
+   * The longest write since the last call, including its retries. Time in which no node was ready does not
+   * count.
+   */
   takeLongestSeconds(): number {
     const pendingMs = performance.now() - (this.#pendingSinceMs ?? performance.now());
     const longestMs = Math.max(this.#longestMs, pendingMs);

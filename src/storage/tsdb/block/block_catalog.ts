@@ -25,7 +25,10 @@ export interface Catalog {
   readonly sweep: (spared?: readonly BlockHeader[]) => Promise<void>;
 }
 
-/** Gives out generations of blocks that start together; one is never used twice. */
+/**
+ * Allocates generation numbers, which distinguish blocks with the same start time. No two blocks on disk
+ * share one.
+ */
 export class Generations {
   readonly #next = new Map<number, number>();
 
@@ -33,7 +36,10 @@ export class Generations {
     this.#next.set(id.startMs, Math.max(this.#next.get(id.startMs) ?? 0, id.generation + 1));
   }
 
-  /** For a block of which nothing is on the disk, so that endless failures do not use up the generations. */
+  /**
+   * Releases the generation of a block that left nothing on disk, so that repeated failures do not exhaust
+   * the numbers.
+   */
   giveBack({ startMs, generation }: BlockId): void {
     if (this.#next.get(startMs) === generation + 1) this.#next.set(startMs, generation);
   }

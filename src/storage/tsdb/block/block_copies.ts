@@ -1,4 +1,7 @@
-/** Gives a shard's blocks to another replica, and tells whether it has one of another's. */
+/**
+ * Copies a shard's blocks for another replica, and checks whether the shard already has a block that another
+ * replica offers.
+ */
 
 import type { Pace } from '../../../lib/base/index.ts';
 import type { Block } from './block.ts';
@@ -24,7 +27,9 @@ interface CopiedSet {
 }
 
 export class BlockCopies {
-  /** The shard's; it changes in the same step as the tombstones. */
+  /**
+   * The number of the shard's last deletion. It is updated in the same synchronous step as the tombstones.
+   */
   lastDeletion = 0;
   /** Blocks that are about to be dropped because the bucket has their samples. No sender may rely on them. */
   leaving: readonly BlockHeader[] = [];
@@ -35,8 +40,8 @@ export class BlockCopies {
   }
 
   /**
-   * The wanted blocks that `copied` has not; puts them into `copied`. One with a pending deletion is encoded again without the
-   * deleted samples.
+   * Yields the wanted blocks that are not in `copied`, and adds them to it. A block with a pending deletion
+   * is re-encoded without the deleted samples.
    */
   except(copied: Set<BlockHeader>, isWanted = (_: BlockHeader): boolean => true): AsyncGenerator<BlockCopy> {
     const set = this.#set;
@@ -61,13 +66,16 @@ export class BlockCopies {
               withDigests(copy.head, await set.digests.stored(block).catch(() => undefined)),
           };
         }
-        // What was deleted since is in the copy, so the block comes again.
+        // If a deletion arrived meanwhile, the copy still has its samples, so the block must be sent again.
         if (set.deletions.every((one) => deletions.includes(one) || !covers(one, header))) copied.add(header);
       },
     );
   }
 
-  /** Whether there is the same block as a copied one. One that is unreadable or has a tombstone is not. */
+  /**
+   * Whether the shard has a block identical to the one with this header. An unreadable block does not count,
+   * nor one with a pending deletion that the sender is known to have applied.
+   */
   async has(head: Uint8Array): Promise<boolean> {
     const { startMs, epoch } = readHead(head);
     // If the deletion has no number, the sender may not have applied it yet.
@@ -87,7 +95,7 @@ export class BlockCopies {
     return false;
   }
 
-  /** Takes the blocks in time order, and asks about each when its turn comes. */
+  /** Reads the blocks in time order. `isWanted` is called for each block just before it would be read. */
   #each<T>(
     isWanted: (header: BlockHeader) => boolean,
     read: (block: Block, pace: Pace) => AsyncIterable<T>,

@@ -40,9 +40,9 @@ test('a block of version 1 is read', async () => {
   assert.deepEqual(shown(await (await openSet(await goldenDisk())).select([], ...everything)), expected);
 });
 
-test('a block from before there were checksums in headers is known again by another store all the same', async () => {
+test('a block without a header checksum is recognized after it was copied to another store', async () => {
   const disk = await goldenDisk();
-  // What is deleted is not copied.
+  // Remove the tombstones, because a copy would leave out the deleted samples.
   for (const key of disk.keys) if (key.slice(4, 6) === '54') disk.delete(key);
   const [old, other] = [await openSet(disk), await openSet()];
   assert.equal(old.blocks()[0]?.checksum, 0);
@@ -66,7 +66,7 @@ test('index and tombstones are written as version 1 has them', async () => {
   assert.deepEqual(index.filter(isOwn), golden.filter(isOwn));
 });
 
-test('no flipped bit, cut or missing value ever gives a wrong answer', async () => {
+test('a flipped bit, a truncated value or an empty value never gives a wrong result', async () => {
   const sound = await writtenDisk();
   let refused = 0;
   for (const key of sound.keys) {
@@ -99,7 +99,7 @@ async function refusal(sound: MemoryDisk, key: string, value: Uint8Array): Promi
   }
 }
 
-test('a page under the key of another is found out', async () => {
+test('a page stored under the key of another page is reported as damage', async () => {
   const disk = new MemoryDisk();
   const set = await openSet(disk, { engineLayout: engineLayout() });
   const labels = { __name__: 'm' };

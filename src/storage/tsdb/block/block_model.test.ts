@@ -32,7 +32,7 @@ import { copyBlocks, everything, openSet, storedSeries } from './testing/fixture
 const names = ['a', 'b', 'c'];
 const bitPatterns = [0n, 0x8000000000000000n, 0x3ff0000000000000n, 0x7ff0000000000002n, 0x7ff8000000000001n];
 const dayBlocks = compactedBlockRangeMs / blockRangeMs;
-/** Written in one with blocks. */
+/** A key that each flush writes in the same batch as its block. */
 const alongsideKey = new Uint8Array([0, 3, 0x4d, 1]);
 
 interface Deletion {
@@ -46,11 +46,11 @@ interface BlockFlush {
   readonly startMs: number;
   readonly epoch: number;
   readonly rows: readonly Row[];
-  /** Comes in the middle of it. */
+  /** A deletion that is applied halfway through the flush. */
   readonly deletion: Deletion | undefined;
 }
 
-/** Another replica's block, made of several of its own. */
+/** A block from another replica, which compacted it from these parts. */
 interface Receiving {
   readonly kind: 'receive';
   readonly startMs: number;
@@ -64,17 +64,20 @@ type Change =
   | { readonly kind: 'compact' | 'expire'; readonly nowMs: number }
   | { readonly kind: 'dropOldest' };
 
-/** A change with the disk in trouble; the set is opened again, or goes on. */
+/** A change during which the disk fails. Afterwards the set is either reopened or used as it is. */
 interface Trouble {
   readonly kind: 'trouble';
   readonly change: Change;
-  /** Writes that still succeed before the disk refuses all; then one that fails may have landed. */
+  /**
+   * The number of writes that succeed before the disk fails. With `lands`, the first failed write still takes
+   * effect.
+   */
   readonly writes: number;
   readonly lands: boolean;
   readonly after: 'goesOn' | 'isKilled' | 'losesPower';
 }
 
-/** Values under some keys come back damaged, or not at all, for as long as one change and a few questions take. */
+/** Reads of some keys return damaged values, or none, during a few queries and one change. */
 interface Lie {
   readonly kind: 'lie';
   readonly salt: number;
@@ -188,9 +191,9 @@ class World {
   readonly model = new ArrayModel();
   #engine: StoreEngine | undefined;
   #set: BlockSet | undefined;
-  /** What lies, or will lie, beside the newest block. */
+  /** The value of `alongsideKey` in the latest flush. */
   #alongside = 0;
-  /** Of deletions that were refused. */
+  /** The operations of deletions that the disk refused. */
   readonly #outOfOrder: KeyOperation[] = [];
 
   async set(): Promise<BlockSet> {
@@ -261,7 +264,10 @@ class World {
     });
   }
 
-  /** After a change that was made as a whole (`isWhole`), or as a whole or not at all. */
+  /**
+   * Updates the model after a change. With `isWhole` the change succeeded; otherwise it failed, and was
+   * applied fully or not at all.
+   */
   async #follow(step: Change, before: readonly Block[], isWhole: boolean): Promise<void> {
     const set = await this.set();
     const come = comeBy(step);
@@ -313,7 +319,7 @@ class World {
     if (step.after === 'goesOn') await this.#engine?.write(this.#outOfOrder, true);
     this.#outOfOrder.length = 0;
     if (step.after !== 'goesOn') await this.#open();
-    // What is on the disk is looked at before the next change.
+    // A change that does nothing, to make the set reload its state from the disk.
     else await set.dropBefore(Number.NEGATIVE_INFINITY);
     await this.#follow(step.change, before, isWhole);
   }
@@ -379,7 +385,7 @@ async function replicaOf({ startMs, parts }: Receiving): Promise<BlockSet> {
   return set;
 }
 
-/** A set that has to look at its disk first forgets what is on its way: it has to come again. */
+/** Retries once, because a set that recovers from a failed write discards the block that it is receiving. */
 async function receive(set: BlockSet, from: BlockSet): Promise<void> {
   try {
     await copyBlocks(from, set);
@@ -389,7 +395,7 @@ async function receive(set: BlockSet, from: BlockSet): Promise<void> {
   }
 }
 
-/** What a change may bring. */
+/** The rows that a change may add. */
 function comeBy(step: Change): readonly Row[] {
   if (step.kind === 'seal') return step.rows;
   if (step.kind !== 'receive') return [];
@@ -406,7 +412,7 @@ function checkGone(step: Change, before: readonly Block[], gone: readonly Block[
   if (isWhole || gone.length > 0) assert.deepEqual(gone, due);
 }
 
-test('a set of blocks is what a plain array says, through every change, crash and trouble', async () => {
+test('a block set matches an array model through all changes, crashes and disk faults', async () => {
   const steps = fc.array(fc.tuple(command, question), { maxLength: 24 });
   const property = fc.asyncProperty(steps, fc.integer({ min: -10, max: 10 }), async (all, upgradeAt) => {
     const world = new World();

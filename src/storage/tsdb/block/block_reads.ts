@@ -87,7 +87,10 @@ export abstract class BlockReads {
     return reachMs === 0 ? found : found.then((series) => withNeighbours(series, fromMs, toMs));
   }
 
-  /** What results from this time on leave out: the deletions, and what has expired by selector. */
+  /**
+   * The tombstones for a read that starts at this time: pending deletions, and expiries by retention
+   * selectors.
+   */
   hiding(fromMs: number): readonly Tombstone[] {
     const expiries = this.#deps.history?.expiries(fromMs) ?? [];
     return expiries.length === 0 ? this.tombstones : [...this.tombstones, ...expiries];
@@ -129,8 +132,8 @@ export abstract class BlockReads {
   }
 
   /**
-   * Adds the label sets of series that have samples before and behind, or in, the range within one block. No page is
-   * read, so a series with a gap around the whole range is listed too.
+   * Adds the label sets of the series whose time span within a block overlaps the range. No page is read, so
+   * a series with a gap around the whole range is listed too.
    */
   addSeries(query: SeriesQuery, found: SortedPage<Labels>, pace: Pace = this.pace()): Promise<void> {
     if (this.bucket.isPending(query.fromMs, query.toMs))
@@ -167,7 +170,7 @@ export abstract class BlockReads {
 
   #within(fromMs: number, toMs: number): SharedFindings {
     const all = this.#lastRead.within(this.#blocks, fromMs, toMs);
-    // Queries of the head alone would displace it all the time.
+    // Do not let queries that touch only the head evict the cached entry.
     if (all.blocks.length > 0) this.#lastRead = all;
     return all;
   }

@@ -9,16 +9,19 @@ export interface FlushRequest {
   readonly startMs: number;
   /** The highest epoch under which the samples were written. */
   readonly epoch: number;
-  /** In the order of `compareMetricFirst`, each once, within the block; undefined where there may be a pause. */
+  /**
+   * Unique series within the block's range, ordered by `compareMetricFirst`. An undefined element marks a
+   * point at which the writer may pause.
+   */
   readonly series: SeriesSource;
-  /** Written in one with the block's header; alone when there is no sample. */
+  /** Written in the same batch as the block's header, or by itself if there are no samples. */
   readonly alongside?: readonly KeyOperation[];
 }
 
 export interface ReceiveHooks {
-  /** Called when all of a copied block has come, before anybody reads it. */
+  /** Called when the whole block has been received, before it becomes readable. */
   readonly before?: (header: BlockHeader, copy: BlockCopy) => Promise<void>;
-  /** Called when it is one of the shard's. */
+  /** Called once the block has been committed and is readable. */
   readonly after?: (header: BlockHeader) => void;
 }
 

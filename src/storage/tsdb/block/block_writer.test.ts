@@ -9,7 +9,7 @@ import { MemoryDisk } from '../testing/memory_engine.ts';
 import { sliceBudgetMs } from './limits.ts';
 import { everything, inOrder, oneSeries, openSet } from './testing/fixtures.ts';
 
-/** Time that goes on by a millisecond whenever it is asked for. */
+/** A clock that advances by a millisecond each time it is read. */
 class TickingClock implements Clock {
   ticks = 0;
   readonly after = systemClock.after;
@@ -64,7 +64,7 @@ test('selections and lists of labels pause when their slice is over', async () =
     await run();
     return pauses;
   };
-  // Time goes on by a millisecond with each look at the clock, so that pauses count the looks.
+  // The clock advances each time it is read, so the number of pauses shows how often the code checks it.
   assert.ok((await pausesOf(() => set.select([], ...everything))) > 800);
   assert.ok((await pausesOf(() => listedSeries(set, job, ...everything))) > 100);
   // Another matcher, since the series of the first are cached now.

@@ -8,9 +8,9 @@ import { nextBlockLength, type PartColumn, type PartMemory } from '../../../lib/
 const loopedMax = 48;
 /** The size of the first slab: a result of a few samples must not cost 64 KiB in each shard. */
 const blockLengthMin = 256;
-/** Shorter columns are copied faster than they are found. */
+/** For a shorter column, copying is faster than looking up a shared one. */
 const constantLengthMin = 8;
-/** An arena remembers 2 to this power of constant columns. */
+/** Log2 of the number of constant columns that an arena caches. */
 const constantBits = 4;
 /** The cache of joined columns is cleared when it exceeds this size. */
 const joinedBytesMax: number = 16 * 2 ** 20;
@@ -46,7 +46,10 @@ export class ColumnArena {
     this.#memory = memory;
   }
 
-  /** For a stream, whose columns die one by one, and for a cache, which would keep a large buffer's unused rest. */
+  /**
+   * An arena whose buffers stay small. A stream releases its columns one by one, and a cache would retain the
+   * unused part of a large buffer.
+   */
   static ofSmallBuffers(): ColumnArena {
     const arena = new ColumnArena();
     arena.#grows = false;

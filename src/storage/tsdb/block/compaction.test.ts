@@ -82,10 +82,10 @@ function joined(group: readonly Planned[], sequence: number): Planned {
   return blockOf(startMs, Math.max(...group.map(endOf)) - startMs, epoch, sequence);
 }
 
-test('what is compacted lies in a day, and leaves no sibling that it overlaps', () => {
+test('each compaction stays within one day and includes every block that overlaps its sources', () => {
   const property = fc.property(blocks, tombstones, nowAt, (all, deletions, at) => {
     const nowMs = at * blockRangeMs;
-    // A deletion covers blocks that are there.
+    // A tombstone can only cover blocks that already exist.
     const active = deletions.map((one, i) =>
       tombstoneOf(one.from, one.length, Math.min(one.throughSequence, all.length), i),
     );

@@ -1,16 +1,22 @@
 /** Sizes and bounds of blocks, in one place because they depend on each other. */
 import { assert } from '../../../lib/base/index.ts';
 
-/** What one flushing covers; blocks begin at multiples of it. */
+/** The time range of a flushed block. Blocks begin at multiples of it. */
 export const blockRangeMs = 7_200_000;
-/** What compaction joins flushed blocks to, and the unit of comparisons, transfers and downsampling. */
+/**
+ * The range into which compaction first merges flushed blocks, and the unit of anti-entropy, transfers and
+ * downsampling.
+ */
 export const compactedBlockRangeMs = 86_400_000;
 /** A compacted block lies within one aligned range of one of these lengths. Each divides the next. */
 export const compactedLengthsMs: readonly number[] = [1, 3, 9, 27].map(
   (days) => days * compactedBlockRangeMs,
 );
 export const longestBlockMs: number = Math.max(...compactedLengthsMs);
-/** What the sources of a block longer than a day may have together. This bounds compaction's memory and spare disk. */
+/**
+ * Limits on the combined source blocks of a block longer than a day. They bound compaction's memory and spare
+ * disk.
+ */
 export const longBlockMax: Readonly<Record<'blocks' | 'bytes' | 'series' | 'samplesPerSeries', number>> = {
   blocks: 48,
   bytes: 128 * 2 ** 20,
@@ -21,17 +27,20 @@ export const longBlockMax: Readonly<Record<'blocks' | 'bytes' | 'series' | 'samp
 export const longBlockChangeMin = { share: 0.125, changes: 20 } as const;
 /** The epoch of imported and restored samples: below that of every owner, so they never replace another sample. */
 export const importedEpoch = 0;
-/** With this many blocks in one day, compaction does not wait for its turn: it holds a few pages of each in memory. */
+/**
+ * Once a day has this many blocks, receiving one starts compaction early, because compaction holds a few
+ * pages of each in memory.
+ */
 export const blocksOfDayMax = 32;
 /** A page is closed when its chunks have this size before compression. */
 export const pageBytesTarget: number = 64 * 1024;
-/** Pages and index chunks that are read at once; opening them is a part of a slice. */
+/** Pages or index chunks per batch of reads. Decoding a batch counts against one time slice. */
 export const readsAtOnceMax = 8;
 /** Blocks of one shard that a query reads at the same time. */
 export const blocksAtOnceMax = 16;
 /** A longer series is cut into chunks of this many samples, so that a page can't grow without bound. */
 export const blockSamplesMax = 8192;
-/** The largest value of an index key, its header apart. */
+/** The maximum size of an index chunk, excluding its header. */
 export const chunkBytesMax: number = 64 * 1024;
 /** An index up to this size, that of a few hundred series, is read whole: one read instead of five in a row. */
 export const smallIndexBytesMax: number = 16 * 1024;

@@ -171,8 +171,9 @@ export class History {
   }
 
   /**
-   * The longest that a block may be whose end has this age. A rule that has yet to pass over it does so in one step.
-   * `heldMs` is the age of the shard's oldest block, which stands for the retention under a size limit.
+   * The maximum length of a block whose end has this age. Each retention or downsampling rule that will later
+   * reach the block limits its length, because a rule is applied to a whole block at once. `heldMs` is the
+   * age of the shard's oldest block, which serves as the retention time under a size limit.
    */
   lengthMaxMs(ageMs: number, heldMs: number): number {
     const { rules, allowsLongBlocks } = this.#cluster;
@@ -189,7 +190,10 @@ export class History {
     return lengthForAge(Math.min(...agesMs));
   }
 
-  /** Does what cannot wait for the next round: nothing here removes more than before. */
+  /**
+   * Applies the changes of settings that cannot wait for the next round of maintenance. None of them removes
+   * more from the disk.
+   */
   #update(): void {
     const { rules } = this.#cluster;
     const { policyFileLongestMs = 0 } = this.#node;

@@ -36,7 +36,10 @@ import { entryKey, entryPut, readEntries } from './segment_entries.ts';
 
 /** RocksDB compacts after four write buffers, and LevelDB after six. */
 const buffersPerSegment = 3.5;
-/** A large WAL has larger segments: one step for so many of them, up to a limit. */
+/**
+ * A large WAL gets larger segments: the write buffer grows by its default size every `segmentsPerStep`
+ * segments, up to `stepsMax` times that size.
+ */
 const growth = { segmentsPerStep: 32, stepsMax: 8 } as const;
 /** Time for the engine to write the last table of a finished segment. */
 const finishMs = 1000;
@@ -78,7 +81,7 @@ export class SegmentedEngine implements StoreEngine {
   #current: Current | undefined;
   #lastNumber = 0;
   readonly #unsynced = new Set<StoreEngine>();
-  /** Segments that are gone, and whose entries are not. */
+  /** Removed segments whose entries are still in the main database. */
   readonly #removed: number[] = [];
   #changing: Promise<unknown> = Promise.resolve();
   #isClosed = false;

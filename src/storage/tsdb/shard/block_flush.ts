@@ -51,7 +51,8 @@ export interface FlushParts {
 class Overtaken extends Error {}
 
 /**
- * Flushes a cut that was made when the WAL's last sequence was `throughSequence`. Gives the ids of series that went.
+ * Flushes a cut that was made when the WAL's last sequence was `throughSequence`. Resolves with the IDs of
+ * the series that left the head.
  */
 export async function flushCut(parts: FlushParts, cut: HeadCut, throughSequence: number): Promise<number[]> {
   try {
@@ -93,8 +94,9 @@ export async function dropped(steps: Iterable<readonly number[]>, pace: Pace): P
 }
 
 /**
- * The series of a block; an undefined step of the head is a chance to pause. A deletion empties the head under its
- * reader. The partial result must not be recorded as flushed, since the deletion may yet fail.
+ * Yields the series of a block, and may pause at each undefined step. Throws if the shard is deleted
+ * meanwhile, which empties the head: the partial block must not be recorded as flushed, since the deletion
+ * may still fail.
  */
 async function* paced(
   steps: Iterable<FlushSeries | undefined>,

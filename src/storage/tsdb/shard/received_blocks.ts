@@ -43,7 +43,7 @@ export async function receiveBlock(
       const { startMs, lengthMs, maxTimeMs, epoch } = header;
       await passOn?.(copy);
       await shard.onArriving(header);
-      // It loses to every sample in the head anyway, and writers may still be sending samples of its range.
+      // Keep the floor: an imported block loses every conflict, and writers may still be sending its range.
       if (epoch === importedEpoch) return;
       // A block from a replica whose clock is ahead must not raise the floor above the present.
       if (deps.time !== undefined && startMs + lengthMs > clock.nowMs()) return;

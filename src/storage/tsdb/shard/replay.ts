@@ -31,11 +31,11 @@ export class HeadReplay implements RecordSink {
   /** Series are numbered as they are met, by their ids in the WAL. */
   readonly #numbers = new IdTable(unknown);
   readonly #refs: number[] = [];
-  /** Of series that are not made yet, by number. */
+  /** Definitions of the series that have not been created in the head yet, by number. */
   readonly #unmade: (NewSeries | undefined)[] = [];
   readonly #lot: ReplayLot;
   #lotEpoch = 0;
-  /** A series that had start times needs one set for each sample from then on. */
+  /** Once any start time has been replayed, every later sample must set its own, even if it is unknown. */
   #hasStartTimes = false;
   #skipped = 0;
   #replayed = 0;
@@ -94,7 +94,7 @@ export class HeadReplay implements RecordSink {
     const [head, shard] = [this.#head, this.#shard];
     const numbers = part.series.map((_, i) => this.#numbers.get(firstId + i));
     this.#mayHaveEmptySeries = true;
-    // A series may have left the head before the part came, with samples that are replayed all the same.
+    // Replay may restore a series that had left the head before the part was received.
     const isNew = (labels: Labels, i: number): boolean =>
       this.#refs[numbers[i] as number] === unmade && head.find(shard, labels) < 0;
     const refs = part.series.every(isNew) ? numbers.map((number) => this.#refOf(number)) : [unknown];
@@ -139,7 +139,7 @@ export class HeadReplay implements RecordSink {
     const words = new Uint32Array(values.buffer, values.byteOffset, count * 2);
     for (let i = 0; i < count; i++) {
       const number = this.#numbers.get(ids[i] as number);
-      // Creating the series now lets its labels die young.
+      // Creating the series now lets its labels be collected in V8's young generation.
       if (this.#refOf(number) < 0) this.#skipped++;
       else lot.add(number, times[i] as number, words, i * 2);
     }

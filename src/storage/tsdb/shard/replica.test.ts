@@ -134,7 +134,7 @@ function batchFrom(samples: readonly Sample[], nowMs: number): WriteBatch {
   for (const { series, back, value } of samples) {
     const labels = labelSets[series] as Labels;
     const t = nowMs - back * tickMs;
-    // One start for all samples of an hour: which of two that repeat each other is read shows in nothing else.
+    // Duplicates get the same start time, so that results do not depend on which of them is kept.
     const startMs = series === 0 ? Math.floor(t / hourMs) * hourMs : 0;
     const histogram = histograms[value - floats.length];
     if (histogram !== undefined) builder.addHistogram(labels, t, histogram, startMs);
@@ -198,7 +198,7 @@ test('exemplars and metadata reach a replica, also one that begins to follow lat
     pair.owner.setReplicator(undefined);
     await pair.append(described.finish(), 1);
     await pair.startReplica();
-    // The sample repeats one, so that the record has the exemplar alone, of a series without samples at the replica.
+    // The sample is a duplicate, so the record has only the exemplar, for a series that the replica lacks.
     const exemplified = new WriteBatchBuilder();
     exemplified.add(series, beginMs, 1);
     const exemplar = { labels: Labels.fromRecord({ trace_id: 'x' }), value: 0.5, timestampMs: beginMs };
@@ -223,7 +223,7 @@ test('a note with the empty text removes the note from the owner and the replica
       assert.deepEqual([...store.metadata().keys()], ['metric']);
   }));
 
-test('a series that a replica met by an exemplar it refused has its samples after a restart', () =>
+test('a series that a replica first saw in a refused exemplar keeps its samples after a restart', () =>
   withPair(async (pair) => {
     const series = Labels.fromRecord({ __name__: 'a_total' });
     const refused = new WriteBatchBuilder();
@@ -250,7 +250,7 @@ test('a batch that repeats samples waits until they are at the replicas', () =>
         .then(() => done.push(name));
     const both = [append('first'), append('again')];
     owner.setReplicator(undefined);
-    // Done when all that is logged is.
+    // Without a replicator, this append resolves once all earlier records are in the WAL.
     await owner.append(batchOf([{ __name__: 'b' }, beginMs, 1]), { epoch: 1, nowMs: beginMs });
     assert.deepEqual(done, []);
     for (const { resolve } of arrived) resolve();
@@ -273,7 +273,7 @@ test('a replica receives samples that it was never sent once a sender repeats th
     assert.equal((await readAll(pair.replica)).length, 1, 'it began to follow after the batch');
     await pair.append(batch, 3);
     assert.deepEqual(printSamples(await readAll(pair.replica)), printSamples(await readAll(pair.owner)));
-    // With something new beside it, and where the replica has another value by a later owner.
+    // The same for a batch that has both a repeated sample and a new one.
     pair.owner.setReplicator(undefined);
     await pair.append(batchOf([{ __name__: 'c' }, first, 1]), 3);
     await pair.startReplica();

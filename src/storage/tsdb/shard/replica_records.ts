@@ -35,7 +35,7 @@ export function repeatedRecord(
   let [count, series, ref, id] = [0, -1, -1, 0];
   for (let i = 0; i < refs.length; i++) {
     if (verdicts?.[i] !== SampleVerdict.duplicate) continue;
-    // What is handed off comes series by series.
+    // Handoff batches are grouped by series, so look up each series only once.
     if (refs[i] !== series) {
       series = refs[i] as number;
       ref = head.find(shard, batch.series.at(series) as Labels);

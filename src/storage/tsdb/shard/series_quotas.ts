@@ -207,8 +207,8 @@ export class SeriesQuotas {
       group.largest = metrics.slice(0, largestMax);
       if (isMove && group.granted !== undefined)
         group.granted = Math.max(0, group.granted + counted - group.active);
-      // A series that was added meanwhile may be in the count too. Reported twice, it would gain the worker room that others
-      // hold, so the running count is a bound, unless it was for other shards.
+      // A series added during the census may be in both `counted` and `added`. Counting it twice would claim
+      // allowance from other workers, so the running count caps the result, unless shards have moved.
       const most = counted + group.added;
       group.active = isMove ? most : Math.max(counted, Math.min(most, group.active));
       if (nowMs - group.refusedAtMs <= wantedMs) continue;

@@ -2,7 +2,10 @@
 import { type Labels, Matcher, MatchType, type SeriesColumns } from '../../../lib/model/index.ts';
 import { type ShardParts, selectFromShard } from './shard_queries.ts';
 
-/** A place in a shard's deletions. A reader that keeps it finds all later ones through `next`; the others are garbage. */
+/**
+ * A node in the linked list of a shard's deletions. A reader that holds it finds all later deletions through
+ * `next`. Nodes that no reader can reach are garbage collected.
+ */
 export interface DeletionCursor {
   next?: DeletionCursor & {
     readonly matchers: readonly Matcher[];
@@ -12,7 +15,7 @@ export interface DeletionCursor {
 }
 
 export class SeriesReads {
-  /** For a writer that remembers what it has read. */
+  /** The end of the list, from which a writer that caches its reads learns of later deletions. */
   lastDeletion: DeletionCursor = {};
   readonly #shard: number;
   readonly #parts: ShardParts;

@@ -63,8 +63,8 @@ function openStore(disk: MemoryDisk, spy: LogSpy, layout = engineLayout(false)):
 }
 
 /**
- * Gives all that was written. Blocks, some with out-of-order samples of a higher epoch, a deletion, an unflushed
- * rest, series that are gone.
+ * Fills the store and returns every sample written. The store gets blocks, an out-of-order sample of a higher
+ * epoch, deletions, unflushed samples, and series that have ended.
  */
 async function populate(disk: MemoryDisk): Promise<string[]> {
   const written: string[] = [];
@@ -193,7 +193,7 @@ async function readBlocks(shard: ShardStore): Promise<{ found: string[]; refused
   return { found, refused };
 }
 
-test('no damage to any value on the disk makes a wrong sample, or takes more than it names', async (t) => {
+test('damage to any stored value gives no wrong sample, and makes at most one block unreadable', async (t) => {
   const disk = new MemoryDisk();
   const written = await populate(disk);
   const store = await openStore(disk.copy(), new LogSpy());

@@ -76,7 +76,7 @@ test('the labels of any shards are those of their series, in the head and in blo
   await directory.close();
 });
 
-test('what is remembered of all blocks of a shard gives way to a new block and to a deletion', async () => {
+test('cached lookups in the blocks of a shard are invalidated by a new block and by a deletion', async () => {
   const { directory, shards } = await filled();
   const shard = shards[0] as ShardStore;
   const matchers = [Matcher.create('=', 'job', 'new')];

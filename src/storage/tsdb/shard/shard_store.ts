@@ -49,9 +49,12 @@ export interface AppendOptions {
    * its series has.
    */
   readonly isRepeated?: boolean;
-  /** Stored totals that the head may lack, by the place in the batch of a series with deltas. */
+  /** Stored totals that the head may lack, keyed by the batch index of each series with deltas. */
   readonly earlierTotals?: ReadonlyMap<number, SeriesColumns> | undefined;
-  /** Under a limit, a staleness marker creates its series only if this says that it may end one. */
+  /**
+   * At a series limit, a staleness marker creates its series only if this says that the series may be live on
+   * another shard or node.
+   */
   readonly mayBeLiveElsewhere?: ((labels: Labels, timeMs: number) => boolean) | undefined;
   /** Near the memory limit, new series are refused only if their own rule has grown too much. */
   readonly isRuleResult?: boolean;
@@ -70,7 +73,10 @@ export interface AppendOptions {
 export interface BlockOptions {
   /** Gets the block before it becomes readable, and may reject it. */
   readonly passOn?: PassOn | undefined;
-  /** Of the record that stands for the block. Default `own`. The sender's stream has brought it `earlier`, or brings it `later`. */
+  /**
+   * The origin of the WAL record that represents the block. Default `own`. With `earlier` or `later`, the
+   * sender's stream delivers that record before or after the block.
+   */
   readonly origin?: RecordOrigin | 'earlier' | 'later';
   /** Logs that record even if the block is here already: a lagging replica may have dropped its own for the bucket's. */
   readonly isAlwaysLogged?: boolean;
@@ -153,8 +159,9 @@ export interface ShardStore {
   /** Of the WAL's last record, 0 when there was none. */
   readonly lastSequence: number;
   /**
-   * Series sorted by labels, samples with fromMs <= t <= toMs; series without samples in range are left out. Rejects
-   * with BlockError (`window_damaged`) when something that the result needs can't be read. What lies in memory alone is given at once.
+   * Series sorted by labels, samples with fromMs <= t <= toMs; series without samples in range are left out.
+   * Rejects with BlockError (`window_damaged`) when data that the result needs can't be read. A result that
+   * needs only the head is returned synchronously.
    */
   select(
     matchers: readonly Matcher[],
@@ -175,7 +182,7 @@ export interface ShardStore {
   exemplars(anyOf: readonly (readonly Matcher[])[], fromMs: number, toMs: number): ExemplarSeries[];
   /** The latest metadata, by metric name. */
   metadata(): ReadonlyMap<string, BatchMetadata>;
-  /** Of what is in memory, as Prometheus' status page counts its head. */
+  /** Cardinality statistics of the head, as on Prometheus' status page. */
   cardinality(topMax: number): Promise<Cardinality>;
   stats(): ShardStats;
   /** The time ranges of the blocks and of the head; they may overlap. */
@@ -221,6 +228,9 @@ export interface ShardStore {
   maintain(nowMs: number, appliesAllDeletions?: boolean): Promise<void>;
   /** Deletes older samples ahead of the retention time. */
   expireBefore(timeMs: number): Promise<void>;
-  /** Flushes everything in memory, due or not; nothing older than the newest sample's block is taken in order then. */
+  /**
+   * Flushes the whole head, due or not. Afterwards, any sample older than the newest sample's block range is
+   * out of order.
+   */
   flushHead(): Promise<void>;
 }

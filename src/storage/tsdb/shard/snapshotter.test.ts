@@ -108,7 +108,7 @@ test('a restart needs no WAL record that a head snapshot covers', async () => {
   for (const key of scene.keysOf('L')) if (key < next.toString('hex')) scene.disk.delete(key);
   const again = await scene.open();
   assert.deepEqual(await told(again), expected);
-  // It goes on as if nothing had been.
+  // The shard accepts new samples as usual, and keeps them across another restart.
   const more = new WriteBatchBuilder();
   for (const labels of series) more.add(labels, endMs, 1);
   const outcome = await again.append(more.finish(), { epoch: 2, nowMs: endMs });

@@ -142,7 +142,7 @@ export class HeadSnapshotter {
       this.#isMade(before, 0);
       return;
     }
-    // Before anything is awaited: records and series from here on are not in the head snapshot, or only by chance.
+    // Taken before any await: the snapshot need not cover later records and series.
     const start = log.snapshotStart();
     const throughId = log.lastId;
     await parts.define();
@@ -166,7 +166,7 @@ export class HeadSnapshotter {
     if (!isCurrent()) return;
     await log.snapshot.finish(start);
     if (!isCurrent()) return;
-    // Samples that are written one by one cost many times as much.
+    // Loose samples are not written as chunks and cost far more, so they delay the next snapshot more.
     this.#isMade(before, (head.stats(shard).samples - looseCount) * growth + looseCount);
   }
 
@@ -176,7 +176,10 @@ export class HeadSnapshotter {
   }
 }
 
-/** What the head's own parts leave out. */
+/**
+ * Records for the data that `head.snapshots.parts` omits: series with out-of-order samples or histograms, and
+ * exemplars.
+ */
 function* looseRecords(
   { shard, head, exemplars }: SnapshotParts,
   refs: readonly number[],

@@ -163,14 +163,14 @@ class EngineStoreDirectory implements StoreDirectory {
   #loggedExpiryMs = Number.NEGATIVE_INFINITY;
   sizeWeight = 1;
   readonly #maintenance: Maintenance<TsdbShard>;
-  /** Beside the rest of maintenance, where a compaction may take minutes. */
+  /** Flushes run separately from other maintenance, in which a compaction may take minutes. */
   readonly #flushes: Maintenance<TsdbShard>;
   readonly #snapshotPace: SnapshotPace;
   readonly #shards = new Map<number, Promise<TsdbShard>>();
   readonly #blocks = new Map<number, BlockSet>();
   readonly #freed = new FreedSpace();
   readonly #closing = new AbortController();
-  /** Shards that are being opened, and what those before them have gathered their samples in. */
+  /** The number of shards being opened, and the replay buffers that they reuse from earlier ones. */
   #openings = 0;
   #lots: ReplayLot[] = [];
   readonly #replays = new Gate({

@@ -7,7 +7,10 @@ import { shardMax, shardOfKey, shardsFrom, stampedFormat, stampsKey, storeKey } 
 
 /** Blocks may be files, and the WAL may be in segments. Before version 3, both are in the main database. */
 const filesVersion = 3;
-/** Shards may have stamps. A store gets this version with the first ones, so that a held cluster can go back. */
+/**
+ * Shards may have stamps. A store gets this version only with its first stamps, so that a cluster with
+ * `--cluster.hold-version` can be rolled back.
+ */
 const currentVersion = 4;
 
 const shardsAtOnce = 64;

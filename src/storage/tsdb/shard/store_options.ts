@@ -36,7 +36,10 @@ export interface StoreOptions extends Partial<StoreSettings> {
   readonly integrity?: StoreIntegrity;
   /** Of pages and indexes that were read lately. */
   readonly cacheBytes?: number;
-  /** A shard with fewer samples than these that are in its WAL alone needs no new head snapshot. Applies to a small store too. */
+  /**
+   * A shard writes a head snapshot only once this many samples are not covered by one. If set, it applies
+   * even to a small store.
+   */
   readonly snapshotSamplesMin?: number;
   /** Whether jumps of the clock need confirmation before data is deleted or flushed. Requires `confirmTime`. */
   readonly distrustsClock?: boolean;
@@ -44,6 +47,6 @@ export interface StoreOptions extends Partial<StoreSettings> {
   readonly reserve?: SeriesReserve | undefined;
   /** Decides on new series that the policy limits. */
   readonly quotas?: SeriesQuotas | undefined;
-  /** Told what is written late, or deleted. */
+  /** Notified of the oldest timestamp that each write or deletion affects. */
   readonly pastChanges?: PastChanges;
 }

@@ -13,7 +13,10 @@ import type { ShardWal } from '../wal/shard_wal.ts';
 import { IdTable } from './id_table.ts';
 import { recordOf } from './replica_records.ts';
 
-/** Each live record brings so many definitions of other series along. When none is left, records pass unread. */
+/**
+ * Each live record is sent with up to this many definitions of other series. Once all series are defined,
+ * records are forwarded without being decoded.
+ */
 const extraDefinitions = 256;
 
 const reader = new RecordReader();

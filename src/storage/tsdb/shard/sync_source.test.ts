@@ -32,7 +32,10 @@ function scrape(store: ShardStore, minute: number): Promise<unknown> {
   return store.append(batch, { epoch: 1, nowMs });
 }
 
-/** How many records brought the replica from there to the present; undefined when some were gone. */
+/**
+ * Replays the records after `sequence` on the replica and returns their number; undefined if some have left
+ * the WAL.
+ */
 async function catchUp(
   owner: ShardStore,
   replica: ShardStore,

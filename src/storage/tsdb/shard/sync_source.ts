@@ -89,7 +89,10 @@ export class SyncSource {
     return this.#deps.blocks.blocks().filter((header) => overlaps(header, ranges));
   }
 
-  /** Those blocks, except the `copied` ones, to which they are added. Each is to be read before the next is asked for. */
+  /**
+   * Copies of those blocks, except the ones in `copied`, which it updates. Read each copy before requesting
+   * the next.
+   */
   blocks(ranges: readonly TimeRange[], copied: Set<BlockHeader>): AsyncIterable<BlockCopy> {
     return this.#deps.blocks.copies.except(copied, (header) => overlaps(header, ranges));
   }

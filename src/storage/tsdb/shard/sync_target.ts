@@ -85,7 +85,10 @@ export class SyncTarget {
     return log.settled();
   }
 
-  /** What an append has to log. A stamp takes a record, even if all of its samples were here. */
+  /**
+   * The record that an append must log, if any. A new stamp needs a record even if all of its samples are
+   * duplicates.
+   */
   toLog(
     parts: SampleParts | undefined,
     origin: ForeignOrigin | undefined,

@@ -429,7 +429,7 @@ export class TsdbShard implements ShardStore {
       this.isCompactionDue = false;
       if (this.#isEraseDue) await this.#erase();
       await this.flushIfDue(nowMs);
-      // A deletion that the disk has refused must not reach it in part, through a compacted block.
+      // No compaction while the disk fails: it could persist part of a deletion that is not durable yet.
       // A day is not over while a lagging sender still fills it.
       const presentMs = Math.min(nowMs, this.#time.horizonMs, head.minTimeMs(this.shard) + blockRangeMs);
       let rounds = 0;

@@ -1,6 +1,6 @@
 /**
- * A disk that misbehaves on demand, around any engine: full, read-only or broken for as long as a test wants, a write that
- * lands in part, values that come back damaged or not at all, and slowness that a test holds by a gate.
+ * Wraps any engine and injects disk faults on demand: a full, read-only or broken disk, a partial write,
+ * reads that return damaged values or none, and writes that block until the test releases them.
  */
 
 import type { FileTree } from '../../../lib/disk/index.ts';

@@ -1,6 +1,6 @@
 /**
- * A disk that fails after so many more writes or reads, whose owner can be killed, and that counts syncs, around any engine.
- * What a killed owner still tries to write does not land.
+ * Wraps any engine to fail after a set number of writes or reads, to count syncs, and to simulate a killed
+ * process, whose later writes have no effect.
  */
 
 import type { FileTree } from '../../../lib/disk/index.ts';

@@ -7,7 +7,7 @@ import type { Labels } from '../../../lib/model/index.ts';
 import { readDefinitions, writeDefinitions } from './definitions.ts';
 
 export interface HeadPart {
-  /** The chunks number these from 1. */
+  /** The chunks refer to these series by position, starting at 1. */
   readonly series: readonly Labels[];
   readonly oldestMs: number;
   readonly newestMs: number;

@@ -1,6 +1,6 @@
 /**
- * Keys of a shard's WAL and of what stands beside it: docs/formats/wal-frame.md draws them. Big-endian, so that
- * records sort as they were written.
+ * The keys of a shard's WAL and of its related state; docs/formats/wal-frame.md has the layout. They are
+ * big-endian, so that records sort in the order of writing.
  */
 import { assert } from '../../../lib/base/index.ts';
 import type { KeyOperation, KeyRange } from '../engine.ts';
@@ -74,7 +74,7 @@ export function parseDefinitionsKey(key: Uint8Array): number | undefined {
   return new DataView(key.buffer, key.byteOffset, key.byteLength).getUint32(3);
 }
 
-/** Says which snapshot of the head counts; it sorts before all parts. */
+/** The key of the header that names the current head snapshot. It sorts before all parts. */
 export function snapshotKey(shard: number): Uint8Array<ArrayBuffer> {
   return kindKey(shard, WalKeyKind.Snapshot, 3);
 }

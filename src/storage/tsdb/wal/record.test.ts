@@ -1,4 +1,4 @@
-/** Records come back as they were written, those of version 1, too; damaged ones are refused without a trace. */
+/** Records round-trip, including those of version 1. Damaged ones are rejected without side effects. */
 import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { test } from 'node:test';
@@ -161,7 +161,7 @@ test('property: values come back bit by bit, and round numbers take half of thei
   );
 });
 
-test('property: a damaged record is refused as such or read as another, never worse', () => {
+test('property: a damaged record either throws ByteFormatError or decodes to a valid record', () => {
   const reader = new RecordReader();
   const damage = fc.array(fc.tuple(fc.nat(), fc.nat(255)), { maxLength: 3 });
   fc.assert(
@@ -184,7 +184,7 @@ test('property: a damaged record is refused as such or read as another, never wo
   );
 });
 
-test('property: any bytes are refused or read, in the space that they take', () => {
+test('property: arbitrary bytes are rejected or decoded, without large allocations', () => {
   const reader = new RecordReader();
   fc.assert(
     fc.property(fc.integer({ min: 0, max: 3 }), fc.uint8Array({ maxLength: 60 }), (kind, tail) => {
@@ -207,7 +207,7 @@ test('a record that claims more samples than its bytes hold is refused before an
   );
 });
 
-test('an exemplar or a start time that is no time costs nothing else', () => {
+test('an invalid exemplar timestamp or start time is dropped, and the samples are kept', () => {
   const payload = payloadOf({
     epoch: 1,
     newSeries: [],
@@ -224,7 +224,7 @@ test('an exemplar or a start time that is no time costs nothing else', () => {
   assert.deepEqual(read.exemplars, []);
 });
 
-test('a deletion comes back, with ends that may be infinite; one that can not be is refused', () => {
+test('a deletion round-trips, also with an infinite bound, and one with an invalid regex is rejected', () => {
   const writer = new ByteWriter();
   const matchers = [
     Matcher.create(MatchType.Equal, 'a', 'b'),
@@ -368,7 +368,7 @@ function goldenEntries(): [Uint8Array, Uint8Array][] {
   ];
 }
 
-test('entries of version 2 are written, and read, as they were', async () => {
+test('entries of version 2 are written and read as in the golden file', async () => {
   const file = await golden('./testdata/log-v2.hex');
   const hex = (bytes: Uint8Array | undefined): string => Buffer.from(bytes ?? []).toString('hex');
   for (const [i, [key, value]] of goldenEntries().entries()) {
@@ -391,7 +391,7 @@ test('entries of version 2 are written, and read, as they were', async () => {
   assert.deepEqual(file[8], metadataKey(258, 'up'));
 });
 
-test('definitions share their texts, and those that no series can have are refused', () => {
+test('series definitions share their strings, and invalid definitions are rejected', () => {
   const series = Array.from({ length: 100 }, (_, i) => ({
     id: 200 - i,
     labels: Labels.fromRecord({

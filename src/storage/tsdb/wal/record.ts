@@ -1,7 +1,7 @@
 /**
- * What a WAL record says, and how it is written: the samples that one batch brought, with the series that are named
- * for the first time, a deletion, or a part of another replica's head. docs/formats/wal-frame.md draws it; record_reader.ts reads it. Nothing is
- * allocated per sample.
+ * The types and encoding of WAL records. A record holds the samples of one batch with the definitions of its
+ * new series, a deletion, or a part of another replica's head. docs/formats/wal-frame.md has the layout, and
+ * record_reader.ts decodes it. Nothing is allocated per sample.
  */
 import { assert, type ByteWriter } from '../../../lib/base/index.ts';
 import {
@@ -22,13 +22,13 @@ import type { HeadPart } from './head_part.ts';
 export type { NewSeries } from './definitions.ts';
 
 export const RecordKind = { Samples: 1, Deletion: 2, HeadPart: 3 } as const;
-/** Kinds from here on are those of parts of a head snapshot, which alone knows what is in them. */
+/** Kinds from this value up are parts of a head snapshot, which only the snapshot code decodes. */
 export const snapshotKindMin = 0x10;
 
 /** Flags for the data after a record's samples, and for the encoding of their values. */
 export const RecordFlag = { Histograms: 1, StartTimes: 2, Exemplars: 4, Metadata: 8, Halves: 16 } as const;
 
-/** As numbered in deletions. */
+/** A deletion record stores a match type as its index in this list. */
 export const matchTypes: readonly MatchType[] = [
   MatchType.Equal,
   MatchType.NotEqual,
@@ -45,7 +45,7 @@ export interface RecordExemplar {
 }
 
 export interface SampleParts {
-  /** Under which the samples were written; not necessarily that of the record's key. */
+  /** The epoch under which the samples were written. It may differ from the epoch in the record's key. */
   readonly epoch: number;
   readonly newSeries: readonly NewSeries[];
   /** The number of valid elements in the columns. */
@@ -62,7 +62,7 @@ export interface SampleParts {
   readonly metadata?: readonly BatchMetadata[];
 }
 
-/** For records that say something else. */
+/** The base for records without samples, such as those with only definitions or exemplars. */
 export const noSamples: SampleParts = {
   epoch: 0,
   newSeries: [],
@@ -72,7 +72,7 @@ export const noSamples: SampleParts = {
   values: new Float64Array(0),
 };
 
-/** Samples as they are read: of the columns, which the next record overwrites, only `count` elements count. */
+/** Decoded samples. Only the first `count` elements are valid, and the next record overwrites the columns. */
 export interface ReplayColumns {
   readonly count: number;
   readonly ids: Uint32Array;
@@ -88,11 +88,14 @@ export interface RecordSink {
   define(id: number, labels: Labels): void;
   samples(epoch: number, columns: ReplayColumns, sequence: number): void;
   /**
-   * Samples of series in the form in which the head holds them, of which those from `fromMs` on count. Throws ByteFormatError
-   * for bytes that can't be such.
+   * A part of a head snapshot, with samples in the head's own encoding. Samples before `fromMs` are ignored.
+   * Throws ByteFormatError if the part is malformed.
    */
   snapshot(part: Uint8Array, fromMs: number): void;
-  /** Its series are defined, from `firstId` on. The samples from `fromMs` on count. Throws ByteFormatError. */
+  /**
+   * Its series are already defined, with IDs from `firstId` up. Samples before `fromMs` are ignored. Throws
+   * ByteFormatError.
+   */
   headPart(part: HeadPart, firstId: number, fromMs: number): void;
   exemplar(id: number, labels: Labels, value: number, timestampMs: number): void;
   metadata(metadata: BatchMetadata): void;

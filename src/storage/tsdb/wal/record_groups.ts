@@ -23,7 +23,7 @@ export class RecordGroups {
   #blocks: RecordGroup[] = [];
   #bytes = 0;
   #records = 0;
-  /** Whether the last block may still grow. */
+  /** Whether the last group may still grow. */
   #open = false;
 
   /** Bytes of all keys and values. */
@@ -73,13 +73,13 @@ export class RecordGroups {
     return block && { epoch: block.epoch, sequence: Math.max(sequence, block.firstSequence) };
   }
 
-  /** All of them as they are now; none grows any more. */
+  /** Returns all current groups, and closes the last so that none of them changes. */
   closed(): readonly RecordGroup[] {
     this.#open = false;
     return this.#blocks.slice();
   }
 
-  /** Takes back what `closed` gave, after which others follow. */
+  /** Appends groups that `closed` returned. The next record starts a new group. */
   restore(blocks: readonly RecordGroup[]): void {
     for (const block of blocks) {
       this.#blocks.push(block);
@@ -89,14 +89,17 @@ export class RecordGroups {
     this.#open = false;
   }
 
-  /** The blocks all of whose records are within `throughSequence` and older than `floorMs`; none of them grows any more. */
+  /**
+   * The groups whose records are all within `throughSequence` and older than `floorMs`. Closes the last
+   * group.
+   */
   expired(throughSequence: number, floorMs: number): RecordGroup[] {
     this.#open = false;
     const flushed = { throughSequence, floorMs };
     return this.#blocks.filter((block) => isExpired(block, flushed));
   }
 
-  /** Takes out those of the blocks that are there. */
+  /** Removes these groups, ignoring any that are not in the index. */
   remove(blocks: readonly RecordGroup[]): void {
     const removed = new Set(blocks);
     this.#blocks = this.#blocks.filter((block) => {
@@ -115,12 +118,12 @@ export class RecordGroups {
   }
 }
 
-/** Whether all of a block's records are within a sequence and older than a floor. */
+/** Whether all of a group's records are within the flushed sequence and older than the floor. */
 export function isExpired({ firstSequence, count, newestMs }: RecordGroup, flushed: Flushed): boolean {
   return firstSequence + count - 1 <= flushed.throughSequence && newestMs < flushed.floorMs;
 }
 
-/** The keys of blocks, neighbours together. */
+/** The key ranges of the groups, with adjacent ranges merged. */
 export function rangesOf(shard: number, blocks: readonly RecordGroup[]): KeyRange[] {
   const ranges: KeyRange[] = [];
   let end: RecordPosition | undefined;

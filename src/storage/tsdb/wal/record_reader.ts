@@ -1,6 +1,6 @@
 /**
- * Reads records of version 2 and, as if they were such, write batches of version 1. A record is read whole before anybody
- * is told of it, so that one that turns out damaged leaves no trace. The columns are used again for the next one.
+ * Decodes records of version 2, and write batches of version 1 into the same form. A record is fully decoded
+ * before it is returned, so a damaged one has no effect. The columns are reused for the next record.
  */
 import { ByteFormatError, ByteReader } from '../../../lib/base/index.ts';
 import {
@@ -99,8 +99,8 @@ export class RecordReader {
   }
 
   /**
-   * Reads a write batch, which names series by their labels: `idOf` says by which ids they go. Throws ByteFormatError, and
-   * then has not called it.
+   * Decodes a write batch, which identifies series by labels; `idOf` maps those to IDs. Throws
+   * ByteFormatError, always before the first call of `idOf`.
    */
   readBatch(payload: Uint8Array, epoch: number, idOf: (labels: Labels) => number): SamplesRecord {
     const batch = decodeWriteBatch(payload);
@@ -127,7 +127,7 @@ export class RecordReader {
     const definitions = readDefinitions(reader);
     const count = reader.varint();
     const hasHalves = (flags & RecordFlag.Halves) !== 0;
-    // Each sample takes so many bytes at least: the columns can't grow beyond what is really there.
+    // Checked before allocating, so that a damaged count cannot make the columns huge.
     if (count * (hasHalves ? 4 : 8) > reader.remaining)
       throw new ByteFormatError(`too few bytes for ${count} samples`);
     const columns = this.#columns;
@@ -188,7 +188,7 @@ function readColumns(
   return highestId;
 }
 
-/** One that can be no time is taken for unknown: it must not cost the sample. */
+/** An invalid start time becomes 0 (unknown), so that its sample is not lost. */
 function readStartTimes(reader: ByteReader, payload: Uint8Array, columns: RecordColumns): void {
   const startTimes = columns.withStartTimes();
   const column = columnReader(reader, payload);
@@ -222,7 +222,7 @@ function readExemplars(reader: ByteReader): RecordExemplar[] {
     const labels = readLabels(reader);
     const value = reader.f64();
     const timestampMs = reader.f64();
-    // As with start times.
+    // An exemplar with an invalid timestamp is dropped, so that the record is not lost.
     if (Number.isSafeInteger(timestampMs)) exemplars.push({ id, labels, value, timestampMs });
   }
   return exemplars;

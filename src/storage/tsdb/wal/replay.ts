@@ -1,8 +1,7 @@
 /**
- * One reading of a shard's WAL: how far it is flushed, what ids stand for, then record after record in the order in
- * which they were written. A sample that is flushed is left out; so is one whose series can't be told any more, and
- * those are counted: no sample is ever given to another series. After the first damaged record, only deletions
- * are applied.
+ * Reads a shard's WAL once: the flush state, the series definitions, and then the records in the order of
+ * writing. Flushed samples are skipped. Samples whose series ID has no definition are skipped and counted,
+ * never assigned to another series. After the first damaged record, only deletions are applied.
  */
 import { ByteFormatError, type Logger } from '../../../lib/base/index.ts';
 import type { BatchMetadata, Labels } from '../../../lib/model/index.ts';
@@ -63,7 +62,7 @@ export interface Cut {
 
 export class WalReplay {
   readonly #deps: ReplayDeps;
-  /** Where the records that are read are noted. */
+  /** The record index, which the replay fills. */
   readonly #blocks: RecordGroups;
   readonly #reader = new RecordReader();
   readonly #known = new IdSet();
@@ -71,16 +70,16 @@ export class WalReplay {
   #state: WalState = initialState;
   #lastSequence = 0;
   #keyEpoch = 0;
-  /** Groups of definitions: the numbers of the first and of the next, and how many series all have. */
+  /** The numbers of the first and the next group of definitions, and the total number of definitions. */
   #firstGroup: number | undefined;
   #nextGroup = 0;
   #definitionCount = 0;
   #newestMs = Number.NEGATIVE_INFINITY;
-  /** Ids by labels, for records that name series by those; made when the first is met. */
+  /** Series IDs by label set, for version 1 records. Built when the first such record is read. */
   #ids: Map<string, number> | undefined;
   readonly #undefinedOnDisk: NewSeries[] = [];
   readonly #metadata = new Map<string, BatchMetadata>();
-  /** Counts the unreadable state, definitions and metadata. */
+  /** The keys of unreadable state, definitions and metadata. */
   readonly damagedKeys: Uint8Array[] = [];
   /** Describes the first unexplained gap in the sequence of records. */
   gap: string | undefined;
@@ -90,7 +89,7 @@ export class WalReplay {
   #damageText = '';
   #cut: Cut | undefined;
   #snapshot: HeadSnapshot | undefined;
-  /** Where the records begin that the snapshot does not stand for. */
+  /** The first record position that the head snapshot does not cover. */
   #from: RecordPosition | undefined;
   #leftBehind: readonly RecordGroup[] = [];
 
@@ -99,7 +98,7 @@ export class WalReplay {
     this.#blocks = blocks;
   }
 
-  /** With the next id after all that were met. */
+  /** Its `nextId` is above every ID that the replay has seen. */
   get state(): WalState {
     return this.#state;
   }
@@ -126,7 +125,7 @@ export class WalReplay {
     return this.#definitionCount;
   }
 
-  /** Series that got their ids now, and whose definitions are in no record. */
+  /** Series of version 1 records that got their IDs in this replay, and have no definition on disk yet. */
   get undefinedOnDisk(): readonly NewSeries[] {
     return this.#undefinedOnDisk;
   }
@@ -150,8 +149,8 @@ export class WalReplay {
   }
 
   /**
-   * `begin` hears of the flushed state before the sink hears of anything. Rejects with what the engine or the sink
-   * throws, and with DamagedSnapshotError.
+   * Calls `begin` with the flush state before the first call of the sink. Rejects with any error of the
+   * engine or the sink, or with DamagedSnapshotError.
    */
   async run(begin?: (flushed: Flushed) => void): Promise<void> {
     await this.#readState();
@@ -169,7 +168,7 @@ export class WalReplay {
     if (snapshot === undefined) return;
     this.#snapshot = snapshot;
     const { position, blocks } = snapshot;
-    // One of a shard that was deleted since.
+    // The shard was deleted after this snapshot was written.
     if (position.sequence <= this.#state.deletedThrough) return;
     this.#from = { epoch: position.epoch, sequence: position.sequence + 1 };
     this.#lastSequence = Math.max(this.#lastSequence, position.sequence);
@@ -184,7 +183,7 @@ export class WalReplay {
     if ((payload[0] ?? 0) >= snapshotKindMin)
       this.#deps.sink.snapshot(payload, this.#flushedBeforeMs(sequence));
     else this.#deliver(this.#reader.read(payload), sequence);
-    // The records may define what nothing else does any more.
+    // Fall back to replaying the records, which may still have the missing definitions.
     if (this.#lost.count > 0) throw new ByteFormatError('it has samples of unknown series');
   }
 
@@ -261,7 +260,7 @@ export class WalReplay {
     const position = parseRecordKey(key);
     const bytes = key.length + value.length;
     if (position !== undefined && position.sequence <= this.#state.deletedThrough) {
-      // Goes with the next records that do.
+      // A leftover of the deleted shard: index it as expired, so that the next truncation removes it.
       this.#keyEpoch = Math.max(this.#keyEpoch, position.epoch);
       this.#blocks.add(position, Number.NEGATIVE_INFINITY, bytes);
       return;
@@ -289,7 +288,7 @@ export class WalReplay {
     this.#deliver(record, at.sequence);
   }
 
-  /** The record, or why it can't be one. */
+  /** The decoded record, or the reason why it is invalid. */
   #read(
     position: RecordPosition | undefined,
     frame: ReturnType<typeof decodeFrame>,
@@ -315,7 +314,7 @@ export class WalReplay {
       this.gap ??= `records ${expected} to ${position.sequence - 1} are missing`;
     this.#lastSequence = Math.max(this.#lastSequence, position.sequence);
     this.#keyEpoch = Math.max(this.#keyEpoch, position.epoch);
-    // A deletion is needed for as long as anything older than its end may be in a record before it.
+    // Keep a deletion as long as an earlier record may have a sample that it deletes.
     const newestMs = record.kind === 'deletion' ? Math.min(record.toMs, this.#newestMs) : record.newestMs;
     this.#newestMs = Math.max(this.#newestMs, newestMs);
     this.#blocks.add(position, newestMs, bytes);
@@ -345,7 +344,7 @@ export class WalReplay {
     for (const metadata of record.metadata) sink.metadata(metadata);
   }
 
-  /** Takes out what is flushed, and what belongs to no series. */
+  /** Removes flushed samples, and samples of unknown series. */
   #leaveOut({ columns }: SamplesRecord, sequence: number): void {
     const flushedBeforeMs = this.#flushedBeforeMs(sequence);
     const { times } = columns;
@@ -357,13 +356,15 @@ export class WalReplay {
     });
   }
 
-  /** Older samples of a record are in blocks, or deleted. */
+  /** The record's samples before this time are already in blocks, or deleted. */
   #flushedBeforeMs(sequence: number): number {
     const { floorMs, throughSequence } = this.#state;
     return sequence <= throughSequence ? floorMs : Number.NEGATIVE_INFINITY;
   }
 
-  /** Of two definitions of an id the first stands: one in a record and one of its own are the same. */
+  /**
+   * An ID can be defined both in a record and in a separate entry. The two are equal, so the first is used.
+   */
   #define(id: number, labels: Labels): void {
     if (this.#known.add(id)) this.#deps.sink.define(id, labels);
   }
@@ -385,14 +386,15 @@ export class WalReplay {
   }
 
   /**
-   * The ids that series have already, for records that name them by labels. New ids begin after all that records
-   * further on use, so these are read twice; it happens while a store of version 1 is left after.
+   * The IDs of already defined series, for version 1 records, which identify series by labels. New IDs must
+   * be above all that later records use, so those records are read an extra time. This happens only while the
+   * WAL has version 1 records.
    */
   async #idsByLabels(): Promise<Map<string, number>> {
     const ids = new Map<string, number>();
     for await (const [key, value] of this.#definitions()) {
       const series = readable(() => readDefinitionsValue(key, value));
-      // The last one that a series had, as for the head.
+      // If a series has had several IDs, the last one wins, as in the head.
       for (const { id, labels } of series ?? []) ids.set(labels.key(), id);
     }
     const reader = new RecordReader();
@@ -409,7 +411,7 @@ export class WalReplay {
     return ids;
   }
 
-  /** Undefined when what is read turns out damaged, which is noted. */
+  /** Runs `read`. If the value is damaged, records its key and returns undefined. */
   #undamaged<T>(key: Uint8Array, read: () => T): T | undefined {
     try {
       return read();
@@ -438,8 +440,9 @@ export class WalReplay {
 }
 
 /**
- * Samples without a series. A series that was deleted takes its definition along, and its samples stay in older records
- * until these go: those are not lost, so a deletion that covers all there are takes them back.
+ * Counts samples whose series has no definition. A deleted series loses its definition while its samples
+ * remain in older records. Those are not lost, so a deletion whose range covers all counted samples resets
+ * the count.
  */
 class LostSamples {
   count = 0;

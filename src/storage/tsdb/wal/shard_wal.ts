@@ -1,9 +1,9 @@
 /**
- * One shard's WAL: an entry per accepted batch, in the order of their sequences. A WAL is a prefix of what was
- * written: at the first record that can't be trusted, replay cuts it, so that nothing after a hole is taken for
- * complete; earlier records and later deletions stay. Records go when all they hold is flushed; what series their ids stand for
- * is written down before. Everything is written through the store's group commit, so it reaches the disk in the order
- * of the calls.
+ * One shard's WAL, with one record per accepted batch, ordered by sequence. Replay truncates it at the first
+ * damaged record, so that data after a hole is never taken as complete; earlier records and later deletions
+ * are kept. A record is deleted once all its samples are flushed, after the definitions of its series have
+ * been stored separately. All writes go through the store's group commit, so they reach the disk in call
+ * order.
  */
 import { randomInt } from 'node:crypto';
 import type { ByteWriter, Logger } from '../../../lib/base/index.ts';
@@ -47,10 +47,10 @@ import {
 
 /** Operations are handed over in batches of this many, so that none holds the thread for long. */
 const operationsMax = 1024;
-/** Series that are defined by one entry, and such entries that are handed over at once. */
+/** The maximum number of series per entry of definitions, and of such entries per write. */
 const groupSeriesMax = 128;
 const batchGroupsMax = 16;
-/** Definitions of series that are no more are left until they are so many, and half of all. */
+/** Definitions are rewritten once this many, and at least half of all, belong to removed series. */
 const deadDefinitionsMin = 4096;
 
 export interface RecordOptions extends WriteOptions {
@@ -93,23 +93,23 @@ export class ShardWal {
   readonly snapshot: HeadSnapshotStore;
   readonly stamps: StampLog;
   readonly lineage: WalLineage | undefined;
-  /** Records that may still be on the disk, for the next time that some go. */
+  /** Obsolete records that may still be on disk. The next truncation deletes them. */
   #leftBehind: readonly RecordGroup[] = [];
   #state: WalState = initialState;
   /** The number of the shard's last deletion, as the replay found it. */
   replayedDeletion = 0;
   #lastSequence = 0;
-  /** The highest that the shard has seen, so that keys sort by sequence even for handed-over data. */
+  /** The highest epoch so far. Keys use it, so that they sort by sequence even for handed-off data. */
   #keyEpoch = 0;
-  /** Entries with definitions: those from the first on are there, and the next is free. */
+  /** The entries of definitions on disk are numbered from `#firstGroup` to just below `#nextGroup`. */
   #firstGroup = 0;
   #nextGroup = 0;
   #definitionCount = 0;
-  /** IDs of series that no longer exist. */
+  /** The number of stored definitions whose series no longer exists. */
   #deadDefinitions = 0;
   /** Series whose definitions have to go along with the next write. */
   #undefinedOnDisk: readonly NewSeries[] = [];
-  /** As it is on the disk outside of records. */
+  /** The metadata that is stored under its own keys, outside of records. */
   #metadata = new Map<string, BatchMetadata>();
   /** Counts the times that everything was deleted. */
   #incarnation = 0;
@@ -130,7 +130,7 @@ export class ShardWal {
     this.snapshot = new HeadSnapshotStore(shard, deps.commit);
     this.stamps = new StampLog({
       newWriter: () => randomInt(1, 2 ** 48),
-      // A failure shows in the writes behind it.
+      // A failure is reported by the writes that follow.
       save: (state) =>
         void deps.commit
           .write([stampedFormat, stampsOperation(shard, state)], { mayWait: true, isKept: true })
@@ -143,7 +143,10 @@ export class ShardWal {
     return this.#blocks.bytes;
   }
 
-  /** Counts a record that a split has copied by this shard's share. Otherwise a split would push old blocks out of the retention size. */
+  /**
+   * The bytes that count towards the retention size. A record that a split has copied counts half in each
+   * shard, or a split would push out old blocks.
+   */
   get retainedBytes(): number {
     return Math.ceil(
       this.#splitSequences.reduce(
@@ -175,7 +178,10 @@ export class ShardWal {
     return this.#state;
   }
 
-  /** `truncate` needs to be told of live series with higher ids; 0 when it is time to define all of them anew. */
+  /**
+   * `truncate` must be given the live series with IDs above this. 0 when all definitions are due to be
+   * rewritten.
+   */
   get checkpointId(): number {
     return this.#isRewriteDue ? 0 : this.#state.checkpointId;
   }
@@ -183,7 +189,7 @@ export class ShardWal {
   /** An id for a new series, to be defined in the next record. Ids ascend and are never given twice. */
   nextId(): number {
     const id = this.#state.nextId;
-    // Beyond, records could not be written; nothing is mended by going on.
+    // A larger ID cannot be encoded, and a retry cannot help, so stop the store.
     if (id > idMax) throw this.#commit.stop(new Error(`shard ${this.#shard} has no series ids left`));
     this.#state = { ...this.#state, nextId: id + 1 };
     return id;
@@ -201,9 +207,9 @@ export class ShardWal {
   }
 
   /**
-   * Tells `sink` of everything that is not flushed; to be called before anything else. `begin` is given the flushed
-   * state before. Rejects with what the engine or the sink throws; with DamagedSnapshotError it is to be called again
-   * for an empty sink, and then reads the records alone.
+   * Passes all unflushed data to `sink`, after calling `begin` with the flush state. Call it before any other
+   * method. Rejects with any error of the engine or the sink. After a DamagedSnapshotError, call it again
+   * with an empty sink: it then ignores the snapshot and replays the records.
    */
   async replay(engine: StoreEngine, sink: RecordSink, begin?: (flushed: Flushed) => void): Promise<void> {
     const usesSnapshot = !this.#isSnapshotDamaged;
@@ -224,7 +230,7 @@ export class ShardWal {
       );
     this.snapshot.found(replay.snapshot);
     this.#leftBehind = replay.leftBehind;
-    // A deleted shard would start its IDs again, and they would pass for those from before the split.
+    // A deleted shard must not reuse low IDs, which would be mistaken for those from before the split.
     this.#state = { ...replay.state, nextId: Math.max(replay.state.nextId, firstId) };
     this.replayedDeletion = replay.lastDeletion;
     this.#lastSequence = replay.lastSequence;
@@ -240,7 +246,7 @@ export class ShardWal {
     else this.stamps.load(stamps, lastSequence);
     if (replay.cut !== undefined || replay.gap !== undefined || replay.damagedKeys.length > 0)
       this.forgetStamps();
-    // Before anything is appended: a snapshot must not stand for other records than those that it was made of.
+    // Remove it before any append, or it could later appear to cover records that it does not contain.
     if (this.#isSnapshotDamaged) await unlessInTrouble(this.snapshot.clear());
     if (replay.cut !== undefined) await this.#cut(replay.cut);
     await this.#reportDamage(replay);
@@ -338,16 +344,17 @@ export class ShardWal {
     return readRecordPage({ engine, shard: this.#shard, groups: this.#blocks }, range, bytesMax);
   }
 
-  /** To be written in one with the last block of a round of flushing; `truncate` is to follow. */
+  /** To be written in the same batch as the last block of a flush. Call `truncate` afterwards. */
   flushedOperation(floorMs: number, throughSequence: number): KeyOperation {
     return stateOperation(this.#shard, raised(this.#state, { floorMs, throughSequence }));
   }
 
   /**
-   * Deletes the records up to `throughSequence` all of whose samples are older than `floorMs`, once those are flushed
-   * or gone. `live` are the series with an id above `checkpointId`; it is read in slices between writes. `gone` are
-   * ids of series that are no more. `metadata` is all that is known of the shard's metrics: what only deleted records
-   * say of it is lost otherwise. Rejects when the disk refuses; all of it may be asked for again then.
+   * Deletes the records up to `throughSequence` whose samples are all older than `floorMs`, once those are
+   * flushed or expired. `live` has the series with an ID above `checkpointId`, and is iterated between
+   * writes. `gone` has the IDs of removed series. `metadata` is all of the shard's metadata, which is stored
+   * first because the deleted records may have the only copy. Rejects if the disk refuses; the call can then
+   * be repeated.
    */
   async truncate(
     throughSequence: number,
@@ -359,14 +366,14 @@ export class ShardWal {
     this.#commit.assertReady();
     const incarnation = this.#incarnation;
     const copied = this.lineage?.copied();
-    // Everything may have been deleted meanwhile: nothing more is written then.
+    // Returns false, and writes no more, if the shard was deleted meanwhile.
     const write = async (operations: readonly KeyOperation[]): Promise<boolean> => {
       if (copied !== undefined) await copied;
       if (incarnation !== this.#incarnation) return false;
       await this.#writeDefining(operations);
       return incarnation === this.#incarnation;
     };
-    // What is learned while this is under way is for the next time.
+    // Copied, so that metadata which arrives meanwhile is left for the next truncation.
     const described = metadata === undefined ? undefined : new Map(metadata);
     this.#state = raised(this.#state, { floorMs, throughSequence });
     // Before anything is awaited: all series up to here are in `live`, or gone.
@@ -399,8 +406,8 @@ export class ShardWal {
   }
 
   /**
-   * Forgets everything in memory. On the disk it is so as soon as `writeDeleted` has resolved; `sweep` is to follow, and
-   * nothing is to be appended before.
+   * Starts deleting the whole WAL by resetting the state in memory. The deletion is durable once
+   * `writeDeleted` resolves. Call `sweep` after that, and append nothing until then.
    */
   beginDeleteAll(): void {
     this.forget();
@@ -415,7 +422,7 @@ export class ShardWal {
     this.#state = { ...initialState, nextId: this.#state.nextId, deletedThrough: this.#lastSequence };
   }
 
-  /** Writes that the deletion that has begun is so, in one synced write with `alongside`. */
+  /** Marks the WAL as deleted on disk, in one synced write with `alongside`. */
   writeDeleted(alongside: readonly KeyOperation[]): Promise<void> {
     const state = [
       { type: 'del', key: stampsKey(this.#shard) } as const,
@@ -424,11 +431,11 @@ export class ShardWal {
     return this.#commit.write([...alongside, ...state], { sync: true });
   }
 
-  /** Deletes all keys of a WAL that counts no more. */
+  /** Removes the keys of a WAL that is marked as deleted. */
   async sweep(): Promise<void> {
     const incarnation = this.#incarnation;
     const ranges = [WalKeyKind.Record, WalKeyKind.Definition].map((kind) => kindRange(this.#shard, kind));
-    // The state goes last: as long as there is a record or a snapshot it must say that it counts no more.
+    // The state goes last, because it marks any remaining records and snapshot as deleted.
     ranges.push(kindRange(this.#shard, WalKeyKind.State));
     await Promise.all([this.snapshot.clear(), ...ranges.map((range) => this.#commit.clear(range))]);
     if (incarnation === this.#incarnation) this.#state = { ...this.#state, deletedThrough: 0 };
@@ -440,13 +447,13 @@ export class ShardWal {
     this.#countBytes();
   }
 
-  /** The batch is in memory already: if it can't be written down, the store must not go on as if it were. */
+  /** The batch is already in the head, so a failure to encode its record must stop the store. */
   #encode(
     position: { epoch: number; sequence: number },
     payload: ByteWriter,
   ): { key: Uint8Array; value: Uint8Array } {
     try {
-      // Native code would move a small array of its own out of the heap, at the cost of an allocation.
+      // A small standalone array is on V8's heap, and passing it to native code would cost an allocation.
       const key = recordKey(this.#shard, position, this.#takeFrame(recordKeyBytes));
       return { key, value: encodeFrame(key, payload.bytes, payload.length, this.#takeFrame) };
     } catch (cause) {
@@ -454,7 +461,7 @@ export class ShardWal {
     }
   }
 
-  /** Writes, and in the same write the definitions that records may use and that are not on the disk yet. */
+  /** Writes the operations in one batch with any series definitions that are not on disk yet. */
   #writeDefining(operations: readonly KeyOperation[], options?: WriteOptions): Promise<void> {
     if (this.#undefinedOnDisk.length === 0) return this.#commit.write(operations, options);
     return this.#writeWithDefinitions(operations, options);
@@ -468,7 +475,7 @@ export class ShardWal {
       const definitions = [...this.#defining(series)];
       await this.#commit.write([...definitions, ...operations], options);
     } catch (error) {
-      // Whether they are written late or not at all: once more does no harm.
+      // The failed write may still take effect, but writing the definitions twice is harmless.
       if (incarnation === this.#incarnation) this.#undefinedOnDisk = series;
       throw error;
     }
@@ -502,7 +509,10 @@ export class ShardWal {
     }
   }
 
-  /** A block is taken out of the index only when it is off the disk: otherwise the next round finds it again. */
+  /**
+   * A group leaves the index only after its records are deleted, so that the next truncation retries a
+   * failure.
+   */
   async #deleteExpired(
     { throughSequence, floorMs }: Flushed,
     write: (operations: readonly KeyOperation[]) => Promise<boolean>,
@@ -555,8 +565,9 @@ async function unlessInTrouble(change: Promise<void>): Promise<void> {
 }
 
 /**
- * The later of two flushed states. Retention may let go of records up to a sequence and an older floor: that flushes
- * nothing, since out-of-order samples between the two are in no block yet.
+ * Advances the flush state, unless its floor or its sequence would go back. Retention may truncate with a
+ * later sequence but an older floor. That is not a flush: out-of-order samples between the two floors are in
+ * no block yet.
  */
 function raised(state: WalState, { floorMs, throughSequence }: Flushed): WalState {
   const isLater = floorMs >= state.floorMs && throughSequence >= state.throughSequence;

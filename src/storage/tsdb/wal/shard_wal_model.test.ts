@@ -1,6 +1,6 @@
 /**
- * The WAL against a plain list of what was written, with a small head in between: whatever is appended, deleted,
- * flushed and truncated, however often the power is cut or a record damaged, what comes back is what the list says.
+ * Compares the WAL, replayed into a minimal head, with a plain list of the writes. They must agree through
+ * appends, deletions, flushes, truncations, power failures and damaged records.
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -67,7 +67,7 @@ const command: fc.Arbitrary<Command> = fc.oneof(
   { weight: 1, arbitrary: fc.record({ kind: fc.constant('deleteAll' as const) }) },
   { weight: 1, arbitrary: fc.record({ kind: fc.constant('damage' as const), at: fc.nat() }) },
 );
-/** Records that version 1 left after; none of their sequences is there twice. */
+/** Records left by version 1 of the store, with unique sequences. */
 const oldRecords = fc.array(
   fc.record({
     epoch: fc.integer({ min: 1, max: 2 }),
@@ -126,13 +126,13 @@ class SmallHead implements RecordSink {
     this.held = without(this.held, matchers[0]?.value ?? '', fromMs, toMs);
   }
 
-  /** To be called when the WAL has said all. */
+  /** To be called after the replay. */
   replayed(): void {
     this.gone.push(...this.#unmade);
     this.collect();
   }
 
-  /** Series without samples are no more. */
+  /** Removes the series that have no samples. */
   collect(): void {
     const alive = new Set(this.held.map(({ name }) => name));
     for (const [name, id] of this.ids) {
@@ -180,7 +180,7 @@ class World {
   readonly #disk: MemoryDisk;
   #scene: WalScene;
   #head = new SmallHead();
-  /** The last is now; the first is what is surely on the disk. */
+  /** The model after each write since the last sync. The first is durable, and the last is current. */
   #models: Model[];
 
   private constructor(disk: MemoryDisk, scene: WalScene, model: Model) {
@@ -271,7 +271,7 @@ class World {
     assert.equal(await this.#scene.metric('torchring_tsdb_log_skipped_samples_total'), 0);
   }
 
-  /** What comes back is what was there at some moment since the last sync. */
+  /** Checks that the replayed state equals the model at some point since the last sync. */
   async #reopen(): Promise<void> {
     await this.#open();
     const found = print(this.#head.held);
@@ -341,8 +341,8 @@ class World {
   }
 
   /**
-   * A record goes bad on the disk, which is then read anew. One after the last deletion: were a deletion lost, its
-   * samples might come back, or not, for want of a series.
+   * Corrupts a record on disk and reopens the WAL. Only records after the last deletion are chosen: if a
+   * deletion were lost, its samples would reappear or not depending on whether their series is still defined.
    */
   async #damage(at: number): Promise<void> {
     await this.#sync();
@@ -370,7 +370,7 @@ function batchOf(samples: readonly Sample[]): WriteBatch {
   };
 }
 
-test('property: what comes back is what was written, up to some moment since the last sync', async () => {
+test('property: replay restores all writes up to some point since the last sync', async () => {
   await fc.assert(
     fc.asyncProperty(oldRecords, fc.array(command, { maxLength: 30 }), async (old, commands) => {
       const world = await World.begin(old);

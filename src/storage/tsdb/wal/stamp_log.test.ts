@@ -105,7 +105,7 @@ test('a replica is sent only what it lacks, whoever wrote it and whoever has res
   assert.deepEqual([a.missing(b), c.missing(b)], [[], []]);
 });
 
-test('consecutive records save nothing', () => {
+test('consecutive records do not save the stamp state again', () => {
   const replica = new Replica();
   write(replica, 0, 1_000);
   assert.equal(replica.disk.length, 1_001);

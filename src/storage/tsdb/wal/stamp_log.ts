@@ -86,7 +86,7 @@ export class StampLog {
       sequence: Math.min(one.sequence, lastSequence),
     });
     const last = state.spans.at(-1);
-    // Its stamp went on rising after it was saved.
+    // The span's stamp may have advanced after the state was saved, so the saved one is unreliable.
     if (last?.kind === 'implied') state.spans[state.spans.length - 1] = { ...last, kind: 'unknown' };
     state.spans = state.spans.filter(({ sequence }) => sequence <= lastSequence);
     state.checkpoints = state.checkpoints.map(clamped);

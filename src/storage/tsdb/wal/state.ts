@@ -29,7 +29,7 @@ export interface WalState extends Flushed {
   readonly nextId: number;
   /** Live series with an id up to this one are defined outside of records. */
   readonly checkpointId: number;
-  /** The shard was deleted when this was its last record: what of it and of those before is still there counts no more. */
+  /** The last sequence at the time the shard was deleted. Replay ignores any remaining records up to it. */
   readonly deletedThrough: number;
 }
 
@@ -137,7 +137,7 @@ export function readMetadataValue(key: Uint8Array, value: Uint8Array): BatchMeta
   }));
 }
 
-/** Writes what a key stands for. */
+/** A put of the payload under the key, in a checksummed frame. */
 export function framed(key: Uint8Array, payload: ByteWriter): KeyOperation {
   return { type: 'put', key, value: encodeFrame(key, payload.bytes, payload.length) };
 }

@@ -118,7 +118,7 @@ export class BlockStorage {
     await engine.write([...alongside, headerPut(shard, header, digests)], true);
     if (header.file === undefined) return;
     await engine.files.rename(temporaryFileName(shard, header), blockFileName(shard, header));
-    // From here on the file outlives its entry, so the other copies of its samples may go.
+    // After this sync, a lost catalog entry can be rebuilt from the file, so its sources may be deleted.
     await engine.files.sync(`${shard}`);
   }
 

@@ -26,7 +26,7 @@ export interface Row {
   readonly epoch?: number;
 }
 
-/** Rows with what decides between them and others; `sequence` Infinity: behind all blocks. */
+/** Rows with their precedence in conflicts. A `sequence` of Infinity ranks after all blocks. */
 export interface Layer {
   readonly epoch: number;
   readonly sequence: number;
@@ -42,7 +42,7 @@ function labelsOf({ name, zone }: Row): Labels {
   return Labels.fromRecord({ __name__: name, zone });
 }
 
-/** One row for each instant: the last. */
+/** Keeps the last row for each series and timestamp. */
 export function distinct(rows: readonly Row[]): Row[] {
   return [...new Map(rows.map((one) => [placeOf(one), one])).values()];
 }
@@ -54,7 +54,7 @@ export function isIn(row: Row, wanted: readonly Matcher[], fromMs: number, toMs:
 export class ArrayModel {
   blocks: readonly Block[] = [];
 
-  /** What stands where several have a row, as one list. */
+  /** Merges the layers, keeping the winning row for each series and timestamp. */
   rows(layers: readonly Layer[] = this.blocks): Row[] {
     const byPlace = new Map<string, Required<Row>>();
     // The first of the highest epoch wins; layers of equal rank are given first to last.
@@ -78,7 +78,10 @@ export class ArrayModel {
     }));
   }
 
-  /** The set has these blocks now: what went away was joined to what came, or dropped, or `flushed` came. */
+  /**
+   * Updates the model to the set's current blocks. A new block gets the merged rows of those that
+   * disappeared, or `flushed` if none did.
+   */
   follow(headers: readonly BlockHeader[], flushed: readonly Row[]): { gone: Block[]; hasCome: boolean } {
     const gone = this.blocks.filter(({ id }) => !headers.some((header) => idOf(header) === id));
     const come = headers.filter((header) => !this.blocks.some(({ id }) => id === idOf(header)));
@@ -113,7 +116,10 @@ export function printColumns(columns: readonly SeriesColumns[]): string[] {
   });
 }
 
-/** What a store has that puts in what it is given: the higher epoch wins, and within one the first. */
+/**
+ * Prints the samples that a store would have after importing these series: the higher epoch wins, and within
+ * an epoch the first.
+ */
 export async function printExport(all: AsyncIterable<StoredSeries>): Promise<string[]> {
   const held = new Map<string, { epoch: number; row: Row }>();
   for await (const { epoch, epochs, labels, times, values, histograms, startTimes } of all) {
@@ -212,7 +218,7 @@ function placeOf(one: Row): string {
   return `${one.name}/${one.zone}/${one.t}`;
 }
 
-/** As a comparison of numbers that may both be infinite. */
+/** A comparator that also works if both numbers are infinite. */
 function later(a: number, b: number): number {
   return a === b ? 0 : a - b;
 }
