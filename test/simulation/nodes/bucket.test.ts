@@ -130,7 +130,7 @@ test('verify finds missing and damaged objects, and does not report an emptied l
     for (const object of [missing, damaged]) await scene.act({ type: 'discard', object });
     await scene.untilProblems();
     const [count, warnings] = await scene.count();
-    assert.deepEqual([count, /lost samples/.test(warnings)], [day, true]);
+    assert.deepEqual([count, /damaged samples were lost/.test(warnings)], [day, true]);
     assert.deepEqual(await scene.count('1d'), [0, '']);
     await scene.node.services?.gaps.change(() => []);
     await scene.cluster.pause(1_000);
