@@ -68,7 +68,7 @@ export class TestNode {
     context: Cleanup,
     config: RemoteWriteConfig,
     {
-      disk = new MemoryDisk(),
+      disk: crashed,
       shards = 1,
       externalLabels = {},
       takeoverWaitMs = 0,
@@ -79,6 +79,8 @@ export class TestNode {
       takeoverWaitMs?: number;
     } = {},
   ): Promise<TestNode> {
+    // The store of a crashed node stays open, and its compactions would delete files of this one.
+    const disk = crashed?.copy() ?? new MemoryDisk();
     const options = {
       openEngine: disk.openEngine,
       clock: systemClock,
