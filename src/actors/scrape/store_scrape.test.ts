@@ -23,3 +23,20 @@ test('samples that a later scrape has overtaken are stored out of order, unless 
   };
   assert.deepEqual([await writesWith(5_000), await writesWith(1_000)], [2, 1]);
 });
+
+test('a batch that is first stored after the next scrape is stored out of order, but not one that a clock set back made old', async () => {
+  const writesAfter = async (ageMs: number): Promise<unknown[]> => {
+    const builder = new WriteBatchBuilder();
+    builder.add(Labels.fromRecord({ __name__: 'scrape_series_added' }), 60_000, 2);
+    const lateness: unknown[] = [];
+    const ingest = async (_: unknown, { isLate = false }) => {
+      lateness.push(isLate);
+      return { outOfOrder: isLate ? 0 : 1, tooOld: 0, unavailable: 0 } as IngestOutcome;
+    };
+    const clock = { ...systemClock, nowMs: () => 60_000 + ageMs };
+    const sink = { router: { ingest }, clock, intervalMs: 5_000, epoch: 1 };
+    await storeScrape(builder.finish(), { ...sink, hasMoved: () => false, isStopping: () => false });
+    return lateness;
+  };
+  assert.deepEqual([await writesAfter(5_500), await writesAfter(100)], [[false, true], [false]]);
+});

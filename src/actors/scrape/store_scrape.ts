@@ -31,9 +31,9 @@ export async function storeScrape(batch: WriteBatch, sink: ScrapeSink): Promise<
   const elapsedMs = (): number => clock.monotonicMs() - startMs;
   let outcome = await router.ingest(batch, { mayWait: true });
   let { isHeld } = outcome;
-  // After a retry, a later scrape by this node may have arrived first.
-  const wasOvertaken = (): boolean =>
-    isRefusedAsOld(batch, outcome) && (hasMoved() || elapsedMs() >= intervalMs / 2);
+  // A later scrape by this node may have arrived first: during a retry, or while this batch waited for an earlier one.
+  const isDelayed = (): boolean => clock.nowMs() - (batch.timestamps.at(-1) ?? 0) >= intervalMs / 2;
+  const wasOvertaken = (): boolean => isRefusedAsOld(batch, outcome) && (hasMoved() || isDelayed());
   const isPending = (): boolean =>
     outcome.unavailable > 0 && hasMoved() && !isStopping() && elapsedMs() < movedRetryMs;
   for (let isFirst = true; (isFirst && wasOvertaken()) || isPending(); isFirst = false) {
