@@ -256,6 +256,9 @@ export class VirtualCluster {
     const before = this.table.shards.map(describe);
     for (const [shard, text] of table.shards.map(describe).entries())
       if (text !== before[shard]) this.note(`table ${table.version} S${shard} ${text}`);
+    for (const [shard, { owner }] of table.shards.entries())
+      if (owner !== (this.table.shards[shard]?.owner ?? owner))
+        this.targets.noteNewOwner(shard, table.shards.length);
     if (table.shards.some(({ owner }, shard) => this.table.shards[shard]?.inSync.includes(owner) === false))
       this.#forkedUntilMs = Number.POSITIVE_INFINITY;
     const isPlaced = ({ replicas }: ShardEntry, shard: number): boolean =>

@@ -38,6 +38,7 @@ interface Seen {
   /** When two nodes that could reach each other last made the same scrape. */
   twiceMs: number;
   takeoverMs: number;
+  hasNewOwner?: boolean;
 }
 
 interface Deps {
@@ -79,6 +80,15 @@ export class VirtualTargets {
     return this.addresses.some(
       (address) => placementShard(targetAt(address, config).publicLabels, shards) === shard,
     );
+  }
+
+  /** The next scrape in a shard with a new owner is a takeover, even if the shard has returned to the node that made the last one. */
+  noteNewOwner(shard: number, shards: number): void {
+    for (const address of this.addresses) {
+      const { url, publicLabels } = targetAt(address, config);
+      const seen = this.#seen.get(url);
+      if (seen !== undefined && placementShard(publicLabels, shards) === shard) seen.hasNewOwner = true;
+    }
   }
 
   /** Gives each `scraped` series a label that places it apart from its target, but not in the `avoided` shard. */
@@ -137,10 +147,17 @@ export class VirtualTargets {
 
   #scraped(url: string, by: string, nowMs: number): void {
     const { isConnected, fault } = this.#deps;
-    const seen = this.#seen.get(url) ?? { firstMs: nowMs, lastMs: 0, lastBy: '', twiceMs: 0, takeoverMs: 0 };
+    const seen: Seen = this.#seen.get(url) ?? {
+      firstMs: nowMs,
+      lastMs: 0,
+      lastBy: '',
+      twiceMs: 0,
+      takeoverMs: 0,
+    };
     this.#seen.set(url, seen);
     // A new owner makes up for a missing scrape at once, which may delay its next scheduled one.
-    const isTakeover = by !== seen.lastBy || nowMs - seen.lastMs > this.intervalMs;
+    const isTakeover =
+      by !== seen.lastBy || seen.hasNewOwner === true || nowMs - seen.lastMs > this.intervalMs;
     if (isTakeover) seen.takeoverMs = nowMs;
     if (isConnected()) {
       const lateMs = (nowMs - seen.firstMs) % this.intervalMs;
@@ -153,6 +170,7 @@ export class VirtualTargets {
     }
     seen.lastMs = nowMs;
     seen.lastBy = by;
+    seen.hasNewOwner = false;
   }
 
   /** Whether every target has been scraped since then. */
