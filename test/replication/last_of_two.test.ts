@@ -50,20 +50,26 @@ async function everythingAtBoth(): Promise<void> {
   }
 }
 
+function untilBothInSync({ url }: ProcessNode): Promise<boolean> {
+  return until('every shard has both replicas in sync', async () => {
+    const { shards } = await clusterView(url);
+    return shards.every(({ inSync }) => inSync.length === 2) ? true : undefined;
+  });
+}
+
 test('samples that a node had not synced before a power cut come back from the other replica', async () => {
   const [first] = cluster.nodes;
   assert.ok(first !== undefined);
   await untilUp(cluster);
   const losePower = first.lastSync();
   await writeTo(first);
+  // On a busy machine the other replica may have left an in-sync set, and the power cut would then be a real gap.
+  await untilBothInSync(first);
   await first.kill();
   losePower();
   await first.start();
   await everythingAtBoth();
-  await until('every shard has both copies again', async () => {
-    const { shards } = await clusterView(first.url);
-    return shards.every(({ inSync }) => inSync.length === 2) ? true : undefined;
-  });
+  await untilBothInSync(first);
   await everythingAtBoth();
 });
 

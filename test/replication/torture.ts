@@ -143,6 +143,8 @@ class Torture {
   }
 
   async #round(injury: Injury): Promise<void> {
+    // On a busy machine a replica may have left an in-sync set since the last round, and a lost disk would then be a real gap.
+    await this.#whole();
     const canBeAnybody = injury !== 'drain';
     const node = this.#pick(canBeAnybody ? this.#cluster.nodes : this.#withData);
     const startMs = performance.now();
