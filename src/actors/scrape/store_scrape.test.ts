@@ -29,7 +29,7 @@ test('a batch that is first stored after the next scrape is stored out of order,
     const builder = new WriteBatchBuilder();
     builder.add(Labels.fromRecord({ __name__: 'scrape_series_added' }), 60_000, 2);
     const lateness: unknown[] = [];
-    const ingest = async (_: unknown, { isLate = false }) => {
+    const ingest = async (_: unknown, { isLate = false } = {}) => {
       lateness.push(isLate);
       return { outOfOrder: isLate ? 0 : 1, tooOld: 0, unavailable: 0 } as IngestOutcome;
     };

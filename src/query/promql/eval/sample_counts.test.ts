@@ -54,13 +54,15 @@ test('short-lived series in a long range are summed and counted at each of their
   const given = { storage: new GivenStorage(series) };
   const { value, stats } = await engine.evaluate('sum(c)', long, given, never);
   assert.equal(value.type, 'matrix');
+  const [sum] = value.series;
+  assert.ok(sum);
   const steps = [...new Set(lives.flat())];
   assert.deepEqual(
-    [...value.series[0].timestamps],
+    [...sum.timestamps],
     steps.map((step) => step * 10 * minuteMs),
   );
   assert.deepEqual(
-    [...value.series[0].values],
+    [...sum.values],
     steps.map((step) => 2 * lives.filter((life) => life.includes(step)).length),
   );
   assert.equal(stats.samples.totalSamples, 30);
