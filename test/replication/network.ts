@@ -14,25 +14,36 @@ const ip = (...lines: readonly string[]): void => {
   execFileSync('ip', ['-batch', '-'], { input: `${lines.join('\n')}\n` });
 };
 
+export const hasOwnNetwork: boolean = process.env[ownNetworkVariable] !== undefined;
+
+interface Command {
+  readonly program: string;
+  readonly words: readonly string[];
+  readonly env: NodeJS.ProcessEnv;
+}
+
+/** Runs Node.js with these arguments in a new network namespace that has only loopback. Undefined where that is not permitted. */
+export function ownNetworkCommand(nodeArguments: readonly string[]): Command | undefined {
+  const loopbackUp = ['sh', '-c', 'ip link set lo up && exec "$@"', 'sh'];
+  const ways = [['--net'], ['--user', '--map-root-user', '--net']];
+  const way = ways.find((words) => spawnSync('unshare', [...words, ...loopbackUp, 'true']).status === 0);
+  if (way === undefined) return undefined;
+  return {
+    program: execFileSync('sh', ['-c', 'command -v unshare'], { encoding: 'utf8' }).trim(),
+    words: [...way, ...loopbackUp, process.execPath, ...nodeArguments],
+    env: { ...process.env, [ownNetworkVariable]: 'own' },
+  };
+}
+
 /**
- * Begins this process anew in a network of its own, unless it has one. Whether it has one then; it has not where that is not
- * permitted.
+ * Restarts this program in its own network, unless it has one. Returns false where that is not permitted. A test file cannot
+ * use this, because the restart closes its channel to the runner.
  */
 export function enterOwnNetwork(): boolean {
-  const { env, execve, execPath, argv } = process;
-  if (env[ownNetworkVariable] !== undefined) {
-    // A new network has none, and whoever cuts off no node uses nothing else.
-    ip('link set lo up');
-    return true;
-  }
-  const ways = [['--net'], ['--user', '--map-root-user', '--net']];
-  const way = ways.find((words) => spawnSync('unshare', [...words, 'true']).status === 0);
-  const program = spawnSync('sh', ['-c', 'command -v unshare'], { encoding: 'utf8' }).stdout.trim();
-  if (way === undefined || execve === undefined) return false;
-  return execve(program, ['unshare', ...way, execPath, ...argv.slice(1)], {
-    ...env,
-    [ownNetworkVariable]: 'own',
-  });
+  if (hasOwnNetwork) return true;
+  const command = ownNetworkCommand(process.argv.slice(1));
+  if (command === undefined || process.execve === undefined) return false;
+  return process.execve(command.program, ['unshare', ...command.words], command.env);
 }
 
 export class SeparateNetworks implements NodePlaces {
