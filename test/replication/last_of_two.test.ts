@@ -5,8 +5,7 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { until } from '../../src/lib/base/testing/until.ts';
-import { cluster as clusterView } from '../harness/api.ts';
-import { untilUp } from '../scenario/main_job.ts';
+import { allCopied, untilUp } from '../scenario/main_job.ts';
 import { ProcessCluster, type ProcessNode } from '../scenario/process_cluster.ts';
 import { samplesSince, write } from './client.ts';
 import { Ledger } from './ledger.ts';
@@ -50,13 +49,6 @@ async function everythingAtBoth(): Promise<void> {
   }
 }
 
-function untilBothInSync({ url }: ProcessNode): Promise<boolean> {
-  return until('every shard has both replicas in sync', async () => {
-    const { shards } = await clusterView(url);
-    return shards.every(({ inSync }) => inSync.length === 2) ? true : undefined;
-  });
-}
-
 test('samples that a node had not synced before a power cut come back from the other replica', async () => {
   const [first] = cluster.nodes;
   assert.ok(first !== undefined);
@@ -64,12 +56,12 @@ test('samples that a node had not synced before a power cut come back from the o
   const losePower = first.lastSync();
   await writeTo(first);
   // On a busy machine the other replica may have left an in-sync set, and the power cut would then be a real gap.
-  await untilBothInSync(first);
+  await allCopied(cluster);
   await first.kill();
   losePower();
   await first.start();
   await everythingAtBoth();
-  await untilBothInSync(first);
+  await allCopied(cluster);
   await everythingAtBoth();
 });
 
