@@ -25,7 +25,7 @@ test('samples that a later scrape has overtaken are stored out of order, unless 
 });
 
 test('a batch that is first stored after the next scrape is stored out of order, but not one that a clock set back made old', async () => {
-  const writesAfter = async (ageMs: number): Promise<unknown[]> => {
+  const writesAfter = async (ageMs: number, storingMs = 0): Promise<unknown[]> => {
     const builder = new WriteBatchBuilder();
     builder.add(Labels.fromRecord({ __name__: 'scrape_series_added' }), 60_000, 2);
     const lateness: unknown[] = [];
@@ -33,10 +33,12 @@ test('a batch that is first stored after the next scrape is stored out of order,
       lateness.push(isLate);
       return { outOfOrder: isLate ? 0 : 1, tooOld: 0, unavailable: 0 } as IngestOutcome;
     };
-    const clock = { ...systemClock, nowMs: () => 60_000 + ageMs };
+    const monotonicMs = () => lateness.length * storingMs;
+    const clock = { ...systemClock, nowMs: () => 60_000 + ageMs, monotonicMs };
     const sink = { router: { ingest }, clock, intervalMs: 5_000, epoch: 1 };
     await storeScrape(builder.finish(), { ...sink, hasMoved: () => false, isStopping: () => false });
     return lateness;
   };
   assert.deepEqual([await writesAfter(5_500), await writesAfter(100)], [[false, true], [false]]);
+  assert.deepEqual(await writesAfter(-30_000, 5_500), [false, true], 'set back while the batch waited');
 });

@@ -32,7 +32,8 @@ export async function storeScrape(batch: WriteBatch, sink: ScrapeSink): Promise<
   let outcome = await router.ingest(batch, { mayWait: true });
   let { isHeld } = outcome;
   // A later scrape by this node may have arrived first: during a retry, or while this batch waited for an earlier one.
-  const isDelayed = (): boolean => clock.nowMs() - (batch.timestamps.at(-1) ?? 0) >= intervalMs / 2;
+  const ageMs = (): number => Math.max(elapsedMs(), clock.nowMs() - (batch.timestamps.at(-1) ?? 0));
+  const isDelayed = (): boolean => ageMs() >= intervalMs / 2;
   const wasOvertaken = (): boolean => isRefusedAsOld(batch, outcome) && (hasMoved() || isDelayed());
   const isPending = (): boolean =>
     outcome.unavailable > 0 && hasMoved() && !isStopping() && elapsedMs() < movedRetryMs;
