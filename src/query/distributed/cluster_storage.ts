@@ -67,7 +67,9 @@ export class ReplicasStorage implements Storage {
     return inSlices(mergeSeries(lists), request.pace);
   }
 
-  /** This thread's whole shards in groups of a few, then those that are moving. Each part checks that the table has not changed. */
+  /**
+   * This thread's whole shards in small groups, then the moving shards. Each part checks that the table is unchanged.
+   */
   parts(plan: PartsPlan): readonly Storage[] {
     const { scattered } = this.#attempt.assignment;
     const { whole = [], moving = [] } = Object.groupBy(this.#sets, (at) =>

@@ -130,7 +130,7 @@ for (const [nodes, workers] of [
   [3, 2],
   [7, 4],
 ] as const) {
-  test(`${nodes} nodes with ${workers} workers answer as one engine over all series does`, async () => {
+  test(`${nodes} nodes with ${workers} workers give the same result as one engine over all series`, async () => {
     for (let seed = 1; seed <= 4; seed++) {
       const random = seededRandom(seed * 1000 + nodes * 10 + workers);
       const series = dataset(random);
@@ -149,13 +149,13 @@ for (const [nodes, workers] of [
   });
 }
 
-test('series that lie in two shards since their rules have changed count once, and later samples are aggregated where they lie', async () => {
+test('series that span two shards after a placement change count once, and later samples are pushed down', async () => {
   const sinceMs = range.startMs - testLimits.lookbackMs;
   for (let seed = 1; seed <= 6; seed++) {
     const random = seededRandom(seed);
     const series = dataset(random);
     const shards = scatter(series, { nodes: 3, shards: 16, random });
-    // Below all that any query looks at, or somewhere in it.
+    // Before the earliest sample that any query reads, or inside the range.
     const cutMs = seed % 3 === 0 ? sinceMs - 600_000 : range.startMs + 60_000 * random.below(3);
     const cluster = new MemoryCluster(placedAnew(shards, 'j1', cutMs), 2);
     cluster.placed = { since: 5, mixed: [{ job: 'j1', labels: [], mixedUntilMs: cutMs }] };
@@ -175,7 +175,7 @@ test('series that lie in two shards since their rules have changed count once, a
   }
 });
 
-test('a thread that has all shards joins series of two, too, and does not read them part by part', async () => {
+test('a thread that has all shards also merges series that span two, and does not read them in batches', async () => {
   const random = seededRandom(1);
   const series = dataset(random);
   const shards = scatter(series, { nodes: 1, shards: 32, random });
@@ -193,7 +193,7 @@ test('a query is run again if the placement rules change during it', async () =>
   const cluster = new MemoryCluster(threeNodes());
   let asked = 0;
   cluster.onExecute = () => {
-    // From now on the first series lies in two places.
+    // From now on the first series is in two shards.
     if (asked++ > 0) return;
     cluster.placed = { since: 2, mixed: [{ job: '', labels: [], mixedUntilMs: Number.MAX_SAFE_INTEGER }] };
     cluster.move([...threeNodes(), shard(['a', [one as SeriesColumns]])]);
@@ -223,7 +223,7 @@ function total(response: QueryResult): number | undefined {
   return response.value.type === 'vector' ? response.value.values[0] : undefined;
 }
 
-test('aggregations are sent to where whole shards lie, one call per node, and no raw series come back', async () => {
+test('aggregations are pushed down to whole shards, one call per node, and no raw series are returned', async () => {
   const cluster = new MemoryCluster(threeNodes());
   assert.equal(total(await coordinate(cluster, 'sum(m)', { range: at })), 3);
   assert.deepEqual(cluster.calls.sort(), ['a partial 0', 'b partial 1,3', 'c partial 2']);
@@ -235,7 +235,7 @@ function twoApart(labels: (i: number) => Record<string, string>): MemoryCluster 
   return new MemoryCluster([0, 1].map((i) => new Map([[`n${i}`, [seriesOf('x', labels(i), random)]]])));
 }
 
-test('a label is set where series lie, unless that may make one of two that lie apart', async () => {
+test('label_replace is pushed down unless it may make series of different shards equal', async () => {
   const expr = 'count(label_replace(x, "a", "same", "", ""))';
   for (const cluster of [twoApart((i) => ({ instance: `${i}`, a: 'a' })), twoApart((i) => ({ b: `${i}` }))]) {
     assert.equal(rows(await coordinate(cluster, expr)).get('{}')?.[0], 2);
@@ -276,7 +276,7 @@ test('a subexpression that occurs several times is requested once', async () => 
   assert.deepEqual(cluster.calls, ['a partial 0']);
 });
 
-test('of a shard on the move raw series are joined, and a sample that both replicas have counts once', async () => {
+test('raw series of a moving shard are merged, and a sample on both replicas counts once', async () => {
   const moving = [
     shard(['a', [one as SeriesColumns]], ['b', [one as SeriesColumns]]),
     ...threeNodes().slice(1),
@@ -286,7 +286,7 @@ test('of a shard on the move raw series are joined, and a sample that both repli
   assert.ok(cluster.calls.includes('a select 0') && cluster.calls.includes('b select 0'));
 });
 
-test('a node that has to leave shards out says which, and the rest is answered', async () => {
+test('a node reports the shards that it cannot read, and the rest is returned', async () => {
   for (const expr of ['sum(m)', 'm + 0']) {
     for (const near of ['b', undefined]) {
       const cluster = new MemoryCluster(threeNodes(), 2);
@@ -317,7 +317,7 @@ test('a node that fails mid-query is named in a warning with its shards, and the
   }
 });
 
-test('a node that is down is named, and the present owner decides whether recent data is affected', async () => {
+test('a node that is down is named, and the current owner determines whether recent data is affected', async () => {
   for (const isSettled of [true, false]) {
     const cluster = new MemoryCluster(threeNodes());
     cluster.away.set('c', { isSettled });
@@ -328,7 +328,7 @@ test('a node that is down is named, and the present owner decides whether recent
   }
 });
 
-test('partial_response=false makes an incomplete answer an error that can be tried again', async () => {
+test('partial_response=false turns an incomplete result into a retryable error', async () => {
   const cluster = new MemoryCluster(threeNodes());
   cluster.away.set('c', { isSettled: true });
   await assert.rejects(
@@ -337,7 +337,7 @@ test('partial_response=false makes an incomplete answer an error that can be tri
   );
 });
 
-test('when the table moves under a query it is asked again by the new one, and nothing counts twice or never', async () => {
+test('a query is retried with the new table after a table change, and every series counts exactly once', async () => {
   const asked = [undefined, 'a', 'c'].flatMap((near) =>
     ['sum(m)', 'count(m + 0)', 'sum(topk(3, m))', 'sum(abs(m or m))'].map((expr) => ({ expr, near })),
   );
@@ -363,7 +363,7 @@ test('shards of the coordinating thread are read directly, others by request', a
   assert.deepEqual(cluster.calls.sort(), ['a partial 0', 'b near 3', 'b partial 1', 'c partial 2']);
 });
 
-test('many shards of the asking thread are read a few at a time, and all again when the table moves between', async () => {
+test('many local shards are read in batches, and all are read again if the table changes between batches', async () => {
   const shards = Array.from({ length: 20 }, (_, i) => shard(['a', i === 17 ? [one as SeriesColumns] : []]));
   const cluster = new MemoryCluster(shards);
   cluster.nearNode = 'a';
@@ -379,7 +379,7 @@ test('many shards of the asking thread are read a few at a time, and all again w
   assert.deepEqual(cluster.calls, [...again, ...again, 'a near 16,17,18,19']);
 });
 
-test('an instant of series that lie in the asking thread reads a few shards at a time, opened under one table', async () => {
+test('an instant query over local series reads shards in batches that are opened under one table', async () => {
   const series = [two, one, three] as SeriesColumns[];
   const shards = Array.from({ length: 20 }, (_, i) =>
     shard(['a', i % 8 === 1 ? series.slice(i >> 3, (i >> 3) + 1) : []]),
@@ -398,7 +398,7 @@ test('an instant of series that lie in the asking thread reads a few shards at a
     assert.equal(warnings.length, 1);
     const few = ['a near 0,1,2,3,4,5,6,7', 'a near 8,9,10,11,12,13,14,15', 'a near 16,17,18,19'];
     const all = `a near ${shards.map((_, i) => i).join(',')}`;
-    // The whole again by the new table.
+    // After a move, the whole query is retried with the new table.
     assert.deepEqual(cluster.calls, moves ? [...few.slice(0, 2), all, all] : few);
   }
 });
@@ -425,7 +425,7 @@ test('a selector for one target reads only its shard, and is complete while othe
   }
 });
 
-test('raw series of shards on the move are asked for again by the new table too', async () => {
+test('raw series of moving shards are also requested again with the new table', async () => {
   const series = [one as SeriesColumns];
   const cluster = new MemoryCluster([shard(['a', series], ['b', []])]);
   let moves = 0;
@@ -437,7 +437,7 @@ test('raw series of shards on the move are asked for again by the new table too'
   assert.deepEqual(response.warnings, []);
 });
 
-test('a node that failed an attempt which was given up is no gap of the answer', async () => {
+test('a node that failed in an abandoned attempt leaves no gap in the result', async () => {
   const cluster = new MemoryCluster(threeNodes());
   cluster.failing.set('a', new CodedError('transport_unavailable', 'connection refused'));
   let moves = 0;
@@ -450,7 +450,7 @@ test('a node that failed an attempt which was given up is no gap of the answer',
   assert.equal(response.isUnsettled, false);
 });
 
-test('a table that never comes to rest ends the query as something to try again', async () => {
+test('a table that keeps changing fails the query with a retryable error', async () => {
   const cluster = new MemoryCluster(threeNodes());
   cluster.onExecute = () => cluster.move(threeNodes());
   for (const expr of ['sum(m)', 'm']) {
@@ -459,7 +459,7 @@ test('a table that never comes to rest ends the query as something to try again'
   assert.ok(cluster.calls.length < 100);
 });
 
-test("the query's own errors are not taken for gaps, wherever they are found", async () => {
+test("the query's own errors are not treated as gaps, wherever they occur", async () => {
   const cluster = new MemoryCluster(threeNodes());
   const isOwn =
     (type: string) =>
@@ -547,7 +547,7 @@ test('a subquery without a step takes the global evaluation interval', async () 
   assert.equal(await count(60_000), 1);
 });
 
-test('the nodes, too, take it as the step of subqueries without one', async () => {
+test('remote nodes also use the global evaluation interval for subqueries without a step', async () => {
   const cluster = new MemoryCluster(threeNodes());
   const expr = 'sum(count_over_time(m[1m:]))';
   assert.equal(total(await coordinate(cluster, expr, { range: at, subqueryStepMs: 5_000 })), 9);

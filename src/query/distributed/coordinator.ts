@@ -1,6 +1,6 @@
 /**
- * Runs one query over the cluster: parses it, sends every aggregation that may be computed where the data lies as text,
- * merges the partial aggregates, fetches raw series for what is left, and finishes.
+ * Runs one query over the cluster: parses it, pushes down eligible aggregations as text, merges the partial aggregates,
+ * fetches raw series for the rest, and computes the result.
  */
 import { type Clock, inSlices, Pace } from '../../lib/base/index.ts';
 import { StaleTableError } from '../../lib/model/index.ts';
@@ -43,7 +43,7 @@ import type { Replicas, SeriesPlacement } from './replicas.ts';
 import { type RuleRound, SharedFragments } from './shared_fragments.ts';
 import { appended } from './split_range.ts';
 
-/** How often a query is run again because the rules of placement have changed meanwhile. */
+/** Maximum retries of a query after placement rule changes. */
 const placementChangesMax = 8;
 
 const oneShardEach: SeriesPlacement = { since: 0, mixed: [] };
@@ -52,22 +52,22 @@ export interface CoordinatedQuery {
   readonly expr: string;
   readonly range: QueryRange & { readonly instant: boolean };
   readonly limits: EngineLimits;
-  /** The step of subqueries that name none: the global evaluation interval. */
+  /** The default subquery step: the global evaluation interval. */
   readonly subqueryStepMs: number;
   /** False turns an answer that lacks data into IncompleteResultError. */
   readonly partialResponse: boolean;
   /** Counts the samples of each step. Default false. */
   readonly countsSteps?: boolean;
-  /** Gives the plan of the query with what its operators did. Default false. */
+  /** Returns the query plan with statistics per operator. Default false. */
   readonly explains?: boolean;
-  /** Gives what each node did. Default false. */
+  /** Returns statistics per node. Default false. */
   readonly tellsNodes?: boolean;
   /** Joined with the cluster's series, so nothing is pushed down. */
   readonly external?: ExternalSeries | undefined;
   readonly round?: RuleRound | undefined;
 }
 
-/** Kinds of pushdown that the data can turn out not to allow. */
+/** Kinds of pushdown that are disabled if the data turns out not to allow them. */
 interface Permissions {
   readonly setLabels: boolean;
   readonly broadcast: boolean;
@@ -211,7 +211,7 @@ export class Coordinator {
     };
   }
 
-  /** Partial aggregates from where shards lie whole; shards on the move are aggregated here, from raw series. */
+  /** Fetches partial aggregates of whole shards. Moving shards are aggregated here, from raw series. */
   async #fetch(
     fragment: Fragment,
     sides: Uint8Array[],
@@ -230,7 +230,7 @@ export class Coordinator {
         ),
     };
     const { whole, scattered } = attempt.assignment;
-    // What lies in this thread is aggregated here, too: without a message, and without encoding its state.
+    // This thread's shards are aggregated here too, which avoids a message and encoding the state.
     const { near, far } = attempt.split(whole);
     const storage = new ReplicasStorage(attempt, [...scattered, ...near], limits);
     const [payloads, here] = await Promise.all([

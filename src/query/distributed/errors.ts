@@ -1,7 +1,7 @@
 import { CodedError } from '../../lib/base/index.ts';
 import { StaleTableError } from '../../lib/model/index.ts';
 
-/** The answer lacks data and the caller asked for all or nothing. */
+/** The result is incomplete and the caller does not allow partial responses. */
 export class IncompleteResultError extends CodedError {
   override readonly name = 'IncompleteResultError';
   readonly errorType = 'unavailable';

@@ -39,7 +39,7 @@ export interface ExecutionContext {
 type Payload = ReturnType<typeof decodePayload>;
 type LookupPart = Extract<Payload['part'], { case: 'series' }>['value'];
 
-/** The payload of the answer. Rejects with QueryError, StaleTableError, or on a payload that is malformed. */
+/** Returns the response payload. Rejects with QueryError, StaleTableError, or on a malformed payload. */
 export async function execute(
   payload: Uint8Array,
   { engine, shards: all, shardOf, startDeadline, checkTable, watchedShards }: ExecutionContext,

@@ -1,6 +1,6 @@
 /**
- * Exemplars over the whole cluster. Between workers they travel as the JSON of the API, since that is what becomes of
- * them and they are few: a store holds a bounded number.
+ * Exemplars over the whole cluster. Workers exchange them as API JSON, since that is their final form and a store holds
+ * only a bounded number.
  */
 
 import { inSlices, type ReadBudget, type Steps, sortInSteps } from '../../lib/base/index.ts';
@@ -46,7 +46,7 @@ export function encodeExemplars(series: readonly ExemplarSeries[], charge: Charg
   return jsonList(series, print, charge, ',\n');
 }
 
-/** The JSON, its objects and their keys. */
+/** Memory per byte of JSON: the text, the parsed objects and their keys. */
 const parsedBytesPerByte = 4;
 
 /** Sorted by labels. An exemplar that two nodes return counts once. */
@@ -75,7 +75,7 @@ export async function findExemplars(
   return { series: sorted.map(([, series]) => series), warnings };
 }
 
-/** Labels come in the order of their names from every store. */
+/** Every store returns labels sorted by name. */
 const keyOf = (labels: Readonly<Record<string, string>>): string => JSON.stringify(Object.entries(labels));
 
 function joined(a: ExemplarSeriesJson, b: ExemplarSeriesJson): ExemplarSeriesJson {

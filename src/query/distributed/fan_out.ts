@@ -1,6 +1,6 @@
 /**
- * Sends requests to the nodes that hold the data and collects the workers' payloads. When the shard table moves under
- * it, the whole piece of work is done again by the new table: half an answer by each would count shards twice or never.
+ * Sends requests to the nodes that hold the data and collects the workers' payloads. If the shard table changes, all
+ * the work is retried with the new table: mixing results of two tables would count shards twice or miss them.
  */
 import { CodedError, errorText } from '../../lib/base/index.ts';
 import {
@@ -31,14 +31,14 @@ import type { OpenShards, Replicas } from './replicas.ts';
 import { openResponse, type Unreadable } from './response.ts';
 import type { ShardReads } from './shard_reads.ts';
 
-/** How often a query follows a moving table before it gives up. */
+/** Maximum retries of a query after table changes. */
 const tableMovesMax = 8;
 
 export interface FanOutRequest {
   readonly kind: string;
   /** The payload for executors, bound to the table version that chose them. */
   readonly payload: (tableVersion: number) => Uint8Array;
-  /** What it is for, for `explain`. */
+  /** The expression that the request serves, for `explain`. */
   readonly text?: string;
 }
 
@@ -48,7 +48,7 @@ export class FanOut {
   readonly gaps: Gaps;
   readonly #calls: NodeCalls | undefined;
   readonly #check: PlacementCheck | undefined;
-  /** Nodes that did not answer this query, with why. They are not asked again. */
+  /** Nodes that did not respond to this query, with the reason. They are not queried again. */
   readonly #silent = new Map<string, string>();
 
   /** `calls` records the requests, for `explain` and `stats`. `check` applies to all samples that are read. */
@@ -81,8 +81,9 @@ export class FanOut {
   }
 
   /**
-   * Runs `work`, which reads series that pass one of the matcher sets at least, under one assignment, again when the table moves; what an attempt that was given up could not reach is
-   * no gap. Rejects with the query's own error, the signal's reason, or StaleTableError when the table never came to rest.
+   * Runs `work`, which reads series that match any of `selections`, under one assignment, and retries it if the table
+   * changes. Gaps of abandoned attempts are discarded. Rejects with the query's own error, the signal's reason, or
+   * StaleTableError if the table keeps changing.
    */
   async underOneTable<T>(
     signal: AbortSignal,
@@ -148,7 +149,7 @@ export class Attempt {
     this.#silent = silent;
   }
 
-  /** What of `sets` this thread reads itself, and what is to be asked for. */
+  /** Splits `sets` into the shards that this thread reads itself and those that need a request. */
   split(sets: readonly ShardsAt[]): { near: readonly ShardsAt[]; far: readonly ShardsAt[] } {
     const { near: replicas } = this.#replicas;
     if (replicas === undefined) return { near: [], far: sets };
@@ -175,7 +176,7 @@ export class Attempt {
   partsNear(sets: readonly ShardsAt[], plan: PartsPlan, isOpenedNow: boolean): readonly Storage[] {
     const { near, far } = this.split(sets);
     const [all] = near;
-    // Of several nodes two may have samples of the same series.
+    // With several nodes, two may have samples of the same series.
     if (all === undefined || far.length > 0 || near.length > 1) return [];
     const groups = this.#replicas.near?.groups(all.shards, plan) ?? [];
     return groups.map((shards) => {
@@ -209,7 +210,7 @@ export class Attempt {
     return this.#replicas.near?.open(shards, this.assignment.tableVersion);
   }
 
-  /** Raw series of shards that lie in this thread. What can't be read becomes a gap, as with another node. */
+  /** Reads raw series of this thread's shards. An unreadable shard becomes a gap, as on a remote node. */
   selectNear(
     at: ShardsAt,
     request: SelectRequest,
@@ -221,7 +222,7 @@ export class Attempt {
     return this.readNear(at, (shards) => (piece ?? shards).select(watched, signal), signal, opened);
   }
 
-  /** The same for any list that is read of them. */
+  /** Like `selectNear`, for any read that returns a list. */
   async readNear<T>(
     at: ShardsAt,
     read: (shards: OpenShards) => Promise<readonly T[]>,
@@ -240,7 +241,7 @@ export class Attempt {
     }
   }
 
-  /** Asks all nodes of `sets` at once. A node that can't be asked becomes a gap. */
+  /** Queries all nodes of `sets` concurrently. A node that fails becomes a gap. */
   async ask(sets: readonly ShardsAt[], request: FanOutRequest, signal: AbortSignal): Promise<Uint8Array[]> {
     if (sets.length === 0) return [];
     const plain = request.payload(this.assignment.tableVersion);
@@ -281,7 +282,7 @@ export class Attempt {
     }
   }
 
-  /** Throws what ends the query or the attempt. */
+  /** Rethrows errors that end the query or the attempt. */
   #throwFinal(error: unknown, signal: AbortSignal): void {
     if (signal.aborted || error instanceof QueryError || error instanceof StaleTableError) throw error;
   }

@@ -2,7 +2,7 @@
 import { ChargedBytes, type Steps } from '../../lib/base/index.ts';
 import type { Charge } from '../../lib/promql/index.ts';
 
-/** Items are joined to pieces of about so many characters. */
+/** Approximate length of the pieces into which items are joined. */
 const pieceChars = 64 * 1024;
 const newline = 0x0a;
 const encoder = new TextEncoder();

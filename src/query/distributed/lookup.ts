@@ -18,7 +18,7 @@ export interface LookupResult<T> {
   readonly isCut: boolean;
 }
 
-/** One more than wanted tells whether there are more. */
+/** Requests one extra result to detect truncation. */
 function withOneMore(request: LookupRequest): LookupRequest {
   const { limit = 0 } = request;
   return limit > 0 ? { ...request, limit: limit + 1 } : request;

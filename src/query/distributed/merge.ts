@@ -63,7 +63,7 @@ export function* sortAndJoin(series: SeriesColumns[]): Steps<readonly SeriesColu
   return hasRepeats ? yield* joinInSteps(sorted) : sorted;
 }
 
-/** One entry per label set, of series sorted by labels. The same array where no two have the same labels. */
+/** Merges equal label sets in series sorted by labels. Returns the same array if there are no duplicates. */
 export function joinRepeated(sorted: readonly SeriesColumns[]): readonly SeriesColumns[] {
   return atOnce(joinInSteps(sorted));
 }

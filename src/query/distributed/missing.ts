@@ -1,4 +1,4 @@
-/** What one answer lacks: which shards, and whose they are. */
+/** The shards that are missing from a result, by node. */
 import { bucketReason, lostSamplesReason, type ShardsAt } from '../../lib/model/index.ts';
 
 /** `0-3, 7` for [0, 1, 2, 3, 7]. */
@@ -44,7 +44,7 @@ export class Gaps {
     this.#isFrozen = true;
   }
 
-  /** Takes over what another collection found. */
+  /** Adds the gaps of another collection. */
   join(other: Gaps): void {
     this.#isFrozen ||= other.#isFrozen;
     for (const [nodeId, { reason, shards }] of other.#byNode) {

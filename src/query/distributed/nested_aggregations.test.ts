@@ -35,7 +35,7 @@ function rowsOf({ value }: QueryResult): string[] {
   return value.series.map(({ labels, timestamps, values }) => `${labels} ${timestamps} ${values}`);
 }
 
-/** Also asserts the result of evaluation in one place. */
+/** Also asserts that the result equals that of a single engine. */
 async function isPushedWhole(expr: string, canCheck = true): Promise<boolean> {
   const byShard = Map.groupBy(series, ({ labels }) => shardOf(labels));
   const cluster = new MemoryCluster(

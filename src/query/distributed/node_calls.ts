@@ -8,7 +8,7 @@ import { linesOf, type ShardRead, ShardReads } from './shard_reads.ts';
 
 const textMax = 80;
 
-/** One thing that a node was asked for, as the HTTP API shows it. */
+/** One request to a node, as the HTTP API shows it. */
 export interface NodeCall {
   readonly node: string;
   readonly expr: string;
@@ -16,15 +16,15 @@ export interface NodeCall {
   readonly pushedDown: boolean;
   readonly shardsAsked: number;
   readonly series: number;
-  /** Looked at; of raw series, read. */
+  /** Samples queried if pushed down, otherwise samples read. */
   readonly samples: number;
-  /** Of all its workers together. */
+  /** Summed over the node's workers. */
   readonly workMs: number;
-  /** Of its responses; 0 for work in the coordinating thread. */
+  /** The size of the responses; 0 for work in the coordinating thread. */
   readonly bytes: number;
   /** Until the responses arrived; 0 for work in the coordinating thread. */
   readonly ms: number;
-  /** Those that were read. */
+  /** The shards that were read. */
   readonly shards: readonly ShardRead[];
 }
 
@@ -62,12 +62,12 @@ export class NodeCalls {
     return new ShardReads(this.#clock);
   }
 
-  /** Of shards that the asking thread has itself; `stats` where it has computed something of them. */
+  /** Records reads of the coordinating thread's own shards. `stats` is present if it also evaluated them. */
   addNear(at: ShardsAt, text: string, reads: readonly ShardRead[], stats?: SampleStats): void {
     this.#calls.push(callOf(at, text, reads, stats && [stats]));
   }
 
-  /** One line for each request: where, what, of how many shards; of what was pushed down what was read there and how long it took. */
+  /** One line per request: node, expression and shard count, plus reads and duration if it was pushed down. */
   toString(): string {
     return this.list.flatMap((call) => [lineOf(call), ...linesOf(call.shards)]).join('\n');
   }

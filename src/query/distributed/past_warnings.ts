@@ -15,7 +15,7 @@ import type { Replicas } from './replicas.ts';
 
 type Read = Pick<SelectRequest, 'matchers' | 'fromMs' | 'toMs' | 'newestAt'>;
 
-/** The gaps that a selection meets at any time. */
+/** The gaps that can affect a selection, regardless of time. */
 export function gapsOf(replicas: Replicas, matchers: readonly Matcher[]): KnownGap[] {
   const gaps = replicas.knownGaps?.filter((gap) => maySelect(gap, matchers)) ?? [];
   if (gaps.length === 0) return gaps;
@@ -23,11 +23,11 @@ export function gapsOf(replicas: Replicas, matchers: readonly Matcher[]): KnownG
   return shard === undefined ? gaps : gaps.filter((gap) => hasShard(gap, shard));
 }
 
-/** The gaps that the reads meet. */
+/** The gaps that overlap the reads. */
 export function gapsMet(replicas: Replicas, reads: readonly Read[]): KnownGap[] {
   const met = reads.flatMap(({ matchers, fromMs, toMs, newestAt }) =>
     gapsOf(replicas, matchers).filter((gap) => {
-      // Samples resume where a gap that is no loss ends, so an instant selector after it has no need to look back into it.
+      // Unless a gap is data loss, samples resume at its end, so a later instant selector need not look back into it.
       const firstMs = newestAt === undefined || isLoss(gap) ? fromMs : newestAt.firstMs;
       return gap.fromMs <= toMs && gap.toMs >= firstMs;
     }),
@@ -48,7 +48,7 @@ export function retentionWarnings({ unevenRetention = [] }: Replicas, reads: rea
     );
 }
 
-/** For reads that return what is stored and compute nothing from it. They are complete unless stored samples are gone. */
+/** Warnings for raw reads, which are complete unless stored samples were lost or have expired. */
 export function lossWarnings(
   replicas: Replicas,
   { anyOf, ...range }: Omit<Read, 'matchers'> & { readonly anyOf: readonly (readonly Matcher[])[] },

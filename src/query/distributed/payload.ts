@@ -39,11 +39,11 @@ export interface LookupRequest {
   readonly anyOf: readonly (readonly Matcher[])[];
   readonly fromMs: number;
   readonly toMs: number;
-  /** The first so many in order are enough; absent or 0: all. */
+  /** Only the first `limit` results in sort order are needed. Absent or 0 means all. */
   readonly limit?: number;
-  /** Of series: only those that sort after this one. */
+  /** Series lookups: returns only series that sort after this one. */
   readonly after?: Labels | undefined;
-  /** Of series: also those with a downsampled point next to the range, which a selection returns too. */
+  /** Series lookups: includes series with a downsampled point next to the range, as a selection does. */
   readonly takesNeighbours?: boolean | undefined;
 }
 
@@ -67,7 +67,7 @@ export function matchersOf(matchers: readonly MatcherInit[]): Matcher[] {
 interface Envelope {
   readonly tableVersion: number;
   readonly deadlineMs: number;
-  /** The answer says what was read of each shard. Default false. */
+  /** The response reports what was read from each shard. Default false. */
   readonly tellsShards?: boolean;
 }
 
@@ -77,7 +77,7 @@ type SelectPartRequest = Pick<
   'matchers' | 'fromMs' | 'toMs' | 'newestAt' | 'sampled' | 'unneeded'
 >;
 
-/** The samples may take `memoryMax` bytes there, 0: any number. */
+/** `memoryMax` limits the bytes of samples on the executor; 0 means unlimited. */
 export function encodeSelect(
   envelope: Envelope,
   part: SelectPartRequest,
@@ -128,7 +128,7 @@ export interface PartialRequest {
   readonly stepMs: number;
   readonly lookbackMs: number;
   readonly samplesMax: number;
-  /** The step of subqueries that name none. */
+  /** The default subquery step. */
   readonly subqueryStepMs: number;
   readonly countsSteps: boolean;
   readonly histogramUse?: HistogramUse;

@@ -11,12 +11,12 @@ function shardOf(matchers: readonly Matcher[], replicas: Replicas): number | und
     matchers.find((matcher) => matcher.name === name && matcher.type === MatchType.Equal)?.value;
   const job = equalTo('job');
   const instance = equalTo('instance');
-  // Without an instance other labels decide.
+  // Without an instance, other labels determine the shard.
   if (job === undefined || instance === undefined || instance === '') return undefined;
   return replicas.shardOfTarget?.(job, instance);
 }
 
-/** The shards that selections with these matchers need; undefined: all, as when there are no matchers to go by. */
+/** The shards that these selections need. Undefined means all, as when there are no selections. */
 export function pinnedShards(
   selections: readonly (readonly Matcher[])[],
   replicas: Replicas,
@@ -31,7 +31,7 @@ export function pinnedShards(
   return shards;
 }
 
-/** What of an assignment concerns these shards. */
+/** Restricts an assignment to these shards. */
 export function narrowed(assignment: Assignment, shards: ReadonlySet<number> | undefined): Assignment {
   if (shards === undefined) return assignment;
   const of = <T extends ShardsAt>(sets: readonly T[]): T[] =>

@@ -70,7 +70,7 @@ function rowsOf({ value }: QueryResult): string[] {
   return value.series.map(({ labels, timestamps, values }) => `${labels} ${timestamps} ${values}`);
 }
 
-/** Asserts the result of evaluation in one place, and resolves with the ranges of minutes that were read raw. */
+/** Asserts that the result equals a single engine's. Resolves with the minute ranges that were read raw. */
 async function run(cluster: MemoryCluster, expr: string, range = hour): Promise<string[]> {
   const raw = new Set<string>();
   cluster.execute = (at, kind, payload, abort) => {
@@ -132,7 +132,7 @@ test('the other requests of a plan are cancelled when its check fails, and the n
   assert.ok(signals.length > 0 && signals.every(({ aborted }) => !aborted));
 });
 
-test('nothing is assumed while a node cannot check it', async () => {
+test('the planner assumes nothing about placement while a node cannot check it', async () => {
   const cluster = clusterOf(spreadAt(changedMs));
   cluster.placed = { ...cluster.placed, shardOf: undefined };
   assert.deepEqual(await run(cluster, 'sum(a)'), ['15-80']);

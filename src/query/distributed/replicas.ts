@@ -28,17 +28,17 @@ export interface LabelLists {
   labels(name: string | undefined, request: LookupRequest, budget: ReadBudget): Promise<string[]>;
 }
 
-/** Shards that the asking thread reads itself. */
+/** Shards that the coordinating thread reads directly. */
 export interface OpenShards extends Storage, LabelLists {
-  /** What had to be left out of the answers until now. */
+  /** The shards omitted from results so far. */
   readonly unreadable: Unreadable | undefined;
   /** Covers all shards of this thread. */
   readonly pastChanges: PastChangeList;
 }
 
-/** The asking thread's own shards, which need no message and no codec. */
+/** The coordinating thread's own shards, which need no message and no codec. */
 export interface NearReplicas {
-  /** Those of the given shards that lie here. */
+  /** The subset of the shards that this thread hosts. */
   shardsOf(at: ShardsAt): readonly number[];
   /** The shards in groups that are worth reading one after the other. */
   groups(shards: readonly number[], plan: PartsPlan): readonly (readonly number[])[];
@@ -46,7 +46,7 @@ export interface NearReplicas {
   open(shards: readonly number[], tableVersion: number): OpenShards;
 }
 
-/** A job whose series may be in several shards, as far as their samples are not newer than `mixedUntilMs`. */
+/** A job whose series may span several shards, for samples up to `mixedUntilMs`. */
 export interface MixedJob extends JobRule {
   readonly mixedUntilMs: number;
   /** About when all nodes had adopted the rule. Undefined until they have. */
@@ -71,7 +71,7 @@ export interface Replicas {
   readonly takesBatches?: boolean;
   /** Whether every node can evaluate a join with a broadcast side. Default false. */
   readonly takesJoins?: boolean;
-  /** Where the asking thread has shards. */
+  /** Present if the coordinating thread hosts shards. */
   readonly near?: NearReplicas | undefined;
   /**
    * `silent` nodes did not respond to the running query, and are left out where other replicas will do. With
@@ -80,7 +80,7 @@ export interface Replicas {
   assignment(silent?: NodeSet, selections?: readonly (readonly Matcher[])[]): Assignment;
   /** The shard of a target with a non-empty instance. Undefined if its series span several; absent if unknown. */
   shardOfTarget?(job: string, instance: string): number | undefined;
-  /** Absent: every series lies in one shard. */
+  /** If absent, every series is in one shard. */
   placement?(): SeriesPlacement;
   /**
    * One opaque answer per worker that holds any of the shards. Rejects with StaleTableError when the node knows a newer

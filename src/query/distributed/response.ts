@@ -96,7 +96,7 @@ export interface Opened {
   readonly reads?: readonly ShardRead[];
 }
 
-/** The payload of an answer. Throws QueryError, StaleTableError or CodedError as the executor met it. */
+/** Returns a response's payload. Rethrows the executor's QueryError, StaleTableError or CodedError. */
 export function openResponse(response: Uint8Array): Opened {
   if (response[0] === okByte) return { payload: response.subarray(1) };
   if (response[0] === notesByte) {

@@ -67,7 +67,7 @@ for (const store of stores) {
   await store.append(builder.finish(), { epoch: 1, nowMs });
 }
 
-/** Shard 0 is in the reading worker, and shard 1 behind the wire formats. */
+/** Shard 0 is local to the reading worker; shard 1 is read through the wire formats. */
 function worker(own: Partial<EngineLimits> = {}, hasRoom = true) {
   const abort = new AbortController();
   const seen = { longestSlice: 0, sliceStart: work, onPause: (): void => undefined };

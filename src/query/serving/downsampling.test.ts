@@ -121,7 +121,7 @@ async function openWorld(inForce: HistoryRules): Promise<HistoryStore> {
 
 const [raw, coarse] = [await openWorld({}), await openWorld(rules)];
 
-/** Values by series and time, and the infos. Series take the way that they take between nodes. */
+/** Values by series and time, and the infos. Series go through the wire codec, as between nodes. */
 async function run({ store, clock }: HistoryStore, expr: string, startMs: number, stepMs = 1, steps = 1) {
   const view = new ShardsView([store], new Map(), new PastChanges(), new ShardGroups(clock));
   const storage: Storage = {

@@ -1,4 +1,4 @@
-/** Federation: the newest samples of the selected series over the cluster, as the federating server wants them written. */
+/** Federation: the newest samples of the selected series over the cluster, in the format that the client requests. */
 
 import { FederateBody } from '../../formats/remote/index.ts';
 import { errorText, inSlices } from '../../lib/base/index.ts';
@@ -18,7 +18,7 @@ export async function federate(
   let anyOf: ReturnType<typeof parseSelector>[];
   try {
     const parsed = selectors.map((text) => parseSelector(text, { emptyAllowed: true }));
-    // `{}` is taken and means nothing, as with Prometheus.
+    // `{}` is accepted and ignored, as in Prometheus.
     anyOf = parsed.filter((matchers) => matchers.length > 0);
   } catch (error) {
     return { status: 400, message: errorText(error) };

@@ -167,7 +167,7 @@ function changesOf({ store, clock, history, write }: World, random: Random, valu
   return [...common, ...common, ...rare];
 }
 
-test('moving windows give the results of their samples, whatever happens to the shard', async (context) => {
+test('folded moving windows give the same results as their samples, however the shard changes', async (context) => {
   const total = { queries: 0, folded: 0 };
   for (let seed = 1; seed <= 10; seed++) {
     const random = seededRandom(seed);
@@ -291,7 +291,7 @@ test('sums that depend on the order of addition are computed from the samples', 
   }
 });
 
-test('functions that need different things of one window each get their own', async (context) => {
+test('functions that need different folds of one window each get their own', async (context) => {
   const { fill, compare, seen } = await openWorld(context);
   await fill(stepMs, (timeMs) => timeMs % hourMs);
   await compare('rate(m[1d]) + increase(m[1d]) + stddev_over_time(m[1d]) + max_over_time(m[1d])');

@@ -1,6 +1,6 @@
 /**
- * What the API asks beside queries: series, label names and values, exemplars over the cluster, and expressions laid out
- * or as trees. The answers' texts are made here, in slices, so that neither a scrape nor the control thread waits for them.
+ * API lookups: series, label names and values, exemplars, and formatting or parsing an expression. Responses are
+ * encoded here, in time slices, so that they block neither scrapes nor the control thread.
  */
 import { endsStep, inSlices, type ReadBudget } from '../../lib/base/index.ts';
 import type { Labels } from '../../lib/model/index.ts';
@@ -39,7 +39,7 @@ export class Lookups {
     this.#deps = deps;
   }
 
-  /** Rejects with QueryError on a selector or expression that can't be read. No `data`: nothing to tell. */
+  /** Rejects with QueryError on an invalid selector or expression. `data` is empty if there is nothing to return. */
   async answer(spec: LookupSpec, signal: AbortSignal): Promise<ResponseMessage> {
     const [text = ''] = spec.selectors;
     const read = beginRead(this.#deps, spec, deadlineMs, signal);

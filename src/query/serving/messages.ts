@@ -7,7 +7,7 @@ export interface QueryLimits {
   readonly samplesMax: number;
   readonly timeoutMs: number;
   readonly lookbackMs: number;
-  /** Bytes of data and results that a query may hold in one place. Default: any number. */
+  /** Bytes of data and results that a query may hold in one worker. Default: no limit. */
   readonly memoryMax?: number;
   /** Runs even when the node is close to its memory limit, as the queries of rules do. */
   readonly isEssential?: boolean;
@@ -25,19 +25,19 @@ export interface QuerySpec {
   /** The series that the caller may read. Absent: all. */
   readonly scope?: SeriesScope | undefined;
   readonly partialResponse: boolean;
-  /** It repeats a rule's past steps, and like them goes on where samples were never produced. */
+  /** Replays a rule's past steps and, like the rule, tolerates gaps where samples were never produced. */
   readonly isReplay?: boolean;
-  /** Result series at most; 0 = all. */
+  /** Maximum result series; 0 means unlimited. */
   readonly seriesMax: number;
   /** Statistics in the answer; `steps`: with the samples of each step. */
   readonly stats?: 'samples' | 'steps';
-  /** The plan, with what its operators did, in the answer. Default false. */
+  /** Includes the plan with statistics per operator in the response. Default false. */
   readonly explains?: boolean;
-  /** Computes every step anew, and remembers none. Default false. */
+  /** Neither reads nor fills the result cache. Default false. */
   readonly isFresh?: boolean;
-  /** The span that it belongs to, as in the HTTP header of that name. Absent: it is not traced. */
+  /** The parent span, as in the `traceparent` HTTP header. If absent, the query is not traced. */
   readonly traceparent?: string;
-  /** How long it waited for its turn. */
+  /** Time spent in the queue. */
   readonly queueSeconds?: number;
   /** The shard table may be stale, so the result warns that data may be missing. */
   readonly isTableOld?: boolean;
@@ -51,7 +51,7 @@ export interface ResponseMessage {
   readonly data: Uint8Array<ArrayBuffer>;
   readonly warnings: readonly string[];
   readonly infos: readonly string[];
-  /** Of queries. */
+  /** Set for queries only. */
   readonly stats?: QueryStats;
 }
 
@@ -59,12 +59,12 @@ export interface ResponseMessage {
 export interface VectorResult {
   readonly samples: readonly {
     readonly labels: Labels;
-    /** 0 beside a histogram. */
+    /** 0 for a histogram sample. */
     readonly value: number;
     readonly histogram?: FloatHistogram;
   }[];
   readonly warnings: readonly string[];
-  /** Data of the present may be missing. */
+  /** Recent data may be missing. */
   readonly isUnsettled: boolean;
   readonly stats?: QueryStats;
 }
@@ -78,7 +78,7 @@ export interface BatchSpec extends Omit<QuerySpec, 'expr'> {
 export type BatchResults = readonly (VectorResult | 'empty' | 'failed')[];
 
 export interface LookupSpec extends Partial<Pick<QuerySpec, 'scope' | 'partialResponse' | 'isTableOld'>> {
-  /** `format` and `tree` read no data: they lay an expression out, or give its syntax tree. */
+  /** `format` and `tree` read no data: they pretty-print an expression or return its syntax tree. */
   readonly what:
     | 'series'
     | 'labelNames'
@@ -90,7 +90,7 @@ export interface LookupSpec extends Partial<Pick<QuerySpec, 'scope' | 'partialRe
     | 'tree';
   /** For label values. */
   readonly label: string;
-  /** Of exemplars, `format` and `tree`: one whole expression. Of value counts: the names of labels. */
+  /** One expression for exemplars, `format` and `tree`; label names for value counts. */
   readonly selectors: readonly string[];
   readonly fromMs: number;
   readonly toMs: number;

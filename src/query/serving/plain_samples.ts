@@ -17,13 +17,13 @@ import {
 } from '../../lib/model/index.ts';
 import { functionSignatures } from '../../lib/promql/index.ts';
 
-/** Of one series, which is expanded without a pause: two years at a 30 s interval. */
+/** Limit per series, since a series is expanded without a pause: two years at a 30 s interval. */
 const expandedSamplesMax = 2_200_000;
 
 const rangeFunctions: ReadonlySet<string> = new Set(
   Object.entries(functionSignatures).flatMap(([name, { args }]) => (args.includes('matrix') ? name : [])),
 );
-/** The range functions for which a summary has enough. That of a native histogram has no sum. */
+/** The range functions that a summary can serve. A native histogram's summary has no sum. */
 const servedForHistograms: ReadonlySet<string> = new Set([
   ...['rate', 'increase', 'count_over_time', 'min_over_time', 'max_over_time'],
   ...['last_over_time', 'present_over_time', 'absent_over_time'],
@@ -34,12 +34,12 @@ const servedForFloats: ReadonlySet<string> = new Set([
   'avg_over_time',
 ]);
 
-/** These get samples as close together as they were, so any range will do. */
+/** These get samples at their original density, so any range works. */
 const expandedFunctions: ReadonlySet<string> = new Set(['count_over_time', 'sum_over_time', 'avg_over_time']);
 
 /** Less than the client's default lookback. */
 const repeatMs = 240_000;
-/** A longer read without a step or function copies data, and is no instant query. */
+/** A longer read without a step or function is a data export, not an instant query. */
 const instantMsMax = 900_000;
 
 type Range = Pick<ReadQuery, 'fromMs' | 'toMs' | 'hints'>;
@@ -149,8 +149,8 @@ function expanded(series: SeriesColumns, summaries: Float64Array): SeriesColumns
 }
 
 /**
- * Shows the resets of an interval as one, at the time that a steady increase implies. The points keep their values, so
- * they still fit the client's own samples.
+ * Represents an interval's resets as one reset, at the time that a steady increase implies. The points keep their
+ * values, so they stay consistent with the client's own samples.
  */
 function withResets(series: SeriesColumns): SeriesColumns {
   const { labels, timestamps, values, summaries } = series;

@@ -1,4 +1,4 @@
-/** Runs queries over the cluster in this worker, and turns results into what the control thread hands out. */
+/** Runs queries over the cluster in this worker, and encodes their results for the control thread. */
 
 import { type Clock, Pace } from '../../lib/base/index.ts';
 import { isLoss, Labels, type Matcher, metricNameOf } from '../../lib/model/index.ts';
@@ -95,7 +95,7 @@ export class Queries {
     return { samples: vectorOf(value), warnings, isUnsettled, stats };
   }
 
-  /** The same for several queries that were small the last time. */
+  /** Like `vector`, for several queries that were small in their last run. */
   async vectors({ queries, ...spec }: BatchSpec, signal: AbortSignal): Promise<BatchResults> {
     const { startMs, endMs, stepMs, instant, limits, partialResponse } = spec;
     const replicas = this.#replicasFor(limits.timeoutMs, { ...spec, isSmall: true });
@@ -137,7 +137,7 @@ export class Queries {
     return warnings.length === 0 ? result : { ...result, warnings: [...result.warnings, ...warnings] };
   }
 
-  /** Rejects with IncompleteResultError if partial responses are not allowed. The current step of a rule does not wait for the past. */
+  /** Rejects with IncompleteResultError if partial responses are not allowed. Live rule evaluations ignore gaps. */
   async #pastWarnings(spec: QuerySpec, replicas: Replicas): Promise<string[]> {
     const mayMeetGaps =
       spec.round === undefined &&
@@ -224,7 +224,7 @@ export class Queries {
 
   /** The selections of a query whose steps may be cached, or computed in pieces. */
   #stepwiseSelections(spec: QuerySpec): (readonly Matcher[])[] | undefined {
-    // Statistics are about what was done for this answer.
+    // Statistics must describe this evaluation, not a cached one.
     if (spec.instant || spec.explains || spec.stats !== undefined) return undefined;
     try {
       const parsed = this.#engine.parse(spec.expr);
@@ -233,7 +233,7 @@ export class Queries {
         ? selectors.map(({ matchers }) => matchers)
         : undefined;
     } catch {
-      // The evaluation says what is wrong.
+      // The evaluation reports the error.
       return undefined;
     }
   }

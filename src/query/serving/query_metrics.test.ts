@@ -4,7 +4,7 @@ import { Registry } from '../../lib/base/index.ts';
 import { QueryMetrics } from './query_metrics.ts';
 import type { StatsJson } from './query_stats.ts';
 
-test('every query is in the metrics, however few there were since', async () => {
+test('the metrics include every query, however few there are', async () => {
   const registry = new Registry();
   const metrics = new QueryMetrics(registry, 20);
   const timings = { evalTotalTime: 0, resultSortTime: 4, queryPreparationTime: 2, innerEvalTime: 3 };

@@ -1,4 +1,4 @@
-/** What a node counts of the queries that it is asked, under the names of Prometheus' engine. */
+/** A node's query metrics, named as in Prometheus' engine. */
 import { Counter, Gauge, RecentSummary, type Registry } from '../../lib/base/index.ts';
 import type { StatsJson } from './query_stats.ts';
 

@@ -1,7 +1,7 @@
 /** The statistics of a query as Prometheus' HTTP API and query log show them. */
 import type { QueryStats } from '../promql/index.ts';
 
-/** Steps as the query asked for them. */
+/** The steps of the query as requested. */
 interface Steps {
   readonly startMs: number;
   readonly stepMs: number;
@@ -59,7 +59,7 @@ export function statsJson(
 
 const noTimings = { preparation: 0, evaluation: 0, sorting: 0 };
 
-/** Seconds to the nanosecond: more digits are those of the arithmetic. */
+/** Rounds seconds to nanoseconds; further digits are floating-point noise. */
 function nanoseconds(seconds: number): number {
   return Math.round(seconds * 1e9) / 1e9;
 }

@@ -26,12 +26,12 @@ import { beginRead, type ReadDeps } from './cluster_reads.ts';
 import { federate } from './federation.ts';
 import { plainSamplesFor } from './plain_samples.ts';
 
-/** Of the selection of one batch. */
+/** The deadline for selecting one batch. */
 const selectDeadlineMs = 60_000;
-/** Bytes of a part, and how long making one may take. */
+/** The target size of a response part, and the time limit for building one. */
 const partBytes = 1 << 20;
 const partMs = 5;
-/** Answers that are under way; the control thread allows fewer. */
+/** Maximum responses in progress; the control thread's limit is lower. */
 const sessionsMax = 10_000;
 
 interface Session {
@@ -51,7 +51,7 @@ export class RemoteReads {
     this.#deps = deps;
   }
 
-  /** Never rejects for what the request says. */
+  /** Never rejects because of an invalid request. */
   async start(id: number, spec: RemoteReadSpec): Promise<RemoteReadStart> {
     if (this.#sessions.size >= sessionsMax) {
       return { type: 'refused', status: 503, message: 'too many concurrent remote reads' };
@@ -114,7 +114,7 @@ export class RemoteReads {
     return { bytes: parts.length === 1 ? (parts[0] as Uint8Array) : concatBytes(parts), isLast };
   }
 
-  /** Forgets an answer. */
+  /** Cancels a response and frees its session. */
   end(id: number): void {
     const session = this.#sessions.get(id);
     session?.abort.abort(new CodedError('canceled', 'the request was cancelled'));

@@ -37,7 +37,7 @@ import {
 import type { QuerySpec } from './messages.ts';
 import { ShardsView } from './shards_view.ts';
 
-/** How long a query waits for a newer table before it tries again with what there is. */
+/** How long a query waits for a newer table before it retries with the current one. */
 const newerTableMs = 1_000;
 
 const noNodes: NodeSet = new Set<string>();
@@ -79,13 +79,13 @@ export type AskingQuery = Partial<
 };
 
 /**
- * Series times milliseconds that a small query looks at in the whole cluster at most: some two milliseconds of work. Others are read by the
- * owners of their shards, so that all nodes have a share of it.
+ * The limit on series times milliseconds that a small query reads cluster-wide: about 2 ms of work. Larger queries are
+ * read by the shard owners, which spreads the load over all nodes.
  */
 const smallSeriesMs = 3e9;
-/** Series times steps, likewise: few series at thousands of steps are much work. */
+/** The limit on series times steps: even a few series are expensive at thousands of steps. */
 const smallSeriesSteps = 30_000;
-/** Series in memory say nothing of what is long past. */
+/** The series count of the head is no estimate for older data. */
 const recentMs = 3_600_000;
 
 interface Deps {
@@ -103,7 +103,7 @@ export class RemoteReplicas implements Replicas {
   readonly #view: ClusterView;
   readonly #deps: Deps;
   readonly #deadlineMs: number;
-  /** By the last assignment that was given. */
+  /** Set by the latest call of `assignment`. */
   #isNear = false;
   readonly #query: AskingQuery;
   readonly #scope: Selectors | undefined;
@@ -123,7 +123,7 @@ export class RemoteReplicas implements Replicas {
     return this.#view.state.gaps;
   }
 
-  /** Throws CodedError `shard_unavailable` while this node knows no table: an empty answer would pass for a whole one. */
+  /** Throws CodedError `shard_unavailable` while this node has no table, since an empty result would look complete. */
   assignment(
     silent?: ReadonlyMap<string, unknown>,
     selections?: readonly (readonly Matcher[])[],

@@ -45,12 +45,12 @@ const seriesAtOnceMax = 1 << 15;
 /** A series lives in one shard only, unless placement rules have changed: joining shards is mostly sorting. */
 export class ShardsView implements LocalShards {
   readonly #stores: readonly ShardReader[];
-  /** Of each store when the view was made. A replica that the node gives up is emptied, also between the pauses of a query. */
+  /** Each store's incarnation when the view was created. A dropped replica is emptied, even while a query is paused. */
   #incarnations: readonly number[];
   readonly #unread: Map<number, string>;
   readonly #onRead: ((range: TimeRange) => void) | undefined;
   readonly #groups: ShardGroups;
-  /** Of a view of one shard, the only series that it selects from. */
+  /** In a view of one shard, restricts selections to these series. */
   #slice: ShardSlice | undefined;
 
   readonly pastChanges: PastChangeList;
@@ -74,10 +74,10 @@ export class ShardsView implements LocalShards {
     return new ShardsView(stores, unopened, pastChanges, groups, onRead);
   }
 
-  /** What had to be left out of the answers until now. */
+  /** The shards omitted from results so far. */
   get unreadable(): Unreadable | undefined {
     const reasons = [...this.#unread.values()];
-    // A shard that cannot be read weighs more than a known loss: rules wait for it.
+    // An unreadable shard takes precedence over a known loss, because rules wait for it.
     const reason = reasons.find((one) => !one.startsWith(lostSamplesReason)) ?? reasons[0];
     return reason === undefined ? undefined : { shards: [...this.#unread.keys()], reason };
   }
@@ -140,14 +140,14 @@ export class ShardsView implements LocalShards {
     }
     if (waiting.length > 0)
       for (const part of await Promise.all(waiting)) for (const one of part) found.push(one);
-    // One part of several needs no order, and is asked for only where every series lies in one shard.
+    // A batch needs no sorting, and is requested only if every series is in one shard.
     return memory === undefined ? inSlices(sortAndJoin(found), pace) : found;
   }
 
   parts(plan: PartsPlan): ShardsView[] {
     const shards = this.#stores.map(({ shard }) => shard);
     const countOf = seriesCounter(plan, (shard) => this.#stores[shards.indexOf(shard)]);
-    // Groups are made of neighbours.
+    // Each group is a run of consecutive shards.
     let end = 0;
     return this.#groups.of(shards, plan, countOf).groups.map(({ length }) => {
       end += length;
@@ -155,7 +155,7 @@ export class ShardsView implements LocalShards {
     });
   }
 
-  /** Several shards into single ones, and one shard into slices. */
+  /** Splits several shards into single shards, or one shard into slices. */
   async split({ reads, slicesShards, pace }: SplitPlan): Promise<ShardsView[]> {
     if (this.#stores.length !== 1) return this.#stores.map((_, at) => this.#narrowed(at, at + 1));
     if (!slicesShards) return [];

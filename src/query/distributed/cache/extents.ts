@@ -1,4 +1,4 @@
-/** A cache of computed range query steps, by query. Its largest consumer loses the least recently used. Pure. */
+/** A cache of computed range query steps, by query. Evicts the LRU entry of the largest consumer. Pure. */
 
 import { atOnce, FairPool, type Steps } from '../../../lib/base/index.ts';
 import { lowerBound } from '../../../lib/model/index.ts';
@@ -14,7 +14,7 @@ export interface Extent {
   readonly endMs: number;
   /** Sorted by labels. */
   readonly series: readonly MatrixSeries[];
-  /** About downsampled data in any of the steps. */
+  /** Info annotations about downsampled data in any of the steps. */
   readonly infos: readonly string[];
 }
 
@@ -53,12 +53,12 @@ export class Extents {
     return found.extent;
   }
 
-  /** False for a result so large that cutting its steps out would only hold up the worker. */
+  /** False for a result so large that slicing it for the cache would only block the worker. */
   mayFit(series: readonly MatrixSeries[]): boolean {
     return bytesOf({ series }) <= this.bytesMax;
   }
 
-  /** One that would take more than a quarter of the memory is not kept. */
+  /** An extent larger than a quarter of the cache is not stored. */
   set(key: string, extent: Extent, consumer = ''): void {
     this.delete(key);
     const bytes = bytesOf(extent) + key.length;

@@ -30,7 +30,7 @@ import type { NearReplicas, OpenShards, Replicas, SeriesPlacement } from '../rep
 import { decodeBatch, encodeBatch, isBatch } from '../request_batches.ts';
 import { errorResponse, okResponse, type Unreadable } from '../response.ts';
 
-/** That the asking thread reads at a time. */
+/** Shards that the coordinating thread reads per batch. */
 const shardsOfGroup = 8;
 
 export const testLimits = { samplesMax: 1_000_000, timeoutMs: 10_000, lookbackMs: 300_000 } as const;
@@ -83,7 +83,7 @@ class SeriesShards extends GivenStorage implements LocalShards {
     return first(request.limit ?? 0, [...new Set(texts)].sort(compareBytes));
   }
 
-  /** Of every series the last sample stands for an exemplar. */
+  /** The last sample of each series serves as its exemplar. */
   async exemplars(request: LookupRequest): Promise<ExemplarSeries[]> {
     const found = this.#matching(request);
     return found.map((labels) => ({ labels, exemplars: [{ labels, value: 1, timestampMs: 1500 }] }));
@@ -108,26 +108,26 @@ export class MemoryCluster implements Replicas {
   #known: { version: number; shards: readonly ShardReplicas[] };
   /** Nodes that all members know to be down. */
   readonly away: Map<string, { readonly isSettled: boolean }> = new Map();
-  /** Nodes that fail when they are asked, with what they fail. */
+  /** Nodes whose requests fail, with the error. */
   readonly failing: Map<string, Error> = new Map();
   /** Nodes that have to leave shards out. */
   readonly unreadable: Map<string, Unreadable> = new Map();
   /** `node kind shards` per call. */
   readonly calls: string[] = [];
-  /** Of all nodes. */
+  /** Shared by all nodes. */
   readonly pastChanges: PastChanges = new PastChanges();
   /** Runs before a node answers. */
   onExecute: (nodeId: string) => void = () => undefined;
 
   takesJoins = true;
 
-  /** Whether a node makes one partial aggregate of those of its workers. */
+  /** Whether a node merges its workers' partial aggregates into one. */
   combines = false;
 
-  /** As everybody knows. */
+  /** The placement, known to all nodes. */
   placed: SeriesPlacement = { since: 0, mixed: [] };
 
-  /** The asking thread is worker 0 of this node. */
+  /** The coordinating thread is worker 0 of this node. */
   nearNode: string | undefined;
 
   constructor(shards: readonly ShardReplicas[], workers = 1, engine: Engine = testEngine()) {
@@ -137,7 +137,7 @@ export class MemoryCluster implements Replicas {
     this.#known = { version: 1, shards };
   }
 
-  /** A new table; the coordinator hears of it when a node tells it that its own is old. */
+  /** Installs a new table. The coordinator learns of it when a node reports that its table is stale. */
   move(shards: readonly ShardReplicas[]): void {
     this.#tableVersion++;
     this.#shards = shards;
@@ -207,7 +207,7 @@ export class MemoryCluster implements Replicas {
     return this.placed;
   }
 
-  /** The shard with a series of the target, as everybody knows. */
+  /** The shard that has a series of the target. */
   shardOfTarget(job: string, instance: string): number | undefined {
     if (this.placed.mixed.some((mixed) => mixed.job === job)) return undefined;
     const isOf = ({ labels }: SeriesColumns): boolean =>
@@ -241,7 +241,10 @@ export class MemoryCluster implements Replicas {
   }
 }
 
-/** Every series on a random shard, with those that differ from it in their name only, every shard on a random node; a third of them halfway to another one. */
+/**
+ * Puts series on random shards, keeping those that differ only in name together, and shards on random nodes. Up to a
+ * third of the shards are halfway through a move.
+ */
 export function scatter(
   series: readonly SeriesColumns[],
   shape: { readonly nodes: number; readonly shards: number; readonly random: Random },
@@ -267,7 +270,7 @@ export function scatter(
   });
 }
 
-/** The shards after the series of a job have got other places: what is newer than `cutMs` lies in the next shard. */
+/** The shards after a job's placement has changed: its samples newer than `cutMs` are in the next shard. */
 export function placedAnew(shards: readonly ShardReplicas[], job: string, cutMs: number): ShardReplicas[] {
   const before = ({ timestamps }: SeriesColumns): number => timestamps.filter((time) => time <= cutMs).length;
   const isOfJob = ({ labels }: SeriesColumns): boolean => labels.get('job') === job;

@@ -24,7 +24,7 @@ export interface Join {
   readonly include: readonly string[];
 }
 
-/** Which operand can be broadcast. A one-to-one match cannot: only all series together show that it is one. */
+/** The operand that can be broadcast. None for a one-to-one match, since checking it needs all series. */
 function broadcastOperand({ op, matching }: BinaryExpr): 'lhs' | 'rhs' | undefined {
   if (matching === undefined || matching.fillLeft !== undefined || matching.fillRight !== undefined)
     return undefined;

@@ -139,7 +139,7 @@ test('a fragment is cut from the text that the query was parsed from', () => {
   );
 });
 
-test('inside subqueries fragments have the steps of these', () => {
+test('fragments inside a subquery use the steps of the subquery', () => {
   const stepsOf = (text: string): number[][] =>
     distribute(parseExpr(text), range, { subqueryStepMs: 20_000 }).fragments.map(
       ({ startMs, endMs, stepMs }) => [startMs, endMs, stepMs].map((ms) => ms / 1000),

@@ -49,7 +49,7 @@ export interface PlanOptions {
   readonly text?: string;
   /** The default subquery step. If absent, nothing inside a subquery without a step is pushed down. */
   readonly subqueryStepMs?: number;
-  /** Whether the series of a candidate's selectors lie where fragments can be sent. Default: all do. */
+  /** Whether the placement of the selectors' series allows pushdown. Default: always. */
   readonly canPush?: (selectors: readonly VectorSelector[]) => boolean;
   /**
    * True for labels that do not affect the placement of series with an `instance` label; see SeriesApartError for
@@ -58,7 +58,7 @@ export interface PlanOptions {
   readonly maySet?: MaySet;
   /** Pushes aggregations over joins, too; see broadcast.ts. Default false. */
   readonly broadcasts?: boolean;
-  /** With the placement rules, aggregations over those that stay within a shard are pushed too; see nested.ts. */
+  /** The placement rules. If present, aggregations over shard-local aggregations are pushed too; see nested.ts. */
   readonly nestsUnder?: readonly JobRule[] | undefined;
 }
 
@@ -78,7 +78,7 @@ interface Scope {
   readonly histogramUse: HistogramUse;
 }
 
-/** Whether buckets are then read depends on the expressions around it, which a query of its own does not have. */
+/** For such a side, bucket reads depend on the enclosing expressions, which a separate query lacks. */
 function readsHistogramTotals(side: Expr): boolean {
   let reads = false;
   walk(side, (node) => {

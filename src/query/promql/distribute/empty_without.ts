@@ -14,7 +14,7 @@ import {
 export interface SelectorReach {
   /** The selector without modifiers. */
   readonly selector: string;
-  /** How far before the evaluation time it reads at most, not counting the lookback delta. It reads nothing later. */
+  /** The maximum reach back from the evaluation time, excluding the lookback delta. No later sample is read. */
   readonly reachMs: number;
 }
 
@@ -24,7 +24,7 @@ export function emptyWithout(expr: Expr): readonly SelectorReach[] | undefined {
   return isEmpty(expr) && collect(expr, 0, selectors) ? selectors : undefined;
 }
 
-/** `info` is here because it selects more than its arguments. */
+/** Functions that can return series for an empty input. `info` selects more than its arguments. */
 const makingSeries: ReadonlySet<string> = new Set(['absent', 'absent_over_time', 'info']);
 
 function isEmpty(expr: Expr): boolean {

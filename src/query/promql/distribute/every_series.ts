@@ -11,7 +11,7 @@ export function everySeries(expr: Expr): AggregateExpr {
   return { kind: 'aggregate', op: 'limit_ratio', span, expr, param, grouping: [], without: false };
 }
 
-/** The expression of which `expr` picks every series; undefined for any other aggregation, also for one like it in a query. */
+/** The inverse of `everySeries`. Undefined for any other aggregation, including a user's own `limit_ratio`. */
 export function seriesOfEvery(expr: AggregateExpr): Expr | undefined {
   const isWrapped = expr.op === 'limit_ratio' && expr.span === expr.expr.span;
   return isWrapped ? expr.expr : undefined;

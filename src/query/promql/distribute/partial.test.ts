@@ -49,12 +49,12 @@ const inner = fc.constantFrom(
   ...['max_over_time({__name__=~"x|y"}[2m])', 'last_over_time({__name__=~"x|y"}[2m])'],
 );
 
-/** Text with the aggregation not at its beginning, so that positions have to be moved. */
+/** The aggregation is not at the start of the text, so that positions must be shifted. */
 const query = fc
   .tuple(operator, grouping, inner)
   .map(([[op, parameter], by, of]) => `(vector(-7) or\n   ${op}${by}(${parameter}${of}))`);
 
-/** Which two of the remaining partials are merged next, and whether the result travels before the next merge. */
+/** Which two of the remaining partials are merged next, and whether the result then goes through the codec. */
 interface Merge {
   readonly a: number;
   readonly b: number;
@@ -91,7 +91,7 @@ async function mergeAll([first, ...others]: PartialAggregate[]): Promise<Partial
   return merged;
 }
 
-/** That can also be read part by part. */
+/** A storage that can also be read in parts. */
 function storageInParts(place: readonly SeriesColumns[]): Storage {
   const whole = new GivenStorage(place);
   const parts = [1, 0].map((rest) => new GivenStorage(place.filter((_, i) => i % 2 === rest)));
@@ -123,7 +123,7 @@ async function inParts(
   });
 }
 
-/** The largest finite number among the samples: what the rounding errors of a sum are measured by. */
+/** The largest finite sample, which sets the scale of a sum's rounding errors. */
 function scaleOf(series: readonly GivenSeries[]): number {
   const sizes = series.flatMap(({ samples }) =>
     samples.flatMap((sample) => {
@@ -220,7 +220,7 @@ test('any partitioning, merged in any order, gives the single-node result', asyn
   );
 });
 
-test('of incompatible pairs, the last of each step is reported, however the series are partitioned', async () => {
+test('the last incompatible pair of each step is reported, however the series are partitioned', async () => {
   const [, engine] = engines as [Engine, Engine];
   const texts = ['x % x offset 1m', 'x - x offset 1m - x offset 2m', '(x > x offset 1m) + 1', 'x </ 1 > x'];
   await fc.assert(
@@ -236,7 +236,7 @@ test('of incompatible pairs, the last of each step is reported, however the seri
   );
 });
 
-test('topk of an instant is in order of value, equal values in order of labels, wherever they were', async () => {
+test('an instant topk is sorted by value, then by labels, however the series are partitioned', async () => {
   const [engine] = engines as [Engine, Engine];
   const values = [3, 1, 3, Number.NaN, 2, 3];
   const all = values.map((value, i) => columnsOf({ name: 'x', group: 'a', samples: [value] }, i));
@@ -277,7 +277,7 @@ test('a query over remote leaves gives the single-node result', async () => {
   assert.deepEqual(parts.value, whole.value);
 });
 
-test('bytes of a partial aggregate that were damaged are refused, or read as another one that can be finished', async () => {
+test('a corrupt partial aggregate is rejected, or decodes to one that can be finished', async () => {
   await fc.assert(
     fc.asyncProperty(
       mixedSeries(steps, 4),

@@ -75,7 +75,7 @@ export function withSideStats(partial: PartialAggregate, side: SampleStats): Par
   return { ...partial, samples: { ...joinStats(partial.samples, side), peakSamples, peakShared } };
 }
 
-/** Joins two partial aggregates of one fragment. The operands' states are used up. Rejects with what `pacing` throws. */
+/** Merges two partial aggregates of one fragment, consuming their states. Rejects with what `pacing` throws. */
 export async function mergePartials(
   a: PartialAggregate,
   b: PartialAggregate,
@@ -92,8 +92,8 @@ export async function mergePartials(
 }
 
 /**
- * The aggregation's result, groups in label order so that every placement of the data gives the same. `query` is the text
- * that the fragment was cut from: annotations then have their position in it. Only once.
+ * The aggregation's result, with groups in label order so that it does not depend on placement. Annotation positions
+ * refer to `query`, the text that the fragment was cut from. Call only once.
  */
 export async function finishPartial(
   partial: PartialAggregate,
@@ -127,7 +127,7 @@ export async function finishPartial(
   };
 }
 
-/** With a blank in front, so that the start of the text, which some annotations point to, is no place in the fragment. */
+/** Prepends a space, so that the start of the text, which some annotations point to, is outside the fragment. */
 function positionedText(fragmentText: string): string {
   return ` ${fragmentText}`;
 }
@@ -135,7 +135,7 @@ function positionedText(fragmentText: string): string {
 /** `(LINE:COLUMN)` that ends an annotation. */
 const positionPattern = /\((\d+):(\d+)\)$/;
 
-/** Moves positions in the fragment's text to where it stands in the query; the start of the text is that of the query. */
+/** Maps positions in the fragment's text to the query. The start of the text maps to the start of the query. */
 function inQuery(texts: readonly string[], fragment: Fragment, query: string | undefined): readonly string[] {
   if (query === undefined) return texts;
   const first = lineAndColumn(query, fragment.expr.span.start);

@@ -63,7 +63,7 @@ export function perSeriesRefusal(expr: Expr, maySet: MaySet): string | undefined
   }
 }
 
-/** Long chains lean to the left, and what is wrong with one shows soonest on the right. */
+/** Long chains are left-deep, so checking the right operand first finds a refusal soonest. */
 const matchRefusal = remembered(({ op, lhs, rhs, matching }: BinaryExpr): string | undefined => {
   if (typeOf(lhs) !== 'vector' || typeOf(rhs) !== 'vector') return `${op} has no side that is constant`;
   const isByAll =
@@ -81,7 +81,7 @@ const matchRefusal = remembered(({ op, lhs, rhs, matching }: BinaryExpr): string
   return perSeriesRefusal(rhs, setsNone) ?? perSeriesRefusal(lhs, setsNone);
 });
 
-/** Whether no two series of an expression that combines none differ in their name alone. */
+/** For a per-series expression: true if no two of its series can differ only in name. */
 const hasOneOfEach = remembered((expr: Expr): boolean => {
   switch (expr.kind) {
     case 'vector':
@@ -136,8 +136,8 @@ const isConstant = remembered((expr: Expr): boolean => {
 });
 
 /**
- * A parameter is evaluated wherever a fragment is, step by step: it may depend on the time, but neither on series nor on
- * what another range would give.
+ * Every executor evaluates the parameter at each step, so it may depend on the time, but not on series or on the
+ * query's range.
  */
 function isSameEverywhere(expr: Expr): boolean {
   let isSame = true;
@@ -172,7 +172,7 @@ function usesQueryTimes(node: DurationNode | undefined): boolean {
   return node.kind !== 'seconds';
 }
 
-/** Whether it names the start, the end or the range of the query, which a fragment takes to be its own. */
+/** Whether it uses the query's start, end or range, for which a fragment would substitute its own. */
 export const namesQueryRange: (expr: Expr) => boolean = remembered((expr: Expr): boolean => {
   if ('at' in expr && expr.at !== undefined && expr.at.kind !== 'timestamp') return true;
   if (expr.kind === 'call' && ['start', 'end', 'range'].includes(expr.func)) return true;

@@ -62,7 +62,7 @@ const perSeries = fc.oneof(
   matched,
   matched.map((of) => `-${of}`),
 );
-/** Alone, below an aggregation, and where it stays with others that are not pushed. */
+/** A per-series expression alone, under an aggregation, or under an operator that is not pushed down. */
 const query = fc.oneof(
   perSeries,
   perSeries.map((of) => `count by (group) (${of})`),
@@ -150,7 +150,7 @@ test('per-series expressions, and those over series that differ only in name, gi
       fc.boolean(),
       fc.constantFrom(...engines),
       async (series, placement, text, instant, engine) => {
-        // Pairs that differ in name only lie together.
+        // Series that differ only in name share a shard.
         const all = series.map((one, k) => {
           const group = series[k & ~1]?.group ?? one.group;
           return columnsOf({ ...one, name: k % 2 === 0 ? 'x' : 'y', group }, k >> 1);
