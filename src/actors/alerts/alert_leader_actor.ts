@@ -52,7 +52,7 @@ export type AlertLeaderMessage =
       readonly alerts: unknown;
       /** The fence of the rule group that sends the alerts. */
       readonly fence?: ShardFence | undefined;
-      /** The consumer, under its name on the wire. */
+      /** The consumer. `holder` is its name in the wire format. */
       readonly holder?: string | undefined;
       /** Sent by a former stand-in. Alerts that this leader received directly are newer. */
       readonly isHandoff?: boolean;
@@ -97,14 +97,14 @@ export interface AlertLeaderDeps
   /** Whether a rule group has moved since it sent alerts under this fence. */
   readonly isFencedOff: (fence: ShardFence) => boolean;
   readonly config: () => AlertmanagerConfig;
-  /** The log as committed by now; the actor applies further records to it. */
+  /** Returns the committed notification log. The actor applies later records to it. */
   readonly restoreLog: () => NotificationLog;
   readonly silences: () => readonly Silence[];
   /** Rejects when this node stops leading. */
   readonly expireSilences: (ids: readonly string[]) => Promise<void>;
   /** Commits a record to the Raft group. Rejects without a quorum. */
   readonly commit: (record: NotificationRecord, log: NotificationLog) => Promise<void>;
-  /** Sends until it is done or the request's deadline has passed. */
+  /** Retries until the notification is delivered or the request's deadline has passed. */
   readonly notify: (
     request: NotifyRequest,
     signal: AbortSignal,
@@ -115,7 +115,7 @@ export interface AlertLeaderDeps
   readonly metrics: AlertmanagerMetrics;
 }
 
-/** Housekeeping, and outcomes that are still to be committed. */
+/** Interval for housekeeping and for retrying uncommitted outcomes. */
 const tickIntervalMs = 5_000;
 /** Far longer than a sender waits. An older post could revive an alert that the dispatcher has since forgotten. */
 const ticketLifetimeMs = 60_000;

@@ -34,7 +34,7 @@ class World {
   readonly transfers: string[] = [];
   /** How far the services' monotonic clocks have jumped, as after a pause. */
   pausedMs = 0;
-  /** Delivers each envelope that was held back because it has the text `delayed`. */
+  /** One function for each envelope that was held back for containing `delayed`. Calling it delivers the envelope. */
   readonly delayed: (() => Promise<void>)[] = [];
   /** The envelopes that were sent, as text. */
   readonly envelopes: string[] = [];
@@ -102,7 +102,7 @@ class World {
     }
   }
 
-  /** In the cluster's order: all nodes learn the new leader, then the leader is told to start. */
+  /** Follows the real cluster's order: all nodes learn the new leader, then the leader is told to start. */
   elect(id: string): void {
     this.leader = id;
     this.standIn = undefined;
@@ -256,7 +256,7 @@ test('the next leader learns what was sent without a quorum, and does not send i
   const world = new World();
   const [a, b] = [world.node('a'), world.node('b')];
   for (const service of [a, b]) service.configure(paging);
-  /** Virtual minutes, in which the receiver has some real time to answer. */
+  /** Advances virtual time, yielding to the event loop so that the real receiver can respond. */
   const pass = async (minutes: number): Promise<void> => {
     for (let second = 0; second < minutes * 60; second++) {
       await world.scheduler.runFor(1_000);
@@ -273,7 +273,7 @@ test('the next leader learns what was sent without a quorum, and does not send i
   for (const service of [a, b]) service.configure(undefined);
 });
 
-test('retries continue across a reload, which counts as no failure', async (context) => {
+test('retries continue across a reload, which is not counted as a failure', async (context) => {
   const statuses: number[] = [];
   const world = new World();
   const service = world.node('a');

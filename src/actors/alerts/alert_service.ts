@@ -346,7 +346,7 @@ export class AlertService {
     return failure;
   }
 
-  /** Only the node that sends notifications knows whether a failure has ended. */
+  /** Only the node that sends notifications reports failures, because only it sees them end. */
   problems(): Problem[] {
     return (this.#actor === undefined ? [] : this.#failures.list()).map(({ destination, reason }) => ({
       code: 'notifications_failing',
@@ -355,7 +355,7 @@ export class AlertService {
     }));
   }
 
-  /** Retries continue across a reload, unless it changed the integration; the group's next flush then decides anew. */
+  /** Retries continue across a reload. If the reload changed the integration, the group's next flush decides. */
   async #send(
     request: NotifyRequest,
     signal: AbortSignal,

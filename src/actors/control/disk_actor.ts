@@ -1,4 +1,4 @@
-/** Passes what the workers report about their disks and their gaps on to the cluster. One per node, in the control thread. */
+/** Forwards the workers' disk and gap reports to the cluster. One per node, in the control thread. */
 
 import type { ClusterNode } from '../../cluster/index.ts';
 import { CodedError } from '../../lib/base/index.ts';
@@ -47,7 +47,7 @@ export function diskProps(cluster: Cluster, gaps: Gaps): ActorProps<DiskMessage>
   return { kind: 'disk', create: () => ({ receive }) };
 }
 
-/** To the cluster, damage is the same as a power loss: the node has valid samples, but perhaps not all of them. */
+/** The cluster treats disk damage like a power loss: the node's samples are valid, but may be incomplete. */
 async function reportLoss(cluster: Cluster, shards: readonly number[], splits: number): Promise<number> {
   const { nodeId } = cluster;
   await cluster.propose({ kind: 'shardsDamaged', nodeId, shards, splits });

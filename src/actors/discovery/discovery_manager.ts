@@ -17,7 +17,7 @@ type JobConfig = Pick<ScrapeConfig<{ readonly mechanism: string }>, 'jobName' | 
 const leftoverMsMax = 10_000;
 
 export interface DiscoveryListener {
-  /** What Prometheus calls this discovery in its metrics. */
+  /** The `name` label of Prometheus' discovery metrics. */
   readonly name: 'scrape' | 'notify';
   /** `isComplete`: every section of the job has had a full result. */
   readonly onGroups: (job: string, groups: readonly GroupMessage[], isComplete: boolean) => void;
@@ -37,7 +37,7 @@ interface Provider {
 }
 
 interface RunningJob {
-  /** By the text of their sections. */
+  /** Keyed by the JSON of their discovery sections. */
   readonly providers: ReadonlyMap<string, Provider>;
   /** The targets of sections that a reload replaced. They stay until the replacements have published. */
   leftover: readonly GroupMessage[];

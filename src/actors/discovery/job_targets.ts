@@ -20,7 +20,7 @@ export interface PlacedTarget {
   readonly id: number;
   /** `noShard` for an invalid target. */
   shard: number;
-  /** Its shard after the most splits that are possible, so that a split needs no relabeling. */
+  /** Its shard at the maximum shard count, so that a split needs no relabeling. */
   readonly finestShard: number;
   /** Equal for duplicates. Only computed for `target_limit` and `honor_labels`. */
   identity: bigint | undefined;
@@ -31,7 +31,7 @@ export interface PlacedTarget {
 export interface TargetChanges {
   readonly added: PlacedTarget[];
   readonly removed: PlacedTarget[];
-  /** The reasons of the new invalid targets. */
+  /** The error message of each new invalid target. */
   readonly invalid: string[];
 }
 
@@ -86,7 +86,7 @@ export class JobTargets {
     if (target.shard !== noShard) target.shard = target.finestShard % this.#shards;
   }
 
-  /** The targets that relabeling has dropped. Call a function to get the discovered labels. */
+  /** The targets that relabeling has dropped, each as a function that computes its discovered labels. */
   *dropped(): Generator<() => Labels> {
     const config = this.#placing?.config;
     if (config === undefined) return;

@@ -30,7 +30,7 @@ import {
 
 const followDeadlineMs = holdMs + 5_000;
 const retryMs = 1_000;
-/** After this long without a response, a node runs discovery itself. Longer than a failover takes. */
+/** Time without a response after which a node runs discovery itself. Longer than a failover. */
 const aloneAfterMs = 30_000;
 
 const noTransfer: Cursor = { version: '', offset: 0 };

@@ -16,7 +16,7 @@ import { QueryActivity } from './query_activity.ts';
 /** The query's origin as the query log names it: `httpRequest` or `ruleGroup` with its fields. */
 export type QueryOrigin = Readonly<Record<string, Readonly<Record<string, string>>>>;
 
-/** A query that is over. */
+/** A finished query. */
 export interface QueryRecord {
   readonly spec: QuerySpec;
   readonly origin: QueryOrigin;

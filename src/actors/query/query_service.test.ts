@@ -119,7 +119,7 @@ test('a client that disconnects cancels its query in the worker, or leaves the q
   assert.equal(world.service.running, 0);
 });
 
-test('a client that has gone already starts nothing', async () => {
+test('a query does not start if its client has already disconnected', async () => {
   const world = new World(1);
   await assert.rejects(world.service.query(spec, AbortSignal.abort(new Error('gone')), {}), /gone/);
   const first = world.service.query(spec, never, {});

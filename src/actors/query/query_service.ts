@@ -24,7 +24,7 @@ import { RunningQueries } from './running_queries.ts';
 /** Time that the coordinating worker may take beyond the query's timeout. */
 const marginMs = 1_000;
 const lookupTimeoutMs = 60_000;
-/** Queries that wait for their turn, per running one allowed. */
+/** The maximum queue length per concurrency slot. */
 const waitingPerRunningMax = 50;
 
 export interface QueryServiceDeps extends QueryAccountingDeps {
@@ -32,8 +32,8 @@ export interface QueryServiceDeps extends QueryAccountingDeps {
   readonly concurrencyMax: number;
   readonly onRefusal?: OnRefusal;
   /**
-   * Resolves, within the given time, when a query may begin, with whether the shard table is current. If absent,
-   * queries begin at once.
+   * Waits at most `withinMs` until a query may start, and resolves with whether the shard table is current. If absent,
+   * queries start at once.
    */
   readonly ready?: (withinMs: number) => Promise<boolean>;
 }
@@ -78,7 +78,7 @@ export class QueryService {
   }
 
   query(spec: QuerySpec, signal: AbortSignal, origin: QueryOrigin): Promise<ResponseMessage> {
-    // The worker that may have some of the query's steps cached.
+    // Prefer the worker that may have cached some of the query's steps.
     const worker = spec.instant ? undefined : () => this.#workers.nextFor(spec.expr);
     return this.#accounting.one(spec, origin, (turn, traced) => {
       const ask: Ask<ResponseMessage> = (id, left) => (replyTo) => ({
@@ -115,7 +115,7 @@ export class QueryService {
     );
   }
 
-  /** A request of the Explore API, whose queries count as one. */
+  /** An Explore API request. All of its queries count as one. */
   explore(spec: ExploreSpec, signal: AbortSignal, caller: Caller): Promise<ResponseMessage> {
     const turn = { ...caller, queueSeconds: 0 };
     const ask: Ask<ResponseMessage> =

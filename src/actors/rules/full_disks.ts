@@ -1,4 +1,4 @@
-/** Holds a worker's rules while some shard stores no samples. Its series would otherwise seem to have ended. */
+/** Pauses a worker's rules while any shard refuses samples. Its series would otherwise seem to have ended. */
 import type { Clock } from '../../lib/base/index.ts';
 import { type ClusterView, fullOwners } from '../../storage/shards/index.ts';
 
@@ -25,7 +25,7 @@ export class FullDisks {
     if (wasFull === this.#owners.length > 0) return;
     if (!wasFull) this.#sinceMs = nowMs;
     else {
-      // Scrapes need the settle time to return, and the recording rules that read them as long again.
+      // Scrapes need one settle time to resume, and the recording rules that read them need another.
       const untilMs = nowMs + Math.min(nowMs - this.#sinceMs, 2 * settleMs);
       this.#alertsHeldUntilMs = Math.max(this.#alertsHeldUntilMs, untilMs);
     }

@@ -1,4 +1,4 @@
-/** Turns the options that travel between threads into those that a rule group works with. */
+/** Converts the plain-data options sent between threads into RuleGroupOptions. */
 import type { RuleGroupOptions } from '../../alerts/rules/index.ts';
 import { Relabeler } from '../../collect/scrape/settings.ts';
 import { type Labels, LabelsBuilder } from '../../lib/model/index.ts';

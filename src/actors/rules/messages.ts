@@ -49,7 +49,7 @@ export type RuleMessage =
 
 export interface ConfirmedTable {
   readonly version: number;
-  /** The time since it was known to be the current one. */
+  /** Time since the table was last confirmed to be current. */
   readonly ageMs: number;
 }
 

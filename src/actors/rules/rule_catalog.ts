@@ -18,7 +18,7 @@ import { type AccessEntry, isSubscope, type RuleOwner, type SeriesScope } from '
 import type { RuleOptions } from './messages.ts';
 import type { RuleManager } from './rule_manager.ts';
 
-/** Every worker gets the whole list, so changes are collected, and for longer as the list grows. */
+/** Every worker gets the whole list, so changes are batched, with a delay that grows with the list. */
 const collectMsMin = 100;
 const collectMsPerGroup = 0.5;
 
@@ -28,14 +28,14 @@ export interface ConfiguredRules {
   readonly owners: readonly RuleOwner[];
   /** Undefined if the entries may read all series. */
   readonly readableBy: (entries: readonly AccessEntry[], tenantLabel: string) => SeriesScope | undefined;
-  /** In this node's policy file. */
+  /** The tenant label in this node's policy file. */
   readonly tenantLabel: string | undefined;
 }
 
 interface Deps {
   readonly store: Pick<RuleGroupStore, 'all'>;
   readonly manager: Pick<RuleManager, 'configure'>;
-  /** In the policy in force. */
+  /** The tenant label of the active policy. */
   readonly tenantLabel: () => string | undefined;
   readonly checks: RuleFileChecks;
   readonly clock: Clock;
@@ -48,7 +48,7 @@ export class RuleCatalog {
   #groups = new Map<string, RuleGroupConfig>();
   /** What `#groups` was made from, besides the configuration. */
   #inputs: readonly unknown[] = [];
-  /** The status is polled, so these results are kept: the first until the next reload, the second while the selectors are the same. */
+  /** Caches, since the status is polled. `#revoked` is valid until a reload, `#misfits` until the selectors change. */
   #revoked = new WeakMap<StoredGroup, readonly string[]>();
   readonly #misfits = new WeakMap<
     StoredGroup,
@@ -93,7 +93,7 @@ export class RuleCatalog {
     this.#timer?.cancel();
   }
 
-  /** The stored group as it runs now. */
+  /** The effective configuration of a stored group. */
   configOf(stored: StoredGroup): RuleGroupConfig {
     const { namespace, group } = stored;
     const confinement = confinementOf({
@@ -106,7 +106,7 @@ export class RuleCatalog {
     return { ...group, file: apiFile(group.tenant, namespace), namespace, confinement };
   }
 
-  /** An owner that has left the access file keeps the saved selectors: removing a user must not stop a team's alerts. */
+  /** An owner removed from the access file keeps its saved selectors, so that the team's alerts keep working. */
   ownersOf({ owners }: StoredGroup): RuleOwner[] | undefined {
     return owners?.map((saved) => {
       const entries = this.#owners.get(entryName(saved)) ?? [];
@@ -158,7 +158,7 @@ export class RuleCatalog {
     return `no longer reads the source_tenants [${revoked.join(', ')}], because its last editor, ${entryNames(stored.savedBy)}, has lost access to them`;
   }
 
-  /** Repeats the check of a save, since an alert that no longer fits looks healthy until it should page. */
+  /** Repeats the validation done on save: an alert outside its selectors looks healthy until it should fire. */
   #selectorProblem(stored: StoredGroup): string | undefined {
     const owners = this.ownersOf(stored);
     if (isDeepStrictEqual(owners, stored.owners)) return undefined;

@@ -128,7 +128,7 @@ export class RuleEditor {
     return group;
   }
 
-  /** A group keeps its owners when somebody with wider rights edits it, so that it never begins to read more. */
+  /** A group keeps its owners when a user with wider rights edits it, so that its read scope never grows. */
   #owned(author: RuleAuthor, namespace: string, definition: GroupDefinition): StoredGroup {
     const catalog = this.#catalog;
     const group = { ...definition, tenant: author.tenant };

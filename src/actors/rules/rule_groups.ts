@@ -71,13 +71,13 @@ export interface RuleGroupsDeps {
 
 /** The configuration that a group's actor runs with, or is about to. */
 interface Slot {
-  /** The shard that places the group. A split changes it. */
+  /** The shard whose owner runs the group. A split changes it. */
   shard: number;
   group: PlacedGroup;
   options: RuleGroupOptions;
   /** One for each rule. */
   leases?: readonly WriterLease[];
-  /** The group that the actor has made last. */
+  /** The RuleGroup that the actor created most recently. */
   current?: RuleGroup;
 }
 
@@ -112,7 +112,7 @@ export class RuleGroups {
     );
   }
 
-  /** What a preview or a backfill needs of the configuration. Throws CodedError `unavailable` until there is one. */
+  /** The configuration for previews and backfills. Throws CodedError `unavailable` until it is loaded. */
   get configured(): { readonly groups: readonly RuleGroupConfig[]; readonly options: RuleGroupOptions } {
     if (this.#shared === undefined) throw new CodedError('unavailable', 'this node is starting');
     return {
@@ -262,7 +262,7 @@ export class RuleGroups {
         return { view: { id: slot.group.id, ...view, node: this.#deps.nodeId }, alerts };
       }),
     );
-    // The API names the groups that no node has listed.
+    // Groups that did not respond are omitted. The API reports those that no node has listed.
     const listed = views.flatMap((view) => (view.status === 'fulfilled' ? [view.value] : []));
     const signal = AbortSignal.timeout(viewDeadlineMs);
     return runPaced(encodeViewParts(listed), { clock: this.#deps.clock, signal });

@@ -1,7 +1,7 @@
 /**
  * Decides on the control thread which rule groups run on this node, and assigns them to the workers. Each placement key
- * is a virtual actor that only holds a lease: the committed table says that it runs once, and its new node asks the old
- * one to release it first. A release is confirmed once the worker has stopped the key's groups.
+ * is a virtual actor that only holds a lease: the committed table gives it one node, and a new node first asks the old
+ * one to release it. A release is confirmed once the worker has stopped the key's groups.
  */
 
 import {
@@ -126,7 +126,7 @@ export class RuleManager {
     void this.tellWorkers();
   }
 
-  /** What is done to an alert before it is sent. Undefined until the node is configured. */
+  /** The external labels, URL and relabeling for outgoing alerts. Undefined until the node is configured. */
   outgoing(): OutgoingOptions | undefined {
     return this.#settings && groupOptions(this.#settings.options).outgoing;
   }
@@ -167,7 +167,7 @@ export class RuleManager {
     for (const sender of this.#senders) sender.stopRetries();
   }
 
-  /** The groups that run here as the API shows them, with their IDs for `withLocalPaths`: JSON lists for `joinViewParts`. */
+  /** The API views of this node's groups, as JSON lists for `joinViewParts`, with IDs for `withLocalPaths`. */
   async views(hasAlerts: boolean): Promise<Uint8Array[]> {
     // Groups that a reload or a move has just brought here are listed too.
     const starting = this.#leases.localKeys.filter((key) => !this.#heldKeys.has(key));

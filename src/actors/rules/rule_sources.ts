@@ -195,7 +195,7 @@ export class RuleSources {
       signal.throwIfAborted();
       return await whenServing(() => execute({ ...spec, isTableOld }));
     } catch (error) {
-      // Alerts hold their state for as long as a split keeps this worker from reading.
+      // Alerts keep their state while a shard split prevents this worker from reading.
       throw this.#deps.view.isSplitting && !signal.aborted ? new PartialDataError([errorText(error)]) : error;
     } finally {
       gate.leave(spec.consumer);
@@ -215,7 +215,7 @@ export class RuleSources {
     };
   }
 
-  /** Rejects if some samples could not be stored or met a limit. Other rejected samples are the rule's own mistake, and are only logged. */
+  /** Rejects if samples could not be stored or hit a limit. Other rejections are the rule's fault, and only logged. */
   async #append(batch: WriteBatch, origin: { readonly isRuleResult: boolean }): Promise<void> {
     const outcome = await this.#deps.router.ingest(batch, origin);
     const { unavailable, unavailableReason, limited, firstError } = outcome;

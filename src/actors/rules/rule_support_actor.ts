@@ -27,7 +27,7 @@ export interface RuleSupportDeps {
 
 class RuleSupportBehavior implements Behavior<RuleSupportMessage> {
   readonly #deps: RuleSupportDeps;
-  /** Kept for one run of the mailbox, because many groups load their state at once after a failover. */
+  /** Cached until the next microtask, because many groups load their state at once after a failover. */
   #byNamespace: Map<string, KeyedEntry[]> | undefined;
 
   constructor(deps: RuleSupportDeps) {

@@ -1,12 +1,12 @@
-/** Confirms that a worker's shard table is current before a rule reads, or deltas are added, by it. See PresentTable for the reason. */
+/** Confirms that a worker's shard table is current before rules read or deltas are added. See PresentTable. */
 import type { Clock } from '../../lib/base/index.ts';
 import type { ActorRef } from '../../lib/runtime/index.ts';
 import { type ClusterView, tableValidMs } from '../../storage/shards/index.ts';
 import type { ConfirmedTable, RuleSupportMessage } from './messages.ts';
 
-/** Longer than PresentTable waits. */
+/** Longer than PresentTable's own timeout. */
 const confirmDeadlineMs = 10_000;
-/** The table is on its way from the control thread, unless the node holds it back to apply missed deletions. */
+/** Time for the control thread to deliver the table. It is later only while the node applies missed deletions. */
 const arrivalMsMax = 1_000;
 
 interface Deps {

@@ -30,10 +30,7 @@ const historyIntervals = 10;
 /** A scrape within this share of the interval from a scheduled time counts as that scheduled scrape. */
 const nearShare = 0.1;
 
-/**
- * Resolves with true when the target should be scraped out of turn, and otherwise with false. To be called at
- * the takeover.
- */
+/** Resolves with whether the target needs an extra scrape now. Call it when the target is taken over. */
 export async function isScrapeMissed(takeover: Takeover, clock: Clock): Promise<boolean> {
   const { target, offsetMs, isFormerOwnerUp } = takeover;
   const { intervalMs } = target;

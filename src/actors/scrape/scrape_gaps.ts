@@ -41,7 +41,7 @@ export class ScrapeGaps {
   readonly #deps: Deps;
   /** On the monotonic clock. */
   readonly #startedMs: number;
-  /** By the shard that they were in when they were noted. */
+  /** Keyed by the target's shard at the time it was recorded. */
   readonly #suspects = new Map<number, Suspect[]>();
 
   constructor(deps: Deps) {

@@ -260,7 +260,7 @@ export class ScrapeManager {
   /** Call after the view has changed. */
   followTable(): void {
     const { table, self } = this.#view;
-    // The new half of a split shard had its parent's owner.
+    // A shard created by a split inherits its parent's previous owner.
     const before = table.shards.map((_, shard) => this.#owners[shard % this.#owners.length]);
     this.#owners = table.shards.map(({ owner }) => owner);
     const changed = [...this.#owners.keys()].filter(
@@ -408,7 +408,7 @@ export class ScrapeManager {
     });
   }
 
-  /** Only a target that has moved finishes its scrape. One at an old address would time out and report `up` 0. */
+  /** Only a target that moved to another node finishes its scrape. An old address would time out and report `up` 0. */
   #stop(running: RunningTarget, hasMoved = false): void {
     running.lease.close();
     running.hasMoved = hasMoved;

@@ -6,7 +6,7 @@ import type { IngestOutcome } from '../../storage/ingest/index.ts';
 import { SampleVerdict } from '../../storage/tsdb/index.ts';
 import { storeScrape } from './store_scrape.ts';
 
-test('samples that a later scrape has overtaken are stored out of order, unless the target exposed their timestamp', async () => {
+test('samples that arrive after a later scrape are stored out of order, unless the target exposed their timestamp', async () => {
   const writesWith = async (timeMs: number): Promise<number> => {
     const builder = new WriteBatchBuilder();
     builder.add(Labels.fromRecord({ __name__: 'spread' }), timeMs, 1);
@@ -24,7 +24,7 @@ test('samples that a later scrape has overtaken are stored out of order, unless 
   assert.deepEqual([await writesWith(5_000), await writesWith(1_000)], [2, 1]);
 });
 
-test('a batch that is first stored after the next scrape is stored out of order, but not one that a clock set back made old', async () => {
+test('a batch delayed past the next scrape is stored out of order, but not one that is old only by a clock step', async () => {
   const writesAfter = async (ageMs: number, storingMs = 0): Promise<unknown[]> => {
     const builder = new WriteBatchBuilder();
     builder.add(Labels.fromRecord({ __name__: 'scrape_series_added' }), 60_000, 2);

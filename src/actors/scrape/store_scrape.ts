@@ -55,7 +55,7 @@ function isRefusedAsOld(
 ): boolean {
   if (outOfOrder + tooOld === 0) return false;
   const scrapeMs = timestamps.at(-1);
-  // A spread target's series are in several shards, and only some of those may have refused the scrape.
+  // A spread target has series in several shards, and perhaps only some shards refused the scrape.
   const isOld = (verdict: number, i: number): boolean =>
     timestamps[i] === scrapeMs && (verdict === SampleVerdict.outOfOrder || verdict === SampleVerdict.tooOld);
   return verdicts?.some(isOld) ?? true;

@@ -41,7 +41,7 @@ function depsOf(
   };
 }
 
-test('a scrape that is late within the configured tolerance has the time of its schedule', async () => {
+test('a scrape that is late within the configured tolerance gets its scheduled timestamp', async () => {
   for (const [timestampToleranceMs, lateMs] of [
     [40, 0],
     [0, 40],
@@ -75,7 +75,7 @@ test('a timer that fires early by the wall clock does not scrape the same slot t
   assert.equal(next.delayMs, intervalMs + 1);
 });
 
-test('a slot that passes between the takeover and the start of the actor is scraped at once', async () => {
+test('a scrape that becomes due between the takeover and the start of the actor runs at once', async () => {
   const deps = depsOf(() => new Promise(() => undefined), { sinceMs: 900 });
   const kit = new BehaviorTestKit<TargetMessage>(targetProps(deps).create());
   kit.clock.advance(intervalMs);
@@ -197,7 +197,7 @@ test('a huge target has up to three scrapes waiting, which are stored in order',
   assert.deepEqual([scrapes, pending.length], [6, 3]);
 });
 
-test('only refused samples that the target exposed are counted, not added zeros', () => {
+test('only refused samples that the target exposed are counted, not injected zero samples', () => {
   const { outOfOrder, conflict, tooOld, tooFarInFuture, duplicate } = SampleVerdict;
   const verdicts = Uint8Array.of(
     outOfOrder,

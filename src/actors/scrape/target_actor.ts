@@ -49,7 +49,7 @@ export interface TargetDeps {
   readonly status: TargetStatus;
   /** Non-empty: every scrape fails for this reason without being tried. */
   readonly refusal: string;
-  /** How late a scrape may be and still have the timestamp of its schedule. */
+  /** How late a scrape may be and still get its scheduled timestamp. */
   readonly timestampToleranceMs: number;
   readonly drain?: { readonly isDraining: boolean };
   readonly ingest: (batch: WriteBatch) => Promise<IngestOutcome>;
@@ -185,7 +185,7 @@ class TargetBehavior implements Behavior<TargetMessage> {
       this.#unstoredSamples += sign * batch.refs.length;
       this.#unstoredScrapes += sign;
     };
-    // A long batch is stored in pieces, and the next one must not overtake them.
+    // A large batch is stored in pieces, so the next batch must wait to keep the samples in order.
     const mustWait = this.#unstoredSamples > shortSamplesMax;
     const store = (): Promise<IngestOutcome> => ingestScrape(result, ingest);
     count(1);

@@ -66,9 +66,9 @@ export interface ScrapeSettings {
   readonly isPartial?: boolean;
   /** How long a new owner of a shard needs until all of its targets have been scraped. */
   readonly settleMs: number;
-  /** The global one; also the step of subqueries that name none. */
+  /** The global evaluation interval, which is also the default subquery step. */
   readonly evaluationIntervalMs: number;
-  /** How late a scrape may be and still have the timestamp of its schedule. */
+  /** How late a scrape may be and still get its scheduled timestamp. */
   readonly timestampToleranceMs?: number;
   readonly storage: StoreSettings;
   readonly remoteStorage?: RemoteStorageSettings;
@@ -97,31 +97,31 @@ export type ReportKind =
 /** An item of the `shardSizes` report. */
 export interface ShardSize {
   readonly shard: number;
-  /** In the head. */
+  /** The number of series in the head. */
   readonly series: number;
-  /** Of local blocks. */
+  /** The size of the local blocks. */
   readonly bytes: number;
 }
 
 /** Filters a report. Each kind of report uses the fields that apply to it. */
 export interface ReportFilter {
   readonly scope?: SeriesScope | undefined;
-  /** Of metadata: this metric family only. */
+  /** Restricts metadata to this metric family. */
   readonly metric?: string;
   /**
    * The maximum number of metrics in metadata, of entries in target metadata, or of entries in each cardinality list.
    */
   readonly limit?: number;
   readonly limitPerMetric?: number;
-  /** Of refused series: their metric names. */
+  /** Restricts refused series to these metric names. */
   readonly metrics?: readonly string[] | undefined;
   /** The query to cancel. */
   readonly queryId?: string;
-  /** Of series quotas: applied before the report is made. */
+  /** Series quota grants, applied before the report is built. */
   readonly grants?: Grants;
   /** A selector that the labels of targets must pass. */
   readonly matchTarget?: string;
-  /** Of rules. */
+  /** How the rules report includes alerts. */
   readonly alerts?: 'none' | 'parts';
 }
 
@@ -131,7 +131,7 @@ export type WorkerMessage =
   | {
       readonly type: 'declare';
       readonly version: number;
-      /** How often other nodes have begun to store data here without a quorum. */
+      /** How many times an owner without a quorum has started to replicate to this node. */
       readonly timesShared: number;
       readonly replyTo: ReplyTo<void>;
     }

@@ -12,7 +12,7 @@ import type { ReportFilter, ReportKind } from './messages.ts';
 export const reportPrefix = 'report.';
 const reportDeadlineMs = 5_000;
 const problemsDeadlineMs = 500;
-/** Other work goes first before such a chunk is parsed. */
+/** Parsing a chunk this large yields to the event loop first. */
 const largeChunkBytes = 1 << 16;
 const silentWorker: Problem = {
   code: 'worker_unavailable',
@@ -164,7 +164,7 @@ export class Reports {
     return responses.flatMap((response) => (response.status === 'fulfilled' ? response.value : []));
   }
 
-  /** Best effort too, of all live nodes. The deadline also applies to this node's workers. */
+  /** Best effort: the reports of all live nodes. The deadline also applies to this node's workers. */
   async within(deadlineMs: number, kind: NodeReport, filter: ReportFilter): Promise<readonly unknown[]> {
     const done = new AbortController();
     const late = delay(this.#clock, deadlineMs, done.signal).then(() => []);

@@ -35,7 +35,7 @@ interface Parts {
   readonly executions: Pick<Executions, 'run'>;
   /** Applies replication frames, and skips those of other workers' shards. */
   readonly replicate: (frames: Uint8Array) => Promise<Uint8Array>;
-  /** Compares stamps, for shards of that number of splits. */
+  /** Compares WAL stamps. `splits` is the split count that the shard numbers refer to. */
   readonly probe: (request: Uint8Array, splits: number) => Promise<Uint8Array>;
   /** Responds to an anti-entropy request. */
   readonly compare: (request: Uint8Array) => Promise<Uint8Array>;
@@ -92,7 +92,7 @@ export class PeerRequests {
     }
   }
 
-  /** What an owner stores without a quorum does not count for a sender that has one. */
+  /** A node without a quorum refuses writes from a sender that has one, since it may no longer own the shard. */
   async #append({ payload, hasQuorum }: ChannelRequest): Promise<Uint8Array> {
     const { view, received } = this.#parts;
     const fence = (): void => {
@@ -109,7 +109,7 @@ export class PeerRequests {
     return encodeOutcome(outcome);
   }
 
-  /** An owner without a quorum hears that its frames are stored only after this node has persisted that it has such data. */
+  /** Frames from an owner without a quorum are acknowledged only after this node has durably flagged unlisted data. */
   async #replicate({ payload, isProvisional, deadlineMs }: ChannelRequest): Promise<Uint8Array> {
     const { replicate, control } = this.#parts;
     const statuses = await replicate(payload);

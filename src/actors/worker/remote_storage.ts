@@ -13,7 +13,7 @@ interface Deps {
   readonly view: ClusterView;
   readonly hosted: HostedShards;
   readonly scrapes: Pick<ScrapeManager, 'metadata'>;
-  /** Those that join the sources' series with the cluster's. */
+  /** The readers that merge remote read series with the cluster's. */
   readonly readers: readonly { externalSources: ExternalSources | undefined }[];
   readonly workers: number;
   readonly version: string;

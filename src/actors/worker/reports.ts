@@ -46,7 +46,7 @@ interface Sources {
 /** Targets may be many and each may have many families. */
 const targetEntriesMax = 1_000_000;
 
-/** Rejects with QueryError on a selector that can't be read. */
+/** Rejects with QueryError if a selector is invalid. */
 export async function reportOf(
   kind: ReportKind,
   filter: ReportFilter,
@@ -84,7 +84,7 @@ export async function reportOf(
     case 'split':
       return [sources.splitter.status()];
     case 'moves':
-      // Its first shard tells this worker's reports from those of the others.
+      // The first shard number identifies this worker among the node's reports.
       return sources.moves.report().map((move, _, all) => ({ ...move, worker: all[0]?.shard }));
     case 'cardinality':
       return cardinality(sources, filter.limit ?? 0);
@@ -105,7 +105,7 @@ interface Entry {
   readonly unit: string;
 }
 
-/** A family is in the scope if its name with the labels of its target is. */
+/** A metric family is in scope if its name combined with its target's labels is. */
 function metadataIn(
   scope: SeriesScope | undefined,
   scrapes: ScrapeManager,
@@ -120,7 +120,7 @@ function metadataIn(
   }));
 }
 
-/** Written metadata has no labels, so a reader gets that of the writers whose series are all in their scope. */
+/** Pushed metadata has no labels, so a reader sees it only if the writer's scope is within the reader's. */
 function ownerTest(scope: SeriesScope | undefined): (owner: string) => boolean {
   if (scope === undefined) return () => true;
   const known = new Map([['', false]]);
@@ -153,7 +153,7 @@ function metadata({ scrapes, hosted }: Sources, filter: ReportFilter): Entry[] {
   return metrics.flatMap((metric) => [...(byMetric.get(metric)?.values() ?? [])]);
 }
 
-/** A request for one metric does not get its name repeated. */
+/** Entries omit the metric name if the request is for a single metric. */
 function targetMetadata({ scrapes }: Sources, { metric, limit, matchTarget, scope }: ReportFilter): object[] {
   const matchers: readonly Matcher[] =
     matchTarget === undefined ? [] : parseSelector(matchTarget, { emptyAllowed: true });
@@ -182,7 +182,7 @@ async function cardinality({ hosted, view }: Sources, topMax: number): Promise<o
       seriesByMetric: stores.flatMap(({ seriesByMetric }) => seriesByMetric),
       seriesByPair: stores.flatMap(({ seriesByPair }) => seriesByPair),
       valuesByLabel: stores.flatMap(({ valuesByLabel }) => valuesByLabel),
-      // Infinity has no JSON text.
+      // JSON cannot represent Infinity.
       minTimeMs: finite(Math.min(...stats.map(({ minTimeMs }) => minTimeMs))),
       headMinTimeMs: finite(Math.min(...stats.map(({ headMinTimeMs }) => headMinTimeMs))),
       maxTimeMs: finite(Math.max(...stats.map(({ maxTimeMs }) => maxTimeMs))),

@@ -82,7 +82,7 @@ class WorkerBehavior implements Behavior<Message> {
   /** Remote reads and federation requests that wait until the worker is readable. */
   readonly #waitingReads = new Set<number>();
   readonly #transfers: WorkerTransfers;
-  /** A slow disk makes it last longer than its interval. */
+  /** Maintenance can outlast its interval on a slow disk. */
   #isMaintaining = false;
 
   constructor(parts: WorkerParts) {
@@ -308,7 +308,7 @@ class WorkerBehavior implements Behavior<Message> {
     return bounds;
   }
 
-  /** A read waits until this worker has reported its losses and applied the deletions that it knows. */
+  /** A read waits until this worker has reported its data losses and applied all known deletions. */
   #whenReadable<T>(read: () => Promise<T>): Promise<T> {
     return this.#parts.repair.losses.whenServing(() => this.#parts.deletionFence.pass(read));
   }

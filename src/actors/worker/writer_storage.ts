@@ -1,4 +1,4 @@
-/** Connects staleness to a worker's shards. A writer is listed as a note, which is replicated and moves with its shard. */
+/** Connects staleness to a worker's shards. Each writer is stored as a note, which replicates with its shard. */
 
 import { decodeWriter, type MarkerDeps, Staleness, type WriterLists } from '../../collect/staleness/index.ts';
 import { type Clock, CodedError, type Logger } from '../../lib/base/index.ts';
@@ -23,12 +23,12 @@ export interface StalenessParts {
 const writerPrefix = `${notePrefix}writer/`;
 const readDeadlineMs = 30_000;
 
-/** For a handoff, which carries no notes by itself. */
+/** The writer notes to add to a handoff, which does not include notes otherwise. */
 export const writerNotes = (store: ShardReader): BatchMetadata[] => notesOf(store, writerPrefix);
 
 const heartbeats = new WeakMap<BatchMetadata, readonly Labels[]>();
 
-/** Of the targets that are listed in a worker's shards. */
+/** The heartbeat series of the targets that are recorded in a worker's shards. */
 export function heartbeatsIn(hosted: HostedShards): Labels[] {
   const stores = hosted.hosted.flatMap((shard) => hosted.store(shard) ?? []);
   return stores.flatMap(writerNotes).flatMap((note) => {

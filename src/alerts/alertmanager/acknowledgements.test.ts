@@ -18,7 +18,7 @@ function firing(...ids: string[]): Timeline {
   return time;
 }
 
-/** Posts the alert `a` with these times, which count from now. */
+/** Posts the alert `a` with times relative to now. */
 function post(time: Timeline, times: { startsAt?: number; endsAt?: number }): void {
   const texts = Object.entries(times).map(([name, inMs]) => [
     name,
@@ -45,7 +45,7 @@ function acknowledge(time: Timeline, id: string, matched = id): Silence {
   return silence;
 }
 
-test('an acknowledgement stops repeats but not the resolution, and the next incident pages before it has expired', () => {
+test('an acknowledgement stops repeats but not the resolution, and does not mute the next incident', () => {
   const time = firing('a');
   time.pass(minuteMs);
   acknowledge(time, 'a');
@@ -84,7 +84,7 @@ test('an acknowledgement applies only if its matchers match too, which confines 
   assert.deepEqual(time.pass(minuteMs), ['team first notification: +a +b']);
 });
 
-test('the resolution is sent after more than the retention of the notification log', () => {
+test('the resolution is sent even if the acknowledgement outlasts the retention of the notification log', () => {
   const time = firing('a');
   time.pass(minuteMs);
   acknowledge(time, 'a');
@@ -124,7 +124,7 @@ for (const resolution of ['not yet sent', 'lost']) {
   });
 }
 
-test('repeats stay acknowledged if they lack a start or an end, or began before the acknowledgement', () => {
+test('a re-posted alert stays acknowledged if it has no start or end time, or began before the acknowledgement', () => {
   for (const times of [{}, { startsAt: 0 }, { endsAt: dayMs }, { startsAt: -90_000, endsAt: dayMs }]) {
     const time = firing('a');
     time.pass(minuteMs);

@@ -7,7 +7,7 @@ import type { AlertStore } from './alert_store.ts';
 import { entryRetentionMs, idempotencyKey, type LogEntry, type Outcome } from './notification_log.ts';
 import { type Silence, silenceMatches, silenceState } from './silence.ts';
 
-/** The start of an incident can move back, when a second sender reports it, but never forward. */
+/** An incident's start can move earlier, when a second sender reports it, but never later. */
 function isOngoing(silence: Silence, alert: StoredAlert | undefined, nowMs: number): boolean {
   if (alert === undefined || silence.acknowledges === undefined || isResolved(alert, nowMs)) return false;
   return (
@@ -44,7 +44,7 @@ export class Acknowledgements {
 
   /**
    * Whether `report` began after `stored` was acknowledged, which means that a resolution between them was lost.
-   * Prometheus gives both times. The start of a report that lacks one may just be the time of its post.
+   * Prometheus sends a start and an end. If either is missing, the start may just be the time of the post.
    */
   isSuperseded(stored: StoredAlert, report: StoredAlert, nowMs: number): boolean {
     const hasBothTimes = !report.timeout && report.startsAtMs < report.endsAtMs;
@@ -97,7 +97,7 @@ export class Acknowledgements {
   }
 }
 
-/** Extends a log entry that no repeat renews, since a resolution is sent only while it exists. Undefined if not yet due. */
+/** Extends a log entry that no repeat renews, because resolutions need the entry. Undefined if not yet due. */
 export function renewalOf(entry: LogEntry, groupIntervalMs: number, nowMs: number): Outcome | undefined {
   const lifetimeMs = Math.max(entryRetentionMs, 4 * groupIntervalMs);
   if (entry.expiresAtMs > nowMs + lifetimeMs / 2) return undefined;

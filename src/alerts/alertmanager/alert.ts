@@ -12,11 +12,11 @@ export interface StoredAlert {
   /** The end was not given by the client but set by `resolve_timeout`. */
   readonly timeout: boolean;
   readonly generatorUrl: string;
-  /** Its rule is new, so its start says nothing about the incident's. */
+  /** Its rule is new, so the incident may have begun before `startsAtMs`. */
   readonly mayBeOlder?: true;
   /** The user or tenant that posted it. */
   readonly consumer?: string | undefined;
-  /** The place of its last report in this dispatcher's order of posts. Absent if it was restored or handed over. */
+  /** The position of its last report in this dispatcher's order of posts. Absent if restored or handed off. */
   readonly turn?: number | undefined;
 }
 
@@ -32,8 +32,8 @@ function overlaps(a: StoredAlert, b: StoredAlert): boolean {
 }
 
 /**
- * The alert after a newer report: reports whose times overlap are one alert, which began at the earliest start;
- * others replace it. A given end wins over a time-out, and the latest explicit resolution wins.
+ * Merges a newer report into an alert. Overlapping reports are one alert with the earliest start; any other report
+ * replaces it. An explicit end overrides a timeout, and the latest explicit resolution wins.
  */
 export function mergeAlerts(before: StoredAlert, report: StoredAlert, nowMs: number): StoredAlert {
   if (!overlaps(before, report)) return report;

@@ -104,7 +104,7 @@ export class Dispatcher {
   readonly #inFlight = new Map<string, InFlight>();
   /** The key in `#inFlight` for each integration and group, which has at most one notification in flight. */
   readonly #running = new Map<string, string>();
-  /** Outcomes that could not be committed yet, by integration and group; they count as committed here. */
+  /** Outcomes that are not committed yet, by integration and group. This dispatcher treats them as committed. */
   readonly #uncommitted = new Map<string, UncommittedOutcome>();
   #slotCount = 0;
   #startAtMs = 0;
@@ -495,7 +495,7 @@ export class Dispatcher {
     this.#uncommitted.set(id, { record: kept, offered: false });
   }
 
-  /** A later entry in the notification log wins. */
+  /** Applies an outcome from another node, unless the notification log has an entry that is at least as new. */
   #told(outcome: Outcome): void {
     const { entry } = outcome;
     if (entry === undefined) return;

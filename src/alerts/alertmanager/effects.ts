@@ -6,7 +6,7 @@ import type { Intent, LogEntry, NotificationRecord, NotifiedAlert, Outcome } fro
 import type { Silence } from './silence.ts';
 
 export type DispatcherEvent =
-  /** Reports of alerts, validated (see parsePostedAlerts). Only the cluster's own rules never move an incident's start. */
+  /** Validated alerts (see parsePostedAlerts). Only the cluster's own rules keep an incident's start fixed. */
   | { readonly kind: 'alerts'; readonly alerts: readonly StoredAlert[] }
   /** Time has passed; see `nextDueMs`. */
   | { readonly kind: 'tick' }
@@ -17,7 +17,7 @@ export type DispatcherEvent =
   | { readonly kind: 'committed'; readonly record: NotificationRecord }
   /** A record could not be committed: no quorum. */
   | { readonly kind: 'commitFailed'; readonly record: NotificationRecord }
-  /** Another node delivered this while there was no quorum. It counts from now on, and has to be committed. */
+  /** Another node delivered this without a quorum. It takes effect at once, and must still be committed. */
   | { readonly kind: 'told'; readonly outcome: Outcome }
   /** A former leader still has the requests of these intents in flight. */
   | { readonly kind: 'stillSending'; readonly keys: readonly string[] }
@@ -27,7 +27,7 @@ export type DispatcherEvent =
   /** A notification ended. */
   | { readonly kind: 'notified'; readonly key: string; readonly failure: NotifyFailure | undefined };
 
-/** The reason `contextCanceled` means that this node ended the notification itself, which counts as no failure. */
+/** The reason `contextCanceled` means that this node cancelled the notification. It is not counted as a failure. */
 export interface NotifyFailure {
   readonly reason: FailureReason;
   readonly message: string;
@@ -42,7 +42,7 @@ export interface NotifyRequest {
   readonly deadlineMs: number;
   /** The integration may change it; it is stored with the outcome. */
   readonly receiverData?: Record<string, string>;
-  /** The entry of the notification whose remaining recipients this one is for. */
+  /** For a retry of a partly delivered notification: its log entry. Only the remaining recipients are notified. */
   readonly retryOf?: LogEntry;
 }
 

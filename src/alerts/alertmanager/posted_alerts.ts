@@ -10,7 +10,7 @@ const alertsPerPostMax = 50_000;
 
 export interface PostedAlertsOutcome {
   readonly alerts: readonly StoredAlert[];
-  /** One line per refused alert; the others count. */
+  /** One message per rejected alert. The other alerts are accepted. */
   readonly errors: readonly string[];
 }
 

@@ -1,4 +1,4 @@
-/** Computes the results that recording rules lack in storage. The client stores them, and asks for the next part. */
+/** Computes the recording rule results that are missing in storage. The client stores them and requests more. */
 
 import { decodeSeries, encodeSeriesInSteps } from '../../formats/series/index.ts';
 import { ByteReader, ByteWriter, CodedError, inSlices } from '../../lib/base/index.ts';
@@ -21,7 +21,7 @@ const partMax = { bytes: 16 << 20, durationMs: 10_000 };
 const dayMs = 86_400_000;
 
 export interface BackfillPlan {
-  /** The names of the rules, each after those that it reads. */
+  /** The rule names in dependency order. */
   readonly rules: readonly string[];
   /** Rules that read their own results, or those of such a rule. */
   readonly circular: readonly string[];
@@ -72,10 +72,10 @@ export async function backfillPart(
     queryOffsetMs,
     schedule: { intervalMs },
   } = rule;
-  // The range is that of evaluations, so a group's query offset keeps the backfill away from data that is still arriving.
+  // The range refers to evaluation times, so the query offset excludes data that is still arriving.
   const [startMs, endMs] = [spec.startMs - queryOffsetMs, spec.endMs - queryOffsetMs];
   const recorded = new RecordedSeries();
-  // The step before the part tells which series end at its first step.
+  // Evaluate the preceding step to find the series that go stale at this part's first step.
   await evaluations.record(rule, recorded, { startMs: startMs - intervalMs, endMs: startMs - 1 });
   const [bytesMax, untilMs] = [recorded.bytes + partMax.bytes, clock.monotonicMs() + partMax.durationMs];
   const outcome = await evaluations.record(rule, recorded, {
@@ -120,7 +120,7 @@ async function storedResults(
     return series;
   };
   let series = await read(toMs);
-  // A downsampled point stands for earlier samples of its day.
+  // A downsampled point summarizes earlier samples of its day, so points after the range may cover it.
   if (series.some(({ summaries }) => summaries)) series = await read(toMs + dayMs);
   return new Map(series.map((one) => [one.labels.key(), one]));
 }
@@ -142,7 +142,7 @@ function inGaps(
   for (const [i, timeMs] of computed.timestamps.entries()) {
     while (timeAt(first) <= timeMs - intervalMs) first++;
     let isCovered = false;
-    // A gap begins with a staleness marker, which stands only for itself and for other markers.
+    // A stored staleness marker starts a gap, so it covers only its own timestamp and computed markers.
     for (let at = first; !isCovered && beginOf(at) < timeMs + intervalMs; at++)
       isCovered = timeAt(at) === timeMs || !isStaleAt(stored, at) || isStaleAt(computed, i);
     if (!isCovered) kept.push(i);

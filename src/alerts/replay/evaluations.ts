@@ -1,4 +1,4 @@
-/** Feeds rules with their past evaluations, which it computes as range queries, one window of steps at a time. */
+/** Computes the past evaluations of rules as range queries, one window of steps at a time. */
 import { errorText, Pace } from '../../lib/base/index.ts';
 import { formatGoTime, type SeriesColumns } from '../../lib/model/index.ts';
 import { isMemoryError } from '../../lib/promql/index.ts';
@@ -27,7 +27,7 @@ import type { ReplayDeps, ReplaySpec, TimeRange } from './types.ts';
 const window = { firstSteps: 256, stepsMax: 11_000, bytes: 16 << 20, durationMs: 5_000 };
 /** A failing step costs a query of its own, so a rule that keeps failing is given up. */
 const failedQueriesMax = 1_000;
-/** Of the computed results that one query reads. */
+/** The size limit of the computed results that one query reads. */
 const overlayBytesMax = 64 << 20;
 const warningsMax = 20;
 
@@ -44,9 +44,9 @@ interface Replay extends TimeRange {
   readonly evaluate: (vector: readonly VectorSample[], slotMs: number) => Promise<void>;
   /** Whether an evaluation with the same series as the last one can be skipped. */
   readonly isSteady?: () => boolean;
-  /** Ends the replay after the present evaluation. */
+  /** Ends the replay after the current evaluation. */
   readonly isEnough?: () => boolean;
-  /** Ends it after the present window. */
+  /** Ends the replay after the current window. */
   readonly isLate?: () => boolean;
   /** The rules that wait for this one's results. */
   readonly readers?: readonly ReplayedRule[];
@@ -76,7 +76,7 @@ export class Evaluations {
   readonly #computed: readonly ReplayedRule[];
   readonly #failedInputs = new Set<ReplayedRule>();
 
-  /** Queries read the results of the `computed` rules as those would have recorded them, and not from storage. */
+  /** Queries read the series of the `computed` rules from a replay of those rules, not from storage. */
   constructor(spec: ReplaySpec, deps: ReplayDeps, computed: readonly ReplayedRule[]) {
     this.spec = spec;
     this.deps = deps;
@@ -203,7 +203,7 @@ export class Evaluations {
     const { limits, isTableOld = false } = this.spec;
     const scope = rule.group.confinement?.reads;
     const stepMs = query.instant ? 1 : rule.schedule.intervalMs;
-    // Missing data would pass for a quiet week, or be recorded for good.
+    // Partial data would look like a period without alerts, or be recorded permanently.
     const spec = {
       ...query,
       stepMs,

@@ -29,14 +29,14 @@ const rulesMax = 1_000;
 export interface ReplayedRule {
   readonly config: RuleConfig;
   readonly group: RuleGroupConfig;
-  /** In the group. */
+  /** The rule's index in its group. */
   readonly position: number;
   readonly schedule: GroupSchedule;
   readonly queryOffsetMs: number;
   readonly selectors: readonly (readonly Matcher[])[];
   /** The name and the labels that all results of a recording rule have. */
   readonly output: Labels;
-  /** A range query gives the same as an instant query at each step, which `@ end()` for one does not. */
+  /** Whether a range query equals an instant query at each step. False for `@ end()`, for example. */
   readonly isStepwise: boolean;
 }
 
@@ -117,7 +117,7 @@ function parseGroups(spec: ReplaySpec, { queries, groups }: ReplayDeps): RuleGro
   }
 }
 
-/** A new version of a running group has that group's evaluation times and selectors, which are within the author's. */
+/** A new version of a running group inherits its evaluation times and selectors, which are within the author's. */
 function asRunning(
   group: GroupDefinition,
   namespace: string,
@@ -145,7 +145,7 @@ function asRunning(
   };
 }
 
-/** An admin who forgets a team's namespace or tenant would store results computed from everybody's series. */
+/** Without this check, an admin who omits a team's namespace or tenant would backfill from everyone's series. */
 function assertNoRestrictedNamesake(
   { name, tenant }: GroupDefinition,
   { task, namespace, author }: ReplaySpec,

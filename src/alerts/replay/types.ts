@@ -17,7 +17,7 @@ export interface ReplaySpec extends TimeRange {
   readonly rules: string;
   readonly file: string;
   readonly namespace: string | undefined;
-  /** Of a backfill: the position of the rule in the plan. Absent: respond with the plan. */
+  /** For a backfill: the rule's index in the plan. If absent, the response is the plan. */
   readonly rule?: number | undefined;
   readonly author: RuleAuthor;
   readonly tenantLabel: string | undefined;

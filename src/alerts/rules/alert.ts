@@ -9,7 +9,7 @@ export interface Alert {
   state: AlertState;
   /** The expression's value at the last evaluation that returned it. */
   value: number;
-  /** Since when the expression returns it, milliseconds. */
+  /** When the expression first returned it. */
   activeAtMs: number;
   firedAtMs: number | undefined;
   /** Set once resolved: undefined means still active. */
@@ -18,9 +18,9 @@ export interface Alert {
   /** The end time that was last sent to the receiver. */
   validUntilMs: number | undefined;
   keepFiringSinceMs: number | undefined;
-  /** It fired before a gap in evaluation. Until then, or until it is seen again, it is neither resolved nor sent. */
+  /** Set if it fired before an evaluation gap. It is neither resolved nor sent until this time or until seen again. */
   unconfirmedUntilMs?: number | undefined;
-  /** The rule's first evaluation found it, so it may have been firing in another group before. */
+  /** Found by the rule's first evaluation, so it may already have been firing in another group. */
   mayBeOlder?: true;
 }
 
@@ -60,6 +60,6 @@ export function shiftAlert(alert: Alert, stepMs: number): void {
   if (alert.resolvedAtMs !== undefined) alert.resolvedAtMs += stepMs;
   if (alert.keepFiringSinceMs !== undefined) alert.keepFiringSinceMs += stepMs;
   if (alert.unconfirmedUntilMs !== undefined) alert.unconfirmedUntilMs += stepMs;
-  // The end time that the receiver knows belongs to the old clock.
+  // Force a resend, because the receiver's end time is based on the old clock.
   alert.lastSentAtMs = undefined;
 }

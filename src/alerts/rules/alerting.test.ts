@@ -88,7 +88,7 @@ test('firing alerts are resent after the resend delay with a later end', async (
   assert.deepEqual(sentAt, [15_000, 90_000, 165_000]);
 });
 
-test('keep_firing_for prolongs an alert and a return resets it', async () => {
+test('keep_firing_for prolongs an alert, and its timer resets when the series returns', async () => {
   const world = new RuleWorld();
   const group = world.group(groupConfig([ruleConfig({ alert: 'Down', keepFiringForMs: 2 * minute })]));
   const rule = group.alertingRules[0];
@@ -108,7 +108,7 @@ test('keep_firing_for prolongs an alert and a return resets it', async () => {
   assert.equal(rule?.state, 'inactive');
 });
 
-test('labels and annotations are templates over the sample; failures become the text', async () => {
+test('labels and annotations are expanded as templates, and a failing template expands to its error', async () => {
   const world = new RuleWorld();
   const config = ruleConfig({
     alert: 'Down',
@@ -186,7 +186,7 @@ test('more alerts than the limit fail the rule and clear its alerts', async () =
   assert.equal(group.alertingRules[0]?.alerts.length, 0);
 });
 
-test('an incomplete answer holds the state: nothing resolves, nothing is written, alerts go on being reported', async () => {
+test('an incomplete result holds the state: nothing resolves, nothing is written, and alerts are still sent', async () => {
   const world = new RuleWorld();
   const group = world.group(groupConfig([ruleConfig({ alert: 'Down' })]));
   world.answers.set('up == 0', down);
@@ -202,7 +202,7 @@ test('an incomplete answer holds the state: nothing resolves, nothing is written
   assert.equal(group.alertingRules[0]?.state, 'inactive', 'a complete answer resolves it');
 });
 
-test('with partial_data: evaluate an incomplete answer counts', async () => {
+test('with partial_data: evaluate, an incomplete result is evaluated like a complete one', async () => {
   const world = new RuleWorld();
   const group = world.group(groupConfig([ruleConfig({ alert: 'Down' })]), { partialData: 'evaluate' });
   world.answers.set('up == 0', down);
@@ -223,7 +223,7 @@ test('alerts that could not be sent are retried at the next evaluation', async (
   assert.equal(world.sent.length, 1);
 });
 
-test('resendAlerts offers firing and resolved alerts whatever the resend delay says', async () => {
+test('resendAlerts sends firing and resolved alerts regardless of the resend delay', async () => {
   const world = new RuleWorld();
   const group = world.group(groupConfig([ruleConfig({ alert: 'Down' })]));
   world.answers.set('up == 0', vector([{ instance: 'a' }, 0], [{ instance: 'b' }, 0]));

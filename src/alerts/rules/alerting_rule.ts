@@ -35,12 +35,12 @@ const alertStateLabel = 'alertstate';
 export const alertsMetric = 'ALERTS';
 export const alertsForStateMetric = 'ALERTS_FOR_STATE';
 
-/** Of one alert in a replay. */
+/** The limit on expanded template text per alert in a replay. */
 const alertCharactersMax = 1 << 20;
-/** An alert's objects, its two samples and its saved state, without their texts. */
+/** Estimated size of an alert's objects, its two samples and its saved state, excluding strings. */
 const alertBytes = 2048;
 
-/** Variables that every label and annotation finds set. */
+/** Variables that are predefined in every label and annotation template. */
 export const templateVariables: readonly string[] = ['labels', 'externalLabels', 'externalURL', 'value'];
 
 export interface AlertingRuleOptions {
@@ -62,11 +62,11 @@ export interface EvaluationContext {
   readonly partialData: PartialDataPolicy;
   readonly clock: Clock;
   readonly signal: AbortSignal;
-  /** A replay has no schedule to keep, so it does not go ahead of other work. */
+  /** A replay has no schedule to keep, so it gets no priority over other work. */
   readonly isReplay?: boolean;
-  /** Starts a count of the memory that the alerts take. Default: no limit. */
+  /** Starts memory accounting for the alerts. Default: no limit. */
   readonly beginCharge?: (() => ReadBudget['charge']) | undefined;
-  /** Returns those of the firing alerts that the result lacks, but which stay because samples were refused. */
+  /** Of the firing alerts missing from the result, returns those that keep firing because samples were refused. */
   readonly undecided?: (rule: AlertingRule, ending: readonly Alert[]) => Promise<readonly Alert[]>;
   /** Called for each label and annotation that was expanded. */
   readonly noteExpansion?: (isGood: boolean) => void;
@@ -98,7 +98,7 @@ function compileText(rule: string, name: string, text: string): ExpandableText {
   }
 }
 
-/** The answer's vector. Throws PartialDataError when it is incomplete and the policy is to hold. */
+/** Runs the query. Throws PartialDataError if the result is incomplete and the policy is `hold`. */
 export async function queryVector(
   expr: string,
   context: EvaluationContext,
@@ -112,10 +112,10 @@ export class AlertingRule {
   readonly type = 'alerting';
   readonly name: string;
   readonly config: RuleConfig;
-  /** Group labels under the rule's own, unexpanded. */
+  /** The group's labels overridden by the rule's, with templates unexpanded. */
   readonly labels: Labels;
   readonly status: RuleStatus = new RuleStatus();
-  /** Until the `for` state was restored no series are written, or they would overwrite what is to be read. */
+  /** No series are written until the `for` state is restored, because they would hide the state to restore. */
   restored = true;
   /** Activation times from the rule's previous node, by label set, for alerts that the next evaluation finds. */
   inheritedActiveAtMs: ReadonlyMap<string, number> | undefined;
@@ -160,8 +160,8 @@ export class AlertingRule {
   }
 
   /**
-   * Moves every alert on and returns the samples to write, timestamped by the caller. The state is untouched
-   * when the query fails or its answer is incomplete (then throws PartialDataError).
+   * Advances every alert and returns the samples to write; the caller adds timestamps. The state is unchanged if the
+   * query fails or its result is incomplete (which throws PartialDataError).
    */
   async evaluate(context: EvaluationContext): Promise<VectorSample[]> {
     const vector = await queryVector(this.config.expr, context);
@@ -265,7 +265,7 @@ export class AlertingRule {
     const annotations: [string, string][] = [];
     for (const text of this.#annotationTexts)
       annotations.push([text.name, await (budget?.annotation(() => expand(text)) ?? expand(text))]);
-    // Not by assignment, which for a name like __proto__ means something else.
+    // Assignment would treat a name like __proto__ specially.
     return Object.fromEntries(annotations);
   }
 
@@ -320,7 +320,7 @@ export class AlertingRule {
       alert.state = 'firing';
       alert.firedAtMs = timeMs;
     } else if (alert.state === 'firing' && timeMs - alert.activeAtMs < forMs) {
-      // `for` has been lengthened, or the restored activation lies later.
+      // `for` was increased, or the restored activation time is later.
       alert.state = 'pending';
       alert.firedAtMs = undefined;
       alert.lastSentAtMs = undefined;
@@ -360,8 +360,8 @@ export class AlertingRule {
   }
 
   /**
-   * Alerts to send now, each with a fresh end of validity: two evaluations or deliveries may fail before the
-   * receiver takes it for resolved.
+   * The alerts to send now, each with a new end time that lets two evaluations or deliveries fail before the receiver
+   * considers it resolved.
    */
   alertsToSend(timeMs: number, resendDelayMs: number, intervalMs: number): Alert[] {
     const due = this.alerts.filter((alert) => needsSending(alert, timeMs, resendDelayMs));

@@ -33,7 +33,7 @@ export interface GroupDefinition {
   readonly intervalMs: number;
   /** undefined: the global rule_query_offset applies. */
   readonly queryOffsetMs: number | undefined;
-  /** 0: no limit on series or alerts that a rule makes. */
+  /** The maximum number of series or alerts per rule. 0: no limit. */
   readonly limit: number;
   readonly labels: Readonly<Record<string, string>>;
   /** Absent: hold. */
@@ -68,16 +68,16 @@ export interface RuleFileChecks {
   readonly validateTemplate: (text: string) => string | undefined;
   /** Whether a valid expression has results without the label. */
   readonly dropsLabel?: (expr: string, label: string) => boolean;
-  /** Of all texts together. Aliases can make them far longer than the file. Default: no limit. */
+  /** Limits the total length of all strings, which YAML aliases can expand far beyond the file. Default: no limit. */
   readonly charactersMax?: number;
-  /** Further requirements of the caller. `report` places a problem at a field of the group, or at the rule with that index. */
+  /** Extra validation by the caller. `report` takes the name of a group field or the index of a rule. */
   readonly validateGroup?: (
     group: GroupDefinition,
     report: (message: string, at: string | number) => void,
   ) => void;
 }
 
-/** A rule or group with the function that reports a problem of it at its line. */
+/** A rule or group, with a function that reports errors at its line. */
 interface Placed<T> {
   readonly value: T;
   readonly report: Report;
@@ -122,7 +122,7 @@ const groupFields: Fields<RawGroup> = {
   partialResponseStrategy: field('partial_response_strategy', string),
   evaluationDelayMs: field('evaluation_delay', optional(duration)),
   isAligned: field('align_evaluation_time_on_interval', bool),
-  // A field without a value reads as empty, which must not pass for no restriction.
+  // A field without a value decodes as empty, which must not be mistaken for "no restriction".
   tenant: field<string | undefined>('tenant', string, undefined),
   sourceTenants: field(
     'source_tenants',
@@ -138,8 +138,8 @@ interface RawFile {
 }
 
 /**
- * Reads a rule file. Only its first YAML document counts, as for Prometheus. Throws ConfigError that names
- * every group and rule with something wrong.
+ * Parses a rule file. Only the first YAML document is read, as in Prometheus. Throws a ConfigError that lists every
+ * invalid group and rule.
  */
 export function parseRuleFile(
   text: string,

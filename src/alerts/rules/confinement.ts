@@ -1,4 +1,4 @@
-/** Keeps the group of a tenant or a restricted editor within their series. */
+/** Restricts the rule group of a tenant or a restricted editor to the series that they may access. */
 import {
   compileScope,
   type Labels,
@@ -21,14 +21,14 @@ export interface Confinement {
   readonly writes?: SeriesScope | undefined;
   /** Set on every result and alert. */
   readonly tenant?: { readonly label: string; readonly value: string } | undefined;
-  /** Those of the group's owners, without the tenant. */
+  /** The selectors of the group's owners, without the tenant matcher. */
   readonly selectors?: SeriesScope | undefined;
-  /** Whose share of the shared limits the group uses. */
+  /** The consumer that is charged for the group's use of shared limits. */
   readonly consumer?: string | undefined;
 }
 
 export interface Restrictions {
-  /** Of the policy. Without it, tenants have no effect. */
+  /** The policy's tenant label. Without it, tenants have no effect. */
   readonly tenantLabel: string | undefined;
   readonly tenant?: string | undefined;
   readonly sourceTenants?: readonly string[] | undefined;
@@ -64,7 +64,7 @@ export function confinementOf(restrictions: Restrictions): Confinement | undefin
 /** Returns the labels under which a result is stored or an alert is sent. Throws OutsideScopeError. */
 export type Confine = (labels: Labels) => Labels;
 
-/** Aggregations drop labels, so a result outside the scope gets those that it lacks from the first selector that fits. */
+/** Aggregations drop labels, so a result outside the scope gets its missing labels from the first selector to fit. */
 export function confiner({ writes, tenant }: Partial<Confinement> = {}): Confine | undefined {
   if (writes === undefined) return undefined;
   const selectors = compileScope(writes);

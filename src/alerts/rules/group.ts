@@ -1,7 +1,7 @@
 /**
- * A rule group: its rules evaluated one after another at one timestamp, results written between them so that
- * later rules see earlier ones, series that vanished marked stale, alerts sent. No timers and no clock of its
- * own beyond measuring: whoever drives it asks for the next slot and calls `evaluate`.
+ * A rule group. It evaluates its rules in order at one timestamp, writes each result before the next rule runs, marks
+ * vanished series stale, and sends alerts. It has no timers and does no scheduling of its own: the caller gets the next
+ * slot and calls `evaluate`.
  */
 
 import { type Clock, errorText, type Logger, predecessors, runPaced } from '../../lib/base/index.ts';
@@ -64,7 +64,7 @@ export interface RuleGroupDeps
    */
   readonly onStored?: (ruleIndex: number, timestampMs: number) => Promise<unknown> | undefined;
   readonly sendAlerts: AlertSink;
-  /** Why rules of that type lack recent samples now, although their queries are complete. */
+  /** The reason why rules of this type lack recent samples although their queries are complete, if any. */
   readonly holdReason?: (type: Rule['type']) => string | undefined;
   /** Without it nothing is restored. */
   readonly readSeries?: SeriesReader;
@@ -80,7 +80,7 @@ export interface RuleGroupDeps
 
 /** Evaluations before the `for` state is restored: scrapes and recording rules must have caught up. */
 const evaluationsBeforeRestore = 2;
-/** Attempts to restore from incomplete data before the rule goes on without. */
+/** Attempts to restore from incomplete data before the rule continues without its state. */
 const restoreAttemptsMax = 10;
 const alertsPerPostMax = 1000;
 
@@ -107,7 +107,7 @@ export class RuleGroup {
   readonly #batches: QueryBatches | undefined;
   /** Rules whose saved alerts are loaded and not yet resumed. */
   #unresumed = new Set<AlertingRule>();
-  /** When the running evaluation began, or the first of those in a row that took longer than the interval. */
+  /** The start of the running evaluation, or of the first in a run of evaluations that overran the interval. */
   #busySinceMs: number | undefined;
   lastEvaluationMs: number | undefined;
   evaluationDurationMs = 0;
@@ -247,7 +247,7 @@ export class RuleGroup {
     return nextSlot(this.schedule, this.#lastSlotMs, nowMs).slotMs;
   }
 
-  /** Carries the schedule and the alerts over a step of the wall clock, in whole intervals so that slots keep their phase. */
+  /** Shifts the schedule and the alerts after a wall clock step, by whole intervals so that slots keep their phase. */
   clockStepped(stepMs: number): void {
     const { intervalMs } = this.schedule;
     const shiftMs = Math.round(stepMs / intervalMs) * intervalMs;
@@ -258,15 +258,12 @@ export class RuleGroup {
     for (const rule of this.alertingRules) for (const alert of rule.alerts) shiftAlert(alert, shiftMs);
   }
 
-  /**
-   * Evaluates all rules for the slot `slotMs`. Rules fail one by one, into their health; only an aborted
-   * signal makes it reject.
-   */
+  /** Evaluates all rules for `slotMs`. A rule's failure is recorded in its health. Rejects only when aborted. */
   async evaluate(slotMs: number, signal: AbortSignal): Promise<void> {
     // The state came from a node, or an earlier run, whose clock was ahead.
     if (this.#lastSlotMs !== undefined && slotMs < this.#lastSlotMs)
       this.clockStepped(slotMs - this.schedule.intervalMs - this.#lastSlotMs);
-    // A predecessor under another placement key may have removed them as it stopped.
+    // A predecessor under another placement key may have removed the metrics when it stopped.
     if (this.#evaluations === 0) this.#publishMetrics();
     this.#countSlot(slotMs);
     this.lastEvaluationMs = this.#deps.clock.nowMs();
@@ -347,7 +344,7 @@ export class RuleGroup {
       if (rule instanceof RecordingRule) this.#missedSteps?.failed(rule, slotMs, error);
       if (error instanceof PartialDataError || error instanceof RuleSuspendedError) {
         metrics?.held.inc({ rule_group: this.key });
-        // Held alerts go on being reported, or their receiver would take them for resolved.
+        // Held alerts are still sent, or the receiver would consider them resolved.
         if (rule instanceof AlertingRule) this.#send(rule, slotMs, sends);
       } else {
         metrics?.evaluationFailures.inc({ rule_group: this.key });
@@ -486,7 +483,7 @@ export class RuleGroup {
   async #post(rule: AlertingRule, due: readonly Alert[], slotMs: number): Promise<void> {
     const { shared, clock } = this.#deps;
     if (due.length === 0 || shared?.isSuspended) return;
-    // Counted from now: after a stalled evaluation, an end counted from the slot may have passed, which means resolved.
+    // Relative to now: after a stalled evaluation, an end relative to the slot may be past and resolve the alert.
     const earliestEndMs = shared?.lifetimeMinMs ? clock.nowMs() + shared.lifetimeMinMs : 0;
     try {
       for (let at = 0; at < due.length; at += alertsPerPostMax) {
@@ -538,8 +535,8 @@ export class RuleGroup {
   }
 
   /**
-   * Continues the group that a reload has replaced, wherever it was in resuming its alerts. Rules are matched by name and
-   * labels; equal ones by expression, or else in order.
+   * Takes over the state of the group that a reload replaced, including its progress in resuming alerts. Rules are
+   * matched by name and labels, then by expression, then by order.
    */
   inherit(previous: RuleGroup): void {
     const identity = ({ name, labels }: AlertingRule): string => `${name}\n${labels.key()}`;

@@ -1,4 +1,4 @@
-/** PrometheusRule objects in the place of a rule file, alone or in the list that `kubectl get -o yaml` prints. */
+/** Accepts PrometheusRule objects as a rule file, alone or in the list that `kubectl get -o yaml` prints. */
 import { type Decoder, decode, type MapNode, type YamlNode } from '../../lib/config/index.ts';
 
 const { decodeNode, mapEntry } = decode;
@@ -36,7 +36,7 @@ export function withObjects<T extends { readonly namespace: string }>(
   return decoder;
 }
 
-/** Refuses an object with one problem, at the field `kind`. */
+/** Rejects a Kubernetes object with a single error at its `kind` field. */
 export function withoutObjects<T>(file: Decoder<T>): Decoder<T> {
   return {
     zero: file.zero,

@@ -14,7 +14,7 @@ const stepsMax = 60;
 const ageMsMax = 3_600_000;
 /** How far back a restarted node looks for the beginning of a gap. */
 const outageMsMax = 7 * 86_400_000;
-/** The current step waits no longer, apart from waits for the cluster. */
+/** The longest that catch-up may delay the current step, excluding waits for the cluster. */
 const budgetMs = 15_000;
 /**
  * After this many overruns in a row whose catch-up was slow too, the group is too slow for its interval, and catching
@@ -23,7 +23,7 @@ const budgetMs = 15_000;
 const overrunsMax = 3;
 /** Enough after most moves, and much cheaper to read than `stepsMax`. */
 const firstLookSteps = 3;
-/** Failures that pass once a failover is complete. */
+/** Errors that stop once a failover is complete. */
 const transientCodes: readonly string[] = ['partial_data', 'unavailable'];
 
 const isTransient = (error: unknown): boolean =>
@@ -48,9 +48,9 @@ export interface MissedStepsOptions {
     slotMs: number,
     signal: AbortSignal,
   ) => Promise<void>;
-  /** Receives the last step of a rule whose series on another node, or before a restart, have not ended. */
+  /** Called with the last step of a rule whose series, written by another node or before a restart, are not stale. */
   readonly onResumed?: (rule: RecordingRule, slotMs: number) => void;
-  /** Receives the number of missed steps that a later step has left empty for good. */
+  /** Called with the number of missed steps that can no longer be filled in because a later step was written. */
   readonly onGap: (steps: number) => void;
 }
 
@@ -58,7 +58,7 @@ const lastTimeMs = ({ timestamps }: SeriesColumns): number => timestamps.at(-1) 
 const latestOf = (all: readonly SeriesColumns[]): number =>
   all.reduce((max, series) => Math.max(max, lastTimeMs(series)), 0);
 
-/** The catching up that belongs to one evaluation of the group. */
+/** The catch-up state of one group evaluation. */
 class CatchUp {
   /** The rules that have not had their turn. */
   readonly waiting: Set<RecordingRule>;
@@ -71,7 +71,7 @@ class CatchUp {
     this.waiting = new Set(rules);
   }
 
-  /** One write may have waited for a failover, which takes as long as the whole budget. */
+  /** The longest write is not counted: it may have waited for a failover, which can take the whole budget. */
   hasTimeAfter(elapsedMs: number): boolean {
     return this.spentMs + elapsedMs - this.longestWriteMs < budgetMs;
   }
@@ -111,7 +111,7 @@ export class MissedSteps {
     this.#held.delete(rule);
   }
 
-  /** A step that failed by the rule's own fault is not tried again. */
+  /** A step that failed because of the rule itself is not retried. */
   failed(rule: RecordingRule, slotMs: number, error: unknown): void {
     if (isTransient(error)) this.#held.add(rule);
     else this.written(rule, slotMs);
@@ -126,7 +126,7 @@ export class MissedSteps {
     this.#overruns = durationMs > intervalMs && isSlow && this.#held.size === 0 ? this.#overruns + 1 : 0;
   }
 
-  /** Another node may have written since, or the clock has stepped. */
+  /** Call when another node may have written steps, or the clock has stepped. */
   forget(): void {
     this.#lastSlotMs.clear();
   }
@@ -188,7 +188,7 @@ export class MissedSteps {
     return turn;
   }
 
-  /** Only a turn that ends uses up the budget, so that a rule which waits in vain leaves no gap in the others. */
+  /** Only completed turns are charged to the budget, so that one rule's failed wait causes no gap in the others. */
   #endTurn(rule: RecordingRule, { startMs }: Turn): void {
     this.#catchUp.waiting.delete(rule);
     this.#catchUp.spentMs += this.#options.clock.monotonicMs() - startMs;
@@ -231,8 +231,8 @@ export class MissedSteps {
     const matchers = [[metricNameLabel, rule.name] as const, ...rule.labels].map(([name, value]) =>
       Matcher.create(MatchType.Equal, name, value),
     );
-    // Other groups may record under the same name; the phase of the timestamps tells them apart. A series that has
-    // ended may be from a time when this rule had that phase before.
+    // Other groups may record the same name; the phase of the timestamps tells them apart. A stale series may date from
+    // an earlier time when this rule had the same phase.
     const isOwn = (series: SeriesColumns): boolean =>
       (timeMs - lastTimeMs(series)) % intervalMs === 0 && !isStaleAt(series, series.values.length - 1);
     const read = async (steps: number): Promise<readonly SeriesColumns[]> =>

@@ -1,4 +1,4 @@
-/** Alerts on their way out: external labels where absent, then `alert_relabel_configs`, then the wire's form. */
+/** Prepares outgoing alerts: adds missing external labels, applies `alert_relabel_configs`, converts to API form. */
 import { type Labels, LabelsBuilder } from '../../lib/model/index.ts';
 import type { Alert } from './alert.ts';
 import type { PostedAlert } from './types.ts';

@@ -1,4 +1,4 @@
-/** Samples that were refused are no evidence that an alert has ended. This finds the alerts that may depend on such samples. */
+/** Finds the alerts that may depend on refused samples, whose absence does not show that an alert has ended. */
 import { type Clock, forEachPaced } from '../../lib/base/index.ts';
 import {
   type Labels,
@@ -14,7 +14,7 @@ import type { SeriesReader } from './types.ts';
 export interface RefusedSample {
   readonly labels: Labels;
   readonly timeMs: number;
-  /** It stands for every series that has these labels. */
+  /** If set, the entry represents every series that has these labels. */
   readonly isPartial?: true;
 }
 
@@ -35,7 +35,7 @@ interface Evaluation {
   readonly signal: AbortSignal;
 }
 
-/** Also those of the recording rules that the expression reads. */
+/** The selectors of the expression, including those of the recording rules that it reads. */
 async function selectorsOf(
   { expr, timeMs }: Evaluation,
   inputs: RefusedInputs,
@@ -50,7 +50,7 @@ async function selectorsOf(
   return selectors;
 }
 
-/** Leaves out the series that have a sample of that time or a later one by now, as after a retry. */
+/** Omits series that now have a sample at or after the refused one, for example after a retry. */
 async function stillMissing(
   refused: readonly RefusedSample[],
   { clock, signal }: Evaluation,
@@ -72,7 +72,7 @@ async function stillMissing(
   return refused.filter(({ labels, timeMs }) => (newest.get(labels.key()) ?? -Infinity) < timeMs);
 }
 
-/** Those of the `ending` alerts for which a refused series matches a selector and contradicts none of their labels. */
+/** The `ending` alerts for which a refused series matches a selector and conflicts with none of their labels. */
 export async function alertsWithRefusedInputs(
   ending: readonly Alert[],
   evaluation: Evaluation,

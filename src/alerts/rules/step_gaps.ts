@@ -1,13 +1,13 @@
-/** Reports the steps that a group's rules have left empty, or have filled in from inputs that were incomplete after all. */
+/** Reports the steps that a group's rules skipped, or filled in from inputs that later proved incomplete. */
 import { type KnownGap, metricNameLabel, missedBetween } from '../../lib/model/index.ts';
 import { alertsForStateMetric, alertsMetric } from './alerting_rule.ts';
 import { RecordingRule } from './recording_rule.ts';
 import type { Rule } from './rule.ts';
 import type { VectorSample } from './types.ts';
 
-/** A sender that was held up by a failover has delivered its backlog by then. */
+/** Time for a sender that a failover delayed to deliver its backlog. */
 const backlogMs = 5 * 60_000;
-/** Sums differ in their last digits with the order of the shards. */
+/** The last digits of a sum depend on the order of the shards. */
 const toleranceShare = 1e-9;
 
 interface Options {
@@ -38,13 +38,13 @@ export class StepGaps {
     this.#options = options;
   }
 
-  /** Where the rule's stored results end. Undefined if they have ended properly, or that is unknown. */
+  /** Sets the rule's last stored step. Undefined if its series ended normally, or the step is unknown. */
   resume(rule: Rule, slotMs: number | undefined): void {
     if (slotMs === undefined) this.#lastSlotMs.delete(rule);
     else this.#lastSlotMs.set(rule, slotMs);
   }
 
-  /** Another node may have written since, or the clock has stepped. */
+  /** Call when another node may have written steps, or the clock has stepped. */
   forget(): void {
     this.#lastSlotMs.clear();
   }
@@ -57,7 +57,7 @@ export class StepGaps {
     if (range !== undefined) this.#report('rule_steps', rule, range);
   }
 
-  /** A missed step was evaluated afterwards. A rule that reads its own results would differ at any second look. */
+  /** Records a filled-in step. Rules that read their own results are skipped: re-evaluation would always differ. */
   filled(rule: RecordingRule, slotMs: number, samples: readonly VectorSample[]): void {
     if (rule.config.expr.includes(rule.name)) return;
     const firstSlotMs = this.#filled.get(rule)?.firstSlotMs ?? slotMs;
@@ -65,7 +65,7 @@ export class StepGaps {
     this.#filled.set(rule, { firstSlotMs, slotMs, series: samples.length, total: totalOf(samples) });
   }
 
-  /** Evaluates filled steps once more. A series that began during the failover may have arrived only since. */
+  /** Re-evaluates filled-in steps, because a series that began during the failover may have arrived later. */
   async confirm(
     nowMs: number,
     evaluate: (rule: RecordingRule, slotMs: number) => Promise<VectorSample[] | undefined>,

@@ -1,9 +1,9 @@
-/** What a rule group needs from its surroundings, and what it hands out. */
+/** The dependencies and outputs of a rule group. */
 import type { FloatHistogram, Labels, Matcher, SeriesColumns, WriteBatch } from '../../lib/model/index.ts';
 
 export interface VectorSample {
   readonly labels: Labels;
-  /** 0 beside a histogram. */
+  /** 0 for a histogram sample. */
   readonly value: number;
   readonly histogram?: FloatHistogram;
 }
@@ -12,7 +12,7 @@ export interface QueryResponse {
   readonly vector: readonly VectorSample[];
   /** Some data that the query needs could not be read. */
   readonly incomplete: boolean;
-  /** Older data is missing, even if the present is complete. */
+  /** Older data is missing, even if recent data is complete. */
   readonly lacksPast?: boolean;
   readonly warnings: readonly string[];
   /** Absent: unknown, so the query never joins a batch. */
@@ -29,7 +29,7 @@ export interface Round {
   readonly written: string[];
 }
 
-/** The same, with the group that runs the query. */
+/** A QueryFunc that also takes the group that runs the query. */
 export type GroupQueryFunc = (
   expr: string,
   timeMs: number,
@@ -39,7 +39,7 @@ export type GroupQueryFunc = (
   round?: Round,
 ) => Promise<QueryResponse>;
 
-/** Several small queries at once. An answer is undefined where its query has to run alone. */
+/** Runs several small queries at once. A result is undefined if its query must run alone. */
 export type BatchQueryFunc = (
   /** `wasEmpty`: the query read no sample the last time. `isNew`: it has never run. */
   queries: readonly { readonly expr: string; readonly wasEmpty: boolean; readonly isNew: boolean }[],
@@ -79,7 +79,7 @@ export type SeriesReader = (
 ) => Promise<{
   readonly series: readonly SeriesColumns[];
   readonly incomplete: boolean;
-  /** Recent samples may be missing, for a time that a rule waits out. */
+  /** Recent samples may be missing temporarily, so the rule should wait. */
   readonly isUnsettled?: boolean;
 }>;
 

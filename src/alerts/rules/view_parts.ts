@@ -1,13 +1,13 @@
 /**
- * Group views on their way from a worker to the API. A rule may have hundreds of thousands of alerts, so they follow their group
- * in parts, and no thread encodes or parses them all at once.
+ * Encodes group views for transfer from a worker to the API. A rule may have hundreds of thousands of alerts, so they
+ * follow their group in parts, and no thread encodes or parses them all at once.
  */
 import { assert, type Steps } from '../../lib/base/index.ts';
 import type { Alert } from './alert.ts';
 import type { RuleGroup } from './group.ts';
 import { type AlertView, activeAlertViews, type RuleGroupView, ruleGroupView } from './views.ts';
 
-/** Alerts and rules. */
+/** Both alerts and rules count as entries. */
 const entriesPerChunk = 1024;
 const encoder = new TextEncoder();
 

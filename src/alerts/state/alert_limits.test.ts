@@ -30,7 +30,7 @@ for (const [pool, count, text] of [
   ['alerts', 1_100, large],
   ['alert_groups', 50_001, ''],
 ] as const) {
-  test(`a user who fills the ${pool} is refused, and another's alert is grouped`, () => {
+  test(`a user who fills the ${pool} is refused, while another user's alert is still grouped`, () => {
     const refused = new Set<string>();
     const dispatcher = new Dispatcher({
       config: parseAlertmanagerConfig('route: {receiver: r, group_by: [id]}\nreceivers: [{name: r}]', {

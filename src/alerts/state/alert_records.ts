@@ -18,7 +18,7 @@ const restoredLifetimeMsMin = 30_000;
 /** `fixed`: it ends at its end time. `renewed`: its sender keeps moving the end. */
 type Ending = 'fixed' | 'renewed' | 'resolved';
 
-/** Positional, because there is one per alert in the log, the state and every snapshot. */
+/** A tuple to save space: there is one per alert in the Raft log, the state and every snapshot. */
 type AlertRecord = readonly [
   ending: Ending,
   labels: readonly string[],

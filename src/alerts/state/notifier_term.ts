@@ -23,7 +23,7 @@ import { entryFor } from './notification_records.ts';
 import { putJson } from './replication.ts';
 
 /**
- * After the term, requests in flight continue for this long beyond the next leader's last promise to wait for them.
+ * After the term ends, requests in flight continue for this long after the next leader last agreed to wait for them.
  * That leader waits longer before it repeats them.
  */
 const graceMs = 3_000;
@@ -155,7 +155,7 @@ export class NotifierTerm {
   }
 
   #noteDelivered(request: NotifyRequest): void {
-    // Dated by its intent: after a long pause it must not outrank what the next leader has sent since.
+    // Uses the intent's time, so that after a long pause it cannot supersede the next leader's notifications.
     const outcome = deliveredOutcome(request, request.intent.createdAtMs);
     if (this.#state === 'ended') this.#deps.handOff([outcome], []);
     else this.#delivered.set(outcome.key, outcome);

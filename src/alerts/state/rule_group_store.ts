@@ -79,7 +79,7 @@ export class RuleGroupStore {
     this.#cluster = cluster;
   }
 
-  /** A group is the same object until it changes. */
+  /** Each group keeps its object identity until it changes. */
   all(): StoredGroup[] {
     return Array.from(this.#cluster.keyed(space).entries(), groupOf);
   }
@@ -147,13 +147,13 @@ export class RuleGroupStore {
       (entry) => consumerOfGroup(groupOf(entry)) === consumer,
     );
     const after = [...new Map([...held, put].map((entry) => [entry.key, entry])).values()];
-    // Concurrent requests at several nodes can pass the limit together. Their groups must stay editable.
+    // Concurrent requests on several nodes can exceed the limit together. Their groups must stay editable.
     const hasTooMany = after.length > ownerLimits.entries && !held.some(({ key }) => key === put.key);
     if (hasTooMany || bytesOf(after) > Math.max(ownerLimits.bytes, bytesOf(held)))
       throw overLimit(consumer ?? 'unrestricted editors', ownerLimits);
   }
 
-  /** Nodes of 0.4 cannot check the version when they apply the command, so only the caller's check counts until the upgrade is complete. */
+  /** 0.4 nodes cannot check the version on apply, so only the caller checks it until the upgrade is complete. */
   async #commit(updates: readonly EntryUpdate[], expected: string | undefined): Promise<void> {
     const [update] = updates;
     await this.#cluster.propose(

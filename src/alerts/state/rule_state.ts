@@ -13,7 +13,7 @@ import { digest, prefixOf, type RuleStateKeys } from './rule_state_keys.ts';
 
 /** Per rule. More would evict the state of other rules, and keep the control thread busy with Raft entries. */
 const savedAlertsMax = 20_000;
-/** Prometheus' default lifetime. A short resend delay must not make a failover under load look like a resolve. */
+/** Prometheus' default lifetime. With a short resend delay, a failover under load must not resolve alerts. */
 const failoverLifetimeMs = 4 * 60_000;
 /** Entries are rewritten daily, so only those of groups that no longer run expire. */
 const dayMs = 24 * 3_600_000;
@@ -77,7 +77,7 @@ export class ReplicatedRuleState implements SharedGroupState {
    * unknown.
    */
   readonly #saved = new Map<string, Map<string, string>>();
-  /** The ownership under which the alerts in memory are current. */
+  /** The shard epoch for which the alerts in memory are current. */
   #epoch: number | undefined;
   #mayHaveDetached = false;
   #hasWarned = false;
@@ -174,7 +174,7 @@ export class ReplicatedRuleState implements SharedGroupState {
     const attached = new Set(this.#prefixes.values());
     const claimed = this.#keys?.claimed();
     const detached = [...this.#saved.keys()].filter((prefix) => !attached.has(prefix));
-    // Another group has the same rule, and continues these entries.
+    // Another group has the same rule, and takes over these entries.
     for (const prefix of detached) if (claimed?.has(prefix)) this.#saved.delete(prefix);
     const unused = detached.filter((prefix) => this.#saved.has(prefix));
     this.#mayHaveDetached = unused.length > 0;

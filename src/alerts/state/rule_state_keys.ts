@@ -45,7 +45,7 @@ export class RuleStateKeys {
   readonly prefixes: readonly string[];
   /** The first parts of all keys that the group may have to read. */
   readonly namespaces: readonly string[];
-  /** Whose entries are evicted first if they fill the space. */
+  /** The consumer that the entries are charged to. It decides the eviction order when the space is full. */
   readonly consumer: string | undefined;
   readonly #legacy: readonly string[];
   readonly #namesakes: () => readonly IdentifiedGroup[];
@@ -67,7 +67,7 @@ export class RuleStateKeys {
     return new Set(this.#namesakes().flatMap(prefixesOf));
   }
 
-  /** The stored prefix that each rule continues, if any. */
+  /** For each rule, the stored prefix that it resumes from, if any. */
   sources(stored: ReadonlySet<string>): (string | undefined)[] {
     const claimed = this.claimed();
     const abandoned = Map.groupBy(without(stored, claimed), stemOf);
@@ -75,13 +75,13 @@ export class RuleStateKeys {
     return this.prefixes.map((prefix, i) => {
       const exact = [prefix, this.#legacy[i] as string].find((each) => stored.has(each));
       if (exact !== undefined) return exact;
-      // The rule was edited while it did not run, unless another rule of its name and labels may be the edited one.
+      // Assume that the rule was edited while stopped, unless another rule with its name and labels could match.
       const [former, ...others] = abandoned.get(stemOf(prefix)) ?? [];
       return others.length === 0 && empty.get(stemOf(prefix))?.length === 1 ? former : undefined;
     });
   }
 
-  /** The stored prefixes that no rule writes any more, and that no other group may still want to continue. */
+  /** The stored prefixes that no rule writes any more, and that no other group might resume from. */
   abandoned(stored: ReadonlySet<string>): string[] {
     const claimed = this.claimed();
     const othersStems = new Set(without([...claimed].map(stemOf), new Set(this.prefixes.map(stemOf))));

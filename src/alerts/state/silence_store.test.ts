@@ -51,7 +51,7 @@ test('creating a silence reads no more entries with 2,000 existing silences than
   assert.equal(reads.at(-1), reads[1]);
 });
 
-test('concurrent silences stop at the limit, and free it when their retention ends', async () => {
+test('concurrent silences stop at the limit, and no longer count towards it when their retention ends', async () => {
   const { store, clock, put } = world(4);
   await Promise.allSettled(Array.from({ length: 20 }, () => put('shop')));
   assert.equal(store.all().length, 4);

@@ -38,7 +38,7 @@ export class SilenceStore {
   readonly #onRefusal: OnRefusal | undefined;
   /** Decoded once, when they change. */
   readonly #silences = new Map<string, Silence>();
-  /** These also count the silences that this node is committing. */
+  /** Both pools include the silences that this node is still committing. */
   readonly #count = new FairPool<string>();
   readonly #bytes = new FairPool<string>();
   #mark: object | undefined;
@@ -108,7 +108,7 @@ export class SilenceStore {
     return this.#commitWithinLimits(putSilence(this, request, this.#clock.nowMs(), randomUUID, this.#limits));
   }
 
-  /** Adds an entry of `all` from a backup under its old ID, unless that is known. Rejects like `put`. */
+  /** Restores a backed-up item of `all` under its original ID, unless that ID exists. Rejects like `put`. */
   async restore(backedUp: object): Promise<'added' | 'present' | 'expired'> {
     const silence = backedUp as Silence;
     const nowMs = this.#clock.nowMs();

@@ -10,7 +10,7 @@ export interface UnreachableShards extends ShardsAt {
   /** Default: the node is down. */
   readonly reason?: string;
   /**
-   * True when the shards' present owner has had time to collect new samples. Only the past is missing then, so rules
+   * True once the shards' current owner has had time to collect new samples. Only older data is missing then, so rules
    * can be evaluated.
    */
   readonly isSettled: boolean;
@@ -18,7 +18,7 @@ export interface UnreachableShards extends ShardsAt {
 
 export interface Assignment {
   readonly tableVersion: number;
-  /** Shards that lie whole on one node: what is computed there is exact. */
+  /** Shards whose data is all on one node, so results computed there are exact. */
   readonly whole: readonly ShardsAt[];
   /**
    * Shards whose samples are on several live nodes during a move, so only raw series may be merged. For equal
@@ -37,7 +37,7 @@ export interface NodeSet {
   has(nodeId: string): boolean;
 }
 
-/** The executor knows a newer shard table in which the asked shards have moved; ask again by that table. */
+/** The executor has a newer shard table in which the requested shards have moved. Retry with that table. */
 export class StaleTableError extends CodedError {
   override readonly name = 'StaleTableError';
   readonly asked: number;

@@ -1,4 +1,4 @@
-/** What operators see of the bucket, and what they can do with it. */
+/** The bucket's status and the actions available to operators. */
 
 /** One worker's report. */
 export interface BucketReport {
@@ -28,7 +28,7 @@ export type BucketAction =
   /** Brings all blocks back to local disks, and keeps them there until `resume`. */
   | { readonly type: 'recall' }
   | { readonly type: 'resume' }
-  /** Gives up the block of a missing or damaged object. */
+  /** Discards the block whose object is missing or damaged. */
   | { readonly type: 'discard'; readonly object: string };
 
 /** The blocks that an action applies to. Both times are 0 if there is none. */

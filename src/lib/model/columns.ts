@@ -16,11 +16,11 @@ export interface SeriesColumns {
   readonly values: Float64Array;
   /** Present when at least one sample is a native histogram; null where the sample is a float. */
   readonly histograms?: readonly (FloatHistogram | null)[];
-  /** Milliseconds since when a cumulative sample counts, 0 where unknown; absent when none is known. */
+  /** Start timestamps of cumulative samples in milliseconds, 0 where unknown. Absent if none is known. */
   readonly startTimes?: Float64Array;
   /** Present when at least one point is downsampled: `summaryFields` elements for each. */
   readonly summaries?: Float64Array;
-  /** Only for a reader that asked for a fold: row `foldRow` stands for the samples, and the columns are empty. */
+  /** Set only if the reader requested a fold. Row `foldRow` then replaces the samples, and the columns are empty. */
   readonly folds?: Folds;
   readonly foldRow?: number;
 }
@@ -31,7 +31,7 @@ export function foldedSeries(labels: Labels, folds: Folds, foldRow: number): Ser
   return { labels, timestamps: noSamples, values: noSamples, folds, foldRow };
 }
 
-/** Including the samples that a fold stands for. */
+/** Includes the samples that a fold summarizes. */
 export function sampleCountOf({ timestamps, folds, foldRow = 0 }: SeriesColumns): number {
   return folds?.get(foldRow, Fold.Count) ?? timestamps.length;
 }
@@ -44,7 +44,7 @@ export interface Lookups {
   readonly steps: number;
 }
 
-/** The only times that a reader needs: `lengthMs` from `firstMs` on, and again every `stepMs`. */
+/** The only time ranges that a reader needs: `lengthMs` long, starting at `firstMs` and repeating every `stepMs`. */
 export interface SampledRanges {
   readonly firstMs: number;
   readonly lengthMs: number;

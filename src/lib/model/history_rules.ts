@@ -9,7 +9,7 @@ export interface RetentionRule {
 export interface DownsamplingRule {
   readonly match: readonly MatcherSpec[];
   readonly afterMs: number;
-  /** Divides a day. */
+  /** Must divide a day evenly. */
   readonly resolutionMs: number;
 }
 
@@ -23,7 +23,7 @@ export interface HistoryRules {
 export interface HistoryInForce extends HistoryRules {
   /** Until this time, no stored bytes are removed because of the rules. */
   readonly graceEndMs: number;
-  /** The longest retention of the rules that these replaced. It holds until the grace period ends. */
+  /** The longest retention of the previous rules. It applies until the grace period ends. */
   readonly formerLongestMs: number;
 }
 
@@ -32,7 +32,7 @@ export function longestRetentionMs({ retention = [] }: HistoryRules): number {
   return Math.max(0, ...retention.map(({ timeMs }) => timeMs));
 }
 
-/** How long a node with this retention time keeps any series. 0 stands for no limit, in the result too. */
+/** The longest time that a node keeps any series. 0 means no limit, for `nodeRetentionMs` and the result. */
 export function keptMs(nodeRetentionMs: number, ...longestMs: readonly number[]): number {
   const longest = Math.max(nodeRetentionMs, ...longestMs);
   return nodeRetentionMs === 0 || longest >= Number.MAX_SAFE_INTEGER ? 0 : longest;

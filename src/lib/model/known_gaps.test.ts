@@ -60,7 +60,7 @@ test('a restore shrinks losses, and a backfill removes its metric from the gaps 
   assert.deepEqual(withoutFilled([steps], { fromMs: 150, toMs: 500, metric: 'a' }), [steps]);
 });
 
-test('a failover may miss 30 s or two intervals, and a restart five minutes', () => {
+test('missed samples are no gap up to 30 s or two intervals, or up to five minutes after a restart', () => {
   const missed = (seconds: number, intervalMs: number, startedMs = 0) =>
     missedBetween(1_000, 1_000 + seconds * 1_000, { intervalMs, startedMs });
   assert.deepEqual(

@@ -1,9 +1,9 @@
-/** What the cluster knows it lacks, and the changes of that list. docs/design/replication.md has the rules. Pure. */
+/** Pure functions on the cluster's list of known data gaps. docs/design/replication.md has the rules. */
 import { hash } from 'node:crypto';
 import { metricNameLabel } from './labels.ts';
 import type { Matcher } from './matcher.ts';
 
-/** After the first three, stored samples are gone. After the others, samples never reached the disk. */
+/** The first three causes lose stored samples. With the others, the samples never reached the disk. */
 export type GapCause =
   | 'disk_lost'
   | 'damaged'
@@ -14,7 +14,7 @@ export type GapCause =
   | 'rule_inputs'
   | 'total_restarted';
 
-/** Some labels, which stand for all series that have them. */
+/** A partial label set that matches every series with these labels. */
 export type GapSeries = Readonly<Record<string, string>>;
 
 export interface KnownGap {
@@ -24,13 +24,13 @@ export interface KnownGap {
   readonly toMs: number;
   /** The nodes that had the samples, or the other totals. For `node_gone`, the return of any of them ends the gap. */
   readonly nodes?: readonly string[];
-  /** Ascending numbers, among `of` shards. They stand for all their halves after a split. Absent: all shards. */
+  /** Ascending shard numbers out of `of`. Each includes the shards later split from it. Absent: all shards. */
   readonly shards?: { readonly numbers: readonly number[]; readonly of: number };
   /** Absent: all series of the shards. */
   readonly series?: readonly GapSeries[];
 }
 
-/** Beyond these, gaps are widened, so that the list stays small and still covers everything. */
+/** Beyond these limits, gaps are widened, so that the list stays small and still covers all missing data. */
 export const gapsMax = 64;
 const seriesBytesMax = 6_000;
 const shardsMax = 512;
@@ -40,7 +40,7 @@ const sameEventMs = 60_000;
 export const isLoss = ({ cause }: Pick<KnownGap, 'cause'>): boolean =>
   cause === 'disk_lost' || cause === 'damaged' || cause === 'node_gone';
 
-/** Follows from the contents, so a gap that changes gets another ID. */
+/** Derived from the contents, so a gap that changes gets a new ID. */
 export const gapId = ({ cause, fromMs, toMs, nodes, shards, series }: KnownGap): string =>
   hash('sha256', JSON.stringify([cause, fromMs, toMs, nodes, shards?.numbers, shards?.of, series])).slice(
     0,
@@ -76,7 +76,7 @@ export function describeGap({ cause, nodes = [] }: Pick<KnownGap, 'cause' | 'nod
 export const gapTime = ({ fromMs, toMs }: KnownGap): string =>
   `${fromMs > 0 ? `${new Date(fromMs).toISOString()} to` : 'before'} ${new Date(toMs).toISOString()}`;
 
-/** The list with one more gap. A loss keeps its own entry while there is room, because the operator decides on each. */
+/** Adds a gap. Losses are not merged until the list is full, because the operator handles each separately. */
 export function withGap(gaps: readonly KnownGap[], added: KnownGap): readonly KnownGap[] {
   const gap = bounded(added);
   if (gaps.some((one) => covers(one, gap))) return gaps;
@@ -86,7 +86,7 @@ export function withGap(gaps: readonly KnownGap[], added: KnownGap): readonly Kn
   return withinLimit([...others, gap]);
 }
 
-/** What a restore has brought back, or a backfill of that metric has filled in. */
+/** A time range recovered by a restore, or by a backfill of `metric`. */
 export interface FilledRange {
   readonly fromMs: number;
   readonly toMs: number;
@@ -113,7 +113,7 @@ export function withoutFilled(gaps: readonly KnownGap[], filled: FilledRange): r
   return withinLimit(left);
 }
 
-/** For a node that no longer has the disk with which it left. */
+/** Updates the gaps for a departed node that has since lost its disk. */
 export function withoutDiskOf(gaps: readonly KnownGap[], nodeId: string): readonly KnownGap[] {
   return gaps.map((gap) => {
     if (gap.cause !== 'node_gone' || gap.nodes?.includes(nodeId) !== true) return gap;
@@ -162,7 +162,7 @@ function joined(a: KnownGap, b: KnownGap): KnownGap {
   });
 }
 
-/** Too many series are named by their metrics alone, or not at all. */
+/** A series list that is too large is reduced to metric names, or dropped. */
 function bounded({ shards, series, ...gap }: KnownGap): KnownGap {
   const distinct = (all: readonly GapSeries[]): GapSeries[] => [
     ...new Map(all.map((labels) => [JSON.stringify(labels), labels])).values(),
@@ -180,14 +180,14 @@ function bounded({ shards, series, ...gap }: KnownGap): KnownGap {
   };
 }
 
-/** A failover takes less than the first, and a restart less than the second, which is PromQL's default lookback. */
+/** Upper bounds for a normal failover and a normal restart. The latter is PromQL's default lookback. */
 const failoverMs = 30_000;
 const restartMs = 300_000;
 const missedMin = 3;
 
 /**
- * The time in which something that is due every `intervalMs` was missed between two samples. Undefined if no more was missed
- * than an ordinary failover costs, or a restart, if this node has started in between.
+ * The range of missed samples between two samples of a series with interval `intervalMs`. Undefined if it is within a
+ * normal failover, or a normal restart if this node started in between.
  */
 export function missedBetween(
   lastMs: number,

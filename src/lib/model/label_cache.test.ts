@@ -31,7 +31,7 @@ test('a function is computed once per label set, and an ID from before a clear i
   assert.equal(`${withoutJob(labelCache.intern(pod(2)))} ${withoutJob(old)}`, '{pod="p2"} {pod="p1"}');
 });
 
-test('a series is interned at its second read, and not mistaken for the next one in its slot', () => {
+test('a series is interned on its second read, and is not confused with the next series in its slot', () => {
   let current = 1;
   const read = labelCache.memoizeSeries(() => pod(current));
   assert.deepEqual([labelCache.has(read(7, 7)), labelCache.has(read(7, 7))], [false, true]);
@@ -74,7 +74,7 @@ test('ranks from earlier sorts of overlapping lists never change a comparison', 
   fc.assert(property, { seed: 1 });
 });
 
-test('setting one label gives the same as a builder', () => {
+test('setting one label gives the same result as LabelsBuilder', () => {
   const property = fc.property(labelSet, text, fc.oneof(text, fc.constant('')), (labels, name, value) =>
     assert.deepEqual(labels.with(name, value).flat, new LabelsBuilder(labels).set(name, value).labels().flat),
   );

@@ -4,7 +4,7 @@ import { atOnce, seededRandom } from '../base/index.ts';
 import { labelTextBytes, textPage } from './label_pages.ts';
 import { compareBytes } from './labels.ts';
 
-test('texts of many lists come in byte order without repeats, and only those that are kept stay charged', () => {
+test('lists are merged in byte order without duplicates, and only retained strings count as memory', () => {
   const random = seededRandom(72);
   const listOf = (length: number, letters: readonly string[]): string[] =>
     Array.from({ length }, () => `${letters[random.below(letters.length)]}${random.below(3000)}`);

@@ -2,7 +2,7 @@
 import { endsStep, type PageOptions, SortedPage, type Steps } from '../base/index.ts';
 import { compareBytes, type Labels } from './labels.ts';
 
-/** Without the strings, which label sets share. */
+/** Excludes the strings, which label sets share. */
 export const labelSetBytes = ({ size }: Labels): number => 150 + size * 16;
 
 export const labelTextBytes = ({ length }: string): number => 48 + length;
@@ -14,7 +14,7 @@ export function seriesPage(
   return new SortedPage(compare, labelSetBytes, options);
 }
 
-/** Without these, JavaScript's own order of strings is byte order, and several times faster than `compareBytes`. */
+/** Without surrogates, JavaScript's string order is byte order, and several times faster than `compareBytes`. */
 const surrogate = /[\ud800-\udfff]/;
 
 /** Label names or values in byte order. */

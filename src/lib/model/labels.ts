@@ -42,8 +42,8 @@ export function compareBytes(a: string, b: string): number {
 }
 
 /**
- * All texts, then their lengths and number. Read from the end this has one meaning only, whatever the texts hold,
- * which a separator could not promise; and it leaves ASCII labels at one byte a character in memory.
+ * Concatenates all strings, then their lengths and their count. Unlike a separator, this is unambiguous for any
+ * contents (parse it from the end), and ASCII labels stay at one byte per character in memory.
  */
 function keyOf(flat: readonly string[]): string {
   let lengths = '';
@@ -51,7 +51,7 @@ function keyOf(flat: readonly string[]): string {
   return flat.join('') + lengths + lengthMark(flat.length);
 }
 
-/** One character up to 239, otherwise digits between two of U+00FF. */
+/** One character for lengths up to 239, otherwise decimal digits enclosed in U+00FF. */
 function lengthMark(length: number): string {
   return length < 0xf0 ? String.fromCharCode(length) : `\xff${length}\xff`;
 }
@@ -78,8 +78,8 @@ export class Labels {
   }
 
   /**
-   * Trusts that `flat` is in canonical form. It is kept as it is: one that was filled by `push` has room for more, up to twice
-   * its size, and a `slice` of it has not.
+   * `flat` must be in canonical form, and is not copied. An array filled by `push` may have up to twice the capacity
+   * that it needs; a `slice` of it has no spare capacity.
    */
   static fromSortedFlat(flat: readonly string[]): Labels {
     return flat.length === 0 ? Labels.empty : new Labels(flat);
@@ -294,5 +294,5 @@ export class LabelsBuilder {
   }
 }
 
-/** Names a series' redundant sender on the way to its shard's owner. It is never stored, and does not affect placement. */
+/** Identifies a series' redundant sender while it is routed to the shard owner. Not stored or used for placement. */
 export const senderLabel = '__torchring_sender__';

@@ -99,7 +99,7 @@ export function matchesAll(matchers: readonly Matcher[], labels: Labels): boolea
   return true;
 }
 
-/** Matchers that all these series pass. So do mixtures of them, and series with further labels that are not in `otherNames`. */
+/** Matchers for all these series. Mixes of their values match too, as do extra labels not in `otherNames`. */
 export function matchersCovering(series: readonly Labels[], otherNames: Iterable<string> = []): Matcher[] {
   const names = new Set(otherNames);
   for (const { flat } of series) for (let i = 0; i < flat.length; i += 2) names.add(flat[i] as string);

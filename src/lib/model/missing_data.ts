@@ -5,12 +5,12 @@ export interface UnevenRetention {
   readonly nodeId: string;
   readonly fromMs: number;
   readonly toMs: number;
-  /** Set if the node's limits have been raised, so that it would keep some of them now. Differs for each such event. */
+  /** Set if the node's limits were raised, so that it would now keep some of them. Unique for each raise. */
   readonly refillMark?: number;
 }
 
-/** How the reason of an unreadable shard begins when the shard lost part of its past and is otherwise served. */
+/** Prefix of the unreadable-shard reason for a shard that lost some history but is otherwise served. */
 export const lostSamplesReason = 'lost samples to disk damage';
 
-/** How the reason begins when a shard's blocks in the bucket cannot be read. */
+/** Prefix of the reason when a shard's blocks in the bucket cannot be read. */
 export const bucketReason = 'cannot read the bucket';

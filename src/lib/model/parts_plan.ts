@@ -1,11 +1,11 @@
-/** What a storage must know of a query to divide its series into parts. */
+/** What storage needs to know about a query to divide its series into parts. */
 import type { Matcher } from './matcher.ts';
 
 export interface PartsPlan {
   /** The matchers of each selector. */
   readonly selections: readonly (readonly Matcher[])[];
-  /** The longest time range of samples that a series comes with. */
+  /** The longest time range that is read for one series. */
   readonly spanMs: number;
-  /** A part with fewer series is not worth the work that each part takes. */
+  /** The fewest series that justify the overhead of a part. */
   readonly seriesMin?: number;
 }

@@ -7,9 +7,9 @@ import { type PlacementRule, placementShard } from './placement.ts';
 export interface Split {
   /** The number of shards before it. */
   readonly from: number;
-  /** The placement rules when it was committed, so that a replica that divides its data later does so alike. */
+  /** The placement rules at commit time, so that a replica that splits its data later gets the same result. */
   readonly rules: readonly PlacementRule[];
-  /** Jobs that some node has divided by another rule, in a split that a recovery then forgot. */
+  /** Jobs that some node divided by a different rule, in a split that was then lost in a recovery. */
   readonly mixedJobs?: readonly string[];
 }
 
@@ -29,7 +29,7 @@ export interface Share {
   readonly fraction: number;
 }
 
-/** The half that gets a series of `parent`. A series that neither the job's rule nor its target explains stays. */
+/** The half that gets a series of `parent`. It stays if neither its job's rule nor its target maps to `parent`. */
 export function halfOf(labels: Labels, parent: number, { from, rules }: Split): number {
   const job = labels.get('job');
   const byRule = placementShard(labels, 2 * from, rules.find((rule) => rule.job === job)?.labels);
@@ -48,7 +48,7 @@ export function shareOf(shard: number, later: readonly Split[]): Share | undefin
   };
 }
 
-/** The shards that one has become through these splits, itself first. */
+/** The shards that `shard` has become through these splits, starting with itself. */
 export function descendantsOf(shard: number, later: readonly Split[]): number[] {
   return later.reduce((shards, { from }) => shards.flatMap((one) => [one, one + from]), [shard]);
 }

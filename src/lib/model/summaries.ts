@@ -1,6 +1,6 @@
 /**
- * Downsampled series. A point of one is a real sample, the last of its interval, with a summary of all samples since the
- * previous point. A point without a summary stands for itself. docs/design/storage.md has the rules.
+ * Downsampled series. Each point is the last real sample of its interval, with a summary of all samples since the
+ * previous point. A point without a summary is a plain sample. docs/design/storage.md has the rules.
  */
 import type { FloatHistogram } from './histogram/float_histogram.ts';
 import { hashHistogram } from './histogram/hash.ts';
@@ -22,7 +22,7 @@ export const Summary = {
 } as const;
 export type Summary = (typeof Summary)[keyof typeof Summary];
 
-/** The elements of a column of summaries for each point. */
+/** The number of elements per point in a summaries column. */
 export const summaryFields = 7;
 
 /** Samples further apart are never summarized together, so that a series stays absent in a gap. */
@@ -32,7 +32,7 @@ export function summaryAt(summaries: Float64Array | undefined, point: number, fi
   return summaries?.[point * summaryFields + field] ?? 0;
 }
 
-/** Of the points `[from, to)`, as a view; undefined if none of them has a summary. */
+/** A view of the summaries of the points `[from, to)`. Undefined if none of them has a summary. */
 export function sliceSummaries(
   summaries: Float64Array | undefined,
   from: number,
@@ -95,7 +95,7 @@ export function unitePoints(a: Points, b: Points): Points {
   return pickPoints(a, picks.reverse(), b);
 }
 
-/** Two summaries are ranked by their contents alone, so that every replica keeps the same. */
+/** Summaries are ranked by their contents alone, so that every replica keeps the same one. */
 function compareRank(a: Points, i: number, b: Points, j: number): number {
   const difference = (field: Summary): number =>
     summaryAt(a.summaries, i, field) - summaryAt(b.summaries, j, field);
@@ -114,7 +114,7 @@ function hashAt({ histograms }: Points, i: number): number {
 const wordsOf = ({ buffer, byteOffset, length }: Float64Array): Int32Array =>
   new Int32Array(buffer, byteOffset, length * 2);
 
-/** New columns with the points of `a` at these places, and of `b` at the complement of a negative place. */
+/** Copies points into new columns: a pick `i >= 0` selects `a[i]`, and a negative pick selects `b[~i]`. */
 export function pickPoints(a: Points, picks: readonly number[], b: Points = a): Points {
   const has = (name: keyof Points): boolean => a[name] !== undefined || b[name] !== undefined;
   const gather = (name: 'times' | 'startTimes' | 'epochs'): Float64Array => {
@@ -127,7 +127,7 @@ export function pickPoints(a: Points, picks: readonly number[], b: Points = a): 
   };
   const values = new Float64Array(picks.length);
   const summaries = has('summaries') ? new Float64Array(picks.length * summaryFields) : undefined;
-  // As words, which keeps the bits of staleness markers.
+  // Copy as 32-bit words to preserve the NaN bits of staleness markers.
   const [words, aWords, bWords] = [wordsOf(values), wordsOf(a.values), wordsOf(b.values)];
   for (let k = 0; k < picks.length; k++) {
     const pick = picks[k] as number;

@@ -1,4 +1,4 @@
-/** The rule machinery of one node with one worker, in one actor system, over scripted queries and a Raft state in memory. */
+/** The rule components of a one-worker node in one actor system, with scripted queries and in-memory Raft state. */
 
 import {
   joinViewParts,

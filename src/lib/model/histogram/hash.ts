@@ -1,4 +1,4 @@
-/** A hash of what a histogram has counted. Replicas are compared by it, and blocks store it, so it is part of their format. */
+/** Hashes a histogram's contents. Replicas compare the hash and blocks store it, so it is part of their formats. */
 import { isCustomSchema } from './bounds.ts';
 import type { HistogramFields, Span } from './fields.ts';
 
