@@ -76,7 +76,7 @@ test('results print as the HTTP API of Prometheus prints them', async () => {
 });
 
 test('a counter reset just before a range does not count in it', async () => {
-  // The first step's window holds the sample before the reset, so that it is there when the second looks.
+  // The first step's window includes the sample before the reset, so it is loaded for the second step too.
   const range = { startMs: 90_000, endMs: 150_000, stepMs: 60_000, instant: false };
   const lastValue = async (values: number[], query: string): Promise<string | undefined> => {
     const storage = new GivenStorage([series({ __name__: 'c' }, values)]);
@@ -90,7 +90,7 @@ test('a counter reset just before a range does not count in it', async () => {
   }
 });
 
-test('dates of the first century are of their own years', async () => {
+test('date functions handle years 0 to 99', async () => {
   const atSeconds = Date.parse('0000-02-15T12:00:00Z') / 1000;
   for (const [name, value] of [
     ['day_of_year', 46],
@@ -124,7 +124,7 @@ test('equal selectors are fetched once', async () => {
   assert.equal(storage.requests.length, 1);
 });
 
-test('with names dropped at once equal results fail, with delayed removal labels may still tell them apart', async () => {
+test('equal label sets fail with immediate name removal, but can be made distinct with delayed removal', async () => {
   const storage = new GivenStorage([
     series({ __name__: 'a', x: '1' }, [1]),
     series({ __name__: 'b', x: '1' }, [2]),
@@ -146,7 +146,7 @@ test('a query that would hold too many samples fails', async () => {
 const hanging: Storage = { select: () => new Promise(() => {}) };
 const anInstant = { startMs: 0, endMs: 0, stepMs: 0, instant: true };
 
-test('a storage that does not answer is given up on at the deadline', async () => {
+test('a query times out at its deadline if the storage does not respond', async () => {
   const clock = new VirtualClock(0);
   const running = errorOf(engine({ clock }).evaluate('x', anInstant, { storage: hanging }, never));
   clock.advance(limits.timeoutMs);
@@ -208,7 +208,7 @@ test('a subquery with more steps than memory holds is refused before memory is t
   }
 });
 
-test('annotations of a tree get their positions from the text that is given with it', async () => {
+test('annotations of a parsed query get their positions from the given text', async () => {
   const text = 'rate(\n  up[5m])';
   const one = engine();
   const result = await one.evaluate(
@@ -237,7 +237,7 @@ const nativeStorage = new GivenStorage([
 const nativeJson =
   '{"count":"6","sum":"2.5","buckets":[[1,"-2","-1","1"],[3,"-0.001","0.001","2"],[0,"0.5","1","1"],[0,"2","4","2"]]}';
 
-test('native histograms print with their populated buckets and which bounds belong to them', async () => {
+test('native histograms print with their populated buckets and boundary rules', async () => {
   assert.equal(
     await instant('h', 0, nativeStorage),
     `{"resultType":"vector","result":[{"metric":{"__name__":"h"},"histogram":[0,${nativeJson}]}]}`,

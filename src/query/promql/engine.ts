@@ -1,7 +1,6 @@
 /**
- * The engine: parses, fetches, evaluates, and turns columns into a result, under the limits of one query. The
- * clock is the only source of time; a query that takes long lets other events in, so that its deadline and its
- * cancellation are noticed.
+ * The engine: parses, fetches, evaluates, and turns columns into a result, under the limits of one query. The clock is
+ * the only source of time. A long query yields to the event loop, so that it notices its deadline and cancellation.
  */
 
 import { seriesObjectBytes } from '../../formats/series/index.ts';
@@ -55,10 +54,10 @@ export interface EngineFeatures extends ParserOptions {
 }
 
 export interface EngineOptions {
-  /** For queries that don't bring their own. */
+  /** Defaults for queries that set no limits. */
   readonly limits: EngineLimits;
   readonly features?: EngineFeatures;
-  /** The step of subqueries that name none: the global evaluation interval. */
+  /** The default subquery step: the global evaluation interval. */
   readonly subqueryStepMs?: number;
   readonly clock: Clock;
   /** Whether the node has memory for a query to grow. Default: always. */
@@ -73,7 +72,7 @@ export interface EvaluationRange extends QueryRange {
 
 /** What a query may set differently from the engine's defaults. */
 export interface EvaluationOptions {
-  /** What the spans of a query given as a tree refer to, for the positions in annotations. */
+  /** The source text of a query given as a tree, for the positions in annotations. */
   readonly text?: string;
   readonly limits?: Partial<EngineLimits>;
   readonly subqueryStepMs?: number;
@@ -81,7 +80,7 @@ export interface EvaluationOptions {
   readonly profile?: QueryProfile;
   /** Counts the samples of each step, too. */
   readonly countsSteps?: boolean;
-  /** The memory count of the query that this evaluation belongs to. Default: one of its own. */
+  /** Charges memory to the query that this evaluation belongs to. Default: a separate count. */
   readonly charge?: Charge;
   /** See QueryOptions. */
   readonly fragment?: QueryOptions['fragment'];
@@ -110,14 +109,14 @@ class RunTimings {
     this.#lastMs = clock.monotonicMs();
   }
 
-  /** Seconds since the lap before. */
+  /** Seconds since the previous call. */
   #lap(): number {
     const sinceMs = this.#lastMs;
     this.#lastMs = this.#clock.monotonicMs();
     return (this.#lastMs - sinceMs) / 1000;
   }
 
-  /** Runs work that brings data; what is between two of these is evaluation. */
+  /** Times work that fetches data. The time between two calls counts as evaluation. */
   async prepare(work: () => Promise<void>): Promise<void> {
     this.evaluation += this.#lap();
     await work();
@@ -150,7 +149,7 @@ interface PartialEvaluation {
 /** Rules and dashboards repeat their queries, and trees are immutable. */
 const rememberedTextsMax = 4_096;
 const rememberedLengthMax = 4_096;
-/** Of all texts together. A tree takes about twenty times as many bytes. */
+/** The total over all cached texts. A tree takes about twenty times as many bytes. */
 const rememberedCharactersMax = 1 << 20;
 
 /** Evaluates queries, and caches only the trees of the most recent ones. */
@@ -189,7 +188,7 @@ export class Engine {
     };
   }
 
-  /** Throws ParseError; with the features that this engine has. */
+  /** Parses with this engine's features. Throws ParseError. */
   parse(text: string): Expr {
     const known = this.#trees.get(text);
     if (known !== undefined) return known;
@@ -410,7 +409,7 @@ function asQueryError(error: unknown): unknown {
   return error;
 }
 
-/** A deadline and the caller's signal as one signal with the right reason. */
+/** Combines a deadline and the caller's signal into one signal, whose reason tells them apart. */
 class Guard {
   readonly #controller = new AbortController();
   readonly #outer: AbortSignal;

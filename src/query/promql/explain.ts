@@ -1,6 +1,6 @@
 /**
- * Explaining a query: its operators as a tree, what of it is computed where the data lives, and after a run what each gave
- * and how long it took.
+ * Explains a query: its operator tree, the parts that are pushed down, and after a run each operator's output and
+ * duration.
  */
 
 import { childrenOf, type Expr, type RemoteExpr } from '../../lib/promql/index.ts';
@@ -8,7 +8,7 @@ import type { DistributedPlan } from './distribute/distribute.ts';
 import { seriesOfEvery } from './distribute/every_series.ts';
 import type { QueryProfile } from './eval/profile.ts';
 
-/** Deeper operators are left out, as a line says. */
+/** Deeper operators are replaced by a "..." line. */
 const depthMax = 100;
 const linesMax = 2_000;
 const textMax = 120;
@@ -54,7 +54,7 @@ export function explain(
   return lines.join('\n');
 }
 
-/** What a fragment computes, as the query has it. */
+/** A fragment's expression as written in the query. */
 function pushedOf({ fragment: { expr } }: RemoteExpr): Expr {
   return seriesOfEvery(expr) ?? expr;
 }
@@ -78,7 +78,7 @@ function told(node: Expr, profile: QueryProfile): string[] {
   ];
 }
 
-/** Of an operator, or of those below it where it takes no time of its own, as range selectors. */
+/** An operator's time, or that of its operands if it is not timed itself, like a range selector. */
 function timeOf(node: Expr, profile: QueryProfile): number {
   const { runs, totalMs } = profile.of(node);
   if (runs > 0) return totalMs;

@@ -24,7 +24,7 @@ const saw = (i: number): number => (i * 7919) % 101;
 const all: SeriesColumns[] = [
   ...pair('saw', saw),
   ...pair('falling', (i) => -i),
-  // Running sums cannot hold the others beside the first.
+  // The huge value makes running sums lose the other values.
   ...pair('lopsided', (i) => (i === 1 ? 1e300 : saw(i))),
   ...pair('native', () => 0, {
     histograms: Array.from({ length: samples }, (_, i) => new FloatHistogram({ count: i, sum: saw(i) })),
@@ -66,7 +66,7 @@ async function pausesOf(query: string): Promise<number> {
   return pauses;
 }
 
-/** `WINDOW` is the range. Each has another loop over windows, or gets its series from another operator. */
+/** `WINDOW` is the range. Each query uses a different window loop, or gets its series from a different operator. */
 const queries = [
   'quantile_over_time(0.5, saw[WINDOW])',
   'rate(saw[WINDOW])',

@@ -63,7 +63,7 @@ test('a node near its memory limit refuses heavy queries, but neither light ones
   await assert.doesNotReject(run('x', { isEssential: true }, false));
 });
 
-test('a query that has released much memory asks the node before it takes as much again', () => {
+test("a query that has released much memory checks the node's limit before it grows again", () => {
   let hasRoom = true;
   const charge = queryMemory(Number.POSITIVE_INFINITY, () => hasRoom);
   charge(500e6);

@@ -33,7 +33,7 @@ export class InstantVector {
     this.#timestampMs = timestampMs;
   }
 
-  /** To be called before the series of each part of the data: of several parts they are put in label order. */
+  /** Call before the series of each batch. With several batches, the result is sorted by labels. */
   beginPart(): void {
     this.#parts++;
   }

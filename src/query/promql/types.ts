@@ -1,6 +1,6 @@
 /**
- * What the engine asks of its surroundings and what it answers: storage, ranges, limits, results, and the hooks
- * by which a distributed planner moves parts of a query elsewhere.
+ * The engine's inputs and outputs: storage, ranges, limits, results, and the hooks with which a distributed planner
+ * pushes down parts of a query.
  */
 
 import type { Pace } from '../../lib/base/index.ts';
@@ -37,18 +37,17 @@ export interface SelectRequest {
    * series from several sources must not pass this on.
    */
   readonly fold?: FoldRequest | undefined;
-  /** The sum of each Column that is not looked at and may be left out. Default 0. */
+  /** A bit mask of the Columns that are not read and may be omitted. Default 0. */
   readonly unneeded?: number;
   /**
-   * Where the storage may put columns: they are done with when it is used again. For a part of the data, whose series may come
-   * in any order.
+   * A buffer for the columns, which are valid until it is reused. Set for a batch, whose series may be in any order.
    */
   readonly memory?: PartMemory;
   /** Receives the size of the samples as they are read, and throws to end a selection that is too large. */
   readonly charge?: (bytes: number) => void;
-  /** A storage pauses by it while it sorts, merges or decodes many series. */
+  /** Lets the storage pause while it sorts, merges or decodes many series. */
   readonly pace?: Pace;
-  /** A part of a storage calls it, and it throws, rather than pause between series that should be read at one instant. */
+  /** A storage part calls this, which throws, instead of pausing between series that must be read at one instant. */
   readonly onTooLarge?: (() => never) | undefined;
   /** Wraps the read of each shard, for measurement. Used by sharded storages only. */
   readonly readShard?: (
@@ -107,8 +106,8 @@ export interface StepSeries {
   /** 1 where there is a value. */
   readonly present: Uint8Array;
   /**
-   * Where a step's value is a native histogram, that one, else null; `values` has 0 beside one. Meaningful only where
-   * `present` is 1. Absent when no step may have one. The histograms are shared and never change.
+   * The native histogram of each step, or null; `values` is 0 at a histogram. Meaningful only where `present` is 1.
+   * Absent if no step can have one. The histograms are shared and immutable.
    */
   readonly histograms?: (FloatHistogram | null)[];
   /** The metric name is still there for label functions and is dropped when the query ends. */
@@ -123,14 +122,14 @@ export interface StepMatrix {
 }
 
 /**
- * The samples of an instant, in columns: an object for each, alive until the answer is made, would cost the garbage collector
- * more than computing it.
+ * An instant vector, in columns: one object per sample, alive until the response is built, would cost more in garbage
+ * collection than the evaluation.
  */
 export interface SampleVector {
   readonly type: 'vector';
   readonly timestampMs: number;
   readonly labels: readonly Labels[];
-  /** 0 beside a histogram. */
+  /** 0 for a histogram sample. */
   readonly values: Float64Array;
   /** As in SeriesColumns. */
   readonly histograms?: readonly (FloatHistogram | null)[];
@@ -155,7 +154,7 @@ export type QueryValue =
 export interface SampleStats {
   readonly totalSamples: number;
   readonly peakSamples: number;
-  /** Of the peak, what does not depend on series: scalars, and the window at hand. */
+  /** The part of the peak that does not depend on series: scalars and the current window. */
   readonly peakShared: number;
   /** Series that were read. */
   readonly series: number;
@@ -170,10 +169,10 @@ export interface SampleStats {
 
 /** In seconds. */
 export interface EvaluationTimings {
-  /** Until all data is there. */
+  /** The time until all data is fetched. */
   readonly preparation: number;
   readonly evaluation: number;
-  /** Of a matrix; part of the evaluation. */
+  /** The time to sort a matrix; included in `evaluation`. */
   readonly sorting: number;
 }
 
@@ -193,7 +192,7 @@ export interface RemoteResult {
   readonly matrix: StepMatrix;
   readonly warnings: readonly string[];
   readonly infos: readonly string[];
-  /** What was looked at for it; absent means nothing. */
+  /** The samples queried for this result. Absent means none. */
   readonly samples?: SampleStats;
 }
 

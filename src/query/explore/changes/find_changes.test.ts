@@ -44,7 +44,7 @@ const lines = ({ data }: { data: ChangesView }): string[] =>
       `${measure} of ${metric}${JSON.stringify(labels)}: ${+before.toFixed(2)} to ${+after.toFixed(2)}${similar ? ` and ${similar} more` : ''}`,
   );
 
-test('waves, steady growth and a single event are no change', async () => {
+test('oscillation, steady growth and a single event are not reported as changes', async () => {
   const found = await find([]);
   assert.deepEqual([lines(found), found.data.metrics, found.data.series, found.warnings], [[], 3, 18, []]);
 });
@@ -61,7 +61,7 @@ test('errors that replace successes are found although the total stays, with a q
   );
 });
 
-test('each type has its measure, and a change of all pods names none', async () => {
+test('each metric type has its own measure, and a change in all pods names no pod', async () => {
   const series = [
     ...perPod('latency_seconds_count', counter(10)),
     ...perPod('latency_seconds_sum', (ago, pod) => counter(1, 'be'.includes(pod) ? 5 : 1)(ago)),
@@ -94,7 +94,7 @@ test('a native histogram is compared by its mean, also without metadata', async 
     ]);
 });
 
-test('a target that goes down comes first, and the series that stop with it take one place', async () => {
+test('a target that goes down ranks first, and the series that stop with it share one entry', async () => {
   const isDown = (ago: number, pod: string): boolean => pod === 'd' && ago < 8;
   const found = await find([
     ...perPod('scrape_samples_scraped', (ago, pod) => (isDown(ago, pod) ? 0 : 100)),

@@ -13,7 +13,7 @@ const intervalMsDefault = 15_000;
 const probedMs = 3_600_000;
 const namesShownMax = 5;
 
-/** Leaves out what another metric of the same family stands for, and the alerts that lead here. */
+/** Skips metrics that another metric of their family represents, and the ALERTS series. */
 function metricsOf(names: readonly string[], types: ChangesTask['types']): Metric[] {
   const all = new Set(names);
   return names.flatMap((name): Metric[] => {
@@ -95,7 +95,7 @@ async function compareAll(metrics: readonly Metric[], comparison: Comparison): P
 const isTargetDown = ({ metric, measure, before, after }: Change): boolean =>
   metric === 'up' && measure === 'value' && after < before;
 
-/** Series that stop or start together, as those of a target do, take one place. Each metric takes at most one. */
+/** Series that stop or start together, such as a target's, share one entry. Each metric gets at most one. */
 function ranked(changes: readonly Change[]): Change[] {
   const sorted = changes.toSorted(
     (a, b) =>

@@ -23,7 +23,7 @@ export interface Metric {
 
 export interface Comparison {
   readonly reader: Reader;
-  /** Without any for the metric name. */
+  /** Excludes matchers on the metric name. */
   readonly matchers: readonly Matcher[];
   readonly grid: Range;
   readonly intervalMs: number;
@@ -38,7 +38,7 @@ export interface MetricChanges {
   readonly changes: readonly Change[];
 }
 
-/** So many events in a step are no change of a counter that had none. */
+/** This many events in a step count as noise for a counter that had none. */
 const chanceEvents = 1;
 const stepsOf = ({ startMs, endMs, stepMs }: Range): number => (endMs - startMs) / stepMs + 1;
 

@@ -53,7 +53,7 @@ function combine(rows: readonly Row[], column: Float64Array, weightSums: Float64
   }
 }
 
-/** Scores parts. Its columns hold the last one. */
+/** Scores parts. Its columns hold the part that was scored last. */
 class Scorer {
   readonly column: Float64Array;
   readonly weightSums: Float64Array;
@@ -129,7 +129,7 @@ function* bestValues(name: string, groups: Map<string, Row[]>, scorer: Scorer): 
   };
 }
 
-/** The few values of a label that have most of the change of `rows`, if there are such. */
+/** The few values of a label that account for most of the change in `rows`, if any. */
 function* causingValues(
   rows: readonly Row[],
   groups: Map<string, Row[]>,
@@ -169,7 +169,7 @@ function* narrowed({ score, rows: all, labels }: Candidate, scorer: Scorer): Ste
     if (labels.has(name) || groups.size < 2) continue;
     const values = yield* causingValues(rows, groups, scorer);
     const part = values?.flatMap((value) => groups.get(value) ?? []) ?? [];
-    // The largest value has most of any change. It is named only if it shows the change no less clearly.
+    // The largest part dominates any change, so it is named only if it scores about as high as the whole.
     if (values === undefined || scorer.of(part).score < 0.9 * scorer.of(rows).score) continue;
     labels.set(name, values.sort());
     rows = part;

@@ -13,12 +13,12 @@ export interface Lifetime {
 
 /** Less than any one series, so that a single one that stops is listed. */
 const noise = { floor: 0.03, isTimestamp: false };
-/** A rollout is worth a place in the list, below what it may have broken. */
+/** A rollout is listed, but ranks below what it may have broken. */
 const replacedScoreMax = 3;
 /** Many programs create a series at its first event. */
 const startedWeight = 0.6;
 
-/** The series with a label value, such as a pod's name, that came while another one went, or the reverse. */
+/** Series whose label value, such as a pod name, appeared while another disappeared, or the reverse. */
 function* replacedSeries(lifetimes: readonly Lifetime[], start: number, end: number): Steps<Set<Lifetime>> {
   const replaced = new Set<Lifetime>();
   for (const groups of (yield* groupings(lifetimes)).values()) {

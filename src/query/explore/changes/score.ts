@@ -3,7 +3,7 @@
 /** The baseline, a gap that allows for an incident that began a little before the range, and the range. */
 export const baselineSteps = 48;
 export const firstRangeStep: number = baselineSteps + 3;
-/** Of a range that is long enough for them. The baseline is cut into parts of this length. */
+/** The steps in the range, if it is long enough. The baseline is split into parts of this length. */
 export const rangeSteps = 12;
 
 export const baselineValuesMin = 4;
@@ -13,7 +13,7 @@ const noiseShare = 0.03;
 export interface Noise {
   /** A difference that is small for this metric, such as a few events of a counter. */
   readonly floor: number;
-  /** The values are times, so their size says nothing. */
+  /** The values are timestamps, so their magnitude is meaningless. */
   readonly isTimestamp: boolean;
 }
 
@@ -35,7 +35,7 @@ function baselineMedian(column: Float64Array, valuesMin: number): number {
   return count < valuesMin ? Number.NaN : (sorted.subarray(0, count).sort()[count >> 1] as number);
 }
 
-/** A quick test that spares most single series their score. */
+/** A cheap check that avoids scoring most single series. */
 export function leavesBaseline(column: Float64Array): boolean {
   let low = Number.POSITIVE_INFINITY;
   let high = Number.NEGATIVE_INFINITY;

@@ -5,7 +5,7 @@ import type { EmptyReason, Range } from '../types.ts';
 /** Why a node of the query returns nothing. */
 export interface Finding extends Pick<EmptyReason, 'cause' | 'message'> {
   readonly node: Expr;
-  /** A text for the node with which it returns series. */
+  /** A replacement expression for the node that returns series. */
   readonly replacement?: string | undefined;
 }
 
@@ -19,7 +19,7 @@ export function listText(texts: readonly string[]): string {
   return shown.join(', ') + (texts.length > listedMax ? ' and more' : '');
 }
 
-/** The steps at which an instant vector has series. Only a count leaves the nodes that have the data. */
+/** The steps at which an instant vector has series. The nodes that have the data send only a count. */
 export async function stepsWithSeries(
   node: Expr | string,
   range: Range,

@@ -73,7 +73,7 @@ function* mismatchOf(sides: Sides, matching: VectorMatching | undefined): Steps<
   return { sentences, agreeing, differing, isMany: [a.size < sides[0].length, b.size < sides[1].length] };
 }
 
-/** The operator with a matching that suits the sides, and how to name that. */
+/** The operator with a matching clause that fits both sides, and a description of it. */
 function rematched(node: BinaryExpr, { agreeing, differing, isMany }: Mismatch): [BinaryExpr, string] {
   const isSet = isSetOperator(node.op);
   if (!isSet && isMany[0] && isMany[1]) {

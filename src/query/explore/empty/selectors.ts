@@ -19,7 +19,7 @@ const vectorOf = (node: Selector): VectorSelector => (node.kind === 'matrix' ? n
 const timeText = (timeMs: number): string =>
   `${new Date(timeMs).toISOString().slice(0, 19).replace('T', ' ')} UTC`;
 
-/** With its two largest units. */
+/** Formats a duration with its two largest units. */
 const roughDuration = (ms: number): string =>
   /^(\d+[a-z]+){1,2}/.exec(formatDuration(Math.max(1, Math.round(ms / 1000)) * 1000))?.[0] ?? '';
 
@@ -56,7 +56,7 @@ class SelectorSearch {
     return false;
   }
 
-  /** Those of the query's own time, or else of any time. */
+  /** Looks up the query's time range first, then the whole search range. */
   async #known(lookup: (period: Period) => Promise<string[]>): Promise<string[]> {
     const found = await lookup(this.#read);
     return found.length > 0 ? found : lookup(this.#searched);
@@ -144,7 +144,7 @@ class SelectorSearch {
         this.#reader,
       );
     const limitMs = direction < 0 ? edgeMs - this.#searched.fromMs : horizonMs;
-    // Doubling reads no further back into the series than they lie in the past.
+    // Doubling keeps the span of samples that is read within about the distance to them.
     let [near, far] = [0, 64 * precisionMs];
     for (; !(await isWithin(far)); [near, far] = [far, 2 * far]) if (far > limitMs) return undefined;
     while (far - near > precisionMs) {

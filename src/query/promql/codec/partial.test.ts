@@ -41,7 +41,7 @@ function given(...samples: GivenSeries['samples']): SeriesColumns[] {
   return [0, 1].map((i) => columnsOf({ name: 'x', group: 'a', samples }, i));
 }
 
-/** As version 3 wrote them. */
+/** Golden bytes written by format version 3. */
 const golden: readonly [text: string, samples: GivenSeries['samples'], hex: string][] = [
   [
     'sum(x)',

@@ -58,7 +58,7 @@ const partialOps: readonly AggregateOp[] = [
 
 /** Columns times steps beyond this are refused when decoding, before memory is taken for them: 600 MB. */
 const cellsMax = 1 << 26;
-/** As many as a query may have. */
+/** The step limit of a query. */
 const stepsMax = 1 << 20;
 const firstBytesMax = 1 << 20;
 

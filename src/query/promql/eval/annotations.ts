@@ -1,6 +1,6 @@
 /**
- * Warnings and infos of a query: texts with the position of the expression they are about. A text occurs once, with the
- * position at which it was said last, as in Prometheus.
+ * Warnings and infos of a query, each with the position of its expression. A text occurs once, with the position of its
+ * last occurrence, as in Prometheus.
  */
 import { lineAndColumn, type Span } from '../../../lib/promql/index.ts';
 import { lastPairNotes, type PairNote } from './pair_notes.ts';
@@ -14,13 +14,13 @@ interface Place {
   readonly position: string;
   /** The numbers and times in the message, which differ between occurrences. */
   readonly detail: string;
-  /** Of annotations that say how often they apply; else 0. */
+  /** 0 unless the annotation reports how often it applied. */
   readonly occurrences: number;
 }
 
 const placed = /^(.*?)(?: \((\d+) occurrences\))? \((\d+:\d+)\)$/s;
 
-/** Collects the annotations of one query. `text` is what spans refer to; unknown means one line. */
+/** Collects the annotations of one query. Spans refer to `text`; without it, a single line is assumed. */
 export class Annotations {
   readonly #text: string | undefined;
   readonly #warnings = new Map<string, Place>();

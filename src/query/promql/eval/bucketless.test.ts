@@ -13,14 +13,14 @@ test('buckets are left out where only counts and sums are read', () => {
   assert.deepEqual(bucketless('histogram_count(sum(rate(a[5m]))) + histogram_avg(b) + c'), ['a', 'b']);
 });
 
-test('buckets stay where anything looks at them, and below subqueries', () => {
+test('buckets are kept where a function or operator reads them, and below subqueries', () => {
   assert.deepEqual(bucketless('histogram_sum(a </ 1)'), []);
   assert.deepEqual(bucketless('histogram_count(rate(a[5m:1m]))'), []);
   assert.deepEqual(bucketless('histogram_quantile(0.5, histogram_count(a))'), []);
   assert.deepEqual(bucketless('max_over_time(histogram_count(a)[5m:1m])'), []);
 });
 
-test('what buckets tell of counter resets becomes a hint', () => {
+test('a counter reset detected in the buckets becomes a hint', () => {
   const histogram = (...buckets: number[]): FloatHistogram =>
     new FloatHistogram({
       count: 9,

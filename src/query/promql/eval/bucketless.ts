@@ -1,7 +1,7 @@
 /**
- * Selectors of which only the counts and sums of histograms matter: below histogram_count, histogram_sum and histogram_avg,
- * and nothing that looks at buckets. As in Prometheus they deliver histograms without buckets, so that buckets that don't
- * fit cause no notes. What the buckets tell of counter resets is kept as a hint.
+ * Selectors that need only the counts and sums of histograms: those below histogram_count, histogram_sum or
+ * histogram_avg, unless an operator reads buckets. As in Prometheus, they return histograms without buckets, so
+ * incompatible buckets cause no annotations. Counter resets detected in the buckets are kept as hints.
  */
 import { childrenOf, type Expr, HistogramUse, type VectorSelector } from '../../../lib/promql/index.ts';
 
@@ -12,7 +12,7 @@ const readsBuckets: ReadonlySet<string> = new Set([
   'histogram_fraction',
 ]);
 
-/** What is read of the histograms of a node's operands, where `use` is what is read of its own. */
+/** How a node uses its operands' histograms, given the `use` of its own result. */
 export function useBelow(node: Expr, use: HistogramUse): HistogramUse {
   const func = node.kind === 'call' ? node.func : '';
   const isTrim = node.kind === 'binary' && (node.op === '</' || node.op === '>/');

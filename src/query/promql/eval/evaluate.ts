@@ -1,6 +1,6 @@
 /**
- * The evaluator: walks the tree and hands each node to its operator. Operators work on whole series, column by
- * column; the walk keeps count of samples and lets other events in between them.
+ * The evaluator: walks the tree and hands each node to its operator. Operators work on whole series, column by column.
+ * The walk counts samples and yields to the event loop between operators.
  */
 
 import { inSlices } from '../../../lib/base/index.ts';
@@ -34,7 +34,7 @@ import {
   type VectorValue,
 } from './values.ts';
 
-/** Levels of the tree that are entered before the call stack is let go, so that its size never ends a query. */
+/** Tree levels entered before the call stack is unwound, so that a deep query never overflows it. */
 const levelsPerStackMax = 100;
 
 /** Evaluates on one grid; see Evaluator. */
@@ -204,8 +204,8 @@ const labelFunctions: ReadonlySet<string> = new Set(['label_replace', 'label_joi
 const timeFunctions: ReadonlySet<string> = new Set(['timestamp', 'start_timestamp']);
 
 /**
- * What Prometheus computes step by step, holding operands and results at once: operators, and functions of values. Others
- * count for themselves what they hold.
+ * Whether Prometheus evaluates the node step by step, holding operands and results at once: operators and functions of
+ * values. Other nodes count their own held samples.
  */
 function isStepwise(expr: Expr): boolean {
   const node = unwrapParens(expr);
@@ -216,7 +216,7 @@ function isStepwise(expr: Expr): boolean {
   return node.args.every((arg) => !isRange(unwrapParens(arg)));
 }
 
-/** The times of samples are read where they lie, as a selector's. */
+/** Whether the call reads sample times directly from a selector. */
 function readsTimes(expr: Expr): boolean {
   if (expr.kind !== 'call' || !timeFunctions.has(expr.func)) return false;
   return expr.args.every((arg) => unwrapParens(arg).kind === 'vector');

@@ -20,7 +20,7 @@ export interface Grid {
   readonly startMs: number;
   readonly stepMs: number;
   readonly steps: number;
-  /** What the steps were asked up to, where that is known: the last step may lie before it. */
+  /** The requested end, if known. The last step may be earlier. */
   readonly endMs?: number;
 }
 
@@ -30,20 +30,20 @@ const stepsMax = 1 << 20;
 /** Throws TooManySamplesError for more than stepsMax steps. */
 export function gridOf(startMs: number, endMs: number, stepMs: number): Grid {
   if (endMs < startMs) return { startMs, stepMs: 1, steps: 0 };
-  // An instant may come without a step.
+  // An instant query may have no step.
   if (endMs === startMs) return { startMs, endMs, stepMs: Math.max(1, stepMs), steps: 1 };
   const steps = Math.floor((endMs - startMs) / stepMs) + 1;
   if (steps > stepsMax) throw new TooManySamplesError();
   return { startMs, endMs, stepMs, steps };
 }
 
-/** What modifiers and durations refer to: the outermost query. */
+/** The times of the outermost query, which modifiers and durations refer to. */
 export interface QueryTimes extends DurationContext {
   readonly startMs: number;
   readonly endMs: number;
 }
 
-/** Of an instant the step is 0. */
+/** The step of an instant query is 0. */
 export function queryTimes(range: QueryRange & { readonly instant?: boolean }): QueryTimes {
   const { startMs, instant } = range;
   const endMs = instant ? startMs : range.endMs;
@@ -56,7 +56,7 @@ export interface Shift {
   readonly offsetMs: number;
 }
 
-/** Throws ExecutionError when an offset's arithmetic gives no duration for these times. */
+/** Throws ExecutionError if an offset expression yields no valid duration for these times. */
 export function shiftOf(node: { at?: AtModifier; offset?: DurationNode }, times: QueryTimes): Shift {
   const offsetMs = node.offset === undefined ? 0 : resolveDuration(node.offset, times, 'any');
   return { atMs: atTime(node.at, times), offsetMs };

@@ -21,7 +21,7 @@ export class HistogramWindow extends Window {
     return sample;
   }
 
-  /** Whether the histogram at `index` says or shows that the counter was reset since the one before it. */
+  /** Whether the hint or the values of the histogram at `index` show a counter reset since the previous one. */
   isReset(index: number): boolean {
     const known = this.#isReset[index];
     if (known !== undefined) return known;
@@ -31,7 +31,7 @@ export class HistogramWindow extends Window {
   }
 }
 
-/** What a kernel sees of a series at one step; reused between steps. At least one of both is not empty. */
+/** A kernel's view of a series at one step; reused between steps. At least one of the two windows has samples. */
 export interface MixedWindow {
   readonly floats: Window;
   readonly histograms: HistogramWindow;

@@ -1,6 +1,4 @@
-/**
- * What users are told about native histograms that could not be used as the expression asks, in Prometheus' words.
- */
+/** Annotations about native histograms that an expression cannot use, worded as in Prometheus. */
 import { HistogramError, quoteGo } from '../../../lib/model/index.ts';
 import type { Span } from '../../../lib/promql/index.ts';
 import type { Annotations } from './annotations.ts';
@@ -75,7 +73,7 @@ export class SeriesNotes {
   }
 }
 
-/** Undefined when the histograms are of different kinds; throws what else goes wrong. */
+/** Undefined if the histograms are incompatible. Rethrows other errors. */
 export function unlessIncompatible<T>(compute: () => T): T | undefined {
   try {
     return compute();

@@ -11,15 +11,15 @@ export interface Note {
 }
 
 export interface PairNote extends Note {
-  /** Of the operator's expression. */
+  /** The span of the operator's expression. */
   readonly span: Span;
-  /** Of the pair's series on the "many" side. */
+  /** The labels of the pair's series on the "many" side. */
   readonly labels: Labels;
-  /** At which it is the last so far. */
+  /** The steps at which this is the last pair so far. */
   readonly steps: readonly number[];
 }
 
-/** Gathers the notes of one expression over the series that are at hand. */
+/** Collects the notes of one expression over the local series. */
 export class StepNotes {
   readonly #last = new Map<
     number,
@@ -43,7 +43,7 @@ export class StepNotes {
   }
 }
 
-/** Of the notes of several parts those whose pair is the last by its labels at some step, in the order in which operators are evaluated. */
+/** Keeps the notes whose pair is last in label order at some step, over all parts, in operator evaluation order. */
 export function lastPairNotes(notes: readonly PairNote[]): PairNote[] {
   const byOperator = (a: PairNote, b: PairNote): number =>
     a.span.end - b.span.end || b.span.start - a.span.start;

@@ -66,7 +66,7 @@ test('streamed input is read part by part, once each, and counted as if read at 
   }
 });
 
-test('an instant is read part by part, and its series come in label order', async () => {
+test('an instant query is read part by part, and its series are in label order', async () => {
   const at = { ...range, startMs: range.endMs, instant: true };
   for (const text of ['m', 'm offset 1m', 'rate(m[5m])', '(m)']) {
     const storage = new PartedStorage();
@@ -80,7 +80,7 @@ test('an instant is read part by part, and its series come in label order', asyn
   }
 });
 
-test('the samples of an instant are read at once, since they are the answer', async () => {
+test('an instant query of a range selector is read at once, since its samples are the result', async () => {
   const storage = new PartedStorage();
   await engine.evaluate('m[5m]', { ...range, startMs: range.endMs, instant: true }, { storage }, never);
   assert.ok(isRead(storage.whole));
@@ -95,7 +95,7 @@ test('both sides of a join are read from each part, but a parameter needs all se
   assert.ok(isRead((await run('topk(scalar(sum(m)), m)')).storage.whole));
 });
 
-test('the memory of one part at a time counts', async () => {
+test('only one part at a time counts against the memory limit', async () => {
   const ofPart = 4 * (rounds * 16 + 200);
   await run('sum(rate(m[5m]))', 2 * ofPart);
   await assert.rejects(run('sum(rate(m[5m]))', ofPart / 2), MemoryLimitError);

@@ -20,7 +20,7 @@ import { stateKinds } from './aggregate/states.ts';
 import type { QueryContext } from './context.ts';
 import type { BatchOptions, ReadPlan, Sources } from './prefetch.ts';
 
-/** Puts the next part of the data in the place of the one before; false when there is none. */
+/** Replaces the current batch with the next. False if there is none. */
 export type NextPart = () => Promise<boolean>;
 
 /** How an expression may be evaluated in batches. */
@@ -45,7 +45,7 @@ export function batchingOfVector(expr: Expr): Batching | undefined {
 /** Buffers kept for the thread's next query. Small queries would otherwise allocate more than they return. */
 const idle: PartMemory[] = [];
 const idleMax = 16;
-/** Of all together. Fresh memory costs a page fault for every 512 samples. */
+/** The total over all idle buffers. Fresh memory costs a page fault for every 512 samples. */
 const idleBytesMax = 8 << 20;
 
 function keepIdle(memory: PartMemory): void {
@@ -172,7 +172,7 @@ function combinesNamesOnly(expr: Expr): boolean {
   return holds;
 }
 
-/** A join with a broadcast side does too, unless it overwrites labels. */
+/** True for matching on all labels, and for a join with a broadcast side that overwrites no labels. */
 function keepsSeriesApart({ lhs, rhs, matching }: BinaryExpr): boolean {
   if (matching === undefined || (!matching.on && matching.labels.length + matching.include.length === 0))
     return true;

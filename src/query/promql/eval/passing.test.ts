@@ -113,7 +113,7 @@ test('a comparison keeps the metric name of its operand', async () => {
   assert.deepEqual(value.labels.map(String), ['m{i="1"}']);
 });
 
-// Of one series each, and of several.
+// Groups of one series each, and groups of several.
 const groupings = ['by (__name__, __type__, i, g, x)', 'by (x)', 'without (i)'];
 
 test('property: an aggregation gives the same result for a streamed operand as for a whole one', async () => {

@@ -40,7 +40,7 @@ interface Read {
   unneeded: number;
 }
 
-/** They look at whether and when there are samples. */
+/** Functions and aggregations that need only the presence and times of samples. */
 const readsNoValues: ReadonlySet<string> = new Set([
   'absent',
   'absent_over_time',
@@ -71,7 +71,7 @@ export function planReads(expr: Expr, grid: Grid, context: QueryContext): ReadPl
 /** How one batch of a query's series is read. */
 export type BatchOptions = Pick<SelectRequest, 'memory' | 'onTooLarge'> & { readonly charge: Charge };
 
-/** Up to here all selectors begin to read in one turn, so that they see the same scrapes. */
+/** Within these limits all selectors start reading in one event loop turn, so that they see the same scrapes. */
 const atOnceMax = { selectors: 32, bytes: 64 << 20 } as const;
 
 /** Fills the context's data. */
@@ -214,7 +214,7 @@ export class ReadPlan {
     }
   }
 
-  /** A long chain leans to the left: followed without recursion. */
+  /** Long chains are left-deep, so they are followed without recursion. */
   #binary(expr: BinaryExpr, grid: Grid): void {
     const right: Expr[] = [];
     let leftmost: Expr = expr;
@@ -234,7 +234,7 @@ export class ReadPlan {
     const matchers = request.matchers.map((matcher) => matcher.toString()).join(',');
     const { fromMs, toMs, newestAt, sampled, fold } = request;
     const kind = newestAt === undefined ? (fold?.kind ?? 'all') : `${newestAt.stepMs}x${newestAt.steps}`;
-    // Whatever is done with the samples, they are the same: the hints are those of the first selector.
+    // Hints do not change the samples, so a shared request keeps those of the first selector.
     const key = `${fromMs} ${toMs} ${kind} ${sampled?.lengthMs}/${sampled?.stepMs} ${matchers}`;
     const read = this.reads.get(key);
     const unneeded =
@@ -267,7 +267,7 @@ function aggregateHints(expr: AggregateExpr): Hints {
 const histogramBytes = 400;
 const seriesBytes = 200;
 
-/** What series hold; columns of times that follow one another are often one and the same. */
+/** The memory of the series. Consecutive series often share one timestamp column. */
 export function bytesOfSeries(series: readonly SeriesColumns[]): number {
   let bytes = 0;
   let times: Float64Array | undefined;

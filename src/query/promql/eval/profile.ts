@@ -1,4 +1,4 @@
-/** What each operator of a running query gave and how long it took, for `explain`. */
+/** The output and duration of each operator of a running query, for `explain`. */
 import type { Clock } from '../../../lib/base/index.ts';
 import type { Expr } from '../../../lib/promql/index.ts';
 import type { SampleStats } from '../types.ts';
@@ -6,10 +6,10 @@ import type { SampleStats } from '../types.ts';
 export interface OperatorRun {
   /** More than one where subqueries or functions evaluate an expression again. */
   readonly runs: number;
-  /** Of all runs. */
+  /** Summed over all runs. */
   readonly series: number;
   readonly samples: number;
-  /** Including the operands'; other queries that ran meanwhile are in it, too. */
+  /** Includes the operands, and any other queries that ran meanwhile. */
   readonly totalMs: number;
 }
 
@@ -24,7 +24,7 @@ export class QueryProfile {
     this.#clock = clock;
   }
 
-  /** Starts the time of one run; tell what it gave when it is over. */
+  /** Starts timing one run. Call the result with the run's output counts when it ends. */
   begin(expr: Expr): (series: number, samples: number) => void {
     const startMs = this.#clock.monotonicMs();
     return (series, samples) => {

@@ -68,7 +68,7 @@ test('short-lived series in a long range are summed and counted at each of their
   assert.equal(stats.samples.totalSamples, 30);
 });
 
-// As a real Prometheus 3.5 counts them, except where it is said.
+// The counts of a real Prometheus 3.5, except where noted.
 const wanted: readonly [query: string, perStep: number, peak: number][] = [
   ['1', 0, 3],
   ['c', 3, 9],
@@ -91,7 +91,7 @@ const wanted: readonly [query: string, perStep: number, peak: number][] = [
   ['count(h)', 2 * histogramSamples, 6 * histogramSamples],
 ];
 
-test('samples are counted as Prometheus counts them, at each step and in all, and the most held at once', async () => {
+test('samples per step, total samples and peak samples are counted as in Prometheus', async () => {
   for (const [query, perStep, peak] of wanted) {
     const { totalSamples, samplesPerStep, peakSamples } = await counted(query);
     assert.deepEqual([...(samplesPerStep ?? [])], [perStep, perStep, perStep], query);
@@ -130,7 +130,7 @@ test('a sample counts as read at the first step that needs it', async () => {
   assert.equal(stats.samples.samplesRead, 18);
 });
 
-test('windows that are a result count once, of a subquery what its steps look at', async () => {
+test('a range selector as the result counts each sample once, and a subquery counts what its steps read', async () => {
   const at = { ...range, startMs: range.endMs, instant: true };
   assert.deepEqual(
     await Promise.all(
@@ -146,7 +146,7 @@ test('the samples of each step are only counted where they are asked for', async
   assert.equal(stats.samples.samplesPerStep, undefined);
 });
 
-test('the most that may be held is the most that is: one less is too many', async () => {
+test('the sample limit allows exactly the peak, and one less fails', async () => {
   for (const [query, , peak] of wanted) {
     const run = (samplesMax: number): Promise<unknown> =>
       engine.evaluate(query, range, { storage: storage() }, never, { limits: { samplesMax } });
@@ -155,7 +155,7 @@ test('the most that may be held is the most that is: one less is too many', asyn
   }
 });
 
-test('data that takes more memory than a query may is refused', async () => {
+test("data that exceeds the query's memory limit is refused", async () => {
   const run = (memoryMax: number): Promise<unknown> =>
     engine.evaluate('c', range, { storage: storage() }, never, { limits: { memoryMax } });
   await run(5_000);

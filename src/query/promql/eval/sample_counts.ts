@@ -124,9 +124,9 @@ export class SampleCounts {
  * on a single node.
  */
 export class HeldSamples {
-  /** Now. */
+  /** The samples held now. */
   total = 0;
-  /** Of these, scalars. */
+  /** The part of `total` that is scalars. */
   #shared = 0;
   #peak = 0;
   #peakShared = 0;
@@ -137,7 +137,7 @@ export class HeldSamples {
     this.look(0, 0);
   }
 
-  /** Notes the peak with more for a moment beside what is held. */
+  /** Updates the peak with samples that are held briefly on top of the total. */
   look(samples: number, shared: number): void {
     if (this.total + samples + shared <= this.#peak) return;
     this.#peak = this.total + samples + shared;

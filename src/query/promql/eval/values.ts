@@ -61,7 +61,7 @@ export type Value = ScalarValue | StringValue | VectorValue;
 /** The labels without the metric's name, type and unit. */
 export const withoutMetadata: LabelFunction = withoutLabels(metadataLabels);
 
-/** Whether there is a value at every step. To search one step takes as long as to search a hundred. */
+/** Whether there is a value at every step. A search has a fixed cost of about a hundred steps. */
 export function isWhole(present: Uint8Array): boolean {
   return present.length === 1 ? present[0] === 1 : !present.includes(0);
 }
@@ -211,7 +211,7 @@ export function histogramAt({ histograms, present }: StepSeries, step: number): 
   return histograms[step] ?? undefined;
 }
 
-/** Only the steps that have floats: what functions of floats see. Changes `present`; gives series that are left. */
+/** Keeps only the float steps, for functions of floats. Modifies `present` and returns the non-empty series. */
 export function floatsOnly(series: readonly StepSeries[]): StepSeries[] {
   if (!series.some(({ histograms }) => histograms !== undefined)) return [...series];
   const kept: StepSeries[] = [];
@@ -227,8 +227,8 @@ export function floatsOnly(series: readonly StepSeries[]): StepSeries[] {
 }
 
 /**
- * What functions and operators do to the name of a result. With delayed removal series are only marked, and the
- * names go when the query ends; otherwise they go now and equal label sets are judged now.
+ * Drops the metric names of a result. With delayed removal, series are only marked and lose their names when the query
+ * ends; otherwise names are dropped and duplicate label sets are checked now.
  */
 export function* dropNames(series: StepSeries[], delayed: boolean): Steps<StepSeries[]> {
   const dropped: StepSeries[] = [];
@@ -255,7 +255,7 @@ export function* dropNamesOfWindows(series: StepSeries[], delayed: boolean): Ste
   return dropped;
 }
 
-/** Whether two label sets that differ still do without the metadata. */
+/** Whether the metadata labels are equal, so that distinct label sets stay distinct without them. */
 export function hasSameMetadata(a: Labels, b: Labels): boolean {
   const x = a.flat;
   const y = b.flat;
@@ -276,9 +276,9 @@ function hasNameAlone(flat: readonly string[]): boolean {
   return flat[0] === metricNameLabel && isPastMetadata(flat[2]);
 }
 
-/** The end of a query with delayed removal. */
+/** Drops the marked names at the end of a query with delayed removal. */
 export function* dropMarkedNames(series: StepSeries[]): Steps<StepSeries[]> {
-  // Every operator leaves label sets that differ: only names that go can make two of them equal.
+  // Operators return distinct label sets, so only dropping names can create duplicates.
   if (!series.some(({ dropName }) => dropName === true)) return series;
   const dropped: StepSeries[] = [];
   for (const { dropName, ...one } of series) {

@@ -100,7 +100,7 @@ export class StepBuckets {
   }
 }
 
-/** What was raised to make counts monotonic, over all steps of a call. */
+/** Records the counts that were raised to force monotonicity, over all steps of a call. */
 export class MonotonicityReport {
   #samples = 0;
   #minBound = Number.POSITIVE_INFINITY;

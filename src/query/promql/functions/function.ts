@@ -1,6 +1,6 @@
 /**
- * What the table says of a function beside its signature, and the shapes that most functions have: a float
- * function of each value, or a kernel over each window.
+ * A function's entry in the table, apart from its signature, and the two common shapes of functions: a float function
+ * of each value, or a kernel over each window.
  */
 
 import { inSlices } from '../../../lib/base/index.ts';
@@ -43,7 +43,7 @@ export interface FunctionSpec {
   /** The metric name stays, too. Default false. */
   readonly keepsName?: boolean;
   readonly evaluate: (call: CallExpr, evaluator: Evaluator) => Promise<Value>;
-  /** The same, one series after the other; see Evaluator.each. Absent where the result is not made so. */
+  /** Like `evaluate`, but streams the series; see Evaluator.each. Absent if the function cannot stream. */
   readonly pass?: (call: CallExpr, evaluator: Evaluator, take: TakeSeries) => Promise<void>;
 }
 
@@ -58,8 +58,8 @@ export function argument(call: CallExpr, index: number): Expr {
 }
 
 /**
- * Where annotations about an argument point to: inside its parentheses. Prometheus knows no place for a subquery, which
- * it shows as the start of the text.
+ * The span for annotations about an argument: inside its parentheses. For a subquery Prometheus has no position, and
+ * shows the start of the text.
  */
 export function argumentSpan(call: CallExpr, index: number): Span {
   const arg = unwrapParens(argument(call, index));
@@ -124,11 +124,11 @@ export interface WindowFunctionOptions {
   readonly check?: (call: CallExpr, evaluator: Evaluator, args: readonly Float64Array[]) => void;
   /** Sees each series that has a result. */
   readonly inspect?: (call: CallExpr, evaluator: Evaluator, series: StepSeries) => void;
-  /** For series with histograms. Default: the function ignores them, and tells so beside floats. */
+  /** For series with histograms. Default: ignores them, with an annotation if the range also has floats. */
   readonly mixed?: MixedKernel;
-  /** The same as the kernel, for series of plain floats whose windows are not extended; for functions of nothing else. */
+  /** A faster kernel for plain floats in unextended windows. Only for functions without other arguments. */
   readonly column?: ColumnKernel;
-  /** Series with start times are also for `mixed`, if queries use start times. */
+  /** Series with start times also go to `mixed`, if queries use start times. */
   readonly usesStartTimes?: boolean;
   /** Default: the result is approximate on downsampled data. */
   readonly summaries?: SummaryUse;
@@ -244,7 +244,7 @@ function usedArguments(args: readonly Float64Array[], series: readonly StepSerie
   return args.map((column) => column.filter((_, step) => used[step] === 1));
 }
 
-/** What messages say of which functions take an extended selector. */
+/** The functions that accept each extended selector, as error messages list them. */
 const extensionUsers: Readonly<Record<Extension, string>> = {
   anchored: 'changes, delta, increase, rate, resets',
   smoothed: 'delta, increase, rate',

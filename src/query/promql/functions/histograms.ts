@@ -72,7 +72,7 @@ function runFamily(
   return { labels, values, present, ...(family.dropName ? { dropName: true } : {}) };
 }
 
-/** Quantiles of each family, `reports` being told of repairs. */
+/** Computes the quantiles of each family, and records monotonicity repairs in the reports. */
 function quantileKernel(
   quantiles: Float64Array,
   { told, untold }: { told: MonotonicityReport; untold: MonotonicityReport | undefined },
@@ -91,7 +91,7 @@ function quantileKernel(
 /** One report per metric name. */
 class Reports {
   readonly #byName = new Map<string, MonotonicityReport>();
-  /** Of the steps after the first where all are the same. */
+  /** For a step-invariant call, absorbs the repairs after the first step, which are not reported. */
   readonly #untold: MonotonicityReport | undefined;
 
   constructor(call: CallExpr) {
@@ -115,7 +115,7 @@ interface HistogramInput {
   readonly natives: readonly StepSeries[];
 }
 
-/** Tells classic buckets from native histograms. Where both are of the same name and labels neither has a result. */
+/** Separates classic buckets from native histograms. If both have the same name and labels, neither has a result. */
 async function inputOf(
   all: readonly StepSeries[],
   evaluator: Evaluator,
@@ -217,7 +217,7 @@ const histogramQuantile: FunctionSpec = {
     const input = await inputOf(series, evaluator, span);
     const results = await quantilesOf(input, quantiles, (labels) => labels, reports, evaluator, span);
     reports.annotate(evaluator, span);
-    // Of one name a histogram may be classic at some steps and native at others.
+    // A histogram with one name may be classic at some steps and native at others.
     return named(await inSlices(mergeSameLabels(results), evaluator.context), evaluator);
   },
 };
@@ -238,7 +238,7 @@ const histogramQuantiles: FunctionSpec = {
       checkQuantile(call, evaluator, index + 2, quantiles);
       for (const q of new Set(quantiles)) {
         const text = openMetricsFloat(q);
-        // The label may be that of the name.
+        // The label may be `__name__`.
         const labelsOf = (labels: Labels): Labels =>
           (delayedNameRemoval ? labels : withoutMetadata(labels)).with(label, text);
         const found = await quantilesOf(input, quantiles, labelsOf, reports, evaluator, span);
@@ -250,7 +250,7 @@ const histogramQuantiles: FunctionSpec = {
     const left = withoutEmpty(
       delayedNameRemoval ? await inSlices(dropNames(results, true), evaluator.context) : results,
     );
-    // Of an instant query with delayed removal equal labels are judged when it ends.
+    // An instant query with delayed removal checks for duplicate label sets when it ends.
     const isLate = delayedNameRemoval && evaluator.grid.steps === 1;
     return {
       type: 'vector',
@@ -264,7 +264,7 @@ function atSteps(series: StepSeries, wanted: (step: number) => boolean): StepSer
   return { ...series, present: series.present.map((bit, step) => (wanted(step) ? bit : 0)) };
 }
 
-/** Floats in label values always show that they are floats. */
+/** Formats a float for a label value, adding ".0" to integers. */
 function openMetricsFloat(value: number): string {
   const text = formatFloatG(value);
   return /^-?\d+$/.test(text) ? `${text}.0` : text;
@@ -321,7 +321,7 @@ function ofHistogram(apply: (histogram: FloatHistogram) => number): FunctionSpec
         if (result !== undefined) results.push(result);
       }
       if (evaluator.context.options.delayedNameRemoval) return named(results, evaluator);
-      // Unlike all other functions these leave the labels for type and unit, until the end of the query.
+      // Unlike other functions, these keep the type and unit labels until the end of the query.
       const unnamed = results.map((one) => ({ ...one, labels: one.labels.without(nameOnly) }));
       return { type: 'vector', series: await inSlices(mergeSameLabels(unnamed), evaluator.context) };
     },

@@ -1,6 +1,6 @@
 /**
- * info(): joins the labels of info metrics (`target_info` and the like) to series of the same target, told by
- * `instance` and `job`. Of several info series of one metric and target the one with the newest sample counts.
+ * info(): joins the labels of info metrics (such as `target_info`) to series with the same `instance` and `job`. If a
+ * metric has several info series for one target, the one with the newest sample wins.
  */
 
 import { inSlices } from '../../../lib/base/index.ts';
@@ -130,7 +130,7 @@ class Joiner {
     this.#keepsUnjoined = asked.every((matcher) => matcher.matches(''));
   }
 
-  /** The series once per set of labels that it is given over the steps. */
+  /** Splits the series into one result per label set that it gets over the steps. */
   join(base: StepSeries): StepSeries[] {
     const key = targetKey(base.labels);
     const columns: InfoColumn[] = [];
@@ -155,7 +155,7 @@ class Joiner {
     ) as StepSeries[];
   }
 
-  /** An empty series with the labels of a step; undefined when the base series has no place in the result. */
+  /** An empty series with the labels of a step. Undefined if the base series is dropped from the result. */
   #joined(base: StepSeries, columns: readonly InfoColumn[], step: number): StepSeries | undefined {
     const added = new LabelsBuilder();
     let joined = false;

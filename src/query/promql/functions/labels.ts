@@ -44,8 +44,9 @@ async function relabelled(
 }
 
 /**
- * Throws SeriesApartError in a fragment. Two series that lie apart differ in a label by which they are placed; they can become one only
- * if that is the target, which one of them must have then. Series without an instance are placed by all of their labels.
+ * Throws SeriesApartError in a fragment. Series in different shards differ in a placement label. They can become equal
+ * only if that is `target`, which one of them must then have. Series without an instance are placed by all their
+ * labels.
  */
 async function operandOf(call: CallExpr, evaluator: Evaluator, target: string): Promise<StepSeries[]> {
   const { series } = await evaluator.vector(argument(call, 0));

@@ -13,7 +13,7 @@ import { argumentSpan, type FunctionFamily, windowed } from './function.ts';
 import { extrapolatedMixed, ofLastTwoMixed } from './mixed_rates.ts';
 import { changesMixed, resetsMixed } from './mixed_steps.ts';
 
-/** The first sample that counts: of an anchored window its anchor. Undefined when none is after the start. */
+/** The first sample to use, which is the anchor in an anchored window. Undefined if none is after the start. */
 function firstIndex(window: Window): number | undefined {
   if (window.extension === undefined) return window.from;
   const { timestamps, startMs, to } = window;
@@ -52,7 +52,7 @@ const counterTypes: ReadonlySet<string> = new Set(['counter', 'histogram']);
 /** Annotates metrics that are not counters, judged by their type label if present, otherwise by name. */
 function inspectCounter(call: CallExpr, evaluator: Evaluator, series: StepSeries): void {
   const name = series.labels.metricName;
-  // Histograms tell themselves whether they are counters.
+  // Histograms carry their own counter or gauge hint.
   if (!hasFloat(series)) return;
   if (name === '') return;
   const { annotations, options } = evaluator.context;

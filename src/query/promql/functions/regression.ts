@@ -60,7 +60,7 @@ function isBadFactor(factor: number): boolean {
   return factor <= 0 || factor >= 1;
 }
 
-/** Bad factors matter at every window that has samples, be they histograms. */
+/** Invalid factors are an error in any window with samples, even if it has only histograms. */
 const smoothMixed: MixedKernel = ({ floats, histograms }, args, notes) => {
   if (isBadFactor(args[0] as number) || isBadFactor(args[1] as number)) return Number.NaN;
   if (floats.count === 0) return undefined;

@@ -42,7 +42,7 @@ function stepSeconds({ grid }: Evaluator): Float64Array {
   return values;
 }
 
-/** Of a bare selector the samples' own times, of anything else the evaluation time. */
+/** The samples' own times for a bare selector, otherwise the evaluation time. */
 const timestamp: FunctionSpec = {
   perSeries: true,
   evaluate: async (call, evaluator) => {
@@ -58,7 +58,7 @@ const timestamp: FunctionSpec = {
   },
 };
 
-/** Of a bare selector the samples' start times, 0 where unknown; of anything else nothing. */
+/** The samples' start times for a bare selector, 0 where unknown. Empty for any other expression. */
 const startTimestamp: FunctionSpec = {
   perSeries: true,
   evaluate: async (call, evaluator) => {

@@ -1,6 +1,6 @@
 /**
- * Aggregations in a query: their parameter is evaluated and judged, then the series become a state (AggregateState), which
- * is finished here or travels on.
+ * Evaluates aggregations: checks the parameter, then adds the series to an AggregateState, which is finished here or
+ * sent to the coordinator.
  */
 
 import { inSlices } from '../../../../lib/base/index.ts';
@@ -43,8 +43,8 @@ const checks: Readonly<Partial<Record<AggregateOp, Check>>> = {
 const noParameter = new Float64Array(0);
 
 /**
- * One series a group, or for selections the chosen ones, on the evaluator's grid. Rejects with ExecutionError when the
- * parameter is no count, quantile, ratio or label name as the operator asks.
+ * Returns one series per group, or the selected series for topk and the like. Rejects with ExecutionError if the
+ * parameter is not the count, quantile, ratio or label name that the operator needs.
  */
 export async function evaluateAggregate(expr: AggregateExpr, evaluator: Evaluator): Promise<VectorValue> {
   const { context } = evaluator;
@@ -55,7 +55,7 @@ export async function evaluateAggregate(expr: AggregateExpr, evaluator: Evaluato
   return { type: 'vector', series: results };
 }
 
-/** The same without the last step, over part after part of the data; the first is there. */
+/** Like evaluateAggregate, but returns the unfinished state over all batches. The first must be loaded already. */
 export async function evaluatePartially(
   expr: AggregateExpr,
   evaluator: Evaluator,
@@ -82,7 +82,7 @@ export async function evaluatePartially(
   );
 }
 
-/** The series are evaluated before the parameter is judged; states that take them in as they come keep none by it. */
+/** Evaluates the series before it checks the parameter. Streaming states must tolerate an invalid one. */
 async function aggregate(
   expr: AggregateExpr,
   evaluator: Evaluator,
@@ -140,7 +140,7 @@ function checkQuantiles({ values, span, annotations }: Parameter): boolean {
   return true;
 }
 
-/** The highest and the lowest, or NaN alone when that is among them. */
+/** The highest and the lowest value, or only NaN if any value is NaN. */
 function extremesOrNaN(values: Float64Array): number[] {
   let lowest = Number.POSITIVE_INFINITY;
   let highest = Number.NEGATIVE_INFINITY;

@@ -1,6 +1,6 @@
 /**
- * The state of a whole aggregation: a group state for each group. `partial` makes it of series, `merge` joins two, `finish`
- * gives the result; a query in one place does the first and the last, a distributed one all three.
+ * The state of a whole aggregation: one group state per group. `partial` builds it from series, `merge` combines two,
+ * and `finish` returns the result. A local query skips `merge`.
  */
 import { assert, type Steps } from '../../../../lib/base/index.ts';
 import { type Labels, LabelsMap, labelSetBytes } from '../../../../lib/model/index.ts';
@@ -39,7 +39,7 @@ export class AggregateState {
     this.setup = setup;
   }
 
-  /** Whether the columns of series that are added belong to the state from then on; else they may be overwritten. */
+  /** Whether the state takes ownership of added series' columns. If not, the caller may overwrite them. */
   get keepsColumns(): boolean {
     return stateKinds[this.op].keepsColumns === true;
   }
@@ -52,7 +52,7 @@ export class AggregateState {
     await takeAll(series, this.adder(grouping), pacing);
   }
 
-  /** Adds one series after the other. */
+  /** Returns a function that adds one series. */
   adder(grouping: Grouping): TakeSeries {
     const find = groupFinder<Group>(grouping, (labels) => this.group(labels));
     return (one) => {
@@ -62,7 +62,7 @@ export class AggregateState {
     };
   }
 
-  /** The group of these labels, made if it is not there. */
+  /** Gets or creates the group with these labels. */
   group(labels: Labels): Group {
     let group = this.groups.get(labels);
     if (group === undefined) {
@@ -73,12 +73,12 @@ export class AggregateState {
     return group;
   }
 
-  /** Adds the state of the same aggregation over other series; that one is used up. */
+  /** Merges the state of the same aggregation over other series, consuming `other`. */
   merge(other: AggregateState): void {
     for (const _ of this.merging(other));
   }
 
-  /** The same, group by group. */
+  /** Like `merge`, but can pause between groups. */
   *merging(other: AggregateState): Steps<void> {
     assert(this.op === other.op && this.setup.steps === other.setup.steps, 'states of two aggregations');
     let count = 0;
@@ -95,7 +95,7 @@ export class AggregateState {
     }
   }
 
-  /** The result; `expr` says where in the query annotations belong. `groups` gives the order. Only once. */
+  /** Returns the result, in the order of `groups`. `expr` positions the annotations. Call only once. */
   *finish(
     expr: AggregateExpr,
     annotations: Annotations,
@@ -107,7 +107,7 @@ export class AggregateState {
       const settling = state.settle?.();
       if (settling !== undefined) yield* settling;
       const finished = state.finish({ labels, dropName, expr, annotations });
-      // Iterating costs a small group more than finishing it.
+      // For a small group, an iterator costs more than finishing the group.
       if (Array.isArray(finished))
         for (let k = 0; k < finished.length; k++) results.push(finished[k] as StepSeries);
       else yield* collect(finished, results);

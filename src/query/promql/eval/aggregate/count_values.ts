@@ -29,7 +29,7 @@ export class CountValuesState implements GroupState {
   readonly #label: string;
   readonly #charge: Setup['charge'];
   readonly #counts = new Map<string, Float64Array>();
-  /** The same counts by number, since most series repeat values. -0 has a text of its own, but not a key. */
+  /** The same counts keyed by number, since most series repeat values. Excludes -0, which a Map treats as 0. */
   readonly #byNumber = new Map<number, Float64Array>();
   readonly memberLabels: typeof noMembers = noMembers;
 
@@ -62,7 +62,7 @@ export class CountValuesState implements GroupState {
   }
 
   #ofText(value: string): Float64Array {
-    // A label that the group does not keep tells no values apart.
+    // If the grouping drops the label, all values are counted together.
     const text = this.#label === '' ? '' : value;
     let counts = this.#counts.get(text);
     if (counts === undefined) {

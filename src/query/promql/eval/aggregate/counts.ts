@@ -1,6 +1,4 @@
-/**
- * count and group: floats and histograms alike, no more than presence matters. group gives 1 where there is anything.
- */
+/** count and group: only presence matters, for floats and histograms alike. group is 1 wherever there is a value. */
 
 import {
   byteColumn,

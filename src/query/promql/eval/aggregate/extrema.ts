@@ -1,6 +1,6 @@
 /**
- * min and max: NaN only when all values are NaN; of the two zeros max gives the positive one and min the negative, so
- * that the order of the series does not show.
+ * min and max: NaN only if all values are NaN. max prefers +0 and min prefers -0, so that the result does not depend on
+ * the order of the series.
  */
 
 import {

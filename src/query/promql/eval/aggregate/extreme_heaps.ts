@@ -1,6 +1,6 @@
 /**
- * The k best of many columns at each step, column by column: a heap per step whose root is the worst that is kept, so that
- * most values are turned away by one comparison. Values lie in the heaps, so that columns need not be kept.
+ * The k best values at each step, added column by column. Each step has a heap with the worst kept value at its root,
+ * so one comparison rejects most values. The heaps store the values, so columns need not be kept.
  */
 
 import { endsStep, type Steps, sortInSteps } from '../../../../lib/base/index.ts';
@@ -28,10 +28,10 @@ export class ExtremeHeaps {
   readonly #limitMax: number;
   readonly #charge: Charge | undefined;
   readonly #members: Member[] = [];
-  /** Members have come in label order so far: of equal values the earlier one is the better. */
+  /** True while members arrive in label order, so that the earlier one wins a tie. */
   #isAscending = true;
   readonly #sizes: Int32Array;
-  /** The value at the root, where as many are kept as may be; else anything gets in. */
+  /** The threshold of each step: the root's value once the heap is full. Until then any value passes. */
   readonly #bars: Float64Array;
   /** Capacity per step, of which the first `#sizes` slots hold members and their values. */
   #room: number;
@@ -53,7 +53,7 @@ export class ExtremeHeaps {
     this.#values = new Float64Array(steps * this.#room);
   }
 
-  /** Every value that is present; histograms are not looked at. */
+  /** Adds the series' floats; histograms are ignored. */
   add(series: StepSeries): void {
     const { values, present } = series;
     const sign = this.#sign;
@@ -87,7 +87,7 @@ export class ExtremeHeaps {
     return this.#members.push({ place: new LabelPlace(series), dropName: series.dropName === true }) - 1;
   }
 
-  /** What is kept at the only step, the best first. Yields undefined where it may pause. */
+  /** The series kept at the only step, best first. Yields undefined where it may pause. */
   *ranked(): Generator<StepSeries | undefined> {
     const places = Array.from(this.#slots.subarray(0, this.#sizes[0]), (member, i) => ({ member, i }));
     const sorted = yield* sortInSteps(places, (a, b) =>
@@ -97,7 +97,7 @@ export class ExtremeHeaps {
       yield this.#series(member, Float64Array.of(this.#values[i] as number), Uint8Array.of(1));
   }
 
-  /** The series that are kept at some step, with the steps at which they are, in the order in which they came. */
+  /** The series kept at any step, in insertion order, each present only at the steps where it is kept. */
   *kept(): Steps<StepSeries[]> {
     const steps = this.#sizes.length;
     let count = 0;
@@ -140,7 +140,7 @@ export class ExtremeHeaps {
     return (this.#members[member] as Member).place.labels;
   }
 
-  /** Adds a member at the end and lets it rise above better ones. */
+  /** Appends a member and sifts it up past better ones. */
   #rise(step: number, member: number, value: number): void {
     let at = this.#sizes[step] as number;
     if (at === this.#room) this.#grow();
@@ -160,7 +160,7 @@ export class ExtremeHeaps {
     values[from + at] = value;
   }
 
-  /** Puts a member in the place of the root and lets it sink below worse ones. */
+  /** Replaces the root with a member and sifts it down past worse ones. */
   #sink(step: number, member: number, value: number): void {
     const slots = this.#slots;
     const values = this.#values;

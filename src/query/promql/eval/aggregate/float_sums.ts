@@ -1,7 +1,7 @@
 /**
- * Sums of floats, one per step, by Neumaier's compensated summation, so that the order of the inputs hardly matters. A sum
- * that would overflow goes on at 2^-128 of its size: whether it comes back into range, or is a mean that never left it,
- * does then not depend on the order either. (Prometheus turns to a running mean in avg, and to Inf in sum.)
+ * Sums of floats, one per step, by Neumaier's compensated summation, so that input order hardly matters. A sum that
+ * would overflow is scaled by 2^-128, so a final sum or mean that is in range does not depend on the order either.
+ * (Prometheus switches to a running mean in avg, and to Inf in sum.)
  */
 
 import {
@@ -32,7 +32,7 @@ export class FloatSums {
   readonly #lost: number;
   /** Series with a value at every step are counted here instead. */
   #whole = 0;
-  /** 1 where sum and loss are held times 2^-128; hardly ever there. */
+  /** 1 where the sum and its compensation are scaled by 2^-128. Rarely allocated. */
   #scaled: Uint8Array | undefined;
 
   constructor(steps: number) {
@@ -49,7 +49,7 @@ export class FloatSums {
     return this.#whole + (this.#cells[this.#counts + i] as number);
   }
 
-  /** The floats of a series; its histograms are passed over. */
+  /** Adds the floats of a series and skips its histograms. */
   add({ values, present, histograms }: StepSeries): void {
     if (histograms !== undefined || this.#scaled !== undefined) {
       for (let i = 0; i < values.length; i++) {
@@ -72,7 +72,7 @@ export class FloatSums {
       const value = values[i] as number;
       const sum = cells[sums + i] as number;
       const total = sum + value;
-      // Not so for NaN and infinities.
+      // False for NaN and infinities.
       if (total - total === 0) {
         cells[counts + i] = (cells[counts + i] as number) + 1;
         cells[sums + i] = total;
@@ -135,13 +135,13 @@ export class FloatSums {
     this.#cells[this.#lost + i] = (this.#cells[this.#lost + i] as number) * down;
   }
 
-  /** Of a step that has values. */
+  /** The step must have values. */
   sum(i: number): number {
     const sum = (this.#cells[this.#sums + i] as number) + (this.#cells[this.#lost + i] as number);
     return this.#scaled?.[i] === 1 ? sum * up : sum;
   }
 
-  /** Of a step that has values. */
+  /** The step must have values. */
   mean(i: number): number {
     const count = this.count(i);
     const mean =
@@ -149,7 +149,7 @@ export class FloatSums {
     return this.#scaled?.[i] === 1 ? mean * up : mean;
   }
 
-  /** Steps with values, then for these: counts, sums, what they lost; then the steps whose sums are scaled. */
+  /** Writes the steps with values; their counts, sums and compensations; then the steps with scaled sums. */
   write(writer: ByteWriter, withCounts: boolean): void {
     const steps = this.#steps;
     const cells = this.#cells;

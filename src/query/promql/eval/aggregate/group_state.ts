@@ -11,7 +11,7 @@ import type { StepSeries } from '../../types.ts';
 import type { Annotations } from '../annotations.ts';
 import { isEmptyColumn } from '../values.ts';
 
-/** What a group's result is made for. */
+/** The context for finishing a group. */
 export interface Finish {
   readonly labels: Labels;
   readonly dropName: boolean;
@@ -21,13 +21,13 @@ export interface Finish {
 
 export interface GroupState {
   add(series: StepSeries): void;
-  /** Adds the state of the same aggregation over other series; that one is used up. May return the steps that do so. */
+  /** Merges the same aggregation's state over other series, consuming `other`. May return the work as Steps. */
   merge(other: GroupState): Steps<void> | undefined;
   /** Does the work that `add` and `merge` have deferred. Must run before any of the methods below. */
   settle?(): Steps<void> | undefined;
   /** The series of the result, none that is empty. A generator also yields undefined wherever long work may pause. Only once. */
   finish(context: Finish): Iterable<StepSeries | undefined>;
-  /** The labels of series that are kept as such; they travel apart, in this order. */
+  /** The labels of the series that the state keeps. They are encoded separately, in this order. */
   memberLabels(): readonly Labels[];
   /** A state that may hold many series returns the steps that write it. */
   write(writer: ByteWriter): Steps<void> | undefined;
@@ -44,12 +44,12 @@ export interface Setup {
   readonly charge?: Charge;
 }
 
-/** What a state is read with. */
+/** The context for decoding a state. */
 export interface ReadContext extends Setup {
   readonly reader: ByteReader;
   /** The labels of the next member. Throws ByteFormatError when there are no more. */
   nextLabels(): Labels;
-  /** Before so many columns are made: throws ByteFormatError when that is too much. */
+  /** Call before allocating this many columns. Throws ByteFormatError above the limit. */
   claim(columns: number): void;
 }
 
@@ -73,7 +73,7 @@ export function groupSeries(
   ];
 }
 
-/** Says that histograms were among the input of an aggregation that is of floats alone. */
+/** Annotates that a float-only aggregation ignored histograms. */
 export function noteIgnored({ expr, annotations }: Finish): void {
   const span = expr.op === 'topk' || expr.op === 'bottomk' ? expr.span : expr.expr.span;
   annotations.info(`ignored histogram in ${expr.op} aggregation`, span);

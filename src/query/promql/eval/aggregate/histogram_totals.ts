@@ -53,7 +53,7 @@ export class HistogramTotals {
     }
   }
 
-  /** The labels of firsts, each once, in the order in which `write` refers to them. */
+  /** The distinct label sets in each step's `firsts`, in the order in which `write` refers to them. */
   labels(): Labels[] {
     return [...this.#labelRefs().keys()];
   }
@@ -71,8 +71,8 @@ export class HistogramTotals {
   }
 
   /**
-   * varint labels of firsts; steps with histograms; per step: the first exponential, the first custom and the first other
-   * one, each as 0 or 1 + its place, the bounds of the custom one if there is one, and the total.
+   * Writes the varint count of `labels()`; the steps with histograms; then per step: the first exponential, custom and
+   * other series, each as 1 + its index or 0 for none; the custom bounds, if any; and the total.
    */
   write(writer: ByteWriter): void {
     const refs = this.#labelRefs();

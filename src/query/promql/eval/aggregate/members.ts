@@ -1,4 +1,4 @@
-/** Series that an aggregation picks, as bytes: labels travel apart. */
+/** Encodes the series that an aggregation selects. Their labels are encoded separately. */
 
 import { readNumbers, readSteps, writeNumbers, writeSteps } from '../../../../formats/series/index.ts';
 import { ByteFormatError, type ByteReader, type ByteWriter, type Steps } from '../../../../lib/base/index.ts';

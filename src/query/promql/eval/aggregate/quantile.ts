@@ -85,7 +85,7 @@ export class QuantileState implements GroupState {
     return counts;
   }
 
-  /** Whether histograms were ignored; varint columns; each its steps with values, then these. */
+  /** Writes whether histograms were ignored; the varint column count; per column, its present steps and values. */
   write(writer: ByteWriter): undefined {
     writer.u8(this.#ignored ? 1 : 0);
     writer.varint(this.#columns.length);
@@ -126,7 +126,7 @@ export function quantileOf(q: number, values: Float64Array): number {
   return low * (1 - weight) + high * weight;
 }
 
-/** To the front; returns their number. -0 becomes 0, so that the order of the two does not show. */
+/** Moves NaNs to the front and returns their count. -0 becomes 0, so that the order of zeros does not matter. */
 function moveNaNs(values: Float64Array): number {
   let count = 0;
   for (let i = 0; i < values.length; i++) {
@@ -144,7 +144,7 @@ function ranked(values: Float64Array, nans: number, rank: number): number {
   if (rank < nans) return Number.NaN;
   let left = nans;
   let right = values.length - 1;
-  // Each round halves the range when all goes well; where it does not, sorting bounds the time.
+  // A good pivot halves the range. After too many rounds, sorting bounds the worst case.
   let rounds = 4 * Math.ceil(Math.log2(right - left + 2));
   while (left < right) {
     if (rounds-- === 0) {

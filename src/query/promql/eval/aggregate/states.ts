@@ -1,4 +1,4 @@
-/** Each aggregation's state: how it begins, and how it is read from bytes. */
+/** How each aggregation's state is created and decoded. */
 
 import type { Steps } from '../../../../lib/base/index.ts';
 import type { AggregateOp } from '../../../../lib/promql/index.ts';

@@ -101,7 +101,7 @@ export class VarianceState implements GroupState {
     this.#lost[i] = (this.#lost[i] as number) + lostBits(mean, step, next);
   }
 
-  /** A mean is of no use any more then. */
+  /** After an overflow the mean is no longer needed. */
   #overflow(i: number, squares: number): void {
     this.#squares[i] = Number.isNaN(this.#squares[i]) ? Number.NaN : squares;
     this.#means[i] = 0;
@@ -122,7 +122,7 @@ export class VarianceState implements GroupState {
     return groupSeries(context, values, present);
   }
 
-  /** Whether histograms were ignored; steps with values; counts, means, what they lost, squares. */
+  /** Writes whether histograms were ignored; steps with values; counts, means, their compensations, squares. */
   write(writer: ByteWriter): undefined {
     writer.u8(this.#ignored ? 1 : 0);
     const present = Uint8Array.from(this.#counts, (count) => (count > 0 ? 1 : 0));

@@ -1,7 +1,4 @@
-/**
- * Binary operators: chooses the family by the operands' types, and holds the two simple ones, scalars with
- * scalars and vectors with scalars.
- */
+/** Binary operators: dispatches on the operand types, and implements the scalar-scalar and vector-scalar cases. */
 
 import { inSlices } from '../../../../lib/base/index.ts';
 import { type BinaryExpr, ExecutionError, isSetOperator } from '../../../../lib/promql/index.ts';
@@ -31,7 +28,7 @@ export async function evaluateBinary(expr: BinaryExpr, evaluator: Evaluator): Pr
   return combineValues(expr, lhs, rhs, evaluator.context);
 }
 
-/** The same of operands that are there. */
+/** Like evaluateBinary, for operands that are already evaluated. */
 export async function combineValues(
   expr: BinaryExpr,
   lhs: Value,
@@ -93,7 +90,7 @@ async function vectorWithScalar(
   return { type: 'vector', series: left };
 }
 
-/** For series that have histograms; steps whose element does not go with the scalar have no result. */
+/** For series with histograms. Steps whose value is incompatible with the scalar have no result. */
 function mixed(
   { op, returnBool }: BinaryExpr,
   operator: ElementOperator,

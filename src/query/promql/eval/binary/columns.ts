@@ -26,7 +26,7 @@ export function combineColumns(
   return combineInto(operation, left, right, kept, cells);
 }
 
-/** The same into the columns of `target`, which is one of the two operands. A comparison keeps the left values. */
+/** Like combineColumns, but overwrites `target`, one of the two operands. A comparison keeps the left values. */
 export function combineInPlace(
   operation: ColumnOperation,
   left: FloatColumns,
@@ -73,7 +73,7 @@ function intersect(left: Uint8Array, right: Uint8Array, into: Uint8Array): void 
     into[step] = (left[step] as number) & (right[step] as number);
 }
 
-/** Loops of their own for what is frequent: a call for each element takes longer than the operation. */
+/** Common operators have their own loops, since a call per element costs more than the operation. */
 function fill(
   op: BinaryOperator,
   apply: (left: number, right: number) => number,

@@ -12,7 +12,7 @@ import { trimHistogram } from './trim.ts';
 export type Element = number | FloatHistogram;
 
 export interface Outcome {
-  /** Undefined when the two can't be combined, which is as if they had not met. */
+  /** Undefined if the operands are incompatible; the pair then counts as unmatched. */
   readonly value: Element | undefined;
   /** False when a comparison leaves the element out. */
   readonly held: boolean;
@@ -23,7 +23,7 @@ export function elementAt(series: StepSeries, step: number): Element {
   return histogramAt(series, step) ?? (series.values[step] as number);
 }
 
-/** Two floats are only for the trim operators, which don't take them. */
+/** Only the trim operators get here with two floats, which they report as incompatible. */
 export function combineMixed(op: BinaryOperator, left: Element, right: Element): Outcome {
   if (typeof left !== 'number') {
     return typeof right === 'number' ? histogramWithFloat(op, left, right) : twoHistograms(op, left, right);
@@ -95,7 +95,7 @@ function added(op: '+' | '-', sum: ReturnType<FloatHistogram['add']> | undefined
   if (sum.counterResetCollision) {
     return failed({ severity: 'warning', text: `conflicting counter resets during histogram ${during}` });
   }
-  // What is left after a subtraction is no counter.
+  // The result of a subtraction is not a counter.
   const histogram = op === '+' ? sum.histogram : sum.histogram.withHint(CounterResetHint.Gauge);
   if (!sum.boundsReconciled) return computed(histogram.compact());
   const text = `mismatched custom buckets were reconciled during ${during}`;

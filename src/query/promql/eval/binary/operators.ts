@@ -40,7 +40,7 @@ const comparisons: Readonly<Record<ComparisonOperator, FloatComparison>> = {
 export type ElementOperator =
   | { readonly kind: 'arithmetic'; readonly apply: FloatOperation }
   | { readonly kind: 'comparison'; readonly holds: FloatComparison }
-  /** Floats cannot be trimmed; histograms keep what they are. */
+  /** Trimming applies to histograms only. */
   | { readonly kind: 'trim' };
 
 /** `op` is no set operator. */

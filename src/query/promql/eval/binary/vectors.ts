@@ -60,7 +60,7 @@ export function* evaluateVectors(
   const failure = new MatchFailure();
   if (ones.size < one.length)
     yield* checkUnique(ones, lhs, rhs, reduce, swapped ? 'left' : 'right', fills, failure);
-  // No other error can come first then. This spares a mistaken join every pair of its two sides.
+  // No other error can precede it, and failing now avoids computing every pair of a mistaken join.
   if (failure.isAtFirstStep) yield* failure.throwUnlessLater([]);
   const notes = new StepNotes();
   const steps = (many[0] ?? one[0])?.present.length ?? 0;
@@ -90,7 +90,7 @@ export function* evaluateVectors(
   return { type: 'vector', series: yield* failure.throwUnlessLater(pairer.results) };
 }
 
-/** Tells when two series of the one side share a match group at a step at which both sides have values. */
+/** Records a failure if two series of the "one" side share a match group at a step where both sides have values. */
 function* checkUnique(
   groups: LabelsMap<StepSeries[]>,
   lhs: readonly StepSeries[],
@@ -109,7 +109,7 @@ function* checkUnique(
       const right = anyPresent(rhs, steps);
       for (let i = 0; i < steps; i++) {
         const left = evaluated[i] as number;
-        // A side without any value ends the step, unless it is filled in.
+        // A step is skipped if one side has no values, unless that side is filled.
         evaluated[i] = fills ? left | (right[i] as number) : left & (right[i] as number);
       }
     }
@@ -159,7 +159,7 @@ class MatchFailure {
     return this.#step === 0;
   }
 
-  /** The results, those of equal labels as one. Throws ExecutionError for what comes first: a failure, or results that collide. */
+  /** Merges results with equal labels. Throws ExecutionError for the earlier of a match failure and a collision. */
   *throwUnlessLater(results: StepSeries[]): Steps<StepSeries[]> {
     const error = this.#error?.();
     if (error === undefined) return yield* mergeSameLabels(results);
@@ -169,7 +169,7 @@ class MatchFailure {
   }
 }
 
-/** Notes of histograms, the place of each series among those of its step, and how many steps there are. */
+/** Histogram annotations, each series' order within a step, and the number of steps. */
 interface PairNotes {
   readonly notes: StepNotes;
   readonly placeOf: (series: StepSeries) => number | undefined;
@@ -240,13 +240,13 @@ class Pairer {
     );
   }
 
-  /** Gives the steps at which elements were combined where that is not all at which both sides have some. */
+  /** Pairs one match group. With histograms, where a pair may be incompatible, returns the steps that matched. */
   *group(many: readonly StepSeries[], ones: readonly StepSeries[]): Steps<Uint8Array | undefined> {
     const pairs = many.length * ones.length;
     if (pairs === 0) return undefined;
     const matched = this.#isMixed(many, ones) ? new Uint8Array(many[0]?.present.length ?? 0) : undefined;
     const oneToOne = this.#matching.cardinality === 'one-to-one';
-    // Steps taken by a result: of the whole group, or per result labels when many are allowed.
+    // Steps that already have a result: per group if one-to-one, otherwise per result label set.
     const taken = new LabelsMap<Uint8Array>();
     for (const left of many) {
       for (const right of ones) {
@@ -304,7 +304,7 @@ class Pairer {
     if (result !== undefined) this.#add(labels, result);
   }
 
-  /** A pair with histograms on either side. Elements that don't go together are as if they had not met. */
+  /** A pair with histograms on either side. Incompatible values count as unmatched. */
   #mixedPair(
     many: StepSeries,
     one: StepSeries,
@@ -354,7 +354,7 @@ class Pairer {
   }
 }
 
-/** The labels of results: what stays of the many side's, and what the one side brings. */
+/** The result labels: those kept from the "many" side, plus those included from the "one" side. */
 export function resultJoin(matching: VectorMatching, dropsMetadata: boolean): LabelJoin {
   const include = [...new Set(matching.include)].sort(compareBytes);
   const dropped = dropsMetadata ? [...metadataLabels] : [];
@@ -369,7 +369,7 @@ export function resultJoin(matching: VectorMatching, dropsMetadata: boolean): La
   const join = labelCache.memoizePair(`join ${JSON.stringify([dropped, include])}`, (first, second) =>
     include.reduce((labels, name) => labels.with(name, second.get(name)), first.without(names)),
   );
-  // Partners that bring the same values share the memoized result.
+  // Partners with the same included labels share the memoized result.
   const brought = keepingLabels(include);
   return {
     keeps,
