@@ -11,6 +11,17 @@ test('a restart is recommended for idle workers or a busy one, with the last fai
   assert.match(text(4, [1, 1, 1, 1], 'no space'), /over 4 workers instead of 2.*failed: no space/);
 });
 
+test('no restart is recommended if it would add series to the busiest worker', () => {
+  const series = Array.from({ length: 32 }, () => 15_000).with(31, 600_000);
+  const layout = {
+    shards: 32,
+    stores: 2,
+    workers: 2,
+    storeOf: series.map((_, shard) => Number(shard === 31)),
+  };
+  assert.deepEqual(unbalancedWorkers({ layout, workersWanted: 2, failure: undefined }, series), []);
+});
+
 test('a split is recommended when most shards are large, but not for one large target', () => {
   const count = (series: number[], shardCount: number, bytes = 0): number =>
     largeShards(

@@ -102,7 +102,7 @@ export function unbalancedWorkers(
   } = plan;
   if (usable > used)
     return warning(`A restart would spread the shards over ${usable} workers instead of ${used}`);
-  return now < busySeriesMin
+  return now < busySeriesMin || then >= now
     ? []
     : warning(`A restart would reduce the busiest worker from ${now} series to ${then}`);
 }

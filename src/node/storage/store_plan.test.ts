@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { storeCycle, storeOfShard } from '../../storage/shards/index.ts';
+import { type StoreLayout, storeCycle, storeOfShard } from '../../storage/shards/index.ts';
 import { planStores } from './store_plan.ts';
 
 const two = { shards: 8, stores: 2, workers: 2 };
@@ -26,6 +26,26 @@ test('shards go to workers by load', () => {
   assert.deepEqual(planStores(two, 2, [4e5, 1e4, 4e5, 1e4, 1e4, 1e4, 1e4, 1e4])?.busiest, [820_000, 430_000]);
 });
 
+/** The shards of each worker after the plan. */
+function shardsAfter(layout: StoreLayout, workers: number, series: number[]): number[] {
+  const storeOf = series.map((_, shard) => storeOfShard(shard, layout));
+  for (const { shard, to } of planStores(layout, workers, series)?.moves ?? []) storeOf[shard] = to;
+  return Array.from(
+    { length: workers },
+    (_, worker) => storeOf.filter((to) => to % workers === worker).length,
+  );
+}
+
+test('the worker of a large target keeps its share of the other shards', () => {
+  const layout = { shards: 32, stores: 2, workers: 2 };
+  const series = Array.from({ length: 32 }, () => 7_000).with(31, 180_000);
+  assert.equal(planStores(layout, 2, series), undefined);
+  assert.deepEqual(shardsAfter(layout, 4, series), [9, 7, 8, 8]);
+  const alone = { ...layout, storeOf: series.map((_, shard) => Number(shard === 31)) };
+  assert.deepEqual(shardsAfter(alone, 2, series), [17, 15]);
+  assert.deepEqual(shardsAfter(layout, 2, series.with(31, 1_000_000)), [31, 1], 'it needs a whole worker');
+});
+
 test('the halves of split shards go to idle workers', () => {
   const layout = { shards: 2, unsplitShards: 2, stores: 4, workers: 4 };
   assert.deepEqual(planStores(layout, 4, [5, 5, 5, 5])?.workersUsed, [2, 4]);
@@ -36,7 +56,7 @@ test('no store is filled beyond what its head can replay', () => {
   assert.equal(planStores({ shards: 12, stores: 3, workers: 2 }, 2, series), undefined);
 });
 
-test('a plan never adds to the busiest worker, and peers can find every shard', () => {
+test('without a large target a plan never adds to the busiest worker, and peers can find every shard', () => {
   const count = fc.integer({ min: 1, max: 6 });
   const loads = fc.array(fc.oneof(fc.constant(0), fc.nat(150_000)), { minLength: 1, maxLength: 20 });
   fc.assert(
@@ -48,8 +68,11 @@ test('a plan never adds to the busiest worker, and peers can find every shard', 
         assert.equal(storeOfShard(shard, before), from);
         storeOf?.splice(shard, 1, to);
       }
-      if (plan !== undefined) assert.ok(plan.busiest[1] <= plan.busiest[0]);
+      const loaded = series.filter((load) => load > 0).sort((a, b) => a - b);
+      const hasLargeTarget = Math.max(...series) > 3 * (loaded[loaded.length >> 1] ?? 0);
+      if (plan !== undefined && !hasLargeTarget) assert.ok(plan.busiest[1] <= plan.busiest[0]);
       const after = plan === undefined ? before : { ...before, storeOf, stores: Math.max(stores, workers) };
+      assert.equal(planStores(after, workers, series), undefined, 'the next start moves nothing');
       const cycle = storeCycle(after);
       for (let shard = 0; shard < 4 * series.length; shard++)
         assert.equal(cycle[shard % cycle.length], storeOfShard(shard % series.length, after));

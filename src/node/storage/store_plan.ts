@@ -5,6 +5,10 @@ import { type StoreLayout, storeOfShard } from '../../storage/shards/index.ts';
 const gainMin = { share: 0.2, series: 50_000 } as const;
 /** Leaves room below a head's capacity, because the recorded load may be out of date. */
 const storeSeriesMax = 3_000_000;
+/** A shard with more than this multiple of the median shard's series holds a large target. */
+const usualMediansMax = 3;
+/** Scraping this many series needs a whole worker. */
+const workerSeries = 1_000_000;
 
 export interface StoreMove {
   readonly shard: number;
@@ -33,8 +37,10 @@ export function planStores(
   const storeOf = series.map((_, shard) => storeOfShard(shard, layout));
   const draft: Draft = { storeOf: [...storeOf], stores: Math.max(layout.stores, workers), workers, series };
   const shards = [...series.keys()];
+  const { usual, excess } = weightsOf(series);
   const moves = [
-    ...balance(draft, series, new Set(shards.filter((shard) => series[shard] !== 0))),
+    ...balance(draft, excess, new Set(shards.filter((shard) => excess[shard] !== 0))),
+    ...balance(draft, usual, new Set(shards.filter((shard) => series[shard] !== 0 && excess[shard] === 0))),
     // These have no load yet, but the ring may bring them to this node at any time.
     ...balance(
       draft,
@@ -43,11 +49,28 @@ export function planStores(
     ),
   ];
   const used = (map: readonly number[]): number => new Set(map.map((store) => store % workers)).size;
-  const peak = (map: readonly number[]): number => Math.max(...totals(map, series, workers));
+  const peaks = (weights: readonly number[]): [number, number] => [
+    Math.max(...totals(storeOf, weights, workers)),
+    Math.max(...totals(draft.storeOf, weights, workers)),
+  ];
   const workersUsed = [used(storeOf), used(draft.storeOf)] as const;
-  const busiest = [peak(storeOf), peak(draft.storeOf)] as const;
-  const relieves = busiest[0] - busiest[1] >= Math.max(gainMin.series, gainMin.share * busiest[0]);
-  return relieves || workersUsed[1] > workersUsed[0] ? { storeOf, moves, workersUsed, busiest } : undefined;
+  const relieves = [usual, excess]
+    .map(peaks)
+    .some(([before, after]) => before - after >= Math.max(gainMin.series, gainMin.share * before));
+  return relieves || workersUsed[1] > workersUsed[0]
+    ? { storeOf, moves, workersUsed, busiest: peaks(series) }
+    : undefined;
+}
+
+/**
+ * Divides each shard's series into a usual amount and the excess of a large target, which are balanced separately. A query
+ * mostly reads either one large target or all shards, so a worker with only a large target would be idle during most queries.
+ */
+function weightsOf(series: readonly number[]): { usual: number[]; excess: number[] } {
+  const sorted = series.filter((count) => count > 0).sort((a, b) => a - b);
+  const usualMax = usualMediansMax * (sorted[sorted.length >> 1] ?? 0);
+  const excessOf = (count: number): number => (count >= workerSeries ? 0 : Math.max(0, count - usualMax));
+  return { usual: series.map((count) => count - excessOf(count)), excess: series.map(excessOf) };
 }
 
 interface Draft {
