@@ -43,7 +43,9 @@ test('the worker of a large target keeps its share of the other shards', () => {
   assert.deepEqual(shardsAfter(layout, 4, series), [9, 7, 8, 8]);
   const alone = { ...layout, storeOf: series.map((_, shard) => Number(shard === 31)) };
   assert.deepEqual(shardsAfter(alone, 2, series), [17, 15]);
-  assert.deepEqual(shardsAfter(layout, 2, series.with(31, 1_000_000)), [31, 1], 'it needs a whole worker');
+  const busier = series.map(() => 30_000);
+  assert.deepEqual(shardsAfter(layout, 2, busier.with(31, 999_000)), [16, 16]);
+  assert.deepEqual(shardsAfter(layout, 2, busier.with(31, 1_000_000)), [31, 1], 'it needs a whole worker');
 });
 
 test('the halves of split shards go to idle workers', () => {
