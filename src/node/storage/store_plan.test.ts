@@ -48,6 +48,20 @@ test('the worker of a large target keeps its share of the other shards', () => {
   assert.deepEqual(shardsAfter(layout, 2, busier.with(31, 1_000_000)), [31, 1], 'it needs a whole worker');
 });
 
+test('the worker of a large target gets at most its share of the other series and one shard more', () => {
+  const count = fc.integer({ min: 2, max: 6 });
+  const ordinary = fc.array(fc.integer({ min: 10_000, max: 25_000 }), { minLength: 7, maxLength: 40 });
+  const large = fc.integer({ min: 80_000, max: 999_000 });
+  fc.assert(
+    fc.property(count, ordinary, large, fc.nat(), (workers, others, target, position) => {
+      const series = others.toSpliced(position % others.length, 0, target);
+      const plan = planStores({ shards: series.length, stores: 1, workers: 1 }, workers, series);
+      const share = others.reduce((a, b) => a + b) / workers;
+      assert.ok(plan !== undefined && plan.busiest[1] <= target + share + Math.max(...others));
+    }),
+  );
+});
+
 test('the halves of split shards go to idle workers', () => {
   const layout = { shards: 2, unsplitShards: 2, stores: 4, workers: 4 };
   assert.deepEqual(planStores(layout, 4, [5, 5, 5, 5])?.workersUsed, [2, 4]);
