@@ -31,6 +31,9 @@ test('the first node rejoins with an empty disk, and a node with a duplicate ID 
   await second.waitFor('the status names it', () => second.hasProblem('duplicate_node'));
   const reason = `${twin.clusterAddress} has the ID node-3, which the member at ${third.clusterAddress} is using`;
   await twin.waitFor('it logs the reason', async () => twin.logLines().some((line) => line.includes(reason)));
-  assert.equal((await twin.get('/-/ready')).status, 503);
+  for (const path of ['/-/ready', '/alertmanager/-/ready']) {
+    assert.equal((await twin.get(path)).status, 503, path);
+    assert.equal((await third.get(path)).status, 200, path);
+  }
   await third.replicated(3);
 });

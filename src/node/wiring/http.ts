@@ -150,6 +150,7 @@ export class HttpServer {
   async #mountAlertmanager(app: FastifyInstance, prefix: string): Promise<void> {
     const options = {
       backend: this.#backends.alertmanager,
+      isReady: () => this.#backends.prometheus.ready(),
       routing: this.#backends.inspection,
       registerPages: (scope: FastifyInstance) => registerUi(scope, 'alertmanager'),
       metrics: () => this.#backends.prometheus.metrics(),

@@ -242,6 +242,12 @@ test('every origin may read, and a preflight is answered', async () => {
   assert.equal(preflight.headers['access-control-allow-headers'], 'content-type');
 });
 
+test('a node that is starting is healthy but not ready', async () => {
+  const server = await alertmanagerServer({}, { isReady: () => false });
+  assert.equal(await ask(server, 'GET', '/-/healthy'), '200 OK');
+  assert.equal(await ask(server, 'GET', '/-/ready'), '503 Service Unavailable\n');
+});
+
 test('under a prefix, all routes are below it, and messages name paths without it', async () => {
   const server = await alertmanagerServer({}, { prefix: '/alertmanager' });
   assert.equal(await ask(server, 'GET', '/alertmanager/api/v2/alerts'), '200 []\n');

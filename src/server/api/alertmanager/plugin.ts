@@ -25,6 +25,7 @@ const bodyBytesMax = 32 * 1024 * 1024;
 
 export interface AlertmanagerApiOptions {
   readonly backend: AlertmanagerBackend;
+  readonly isReady: () => boolean;
   readonly routing?: RoutingBackend;
   /** Adds `/` and the other pages of the web UI. */
   readonly registerPages?: (app: FastifyInstance) => void;
@@ -74,13 +75,17 @@ function refusal(app: FastifyInstance): Refusal {
   };
 }
 
-function registerManagement(app: FastifyInstance, { backend, metrics }: AlertmanagerApiOptions): void {
-  for (const url of ['/-/healthy', '/-/ready']) {
+function registerManagement(
+  app: FastifyInstance,
+  { backend, isReady, metrics }: AlertmanagerApiOptions,
+): void {
+  for (const [url, isOk] of Object.entries({ '/-/healthy': () => true, '/-/ready': isReady })) {
     app.route({
       ...needs.nothing,
       method: ['GET', 'HEAD'],
       url,
-      handler: (_request, reply) => reply.type(text).send('OK'),
+      handler: (_request, reply) =>
+        isOk() ? reply.type(text).send('OK') : plainError(reply, 503, 'Service Unavailable'),
     });
   }
   app.post('/-/reload', needs.admin('reload'), async (_request, reply) => {

@@ -103,6 +103,7 @@ export async function alertmanagerServer(
   const app = fastify(httpServerOptions());
   await app.register(alertmanagerApi, {
     backend: fake.backend,
+    isReady: () => true,
     registerPages: (scope) => scope.get('/', async () => 'Torchring'),
     ...options,
   });
