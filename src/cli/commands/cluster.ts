@@ -15,7 +15,7 @@ import { registerReload } from './cluster_reload.ts';
 import { registerSplit } from './cluster_split.ts';
 
 const clusterViews = {
-  status: 'Show problems, nodes and shard transfers; exits with 3 if there is a problem',
+  status: 'Show problems, nodes and shard transfers; exits with 3 if the cluster has an error',
   members: 'List the nodes',
   shards: 'List the shards with their owners',
 } as const;

@@ -67,7 +67,7 @@ export const alertingFlags: FlagsOf<AlertingFlags> = {
   silencesMax: {
     name: 'silences.max-silences',
     group: 'Rules and alerting',
-    help: 'Maximum number of silences, including expired ones; 0 means no limit.',
+    help: 'Maximum number of silences, including expired ones; 0 means the highest, 50,000.',
     value: 'count',
     initial: 10_000,
     parse: wholeNumber(0, Number.MAX_SAFE_INTEGER),
@@ -75,7 +75,7 @@ export const alertingFlags: FlagsOf<AlertingFlags> = {
   silenceSizeBytesMax: {
     name: 'silences.max-silence-size-bytes',
     group: 'Rules and alerting',
-    help: 'Maximum size of a silence; 0 means no limit.',
+    help: 'Maximum size of a silence; 0 means the highest, just under 1 MiB.',
     value: 'bytes',
     initial: 0,
     parse: wholeNumber(0, Number.MAX_SAFE_INTEGER),
