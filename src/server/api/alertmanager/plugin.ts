@@ -79,13 +79,15 @@ function registerManagement(
   app: FastifyInstance,
   { backend, isReady, metrics }: AlertmanagerApiOptions,
 ): void {
-  for (const [url, isOk] of Object.entries({ '/-/healthy': () => true, '/-/ready': isReady })) {
+  for (const url of ['/-/healthy', '/-/ready']) {
     app.route({
       ...needs.nothing,
       method: ['GET', 'HEAD'],
       url,
       handler: (_request, reply) =>
-        isOk() ? reply.type(text).send('OK') : plainError(reply, 503, 'Service Unavailable'),
+        url === '/-/ready' && !isReady()
+          ? plainError(reply, 503, 'Service Unavailable')
+          : reply.type(text).send('OK'),
     });
   }
   app.post('/-/reload', needs.admin('reload'), async (_request, reply) => {
