@@ -30,6 +30,10 @@ export async function checkForeignNodeStaysOut(context: TestContext): Promise<Te
     );
   }
 
+  // It bootstraps at another address, because an empty node joins a cluster that calls it during its start.
+  const founder = await nodes.start({ name: 'foreign', flags: ['--node.id=c'] });
+  await founder.ready();
+  await founder.stop();
   const flags = ['--node.id=c', `--cluster.listen-address=${addresses[2]}`, '--web.enable-admin-api'];
   const foreign = await nodes.start({ name: 'foreign', flags });
   await foreign.ready();
