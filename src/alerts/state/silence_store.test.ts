@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { version04 } from '../../cluster/index.ts';
 import { ControlState } from '../../cluster/testing/control_state.ts';
 import { VirtualClock } from '../../lib/runtime/testing/index.ts';
 import { SilenceStore } from './silence_store.ts';
@@ -80,10 +81,9 @@ test('the Raft state holds more than 50,000 silences only from cluster version 0
   const [state, restored] = [new ControlState(), new ControlState()];
   const put = (key: string) =>
     state.apply({ kind: 'setSilence', entry: { key, payload: new Uint8Array(), expiresAtMs: 1 } });
-  const [release03, release04] = [2, 3];
-  state.apply({ kind: 'raiseVersion', version: release03 });
+  state.apply({ kind: 'raiseVersion', version: version04 - 1 });
   for (let i = 0; i < 50_005; i++) put(`${i}`);
-  state.apply({ kind: 'raiseVersion', version: release04 });
+  state.apply({ kind: 'raiseVersion', version: version04 });
   put('reserve');
   restored.restore(state.snapshot());
   assert.equal([...restored.entries('silence')].length, 50_001);
