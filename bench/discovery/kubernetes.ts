@@ -5,8 +5,8 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { until } from '../../src/lib/base/testing/until.ts';
-import { PodApi } from '../../test/discovery/pod_api.ts';
-import { serveProvider } from '../../test/discovery/provider.ts';
+import { PodApi } from '../../test/e2e/discovery/pod_api.ts';
+import { serveProvider } from '../../test/e2e/discovery/provider.ts';
 import type { Cleanup } from '../../test/harness/nodes.ts';
 import type { Figure } from '../figure.ts';
 import { prometheus } from '../peers/peer.ts';

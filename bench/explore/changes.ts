@@ -1,7 +1,7 @@
 /** "What changed?" for 15 minutes of a job of 50,000 series that are scraped every 15 s, on one node with one worker. */
 import { encodeRemoteWrite } from '../../src/formats/remote/testing/encode_write.ts';
 import type { ChangesView } from '../../src/query/explore/index.ts';
-import { batchOf } from '../../test/explore/write_series.ts';
+import { batchOf } from '../../test/e2e/explore/write_series.ts';
 import { TestNodes } from '../../test/harness/nodes.ts';
 import type { Figure } from '../figure.ts';
 import { cpuMsOf } from '../peers/loaded.ts';

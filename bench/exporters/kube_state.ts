@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import { freePorts } from '../../src/lib/base/testing/ports.ts';
 import { type Cleanup, testDirectory } from '../../test/harness/nodes.ts';
-import { serveFakeApi } from '../../test/kubernetes/fake_api.ts';
+import { serveFakeApi } from '../../test/e2e/kubernetes/fake_api.ts';
 import type { Figure } from '../figure.ts';
 import { startProcess } from '../peers/process.ts';
 

@@ -7,7 +7,7 @@ import {
   startMariaDb,
   upstreamNodeFlags,
   writeFiles,
-} from '../../test/peers/exporters/harness.ts';
+} from '../../test/compatibility/peers/exporters/harness.ts';
 import type { Figure } from '../figure.ts';
 import type { PeerProcess } from '../peers/process.ts';
 

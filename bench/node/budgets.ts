@@ -12,11 +12,11 @@ const limits: Readonly<Record<string, Readonly<Record<string, readonly [max: num
   },
   'src/collect/scrape/exposition/fuzz.test.ts': { 'growth under malformed scrapes': [200, 'MiB'] },
   'src/cluster/cluster_node.test.ts': { 'new shard table after a leader dies': [10_000, 'ms'] },
-  'test/cluster/cluster.test.ts': { 'new leader after a kill': [15_000, 'ms'] },
-  'test/scenario/processes.test.ts': { 'query beside a hung node': [4_000, 'ms'] },
+  'test/e2e/cluster/cluster.test.ts': { 'new leader after a kill': [15_000, 'ms'] },
+  'test/e2e/node/processes.test.ts': { 'query beside a hung node': [4_000, 'ms'] },
   // Uncounted, each query takes 180 MiB or more. The limit leaves room for the garbage of earlier ones.
-  'test/limits/memory.test.ts': { 'growth under refused queries': [170, 'MiB'] },
-  'test/fuzz/http/fuzz.test.ts': { 'peak under malformed requests': [1_200, 'MB'] },
+  'test/e2e/limits/memory.test.ts': { 'growth under refused queries': [170, 'MiB'] },
+  'test/stress/fuzz/http/fuzz.test.ts': { 'peak under malformed requests': [1_200, 'MB'] },
 };
 
 export default async function* budgets(): AsyncGenerator<Figure> {

@@ -3,7 +3,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { untilValues } from '../../test/pushgateway/client.ts';
+import { untilValues } from '../../test/e2e/pushgateway/client.ts';
 import type { Figure } from '../figure.ts';
 import type { PeerProcess } from '../peers/process.ts';
 import { singleNode, startMeasured } from '../peers/process.ts';

@@ -12,7 +12,7 @@ import { join } from 'node:path';
 import { encodeRemoteWrite } from '../../src/formats/remote/testing/encode_write.ts';
 import { freePorts, peersDirectory } from '../../src/lib/base/testing/peer.ts';
 import { until } from '../../src/lib/base/testing/until.ts';
-import { metricSum } from '../../test/remote_storage/receivers.ts';
+import { metricSum } from '../../test/e2e/remote_storage/receivers.ts';
 import type { Figure } from '../figure.ts';
 import { type PeerProcess, singleNode, startMeasured, startProcess } from '../peers/process.ts';
 import { Batches } from '../workload/batches.ts';

@@ -8,7 +8,7 @@ import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { openTransfer } from '../../src/cli/transfer_client.ts';
+import { openTransfer } from '../../src/cli/client/transfer_client.ts';
 import type { Figure } from '../figure.ts';
 import {
   bytesBelow,

@@ -12,10 +12,10 @@ import { seededRandom, silentLogger, systemClock } from '../../src/lib/base/inde
 import { Labels, Matcher, MatchType } from '../../src/lib/model/index.ts';
 import { BlockSet } from '../../src/storage/tsdb/block/block_set.ts';
 import type { BlockSetDeps } from '../../src/storage/tsdb/block/block_set_deps.ts';
-import type { FlushSeries } from '../../src/storage/tsdb/block/block_writer.ts';
-import { ByteCache } from '../../src/storage/tsdb/block/byte_cache.ts';
-import { compareMetricFirst } from '../../src/storage/tsdb/block/order.ts';
-import type { Overlay } from '../../src/storage/tsdb/block/select_blocks.ts';
+import type { FlushSeries } from '../../src/storage/tsdb/block/format/block_writer.ts';
+import { ByteCache } from '../../src/storage/tsdb/block/read/byte_cache.ts';
+import { compareMetricFirst } from '../../src/storage/tsdb/block/index/order.ts';
+import type { Overlay } from '../../src/storage/tsdb/block/read/select_blocks.ts';
 import { openLevelEngine } from '../../src/storage/tsdb/level_engine.ts';
 import type { Figure } from '../figure.ts';
 

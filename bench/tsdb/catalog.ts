@@ -10,7 +10,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { assert } from '../../src/lib/base/index.ts';
-import { type BlockHeader, chunkSections } from '../../src/storage/tsdb/block/block_header.ts';
+import { type BlockHeader, chunkSections } from '../../src/storage/tsdb/block/format/block_header.ts';
 import { headerPut } from '../../src/storage/tsdb/block/stored/catalog_entry.ts';
 import { blockFileName } from '../../src/storage/tsdb/block/stored/file_format.ts';
 import { blocksPath } from '../../src/storage/tsdb/engine.ts';

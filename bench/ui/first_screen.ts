@@ -9,7 +9,7 @@ import { fileURLToPath } from 'node:url';
 import type { Browser } from 'playwright-core';
 import { freePorts } from '../../src/lib/base/testing/peer.ts';
 import { parseDashboardJson } from '../../src/server/dashboards/index.ts';
-import { launchBrowser, openPage } from '../../test/ui/browser.ts';
+import { launchBrowser, openPage } from '../../test/e2e/ui/browser.ts';
 import type { Figure } from '../figure.ts';
 import { send } from '../peers/measure.ts';
 import { startProcess } from '../peers/process.ts';

@@ -6,7 +6,7 @@ import fastify from 'fastify';
 import type { Browser } from 'playwright-core';
 import { seededRandom } from '../../src/lib/base/index.ts';
 import { registerUi } from '../../src/server/web/index.ts';
-import { launchBrowser, openPage, waitUntilLoaded } from '../../test/ui/browser.ts';
+import { launchBrowser, openPage, waitUntilLoaded } from '../../test/e2e/ui/browser.ts';
 import type { Figure } from '../figure.ts';
 
 const end = 1_750_000_000;

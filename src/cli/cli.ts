@@ -2,7 +2,7 @@
 import { CommanderError } from 'commander';
 import { errorText } from '../lib/base/index.ts';
 import { EarlyWorkers, FlagError, normalizeArguments } from '../node/index.ts';
-import { withAlertmanagerAdvice } from './alertmanager_flags.ts';
+import { withAlertmanagerAdvice } from './commands/node/alertmanager_flags.ts';
 import { type CliOutput, type CommandModule, usageExitCode } from './command.ts';
 import { addVersionOption } from './commands/version.ts';
 import { SuggestingCommand } from './suggesting_command.ts';
@@ -11,20 +11,20 @@ export type Commands = Readonly<Record<string, () => Promise<CommandModule>>>;
 
 /** In the order of the help text. */
 const allCommands: Commands = {
-  node: () => import('./commands/node.ts'),
-  local: () => import('./commands/local.ts'),
-  check: () => import('./commands/check.ts'),
+  node: () => import('./commands/node/command.ts'),
+  local: () => import('./commands/local/command.ts'),
+  check: () => import('./commands/check/command.ts'),
   test: () => import('./commands/test_rules.ts'),
-  rules: () => import('./commands/rules.ts'),
+  rules: () => import('./commands/rules/command.ts'),
   alertmanager: () => import('./commands/alertmanager.ts'),
-  query: () => import('./commands/query.ts'),
-  cluster: () => import('./commands/cluster.ts'),
+  query: () => import('./commands/query/command.ts'),
+  cluster: () => import('./commands/cluster/command.ts'),
   access: () => import('./commands/access.ts'),
   compare: () => import('./commands/compare.ts'),
-  import: () => import('./commands/import.ts'),
-  export: () => import('./commands/export.ts'),
-  backup: () => import('./commands/backup.ts'),
-  restore: () => import('./commands/restore.ts'),
+  import: () => import('./commands/history/import_command.ts'),
+  export: () => import('./commands/history/export_command.ts'),
+  backup: () => import('./commands/backup/command.ts'),
+  restore: () => import('./commands/backup/restore_command.ts'),
   exporter: () => import('./commands/exporter.ts'),
   version: () => import('./commands/version.ts'),
 };

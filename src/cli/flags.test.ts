@@ -4,10 +4,10 @@ import type { ParsedNodeFlags } from '../node/index.ts';
 import { FlagError, type GivenFlags, resolveNodeFlags } from '../node/index.ts';
 import { routePrefix } from '../server/web/index.ts';
 import { type Commands, runCli } from './cli.ts';
-import { register as registerCheck } from './commands/check.ts';
-import { register as registerLocal } from './commands/local.ts';
-import { register as registerNode } from './commands/node.ts';
-import type { LocalOptions } from './local/layout.ts';
+import { register as registerCheck } from './commands/check/command.ts';
+import { register as registerLocal } from './commands/local/command.ts';
+import { register as registerNode } from './commands/node/command.ts';
+import type { LocalOptions } from './commands/local/layout.ts';
 
 interface Run {
   readonly exitCode: number;

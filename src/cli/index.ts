@@ -1,1 +1,1 @@
-export { type CheckKind, runCheck } from './check.ts';
+export { type CheckKind, runCheck } from './commands/check/check.ts';

@@ -1,6 +1,6 @@
 /** Options and argument parsers for use by any command. */
 import { InvalidArgumentError } from 'commander';
-import type { QueriedNode } from './api_client.ts';
+import type { QueriedNode } from './client/api_client.ts';
 
 export const basePortDefault = 9090;
 

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
 import type { Notification } from '../../docker/demo/inbox.ts';
-import { readDashboard, replayDashboard, replayDataSource } from '../deploy/grafana.ts';
+import { readDashboard, replayDashboard, replayDataSource } from '../e2e/deploy/grafana.ts';
 import { query, targets } from '../harness/api.ts';
 import { ComposeProject } from './compose_project.ts';
 import { eventually } from './wait.ts';

@@ -4,7 +4,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { query } from '../harness/api.ts';
-import type { Series } from '../replication/client.ts';
+import type { Series } from '../stress/replication/client.ts';
 import { type ComposeProject, image, root } from './compose_project.ts';
 import type { Observations } from './observer.ts';
 import { eventually, waitMaxMs } from './wait.ts';

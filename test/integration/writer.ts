@@ -1,8 +1,8 @@
 /** Remote writes with a ledger of what was acknowledged, and the check that a node has all of it. */
 import assert from 'node:assert/strict';
 import { setTimeout } from 'node:timers/promises';
-import { samplesSince, write } from '../replication/client.ts';
-import { Ledger } from '../replication/ledger.ts';
+import { samplesSince, write } from '../stress/replication/client.ts';
+import { Ledger } from '../stress/replication/ledger.ts';
 import { eventually } from './wait.ts';
 
 /** Each has twelve series, which together reach every shard. */

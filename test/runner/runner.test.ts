@@ -38,13 +38,13 @@ test('every file is in exactly one tier, and a new one under test/ is slow', () 
     [...testFiles('quick'), ...testFiles('core'), ...testFiles('slow')].sort(),
     testFiles('all').sort(),
   );
-  assert.ok(testFiles('quick').includes('test/scenario/processes.test.ts'));
+  assert.ok(testFiles('quick').includes('test/e2e/node/processes.test.ts'));
   assert.deepEqual(['test/new/a.test.ts', 'src/new/a.test.ts'].map(tierOf), ['slow', 'quick']);
 });
 
 test('the shard store and the simulations of failover, partition and deletion run before a change lands', () => {
   const risky = globSync([
-    'src/storage/tsdb/shard/*.test.ts',
+    'src/storage/tsdb/shard/**/*.test.ts',
     'test/simulation/nodes/{failover,partition,deletion}.test.ts',
   ]);
   assert.deepEqual(new Set(risky.map(tierOf)), new Set(['core']));

@@ -12,12 +12,12 @@ export interface LongSuite {
 export const longSuites: Readonly<Record<string, LongSuite>> = {
   upgrade: {
     description: 'A rolling upgrade from the last release; needs the git history',
-    program: ['test/upgrade/run.ts'],
+    program: ['test/compatibility/upgrade/run.ts'],
   },
   rollback: {
     description:
       'The return to the last release after a held upgrade, and the refusal of the release before; needs the git history',
-    program: ['test/upgrade/going_back.ts'],
+    program: ['test/compatibility/upgrade/going_back.ts'],
   },
   simulation: {
     description:
@@ -41,47 +41,47 @@ export const longSuites: Readonly<Record<string, LongSuite>> = {
   },
   cluster: {
     description: 'Repeated leader kills (--rounds, --nodes)',
-    program: ['test/cluster/run.ts'],
+    program: ['test/e2e/cluster/run.ts'],
   },
   kill: {
     description: 'A store under repeated SIGKILL (--rounds, --engine)',
-    program: ['test/kill/run.ts'],
+    program: ['test/stress/kill/run.ts'],
     seedOption: '--seed',
   },
   replication: {
     description: 'Real nodes under faults and load (--rounds, --nodes, --witness)',
-    program: ['test/replication/run.ts'],
+    program: ['test/stress/replication/run.ts'],
     seedOption: '--seed',
   },
   alerting: {
     description: 'Notifications of five real nodes under faults (--rounds, --seed)',
-    program: ['test/alerting/run.ts'],
+    program: ['test/e2e/alerting/run.ts'],
     seedOption: '--seed',
   },
   pushgateway: {
     description: 'Pushes and deletions during node kills',
-    program: ['test/pushgateway/run.ts'],
+    program: ['test/e2e/pushgateway/run.ts'],
   },
   remote: {
     description: 'Sending to Prometheus and VictoriaMetrics under faults (--kills)',
-    program: ['test/remote_storage/run.ts'],
+    program: ['test/e2e/remote_storage/run.ts'],
   },
   scale: {
     description: 'Three nodes to six and back, under load (--samples, --kills)',
-    program: ['test/scale/run.ts'],
+    program: ['test/stress/scale/run.ts'],
   },
   week: {
     description: 'A week of samples (--days, --series)',
-    program: ['test/week/run.ts'],
+    program: ['test/stress/week/run.ts'],
   },
   'fuzz-promql': {
     description: 'Random query texts (--texts, --seed)',
-    program: ['test/fuzz/promql/run.ts'],
+    program: ['test/stress/fuzz/promql/run.ts'],
     seedOption: '--seed',
   },
   'fuzz-http': {
     description: 'Malformed requests and targets (--minutes, --seed)',
-    program: ['test/fuzz/http/run.ts'],
+    program: ['test/stress/fuzz/http/run.ts'],
     seedOption: '--seed',
   },
   integration: {
@@ -90,11 +90,11 @@ export const longSuites: Readonly<Record<string, LongSuite>> = {
   },
   packages: {
     description: 'Builds the archive and the .deb, and runs them in bare Debian containers; needs Docker',
-    program: ['--test', 'test/package/standalone.it.ts'],
+    program: ['--test', 'test/e2e/package/standalone.it.ts'],
   },
   chart: {
     description: 'The Helm chart on a Kubernetes node (--install-only); needs Docker and TORCHRING_KUBE_UP',
-    program: ['test/kubernetes/cluster.ts'],
+    program: ['test/e2e/kubernetes/cluster.ts'],
   },
 };
 

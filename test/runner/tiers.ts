@@ -15,14 +15,14 @@ export const isTier = (name: string): name is Tier => Object.hasOwn(tiers, name)
 const allTests = ['src/**/*.test.ts', 'ui/src/**/*.test.ts', 'test/**/*.test.ts'];
 
 /** The riskiest code: all of its tests run before a change lands, whatever their names. */
-const shard = 'src/storage/tsdb/shard/*';
+const shard = 'src/storage/tsdb/shard/**';
 
 const quick = [
   'src/**',
   'ui/**',
-  'test/{docs,runner,tidy}/*',
-  'test/access/routes.test.ts',
-  'test/scenario/processes.test.ts',
+  'test/{runner,tidy}/*',
+  'test/e2e/access/routes.test.ts',
+  'test/e2e/node/processes.test.ts',
   'test/simulation/nodes/{power,rules}.test.ts',
 ];
 
@@ -48,24 +48,24 @@ const slow = [
   'test/simulation/nodes/{alerting,alert_listings,bucket,bucket_reads,bucket_copies,clocks,connections,deletion_faults,disk_faults,each_setting,label_cache,large_cluster,large_rule,last_of_two,lost_disks,moved_rules,refused_samples,retention,series_limits,split,split_history,staleness}.test.ts',
 ];
 
-/** One file for each group of src/, and one for the UI. `test/scenario/processes.test.ts` covers the node as a whole. */
+/** One file for each group of src/, and one for the UI. `test/e2e/node/processes.test.ts` covers the node as a whole. */
 const parts = {
-  cluster: 'test/cluster/recover.test.ts',
-  collect: 'test/discovery/cluster.test.ts',
-  storage: 'test/repair/single_node.test.ts',
-  query: 'test/scenario/query_limits.test.ts',
-  alerts: 'test/alerting/operations.test.ts',
-  remote: 'test/remote_storage/node.test.ts',
-  bulk: 'test/transfer/backup.test.ts',
-  server: 'test/access/access.test.ts',
-  tools: 'test/peers/exporters/blackbox.test.ts',
-  ui: 'test/ui/links.test.ts',
+  cluster: 'test/e2e/cluster/recover.test.ts',
+  collect: 'test/e2e/discovery/cluster.test.ts',
+  storage: 'test/e2e/repair/single_node.test.ts',
+  query: 'test/e2e/query/query_limits.test.ts',
+  alerts: 'test/e2e/alerting/operations.test.ts',
+  remote: 'test/e2e/remote_storage/node.test.ts',
+  bulk: 'test/e2e/transfer/backup.test.ts',
+  server: 'test/e2e/access/access.test.ts',
+  tools: 'test/compatibility/peers/exporters/blackbox.test.ts',
+  ui: 'test/e2e/ui/links.test.ts',
 };
 
 const core = [
   'test/simulation/**',
-  'test/conformance/*',
-  'test/upgrade/{held_data,released_data,split_data}.test.ts',
+  'test/compatibility/conformance/*',
+  'test/compatibility/upgrade/{held_data,released_data,split_data}.test.ts',
   ...Object.values(parts),
 ];
 
@@ -73,10 +73,11 @@ const core = [
 const computing = [
   'src/**',
   'ui/**',
-  'test/{conformance,docs,runner,simulation,tidy}/**',
-  'test/access/routes.test.ts',
-  'test/fuzz/promql/*',
-  'test/upgrade/released_data.test.ts',
+  'test/{runner,simulation,tidy}/**',
+  'test/compatibility/conformance/*',
+  'test/e2e/access/routes.test.ts',
+  'test/stress/fuzz/promql/*',
+  'test/compatibility/upgrade/released_data.test.ts',
 ];
 
 /** These watch the heap or the threads of their process, so they do not share it. */

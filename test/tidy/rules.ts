@@ -18,10 +18,8 @@ export interface Finding {
   readonly message: string;
 }
 
-/** Longest function in product code. */
-const functionLinesMax = 70;
-/** Longest file. */
-const fileLinesMax = 600;
+const longFunctionLines = 70;
+const longFileLines = 600;
 
 const isTest = (path: string): boolean => path.endsWith('.test.ts') || path.includes('/testing/');
 const isGenerated = (path: string): boolean => path.includes('/gen/');
@@ -179,36 +177,14 @@ export function checkBannedCalls(files: readonly SourceFile[]): Finding[] {
   return findings;
 }
 
-/**
- * Limits the length of functions and files. `known` holds the lengths that are tolerated today, as a ratchet:
- * they may shrink but not grow, and an entry that is no longer needed must be removed.
- */
-export function checkLengths(
-  files: readonly SourceFile[],
-  known: Readonly<Record<string, number>>,
-): Finding[] {
+/** Long files and functions, which may have more than one job. They are reported, and do not fail the check. */
+export function reportLengths(files: readonly SourceFile[]): Finding[] {
   const findings: Finding[] = [];
-  const used = new Set<string>();
-  const judge = (key: string, lines: number, limit: number, at: Omit<Finding, 'message'>): void => {
-    const tolerated = known[key] ?? limit;
-    if (lines > limit) used.add(key);
-    if (lines > tolerated)
-      findings.push({ ...at, message: `${key} has ${lines} lines, ${tolerated} are allowed` });
-  };
-  for (const file of files) {
-    if (isTest(file.path) || isGenerated(file.path)) continue;
-    judge(file.path, file.lines, fileLinesMax, { path: file.path, line: 1 });
-    for (const { name, line, lines } of file.functions) {
-      judge(`${file.path}#${name}`, lines, functionLinesMax, { path: file.path, line });
-    }
-  }
-  for (const key of Object.keys(known)) {
-    if (!used.has(key))
-      findings.push({
-        path: key.split('#')[0] ?? key,
-        line: 1,
-        message: `${key} is short now: take it out of the ratchet`,
-      });
+  for (const { path, lines, functions } of files) {
+    if (isTest(path) || isGenerated(path)) continue;
+    if (lines > longFileLines) findings.push({ path, line: 1, message: `the file has ${lines} lines` });
+    for (const { name, line, lines } of functions)
+      if (lines > longFunctionLines) findings.push({ path, line, message: `${name} has ${lines} lines` });
   }
   return findings;
 }

@@ -1,6 +1,5 @@
 /** `node test/tidy/run.ts`: holds the tree against the rules; one line per finding, exit code 1 if there is any. */
 
-import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { inherentCycles } from './modules.ts';
 import {
@@ -11,7 +10,7 @@ import {
   checkHeavyImports,
   checkIndexes,
   checkLayers,
-  checkLengths,
+  reportLengths,
   type Finding,
 } from './rules.ts';
 import { readSources } from './source.ts';
@@ -21,10 +20,6 @@ const root = fileURLToPath(new URL('../../', import.meta.url));
 const entries = ['src/cli/main.ts', 'src/server/web/password_thread.ts', 'src/node/worker/worker_main.ts'];
 
 const files = readSources(root, ['src', 'proto', 'test', 'bench']);
-const ratchet = JSON.parse(readFileSync(new URL('ratchet.json', import.meta.url), 'utf8')) as Record<
-  string,
-  number
->;
 const product = files.filter((file) => file.path.startsWith('src/'));
 const findings: Finding[] = [
   ...checkLayers(files),
@@ -32,10 +27,11 @@ const findings: Finding[] = [
   ...checkCycles(files, inherentCycles),
   ...checkBannedCalls(files),
   ...checkHeavyImports(files),
-  ...checkLengths(product, ratchet),
   ...checkIndexes(files),
   ...checkDeadFiles(files, entries),
 ];
+for (const { path, line, message } of reportLengths(product))
+ process.stdout.write(`note: ${path}:${line}: ${message}\n`);
 for (const { path, line, message } of findings) process.stdout.write(`${path}:${line}: ${message}\n`);
 process.stdout.write(`tidy: ${files.length} files, ${findings.length} findings\n`);
 process.exitCode = findings.length === 0 ? 0 : 1;

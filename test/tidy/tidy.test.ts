@@ -8,7 +8,7 @@ import {
   checkHeavyImports,
   checkIndexes,
   checkLayers,
-  checkLengths,
+  reportLengths,
 } from './rules.ts';
 import { parseSource } from './source.ts';
 
@@ -89,12 +89,12 @@ test('I/O in a pure folder is found', () => {
   assert.match(messages(checkBannedCalls([file]))[0] ?? '', /pure folder/);
 });
 
-test('a long function is found unless the ratchet knows it, and a stale ratchet entry is found', () => {
+test('long functions and files are reported', () => {
   const body = 'x();\n'.repeat(80);
   const file = parseSource('src/lib/model/x.ts', `export function long(x: () => void): void {\n${body}}\n`);
-  assert.equal(checkLengths([file], {}).length, 1);
-  assert.deepEqual(checkLengths([file], { 'src/lib/model/x.ts#long': 82 }), []);
-  assert.match(messages(checkLengths([], { 'src/lib/model/x.ts#long': 82 }))[0] ?? '', /take it out/);
+  assert.deepEqual(messages(reportLengths([file])), ['long has 82 lines']);
+  const ofLines = (count: number) => parseSource('src/lib/model/x.ts', '\n'.repeat(count - 1));
+  assert.deepEqual(messages(reportLengths([ofLines(600), ofLines(601)])), ['the file has 601 lines']);
 });
 
 test('code in an index.ts and a file that nothing imports are found', () => {

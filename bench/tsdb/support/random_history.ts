@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import { seededRandom, silentLogger, systemClock } from '../../../src/lib/base/index.ts';
 import { type Labels, placementShard } from '../../../src/lib/model/index.ts';
 import { currentIdentity } from '../../../src/node/storage/data_directory.ts';
-import { BlockWriter, type FlushSeries } from '../../../src/storage/tsdb/block/block_writer.ts';
-import { ByteCache } from '../../../src/storage/tsdb/block/byte_cache.ts';
+import { BlockWriter, type FlushSeries } from '../../../src/storage/tsdb/block/format/block_writer.ts';
+import { ByteCache } from '../../../src/storage/tsdb/block/read/byte_cache.ts';
 import {
   compactedBlockRangeMs,
   compactedLengthsMs,

@@ -1,4 +1,4 @@
-/** Paging, checksums and failures, against a server on loopback. test/transfer/backup.test.ts uses a real one. */
+/** Paging, checksums and failures, against a server on loopback. test/e2e/transfer/backup.test.ts uses a real one. */
 import assert from 'node:assert/strict';
 import { hash } from 'node:crypto';
 import { once } from 'node:events';

@@ -12,9 +12,9 @@ import {
   readInputs,
   reportText,
 } from '../../tools/compare/index.ts';
-import { ApiClient } from '../api_client.ts';
+import { ApiClient } from '../client/api_client.ts';
 import type { Cli } from '../command.ts';
-import { parseTime } from '../history_options.ts';
+import { parseTime } from './history/options.ts';
 import { httpConfigOption } from '../options.ts';
 
 interface CompareValues {

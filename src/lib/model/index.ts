@@ -4,13 +4,13 @@ export {
   type ShardsAt,
   StaleTableError,
   type UnreachableShards,
-} from './assignment.ts';
-export { BatchColumns } from './batch_columns.ts';
-export type { BatchExemplar, BatchMetadata } from './batch_extras.ts';
-export { type BatchRoster, noteStoreRefs, RosterBuilder, type RosterOwner } from './batch_roster.ts';
-export type { BucketAction, BucketOutcome, BucketReport } from './bucket_status.ts';
-export { ByteTable } from './byte_table.ts';
-export { type ColumnMemory, ColumnPool } from './column_pool.ts';
+} from './shards/assignment.ts';
+export { BatchColumns } from './batch/batch_columns.ts';
+export type { BatchExemplar, BatchMetadata } from './batch/batch_extras.ts';
+export { type BatchRoster, noteStoreRefs, RosterBuilder, type RosterOwner } from './batch/batch_roster.ts';
+export type { BucketAction, BucketOutcome, BucketReport } from './shards/bucket_status.ts';
+export { ByteTable } from './hashing/byte_table.ts';
+export { type ColumnMemory, ColumnPool } from './batch/column_pool.ts';
 export {
   foldedSeries,
   type Lookups,
@@ -21,14 +21,14 @@ export {
   sampleCountOf,
   seriesOfPoints,
   seriesWithin,
-} from './columns.ts';
-export { durationMaxMs, formatDuration, parseDuration, parseSignedDuration } from './durations.ts';
+} from './samples/columns.ts';
+export { durationMaxMs, formatDuration, parseDuration, parseSignedDuration } from './text/durations.ts';
 export { BadRegexError, DurationError, HistogramError } from './errors.ts';
-export { exemplarLabels } from './exemplar_labels.ts';
-export { emptyFingerprint, hashOfBytes, hashOfText, mixHash } from './fingerprint.ts';
-export { fromFlat, type LabelsFlat } from './flat_labels.ts';
-export { Fold, type FoldKind, type FoldRequest, Folds } from './folds.ts';
-export { parseGoBool } from './go_bool.ts';
+export { exemplarLabels } from './labels/exemplar_labels.ts';
+export { emptyFingerprint, hashOfBytes, hashOfText, mixHash } from './hashing/fingerprint.ts';
+export { fromFlat, type LabelsFlat } from './labels/flat_labels.ts';
+export { Fold, type FoldKind, type FoldRequest, Folds } from './samples/folds.ts';
+export { parseGoBool } from './text/go_bool.ts';
 export { type AdditionRemarks, HistogramAccumulator } from './histogram/accumulator.ts';
 export {
   customBucketsSchema,
@@ -51,7 +51,7 @@ export {
   keptMs,
   longestRetentionMs,
   type RetentionRule,
-} from './history_rules.ts';
+} from './policy/history_rules.ts';
 export {
   describeGap,
   type FilledRange,
@@ -65,17 +65,17 @@ export {
   withGap,
   withoutDiskOf,
   withoutFilled,
-} from './known_gaps.ts';
+} from './shards/known_gaps.ts';
 export {
   keepingLabels,
   type LabelFunction,
   labelCache,
   labelCacheBytesDefault,
   withoutLabels,
-} from './label_cache.ts';
-export { sortByLabels } from './label_order.ts';
-export { labelSetBytes, labelTextBytes, seriesPage, textPage } from './label_pages.ts';
-export { type LabelSets, LabelSetTable, NumberedLabelSets } from './label_sets.ts';
+} from './labels/label_cache.ts';
+export { sortByLabels } from './labels/label_order.ts';
+export { labelSetBytes, labelTextBytes, seriesPage, textPage } from './labels/label_pages.ts';
+export { type LabelSets, LabelSetTable, NumberedLabelSets } from './labels/label_sets.ts';
 export {
   compareBytes,
   DuplicateLabelError,
@@ -84,11 +84,11 @@ export {
   metadataLabels,
   metricNameLabel,
   senderLabel,
-} from './labels.ts';
-export { readLabels, writeLabels } from './labels_codec.ts';
-export { LabelsIndex, LabelsMap } from './labels_map.ts';
-export { Matcher, MatchType, matchersCovering, matchesAll, metricNameOf } from './matcher.ts';
-export { bucketReason, lostSamplesReason, type UnevenRetention } from './missing_data.ts';
+} from './labels/labels.ts';
+export { readLabels, writeLabels } from './labels/labels_codec.ts';
+export { LabelsIndex, LabelsMap } from './labels/labels_map.ts';
+export { Matcher, MatchType, matchersCovering, matchesAll, metricNameOf } from './labels/matcher.ts';
+export { bucketReason, lostSamplesReason, type UnevenRetention } from './shards/missing_data.ts';
 export {
   type EscapingScheme,
   escapeName,
@@ -97,25 +97,25 @@ export {
   isValidMetricName,
   type NameScheme,
   unescapeName,
-} from './names.ts';
-export { formatFloat, formatFloatE, formatFloatG, formatFloatJson, parseFloatText } from './numbers.ts';
-export { sentMetadata, withOwnedMetadata } from './owned_metadata.ts';
-export { type AccessEntry, type RuleAuthor, type RuleOwner, tenantProblem } from './ownership.ts';
-export { nextBlockLength, type PartColumn, PartMemory } from './part_memory.ts';
-export type { PartsPlan } from './parts_plan.ts';
-export { changedSince, type PastChangeList, PastChanges } from './past_changes.ts';
-export { type PieceEnd, PieceTable } from './piece_table.ts';
+} from './labels/names.ts';
+export { formatFloat, formatFloatE, formatFloatG, formatFloatJson, parseFloatText } from './text/numbers.ts';
+export { sentMetadata, withOwnedMetadata } from './policy/owned_metadata.ts';
+export { type AccessEntry, type RuleAuthor, type RuleOwner, tenantProblem } from './policy/ownership.ts';
+export { nextBlockLength, type PartColumn, PartMemory } from './samples/part_memory.ts';
+export type { PartsPlan } from './samples/parts_plan.ts';
+export { changedSince, type PastChangeList, PastChanges } from './shards/past_changes.ts';
+export { type PieceEnd, PieceTable } from './hashing/piece_table.ts';
 export {
   type JobPlacement,
   type Placement,
   type PlacementRule,
   placementShard,
   unsettledMs,
-} from './placement.ts';
-export { quoteGo } from './quote.ts';
+} from './shards/placement.ts';
+export { quoteGo } from './text/quote.ts';
 export { AnchoredRegex } from './regex/anchored_regex.ts';
 export { re2 } from './regex/engine.ts';
-export { limitId, type SeriesLimit } from './series_limit.ts';
+export { limitId, type SeriesLimit } from './policy/series_limit.ts';
 export {
   compileScope,
   isSubscope,
@@ -124,8 +124,8 @@ export {
   type SeriesScope,
   scopeTest,
   scopeText,
-} from './series_scope.ts';
-export { conflictingJobs, descendantsOf, halfOf, type Share, type Split, shareOf } from './splits.ts';
+} from './policy/series_scope.ts';
+export { conflictingJobs, descendantsOf, halfOf, type Share, type Split, shareOf } from './shards/splits.ts';
 export {
   isStaleAt,
   isStaleNaN,
@@ -134,7 +134,7 @@ export {
   setStaleNaN,
   staleNaNBits,
   staleNaNWords,
-} from './stale.ts';
+} from './samples/stale.ts';
 export {
   followsPrevious,
   type Points,
@@ -146,9 +146,9 @@ export {
   summaryAt,
   summaryFields,
   unitePoints,
-} from './summaries.ts';
-export { type SymbolLimits, SymbolTable } from './symbols.ts';
-export { decodeUtf8, TextCache } from './text_cache.ts';
+} from './samples/summaries.ts';
+export { type SymbolLimits, SymbolTable } from './labels/symbols.ts';
+export { decodeUtf8, TextCache } from './text/text_cache.ts';
 export {
   formatGoTime,
   formatTimestamp,
@@ -156,15 +156,15 @@ export {
   parseSecondsOrDuration,
   parseTimestamp,
   TimestampError,
-} from './timestamps.ts';
-export { unescapeGo } from './unquote.ts';
+} from './samples/timestamps.ts';
+export { unescapeGo } from './text/unquote.ts';
 export {
   deltaStartTime,
   notePrefix,
   uncachedStoreRef,
   type WriteBatch,
   WriteBatchBuilder,
-} from './write_batch.ts';
+} from './batch/write_batch.ts';
 export {
   decodeWriteBatch,
   encodeWriteBatch,
@@ -173,7 +173,7 @@ export {
   writeBatchVersion,
   writeHistograms,
   writeMetadata,
-} from './write_batch_codec.ts';
+} from './batch/write_batch_codec.ts';
 export {
   type Hash64,
   hashMod,
@@ -182,4 +182,4 @@ export {
   xxHash64,
   xxHash64Bytes,
   xxHash64Words,
-} from './xxhash64.ts';
+} from './hashing/xxhash64.ts';

@@ -1,7 +1,7 @@
 /**
  * Finds the running total to which a delta is added, if the owner's head lacks it. The total may be in a
  * block, on a former owner, or in the shard that had the series before its job's placement changed.
- * src/storage/tsdb/shard/delta_totals.ts does the adding.
+ * src/storage/tsdb/shard/write/delta_totals.ts does the adding.
  */
 import { type Clock, CodedError, type Logger } from '../../lib/base/index.ts';
 import {

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { VirtualClock } from '../../lib/base/testing/virtual_clock.ts';
 import type { ShardStore } from './shard/shard_store.ts';
-import { openStoreDirectory } from './shard/store_directory.ts';
+import { openStoreDirectory } from './shard/store/store_directory.ts';
 import { batchOf, storeOptions } from './testing/fixtures.ts';
 import { testedEngines } from './testing/tested_engines.ts';
 import { advanceUntil, LogSpy } from './testing/trouble_suite.ts';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Registry } from 'prom-client';
 import { VirtualClock } from '../../lib/base/testing/virtual_clock.ts';
-import { openStoreDirectory } from './shard/store_directory.ts';
+import { openStoreDirectory } from './shard/store/store_directory.ts';
 import { diskError, FaultyDisk } from './testing/faulty_disk.ts';
 import { batchOf, storeOptions } from './testing/fixtures.ts';
 import { MemoryDisk } from './testing/memory_engine.ts';

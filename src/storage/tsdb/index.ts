@@ -1,8 +1,8 @@
 export type { Block } from './block/block.ts';
-export type { BlockCopy, BlockIntake } from './block/block_copy.ts';
-export { type BlockHeader, storedBytes } from './block/block_header.ts';
-export type { BucketBlock } from './block/bucket_blocks.ts';
-export { fitWhenOverlapping } from './block/compaction_plan.ts';
+export type { BlockCopy, BlockIntake } from './block/copy/block_copy.ts';
+export { type BlockHeader, storedBytes } from './block/format/block_header.ts';
+export type { BucketBlock } from './block/read/bucket_blocks.ts';
+export { fitWhenOverlapping } from './block/compaction/compaction_plan.ts';
 export { BlockError, blockErrorCodes, isBucketError } from './block/errors.ts';
 export {
   blockRangeMs,
@@ -11,16 +11,16 @@ export {
   isLong,
   lengthForAge,
 } from './block/limits.ts';
-export { compareMetricFirst } from './block/order.ts';
+export { compareMetricFirst } from './block/index/order.ts';
 export {
   type BlockSpan,
   encodeBlock,
   mergeColumns,
   type Pausing,
   PortableBlock,
-} from './block/portable_block.ts';
-export type { Usage } from './block/series_sets.ts';
-export { assertDeletion } from './block/tombstone.ts';
+} from './block/copy/portable_block.ts';
+export type { Usage } from './block/index/series_sets.ts';
+export { assertDeletion } from './block/format/tombstone.ts';
 export type { Cardinality, NamedCount } from './cardinality.ts';
 export {
   addDigests,
@@ -55,17 +55,17 @@ export type { LabelQuery } from './label_query.ts';
 export { FoundLabels } from './label_query.ts';
 export { type ClusterHistory, type Lifetime, lifetimesOf } from './retention/history.ts';
 export { Stage } from './retention/stage.ts';
-export type { ActiveSeriesRequest } from './shard/active_series.ts';
-export { futureToleranceMs, lagMaxMs } from './shard/admission.ts';
-export type { DeletedRange } from './shard/deletions.ts';
-export { hasDeltas, totalIdleMsMax } from './shard/delta_totals.ts';
-export type { ExportedBatch } from './shard/export.ts';
-export { IdTable } from './shard/id_table.ts';
-export type { ShardObserver } from './shard/observer.ts';
-export { OfflineStore, type OfflineStoreDeps } from './shard/offline_store.ts';
-export { ReplicaBatches } from './shard/replica_batches.ts';
-export type { Replicate, ReplicateOptions } from './shard/replicate.ts';
-export { SentRecords } from './shard/sent_records.ts';
+export type { ActiveSeriesRequest } from './shard/read/active_series.ts';
+export { futureToleranceMs, lagMaxMs } from './shard/write/admission.ts';
+export type { DeletedRange } from './shard/maintenance/deletions.ts';
+export { hasDeltas, totalIdleMsMax } from './shard/write/delta_totals.ts';
+export type { ExportedBatch } from './shard/replica/export.ts';
+export { IdTable } from './shard/restart/id_table.ts';
+export type { ShardObserver } from './shard/write/observer.ts';
+export { OfflineStore, type OfflineStoreDeps } from './shard/store/offline_store.ts';
+export { ReplicaBatches } from './shard/replica/replica_batches.ts';
+export type { Replicate, ReplicateOptions } from './shard/replica/replicate.ts';
+export { SentRecords } from './shard/replica/sent_records.ts';
 export {
   type Census,
   type Grant,
@@ -73,14 +73,14 @@ export {
   type MetricCount,
   RefusedSeries,
   SeriesQuotas,
-} from './shard/series_quotas.ts';
-export type { DeletionCursor } from './shard/series_reads.ts';
-export { SeriesReserve } from './shard/series_reserve.ts';
-export { movedBeforeMs } from './shard/shard_bucket.ts';
-export { findLabels, findSeries } from './shard/shard_labels.ts';
-export { headReadMax } from './shard/shard_queries.ts';
-export type { StoredSeries } from './shard/shard_scan.ts';
-export type { ShardSlice } from './shard/shard_slices.ts';
+} from './shard/write/series_quotas.ts';
+export type { DeletionCursor } from './shard/read/series_reads.ts';
+export { SeriesReserve } from './shard/write/series_reserve.ts';
+export { movedBeforeMs } from './shard/maintenance/shard_bucket.ts';
+export { findLabels, findSeries } from './shard/read/shard_labels.ts';
+export { headReadMax } from './shard/read/shard_queries.ts';
+export type { StoredSeries } from './shard/replica/shard_scan.ts';
+export type { ShardSlice } from './shard/read/shard_slices.ts';
 export type {
   AppendOptions,
   BlockOptions,
@@ -90,21 +90,21 @@ export type {
   ShardStats,
   ShardStore,
 } from './shard/shard_store.ts';
-export { rangeOfSlices } from './shard/slice_sources.ts';
-export { copyStore } from './shard/store_copy.ts';
+export { rangeOfSlices } from './shard/replica/slice_sources.ts';
+export { copyStore } from './shard/store/store_copy.ts';
 export {
   openStoreDirectory,
   type StoreDirectory,
   type StoreOptions,
   type StoreSettings,
-} from './shard/store_directory.ts';
-export type { PreparedRecord, StreamRecords } from './shard/stream_records.ts';
+} from './shard/store/store_directory.ts';
+export type { PreparedRecord, StreamRecords } from './shard/replica/stream_records.ts';
 export {
   type AppendOutcome,
   countVerdict,
   emptyOutcome,
   SampleVerdict,
-} from './shard/verdicts.ts';
+} from './shard/write/verdicts.ts';
 export type { NewSeries, SampleParts } from './wal/record.ts';
 export type { ForeignOrigin, Missing } from './wal/stamp_log.ts';
 export {

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { seededRandom } from '../../lib/base/index.ts';
 import { Labels } from '../../lib/model/index.ts';
 import { openLevelEngine } from './level_engine.ts';
-import { openStoreDirectory } from './shard/store_directory.ts';
+import { openStoreDirectory } from './shard/store/store_directory.ts';
 import { storeOptions, withFolder } from './testing/fixtures.ts';
 import { storeKey } from './wal/keys.ts';
 

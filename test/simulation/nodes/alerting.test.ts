@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Labels, WriteBatchBuilder } from '../../../src/lib/model/index.ts';
-import { alertmanagerFile } from '../../alerting/incidents.ts';
+import { alertmanagerFile } from '../../e2e/alerting/incidents.ts';
 import { AlertingHistory, acknowledge } from './alerting.ts';
 import { VirtualCluster } from './cluster.ts';
 import type { VirtualNode } from './node.ts';

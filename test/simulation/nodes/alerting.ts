@@ -1,6 +1,6 @@
 /** One seeded history of five whole nodes that evaluate rules and notify while they are injured one after another. */
 import type { GettableAlert, NotifyRequest } from '../../../src/alerts/alertmanager/index.ts';
-import { alertmanagerFile, Incidents, ruleFile, silence } from '../../alerting/incidents.ts';
+import { alertmanagerFile, Incidents, ruleFile, silence } from '../../e2e/alerting/incidents.ts';
 import { VirtualCluster } from './cluster.ts';
 import { hurt } from './injuries.ts';
 import type { VirtualNode } from './node.ts';

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { delay, errorText } from '../../../src/lib/base/index.ts';
 import { Labels, type SeriesColumns, WriteBatchBuilder } from '../../../src/lib/model/index.ts';
 import { ClusterApi, type NodeConnection, TransferClient } from '../../../src/storage/transfer/index.ts';
-import { hourMs, writeAll } from '../../transfer/samples.ts';
+import { hourMs, writeAll } from '../../e2e/transfer/samples.ts';
 import { type ClusterShape, VirtualCluster } from './cluster.ts';
 import type { VirtualNode } from './node.ts';
 

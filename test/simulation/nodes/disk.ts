@@ -5,7 +5,7 @@
 import type { ClusterStorage, Note } from '../../../src/cluster/storage/level_storage.ts';
 import { delay } from '../../../src/lib/base/index.ts';
 import type { FileTree } from '../../../src/lib/disk/index.ts';
-import { KeyKind } from '../../../src/storage/tsdb/block/keys.ts';
+import { KeyKind } from '../../../src/storage/tsdb/block/format/keys.ts';
 import type { Loss, OpenEngine, StoreEngine } from '../../../src/storage/tsdb/index.ts';
 import { MemoryDisk } from '../../../src/storage/tsdb/testing/memory_engine.ts';
 import { interceptedFiles, MemoryFileTree } from '../../../src/storage/tsdb/testing/memory_file_tree.ts';

@@ -1,8 +1,8 @@
 /** Injects a defect into replication that only anti-entropy can find. */
 import { mock } from 'node:test';
 import { ByteWriter } from '../../../src/lib/base/index.ts';
-import { recordOf } from '../../../src/storage/tsdb/shard/replica_records.ts';
-import { StreamRecords } from '../../../src/storage/tsdb/shard/stream_records.ts';
+import { recordOf } from '../../../src/storage/tsdb/shard/replica/replica_records.ts';
+import { StreamRecords } from '../../../src/storage/tsdb/shard/replica/stream_records.ts';
 import { noSamples } from '../../../src/storage/tsdb/wal/record.ts';
 
 /** While `write` runs, followers get the stamp of each record without its samples. */

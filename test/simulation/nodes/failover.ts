@@ -1,5 +1,5 @@
 /** Measures what one fault costs a virtual cluster whose targets are scraped every second while clients write to every node. */
-import { longestGap } from '../../replication/target_watch.ts';
+import { longestGap } from '../../stress/replication/target_watch.ts';
 import { type ClusterShape, VirtualCluster } from './cluster.ts';
 import { hurt } from './injuries.ts';
 import { ledgerBatch } from './ledger.ts';

@@ -12,8 +12,8 @@
 import { errorText, seededRandom, shuffle } from '../../../src/lib/base/index.ts';
 import { pick } from '../../../src/lib/base/testing/pick.ts';
 import type { Labels } from '../../../src/lib/model/index.ts';
-import type { Series } from '../../replication/client.ts';
-import { longestGap } from '../../replication/target_watch.ts';
+import type { Series } from '../../stress/replication/client.ts';
+import { longestGap } from '../../stress/replication/target_watch.ts';
 import { type ClusterShape, VirtualCluster } from './cluster.ts';
 import { diskFaults } from './disk_faults.ts';
 import { clockFaults, hurt, type Injury, losses, moves, passingInjuries } from './injuries.ts';

@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { RecoveryPlan } from '../../../src/cluster/index.ts';
 import { hasShard, isLoss, Labels, placementShard, WriteBatchBuilder } from '../../../src/lib/model/index.ts';
-import { alertmanagerFile, silence } from '../../alerting/incidents.ts';
+import { alertmanagerFile, silence } from '../../e2e/alerting/incidents.ts';
 import { type ClusterShape, VirtualCluster } from './cluster.ts';
 import type { VirtualNode } from './node.ts';
 

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { type NotifyRequest, parseAlertmanagerConfig } from '../../../src/alerts/alertmanager/index.ts';
 import type { PreviewView, ReplaySpec } from '../../../src/alerts/replay/index.ts';
 import { Progress } from '../../../src/bulk/migrate/index.ts';
-import { backfillRules } from '../../../src/cli/rules/backfill.ts';
+import { backfillRules } from '../../../src/cli/commands/rules/backfill.ts';
 import { CodedError } from '../../../src/lib/base/index.ts';
 import {
   type FloatHistogram,

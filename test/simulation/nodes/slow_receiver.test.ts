@@ -1,7 +1,7 @@
 /** Leader changes while a notification's request is in flight. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { alertmanagerFile } from '../../alerting/incidents.ts';
+import { alertmanagerFile } from '../../e2e/alerting/incidents.ts';
 import { VirtualCluster } from './cluster.ts';
 import type { VirtualNode } from './node.ts';
 

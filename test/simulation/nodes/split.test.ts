@@ -13,7 +13,7 @@ import { batchOf } from '../../../src/storage/tsdb/testing/fixtures.ts';
 // Workers import it lazily, and loading files takes real time.
 import '../../../src/remote/index.ts';
 import { dayMs, sampledSeries } from '../../../src/storage/tsdb/testing/history_store.ts';
-import { longestGap } from '../../replication/target_watch.ts';
+import { longestGap } from '../../stress/replication/target_watch.ts';
 import { hurt } from './injuries.ts';
 import { RulesScene } from './rules_scene.ts';
 

@@ -4,7 +4,7 @@ import type { HttpClient } from '../../../src/collect/scrape/index.ts';
 import { scrapeConfig, targetAt } from '../../../src/collect/scrape/testing/fixtures.ts';
 import { delay } from '../../../src/lib/base/index.ts';
 import { isStaleNaN, Labels, placementShard, type SeriesColumns } from '../../../src/lib/model/index.ts';
-import type { Series } from '../../replication/client.ts';
+import type { Series } from '../../stress/replication/client.ts';
 import type { Host } from './network.ts';
 
 export const scrapeIntervalMs = 5_000;

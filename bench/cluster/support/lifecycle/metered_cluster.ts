@@ -6,7 +6,7 @@ import { until } from '../../../../src/lib/base/testing/until.ts';
 import type { ClusterView } from '../../../../src/server/api/index.ts';
 import { TestNode } from '../../../../test/harness/node.ts';
 import { joinFlags } from '../../../../test/harness/nodes.ts';
-import type { SeparateNetworks } from '../../../../test/replication/network.ts';
+import type { SeparateNetworks } from '../../../../test/stress/replication/network.ts';
 import { childrenCpuSeconds, usageOf } from '../../../peers/process.ts';
 import { nodeIdOf } from '../bench_cluster.ts';
 
@@ -56,7 +56,7 @@ export class MeteredCluster {
   constructor(site: Site, directory: string, nowMs: number, founders: number, flags: readonly string[] = []) {
     this.#directory = directory;
     this.#offsetMs = nowMs - Date.now();
-    const preload = new URL('../../../../test/limits/fake_clock.ts', import.meta.url);
+    const preload = new URL('../../../../test/e2e/limits/fake_clock.ts', import.meta.url);
     preload.searchParams.set('file', this.#write('clock.offset', String(this.#offsetMs)));
     this.#write('prometheus.yml', 'global: {}\n');
     const places = Array.from({ length: nodesMax }, (_, index) => site.networks.at(index));

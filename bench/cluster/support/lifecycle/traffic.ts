@@ -2,8 +2,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { until } from '../../../../src/lib/base/testing/until.ts';
 import type { TestNode } from '../../../../test/harness/node.ts';
-import { type Series, write } from '../../../../test/replication/client.ts';
-import { Ledger } from '../../../../test/replication/ledger.ts';
+import { type Series, write } from '../../../../test/stress/replication/client.ts';
+import { Ledger } from '../../../../test/stress/replication/ledger.ts';
 import { completeResult } from './data.ts';
 import { type Fleet, metricNames } from './fleet.ts';
 import type { MeteredCluster } from './metered_cluster.ts';

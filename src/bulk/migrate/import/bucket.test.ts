@@ -1,4 +1,4 @@
-/** Against a directory that is served as a bucket on loopback. test/import/thanos.test.ts uses a real server. */
+/** Against a directory that is served as a bucket on loopback. test/e2e/import/thanos.test.ts uses a real server. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import {

@@ -1,5 +1,5 @@
 /**
- * Turns the windows of Thanos' downsampled blocks into points with summaries (src/lib/model/summaries.ts). A point's value should be
+ * Turns the windows of Thanos' downsampled blocks into points with summaries (src/lib/model/samples/summaries.ts). A point's value should be
  * its last sample, which Thanos does not keep. For a counter it follows from the aggregates. For other series the point has the
  * window's average, which is what Thanos returns.
  */

@@ -20,7 +20,7 @@ export function temporaryDirectory(context: TestContext): string {
   return directory;
 }
 
-/** A copy of a directory that test/import/write_fixture.ts wrote, and what Prometheus returned from it. */
+/** A copy of a directory that test/e2e/import/write_fixture.ts wrote, and what Prometheus returned from it. */
 export function unpackFixture(
   context: TestContext,
   version: string,

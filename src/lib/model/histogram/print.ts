@@ -1,5 +1,5 @@
 /** Histograms as text: as Prometheus prints a value, and as its unit test files and PromQL test scripts write one. */
-import { formatFloatG } from '../numbers.ts';
+import { formatFloatG } from '../text/numbers.ts';
 import { isCustomSchema } from './bounds.ts';
 import { negativeBuckets, positiveBuckets, zeroBucket } from './buckets.ts';
 import { type Bucket, CounterResetHint, type HistogramFields } from './fields.ts';

@@ -3,7 +3,7 @@
  * counts that are not negative, bounds in order, and only the fields that its schema uses.
  */
 import { HistogramError } from '../errors.ts';
-import { formatFloatG } from '../numbers.ts';
+import { formatFloatG } from '../text/numbers.ts';
 import {
   customBucketsSchema,
   exponentialSchemaMax,

@@ -13,7 +13,7 @@ import { engineLayout } from '../testing/engine_layout.ts';
 import { diskError, FaultyDisk } from '../testing/faulty_disk.ts';
 import { MemoryDisk } from '../testing/memory_engine.ts';
 import type { BlockSet } from './block_set.ts';
-import type { FlushSeries } from './block_writer.ts';
+import type { FlushSeries } from './format/block_writer.ts';
 import { blockRangeMs, compactedBlockRangeMs } from './limits.ts';
 import {
   ArrayModel,

@@ -4,11 +4,11 @@ import { CounterResetHint, FloatHistogram, Labels, Matcher, MatchType } from '..
 import type { KeyOperation } from '../engine.ts';
 import { labelsOf, listedSeries } from '../testing/labels_of.ts';
 import { MemoryDisk } from '../testing/memory_engine.ts';
-import { indexItems } from './block_items.ts';
-import type { FlushSeries } from './block_writer.ts';
-import { ByteCache } from './byte_cache.ts';
+import { indexItems } from './copy/block_items.ts';
+import type { FlushSeries } from './format/block_writer.ts';
+import { ByteCache } from './read/byte_cache.ts';
 import { blockRangeMs } from './limits.ts';
-import type { Overlay } from './select_blocks.ts';
+import type { Overlay } from './read/select_blocks.ts';
 import { everything, inOrder, oneSeries, openSet, shown, storedSeries } from './testing/fixtures.ts';
 
 const equal = (name: string, value: string): Matcher => Matcher.create(MatchType.Equal, name, value);

@@ -2,9 +2,9 @@ import type { Clock, Logger } from '../../../lib/base/index.ts';
 import type { Split } from '../../../lib/model/index.ts';
 import type { StoreEngine } from '../engine.ts';
 import type { History } from '../retention/history.ts';
-import type { BlockHeader } from './block_header.ts';
-import type { ByteCache } from './byte_cache.ts';
-import type { BlockId } from './keys.ts';
+import type { BlockHeader } from './format/block_header.ts';
+import type { ByteCache } from './read/byte_cache.ts';
+import type { BlockId } from './format/keys.ts';
 import type { BlockMetrics } from './metrics.ts';
 import type { BlockSink } from './stored/contents.ts';
 

@@ -1,5 +1,5 @@
 /** What a set of blocks amounts to. */
-import type { BlockHeader } from './block_header.ts';
+import type { BlockHeader } from './format/block_header.ts';
 
 export interface BlockStats {
   readonly blocks: number;

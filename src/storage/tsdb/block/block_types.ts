@@ -1,8 +1,8 @@
 /** What goes into a set of blocks. */
 import type { KeyOperation } from '../engine.ts';
-import type { BlockCopy } from './block_copy.ts';
-import type { BlockHeader } from './block_header.ts';
-import type { SeriesSource } from './block_writer.ts';
+import type { BlockCopy } from './copy/block_copy.ts';
+import type { BlockHeader } from './format/block_header.ts';
+import type { SeriesSource } from './format/block_writer.ts';
 
 export interface FlushRequest {
   /** A multiple of `blockRangeMs`; the block covers `blockRangeMs` from there. */

@@ -2,8 +2,8 @@
  * Frees the space of blocks and WAL records that were deleted from the main database, where releases before 0.4.0 kept them.
  * LevelDB does so only when it compacts their key range, which may be never.
  */
-import type { BlockHeader } from '../block/block_header.ts';
-import { blockKeyRange, KeyKind } from '../block/keys.ts';
+import type { BlockHeader } from '../block/format/block_header.ts';
+import { blockKeyRange, KeyKind } from '../block/format/keys.ts';
 import type { KeyRange, StoreEngine } from '../engine.ts';
 import { kindRange, WalKeyKind } from '../wal/keys.ts';
 import { joinedRanges } from './joined_ranges.ts';

@@ -1,6 +1,6 @@
 /** Estimates which samples of a shard a finding affects. Lost data cannot be read, so the estimate errs on the wide side. */
 
-import { KeyKind, kindRange } from '../block/keys.ts';
+import { KeyKind, kindRange } from '../block/format/keys.ts';
 import { blockRangeMs, longestBlockMs } from '../block/limits.ts';
 import type { KeyRange } from '../engine.ts';
 import { shardRange, WalKeyKind } from '../wal/keys.ts';

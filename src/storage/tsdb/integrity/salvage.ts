@@ -1,7 +1,7 @@
 /** Copies every readable key of a damaged store to a new one. */
 
 import { isCorruption } from '../../../lib/disk/index.ts';
-import { behind, KeyKind } from '../block/keys.ts';
+import { behind, KeyKind } from '../block/format/keys.ts';
 import type { Entry, KeyOperation, OpenEngine, StoreEngine } from '../engine.ts';
 import { segmentEntries } from '../segments/segment_entries.ts';
 import { shardMax, shardOfKey, shardsFrom, WalKeyKind } from '../wal/keys.ts';

@@ -6,7 +6,7 @@ import { test } from 'node:test';
 import { VirtualClock } from '../../../lib/base/testing/virtual_clock.ts';
 import { openError } from '../abstract_level_engine.ts';
 import { type OpenEngine, segmentPath } from '../engine.ts';
-import { openStoreDirectory } from '../shard/store_directory.ts';
+import { openStoreDirectory } from '../shard/store/store_directory.ts';
 import { batchOf, storeOptions } from '../testing/fixtures.ts';
 import { MemoryDisk } from '../testing/memory_engine.ts';
 import { MemoryStoreFiles } from '../testing/memory_store_files.ts';

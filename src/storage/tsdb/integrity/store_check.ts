@@ -1,7 +1,7 @@
 /** Looks for damage in an open store. It changes no data: what it finds is repaired when the store is opened next. */
 import { errorText } from '../../../lib/base/index.ts';
 import { hasCode, isCorruption } from '../../../lib/disk/index.ts';
-import type { BlockHeader } from '../block/block_header.ts';
+import type { BlockHeader } from '../block/format/block_header.ts';
 import type { BlockSet } from '../block/block_set.ts';
 import type { BlockSetDeps } from '../block/block_set_deps.ts';
 import { blockFileName } from '../block/stored/file_format.ts';

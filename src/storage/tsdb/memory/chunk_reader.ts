@@ -4,7 +4,7 @@
  * timestamp blocks, so consecutive series reuse the decoded timestamps, and only their values are decoded.
  */
 import type { Lookups } from '../../../lib/model/index.ts';
-import { ColumnArena } from '../block/column_arena.ts';
+import { ColumnArena } from '../block/read/column_arena.ts';
 import { decodeTimestamps } from '../codec/timestamps.ts';
 import { decodeValues } from '../codec/values.ts';
 import { type ChunkSlab, unitOf } from './chunk_slab.ts';

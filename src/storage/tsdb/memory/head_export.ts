@@ -1,6 +1,6 @@
 /** Everything that the head holds of a shard, for a new replica or for a snapshot. */
 
-import type { FlushSeries } from '../block/block_writer.ts';
+import type { FlushSeries } from '../block/format/block_writer.ts';
 import type { TimeRange } from '../integrity/incident.ts';
 import type { NewSeries } from '../wal/definitions.ts';
 import type { HeadIndex } from './head_index.ts';

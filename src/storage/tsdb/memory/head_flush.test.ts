@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Labels, Matcher, MatchType, SymbolTable } from '../../../lib/model/index.ts';
-import { compareMetricFirst } from '../block/order.ts';
+import { compareMetricFirst } from '../block/index/order.ts';
 import { HeadStore } from './head_store.ts';
 
 const values = Float64Array.of(1, 2, 3);

@@ -4,7 +4,7 @@
  * and deleting go on. Retention drops in the same steps without a cut.
  */
 import { assert } from '../../../lib/base/index.ts';
-import type { FlushSeries } from '../block/block_writer.ts';
+import type { FlushSeries } from '../block/format/block_writer.ts';
 import { HeadCut } from './head_cut.ts';
 import type { HeadIndex } from './head_index.ts';
 import { type HeadSamples, OutOfOrder } from './head_samples.ts';

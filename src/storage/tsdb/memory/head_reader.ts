@@ -12,7 +12,7 @@ import {
   type PartMemory,
   type SeriesColumns,
 } from '../../../lib/model/index.ts';
-import { ColumnArena } from '../block/column_arena.ts';
+import { ColumnArena } from '../block/read/column_arena.ts';
 import type { SeriesQuery } from '../label_query.ts';
 import { sampleBytes } from '../sample_bytes.ts';
 import type { ChunkReader } from './chunk_reader.ts';

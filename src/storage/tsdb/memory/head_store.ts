@@ -20,7 +20,7 @@ import type {
   SeriesColumns,
   SymbolTable,
 } from '../../../lib/model/index.ts';
-import type { FlushSeries } from '../block/block_writer.ts';
+import type { FlushSeries } from '../block/format/block_writer.ts';
 import type { Cardinality } from '../cardinality.ts';
 import type { TimeRange } from '../integrity/incident.ts';
 import type { FoundLabels, LabelQuery } from '../label_query.ts';

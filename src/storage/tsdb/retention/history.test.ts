@@ -7,7 +7,7 @@ import {
   sampleCountOf,
   WriteBatchBuilder,
 } from '../../../lib/model/index.ts';
-import { findLabels } from '../shard/shard_labels.ts';
+import { findLabels } from '../shard/read/shard_labels.ts';
 import {
   dayMs,
   HistoryStore,

@@ -11,7 +11,7 @@ import {
   type PastChanges,
 } from '../../../lib/model/index.ts';
 import { compactedBlockRangeMs, lengthForAge } from '../block/limits.ts';
-import type { SeriesSet, Tombstone } from '../block/tombstone.ts';
+import type { SeriesSet, Tombstone } from '../block/format/tombstone.ts';
 import { type Cut, Stage } from './stage.ts';
 
 /** What the cluster has agreed on, as a worker sees it. */

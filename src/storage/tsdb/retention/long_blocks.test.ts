@@ -7,7 +7,7 @@ import {
   type SeriesColumns,
   seriesWithin,
 } from '../../../lib/model/index.ts';
-import { findLabels } from '../shard/shard_labels.ts';
+import { findLabels } from '../shard/read/shard_labels.ts';
 import { printColumns } from '../testing/fixtures.ts';
 import {
   dayMs,

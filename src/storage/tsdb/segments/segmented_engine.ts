@@ -8,7 +8,7 @@
  */
 import { type Clock, errorText, type Logger } from '../../../lib/base/index.ts';
 import type { FileTree } from '../../../lib/disk/index.ts';
-import { behind } from '../block/keys.ts';
+import { behind } from '../block/format/keys.ts';
 import {
   type EngineCapabilities,
   type Entry,

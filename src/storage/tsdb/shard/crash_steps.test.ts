@@ -11,7 +11,7 @@ import { batchOf, printColumns, storeOptions } from '../testing/fixtures.ts';
 import { MemoryDisk } from '../testing/memory_engine.ts';
 import { TroubledDisk } from '../testing/troubled_engine.ts';
 import type { ShardStore } from './shard_store.ts';
-import { openStoreDirectory, type StoreDirectory } from './store_directory.ts';
+import { openStoreDirectory, type StoreDirectory } from './store/store_directory.ts';
 
 const hourMs = 3_600_000;
 

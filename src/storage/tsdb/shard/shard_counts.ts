@@ -1,7 +1,7 @@
 /** What a shard adds to the metrics that all shards share. */
 import type { WriteBatch } from '../../../lib/model/index.ts';
 import type { TsdbMetrics } from '../metrics.ts';
-import type { AppendOutcome } from './verdicts.ts';
+import type { AppendOutcome } from './write/verdicts.ts';
 
 export class ShardCounts {
   readonly #metrics: TsdbMetrics;

@@ -20,7 +20,7 @@ import type { OpenedStore } from '../testing/shard_world.ts';
 import { LogSpy } from '../testing/trouble_suite.ts';
 import { flushedKey } from '../wal/keys.ts';
 import type { ShardStore } from './shard_store.ts';
-import { openStoreDirectory, type StoreDirectory } from './store_directory.ts';
+import { openStoreDirectory, type StoreDirectory } from './store/store_directory.ts';
 
 const number = 3;
 const blockRangeMs = 2 * hourMs;

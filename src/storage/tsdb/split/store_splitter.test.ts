@@ -6,8 +6,8 @@ import { Labels, Matcher, MatchType, placementShard, type Split } from '../../..
 import type { OpenEngine } from '../engine.ts';
 import { openLevelEngine } from '../level_engine.ts';
 import type { ShardStore } from '../shard/shard_store.ts';
-import { copyStore } from '../shard/store_copy.ts';
-import { openStoreDirectory, type StoreDirectory } from '../shard/store_directory.ts';
+import { copyStore } from '../shard/store/store_copy.ts';
+import { openStoreDirectory, type StoreDirectory } from '../shard/store/store_directory.ts';
 import { diskError, FaultyDisk } from '../testing/faulty_disk.ts';
 import { batchOf, printColumns, type Row, storeOptions, withFolder } from '../testing/fixtures.ts';
 import { MemoryDisk } from '../testing/memory_engine.ts';

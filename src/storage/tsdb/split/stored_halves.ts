@@ -1,15 +1,15 @@
 /** Gives the new half of a shard what its parent has on disk. Checksums cover the keys, so values are framed again. */
 
 import type { Logger } from '../../../lib/base/index.ts';
-import { frameChunk, openChunk, Section } from '../block/chunk_frame.ts';
-import { KeyKind, kindRange } from '../block/keys.ts';
+import { frameChunk, openChunk, Section } from '../block/index/chunk_frame.ts';
+import { KeyKind, kindRange } from '../block/format/keys.ts';
 import { headerPut } from '../block/stored/catalog_entry.ts';
 import type { DeletionsFile } from '../block/stored/deletions_file.ts';
 import { openFileCatalog } from '../block/stored/file_catalog.ts';
 import { blockFileName } from '../block/stored/file_format.ts';
 import { type Entry, entriesOf, type KeyOperation, plainBytes, type StoreEngine } from '../engine.ts';
 import type { GroupCommit } from '../group_commit.ts';
-import { shardsWithFiles } from '../shard/store_format.ts';
+import { shardsWithFiles } from '../shard/store/store_format.ts';
 import { decodeFrame, encodeFrame, frameVersion } from '../wal/frame.ts';
 import { parseRecordKey, shardsFrom, snapshotKey, syncMarker, WalKeyKind } from '../wal/keys.ts';
 import { RecordKind } from '../wal/record.ts';

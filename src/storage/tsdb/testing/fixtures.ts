@@ -7,7 +7,7 @@ import { Registry } from 'prom-client';
 import { silentLogger } from '../../../lib/base/index.ts';
 import { VirtualClock } from '../../../lib/base/testing/virtual_clock.ts';
 import { Labels, type SeriesColumns, type WriteBatch, WriteBatchBuilder } from '../../../lib/model/index.ts';
-import type { StoreOptions } from '../shard/store_directory.ts';
+import type { StoreOptions } from '../shard/store/store_directory.ts';
 
 /** Options for a store of a day's retention that never syncs; the registry is its own. */
 export function storeOptions(changes: Partial<StoreOptions> = {}): StoreOptions {

@@ -5,7 +5,7 @@ import { type Labels, type Matcher, seriesPage } from '../../../lib/model/index.
 import type { BlockSet } from '../block/block_set.ts';
 import { FoundLabels } from '../label_query.ts';
 import type { HeadStore } from '../memory/head_store.ts';
-import { findLabels } from '../shard/shard_labels.ts';
+import { findLabels } from '../shard/read/shard_labels.ts';
 import type { ShardStore } from '../shard/shard_store.ts';
 
 export async function labelsOf(

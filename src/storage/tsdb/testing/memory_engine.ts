@@ -3,7 +3,7 @@
  * For tests and for the simulator.
  */
 
-import { behind } from '../block/keys.ts';
+import { behind } from '../block/format/keys.ts';
 import type {
   EngineCapabilities,
   Entry,

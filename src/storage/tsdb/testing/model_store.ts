@@ -1,5 +1,5 @@
 /** The store as the model tests open it: whatever is maintained is read from a snapshot when it is opened again. */
-import { openStoreDirectory } from '../shard/store_directory.ts';
+import { openStoreDirectory } from '../shard/store/store_directory.ts';
 import { storeOptions } from './fixtures.ts';
 import type { OpenedStore, StoreConditions } from './shard_world.ts';
 

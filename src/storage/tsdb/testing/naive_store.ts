@@ -6,7 +6,7 @@
  * says.
  */
 import { type Labels, type Matcher, matchesAll } from '../../../lib/model/index.ts';
-import { SampleVerdict } from '../shard/verdicts.ts';
+import { SampleVerdict } from '../shard/write/verdicts.ts';
 
 /** How far ahead of the clock a sample may be. */
 export const futureToleranceMs: number = 10 * 60_000;

@@ -1,6 +1,6 @@
 /** Another replica of a shard, which has stored samples of its own and hands them over as blocks. */
 import assert from 'node:assert/strict';
-import type { BlockCopy } from '../block/block_copy.ts';
+import type { BlockCopy } from '../block/copy/block_copy.ts';
 import type { ShardStore } from '../shard/shard_store.ts';
 import type { NaiveSample } from './naive_store.ts';
 import { Sender } from './sample_sender.ts';

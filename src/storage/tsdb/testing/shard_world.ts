@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { VirtualClock } from '../../../lib/base/testing/virtual_clock.ts';
 import type { OpenEngine } from '../engine.ts';
 import type { ShardStore } from '../shard/shard_store.ts';
-import { SampleVerdict } from '../shard/verdicts.ts';
+import { SampleVerdict } from '../shard/write/verdicts.ts';
 import { MemoryDisk } from './memory_engine.ts';
 import { snapshotPath } from './memory_file_tree.ts';
 import { type NaiveAppend, type NaiveSample, NaiveShard, type ReadSample } from './naive_store.ts';

@@ -1,6 +1,6 @@
 /** Small things that a model test's world needs: counts of verdicts, errors of the disk, promises that must end. */
 import assert from 'node:assert/strict';
-import { type AppendOutcome, emptyOutcome, SampleVerdict } from '../shard/verdicts.ts';
+import { type AppendOutcome, emptyOutcome, SampleVerdict } from '../shard/write/verdicts.ts';
 import type { NaiveSample } from './naive_store.ts';
 import type { KnownSeries } from './query_check.ts';
 

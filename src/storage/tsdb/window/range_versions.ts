@@ -1,8 +1,8 @@
 /** Tells whether a time range of a shard still has the samples that it had when it was read. */
 import { changedSince, PastChanges, summarizedGapMsMax } from '../../../lib/model/index.ts';
-import type { BlockHeader } from '../block/block_header.ts';
-import type { Tombstone } from '../block/tombstone.ts';
-import type { ShardParts } from '../shard/shard_queries.ts';
+import type { BlockHeader } from '../block/format/block_header.ts';
+import type { Tombstone } from '../block/format/tombstone.ts';
+import type { ShardParts } from '../shard/read/shard_queries.ts';
 
 /** Everything that the samples in `[fromMs, endMs)` depend on. */
 export interface RangeVersion {

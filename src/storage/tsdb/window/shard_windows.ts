@@ -12,7 +12,7 @@ import {
   type SeriesColumns,
 } from '../../../lib/model/index.ts';
 import { selectionKey } from '../block/block.ts';
-import type { ByteCache } from '../block/byte_cache.ts';
+import type { ByteCache } from '../block/read/byte_cache.ts';
 import { storagePace } from '../block/pace.ts';
 import { StoreError, storeErrorCodes } from '../errors.ts';
 import {
@@ -21,8 +21,8 @@ import {
   type SelectOptions,
   type ShardParts,
   selectFromShard,
-} from '../shard/shard_queries.ts';
-import { ShardSlicer } from '../shard/shard_slices.ts';
+} from '../shard/read/shard_queries.ts';
+import { ShardSlicer } from '../shard/read/shard_slices.ts';
 import { type CachedWindow, CachedWindows, edgeMs } from './cached_windows.ts';
 import { RangeVersions } from './range_versions.ts';
 import type { SeriesRows } from './series_rows.ts';

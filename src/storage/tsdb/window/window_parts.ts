@@ -1,7 +1,7 @@
 /** The immutable parts of a cached window, and how they are made from samples. Rows are those of a `SeriesRows`. */
 import { endsStep, type Steps } from '../../../lib/base/index.ts';
 import { Fold, type FoldKind, Folds, lowerBound, type SeriesColumns } from '../../../lib/model/index.ts';
-import { ColumnArena } from '../block/column_arena.ts';
+import { ColumnArena } from '../block/read/column_arena.ts';
 
 /** Series as they were read, and the row of each. */
 export interface NumberedSeries {

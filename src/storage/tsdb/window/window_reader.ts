@@ -1,8 +1,8 @@
 /** Reads and folds the parts of a window that are not cached, on behalf of one query. */
 import { inSlices, type Pace, type Steps } from '../../../lib/base/index.ts';
 import { type FoldRequest, PartMemory, type SeriesColumns } from '../../../lib/model/index.ts';
-import type { SelectOptions } from '../shard/shard_queries.ts';
-import type { ShardSlice } from '../shard/shard_slices.ts';
+import type { SelectOptions } from '../shard/read/shard_queries.ts';
+import type { ShardSlice } from '../shard/read/shard_slices.ts';
 import { type CachedWindows, edgeMs, type Piece, type WindowContents } from './cached_windows.ts';
 import type { RangeVersion, RangeVersions } from './range_versions.ts';
 import {

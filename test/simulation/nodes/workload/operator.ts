@@ -2,7 +2,7 @@
 
 import { errorText } from '../../../../src/lib/base/index.ts';
 import { policyInForce } from '../../../../src/services/limits/index.ts';
-import type { Series } from '../../../replication/client.ts';
+import type { Series } from '../../../stress/replication/client.ts';
 import type { VirtualNode } from '../node.ts';
 import { partLabel, scrapeIntervalMs } from '../targets.ts';
 import { useBucket } from './bucket_use.ts';

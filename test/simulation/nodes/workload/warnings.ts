@@ -2,7 +2,7 @@
  * Decides which missing samples a result's warnings explain, and whether the cluster's known gaps are real.
  */
 import { gapId, hasShard, isLoss, type KnownGap, type Labels } from '../../../../src/lib/model/index.ts';
-import { longestGap } from '../../../replication/target_watch.ts';
+import { longestGap } from '../../../stress/replication/target_watch.ts';
 import type { VirtualNode } from '../node.ts';
 import type { Clients } from './clients.ts';
 import type { Read } from './facts.ts';

@@ -1,8 +1,8 @@
 /** Finds, reads and deletes the blocks that releases before 0.4.0 stored in the engine, with a key for each page and chunk. */
 import { errorText, type Logger } from '../../../../lib/base/index.ts';
 import { entriesOf, type StoreEngine } from '../../engine.ts';
-import { type BlockHeader, decodeHeader } from '../block_header.ts';
-import { openChunk, Section } from '../chunk_frame.ts';
+import { type BlockHeader, decodeHeader } from '../format/block_header.ts';
+import { openChunk, Section } from '../index/chunk_frame.ts';
 import {
   type BlockId,
   behind,
@@ -13,7 +13,7 @@ import {
   kindRange,
   nameOfId,
   parseBlockKey,
-} from '../keys.ts';
+} from '../format/keys.ts';
 import { chunkBytesMax } from '../limits.ts';
 import type { BlockContents } from './contents.ts';
 import { readJointly } from './joint_reads.ts';

@@ -1,8 +1,8 @@
 /** The name and the trailer of a block file. docs/formats/block-file.md has the layout. */
 import { crc32 } from 'node:zlib';
 import { ByteFormatError, ByteReader, ByteWriter } from '../../../../lib/base/index.ts';
-import { type BlockHeader, decodeHeader, encodeHeader } from '../block_header.ts';
-import { type BlockId, type BlockKind, generationMax, KeyKind, timesPagesFrom } from '../keys.ts';
+import { type BlockHeader, decodeHeader, encodeHeader } from '../format/block_header.ts';
+import { type BlockId, type BlockKind, generationMax, KeyKind, timesPagesFrom } from '../format/keys.ts';
 
 /** "TRBF" */
 const magic = 0x46425254;

@@ -8,8 +8,8 @@ import {
   matchesAll,
   type SeriesColumns,
 } from '../../../../lib/model/index.ts';
-import type { BlockHeader } from '../block_header.ts';
-import type { FlushSeries } from '../block_writer.ts';
+import type { BlockHeader } from '../format/block_header.ts';
+import type { FlushSeries } from '../format/block_writer.ts';
 import type { StoredSeries } from './fixtures.ts';
 import { inOrder } from './fixtures.ts';
 

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { ByteWriter } from '../../../../lib/base/index.ts';
 import type { MemoryDisk } from '../../testing/memory_engine.ts';
-import { decodeHeader, decodeHeaderDigests } from '../block_header.ts';
-import { frameChunk, openChunk, Section } from '../chunk_frame.ts';
+import { decodeHeader, decodeHeaderDigests } from '../format/block_header.ts';
+import { frameChunk, openChunk, Section } from '../index/chunk_frame.ts';
 import { splitEntry } from '../stored/catalog_entry.ts';
 
 export function dropHistogramSums(disk: MemoryDisk): void {

@@ -1,0 +1,145 @@
+/** `torchring restore`: adds a backup to a running cluster. */
+import type { Command } from 'commander';
+import {
+  blocksOf,
+  type Manifest,
+  type Repository,
+  restoreSamples,
+  restoreState,
+  type SampleFilter,
+  totalOf,
+} from '../../../bulk/backup/index.ts';
+import { counted, type Progress, shownBytes, shownTime } from '../../../bulk/migrate/index.ts';
+import { formatDuration } from '../../../lib/model/index.ts';
+import { parseSelector } from '../../../lib/promql/index.ts';
+import type { ClusterInfo, StateItem, TransferClient } from '../../../storage/transfer/index.ts';
+import {
+  addLocation,
+  backupOption,
+  contentsOf,
+  type LocationValues,
+  reporterOf,
+  withRepository,
+} from './options.ts';
+import type { Cli } from '../../command.ts';
+import { reportFilled } from '../../client/filled_gaps.ts';
+import { addSelectionOptions, type SelectionValues, selectionOf, withCluster } from '../history/options.ts';
+
+interface Values extends LocationValues, SelectionValues {
+  readonly backup?: string;
+  readonly samplesOnly?: boolean;
+}
+
+interface Session {
+  readonly client: TransferClient;
+  readonly progress: Progress;
+  readonly print: (line: string) => void;
+}
+
+export function register(program: Command, cli: Cli): void {
+  addSelectionOptions(addLocation(program.command('restore')))
+    .description(
+      'Add the samples, silences, pushed groups and rule groups of a backup to a running cluster of any size',
+    )
+    .option(...backupOption)
+    .option('--samples-only', 'Leave out silences, pushed groups and rule groups. --match implies this.')
+    .action((location: string, values: Values) =>
+      withCluster(values, cli, (client, progress) => {
+        const print = (line: string): void => {
+          progress.clear();
+          cli.out(`${line}\n`);
+        };
+        return withRepository(location, values, (from) => restore(from, values, { client, progress, print }));
+      }),
+    );
+}
+
+async function restore(repository: Repository, values: Values, session: Session): Promise<boolean> {
+  const { client, progress, print } = session;
+  const manifest = await repository.manifest(await repository.choose(values.backup));
+  const { selectors, range } = selectionOf(values);
+  const filter = {
+    anyOf: selectors.map((text) => parseSelector(text)),
+    fromMs: range.minMs,
+    toMs: range.maxMs,
+  };
+  print(`Restoring backup ${manifest.name}: ${contentsOf(manifest)}`);
+  for (const warning of retentionWarnings(manifest, filter, client.info)) progress.say(`Warning: ${warning}`);
+  const skipsState = values.samplesOnly || selectors.length > 0;
+  const state = {
+    silence: manifest.silences.map((silence) => ({ silence })),
+    'pushed group': manifest.pushedGroups.map((pushedGroup) => ({ pushedGroup })),
+  };
+  // First, so that the samples do not fire alerts that were silenced.
+  const isStateComplete = skipsState || (await restoreKinds(state, session));
+  const result = await restoreSamples(
+    client,
+    repository,
+    manifest,
+    filter,
+    reporterOf(progress, 'Restoring'),
+  );
+  print(
+    summary(result.added, 'sample', {
+      'already present': result.present,
+      'already present with another value': result.conflicting,
+      'older than the retention': result.expired,
+      "ahead of the cluster's clock": result.future,
+    }),
+  );
+  // Last, so that the rules do not run on a part of their history.
+  const rules = { 'rule group': (manifest.ruleGroups ?? []).map((ruleGroup) => ({ ruleGroup })) };
+  const areRulesComplete = skipsState || (await restoreKinds(rules, session));
+  if (result.damagedBlocks > 0)
+    throw new Error(
+      `${counted(result.damagedBlocks, 'damaged block')} could not be restored; try an older backup`,
+    );
+  if (selectors.length === 0 && manifest.clusterId === client.info.clusterId) {
+    const restored = { fromMs: filter.fromMs, toMs: Math.min(filter.toMs, manifest.startedMs - 1) };
+    await reportFilled(client, restored, (text) => progress.say(text));
+  }
+  return isStateComplete && areRulesComplete;
+}
+
+async function restoreKinds(
+  kinds: Record<string, readonly StateItem[]>,
+  { client, progress, print }: Session,
+): Promise<boolean> {
+  let isComplete = true;
+  for (const [noun, items] of Object.entries(kinds)) {
+    if (items.length === 0) continue;
+    const { added, present, ...rest } = await restoreState(
+      client,
+      items,
+      reporterOf(progress, `Restoring ${noun}s`),
+    );
+    print(summary(added, noun, { 'already present': present, ...rest }));
+    isComplete &&= rest.refused === 0;
+  }
+  return isComplete;
+}
+
+function summary(added: number, noun: string, skipped: Readonly<Record<string, number>>): string {
+  const reasons = Object.entries(skipped).flatMap(([reason, count]) =>
+    count > 0 ? [`; ${count.toLocaleString('en-US')} ${reason}`] : [],
+  );
+  return `Restored ${counted(added, noun)}${reasons.join('')}`;
+}
+
+function* retentionWarnings(
+  manifest: Manifest,
+  { fromMs, toMs }: SampleFilter,
+  { nowMs, retentionMs, retentionBytes, bytesShare }: ClusterInfo,
+): Generator<string> {
+  const ranges = manifest.ranges.filter(
+    (one) => one.blocks.length > 0 && one.toMs >= fromMs && one.fromMs <= toMs,
+  );
+  const keptFromMs = nowMs - retentionMs;
+  if (retentionMs > 0 && Math.max(fromMs, ranges[0]?.fromMs ?? nowMs) < keptFromMs) {
+    const skipped = `samples before ${shownTime(keptFromMs)} are skipped`;
+    yield `the cluster's retention is ${formatDuration(retentionMs)}, so ${skipped}. To keep them, raise --storage.tsdb.retention.time and restore again`;
+  }
+  const bytes = totalOf(blocksOf({ ranges })).bytes * bytesShare;
+  if (retentionBytes > 0 && bytes > retentionBytes)
+    yield `a node needs about ${shownBytes(bytes)}, but its retention size is ${shownBytes(retentionBytes)}, so it will delete the oldest samples`;
+}

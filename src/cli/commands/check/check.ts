@@ -1,0 +1,196 @@
+// `torchring check`: validates configuration files as promtool does, naming the file, line and field of every error.
+
+import {
+  type LoadedAlertmanagerConfig,
+  loadAlertmanagerConfig,
+  parseAlertmanagerConfig,
+} from '../../../alerts/alertmanager/index.ts';
+import { parseNamespaces, parseRuleFile } from '../../../alerts/rules/index.ts';
+import { errorText } from '../../../lib/base/index.ts';
+import { ConfigError, findPlace } from '../../../lib/config/index.ts';
+import {
+  directoryOf,
+  diskFiles,
+  findRuleFiles,
+  loadPrometheusConfig,
+  notYetEffective,
+  type PrometheusConfig,
+  parsePrometheusConfig,
+  ruleFileChecks,
+  validateNotificationTemplate,
+} from '../../../node/index.ts';
+import { loadAccess } from '../../../server/access/index.ts';
+import { loadWebConfig } from '../../../server/web/index.ts';
+import { parsePolicy } from '../../../storage/policy/index.ts';
+import { type FileProblem, missingFiles } from './files.ts';
+import { checkTargets } from './targets.ts';
+import type { CliOutput } from '../../command.ts';
+
+export type CheckKind = 'config' | 'rules' | 'alertmanager' | 'web-config' | 'policy' | 'access';
+
+export interface CheckOptions {
+  readonly syntaxOnly: boolean;
+  /** The Prometheus release whose fields are accepted. */
+  readonly compatibility: '3.5' | 'latest';
+  /** Names of --enable-feature, by which the rules are judged. */
+  readonly enabledFeatures: readonly string[];
+  /** The files are those of `rule_files`, where a node accepts no PrometheusRule objects. */
+  readonly areConfigured?: boolean;
+}
+
+const failedExitCode = 1;
+
+/** The message for a valid file, and the rule files that it names. */
+interface Verdict {
+  readonly lines: readonly string[];
+  readonly ruleFiles?: readonly string[];
+}
+
+/** Rejects with ConfigError, or an Error for a file that cannot be read. */
+type Check = (file: string, options: CheckOptions) => Promise<Verdict>;
+
+/**
+ * Checks every file, and after it the rule files that it names, and prints a verdict for each. Resolves with 0 when all
+ * are good, else 1.
+ */
+export async function runCheck(
+  kind: CheckKind,
+  files: readonly string[],
+  options: CheckOptions,
+  output: CliOutput,
+): Promise<number> {
+  let exitCode = 0;
+  for (const file of files) {
+    output.out(`Checking ${file}\n`);
+    let ruleFiles: readonly string[] = [];
+    try {
+      const verdict = await checks[kind](file, options);
+      for (const line of verdict.lines) output.out(`  ${line}\n`);
+      ruleFiles = verdict.ruleFiles ?? [];
+    } catch (error) {
+      exitCode = failedExitCode;
+      const lines = error instanceof ConfigError ? error.message : `${file}: ${errorText(error)}`;
+      output.error(`  FAILED: ${lines.replaceAll('\n', '\n  ')}\n`);
+    }
+    output.out('\n');
+    exitCode = Math.max(
+      exitCode,
+      await runCheck('rules', ruleFiles, { ...options, areConfigured: true }, output),
+    );
+  }
+  return exitCode;
+}
+
+const checks: Readonly<Record<CheckKind, Check>> = {
+  config: checkConfig,
+  rules: checkRules,
+  alertmanager: checkAlertmanager,
+  access: async (file) => {
+    const { users } = await loadAccess(file, diskFiles.readText);
+    return { lines: [`SUCCESS: ${users.length} users found`] };
+  },
+  policy: async (file) => {
+    parsePolicy(await diskFiles.readText(file), file);
+    return { lines: [`SUCCESS: ${file} is a valid policy file`] };
+  },
+  'web-config': async (file) => {
+    loadWebConfig(file);
+    return { lines: [`SUCCESS: ${file} is a valid web configuration`] };
+  },
+};
+
+async function checkRules(file: string, { enabledFeatures, areConfigured }: CheckOptions): Promise<Verdict> {
+  const input = [await diskFiles.readText(file), file, ruleFileChecks(enabledFeatures)] as const;
+  let groups: readonly { readonly rules: readonly unknown[] }[];
+  try {
+    groups = parseRuleFile(...input);
+  } catch (error) {
+    const isObject = error instanceof ConfigError && error.field === 'kind';
+    if (areConfigured || !isObject) throw error;
+    groups = parseNamespaces(...input).flatMap((document) => document.groups);
+  }
+  return { lines: [`SUCCESS: ${groups.reduce((sum, { rules }) => sum + rules.length, 0)} rules found`] };
+}
+
+async function checkConfig(file: string, options: CheckOptions): Promise<Verdict> {
+  const { syntaxOnly, compatibility } = options;
+  const shared = { environment: process.env, compatibility };
+  const config = syntaxOnly
+    ? parsePrometheusConfig(await diskFiles.readText(file), { ...shared, file, directory: directoryOf(file) })
+    : await loadPrometheusConfig(file, diskFiles, shared);
+  const missing = syntaxOnly ? [] : await missingFiles(config);
+  const targets = await checkTargets(config, syntaxOnly);
+  const problems = [...missing, ...targets.problems];
+  if (problems.length > 0) throw await placed(problems, config, file);
+  const ruleFiles = syntaxOnly ? [] : await existingRuleFiles(config);
+  const lines = [...targets.warnings, ...notYetEffective(config).map(warningLine)];
+  if (ruleFiles.length > 0) lines.push(`SUCCESS: ${ruleFiles.length} rule files found`);
+  lines.push(`SUCCESS: ${file} is valid prometheus config file syntax`);
+  return { lines, ruleFiles };
+}
+
+async function existingRuleFiles(config: PrometheusConfig): Promise<readonly string[]> {
+  const { found, missing } = await findRuleFiles(config, diskFiles);
+  const [first] = missing;
+  if (first === undefined) return found;
+  const message = 'does not point to an existing file';
+  throw new ConfigError(first, [{ line: 1, column: 1, field: '', message }]);
+}
+
+/** The problems of the first file that has any: the configuration, or a file that it takes jobs from. */
+async function placed(
+  problems: readonly FileProblem[],
+  config: PrometheusConfig,
+  mainFile: string,
+): Promise<ConfigError> {
+  const all = problems.map(({ path, message }) => {
+    const [section, index, ...rest] = path;
+    const job = section === 'scrape_configs' ? config.scrapeConfigs[Number(index)]?.jobName : undefined;
+    const place = config.jobPlaces.get(job ?? '');
+    return place === undefined
+      ? { file: mainFile, path, message }
+      : { file: place.file, path: ['scrape_configs', place.index, ...rest], message };
+  });
+  const file = all[0]?.file ?? mainFile;
+  const text = await diskFiles.readText(file);
+  const here = all.filter((problem) => problem.file === file);
+  return new ConfigError(
+    file,
+    here.map(({ path, message }) => ({ ...findPlace(text, path), field: fieldOf(path), message })),
+  );
+}
+
+function fieldOf(path: readonly (string | number)[]): string {
+  return path.reduce<string>(
+    (field, step) =>
+      typeof step === 'number' ? `${field}[${step}]` : field === '' ? step : `${field}.${step}`,
+    '',
+  );
+}
+
+async function checkAlertmanager(file: string, options: CheckOptions): Promise<Verdict> {
+  const settings = {
+    file,
+    directory: directoryOf(file),
+    environment: process.env,
+    compatibility: options.compatibility,
+    validateTemplate: validateNotificationTemplate,
+  };
+  const { config, warnings } = options.syntaxOnly
+    ? { config: parseAlertmanagerConfig(await diskFiles.readText(file), settings), warnings: [] }
+    : await loadAlertmanagerConfig(settings, diskFiles);
+  return { lines: [...warnings.map(warningLine), 'SUCCESS', ...found(config)] };
+}
+
+const warningLine = (text: string): string => `WARNING: ${text}`;
+
+function found(config: LoadedAlertmanagerConfig): readonly string[] {
+  return [
+    'Found:',
+    ' - global config',
+    ' - route',
+    ` - ${config.inhibitRules.length} inhibit rules`,
+    ` - ${config.receivers.length} receivers`,
+    ` - ${config.templates.length} templates`,
+  ];
+}

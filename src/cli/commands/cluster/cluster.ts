@@ -1,0 +1,130 @@
+/** `torchring cluster`: shows and changes a running cluster through any of its nodes. */
+
+import { delay, systemClock } from '../../../lib/base/index.ts';
+import { statusText as httpStatusText } from '../../../lib/http/index.ts';
+import type { ClusterAction, ClusterView } from '../../../server/api/index.ts';
+import type { ApiClient, NodeResponse } from '../../client/api_client.ts';
+import { count, membersText, shardsText, statusText, timeLeft } from './report.ts';
+
+export type ClusterArguments =
+  | {
+      readonly action: 'status' | 'members' | 'shards';
+      /** Prints the API's data instead of text. */
+      readonly json: boolean;
+    }
+  | {
+      readonly action: ClusterAction;
+      readonly nodeId: string;
+      /** For a drain: waits until all shards are handed off. */
+      readonly wait: boolean;
+    };
+
+export interface ClusterOutput {
+  readonly out: (text: string) => void;
+  readonly error: (text: string) => void;
+}
+
+/** The exit code for a cluster that needs attention. */
+const exitUnwell = 3;
+const deadlineMs = 10_000;
+const lookMs = 1_000;
+
+/** Resolves with the exit code: 0 or, of `status`, 3 when something is wrong in the cluster. Rejects when the node fails or refuses. */
+export async function runCluster(
+  client: ApiClient,
+  asked: ClusterArguments,
+  output: ClusterOutput,
+): Promise<number> {
+  if ('json' in asked) return show(asked.action, asked.json, await queryCluster(client), output);
+  await change(client, asked.action, asked.nodeId);
+  output.out(`${outcomes[asked.action](asked.nodeId)}\n`);
+  if (asked.wait) await waitUntilDrained(client, asked.nodeId, output);
+  return 0;
+}
+
+const outcomes: Readonly<Record<ClusterAction, (nodeId: string) => string>> = {
+  drain: (nodeId) => `Draining ${nodeId}; "torchring cluster status" shows the progress`,
+  undrain: (nodeId) => `${nodeId} takes shards again`,
+  transfer: (nodeId) => `${nodeId} leads`,
+  forget: (nodeId) =>
+    `${nodeId} is forgotten: queries no longer wait for its data. "torchring cluster gaps" lists what only it had`,
+};
+
+function show(
+  action: 'status' | 'members' | 'shards',
+  json: boolean,
+  view: ClusterView,
+  output: ClusterOutput,
+): number {
+  const nowMs = systemClock.nowMs();
+  const texts = {
+    status: () => (json ? view : statusText(view, nowMs)),
+    members: () => (json ? view.members : membersText(view, nowMs)),
+    shards: () => (json ? view.shards : shardsText(view)),
+  };
+  const shown = texts[action]();
+  output.out(`${typeof shown === 'string' ? shown : JSON.stringify(shown, undefined, 2)}\n`);
+  // Scripts wait for exit code 0 before they stop the next node, which warnings and a node's own problems must not block.
+  const isUnwell = view.verdict.problems.some(
+    ({ scope, severity }) => scope === 'cluster' && severity === 'error',
+  );
+  return action === 'status' && isUnwell ? exitUnwell : 0;
+}
+
+const twoVotersNote =
+  'A drained node does not vote. The two remaining nodes lose their quorum if either crashes; add a node or a witness\n';
+
+/** Prints every change. Rejects if the drain is cancelled. */
+async function waitUntilDrained(client: ApiClient, nodeId: string, output: ClusterOutput): Promise<void> {
+  for (let told = ''; ; await delay(systemClock, lookMs)) {
+    const { members, shards, movements } = await queryCluster(client);
+    const member = members.find(({ id }) => id === nodeId);
+    if (member?.status === 'drained') {
+      if (members.filter(({ status }) => status === 'active').length === 2) output.out(twoVotersNote);
+      break;
+    }
+    if (member?.status !== 'draining')
+      throw new Error(`${nodeId} is ${member?.status ?? 'gone'}, not draining`);
+    const needed = shards.filter((one) => named(one).includes(nodeId)).map(({ shard }) => shard);
+    const time = timeLeft(movements.filter(({ shard }) => needed.includes(shard)));
+    const text = `${count(needed.length, 'shard')} left to transfer`;
+    if (text !== told) output.out(`${text}${time === '-' ? '' : `, ${time} to go`}\n`);
+    told = text;
+  }
+  output.out(`${nodeId} is drained: it can be stopped\n`);
+}
+
+/** The nodes that have needed data of a shard. */
+const named = ({ replicas, inSync, holders }: ClusterView['shards'][number]): readonly string[] => [
+  ...replicas,
+  ...inSync,
+  ...holders,
+];
+
+async function queryCluster(client: ApiClient): Promise<ClusterView> {
+  const response = await client.ask('GET', 'cluster', deadlineMs);
+  const { data } = (response.json ?? {}) as { data?: ClusterView };
+  if (data?.verdict !== undefined) return data;
+  if (data?.members !== undefined)
+    throw new Error(
+      'the node runs release 0.2.0 or older; use the torchring command of that release or of 0.3.0',
+    );
+  throw refusal(response);
+}
+
+async function change(client: ApiClient, action: ClusterAction, nodeId: string): Promise<void> {
+  const path = `cluster/${action}?${new URLSearchParams({ id: nodeId })}`;
+  const response = await client.ask('POST', path, deadlineMs);
+  if (response.status < 200 || response.status > 299) throw refusal(response);
+}
+
+/** Uses the node's error message if there is one. */
+export function refusal({ status, json, line }: NodeResponse): Error {
+  const { error } = (json ?? {}) as { error?: string };
+  if (status === 401) return new Error('authentication failed: see --http.config.file');
+  if (status === 403) return new Error(error ?? `permission denied: ${line}`);
+  return new Error(
+    error ??
+      `unexpected response ${httpStatusText(status)} ${JSON.stringify(line)}; is this a Torchring node?`,
+  );
+}

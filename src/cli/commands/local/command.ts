@@ -1,0 +1,87 @@
+/** The options of `torchring local`. */
+import { type Command, InvalidArgumentError, Option } from 'commander';
+import { flagTable, ignoredFlags } from '../../../node/index.ts';
+import type { Cli } from '../../command.ts';
+import { allFaults, type Fault } from './faults.ts';
+import { runLocal } from './local.ts';
+import { basePortDefault, wholeNumber } from '../../options.ts';
+
+const localNodesDefault = 3;
+const localNodesMax = 20;
+const portMax = 65_535;
+
+interface LocalValues {
+  readonly nodes: number;
+  readonly basePort: number;
+  readonly data: string;
+  readonly 'config.file'?: string;
+  readonly 'alertmanager.config.file'?: string;
+  readonly shadow?: true;
+  readonly drill?: true | readonly Fault[];
+}
+
+function faultList(text: string): Fault[] {
+  return text.split(',').map((name) => {
+    const fault = allFaults.find((known) => known === name);
+    if (fault === undefined) throw new InvalidArgumentError(`The faults are ${allFaults.join(', ')}.`);
+    return fault;
+  });
+}
+
+/** Accepts the flags of a node that the command does not have itself, and collects them in `given`. */
+function passNodeFlags(local: Command, given: string[]): void {
+  const own = new Set(local.options.map((option) => option.name()));
+  const flags = [
+    ...Object.values(flagTable).map(({ name, value }) => [name, value === undefined] as const),
+    ...Object.entries(ignoredFlags),
+  ];
+  for (const [name, isSwitch] of flags.filter(([one]) => !own.has(one))) {
+    for (const flag of isSwitch ? [name, `no-${name}`] : [name]) {
+      local.addOption(new Option(isSwitch ? `--${flag}` : `--${flag} <value>`).hideHelp());
+      local.on(`option:${flag}`, (value: string) =>
+        given.push(isSwitch ? `--${flag}` : `--${flag}=${value}`),
+      );
+    }
+  }
+}
+
+export function register(program: Command, cli: Cli, run: typeof runLocal = runLocal): void {
+  const nodeFlags: string[] = [];
+  const local = program
+    .command('local')
+    .description('Run a whole cluster on this machine, to try it')
+    .option('--nodes <n>', 'Number of nodes.', wholeNumber(1, localNodesMax), localNodesDefault)
+    .option(
+      '--base-port <port>',
+      'HTTP port of the first node; the next nodes follow a hundred apart.',
+      wholeNumber(1, portMax),
+      basePortDefault,
+    )
+    .option('--data <dir>', 'Directory for data and logs.', 'data')
+    .option('--config.file <path>', 'Prometheus configuration file; default: the cluster scrapes itself.')
+    .option('--alertmanager.config.file <path>', 'Alertmanager configuration file.')
+    .option('--shadow', 'Start every node in shadow mode, in which it sends nothing out.')
+    .option(
+      '--drill [faults]',
+      `Run a drill on a throwaway cluster, injecting these faults in turn; default: ${allFaults.join(',')}.`,
+      faultList,
+    )
+    .argument('[node-flags...]', 'further flags of "torchring node", given to every node')
+    .action(async (rest: readonly string[], values: LocalValues, command: Command) => {
+      const extraArguments = [...nodeFlags, ...rest];
+      const options = {
+        nodes: values.nodes,
+        basePort: values.basePort,
+        dataPath: values.data,
+        configFile: values['config.file'],
+        alertmanagerConfigFile: values['alertmanager.config.file'],
+        extraArguments: values.shadow ? [...extraArguments, '--shadow'] : extraArguments,
+      };
+      if (values.drill === undefined) return cli.setExitCode(await run(options));
+      const { runLocalDrill } = await import('./drill.ts');
+      const dataPath = command.getOptionValueSource('data') === 'default' ? undefined : values.data;
+      const faults = values.drill === true ? allFaults : values.drill;
+      cli.setExitCode(await runLocalDrill({ ...options, dataPath, faults }, cli));
+    });
+  passNodeFlags(local, nodeFlags);
+}

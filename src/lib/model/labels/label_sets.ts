@@ -1,0 +1,129 @@
+/**
+ * Stores label sets in about 40 bytes each, where objects take 300. Series caches mostly need IDs, so labels are
+ * decoded on demand.
+ */
+import { ByteWriter } from '../../base/index.ts';
+import { ByteTable } from '../hashing/byte_table.ts';
+import { Labels } from './labels.ts';
+
+/** Label sets by index. An array satisfies this too. */
+export interface LabelSets extends Iterable<Labels> {
+  readonly length: number;
+  at(place: number): Labels | undefined;
+  /** Sets with the same non-zero number have the same `job` and `instance`, so routing need not decode each of them. */
+  readonly targets?: Int32Array | undefined;
+  /** No later batch has this object, so nothing is worth caching by it. */
+  readonly isTransient?: boolean | undefined;
+}
+
+/** The label sets of a list of IDs, decoded on each access. */
+export class NumberedLabelSets implements LabelSets {
+  readonly #numbers: Int32Array | Uint32Array;
+  readonly #of: (number: number) => Labels;
+  readonly targets: Int32Array | undefined;
+  readonly isTransient: boolean | undefined;
+
+  constructor(
+    numbers: Int32Array | Uint32Array,
+    of: (number: number) => Labels,
+    hints?: Pick<LabelSets, 'targets' | 'isTransient'>,
+  ) {
+    this.targets = hints?.targets;
+    this.isTransient = hints?.isTransient;
+    this.#numbers = numbers;
+    this.#of = of;
+  }
+
+  get length(): number {
+    return this.#numbers.length;
+  }
+
+  at(place: number): Labels | undefined {
+    const number = this.#numbers[place];
+    return number === undefined ? undefined : this.#of(number);
+  }
+
+  *[Symbol.iterator](): IterableIterator<Labels> {
+    for (const number of this.#numbers) yield this.#of(number);
+  }
+}
+
+/** Calls are synchronous, so all tables of a thread share it. */
+const work = new ByteWriter(64);
+/** A string's header, and its entries in a list and a map. */
+const textOverheadBytes = 72;
+
+/** Gives label sets dense numbers, which they keep. */
+export class LabelSetTable {
+  /** By the numbers of their texts, as varints. */
+  readonly #sets: ByteTable;
+  readonly #texts: string[] = [];
+  /** By text; only there while sets are added. */
+  #numbers: Map<string, number> | undefined;
+  #textBytes = 0;
+
+  /** `seed`: see ByteTable. */
+  constructor(seed: number) {
+    this.#sets = new ByteTable(seed);
+  }
+
+  get size(): number {
+    return this.#sets.size;
+  }
+
+  /** An estimate. */
+  get heldBytes(): number {
+    return this.#sets.heldBytes + this.#textBytes;
+  }
+
+  /** The number of a label set, or -1. */
+  find(labels: Labels): number {
+    return this.#encode(labels, false) ? this.#sets.find(work.bytes, 0, work.length) : -1;
+  }
+
+  /** The number of a label set; that of a new one is the former size. */
+  add(labels: Labels): number {
+    this.#encode(labels, true);
+    const known = this.#sets.find(work.bytes, 0, work.length);
+    return known >= 0 ? known : this.#sets.add(work.bytes, 0, work.length);
+  }
+
+  /** Writes the key into `work`. False if a text has no number. */
+  #encode({ flat }: Labels, addsTexts: boolean): boolean {
+    this.#numbers ??= new Map(this.#texts.map((text, number) => [text, number]));
+    work.reset();
+    for (const text of flat) {
+      let number = this.#numbers.get(text);
+      if (number === undefined) {
+        if (!addsTexts) return false;
+        number = this.#texts.push(text) - 1;
+        this.#numbers.set(text, number);
+        this.#textBytes += textOverheadBytes + text.length;
+      }
+      work.varint(number);
+    }
+    return true;
+  }
+
+  /** A new object each time. */
+  get(number: number): Labels {
+    const sets = this.#sets;
+    const { bytes } = sets;
+    const flat: string[] = [];
+    for (let at = sets.startOf(number), end = sets.startOf(number + 1); at < end; ) {
+      let text = 0;
+      for (let shift = 0, byte = 0x80; byte >= 0x80; shift += 7) {
+        byte = bytes[at++] as number;
+        text |= (byte & 0x7f) << shift;
+      }
+      flat.push(this.#texts[text] as string);
+    }
+    return Labels.fromSortedFlat(flat);
+  }
+
+  /** Frees the memory that only `add` needs; it is rebuilt on demand. */
+  rest(): void {
+    this.#numbers = undefined;
+    this.#sets.rest();
+  }
+}

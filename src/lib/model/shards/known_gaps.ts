@@ -1,0 +1,201 @@
+/** Pure functions on the cluster's list of known data gaps. docs/design/replication.md has the rules. */
+import { hash } from 'node:crypto';
+import { metricNameLabel } from '../labels/labels.ts';
+import type { Matcher } from '../labels/matcher.ts';
+
+/** The first three causes lose stored samples. With the others, the samples never reached the disk. */
+export type GapCause =
+  | 'disk_lost'
+  | 'damaged'
+  | 'node_gone'
+  | 'power_lost'
+  | 'not_scraped'
+  | 'rule_steps'
+  | 'rule_inputs'
+  | 'total_restarted';
+
+/** A partial label set that matches every series with these labels. */
+export type GapSeries = Readonly<Record<string, string>>;
+
+export interface KnownGap {
+  readonly cause: GapCause;
+  /** Both ends are included. */
+  readonly fromMs: number;
+  readonly toMs: number;
+  /** The nodes that had the samples, or the other totals. For `node_gone`, the return of any of them ends the gap. */
+  readonly nodes?: readonly string[];
+  /** Ascending shard numbers out of `of`. Each includes the shards later split from it. Absent: all shards. */
+  readonly shards?: { readonly numbers: readonly number[]; readonly of: number };
+  /** Absent: all series of the shards. */
+  readonly series?: readonly GapSeries[];
+}
+
+/** Beyond these limits, gaps are widened, so that the list stays small and still covers all missing data. */
+export const gapsMax = 64;
+const seriesBytesMax = 6_000;
+const shardsMax = 512;
+/** Reports whose ends are this close are about the same event. */
+const sameEventMs = 60_000;
+
+export const isLoss = ({ cause }: Pick<KnownGap, 'cause'>): boolean =>
+  cause === 'disk_lost' || cause === 'damaged' || cause === 'node_gone';
+
+/** Derived from the contents, so a gap that changes gets a new ID. */
+export const gapId = ({ cause, fromMs, toMs, nodes, shards, series }: KnownGap): string =>
+  hash('sha256', JSON.stringify([cause, fromMs, toMs, nodes, shards?.numbers, shards?.of, series])).slice(
+    0,
+    8,
+  );
+
+export const hasShard = ({ shards }: KnownGap, shard: number): boolean =>
+  shards === undefined || shards.numbers.includes(shard % shards.of);
+
+/** Whether a series that passes all the matchers can be among those of the gap. */
+export function maySelect({ series }: KnownGap, matchers: readonly Matcher[]): boolean {
+  const passes = (labels: GapSeries): boolean =>
+    matchers.every((one) => !Object.hasOwn(labels, one.name) || one.matches(labels[one.name] as string));
+  return series === undefined || series.some(passes);
+}
+
+export function describeGap({ cause, nodes = [] }: Pick<KnownGap, 'cause' | 'nodes'>): string {
+  const who = nodes.length === 0 ? 'nodes' : `${nodes.length === 1 ? 'node' : 'nodes'} ${nodes.join(', ')}`;
+  const texts: Record<GapCause, string> = {
+    disk_lost: `${who} lost samples with the data directory`,
+    damaged: nodes.length === 0 ? 'damaged samples were lost' : `${who} lost samples to disk damage`,
+    node_gone: `${who} left the cluster with samples that no other node has`,
+    power_lost: 'the last writes before a power failure may be missing',
+    not_scraped: 'targets were not scraped',
+    rule_steps: 'rule results are missing',
+    rule_inputs: 'rule results were computed from incomplete inputs',
+    total_restarted: 'totals of OTLP deltas may have started again',
+  };
+  // A later release may know more causes.
+  return texts[cause] ?? cause;
+}
+
+export const gapTime = ({ fromMs, toMs }: KnownGap): string =>
+  `${fromMs > 0 ? `${new Date(fromMs).toISOString()} to` : 'before'} ${new Date(toMs).toISOString()}`;
+
+/** Adds a gap. Losses are not merged until the list is full, because the operator handles each separately. */
+export function withGap(gaps: readonly KnownGap[], added: KnownGap): readonly KnownGap[] {
+  const gap = bounded(added);
+  if (gaps.some((one) => covers(one, gap))) return gaps;
+  const others = gaps.filter((one) => !covers(gap, one));
+  const same = isLoss(gap) ? undefined : others.find((one) => isSameEvent(one, gap));
+  if (same !== undefined) return [...others.filter((one) => one !== same), joined(same, gap)];
+  return withinLimit([...others, gap]);
+}
+
+/** A time range recovered by a restore, or by a backfill of `metric`. */
+export interface FilledRange {
+  readonly fromMs: number;
+  readonly toMs: number;
+  readonly metric?: string | undefined;
+}
+
+export function withoutFilled(gaps: readonly KnownGap[], filled: FilledRange): readonly KnownGap[] {
+  const { fromMs, toMs, metric } = filled;
+  const left = gaps.flatMap((gap): KnownGap[] => {
+    if (gap.toMs < fromMs || gap.fromMs > toMs) return [gap];
+    if (metric === undefined) {
+      if (!isLoss(gap)) return [gap];
+      const ends = [
+        { ...gap, toMs: fromMs - 1 },
+        { ...gap, fromMs: toMs + 1 },
+      ];
+      return ends.filter((end) => end.fromMs <= end.toMs);
+    }
+    const isWithin = gap.fromMs >= fromMs && gap.toMs <= toMs;
+    if (gap.cause !== 'rule_steps' || gap.series === undefined || !isWithin) return [gap];
+    const series = gap.series.filter((labels) => labels[metricNameLabel] !== metric);
+    return series.length === 0 ? [] : [{ ...gap, series }];
+  });
+  return withinLimit(left);
+}
+
+/** Updates the gaps for a departed node that has since lost its disk. */
+export function withoutDiskOf(gaps: readonly KnownGap[], nodeId: string): readonly KnownGap[] {
+  return gaps.map((gap) => {
+    if (gap.cause !== 'node_gone' || gap.nodes?.includes(nodeId) !== true) return gap;
+    const nodes = gap.nodes.filter((id) => id !== nodeId);
+    return nodes.length === 0 ? { ...gap, cause: 'disk_lost' } : { ...gap, nodes };
+  });
+}
+
+const isSame = (a: unknown, b: unknown): boolean => JSON.stringify(a) === JSON.stringify(b);
+
+function covers(wide: KnownGap, gap: KnownGap): boolean {
+  return wide.cause === gap.cause && gapId(joined(wide, gap)) === gapId(wide);
+}
+
+function isSameEvent(a: KnownGap, b: KnownGap): boolean {
+  if (a.cause !== b.cause) return false;
+  if (Math.abs(a.fromMs - b.fromMs) <= sameEventMs && Math.abs(a.toMs - b.toMs) <= sameEventMs) return true;
+  return distanceMs(a, b) <= sameEventMs && isSame([a.shards, a.series], [b.shards, b.series]);
+}
+
+const distanceMs = (a: KnownGap, b: KnownGap): number => Math.max(a.fromMs - b.toMs, b.fromMs - a.toMs);
+
+/** Joins the two gaps of one cause that are closest in time, until the list fits. */
+function withinLimit(gaps: readonly KnownGap[]): readonly KnownGap[] {
+  if (gaps.length <= gapsMax) return gaps;
+  const pairs = gaps.flatMap((a, i) =>
+    gaps.slice(i + 1).flatMap((b) => (a.cause === b.cause ? { a, b } : [])),
+  );
+  const { a, b } = pairs.reduce((best, one) =>
+    distanceMs(one.a, one.b) < distanceMs(best.a, best.b) ? one : best,
+  );
+  return withinLimit([...gaps.filter((gap) => gap !== a && gap !== b), joined(a, b)]);
+}
+
+/** The narrowest gap that covers both. */
+function joined(a: KnownGap, b: KnownGap): KnownGap {
+  const of = Math.max(a.shards?.of ?? 0, b.shards?.of ?? 0);
+  const numbers = [...Array(of).keys()].filter((shard) => hasShard(a, shard) || hasShard(b, shard));
+  return bounded({
+    cause: a.cause,
+    fromMs: Math.min(a.fromMs, b.fromMs),
+    toMs: Math.max(a.toMs, b.toMs),
+    ...(a.nodes && isSame(a.nodes, b.nodes) && { nodes: a.nodes }),
+    ...(a.shards && b.shards && { shards: { numbers, of } }),
+    ...(a.series && b.series && { series: [...a.series, ...b.series] }),
+  });
+}
+
+/** A series list that is too large is reduced to metric names, or dropped. */
+function bounded({ shards, series, ...gap }: KnownGap): KnownGap {
+  const distinct = (all: readonly GapSeries[]): GapSeries[] => [
+    ...new Map(all.map((labels) => [JSON.stringify(labels), labels])).values(),
+  ];
+  const names = series?.map((labels) => ({ [metricNameLabel]: labels[metricNameLabel] ?? '' }));
+  const fitting = [series, names]
+    .map((all) => all && distinct(all))
+    .find((all) => all !== undefined && Buffer.byteLength(JSON.stringify(all)) <= seriesBytesMax);
+  return {
+    ...gap,
+    fromMs: Math.floor(gap.fromMs),
+    toMs: Math.ceil(gap.toMs),
+    ...(shards && shards.numbers.length <= shardsMax && { shards }),
+    ...(fitting && { series: fitting }),
+  };
+}
+
+/** Upper bounds for a normal failover and a normal restart. The latter is PromQL's default lookback. */
+const failoverMs = 30_000;
+const restartMs = 300_000;
+const missedMin = 3;
+
+/**
+ * The range of missed samples between two samples of a series with interval `intervalMs`. Undefined if it is within a
+ * normal failover, or a normal restart if this node started in between.
+ */
+export function missedBetween(
+  lastMs: number,
+  nextMs: number,
+  { intervalMs, startedMs }: { readonly intervalMs: number; readonly startedMs: number },
+): Pick<KnownGap, 'fromMs' | 'toMs'> | undefined {
+  const missed = Math.round((nextMs - lastMs) / intervalMs) - 1;
+  const ordinaryMs = startedMs > lastMs ? restartMs : failoverMs;
+  if (missed < missedMin || missed * intervalMs <= ordinaryMs) return undefined;
+  return { fromMs: lastMs + intervalMs, toMs: nextMs - 1 };
+}

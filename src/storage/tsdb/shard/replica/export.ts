@@ -1,0 +1,78 @@
+/** Exports a shard's head as write batches. Each holds one epoch, because the epoch decides conflicts at the receiver. */
+
+import { assert } from '../../../../lib/base/index.ts';
+import { type WriteBatch, WriteBatchBuilder } from '../../../../lib/model/index.ts';
+import type { BlockCopy } from '../../block/copy/block_copy.ts';
+import type { BlockHeader } from '../../block/format/block_header.ts';
+import type { BlockSet } from '../../block/block_set.ts';
+import type { HeadExport } from '../../memory/head_export.ts';
+import type { HeadStore } from '../../memory/head_store.ts';
+
+export interface ExportedBatch extends WriteBatch {
+  /** To be given to `append` with `bypassOutOfOrder`. */
+  readonly epoch: number;
+}
+
+/** See `ShardStore.copy`. */
+export async function* copyShard(
+  shard: number,
+  { head, blocks }: { readonly head: HeadStore; readonly blocks: BlockSet },
+  samplesMax: number,
+): AsyncGenerator<ExportedBatch | BlockCopy> {
+  assert(samplesMax >= 1, `batches of at most ${samplesMax} samples`);
+  const copied = new Set<BlockHeader>();
+  // The second pass has the blocks that were written during the first.
+  for (let pass = 0; pass < 2; pass++) yield* blocks.copies.except(copied);
+  yield* exportHead(shard, head, samplesMax);
+  // Samples leave the head only after their block has appeared.
+  yield* blocks.copies.except(copied);
+}
+
+/** Batches of at most `samplesMax` samples. Samples that are flushed meanwhile may be left out. */
+export function* exportHead(shard: number, head: HeadStore, samplesMax: number): Generator<ExportedBatch> {
+  const batches = new Batches(samplesMax);
+  for (const one of head.exportSeries(shard)) yield* batches.add(one);
+  yield* batches.rest();
+}
+
+export class Batches {
+  readonly #samplesMax: number;
+  /** By epoch; one series may alternate between epochs. */
+  readonly #builders = new Map<number, WriteBatchBuilder>();
+
+  constructor(samplesMax: number) {
+    this.#samplesMax = samplesMax;
+  }
+
+  *add(series: HeadExport): Generator<ExportedBatch> {
+    const { labels, times, values, count, histograms, startTimes, epochs } = series;
+    for (let i = 0; i < count; i++) {
+      const epoch = epochs?.[i] ?? series.epoch;
+      const builder = this.#builder(epoch);
+      const timeMs = times[i] as number;
+      const startMs = startTimes?.[i] ?? 0;
+      const histogram = histograms?.[i] ?? null;
+      if (histogram === null) builder.addFrom(labels, timeMs, values, i, startMs);
+      else builder.addHistogram(labels, timeMs, histogram, startMs);
+      if (builder.sampleCount >= this.#samplesMax) yield this.#finish(epoch, builder);
+    }
+  }
+
+  #builder(epoch: number): WriteBatchBuilder {
+    let builder = this.#builders.get(epoch);
+    if (builder === undefined) {
+      builder = new WriteBatchBuilder();
+      this.#builders.set(epoch, builder);
+    }
+    return builder;
+  }
+
+  #finish(epoch: number, builder: WriteBatchBuilder): ExportedBatch {
+    this.#builders.delete(epoch);
+    return { epoch, ...builder.finish() };
+  }
+
+  *rest(): Generator<ExportedBatch> {
+    for (const [epoch, builder] of this.#builders) yield this.#finish(epoch, builder);
+  }
+}

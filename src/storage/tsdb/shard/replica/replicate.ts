@@ -1,0 +1,21 @@
+/** How a shard hands its records to replication. */
+import type { TimeRange } from '../../integrity/incident.ts';
+import type { Stamp } from '../../wal/stamps.ts';
+
+export interface ReplicateOptions {
+  /** No client waits for the append. */
+  readonly mayWait?: boolean;
+  /** The record has samples of a handoff or a repair. */
+  readonly isBulk?: boolean;
+  /** It is the WAL's last record. Others repeat samples, or have none. */
+  readonly isLogged?: boolean;
+  readonly stamp?: Stamp | undefined;
+  /** The record stands for a block that was received in this range. */
+  readonly blockRange?: TimeRange;
+}
+
+/**
+ * Sends a record to the shard's other replicas. The result resolves when they have it and all earlier ones. It may
+ * reject, and then so does the append, whose samples are kept anyway; it must not throw.
+ */
+export type Replicate = (record: Uint8Array, options: ReplicateOptions) => Promise<void> | undefined;

@@ -1,0 +1,551 @@
+/**
+ * Validates a batch sample by sample as Prometheus' head does (tsdb/head_append.go, `appendable`), adds the accepted
+ * samples to the head, and collects the WAL record. Within a batch earlier samples count for later ones. One instance
+ * serves all shards of a store and reuses its columns, so a batch of known series allocates nothing per sample.
+ */
+
+import {
+  type BatchExemplar,
+  type BatchMetadata,
+  deltaStartTime,
+  type FloatHistogram,
+  isStaleAt,
+  type Labels,
+  type WriteBatch,
+} from '../../../../lib/model/index.ts';
+import { blockRangeMs } from '../../block/limits.ts';
+import { StoreError, storeErrorCodes } from '../../errors.ts';
+import { type ExemplarRing, ExemplarVerdict } from '../../memory/exemplar_ring.ts';
+import type { HeadStore } from '../../memory/head_store.ts';
+import { Verdict } from '../../memory/verdict.ts';
+import type { NewSeries, SampleParts } from '../../wal/record.ts';
+import { admitsMetadata } from './metadata_limit.ts';
+import { setMetadata } from './observer.ts';
+import type { Refusal } from './refusals.ts';
+import { RefusedSeries, type SeriesQuotas } from './series_quotas.ts';
+import type { SeriesReserve } from './series_reserve.ts';
+import { type AppendOutcome, countVerdict, emptyOutcome, SampleVerdict } from './verdicts.ts';
+
+/** How far ahead of this node's clock a sample may be. */
+export const futureToleranceMs: number = 10 * 60 * 1000;
+/** In-order samples may be this much older than the shard's newest: half a block, as in Prometheus. */
+export const lagMaxMs = 3_600_000;
+
+export interface AdmitRules {
+  readonly epoch: number;
+  /** Past retention: samples older than this are refused. */
+  readonly floorMs: number;
+  /** Samples newer than this are refused. */
+  readonly ceilingMs: number;
+  /** Ages are counted from no later than this, even if the shard has newer samples. */
+  readonly presentMs: number;
+  /** See AppendOptions. */
+  readonly isRuleResult: boolean;
+  /** See AppendOptions. */
+  readonly mayBeLiveElsewhere?: ((labels: Labels, timeMs: number) => boolean) | undefined;
+  /** See AppendOptions. */
+  readonly isReplica: boolean;
+  /** How much older than the shard's newest a sample may be that comes after newer ones of its series; 0: none may. */
+  readonly outOfOrderWindowMs: number;
+  /** Already accepted by another node: merged at any age, never out of order. */
+  readonly merge: boolean;
+  /** Whether the limits on new series apply. */
+  readonly checksNewSeries: boolean;
+  /** See AppendOptions. */
+  readonly isRepeated: boolean;
+}
+
+/** What the shard knows beside its head. */
+export interface AdmitPlace {
+  readonly shard: number;
+  readonly nextId: () => number;
+  readonly metadata: Map<string, BatchMetadata>;
+}
+
+export interface Admitted {
+  readonly outcome: AppendOutcome;
+  /** The columns to write to the WAL, which the next batch overwrites; undefined if there are none. */
+  readonly parts: SampleParts | undefined;
+  /** Time of the newest sample in `parts`. */
+  readonly newestMs: number;
+}
+
+interface Bounds {
+  /** The oldest sample that is appended in order. */
+  readonly minValidMs: number;
+  /** The oldest sample in the out-of-order window. */
+  readonly lateMs: number;
+  /** Samples from here to `minValidMs` would be in order if the head had not been flushed early, so they are accepted. */
+  readonly flushedEarlyMs: number;
+}
+
+const unbounded: Bounds = {
+  minValidMs: Number.NEGATIVE_INFINITY,
+  lateMs: Number.NEGATIVE_INFINITY,
+  flushedEarlyMs: Number.POSITIVE_INFINITY,
+};
+
+const verdictOf: readonly SampleVerdict[] = (() => {
+  const table: SampleVerdict[] = [];
+  table[Verdict.ok] = SampleVerdict.ok;
+  table[Verdict.replaced] = SampleVerdict.ok;
+  table[Verdict.duplicate] = SampleVerdict.duplicate;
+  table[Verdict.raised] = SampleVerdict.duplicate;
+  table[Verdict.conflict] = SampleVerdict.conflict;
+  table[Verdict.outOfOrder] = SampleVerdict.outOfOrder;
+  table[Verdict.belowFloor] = SampleVerdict.tooOld;
+  table[Verdict.limited] = SampleVerdict.limited;
+  return table;
+})();
+
+export class Admission {
+  readonly #head: HeadStore;
+  readonly #exemplars: ExemplarRing;
+  readonly #reserve: SeriesReserve | undefined;
+  readonly #quotas: SeriesQuotas | undefined;
+  /** Of the first new series of the batch at hand that was refused. */
+  #refusal: Refusal | undefined;
+  #overLimit: RefusedSeries | undefined;
+  #ids = new Uint32Array(1024);
+  #times = new Float64Array(1024);
+  #words = new Uint32Array(2048);
+  #values = new Float64Array(this.#words.buffer);
+  #startTimes = new Float64Array(1024);
+  #refs = new Int32Array(1024);
+  #histograms: (FloatHistogram | null)[] = [];
+  #newSeries: NewSeries[] = [];
+  #count = 0;
+  #newestMs = Number.NEGATIVE_INFINITY;
+  /** The batch at hand. */
+  #batchWords = new Uint32Array(0);
+
+  constructor(head: HeadStore, exemplars: ExemplarRing, reserve?: SeriesReserve, quotas?: SeriesQuotas) {
+    this.#quotas = quotas;
+    this.#reserve = reserve;
+    if (reserve !== undefined) head.churn.listen(reserve);
+    this.#head = head;
+    this.#exemplars = exemplars;
+  }
+
+  /** Validates and applies the whole batch. Throws StoreError (`bad_batch`) before applying anything. */
+  admit(place: AdmitPlace, batch: WriteBatch, rules: AdmitRules): Admitted {
+    assertConsistent(batch);
+    this.#begin(batch);
+    const refs = this.#seriesRefs(batch);
+    const outcome = emptyOutcome();
+    if (rules.isReplica || !rules.merge) this.#reserve?.setOwned(place.shard, !rules.isReplica);
+    this.#head.setEpoch(rules.epoch);
+    const bounds = this.#boundsOf(place.shard, batch, rules);
+    const count = batch.refs.length;
+    const isPlain = batch.histograms === undefined && batch.startTimes === undefined;
+    let verdicts: Uint8Array | undefined;
+    for (let i = 0; i < count; i++) {
+      while (isPlain && i < count) {
+        const next =
+          i + 1 < count && batch.refs[i + 1] === batch.refs[i]
+            ? this.#admitColumn(place.shard, batch, refs, i, rules, bounds.minValidMs)
+            : this.#admitRow(place.shard, batch, refs, i, rules, bounds.minValidMs);
+        if (next === i) break;
+        outcome.appended += next - i;
+        i = next;
+      }
+      if (i === count) break;
+      let verdict = this.#judge(place, batch, refs, i, rules, bounds);
+      if (verdict === SampleVerdict.ok) {
+        this.#keep(place, batch, refs, i);
+        outcome.appended++;
+        continue;
+      }
+      if (rules.isRepeated && mayBeStored(verdict, batch, i) && this.#isThere(place, batch, i))
+        verdict = SampleVerdict.duplicate;
+      verdicts ??= new Uint8Array(count);
+      verdicts[i] = verdict;
+      countVerdict(outcome, verdict);
+      if (isRefusal(verdict, rules)) outcome.firstError ??= refusalText(verdict, batch, i, rules);
+    }
+    this.#head.endAppends();
+    if (verdicts !== undefined) outcome.verdicts = verdicts;
+    if (this.#refusal !== undefined) outcome.firstError = this.#refusal();
+    const exemplars = this.#takeExemplars(place, batch, refs, rules, outcome);
+    const parts = this.#parts(place, batch, exemplars, rules.epoch);
+    return { outcome, parts, newestMs: this.#newestMs };
+  }
+
+  #begin(batch: WriteBatch): void {
+    const { values } = batch;
+    if (batch.refs.length > this.#ids.length) this.#grow(batch.refs.length);
+    this.#count = 0;
+    this.#refusal = undefined;
+    this.#overLimit = undefined;
+    this.#newestMs = Number.NEGATIVE_INFINITY;
+    this.#newSeries = [];
+    this.#histograms = [];
+    this.#batchWords = new Uint32Array(values.buffer as ArrayBuffer, values.byteOffset, values.length * 2);
+  }
+
+  #seriesRefs(batch: WriteBatch): Int32Array {
+    if (batch.storeRefs !== undefined) return batch.storeRefs;
+    if (this.#refs.length < batch.series.length) this.#refs = new Int32Array(batch.series.length * 2);
+    this.#refs.fill(-1, 0, batch.series.length);
+    return this.#refs;
+  }
+
+  /** Ages are counted from the newest sample that the shard had when the batch came, or from the batch's first valid one. */
+  #boundsOf(shard: number, batch: WriteBatch, rules: AdmitRules): Bounds {
+    if (rules.merge) return unbounded;
+    const known = this.#head.maxTimeMs(shard);
+    const newestMs = Math.min(
+      known === Number.NEGATIVE_INFINITY ? firstValidMs(batch, rules) : known,
+      rules.presentMs,
+    );
+    const floorMs = this.#head.floorMs(shard);
+    const isEarly = floorMs % blockRangeMs > 0 && floorMs > rules.floorMs;
+    return {
+      minValidMs: Math.max(floorMs, newestMs - lagMaxMs),
+      flushedEarlyMs: isEarly ? Math.max(floorMs, newestMs) - lagMaxMs : Number.POSITIVE_INFINITY,
+      lateMs: newestMs - rules.outOfOrderWindowMs,
+    };
+  }
+
+  /** Appends samples of one time from `from` on while they need no validation; returns the index where that ends. */
+  #admitRow(
+    shard: number,
+    batch: WriteBatch,
+    refs: Int32Array,
+    from: number,
+    rules: AdmitRules,
+    minValidMs: number,
+  ): number {
+    const { refs: series, timestamps: times, values } = batch;
+    const timeMs = times[from] as number;
+    if (timeMs < rules.floorMs || timeMs > rules.ceilingMs || timeMs < minValidMs) return from;
+    const at = this.#count;
+    const to = this.#head.appendRow(shard, { refs, series, times, values }, from, this.#ids, at);
+    this.#keepAll(batch, from, to);
+    return to;
+  }
+
+  /** The same for consecutive samples of one series, as a backfill or a handoff sends them. */
+  #admitColumn(
+    shard: number,
+    batch: WriteBatch,
+    refs: Int32Array,
+    from: number,
+    rules: AdmitRules,
+    minValidMs: number,
+  ): number {
+    const { refs: series, timestamps: times } = batch;
+    const ref = refs[series[from] as number] as number;
+    const id = ref >= 0 && this.#head.isOf(ref, shard) ? this.#head.idOf(ref) : 0;
+    const firstMs = times[from] as number;
+    if (id === 0 || firstMs < rules.floorMs || firstMs > rules.ceilingMs || firstMs < minValidMs) return from;
+    // Samples that are out of order end here, before any is copied.
+    if (this.#head.appendAt(ref, times, batch.values, from) !== Verdict.ok) return from;
+    this.#head.setStartTime(ref, firstMs, 0);
+    let end = from + 1;
+    for (; end < series.length && series[end] === series[from]; end++)
+      if ((times[end] as number) <= (times[end - 1] as number) || (times[end] as number) > rules.ceilingMs)
+        break;
+    const to = this.#head.appendColumn(ref, { times, words: this.#batchWords, count: end }, from + 1);
+    const ids = this.#ids;
+    for (let i = from, at = this.#count; i < to; i++) ids[at++] = id;
+    this.#keepAll(batch, from, to);
+    return to;
+  }
+
+  /** Puts the times and values of accepted samples into the columns for the WAL. The last one is the newest. */
+  #keepAll({ timestamps }: WriteBatch, from: number, to: number): void {
+    const times = this.#times;
+    const words = this.#words;
+    const sent = this.#batchWords;
+    for (let i = from, at = this.#count; i < to; i++, at++) {
+      times[at] = timestamps[i] as number;
+      words[at * 2] = sent[i * 2] as number;
+      words[at * 2 + 1] = sent[i * 2 + 1] as number;
+    }
+    this.#count += to - from;
+    if (to > from) this.#newestMs = Math.max(this.#newestMs, timestamps[to - 1] as number);
+  }
+
+  #judge(
+    place: AdmitPlace,
+    batch: WriteBatch,
+    refs: Int32Array,
+    i: number,
+    rules: AdmitRules,
+    bounds: Bounds,
+  ): SampleVerdict {
+    const timeMs = batch.timestamps[i] as number;
+    if (timeMs < rules.floorMs) return SampleVerdict.tooOld;
+    if (timeMs > rules.ceilingMs) return SampleVerdict.tooFarInFuture;
+    // See delta_totals.ts.
+    if (batch.startTimes?.[i] === deltaStartTime) return SampleVerdict.outOfOrder;
+    const { merge, checksNewSeries, outOfOrderWindowMs } = rules;
+    const isCurrent = timeMs >= bounds.minValidMs;
+    const mayBeOutOfOrder = merge || (outOfOrderWindowMs > 0 && timeMs >= bounds.lateMs);
+    if (!isCurrent && !mayBeOutOfOrder && timeMs < bounds.flushedEarlyMs) return SampleVerdict.tooOld;
+    const series = batch.refs[i] as number;
+    let ref = refs[series] as number;
+    if (ref < 0 || !this.#head.isOf(ref, place.shard)) {
+      const labels = batch.series.at(series) as Labels;
+      ref = checksNewSeries ? this.#head.find(place.shard, labels) : -1;
+      const verdict =
+        ref < 0 && checksNewSeries ? this.#judgeNewSeries(labels, batch, i, rules) : SampleVerdict.ok;
+      if (ref < 0 && verdict === SampleVerdict.ok) ref = this.#head.ref(place.shard, labels);
+      refs[series] = ref;
+      if (ref < 0) return verdict === SampleVerdict.ok ? SampleVerdict.limited : verdict;
+    }
+    const histogram = batch.histograms?.[i] ?? null;
+    if (isCurrent) {
+      const verdict =
+        histogram === null
+          ? this.#head.appendAt(ref, batch.timestamps, batch.values, i)
+          : this.#head.appendHistogram(ref, timeMs, histogram);
+      // A merged sample may replace one of a lower epoch or raise its epoch, so only new samples take this path.
+      const isOutOfOrder = merge
+        ? verdict !== Verdict.ok
+        : verdict === Verdict.outOfOrder || verdict === Verdict.belowFloor;
+      if (!isOutOfOrder || !mayBeOutOfOrder) {
+        return isOutOfOrder && outOfOrderWindowMs > 0
+          ? SampleVerdict.tooOld
+          : (verdictOf[verdict] as SampleVerdict);
+      }
+    }
+    const verdict =
+      histogram === null
+        ? this.#head.appendOutOfOrder(ref, timeMs, batch.values, i, rules.epoch)
+        : this.#head.appendOutOfOrderHistogram(ref, timeMs, histogram, rules.epoch);
+    // A duplicate for the sender, but the raised epoch must survive a crash.
+    if (verdict === Verdict.raised) this.#keep(place, batch, refs, i);
+    // Prometheus does not check out-of-order samples for conflicts: it accepts them, and queries return one of the
+    // two.
+    if (verdict === Verdict.conflict && !merge) return SampleVerdict.duplicate;
+    return verdictOf[verdict] as SampleVerdict;
+  }
+
+  #judgeNewSeries(labels: Labels, batch: WriteBatch, i: number, rules: AdmitRules): SampleVerdict {
+    const { isRuleResult, merge } = rules;
+    const { freeSlots } = this.#head.churn;
+    const reserve = this.#reserve?.isUnderPressure(freeSlots) === true ? this.#reserve : undefined;
+    const quotas = this.#quotas?.hasLimits === true ? this.#quotas : undefined;
+    if (reserve === undefined && quotas === undefined) return SampleVerdict.ok;
+    // The series was refused, or has long ended: its staleness marker would hide nothing. A late one may precede a handoff.
+    const isMarker = !merge && isStaleAt(batch, i);
+    if (isMarker && rules.mayBeLiveElsewhere?.(labels, batch.timestamps[i] as number) !== true)
+      return SampleVerdict.duplicate;
+    this.#overLimit ??= new RefusedSeries();
+    const overLimit = isRuleResult ? undefined : quotas?.refusalOf(labels, this.#overLimit);
+    const refusal = overLimit ?? reserve?.take({ labels, isRuleResult, freeSlots });
+    if (refusal === undefined) quotas?.add(labels);
+    else if (isMarker) return SampleVerdict.duplicate;
+    this.#refusal ??= refusal;
+    return refusal === undefined ? SampleVerdict.ok : SampleVerdict.limited;
+  }
+
+  #isThere({ shard }: AdmitPlace, batch: WriteBatch, i: number): boolean {
+    const ref = this.#head.find(shard, batch.series.at(batch.refs[i] as number) as Labels);
+    const histogram = batch.histograms?.[i] ?? null;
+    return ref >= 0 && this.#head.holds(ref, batch.timestamps[i] as number, batch.values, i, histogram);
+  }
+
+  /** Creates a series of the batch if need be. */
+  #resolve(shard: number, batch: WriteBatch, refs: Int32Array, series: number): void {
+    const known = refs[series] as number;
+    if (known < 0 || !this.#head.isOf(known, shard))
+      refs[series] = this.#head.ref(shard, batch.series.at(series) as Labels);
+  }
+
+  /** Puts an accepted sample into the columns for the WAL. */
+  #keep(place: AdmitPlace, batch: WriteBatch, refs: Int32Array, i: number): void {
+    const series = batch.refs[i] as number;
+    const ref = refs[series] as number;
+    const at = this.#count++;
+    const timeMs = batch.timestamps[i] as number;
+    this.#ids[at] = this.#idOf(place, ref, batch, series);
+    this.#times[at] = timeMs;
+    this.#words[at * 2] = this.#batchWords[i * 2] as number;
+    this.#words[at * 2 + 1] = this.#batchWords[i * 2 + 1] as number;
+    if (timeMs > this.#newestMs) this.#newestMs = timeMs;
+    if (batch.histograms !== undefined) this.#histograms.push(batch.histograms[i] ?? null);
+    const startMs = batch.startTimes?.[i] ?? 0;
+    if (batch.startTimes !== undefined) this.#startTimes[at] = startMs;
+    this.#head.setStartTime(ref, timeMs, startMs);
+  }
+
+  #idOf(place: AdmitPlace, ref: number, batch: WriteBatch, series: number): number {
+    const known = this.#head.idOf(ref);
+    if (known !== 0) return known;
+    const id = place.nextId();
+    this.#head.setId(ref, id);
+    this.#newSeries.push({ id, labels: batch.series.at(series) as Labels });
+    return id;
+  }
+
+  #parts(
+    place: AdmitPlace,
+    batch: WriteBatch,
+    exemplars: NonNullable<SampleParts['exemplars']>,
+    epoch: number,
+  ): SampleParts | undefined {
+    const metadata = takeMetadata(place, batch, this.#quotas);
+    const isNothing = this.#count === 0 && exemplars.length === 0 && metadata.length === 0;
+    // A refused exemplar may have brought a new series, whose number later records use.
+    if (isNothing && this.#newSeries.length === 0) return undefined;
+    const hasHistograms = this.#histograms.some((histogram) => histogram !== null);
+    return {
+      epoch,
+      newSeries: this.#newSeries,
+      count: this.#count,
+      ids: this.#ids,
+      times: this.#times,
+      values: this.#values,
+      ...(hasHistograms ? { histograms: this.#histograms } : {}),
+      ...(batch.startTimes === undefined ? {} : { startTimes: this.#startTimes }),
+      ...(exemplars.length === 0 ? {} : { exemplars }),
+      ...(metadata.length === 0 ? {} : { metadata }),
+    };
+  }
+
+  /**
+   * An exemplar needs an existing series, unless the owner already accepted it. A refused exemplar is counted but is
+   * not an error.
+   */
+  #takeExemplars(
+    place: AdmitPlace,
+    batch: WriteBatch,
+    refs: Int32Array,
+    { merge, checksNewSeries }: AdmitRules,
+    outcome: AppendOutcome,
+  ): NonNullable<SampleParts['exemplars']>[number][] {
+    const taken: NonNullable<SampleParts['exemplars']>[number][] = [];
+    for (const exemplar of batch.exemplars ?? []) {
+      if (!checksNewSeries) this.#resolve(place.shard, batch, refs, exemplar.ref);
+      const ref = refs[exemplar.ref] as number;
+      const isThere = ref >= 0 && this.#head.isOf(ref, place.shard);
+      const id = !isThere ? 0 : merge ? this.#idOf(place, ref, batch, exemplar.ref) : this.#head.idOf(ref);
+      if (id === 0) {
+        outcome.exemplarsRefused++;
+        continue;
+      }
+      const { labels, value, timestampMs } = exemplar satisfies BatchExemplar;
+      const series = batch.series.at(exemplar.ref) as Labels;
+      const verdict = this.#exemplars.add(place.shard, series, { labels, value, timestampMs });
+      if (verdict === ExemplarVerdict.ok) taken.push({ id, labels, value, timestampMs });
+      else if (verdict === ExemplarVerdict.outOfOrder || verdict === ExemplarVerdict.tooLong) {
+        outcome.exemplarsRefused++;
+        if (verdict === ExemplarVerdict.outOfOrder) outcome.exemplarsOutOfOrder++;
+      }
+    }
+    return taken;
+  }
+
+  #grow(count: number): void {
+    const size = 2 ** Math.ceil(Math.log2(count));
+    this.#ids = new Uint32Array(size);
+    this.#times = new Float64Array(size);
+    this.#words = new Uint32Array(size * 2);
+    this.#values = new Float64Array(this.#words.buffer);
+    this.#startTimes = new Float64Array(size);
+  }
+}
+
+function firstValidMs({ timestamps }: WriteBatch, { ceilingMs }: AdmitRules): number {
+  return timestamps.find((timeMs) => timeMs <= ceilingMs) ?? Number.NEGATIVE_INFINITY;
+}
+
+/** The metadata entries that changed. */
+function takeMetadata({ metadata }: AdmitPlace, batch: WriteBatch, quotas?: SeriesQuotas): BatchMetadata[] {
+  const changed: BatchMetadata[] = [];
+  for (const one of batch.metadata ?? []) {
+    const known = metadata.get(one.metric);
+    if (known?.type === one.type && known.unit === one.unit && known.help === one.help) continue;
+    if (known === undefined && !admitsMetadata(metadata, one, quotas?.onRefusal)) continue;
+    setMetadata(metadata, one);
+    changed.push(one);
+  }
+  return changed;
+}
+
+function isRefusal(verdict: SampleVerdict, rules: AdmitRules): boolean {
+  if (verdict === SampleVerdict.duplicate) return false;
+  return !(rules.merge && verdict === SampleVerdict.conflict);
+}
+
+/** Prometheus' error text for each refusal. */
+function refusalText(verdict: SampleVerdict, batch: WriteBatch, i: number, rules: AdmitRules): string {
+  const labels = batch.series.at(batch.refs[i] as number) as Labels;
+  return `${reasonOf(verdict, rules)}: ${labels.toString()} at ${batch.timestamps[i]} ms`;
+}
+
+function reasonOf(verdict: SampleVerdict, rules: AdmitRules): string {
+  switch (verdict) {
+    case SampleVerdict.outOfOrder:
+      return 'out of order sample';
+    case SampleVerdict.tooOld:
+      return rules.outOfOrderWindowMs > 0 ? 'too old sample' : 'out of bounds';
+    case SampleVerdict.conflict:
+      return 'duplicate sample for timestamp';
+    case SampleVerdict.limited:
+      return 'too many series, labels or out-of-order samples in the store';
+    default:
+      return 'out of bounds';
+  }
+}
+
+/** A batch comes from other threads and nodes: refuses one whose columns contradict each other. */
+export function assertConsistent(batch: WriteBatch): void {
+  const fault = columnFault(batch) ?? sampleFault(batch);
+  if (fault !== undefined)
+    throw new StoreError(storeErrorCodes.badBatch, `the write batch is inconsistent: ${fault}`);
+}
+
+function columnFault(batch: WriteBatch): string | undefined {
+  const { refs, series } = batch;
+  const count = refs.length;
+  const { timestamps, values, histograms, startTimes } = batch;
+  if (timestamps.length !== count) return `${timestamps.length} timestamps for ${count} samples`;
+  if (values.length !== count) return `${values.length} values for ${count} samples`;
+  if ((histograms?.length ?? count) !== count) return `${histograms?.length} histograms for ${count} samples`;
+  if ((startTimes?.length ?? count) !== count) return `${startTimes?.length} startTimes for ${count} samples`;
+  const { storeRefs } = batch;
+  if (storeRefs !== undefined && storeRefs.length < series.length)
+    return `${storeRefs.length} store references for ${series.length} series`;
+  for (const { ref, timestampMs } of batch.exemplars ?? []) {
+    if (!(ref < series.length)) return `an exemplar names series ${ref} of ${series.length}`;
+    if (!Number.isSafeInteger(timestampMs)) return `an exemplar has time ${timestampMs}`;
+  }
+  return undefined;
+}
+
+function sampleFault({ refs, timestamps, series }: WriteBatch): string | undefined {
+  for (let i = 0; i < refs.length; i++) {
+    if ((refs[i] as number) >= series.length)
+      return `sample ${i} names series ${refs[i]} of ${series.length}`;
+    if (!Number.isSafeInteger(timestamps[i])) return `sample ${i} has time ${timestamps[i]}`;
+  }
+  return undefined;
+}
+
+/** Throws StoreError unless the epoch fits its stored width. */
+export function assertEpoch(epoch: number): void {
+  if (Number.isInteger(epoch) && epoch >= 0 && epoch <= 0xffff_ffff) return;
+  throw new StoreError(storeErrorCodes.badBatch, `epoch ${epoch} is not an unsigned 32-bit number`);
+}
+
+export function oldestOf(timestamps: ArrayLike<number>): number {
+  let oldestMs = Number.POSITIVE_INFINITY;
+  for (let i = 0; i < timestamps.length; i++) {
+    const timestampMs = timestamps[i] as number;
+    if (timestampMs < oldestMs) oldestMs = timestampMs;
+  }
+  return oldestMs;
+}
+
+/** A refused delta does not count: its value is not comparable with the stored total. */
+function mayBeStored(verdict: SampleVerdict, batch: WriteBatch, i: number): boolean {
+  return (
+    verdict !== SampleVerdict.duplicate &&
+    verdict !== SampleVerdict.limited &&
+    batch.startTimes?.[i] !== deltaStartTime
+  );
+}

@@ -1,0 +1,67 @@
+/** Installs a released version from the git history, with the dependencies of its own lock file. */
+import { execFileSync } from 'node:child_process';
+import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+
+export const release = { version: '0.4.0', commit: '71f4206cc889d4a7ff75c85a4d18667d952de124' } as const;
+
+/** Its data still opens, but it cannot run beside this checkout. */
+export const refusedRelease = {
+  version: '0.3.0',
+  commit: 'f4bc698e28d94449368b6733dc23719468c348df',
+} as const;
+
+const root = join(import.meta.dirname, '../../..');
+
+/** Returns the path of the release's `torchring` command. The installation is cached under `.cache/`. */
+export function installRelease({ version, commit }: { version: string; commit: string } = release): string {
+  const directory = join(root, '.cache/releases', version);
+  const program = join(directory, 'bin/torchring');
+  const marker = join(directory, '.installed');
+  if (existsSync(marker)) return program;
+  process.stdout.write(
+    `Installing release ${version} from commit ${commit}; this needs the full git history\n`,
+  );
+  rmSync(directory, { recursive: true, force: true });
+  mkdirSync(directory, { recursive: true });
+  const paths = [
+    'bin',
+    'build',
+    'deploy',
+    'src',
+    'proto',
+    'package.json',
+    'package-lock.json',
+    'tsconfig.json',
+  ];
+  const archive = execFileSync('git', ['archive', commit, ...paths], {
+    cwd: root,
+    maxBuffer: 1 << 28,
+  });
+  execFileSync('tar', ['-x'], { cwd: directory, input: archive });
+  const options = { cwd: directory, stdio: 'inherit', timeout: 600_000 } as const;
+  if (!copyDependencies(directory))
+    execFileSync('npm', ['ci', '--omit=dev', '--ignore-scripts', '--no-audit', '--no-fund'], options);
+  // The first run builds the bundle.
+  execFileSync(process.execPath, [program, '--version'], options);
+  writeFileSync(marker, '');
+  return program;
+}
+
+/** Copies the release's dependencies from this checkout, which needs no network. False when some version differs. */
+function copyDependencies(directory: string): boolean {
+  const current = lockedPackages(root);
+  const needed = Object.entries(lockedPackages(directory)).filter(
+    ([path, { dev }]) => path !== '' && dev !== true,
+  );
+  if (needed.some(([path, { version }]) => current[path]?.version !== version)) return false;
+  for (const path of ['node_modules/.package-lock.json', ...needed.map(([name]) => name)]) {
+    // Optional packages for other platforms are locked but not installed.
+    if (existsSync(join(root, path))) cpSync(join(root, path), join(directory, path), { recursive: true });
+  }
+  return true;
+}
+
+function lockedPackages(directory: string): Record<string, { version: string; dev?: boolean }> {
+  return JSON.parse(readFileSync(join(directory, 'package-lock.json'), 'utf8')).packages;
+}

@@ -1,0 +1,182 @@
+/**
+ * Runs the release named in release.ts and saves its data directories in `fixtures/`. Run once per release.
+ */
+
+import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { mkdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { waitMs } from '../../../src/lib/base/testing/until.ts';
+import { bucketStatus, emptyCache } from '../../e2e/bucket/bucket_cluster.ts';
+import type { TestNode } from '../../harness/node.ts';
+import { TestNodes } from '../../harness/nodes.ts';
+import { write } from '../../stress/replication/client.ts';
+import { createSilence, fireAlert, type Receiver, startReceiver } from './alerting.ts';
+import {
+  assertHistory,
+  clusterNames,
+  clusterShards,
+  compactedSamples,
+  cookiesFile,
+  historyText,
+  loginToken,
+  startFixtureCluster,
+  writtenAtMs,
+} from './cluster_fixture.ts';
+import {
+  assertSamples,
+  backupOf,
+  batchOf,
+  deletion,
+  fixtureFlags,
+  fixtureHeldNode,
+  fixtureNode,
+  fixturePushNode,
+  fixturesDirectory,
+  pushGroup,
+  runCommand,
+  steps,
+} from './fixture.ts';
+import { installRelease, release } from './release.ts';
+import {
+  acknowledge,
+  archivedText,
+  assertAcknowledged,
+  assertArchived,
+  assertRuleGroupRuns,
+  bucketFolder,
+  createRuleGroup,
+  splitNames,
+  startSplitCluster,
+} from './split_fixture.ts';
+
+const stepsPerBatch = 20;
+
+const program = installRelease();
+
+const backUp = (node: TestNode): Promise<string> => runCommand(program, node, 'backup', backupOf(node.data));
+
+async function writeSamples(node: TestNode, nearTheEnd?: () => Promise<void>): Promise<void> {
+  const lastBatch = steps - stepsPerBatch;
+  for (let step = 0; step < lastBatch; step += stepsPerBatch) {
+    if (step === steps - 12 * stepsPerBatch) await nearTheEnd?.();
+    assert.equal(await write(node.url, batchOf(step, step + stepsPerBatch)), 204);
+  }
+  await node.waitFor('blocks', async () => (await node.metric('prometheus_tsdb_blocks_loaded')) >= 2);
+  assert.equal((await node.post(`/api/v1/admin/tsdb/delete_series?${deletion}`)).status, 204);
+  assert.equal(await write(node.url, batchOf(lastBatch, steps)), 204);
+  await assertSamples(node, steps);
+}
+
+async function writeSingleNodes(nodes: TestNodes, { flag, received }: Receiver): Promise<void> {
+  const node = await nodes.start({
+    name: fixtureNode,
+    flags: [...fixtureFlags, flag],
+    program,
+  });
+  await node.ready();
+  await fireAlert(node, 'Paged');
+  await node.waitFor('the notification', () => received.includes('firing Paged'));
+  await createSilence(node);
+
+  await writeSamples(node);
+
+  const pushed = await nodes.start({ ...node.spec, name: fixturePushNode });
+  await pushed.ready();
+  await pushGroup(pushed);
+  await backUp(node);
+  await backUp(pushed);
+  assert.deepEqual([await node.stop(), await pushed.stop()], [0, 0]);
+}
+
+async function logIn({ url }: TestNode): Promise<string> {
+  const body = new URLSearchParams({ secret: loginToken });
+  const response = await fetch(`${url}/api/v1/access/login`, { method: 'POST', body });
+  assert.equal(response.status, 204);
+  return response.headers.get('set-cookie')?.split(';')[0] ?? '';
+}
+
+async function writeCluster(nodes: TestNodes): Promise<void> {
+  const [first, second, witness] = await startFixtureCluster(nodes, {
+    nowMs: writtenAtMs,
+    configured: clusterNames,
+    program,
+  });
+  await first.replicated(2);
+  await first.waitFor('the job is spread', async () => (await first.view()).placement[0]?.settled === true);
+  await runCommand(program, first, 'import', 'openmetrics', nodes.file('history.txt', historyText()));
+  for (const node of [first, second]) {
+    const isCompacted = async (): Promise<boolean> => {
+      await node.post('/api/v1/admin/tsdb/clean_tombstones');
+      const blocks = await node.metric('prometheus_tsdb_blocks_loaded');
+      const samples = await node.metric('torchring_tsdb_sealed_samples');
+      if (blocks === clusterShards && samples === compactedSamples) return true;
+      throw new Error(`${samples} samples in ${blocks} blocks`);
+    };
+    await node.waitFor(`${compactedSamples} samples in one block per shard`, isCompacted, waitMs, 1000);
+  }
+  const [lasting, ended] = [await logIn(first), await logIn(first)];
+  await fetch(`${first.url}/api/v1/access/logout`, { method: 'POST', headers: { cookie: ended } });
+  nodes.file(cookiesFile, JSON.stringify({ lasting, ended }));
+
+  assert.equal(await second.stop(), 0);
+  await first.waitFor(
+    'the deletion is accepted',
+    async () => (await first.post('/api/v1/admin/tsdb/delete_series?match[]=doomed')).ok,
+  );
+  await assertHistory(first);
+  await backUp(first);
+  assert.deepEqual([await first.stop(), await witness.stop()], [0, 0]);
+}
+
+async function writeHeldNode(nodes: TestNodes): Promise<void> {
+  const flags = [...fixtureFlags, '--cluster.hold-version'];
+  const node = await nodes.start({ name: fixtureHeldNode, flags, program });
+  await node.ready();
+  await writeSamples(node);
+  assert.ok(await node.hasProblem('version_held'));
+  assert.equal(await node.stop(), 0);
+}
+
+async function writeSplitCluster(nodes: TestNodes, { flag }: Receiver): Promise<void> {
+  mkdirSync(join(nodes.directory, bucketFolder));
+  const members = await startSplitCluster(nodes, { nowMs: writtenAtMs, program, flag });
+  const [left, right] = members;
+  await left.replicated(2);
+  await runCommand(program, left, 'import', 'openmetrics', nodes.file('archived.txt', archivedText()));
+  const isInBucket = async (): Promise<boolean> => {
+    await left.post('/api/v1/admin/tsdb/clean_tombstones');
+    const { bucketBlocks, pendingBytes } = await bucketStatus(left);
+    return bucketBlocks === 2 && pendingBytes === 0;
+  };
+  await left.waitFor('the blocks are in the bucket', isInBucket, 3 * waitMs, 1000);
+  await writeSamples(left, async () => {
+    await left.waitFor('the split', async () => (await left.post('/api/v1/cluster/split?shards=4')).ok);
+    await left.replicated(2);
+  });
+  await createRuleGroup(left);
+  await assertRuleGroupRuns(left);
+  await acknowledge(left);
+  await assertAcknowledged(left);
+  await assertArchived(left);
+  await backUp(left);
+  assert.deepEqual(await Promise.all([left.stop(), right.stop()]), [0, 0]);
+  for (const { data } of members) emptyCache(data);
+}
+
+test(`release ${release.version} writes its fixture`, async (context) => {
+  const nodes = new TestNodes(context);
+  const receiver = await startReceiver(context, nodes);
+  await Promise.all([
+    writeSingleNodes(nodes, receiver),
+    writeCluster(nodes),
+    writeHeldNode(nodes),
+    writeSplitCluster(nodes, receiver),
+  ]);
+  const archive = join(fixturesDirectory, `${release.version}.tar.gz`);
+  const contents = [fixtureNode, fixturePushNode].flatMap((name) => [name, backupOf(name)]);
+  contents.push(...clusterNames, backupOf(clusterNames[0]), cookiesFile);
+  contents.push(fixtureHeldNode, ...splitNames, backupOf(splitNames[0]), bucketFolder);
+  execFileSync('tar', ['-czf', archive, '--exclude=LOG*', '-C', nodes.directory, ...contents]);
+});

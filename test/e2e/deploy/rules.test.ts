@@ -1,0 +1,111 @@
+/** The shipped configuration is valid, and each alert about Torchring has a passing unit test and a runbook entry. */
+import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { test } from 'node:test';
+import { promisify } from 'node:util';
+import { parse, parseAllDocuments } from 'yaml';
+import { realTool, skipWithoutPeers } from '../../compatibility/peers/programs.ts';
+import { servicesUp, skipWithoutServices } from '../../compatibility/peers/services.ts';
+
+const root = new URL('../../../', import.meta.url);
+const read = (path: string) => readFileSync(new URL(path, root), 'utf8');
+const torchring = async (...words: string[]) =>
+  (await promisify(execFile)(process.execPath, ['bin/torchring', ...words], { cwd: root })).stdout;
+
+const testFile = 'deploy/rules/torchring_test.yml';
+
+test('the compose configuration is valid', async () => {
+  assert.match(await torchring('check', 'config', 'deploy/compose/prometheus.yml'), /SUCCESS/);
+  assert.match(await torchring('check', 'alertmanager', 'deploy/compose/alertmanager.yml'), /SUCCESS/);
+});
+
+test('the rule tests pass', async () => {
+  assert.match(await torchring('test', 'rules', testFile), /SUCCESS/);
+});
+
+test('the rule tests pass in promtool', { skip: skipWithoutPeers }, async () => {
+  const { exitCode, output } = await realTool('promtool', [
+    'test',
+    'rules',
+    new URL(testFile, root).pathname,
+  ]);
+  assert.equal(exitCode, 0, output);
+});
+
+test('every alert has a runbook entry, and is tested both silent and firing', () => {
+  const rules: { alert: string; annotations: { runbook: string } }[] = parse(
+    read('deploy/rules/torchring.yml'),
+  ).groups[0].rules;
+  const tests: { alert_rule_test: { alertname: string; exp_alerts?: unknown[] }[] }[] = parse(
+    read(testFile),
+  ).tests;
+  for (const { alert, annotations } of rules) {
+    const [page = '', anchor] = annotations.runbook.split('#');
+    const anchorOf = (section: string) => section.split('\n', 1)[0]?.toLowerCase().replaceAll(' ', '-');
+    const sections = read(page).split('\n## ');
+    assert.match(sections.find((section) => anchorOf(section) === anchor) ?? '', new RegExp(alert));
+    const cases = tests
+      .flatMap(({ alert_rule_test }) => alert_rule_test)
+      .filter(({ alertname }) => alertname === alert);
+    assert.equal(new Set(cases.map(({ exp_alerts }) => exp_alerts === undefined)).size, 2, alert);
+  }
+});
+
+test('the chart has the same alerts, and applies defaultRules to them', {
+  skip: skipWithoutServices,
+}, async () => {
+  const run = async (program: string, ...words: string[]) =>
+    (await promisify(execFile)(program, words, { cwd: root })).stdout;
+  const binaries = (await run(servicesUp, 'install', 'kubernetes')).trim().split('\n').at(-1);
+  type Rule = { alert: string; for?: string };
+  const rendered = async (...words: string[]): Promise<Rule[]> => {
+    const text = await run(
+      `${binaries}/helm`,
+      'template',
+      'deploy/helm/torchring',
+      '-s',
+      'templates/config.yaml',
+      '--set=image.repository=torchring',
+      ...words,
+    );
+    const rules: Rule[] = parse(parseAllDocuments(text)[0]?.toJS().data['rules.yml']).groups[0].rules;
+    return rules.filter(({ alert }) => alert.startsWith('Torchring'));
+  };
+  assert.deepEqual(await rendered(), parse(read('deploy/rules/torchring.yml')).groups[0].rules);
+  const changed = await rendered(
+    '--set=defaultRules.downFor=7m,defaultRules.disabled={TorchringProblem,TorchringTwoNodes}',
+  );
+  assert.deepEqual(
+    changed
+      .filter((rule) => rule.for === '7m' || rule.alert === 'TorchringTwoNodes')
+      .map(({ alert }) => alert),
+    ['TorchringNodeDown', 'TorchringReloadFailed'],
+  );
+});
+
+test("values of 0.2.0 work: a job named like one of the chart's, and no kubeState", {
+  skip: skipWithoutServices,
+}, async () => {
+  const run = async (program: string, ...words: string[]) =>
+    (await promisify(execFile)(program, words, { cwd: root })).stdout;
+  const binaries = (await run(servicesUp, 'install', 'kubernetes')).trim().split('\n').at(-1);
+  const files = async (values: string) => {
+    const words = [
+      'template',
+      'deploy/helm/torchring',
+      '-s',
+      'templates/config.yaml',
+      `--set=image.repository=torchring,${values}`,
+    ];
+    return parseAllDocuments(await run(`${binaries}/helm`, ...words))[0]?.toJS().data;
+  };
+  const own = await files('config.scrape_configs[0].job_name=kube-state-metrics');
+  const jobs: { job_name: string }[] = parse(own['prometheus.yml']).scrape_configs;
+  assert.deepEqual(
+    jobs.filter((job) => job.job_name === 'kube-state-metrics'),
+    [{ job_name: 'kube-state-metrics' }],
+  );
+  assert.match(own['rules.yml'], /KubeStateMetricsDown/);
+  assert.doesNotMatch((await files('kubeState=null'))['rules.yml'], /KubeStateMetricsDown/);
+});
