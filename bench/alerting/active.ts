@@ -9,9 +9,9 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { freePorts } from '../../src/lib/base/testing/ports.ts';
 import { until } from '../../src/lib/base/testing/until.ts';
+import { skipWithoutPeers } from '../../test/compatibility/peers/programs.ts';
 import { postJson, startWebhook } from '../../test/e2e/alerting/webhook.ts';
 import { nodeWords } from '../../test/harness/node.ts';
-import { skipWithoutPeers } from '../../test/compatibility/peers/programs.ts';
 import type { Figure } from '../figure.ts';
 import { type PeerProcess, startProcess, type Usage } from '../peers/process.ts';
 

@@ -1,8 +1,8 @@
 /** The kube-state exporter with 10,000 running pods of two containers, scraped ten times with gzip. */
 import { join } from 'node:path';
 import { freePorts } from '../../src/lib/base/testing/ports.ts';
-import { type Cleanup, testDirectory } from '../../test/harness/nodes.ts';
 import { serveFakeApi } from '../../test/e2e/kubernetes/fake_api.ts';
+import { type Cleanup, testDirectory } from '../../test/harness/nodes.ts';
 import type { Figure } from '../figure.ts';
 import { startProcess } from '../peers/process.ts';
 

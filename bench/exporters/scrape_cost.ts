@@ -1,6 +1,5 @@
 /** CPU per scrape and memory of each exporter beside its original. Needs TORCHRING_PEERS_DIR and TORCHRING_SERVICES_UP. */
 import { createServer } from 'node:http';
-import type { Cleanup } from '../../test/harness/nodes.ts';
 import {
   listenOnLoopback,
   startExporter,
@@ -8,6 +7,7 @@ import {
   upstreamNodeFlags,
   writeFiles,
 } from '../../test/compatibility/peers/exporters/harness.ts';
+import type { Cleanup } from '../../test/harness/nodes.ts';
 import type { Figure } from '../figure.ts';
 import type { PeerProcess } from '../peers/process.ts';
 

@@ -27,17 +27,22 @@ function headerOf(day: number): BlockHeader {
     { firstChunk: 1 + 2 * i, firstItems: [0, 3000] },
   ]);
   return {
-    ...{ startMs, lengthMs: dayMs, minTimeMs: startMs, maxTimeMs: startMs + dayMs - 1 },
-    ...{ generation: 0, sequence: day + 1, epoch: 1, checksum: 1, sections: Object.fromEntries(sections) },
-    ...{
-      series: 6000,
-      samples: 34e6,
-      names: 50,
-      pairs: 4000,
-      pages: 1024,
-      pageBytes: 64 << 20,
-      indexBytes: 5e5,
-    },
+    startMs,
+    lengthMs: dayMs,
+    minTimeMs: startMs,
+    maxTimeMs: startMs + dayMs - 1,
+    generation: 0,
+    sequence: day + 1,
+    epoch: 1,
+    checksum: 1,
+    sections: Object.fromEntries(sections),
+    series: 6000,
+    samples: 34e6,
+    names: 50,
+    pairs: 4000,
+    pages: 1024,
+    pageBytes: 64 << 20,
+    indexBytes: 5e5,
     file: { trailerBytes: 8000, labelFilter: crypto.getRandomValues(new Uint8Array(2048)) },
   };
 }

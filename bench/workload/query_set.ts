@@ -70,9 +70,12 @@ class QueryTarget implements ScrapedTarget {
 function seriesOf(index: number): Record<string, string>[] {
   const machine = { instance: `host-${index}:9100`, job: 'node' };
   const pod = {
-    ...{ instance: `10.0.${index >> 4}.${index & 15}:8080`, job: 'api', namespace: `team-${index % 7}` },
-    ...{ pod: `checkout-service-6f7d9c8b5d-${(index * 7919).toString(36).padStart(5, 'x')}` },
-    ...{ container: 'checkout-service', node: `ip-10-0-${index % 13}-17.eu-central-1.compute.internal` },
+    instance: `10.0.${index >> 4}.${index & 15}:8080`,
+    job: 'api',
+    namespace: `team-${index % 7}`,
+    pod: `checkout-service-6f7d9c8b5d-${(index * 7919).toString(36).padStart(5, 'x')}`,
+    container: 'checkout-service',
+    node: `ip-10-0-${index % 13}-17.eu-central-1.compute.internal`,
   };
   const place = index % 2 === 0 ? machine : pod;
   const series: Record<string, string>[] = [];

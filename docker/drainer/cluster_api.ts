@@ -1,5 +1,5 @@
 /** The calls of `/api/v1/cluster` that the drainer needs. All reject with a message for the log. */
-import type { ClusterAction, ClusterView } from '../../src/server/api/index.ts';
+import type { ClusterAction, ClusterOverview } from '../../src/server/api/index.ts';
 
 const deadlineMs = 10_000;
 
@@ -13,8 +13,8 @@ export class ClusterApi {
     this.#url = `${url}/api/v1/cluster`;
   }
 
-  async view(): Promise<ClusterView> {
-    return (JSON.parse(await this.#request('GET', this.#url)) as { data: ClusterView }).data;
+  async view(): Promise<ClusterOverview> {
+    return (JSON.parse(await this.#request('GET', this.#url)) as { data: ClusterOverview }).data;
   }
 
   async change(action: ClusterAction, id: string): Promise<void> {

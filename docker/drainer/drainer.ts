@@ -5,7 +5,7 @@
  * Every step can be repeated, so the drainer may be killed at any point.
  */
 import type { Logger } from 'pino';
-import type { ClusterView } from '../../src/server/api/index.ts';
+import type { ClusterOverview } from '../../src/server/api/index.ts';
 import type { ClusterApi } from './cluster_api.ts';
 import { Slot, slotNames } from './slot.ts';
 import { TemporaryNode } from './temporary_node.ts';
@@ -40,11 +40,11 @@ export interface DrainerOptions {
   readonly log: Logger;
 }
 
-const statusOf = (view: ClusterView, nodeId: string): string | undefined =>
+const statusOf = (view: ClusterOverview, nodeId: string): string | undefined =>
   view.members.find(({ id }) => id === nodeId)?.status;
 
 /** Whether the cluster needs neither this node's samples nor its vote. */
-function isDispensable(view: ClusterView, nodeId: string): boolean {
+function isDispensable(view: ClusterOverview, nodeId: string): boolean {
   const isVoter = view.controlGroup?.voters.includes(nodeId) ?? true;
   return !view.frozen && view.leader !== null && statusOf(view, nodeId) === 'drained' && !isVoter;
 }

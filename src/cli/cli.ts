@@ -2,8 +2,8 @@
 import { CommanderError } from 'commander';
 import { errorText } from '../lib/base/index.ts';
 import { EarlyWorkers, FlagError, normalizeArguments } from '../node/index.ts';
-import { withAlertmanagerAdvice } from './commands/node/alertmanager_flags.ts';
 import { type CliOutput, type CommandModule, usageExitCode } from './command.ts';
+import { withAlertmanagerAdvice } from './commands/node/alertmanager_flags.ts';
 import { addVersionOption } from './commands/version.ts';
 import { SuggestingCommand } from './suggesting_command.ts';
 

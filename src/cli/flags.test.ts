@@ -6,8 +6,8 @@ import { routePrefix } from '../server/web/index.ts';
 import { type Commands, runCli } from './cli.ts';
 import { register as registerCheck } from './commands/check/command.ts';
 import { register as registerLocal } from './commands/local/command.ts';
-import { register as registerNode } from './commands/node/command.ts';
 import type { LocalOptions } from './commands/local/layout.ts';
+import { register as registerNode } from './commands/node/command.ts';
 
 interface Run {
   readonly exitCode: number;

@@ -107,7 +107,9 @@ export class ClusterNode {
     this.splits = new KnownSplits(this, deps, () => this.#provisional.tableChanged());
     this.#provisional = new ProvisionalMode({
       splits: () => this.splits.all,
-      ...{ selfId: this.nodeId, clock: deps.clock, log: deps.log },
+      selfId: this.nodeId,
+      clock: deps.clock,
+      log: deps.log,
       pool: () => this.#started().pool,
       members: () => this.members(),
       voters: () => this.group()?.voters ?? [],
@@ -420,13 +422,17 @@ export class ClusterNode {
     try {
       storage ??= await openClusterStorage(this.#options.dataPath, this.#deps);
       const disk = await DiskReporter.open(this.#options, {
-        ...{ clock, log, storage },
+        clock,
+        log,
+        storage,
         propose: (command) => this.propose(command),
         catchUp: () => this.catchUp(proposalDeadlineMs),
         onSettled: () => this.#stateChanged(this.#withCommittedTable(new Set())),
       });
       const unlisted = await UnlistedData.open({
-        ...{ clock, log, storage },
+        clock,
+        log,
+        storage,
         tell: (hasUnlistedData) => this.#parts?.membership.setMeta({ hasUnlistedData }),
         incarnation: () => this.member(this.nodeId)?.incarnation ?? 0,
         onChange: () => this.#tableChanged(),

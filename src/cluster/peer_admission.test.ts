@@ -82,8 +82,12 @@ test('a node of release 0.3.0 is refused, and one of 0.4.0 while it holds versio
   let clusterVersion = 1;
   const problems = Problems.of(new Registry());
   const admission = new PeerAdmission({
-    ...{ clock: systemClock, log: silentLogger, problems },
-    ...{ clusterId: () => 'ours', clusterVersion: () => clusterVersion, member: () => undefined },
+    clock: systemClock,
+    log: silentLogger,
+    problems,
+    clusterId: () => 'ours',
+    clusterVersion: () => clusterVersion,
+    member: () => undefined,
   });
   const handlers = admission.guard(new Proxy({} as NodeHandlers, { get: () => admitted }));
   const caller = { from: 'b', clusterId: 'ours', signal: new AbortController().signal };

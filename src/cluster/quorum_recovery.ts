@@ -68,7 +68,11 @@ export class QuorumRecovery {
     const { selfId: raftId, leader = '', term, raft } = group.node;
     const meta = membership.member(nodeId)?.meta;
     return {
-      ...{ nodeId, raftId, leader, term, isFresh: disk.isFresh },
+      nodeId,
+      raftId,
+      leader,
+      term,
+      isFresh: disk.isFresh,
       lastTerm: raft?.log.lastTerm ?? 0,
       lastIndex: raft?.log.lastIndex ?? 0,
       canOwn: meta?.role === 'node' && meta.lacksState !== true,

@@ -22,7 +22,7 @@ export interface TargetView {
   readonly lastScrape: string;
 }
 
-export interface ClusterView {
+export interface ClusterResponse {
   readonly leader: string | null;
   readonly frozen: boolean;
   readonly notifier: string | null;
@@ -81,8 +81,8 @@ export async function targets(base: string): Promise<readonly TargetView[]> {
   return reply.data.activeTargets;
 }
 
-export async function cluster(base: string): Promise<ClusterView> {
-  return (await getJson<{ data: ClusterView }>(`${base}/api/v1/cluster`)).data;
+export async function cluster(base: string): Promise<ClusterResponse> {
+  return (await getJson<{ data: ClusterResponse }>(`${base}/api/v1/cluster`)).data;
 }
 
 /** What a companion's webhook was sent so far. */

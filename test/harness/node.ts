@@ -1,6 +1,6 @@
 /** A node as a process. Every test and benchmark takes a node's command line from here. */
 import { join } from 'node:path';
-import type { ClusterView } from '../../src/server/api/index.ts';
+import type { ClusterOverview } from '../../src/server/api/index.ts';
 import { Server, type ServerOptions } from './child.ts';
 
 export const currentProgram: string = join(import.meta.dirname, '../../bin/torchring');
@@ -76,10 +76,10 @@ export class TestNode extends Server {
     this.data = value('storage.tsdb.path');
   }
 
-  async view(withinMs?: number): Promise<ClusterView> {
+  async view(withinMs?: number): Promise<ClusterOverview> {
     const response = await this.get('/api/v1/cluster', withinMs);
     if (!response.ok) throw new Error(await response.text());
-    return ((await response.json()) as { data: ClusterView }).data;
+    return ((await response.json()) as { data: ClusterOverview }).data;
   }
 
   async hasProblem(code: string): Promise<boolean> {

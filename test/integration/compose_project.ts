@@ -14,7 +14,7 @@ import {
   Wait,
 } from 'testcontainers';
 import { freePorts } from '../../src/lib/base/testing/ports.ts';
-import { type ClusterView, cluster } from '../harness/api.ts';
+import { type ClusterResponse, cluster } from '../harness/api.ts';
 import { eventually, waitMaxMs } from './wait.ts';
 
 export const root: string = fileURLToPath(new URL('../../', import.meta.url));
@@ -132,7 +132,7 @@ export class ComposeProject {
   }
 
   /** Waits until the cluster consists of `count` running nodes that all own shards, and every replica is in sync. */
-  settled(count: number): Promise<ClusterView> {
+  settled(count: number): Promise<ClusterResponse> {
     return eventually(`${count} nodes in sync`, async () => {
       const view = await cluster(this.url);
       const members = view.members.filter(({ status }) => status !== 'forgotten');

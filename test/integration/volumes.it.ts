@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { type ClusterView, cluster } from '../harness/api.ts';
+import { type ClusterResponse, cluster } from '../harness/api.ts';
 import { ComposeProject, image, nodeCpuShares, root } from './compose_project.ts';
 import { eventually } from './wait.ts';
 import { Writer } from './writer.ts';
@@ -27,7 +27,7 @@ const anonymousNode = {
   volumes: ['/data'],
 };
 
-const memberIds = ({ members }: ClusterView): string[] => members.map(({ id }) => id).sort();
+const memberIds = ({ members }: ClusterResponse): string[] => members.map(({ id }) => id).sort();
 
 test('the compose cluster keeps its data', async (context) => {
   const project = await ComposeProject.create(context);

@@ -50,7 +50,14 @@ class Node implements Peers {
     const identity = { clusterName: 'c', secret: 's', nodeId, protocolMin: 1, protocolMax: 1 };
     const storage = { retentionMs: 86_400_000, retentionBytes: 0, outOfOrderWindowMs: 0, exemplarsMax: 100 };
     const settings = {
-      ...{ nodeId, clusterName: 'c', version: '0', dataPath, layout, storage, limits, features: {} },
+      nodeId,
+      clusterName: 'c',
+      version: '0',
+      dataPath,
+      layout,
+      storage,
+      limits,
+      features: {},
       fsync: 'os',
       listener: { identity, host: '127.0.0.1' },
     } as const;
@@ -104,8 +111,15 @@ class Node implements Peers {
 
   async count(timeMs: number, explains = false): Promise<string> {
     const spec = {
-      ...{ expr: 'count(m)', startMs: timeMs, endMs: timeMs, stepMs: 1, instant: true },
-      ...{ limits, partialResponse: true, seriesMax: 0, explains },
+      expr: 'count(m)',
+      startMs: timeMs,
+      endMs: timeMs,
+      stepMs: 1,
+      instant: true,
+      limits,
+      partialResponse: true,
+      seriesMax: 0,
+      explains,
     };
     const response = await this.worker.ask<ResponseMessage>(
       (replyTo) => ({ type: 'query', id: timeMs, spec, replyTo }),

@@ -101,7 +101,10 @@ class RuleWorld {
   #start(id: string): void {
     const { system } = testWorld({ scheduler: this.#scheduler, name: id });
     const { manager: rules } = new RuleNode({
-      ...{ id, system, clock: this.#scheduler.clock, transport: this.#network.transport(id) },
+      id,
+      system,
+      clock: this.#scheduler.clock,
+      transport: this.#network.transport(id),
       cluster: new RuleCluster(),
       sources: { query: (expr, timeMs) => this.#evaluate(life, expr, timeMs), append: async () => undefined },
     });

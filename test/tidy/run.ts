@@ -10,8 +10,8 @@ import {
   checkHeavyImports,
   checkIndexes,
   checkLayers,
-  reportLengths,
   type Finding,
+  reportLengths,
 } from './rules.ts';
 import { readSources } from './source.ts';
 
@@ -31,7 +31,7 @@ const findings: Finding[] = [
   ...checkDeadFiles(files, entries),
 ];
 for (const { path, line, message } of reportLengths(product))
- process.stdout.write(`note: ${path}:${line}: ${message}\n`);
+  process.stdout.write(`note: ${path}:${line}: ${message}\n`);
 for (const { path, line, message } of findings) process.stdout.write(`${path}:${line}: ${message}\n`);
 process.stdout.write(`tidy: ${files.length} files, ${findings.length} findings\n`);
 process.exitCode = findings.length === 0 ? 0 : 1;

@@ -4,7 +4,7 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { freePorts } from '../../../src/lib/base/testing/peer.ts';
-import type { ClusterView } from '../../../src/server/api/index.ts';
+import type { ClusterOverview } from '../../../src/server/api/index.ts';
 import { portsPerNode, TestNode } from '../../../test/harness/node.ts';
 import { joinFlags } from '../../../test/harness/nodes.ts';
 import { type PeerProcess, startMeasured } from '../../peers/process.ts';
@@ -90,7 +90,7 @@ export async function untilSettled(
   copies: number,
 ): Promise<void> {
   const endMs = performance.now() + settleDeadlineMs;
-  const isSo = ({ shards, movements, frozen }: ClusterView): boolean =>
+  const isSo = ({ shards, movements, frozen }: ClusterOverview): boolean =>
     !frozen &&
     movements.length === 0 &&
     new Set(shards.map(({ owner }) => owner)).size === owners &&
@@ -106,9 +106,9 @@ export const nodeIdOf = (index: number): string => `node-${index + 1}`;
 
 const configFileIn = (directory: string): string => join(directory, 'prometheus.yml');
 
-async function viewOf({ url }: PeerProcess): Promise<ClusterView | undefined> {
+async function viewOf({ url }: PeerProcess): Promise<ClusterOverview | undefined> {
   const response = await fetch(`${url}/api/v1/cluster`);
-  return ((await response.json()) as { readonly data?: ClusterView }).data;
+  return ((await response.json()) as { readonly data?: ClusterOverview }).data;
 }
 
 function startNode(

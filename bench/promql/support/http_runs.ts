@@ -31,7 +31,9 @@ export async function ask({ url }: Asked, query: BenchQuery, endMs: number): Pro
     stepMs === undefined
       ? { query: text, time: String(endMs / 1000) }
       : {
-          ...{ query: text, start: String((endMs - rangeMs) / 1000), end: String(endMs / 1000) },
+          query: text,
+          start: String((endMs - rangeMs) / 1000),
+          end: String(endMs / 1000),
           step: String(stepMs / 1000),
         };
   // VictoriaMetrics would answer from what it has computed before; others know no such parameter.

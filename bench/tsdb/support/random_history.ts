@@ -4,13 +4,13 @@ import { seededRandom, silentLogger, systemClock } from '../../../src/lib/base/i
 import { type Labels, placementShard } from '../../../src/lib/model/index.ts';
 import { currentIdentity } from '../../../src/node/storage/data_directory.ts';
 import { BlockWriter, type FlushSeries } from '../../../src/storage/tsdb/block/format/block_writer.ts';
-import { ByteCache } from '../../../src/storage/tsdb/block/read/byte_cache.ts';
 import {
   compactedBlockRangeMs,
   compactedLengthsMs,
   longBlockMax,
 } from '../../../src/storage/tsdb/block/limits.ts';
 import { storagePace } from '../../../src/storage/tsdb/block/pace.ts';
+import { ByteCache } from '../../../src/storage/tsdb/block/read/byte_cache.ts';
 import { BlockStorage } from '../../../src/storage/tsdb/block/stored/block_storage.ts';
 import { compareMetricFirst, engineNamed } from '../../../src/storage/tsdb/index.ts';
 import { intervalMs, labelsOf } from './random_sender.ts';

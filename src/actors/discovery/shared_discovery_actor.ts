@@ -117,7 +117,8 @@ class SharedDiscoveryBehavior implements Behavior<SharedDiscoveryMessage> {
     const [version, offset] = resumed === undefined ? [current.version, 0] : [cursor.version, cursor.offset];
     const key = `${base === undefined ? '' : known} ${version} ${offset}`;
     const page = this.#pages.get(key) ?? {
-      ...{ version, groups: [] },
+      version,
+      groups: [],
       delta: deltaPage(base ?? [], resumed ?? current.groups, offset),
     };
     this.#pages.set(key, page);

@@ -28,7 +28,10 @@ class World {
       incomplete: false,
     });
     return new RuleNode({
-      ...{ id, clock: scheduler.clock, cluster: this.cluster, transport: this.#network.transport(id) },
+      id,
+      clock: scheduler.clock,
+      cluster: this.cluster,
+      transport: this.#network.transport(id),
       system: testWorld({ scheduler, name: id }).system,
       sources: { query, append: async () => undefined },
     });

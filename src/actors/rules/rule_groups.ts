@@ -200,7 +200,11 @@ export class RuleGroups {
     const keys = (): RuleStateKeys => new RuleStateKeys(slot.group, namesakes);
     const shared = new ReplicatedRuleState(() => slot.shard, keys, this.#stateDeps());
     const deps: Omit<RuleGroupDeps, 'query' | 'append'> = {
-      ...{ shared, clock, log, reportGap, metrics: this.#metrics },
+      shared,
+      clock,
+      log,
+      reportGap,
+      metrics: this.#metrics,
       stepInputs: {
         plannedReads: (expr, timeMs) => sources.plannedReads(expr, timeMs),
         hasOpenGaps: (name) => this.#hasOpenGaps(name),

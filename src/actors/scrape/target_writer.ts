@@ -39,7 +39,10 @@ export function openTargetWriter(staleness: Staleness, scraped: ScrapedTarget): 
       return shard();
     },
     describe: () => ({
-      ...{ kind: 'target', id, job: config.jobName, intervalMs },
+      kind: 'target',
+      id,
+      job: config.jobName,
+      intervalMs,
       selector: learned?.selector ?? selectorOf(publicLabels),
       heartbeat: heartbeatOf(publicLabels),
       isShared: learned?.isShared === true,

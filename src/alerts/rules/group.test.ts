@@ -144,8 +144,13 @@ for (const stepsBeforeReload of [0, 1]) {
     await world.at(beforeOutage, minute);
     world.answers.clear();
     const shared = {
-      ...{ isSuspended: false, mustTakeOver: true, lifetimeMinMs: 0, attach: () => undefined },
-      ...{ save: async () => true, prune: async () => undefined, clear: async () => undefined },
+      isSuspended: false,
+      mustTakeOver: true,
+      lifetimeMinMs: 0,
+      attach: () => undefined,
+      save: async () => true,
+      prune: async () => undefined,
+      clear: async () => undefined,
       takeOver: async () => {
         shared.mustTakeOver = false;
         started.alertingRules[0]?.replaceAlerts(beforeOutage.alertingRules[0]?.alerts ?? []);

@@ -2,7 +2,7 @@
 import { hash } from 'node:crypto';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { compactTime } from '../../lib/disk/index.ts';
-import type { ClusterState } from '../../storage/transfer/index.ts';
+import type { BackedUpState } from '../../storage/transfer/index.ts';
 
 const formatVersion = 1;
 
@@ -24,7 +24,7 @@ export interface RangeEntry {
   readonly blocks: readonly BlockEntry[];
 }
 
-export interface Manifest extends ClusterState {
+export interface Manifest extends BackedUpState {
   readonly name: string;
   readonly clusterId: string;
   /** The backup has every sample that was acknowledged before this time. */

@@ -1,8 +1,8 @@
 /** Runs a command's requests to a node, and turns a failure into a message and exit code 1. */
 import { errorText } from '../../lib/base/index.ts';
-import { ApiClient } from './api_client.ts';
 import type { Cli } from '../command.ts';
 import { type QueriedNodeValues, queriedNode } from '../options.ts';
+import { ApiClient } from './api_client.ts';
 
 export async function withNode(
   values: QueriedNodeValues,

@@ -14,8 +14,8 @@ import {
 } from '../../tools/compare/index.ts';
 import { ApiClient } from '../client/api_client.ts';
 import type { Cli } from '../command.ts';
-import { parseTime } from './history/options.ts';
 import { httpConfigOption } from '../options.ts';
+import { parseTime } from './history/options.ts';
 
 interface CompareValues {
   readonly 'http.config.file'?: readonly string[];

@@ -36,7 +36,8 @@ export function withLostShards(
     const mayReturn = nodes.filter((id) => gone.includes(id));
     return withGap(all, {
       ...(mayReturn.length > 0 ? { cause: 'node_gone', nodes: mayReturn } : { cause: 'disk_lost', nodes }),
-      ...{ fromMs: 0, toMs: nowMs },
+      fromMs: 0,
+      toMs: nowMs,
       shards: { numbers: [...new Set(same.map(({ shard }) => shard))], of: shards.length },
     });
   }, gaps);

@@ -46,7 +46,11 @@ for (const writer of writers) {
         },
       };
       const markers = await find({
-        ...{ writer, nowMs: 60_000, lookbackMs: 300_000, clock, signal: new AbortController().signal },
+        writer,
+        nowMs: 60_000,
+        lookbackMs: 300_000,
+        clock,
+        signal: new AbortController().signal,
         read: async ({ isNewestOnly }) =>
           isNewestOnly
             ? counted
@@ -64,7 +68,10 @@ test('no staleness marker is written after a scrape that has been deleted', asyn
   const markersWith = async (times: number[]): Promise<number> => {
     const report = { labels: Labels.fromSortedFlat(heartbeat), timestamps: Float64Array.from(times) };
     const search: Search = {
-      ...{ writer: writers[1] as Writer, nowMs: 60_000, lookbackMs: 300_000, clock: systemClock },
+      writer: writers[1] as Writer,
+      nowMs: 60_000,
+      lookbackMs: 300_000,
+      clock: systemClock,
       signal: new AbortController().signal,
       read: async () => [{ ...report, values: report.timestamps }, ...series.slice(1, 2)],
       isRuleResult: () => false,

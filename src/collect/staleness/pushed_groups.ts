@@ -22,8 +22,14 @@ export const pushedGroupId = (groupingLabels: Labels): string => writerId(...gro
 export function pushedWriter(heartbeat: Labels, intervalMs: number): TargetWriter {
   const labels = heartbeat.withoutMetricName();
   return {
-    ...{ kind: 'target', id: pushedGroupId(labels), job: labels.get('job'), intervalMs },
-    ...{ selector: selectorOf(labels), heartbeat: heartbeat.flat, isShared: false, tracksTimestamps: false },
+    kind: 'target',
+    id: pushedGroupId(labels),
+    job: labels.get('job'),
+    intervalMs,
+    selector: selectorOf(labels),
+    heartbeat: heartbeat.flat,
+    isShared: false,
+    tracksTimestamps: false,
   };
 }
 

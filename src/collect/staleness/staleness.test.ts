@@ -48,7 +48,9 @@ class World {
         },
       },
       {
-        ...{ clock, log: silentLogger, lookbackMs: 300_000 },
+        clock,
+        log: silentLogger,
+        lookbackMs: 300_000,
         read: async ({ matchers }) => {
           this.reads++;
           const found = [...this.#series.values()].filter(({ labels }) => matchesAll(matchers, labels));
@@ -117,14 +119,22 @@ function columnsOf({ labels, samples }: { labels: Labels; samples: Sample[] }): 
 const heartbeat = 'scrape_duration_seconds';
 const own: Record<string, string> = { job: 'j', instance: 'i' };
 const target: TargetWriter = {
-  ...{ kind: 'target', id: 't', job: 'j', intervalMs, isShared: false, tracksTimestamps: false },
+  kind: 'target',
+  id: 't',
+  job: 'j',
+  intervalMs,
+  isShared: false,
+  tracksTimestamps: false,
   selector: selectorOf(Labels.fromRecord(own)),
   heartbeat: heartbeatOf(Labels.fromRecord(own)),
 };
 
 function groupOf(world: World, key: string, offsetMs: number, groupIntervalMs = intervalMs): GroupOutput {
   return {
-    ...{ key, intervalMs: groupIntervalMs, offsetMs: world.startMs + offsetMs, queryOffsetMs: 0 },
+    key,
+    intervalMs: groupIntervalMs,
+    offsetMs: world.startMs + offsetMs,
+    queryOffsetMs: 0,
     rules: [{ type: 'recording', name: 'r', labels: Labels.empty }],
   };
 }

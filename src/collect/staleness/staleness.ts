@@ -110,8 +110,11 @@ export class Staleness {
     this.#ending.delete(id);
     const instance: Instance = { spec, lastMs: undefined };
     const running = this.#running.get(id) ?? {
-      ...{ instances: [], former: undefined, isListed: false },
-      ...{ searchesLeft: notStarted, firstMs: undefined },
+      instances: [],
+      former: undefined,
+      isListed: false,
+      searchesLeft: notStarted,
+      firstMs: undefined,
     };
     running.instances = [...running.instances, instance];
     this.#running.set(id, running);

@@ -1,34 +1,36 @@
-export {
-  type Assignment,
-  type NodeSet,
-  type ShardsAt,
-  StaleTableError,
-  type UnreachableShards,
-} from './shards/assignment.ts';
 export { BatchColumns } from './batch/batch_columns.ts';
 export type { BatchExemplar, BatchMetadata } from './batch/batch_extras.ts';
 export { type BatchRoster, noteStoreRefs, RosterBuilder, type RosterOwner } from './batch/batch_roster.ts';
-export type { BucketAction, BucketOutcome, BucketReport } from './shards/bucket_status.ts';
-export { ByteTable } from './hashing/byte_table.ts';
 export { type ColumnMemory, ColumnPool } from './batch/column_pool.ts';
 export {
-  foldedSeries,
-  type Lookups,
-  lowerBound,
-  pointsOf,
-  type SampledRanges,
-  type SeriesColumns,
-  sampleCountOf,
-  seriesOfPoints,
-  seriesWithin,
-} from './samples/columns.ts';
-export { durationMaxMs, formatDuration, parseDuration, parseSignedDuration } from './text/durations.ts';
+  deltaStartTime,
+  notePrefix,
+  uncachedStoreRef,
+  type WriteBatch,
+  WriteBatchBuilder,
+} from './batch/write_batch.ts';
+export {
+  decodeWriteBatch,
+  encodeWriteBatch,
+  readHistograms,
+  readMetadata,
+  writeBatchVersion,
+  writeHistograms,
+  writeMetadata,
+} from './batch/write_batch_codec.ts';
 export { BadRegexError, DurationError, HistogramError } from './errors.ts';
-export { exemplarLabels } from './labels/exemplar_labels.ts';
+export { ByteTable } from './hashing/byte_table.ts';
 export { emptyFingerprint, hashOfBytes, hashOfText, mixHash } from './hashing/fingerprint.ts';
-export { fromFlat, type LabelsFlat } from './labels/flat_labels.ts';
-export { Fold, type FoldKind, type FoldRequest, Folds } from './samples/folds.ts';
-export { parseGoBool } from './text/go_bool.ts';
+export { type PieceEnd, PieceTable } from './hashing/piece_table.ts';
+export {
+  type Hash64,
+  hashMod,
+  hashModulusMax,
+  hashToBigInt,
+  xxHash64,
+  xxHash64Bytes,
+  xxHash64Words,
+} from './hashing/xxhash64.ts';
 export { type AdditionRemarks, HistogramAccumulator } from './histogram/accumulator.ts';
 export {
   customBucketsSchema,
@@ -44,28 +46,8 @@ export { FloatHistogram, type HistogramSum, soundHistogram } from './histogram/f
 export { hashHistogram } from './histogram/hash.ts';
 export { countsFromDeltas, deltasFromCounts } from './histogram/spans.ts';
 export { HistogramTotal, readSoundHistogram } from './histogram/total.ts';
-export {
-  type DownsamplingRule,
-  type HistoryInForce,
-  type HistoryRules,
-  keptMs,
-  longestRetentionMs,
-  type RetentionRule,
-} from './policy/history_rules.ts';
-export {
-  describeGap,
-  type FilledRange,
-  gapId,
-  gapTime,
-  hasShard,
-  isLoss,
-  type KnownGap,
-  maySelect,
-  missedBetween,
-  withGap,
-  withoutDiskOf,
-  withoutFilled,
-} from './shards/known_gaps.ts';
+export { exemplarLabels } from './labels/exemplar_labels.ts';
+export { fromFlat, type LabelsFlat } from './labels/flat_labels.ts';
 export {
   keepingLabels,
   type LabelFunction,
@@ -88,7 +70,6 @@ export {
 export { readLabels, writeLabels } from './labels/labels_codec.ts';
 export { LabelsIndex, LabelsMap } from './labels/labels_map.ts';
 export { Matcher, MatchType, matchersCovering, matchesAll, metricNameOf } from './labels/matcher.ts';
-export { bucketReason, lostSamplesReason, type UnevenRetention } from './shards/missing_data.ts';
 export {
   type EscapingScheme,
   escapeName,
@@ -98,23 +79,17 @@ export {
   type NameScheme,
   unescapeName,
 } from './labels/names.ts';
-export { formatFloat, formatFloatE, formatFloatG, formatFloatJson, parseFloatText } from './text/numbers.ts';
+export { type SymbolLimits, SymbolTable } from './labels/symbols.ts';
+export {
+  type DownsamplingRule,
+  type HistoryInForce,
+  type HistoryRules,
+  keptMs,
+  longestRetentionMs,
+  type RetentionRule,
+} from './policy/history_rules.ts';
 export { sentMetadata, withOwnedMetadata } from './policy/owned_metadata.ts';
 export { type AccessEntry, type RuleAuthor, type RuleOwner, tenantProblem } from './policy/ownership.ts';
-export { nextBlockLength, type PartColumn, PartMemory } from './samples/part_memory.ts';
-export type { PartsPlan } from './samples/parts_plan.ts';
-export { changedSince, type PastChangeList, PastChanges } from './shards/past_changes.ts';
-export { type PieceEnd, PieceTable } from './hashing/piece_table.ts';
-export {
-  type JobPlacement,
-  type Placement,
-  type PlacementRule,
-  placementShard,
-  unsettledMs,
-} from './shards/placement.ts';
-export { quoteGo } from './text/quote.ts';
-export { AnchoredRegex } from './regex/anchored_regex.ts';
-export { re2 } from './regex/engine.ts';
 export { limitId, type SeriesLimit } from './policy/series_limit.ts';
 export {
   compileScope,
@@ -125,7 +100,22 @@ export {
   scopeTest,
   scopeText,
 } from './policy/series_scope.ts';
-export { conflictingJobs, descendantsOf, halfOf, type Share, type Split, shareOf } from './shards/splits.ts';
+export { AnchoredRegex } from './regex/anchored_regex.ts';
+export { re2 } from './regex/engine.ts';
+export {
+  foldedSeries,
+  type Lookups,
+  lowerBound,
+  pointsOf,
+  type SampledRanges,
+  type SeriesColumns,
+  sampleCountOf,
+  seriesOfPoints,
+  seriesWithin,
+} from './samples/columns.ts';
+export { Fold, type FoldKind, type FoldRequest, Folds } from './samples/folds.ts';
+export { nextBlockLength, type PartColumn, PartMemory } from './samples/part_memory.ts';
+export type { PartsPlan } from './samples/parts_plan.ts';
 export {
   isStaleAt,
   isStaleNaN,
@@ -147,8 +137,6 @@ export {
   summaryFields,
   unitePoints,
 } from './samples/summaries.ts';
-export { type SymbolLimits, SymbolTable } from './labels/symbols.ts';
-export { decodeUtf8, TextCache } from './text/text_cache.ts';
 export {
   formatGoTime,
   formatTimestamp,
@@ -157,29 +145,41 @@ export {
   parseTimestamp,
   TimestampError,
 } from './samples/timestamps.ts';
+export {
+  type Assignment,
+  type NodeSet,
+  type ShardsAt,
+  StaleTableError,
+  type UnreachableShards,
+} from './shards/assignment.ts';
+export type { BucketAction, BucketOutcome, BucketReport } from './shards/bucket_status.ts';
+export {
+  describeGap,
+  type FilledRange,
+  gapId,
+  gapTime,
+  hasShard,
+  isLoss,
+  type KnownGap,
+  maySelect,
+  missedBetween,
+  withGap,
+  withoutDiskOf,
+  withoutFilled,
+} from './shards/known_gaps.ts';
+export { bucketReason, lostSamplesReason, type UnevenRetention } from './shards/missing_data.ts';
+export { changedSince, type PastChangeList, PastChanges } from './shards/past_changes.ts';
+export {
+  type JobPlacement,
+  type Placement,
+  type PlacementRule,
+  placementShard,
+  unsettledMs,
+} from './shards/placement.ts';
+export { conflictingJobs, descendantsOf, halfOf, type Share, type Split, shareOf } from './shards/splits.ts';
+export { durationMaxMs, formatDuration, parseDuration, parseSignedDuration } from './text/durations.ts';
+export { parseGoBool } from './text/go_bool.ts';
+export { formatFloat, formatFloatE, formatFloatG, formatFloatJson, parseFloatText } from './text/numbers.ts';
+export { quoteGo } from './text/quote.ts';
+export { decodeUtf8, TextCache } from './text/text_cache.ts';
 export { unescapeGo } from './text/unquote.ts';
-export {
-  deltaStartTime,
-  notePrefix,
-  uncachedStoreRef,
-  type WriteBatch,
-  WriteBatchBuilder,
-} from './batch/write_batch.ts';
-export {
-  decodeWriteBatch,
-  encodeWriteBatch,
-  readHistograms,
-  readMetadata,
-  writeBatchVersion,
-  writeHistograms,
-  writeMetadata,
-} from './batch/write_batch_codec.ts';
-export {
-  type Hash64,
-  hashMod,
-  hashModulusMax,
-  hashToBigInt,
-  xxHash64,
-  xxHash64Bytes,
-  xxHash64Words,
-} from './hashing/xxhash64.ts';

@@ -35,9 +35,24 @@ export interface ParserOptions {
 const chainMax = 1500;
 
 const levels: Readonly<Record<BinaryOperator, number>> = {
-  ...{ or: 1, and: 2, unless: 2 },
-  ...{ '==': 3, '!=': 3, '<': 3, '<=': 3, '>': 3, '>=': 3, '</': 3, '>/': 3 },
-  ...{ '+': 4, '-': 4, '*': 5, '/': 5, '%': 5, atan2: 5, '^': 6 },
+  or: 1,
+  and: 2,
+  unless: 2,
+  '==': 3,
+  '!=': 3,
+  '<': 3,
+  '<=': 3,
+  '>': 3,
+  '>=': 3,
+  '</': 3,
+  '>/': 3,
+  '+': 4,
+  '-': 4,
+  '*': 5,
+  '/': 5,
+  '%': 5,
+  atan2: 5,
+  '^': 6,
 };
 const powerLevel = levels['^'];
 const isBinaryOperator = (kind: string): kind is BinaryOperator => Object.hasOwn(levels, kind);

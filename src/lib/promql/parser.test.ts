@@ -8,8 +8,10 @@ import { depthMax } from './token_reader.ts';
 import { type Expr, selectorsOf } from './tree.ts';
 
 const features = {
-  ...{ experimentalFunctions: true, durationExpressions: true },
-  ...{ extendedRangeSelectors: true, fillModifiers: true },
+  experimentalFunctions: true,
+  durationExpressions: true,
+  extendedRangeSelectors: true,
+  fillModifiers: true,
 };
 
 test('precedence and associativity are those of Prometheus', () => {

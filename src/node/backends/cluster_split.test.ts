@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { ClusterView } from '../../server/api/index.ts';
+import type { ClusterOverview } from '../../server/api/index.ts';
 import type { SplitStatus } from '../../storage/shards/index.ts';
 import { planSplit, type SplitCapacity, type SplitParts, startSplit } from './cluster_split.ts';
 
@@ -18,10 +18,11 @@ function partsOf({ view, worker, capacity }: Changes, proposed: unknown[]): Spli
   const healthy = { members, movements: [], verdict: { problems: [] }, shards: { length: 4 } };
   const workers = [usual, { ...usual, ...worker }];
   return {
-    status: { view: async () => ({ ...healthy, ...view }) as unknown as ClusterView },
+    status: { view: async () => ({ ...healthy, ...view }) as unknown as ClusterOverview },
     reports: { ofNode: async () => [{ workers, freeBytes: 120e6, idleWorkers: 0, ...capacity }] },
     cluster: {
-      ...{ members: () => [], hasUnlistedData: () => false },
+      members: () => [],
+      hasUnlistedData: () => false,
       propose: async (command) => void proposed.push(command),
     },
   };

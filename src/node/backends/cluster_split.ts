@@ -2,7 +2,7 @@
 import type { Reports } from '../../actors/index.ts';
 import { type ClusterNode, shardsMax } from '../../cluster/index.ts';
 import { CodedError, errorText } from '../../lib/base/index.ts';
-import type { ClusterView, NodeSplitView, SplitView } from '../../server/api/index.ts';
+import type { ClusterOverview, NodeSplitView, SplitView } from '../../server/api/index.ts';
 import type { SplitStatus } from '../../storage/shards/index.ts';
 
 /** The `splitCapacity` report of a node. */
@@ -17,7 +17,7 @@ export type SplittingCluster = Pick<ClusterNode, 'propose' | 'members' | 'hasUnl
 
 export interface SplitParts {
   readonly cluster: SplittingCluster;
-  readonly status: { view(): Promise<ClusterView> };
+  readonly status: { view(): Promise<ClusterOverview> };
   readonly reports: Pick<Reports, 'ofNode'>;
 }
 

@@ -17,7 +17,7 @@ import type { LookupSpec, QueryLimits, QuerySpec } from '../../query/serving/ind
 import type {
   AdminBackend,
   ClusterAction,
-  ClusterView,
+  ClusterOverview,
   LiveNotifications,
   MetadataFilter,
   NodeVerification,
@@ -386,7 +386,7 @@ export class NodeBackend implements PrometheusBackend {
     return { activeAlertmanagers: shown(active), droppedAlertmanagers: shown(dropped) };
   }
 
-  async cluster(): Promise<ClusterView> {
+  async cluster(): Promise<ClusterOverview> {
     return this.#parts.status.view();
   }
 

@@ -5,8 +5,13 @@ import type { LookupSpec } from '../../query/serving/index.ts';
 import { ValueCounter, type WorkerCardinality } from './tsdb_status.ts';
 
 const part = (series: number): WorkerCardinality => ({
-  ...{ series, seriesByMetric: [], seriesByPair: [], valuesByLabel: [{ name: 'pod', count: 3 }] },
-  ...{ minTimeMs: 0, headMinTimeMs: 500, maxTimeMs: 900 },
+  series,
+  seriesByMetric: [],
+  seriesByPair: [],
+  valuesByLabel: [{ name: 'pod', count: 3 }],
+  minTimeMs: 0,
+  headMinTimeMs: 500,
+  maxTimeMs: 900,
 });
 
 test('label values are counted over the head, and again after a change, a warning or 30 s', async () => {

@@ -31,7 +31,10 @@ export function clusterState(cluster: KnownCluster, table: ShardTable): ClusterS
   const unlisted = members.filter((one) => cluster.hasUnlistedData(one) && one.state !== 'forgotten');
   const inForce = policyInForce(cluster);
   return {
-    ...{ self, table, isFrozen, isProvisional },
+    self,
+    table,
+    isFrozen,
+    isProvisional,
     clusterId: members.find(({ meta }) => meta.id === self)?.meta.groupId ?? '',
     live: live.map(({ meta }) => meta.id),
     full: live.filter(({ meta }) => meta.isDiskFull).map(({ meta }) => meta.id),

@@ -67,7 +67,10 @@ async function read(dataPath: string, layout: StoreLayout): Promise<string[]> {
   const { engine } = currentIdentity(dataPath);
   const hosted = await HostedShards.open(
     {
-      ...{ dataPath, layout: { ...layout, workers: 1 }, workerIndex: 0, fsync: 'os' },
+      dataPath,
+      layout: { ...layout, workers: 1 },
+      workerIndex: 0,
+      fsync: 'os',
       storage: { retentionMs: 0, retentionBytes: 0, outOfOrderWindowMs: 0, exemplarsMax: 0 },
       openEngine: engineNamed(engine),
       storeFiles: (path) => new DiskStoreFiles(path, engine),
@@ -82,8 +85,13 @@ async function read(dataPath: string, layout: StoreLayout): Promise<string[]> {
 }
 
 const depsOf = (dataPath: string, changes: Partial<MoverDeps> = {}): MoverDeps => ({
-  ...{ dataPath, writeIdentity, freeBytesMin: 0, engine: currentIdentity(dataPath).engine },
-  ...{ clock: new VirtualClock(nowMs), log: silentLogger, signal: new AbortController().signal },
+  dataPath,
+  writeIdentity,
+  freeBytesMin: 0,
+  engine: currentIdentity(dataPath).engine,
+  clock: new VirtualClock(nowMs),
+  log: silentLogger,
+  signal: new AbortController().signal,
   ...changes,
 });
 

@@ -39,7 +39,10 @@ export class NodeStores {
       );
     }
     const arranging = arrangeStores(workersWanted(flags), {
-      ...{ clock, log, signal, writeIdentity },
+      clock,
+      log,
+      signal,
+      writeIdentity,
       dataPath: flags.storagePath,
       freeBytesMin: flags.storageMinFreeBytes + spareBytes,
       engine: flags.storageEngine,
@@ -62,7 +65,11 @@ export class NodeStores {
     reports.provide('splitCapacity', () => this.#splitCapacity(services));
     const { flags, settings, clock, log } = this.#context;
     this.#recorder = new LoadRecorder({
-      ...{ ...settings, cluster, reports, clock, log },
+      ...settings,
+      cluster,
+      reports,
+      clock,
+      log,
       workersWanted: workersWanted(flags),
       failure: this.#failure,
     });

@@ -154,7 +154,11 @@ export async function startWorker(
   const view = new ClusterView(nodeId, layout.shards, clock);
   const bucket = await WorkerBucket.open(index, settings, { ...deps, ...shared, view, hosted, thread });
   const connections = new WorkerConnections(view, {
-    ...{ ...deps, ...shared, index, layout, listener: settings.listener },
+    ...deps,
+    ...shared,
+    index,
+    layout,
+    listener: settings.listener,
     serve: (request, context) => requests.serve(request, context),
   });
   const peers = new PeerChannel(view, connections, tracer);
@@ -172,15 +176,29 @@ export async function startWorker(
   const antiEntropy = new AntiEntropy({ ...sharding, router, resendNotes });
   const cache = createQueryCache((settings.queryCacheBytes ?? 0) / layout.workers, shared);
   const parts = {
-    ...{ connections, replication, antiEntropy, moves, bucket },
+    connections,
+    replication,
+    antiEntropy,
+    moves,
+    bucket,
     splitter: new ShardSplitter({ ...shared, view, hosted, replication }),
     repair: startRepair(index, settings, { ...deps, ...sharding, antiEntropy, disk, bucket }),
-    ...{ view, hosted, router, handOver, deletionFence: new DeletionFence(view, hosted, clock) },
+    view,
+    hosted,
+    router,
+    handOver,
+    deletionFence: new DeletionFence(view, hosted, clock),
     ...startScraping({ ...deps, ...shared, system, view, hosted, router, replicasFor, engine }, settings),
     queries: new Queries(engine, replicasFor, { clock, cache }),
     lookups: new Lookups({ replicasFor, engine, memoryMax }),
     remote: new RemoteHandler({
-      ...{ router, replicasFor, engine, memoryMax, registry, clock, log },
+      router,
+      replicasFor,
+      engine,
+      memoryMax,
+      registry,
+      clock,
+      log,
       memoryBytes: (settings.memoryLimitBytes ?? 0) / layout.workers,
     }),
     ...shared,

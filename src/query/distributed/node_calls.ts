@@ -83,7 +83,10 @@ function callOf(
     stats?.map(({ series, totalSamples, workMs }) => ({ series, samples: totalSamples, ms: workMs })) ??
     reads;
   return {
-    ...{ node: at.nodeId, expr, pushedDown: stats !== undefined, shardsAsked: at.shards.length },
+    node: at.nodeId,
+    expr,
+    pushedDown: stats !== undefined,
+    shardsAsked: at.shards.length,
     series: sum(work, ({ series }) => series),
     samples: sum(work, ({ samples }) => samples),
     workMs: rounded(sum(work, ({ ms }) => ms)),

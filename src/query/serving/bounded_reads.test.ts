@@ -120,7 +120,9 @@ function worker(own: Partial<EngineLimits> = {}, hasRoom = true) {
   const deps = { engine, replicasFor: () => replicas, memoryMax: limits.memoryMax };
   const { signal } = abort;
   return {
-    ...{ abort, seen, endSlice },
+    abort,
+    seen,
+    endSlice,
     async query(expr: string, steps = 1): Promise<number[]> {
       const range = {
         startMs: nowMs - (steps - 1) * 60_000,

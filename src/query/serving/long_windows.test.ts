@@ -73,7 +73,11 @@ async function openWorld(context: TestContext, { useStartTimes = false, cacheByt
     };
   };
   return {
-    ...{ history, store, clock, seen, view },
+    history,
+    store,
+    clock,
+    seen,
+    view,
     /** Imports the last three days of the first series. */
     fill: (stepMs: number, valueAt: (timeMs: number) => SampleValue) =>
       importSeries(store, [sampledSeries(labelsOf(0), originMs, clock.nowMs(), stepMs, valueAt)]),

@@ -55,7 +55,9 @@ export class TestNode {
           await this.append(batchOf(), { mayWait: true }, shard);
         },
       },
-      ...{ registry: this.registry, workers: 1, version: '1.2.3' },
+      registry: this.registry,
+      workers: 1,
+      version: '1.2.3',
       clock: { ...systemClock, monotonicMs: () => systemClock.monotonicMs() + this.skippedMs },
       log: silentLogger,
       metadata: () => this.metadata,

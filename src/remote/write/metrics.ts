@@ -116,7 +116,11 @@ export class WriteMetrics {
 
   #gauge(name: string, help: string, aggregator: 'sum' | 'max', read: (queue: QueueMetrics) => number): void {
     const gauge: Gauge = new Gauge({
-      ...{ name, help, aggregator, labelNames, registers: this.#registers },
+      name,
+      help,
+      aggregator,
+      labelNames,
+      registers: this.#registers,
       collect: () => {
         gauge.reset();
         for (const queue of this.queues) gauge.set(queue.labels, read(queue));

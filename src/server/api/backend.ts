@@ -213,7 +213,7 @@ export interface JobPlacementView {
 }
 
 /** The cluster as the responding node knows it. */
-export interface ClusterState {
+export interface ClusterLayout {
   readonly name: string;
   /** The responding node. */
   readonly self: string;
@@ -268,7 +268,7 @@ export interface Verdict {
   readonly problems: readonly StatusProblem[];
 }
 
-export interface ClusterView extends ClusterState {
+export interface ClusterOverview extends ClusterLayout {
   readonly verdict: Verdict;
 }
 
@@ -316,7 +316,7 @@ export interface PrometheusBackend {
   alertmanagers(): unknown;
   /** Remote write, OTLP, remote read and federation. */
   readonly remote: RemoteBackend;
-  cluster(): Promise<ClusterView>;
+  cluster(): Promise<ClusterOverview>;
   /**
    * Rejects with CodedError: `bad_data` when the cluster's state forbids the change, `unavailable` without a leader.
    */

@@ -3,10 +3,10 @@
 import { shardsMax } from '../../cluster/index.ts';
 import type { Problem } from '../../lib/base/index.ts';
 import { formatDuration } from '../../lib/model/index.ts';
-import type { ClusterMemberView, ClusterState } from '../../server/api/index.ts';
+import type { ClusterLayout, ClusterMemberView } from '../../server/api/index.ts';
 
 export interface ClusterFacts {
-  readonly view: ClusterState;
+  readonly view: ClusterLayout;
   readonly nowMs: number;
   /** Active members that gossip does not know: down for over a day, or since all nodes restarted. */
   readonly unseen?: readonly string[];
@@ -145,7 +145,7 @@ function unavailableData(
   );
 }
 
-function underReplicated({ shards }: ClusterState, up: ReadonlySet<string>): Problem[] {
+function underReplicated({ shards }: ClusterLayout, up: ReadonlySet<string>): Problem[] {
   // A draining node's replica counts until its replacement has caught up.
   const lacking = shards.filter(({ owner, inSync, replicas }) => {
     const current = new Set([owner, ...inSync].filter((id) => up.has(id))).size;

@@ -3,7 +3,7 @@
 import type { Reports } from '../../actors/index.ts';
 import type { ClusterNode } from '../../cluster/index.ts';
 import { type Clock, delay, type Problem } from '../../lib/base/index.ts';
-import type { ClusterState, ClusterView, Verdict } from '../../server/api/index.ts';
+import type { ClusterLayout, ClusterOverview, Verdict } from '../../server/api/index.ts';
 import { type StoreLayout, workerOfShard } from '../../storage/shards/index.ts';
 import { clusterView, type KnownCluster, maintenanceUntil } from './cluster_view.ts';
 import { type WorkerMoveReport, withProgress } from './movements.ts';
@@ -32,7 +32,7 @@ export class ClusterStatus {
   }
 
   /** Includes the problems of all live nodes. */
-  async view(): Promise<ClusterView> {
+  async view(): Promise<ClusterOverview> {
     const { cluster, reports } = this.#deps;
     // Makes a change just made through another node visible here. That needs a leader.
     if (!cluster.isFrozen && cluster.leader() !== undefined) await cluster.catchUp(catchUpMs);
@@ -51,12 +51,12 @@ export class ClusterStatus {
     return (await this.#judge(this.#state(), [this.#deps.cluster.nodeId])).verdict;
   }
 
-  #state(): ClusterState {
+  #state(): ClusterLayout {
     const { name, cluster, notifier, clock } = this.#deps;
     return clusterView(name, cluster, notifier(), clock);
   }
 
-  async #judge(state: ClusterState, nodes: readonly string[]): Promise<ClusterView> {
+  async #judge(state: ClusterLayout, nodes: readonly string[]): Promise<ClusterOverview> {
     const { cluster, layout, clock } = this.#deps;
     const known = new Set(state.members.map(({ id }) => id));
     const expected = cluster.controlMembers().filter(({ status }) => status !== 'forgotten');

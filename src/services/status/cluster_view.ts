@@ -9,7 +9,7 @@ import {
 } from '../../cluster/index.ts';
 import type { Clock } from '../../lib/base/index.ts';
 import { unsettledMs } from '../../lib/model/index.ts';
-import type { ClusterMemberView, ClusterState } from '../../server/api/index.ts';
+import type { ClusterLayout, ClusterMemberView } from '../../server/api/index.ts';
 import { movementsOf } from './movements.ts';
 
 export type KnownCluster = Pick<
@@ -31,7 +31,7 @@ export function clusterView(
   cluster: KnownCluster,
   notifier: string | undefined,
   clock: Clock,
-): ClusterState {
+): ClusterLayout {
   const table = cluster.table();
   const shards = table?.shards ?? [];
   const owned = new Map<string, number>();
@@ -105,7 +105,7 @@ function memberView(
   };
 }
 
-function controlGroup(cluster: KnownCluster): ClusterState['controlGroup'] {
+function controlGroup(cluster: KnownCluster): ClusterLayout['controlGroup'] {
   const group = cluster.group();
   if (group === undefined) return null;
   return { id: group.groupId, term: cluster.term(), voters: [...group.voters].sort() };

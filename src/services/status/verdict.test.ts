@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type ProblemCode, problemKinds } from '../../lib/base/index.ts';
-import type { ClusterMemberView, ClusterState } from '../../server/api/index.ts';
+import type { ClusterLayout, ClusterMemberView } from '../../server/api/index.ts';
 import type { ClusterFacts } from './cluster_problems.ts';
 import { verdictOf } from './verdict.ts';
 
@@ -10,7 +10,7 @@ const ago = (minutes: number): string => new Date(nowMs - minutes * 60_000).toIS
 const member = (id: string, changes: Partial<ClusterMemberView> = {}): ClusterMemberView =>
   ({ id, state: 'alive', status: 'active', role: 'node', since: ago(1), ...changes }) as ClusterMemberView;
 const shard = { shard: 0, owner: 'a', epoch: 1, holders: ['a'], replicas: ['a', 'b'], inSync: ['a', 'b'] };
-const healthy: ClusterState = {
+const healthy: ClusterLayout = {
   name: 'test',
   self: 'a',
   leader: 'a',
@@ -24,11 +24,11 @@ const healthy: ClusterState = {
   placement: [],
 };
 
-const verdict = (changes: Partial<ClusterState>, facts: Partial<ClusterFacts> = {}) =>
+const verdict = (changes: Partial<ClusterLayout>, facts: Partial<ClusterFacts> = {}) =>
   verdictOf({ view: { ...healthy, ...changes }, nowMs, ...facts });
 const found = (...given: Parameters<typeof verdict>): string[] =>
   verdict(...given).problems.map(({ severity, code, nodes }) => [severity, code, ...nodes].join(' '));
-const withC = (changes: Partial<ClusterMemberView>): Partial<ClusterState> => ({
+const withC = (changes: Partial<ClusterMemberView>): Partial<ClusterLayout> => ({
   members: [member('a'), member('b'), member('c', changes)],
 });
 

@@ -10,18 +10,20 @@ import { QueryMetrics } from '../../query/serving/index.ts';
 import { QueryLog } from './query_log.ts';
 
 const timings = {
-  ...{ evalTotalTime: 0.3, resultSortTime: 0, queryPreparationTime: 0.1, innerEvalTime: 0.2 },
-  ...{ execQueueTime: 0, execTotalTime: 0.3 },
+  evalTotalTime: 0.3,
+  resultSortTime: 0,
+  queryPreparationTime: 0.1,
+  innerEvalTime: 0.2,
+  execQueueTime: 0,
+  execTotalTime: 0.3,
 };
 const record: QueryRecord = {
   spec: {
-    ...{
-      expr: 'sum(up)',
-      startMs: 1_700_000_000_000,
-      endMs: 1_700_000_060_500,
-      stepMs: 15_500,
-      instant: false,
-    },
+    expr: 'sum(up)',
+    startMs: 1_700_000_000_000,
+    endMs: 1_700_000_060_500,
+    stepMs: 15_500,
+    instant: false,
     limits: { samplesMax: 1, timeoutMs: 1, lookbackMs: 1 },
     partialResponse: true,
     seriesMax: 0,

@@ -89,7 +89,10 @@ export class InboundStream {
       ? { bypassOutOfOrder: true }
       : { isReplica: true, origin: originOf(frame) };
     const { limited } = await this.#store.append(batch, {
-      ...{ ...source, epoch, nowMs: clock.nowMs(), precondition },
+      ...source,
+      epoch,
+      nowMs: clock.nowMs(),
+      precondition,
       missedDeletions: () => view.deletions.after(frame.lastDeletion ?? 0),
       onAdmitted: (outcome) => (outcome.limited === 0 ? onApplied?.() : undefined),
     });

@@ -66,7 +66,10 @@ export class Replication {
     const countOut = (): number => this.#followed().filter(isOut).length;
     gauge('torchring_replication_late_replicas', 'Replicas of owned shards that are not in sync.', countOut);
     const actorDeps = {
-      ...{ view, log: deps.log, running: this.#running, inheritedEpochs: this.#inheritedEpochs },
+      view,
+      log: deps.log,
+      running: this.#running,
+      inheritedEpochs: this.#inheritedEpochs,
       peer: (node: string) => this.#peer(node),
       sentRecords,
       onAhead: deps.onAhead,

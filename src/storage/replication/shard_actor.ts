@@ -108,7 +108,9 @@ class ShardActor implements Behavior<ReplicaMessage>, RunningReplica {
     this.#context = context;
     this.state = createState(this.#store.shard, view.self, context.random.below(2 ** 47));
     this.#receiver = new FrameReceiver(this.#store, {
-      ...{ view, log, clock: context.clock },
+      view,
+      log,
+      clock: context.clock,
       passOn: (copy) => this.#passOnAhead(copy),
       barrier: () => this.#store.barrier(),
       onAhead: () => this.#deps.onAhead(this.#store.shard),
@@ -352,7 +354,11 @@ class ShardActor implements Behavior<ReplicaMessage>, RunningReplica {
   async #sync({ follower, stream }: OfStream): Promise<Event | undefined> {
     const { view, log, peer } = this.#deps;
     const sync = new FollowerSync({
-      ...{ store: this.#store, view, peer: peer(follower.node), follower, stream },
+      store: this.#store,
+      view,
+      peer: peer(follower.node),
+      follower,
+      stream,
       position: positionOf(this.state, follower),
       isAwaited: () => isAwaited(this.state, follower),
       onBehind: () => this.#dispatch({ type: 'behind', follower, stream }),

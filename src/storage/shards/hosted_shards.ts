@@ -186,7 +186,11 @@ export class HostedShards {
       pastChanges: this.#pastChanges,
       ...(integrity && { integrity }),
       cacheBytes: Math.ceil((this.#options.blockCacheBytes ?? cacheBytesOfNode) / layout.stores),
-      ...{ fsync, openEngine, log, registry, clock },
+      fsync,
+      openEngine,
+      log,
+      registry,
+      clock,
     });
     const withData = await directory.listShards().catch(async (error: unknown) => {
       await directory.close();

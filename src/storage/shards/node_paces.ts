@@ -28,7 +28,10 @@ export class NodePaces {
   /** Records a latency. Returns how many milliseconds to avoid the node, usually 0. */
   note(nodeId: string, tookMs: number, nowMs: number): number {
     const pace = this.#paces.get(nodeId) ?? {
-      ...{ meanMs: tookMs, calls: 0, pausedUntilMs: nowMs, nextPauseMs: pauseMsMin },
+      meanMs: tookMs,
+      calls: 0,
+      pausedUntilMs: nowMs,
+      nextPauseMs: pauseMsMin,
     };
     this.#paces.set(nodeId, pace);
     // It is still asked for shards without another replica.

@@ -165,7 +165,9 @@ export class WorkerConnections {
   #client(nodeId: string, pipe: Pipe, onClose: () => void): ChannelClient {
     const { clock, control } = this.#deps;
     const client: ChannelClient = new ChannelClient(pipe, {
-      ...{ peer: nodeId, clock, isLocal: nodeId === this.#view.self },
+      peer: nodeId,
+      clock,
+      isLocal: nodeId === this.#view.self,
       pingNode: () => control.ask((replyTo) => ({ type: 'ping', nodeId, replyTo }), controlDeadlineMs),
       onClose: () => {
         this.#ends.delete(client);

@@ -128,7 +128,7 @@ test('stored series are read in groups from any position, and compared sample by
   const store = await directory.openShard(0);
   const odd = ['', 'a|b', 'a', 'b', '.*', '(\n'];
   const labelsAt = (i: number) => ({
-    ...{ __name__: `m${Math.floor(i / 36)}` },
+    __name__: `m${Math.floor(i / 36)}`,
     ...Object.fromEntries(
       [
         ['A', odd[i % 6]],

@@ -4,7 +4,7 @@ import type { HistoryRules, Labels, SeriesColumns } from '../../lib/model/index.
 import { encodeBlock, type Pausing, PortableBlock } from '../tsdb/index.ts';
 import { shardFinder } from './blocks.ts';
 import type { ClusterApi } from './cluster_api.ts';
-import type { ClusterState, StateItem } from './cluster_state.ts';
+import type { BackedUpState, StateItem } from './cluster_state.ts';
 import { halvesOf, joinRanges, joinSeries, joinUsage, type ShardAt } from './halves.ts';
 import {
   type ClusterInfo,
@@ -226,7 +226,7 @@ export class TransferClient {
     return this.#api.call(request);
   }
 
-  async state(): Promise<ClusterState> {
+  async state(): Promise<BackedUpState> {
     return (await call(this.#api, { type: 'state' })).header;
   }
 

@@ -6,7 +6,7 @@ export interface PushedGroup {
   readonly expiresAtMs: number;
 }
 
-export interface ClusterState {
+export interface BackedUpState {
   /** As they are stored; only the cluster reads them. */
   readonly silences: readonly object[];
   readonly pushedGroups: readonly PushedGroup[];
@@ -25,7 +25,7 @@ export type StateOutcome = 'added' | 'present' | 'expired';
 /** The node's side. */
 export interface StateKeeper {
   /** Includes every acknowledged change, or rejects. */
-  read(): Promise<ClusterState>;
+  read(): Promise<BackedUpState>;
   /** Resolves with the reason if the item is invalid or exceeds a limit. */
   restore(item: StateItem): Promise<{ readonly outcome: StateOutcome } | { readonly refusal: string }>;
 }

@@ -86,7 +86,9 @@ function respondForCluster(request: ClusterRequest, table: ShardTable, deps: Coo
   ).values();
   return {
     clusterId: cluster.member(cluster.nodeId)?.meta.groupId ?? '',
-    ...{ shards: shards.length, placement, ...deps.retention() },
+    shards: shards.length,
+    placement,
+    ...deps.retention(),
     listsGaps: true,
     bytesShare: Math.max(0, ...Array.from(ofNodes, ({ length }) => length)) / shards.length,
     nowMs: Math.floor(clock.nowMs()),

@@ -1,7 +1,7 @@
 export { blockLengthMaxMs } from './blocks.ts';
 export { TransferClient } from './client.ts';
 export { ClusterApi, type NodeConnection } from './cluster_api.ts';
-export type { ClusterState, StateItem, StateKeeper, StateOutcome } from './cluster_state.ts';
+export type { BackedUpState, StateItem, StateKeeper, StateOutcome } from './cluster_state.ts';
 export { coordinateTransfer } from './coordinator.ts';
 export {
   type ClusterInfo,

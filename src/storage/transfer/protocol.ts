@@ -7,7 +7,7 @@ import { firstShardCount, type ShardTable } from '../../cluster/index.ts';
 import { ByteReader, ByteWriter, CodedError, errorText } from '../../lib/base/index.ts';
 import type { HistoryRules } from '../../lib/model/index.ts';
 import type { Usage } from '../tsdb/index.ts';
-import type { ClusterState, StateItem, StateKeeper } from './cluster_state.ts';
+import type { BackedUpState, StateItem, StateKeeper } from './cluster_state.ts';
 
 /** The request kind that distinguishes these messages from other requests between nodes. */
 export const transferKind = 'transfer';
@@ -122,7 +122,7 @@ export interface EntryUsage extends Usage {
 
 export interface Responses {
   readonly info: ClusterInfo;
-  readonly state: ClusterState;
+  readonly state: BackedUpState;
   readonly restoreState: Awaited<ReturnType<StateKeeper['restore']>>;
   readonly ranges: { readonly ranges: readonly StoredRange[] };
   /** `isTooLong`, also of a write: nothing was done, and the request has to be repeated day by day. */

@@ -290,8 +290,8 @@ export class GroupCommit {
     const { fsync, clock } = this.#deps;
     if (fsync === 'always' || works.some((work) => work.kind === 'operations' && work.sync)) return true;
     if (fsync === 'os') return false;
-    const isOutOfOrder = clock.monotonicMs() - this.#lastSyncMs >= syncIntervalMs;
-    return isOutOfOrder || this.#unsyncedBytes + bytesOf(works) > unsyncedBytesMax;
+    const isSyncDue = clock.monotonicMs() - this.#lastSyncMs >= syncIntervalMs;
+    return isSyncDue || this.#unsyncedBytes + bytesOf(works) > unsyncedBytesMax;
   }
 
   #armSync(): void {

@@ -1,17 +1,6 @@
 export type { Block } from './block/block.ts';
-export type { BlockCopy, BlockIntake } from './block/copy/block_copy.ts';
-export { type BlockHeader, storedBytes } from './block/format/block_header.ts';
-export type { BucketBlock } from './block/read/bucket_blocks.ts';
 export { fitWhenOverlapping } from './block/compaction/compaction_plan.ts';
-export { BlockError, blockErrorCodes, isBucketError } from './block/errors.ts';
-export {
-  blockRangeMs,
-  compactedBlockRangeMs,
-  compactedLengthsMs,
-  isLong,
-  lengthForAge,
-} from './block/limits.ts';
-export { compareMetricFirst } from './block/index/order.ts';
+export type { BlockCopy, BlockIntake } from './block/copy/block_copy.ts';
 export {
   type BlockSpan,
   encodeBlock,
@@ -19,8 +8,19 @@ export {
   type Pausing,
   PortableBlock,
 } from './block/copy/portable_block.ts';
-export type { Usage } from './block/index/series_sets.ts';
+export { BlockError, blockErrorCodes, isBucketError } from './block/errors.ts';
+export { type BlockHeader, storedBytes } from './block/format/block_header.ts';
 export { assertDeletion } from './block/format/tombstone.ts';
+export { compareMetricFirst } from './block/index/order.ts';
+export type { Usage } from './block/index/series_sets.ts';
+export {
+  blockRangeMs,
+  compactedBlockRangeMs,
+  compactedLengthsMs,
+  isLong,
+  lengthForAge,
+} from './block/limits.ts';
+export type { BucketBlock } from './block/read/bucket_blocks.ts';
 export type { Cardinality, NamedCount } from './cardinality.ts';
 export {
   addDigests,
@@ -55,32 +55,21 @@ export type { LabelQuery } from './label_query.ts';
 export { FoundLabels } from './label_query.ts';
 export { type ClusterHistory, type Lifetime, lifetimesOf } from './retention/history.ts';
 export { Stage } from './retention/stage.ts';
-export type { ActiveSeriesRequest } from './shard/read/active_series.ts';
-export { futureToleranceMs, lagMaxMs } from './shard/write/admission.ts';
 export type { DeletedRange } from './shard/maintenance/deletions.ts';
-export { hasDeltas, totalIdleMsMax } from './shard/write/delta_totals.ts';
+export { movedBeforeMs } from './shard/maintenance/shard_bucket.ts';
+export type { ActiveSeriesRequest } from './shard/read/active_series.ts';
+export type { DeletionCursor } from './shard/read/series_reads.ts';
+export { findLabels, findSeries } from './shard/read/shard_labels.ts';
+export { headReadMax } from './shard/read/shard_queries.ts';
+export type { ShardSlice } from './shard/read/shard_slices.ts';
 export type { ExportedBatch } from './shard/replica/export.ts';
-export { IdTable } from './shard/restart/id_table.ts';
-export type { ShardObserver } from './shard/write/observer.ts';
-export { OfflineStore, type OfflineStoreDeps } from './shard/store/offline_store.ts';
 export { ReplicaBatches } from './shard/replica/replica_batches.ts';
 export type { Replicate, ReplicateOptions } from './shard/replica/replicate.ts';
 export { SentRecords } from './shard/replica/sent_records.ts';
-export {
-  type Census,
-  type Grant,
-  type GroupUse,
-  type MetricCount,
-  RefusedSeries,
-  SeriesQuotas,
-} from './shard/write/series_quotas.ts';
-export type { DeletionCursor } from './shard/read/series_reads.ts';
-export { SeriesReserve } from './shard/write/series_reserve.ts';
-export { movedBeforeMs } from './shard/maintenance/shard_bucket.ts';
-export { findLabels, findSeries } from './shard/read/shard_labels.ts';
-export { headReadMax } from './shard/read/shard_queries.ts';
 export type { StoredSeries } from './shard/replica/shard_scan.ts';
-export type { ShardSlice } from './shard/read/shard_slices.ts';
+export { rangeOfSlices } from './shard/replica/slice_sources.ts';
+export type { PreparedRecord, StreamRecords } from './shard/replica/stream_records.ts';
+export { IdTable } from './shard/restart/id_table.ts';
 export type {
   AppendOptions,
   BlockOptions,
@@ -90,7 +79,7 @@ export type {
   ShardStats,
   ShardStore,
 } from './shard/shard_store.ts';
-export { rangeOfSlices } from './shard/replica/slice_sources.ts';
+export { OfflineStore, type OfflineStoreDeps } from './shard/store/offline_store.ts';
 export { copyStore } from './shard/store/store_copy.ts';
 export {
   openStoreDirectory,
@@ -98,7 +87,18 @@ export {
   type StoreOptions,
   type StoreSettings,
 } from './shard/store/store_directory.ts';
-export type { PreparedRecord, StreamRecords } from './shard/replica/stream_records.ts';
+export { futureToleranceMs, lagMaxMs } from './shard/write/admission.ts';
+export { hasDeltas, totalIdleMsMax } from './shard/write/delta_totals.ts';
+export type { ShardObserver } from './shard/write/observer.ts';
+export {
+  type Census,
+  type Grant,
+  type GroupUse,
+  type MetricCount,
+  RefusedSeries,
+  SeriesQuotas,
+} from './shard/write/series_quotas.ts';
+export { SeriesReserve } from './shard/write/series_reserve.ts';
 export {
   type AppendOutcome,
   countVerdict,

@@ -1,5 +1,5 @@
 /** Shows what happens to the cluster during a drill, and keeps the endpoints current. */
-import type { ClusterView } from '../../server/api/index.ts';
+import type { ClusterOverview } from '../../server/api/index.ts';
 import { dataOf } from './connection.ts';
 import { type Context, runEvery } from './context.ts';
 import { clusterRequest } from './endpoints.ts';
@@ -9,10 +9,10 @@ const discoverMs = 5_000;
 
 export class ClusterWatch {
   readonly #context: Context;
-  view: ClusterView;
+  view: ClusterOverview;
   changes = 0;
 
-  constructor(context: Context, view: ClusterView) {
+  constructor(context: Context, view: ClusterOverview) {
     this.#context = context;
     this.view = view;
   }
@@ -32,7 +32,7 @@ export class ClusterWatch {
     const { endpoints, tell } = this.#context;
     // Stays with one endpoint, because the two sides of a partition disagree.
     const endpoint = endpoints.all.find(({ isUp }) => isUp) ?? endpoints.next('cluster');
-    const view = dataOf<ClusterView>(await endpoint.send({ ...clusterRequest, signal }));
+    const view = dataOf<ClusterOverview>(await endpoint.send({ ...clusterRequest, signal }));
     // A node that has lost its disk knows no cluster at first.
     if (view?.members === undefined || view.version === 0) return;
     const changes = changesOf(this.view, view);
@@ -44,7 +44,7 @@ export class ClusterWatch {
 
 const stateTexts: Readonly<Record<string, string>> = { alive: 'is up', dead: 'is down', left: 'has left' };
 
-function changesOf(before: ClusterView, now: ClusterView): string[] {
+function changesOf(before: ClusterOverview, now: ClusterOverview): string[] {
   const known = new Map(before.members.map((member) => [member.id, member]));
   const changes = now.members.flatMap(({ id, state, status }) => {
     const old = known.get(id);

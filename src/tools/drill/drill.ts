@@ -1,7 +1,7 @@
 /** Runs a drill from start to end. It only writes, reads and watches; the caller injects the faults. */
 
 import { type Clock, pause } from '../../lib/base/index.ts';
-import type { ClusterView } from '../../server/api/index.ts';
+import type { ClusterOverview } from '../../server/api/index.ts';
 import { type AlertOptions, CanaryAlert } from './alert.ts';
 import { ClusterWatch } from './cluster_watch.ts';
 import type { Connection } from './connection.ts';
@@ -55,7 +55,7 @@ export async function runDrill(options: DrillOptions): Promise<Findings> {
   }
 }
 
-async function prepare(endpoints: Endpoints, options: DrillOptions): Promise<ClusterView> {
+async function prepare(endpoints: Endpoints, options: DrillOptions): Promise<ClusterOverview> {
   const { id, urls, discovers, targets, print } = options;
   for (const url of urls) await endpoints.add(url);
   const view = await findCluster(endpoints.all);
@@ -70,7 +70,7 @@ async function prepare(endpoints: Endpoints, options: DrillOptions): Promise<Clu
   return view;
 }
 
-async function observe(context: Context, view: ClusterView, options: DrillOptions): Promise<Findings> {
+async function observe(context: Context, view: ClusterOverview, options: DrillOptions): Promise<Findings> {
   const { clock, nowMs, tell, endpoints } = context;
   const startMs = nowMs();
   const writer = new Writer(context);

@@ -2,7 +2,7 @@
 
 import { errorText } from '../../lib/base/index.ts';
 import { shownUrl } from '../../lib/http/index.ts';
-import type { ClusterView } from '../../server/api/index.ts';
+import type { ClusterOverview } from '../../server/api/index.ts';
 import { type Connection, dataOf, get, type Request, type Response } from './connection.ts';
 
 const probeDeadlineMs = 2_000;
@@ -95,7 +95,7 @@ export class Endpoints {
   }
 
   /** Adds the live nodes whose address leads to that very node of this cluster. Resolves with the IDs of the others. */
-  async discover(view: ClusterView, signal: AbortSignal): Promise<string[]> {
+  async discover(view: ClusterOverview, signal: AbortSignal): Promise<string[]> {
     const nodes = view.members.filter(({ state, role }) => state === 'alive' && role === 'node');
     const missed = await Promise.all(
       nodes.map(async ({ id, httpAddress }) => {
@@ -105,7 +105,7 @@ export class Endpoints {
         for (const url of urls) {
           const endpoint = new Endpoint(await this.#connect(url));
           const request = { ...clusterRequest, deadlineMs: probeDeadlineMs + 1_000, signal };
-          const seen = dataOf<ClusterView>(await endpoint.send(request));
+          const seen = dataOf<ClusterOverview>(await endpoint.send(request));
           if (seen?.self === id && seen.controlGroup?.id === view.controlGroup?.id) {
             this.#all.push(endpoint);
             return [];

@@ -1,7 +1,7 @@
 /** Checks that a drill can run, before it writes anything. */
 
 import type { Clock } from '../../lib/base/index.ts';
-import type { ClusterView } from '../../server/api/index.ts';
+import type { ClusterOverview } from '../../server/api/index.ts';
 import { dataOf, failureText, get } from './connection.ts';
 import { clusterRequest, type Endpoint } from './endpoints.ts';
 import { rawRequest, writeRequest } from './samples.ts';
@@ -9,15 +9,15 @@ import { rawRequest, writeRequest } from './samples.ts';
 const deadlineMs = 15_000;
 
 /** Rejects if an endpoint is not part of the cluster, or none responds. Those that are down join in when they return. */
-export async function findCluster(endpoints: readonly Endpoint[]): Promise<ClusterView> {
+export async function findCluster(endpoints: readonly Endpoint[]): Promise<ClusterOverview> {
   const responses = await Promise.all(
     endpoints.map((endpoint) => endpoint.send({ ...clusterRequest, deadlineMs })),
   );
-  let first: ClusterView | undefined;
+  let first: ClusterOverview | undefined;
   for (const [index, endpoint] of endpoints.entries()) {
     const response = responses[index];
     if (response === undefined) continue;
-    const view = dataOf<ClusterView>(response);
+    const view = dataOf<ClusterOverview>(response);
     if (response.status >= 500) {
       endpoint.isUp = false;
       endpoint.error = `${endpoint.name} is not ready: ${failureText(response)}`;

@@ -3,7 +3,12 @@
  * numbers equal within a tolerance.
  */
 import { waitMs } from '../../../src/lib/base/testing/until.ts';
-import { type Engine, type EvaluationRange, QueryError, type Storage } from '../../../src/query/promql/index.ts';
+import {
+  type Engine,
+  type EvaluationRange,
+  QueryError,
+  type Storage,
+} from '../../../src/query/promql/index.ts';
 import { resultToJson } from '../../../src/query/promql/testing/result_to_json.ts';
 
 /** What is left of numbers that cancel each other out depends on the order of summing. */

@@ -29,7 +29,10 @@ export async function startSplitCluster(
     '--web.enable-rules-api',
   ];
   const members = await nodes.addCluster(2, (index) => ({
-    ...{ name: splitNames[index] as string, program, preload, flags },
+    name: splitNames[index] as string,
+    program,
+    preload,
+    flags,
   }));
   return (await Promise.all(members.map((node) => node.restart()))) as [TestNode, TestNode];
 }
@@ -108,7 +111,10 @@ export async function acknowledge(node: TestNode): Promise<void> {
   const { fingerprint, startsAt } = await postIncident(node);
   const response = await node.post(silencesPath, {
     matchers: [{ name: 'alertname', value: 'Known', isRegex: false, isEqual: true }],
-    ...{ startsAt, endsAt, createdBy: 'upgrade test', comment: 'Being looked at' },
+    startsAt,
+    endsAt,
+    createdBy: 'upgrade test',
+    comment: 'Being looked at',
     acknowledges: { fingerprint, startsAt },
   });
   assert.equal(response.status, 200, await response.text());

@@ -7,10 +7,10 @@ import { runCli } from '../../../src/cli/cli.ts';
 import { encodeRemoteWrite } from '../../../src/formats/remote/testing/encode_write.ts';
 import { freePorts } from '../../../src/lib/base/testing/ports.ts';
 import { Labels, WriteBatchBuilder } from '../../../src/lib/model/index.ts';
-import { send } from '../access/requests.ts';
-import { accessFile, as, tokenOf } from '../access/secured_cluster.ts';
 import type { TestNode } from '../../harness/node.ts';
 import { memberFlags, TestNodes } from '../../harness/nodes.ts';
+import { send } from '../access/requests.ts';
+import { accessFile, as, tokenOf } from '../access/secured_cluster.ts';
 
 const rules = `groups:
   - name: checkout

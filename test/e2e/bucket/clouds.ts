@@ -10,8 +10,8 @@ import { buffer } from 'node:stream/consumers';
 import { type Clock, systemClock } from '../../../src/lib/base/index.ts';
 import { firstIdentity } from '../../../src/lib/http/testing/identities.ts';
 import { type Bucket, openBucket } from '../../../src/storage/objects/index.ts';
-import { type Cleanup, testDirectory } from '../../harness/nodes.ts';
 import { azuriteAccount, startAzurite } from '../../compatibility/peers/azurite.ts';
+import { type Cleanup, testDirectory } from '../../harness/nodes.ts';
 
 export type Answer = readonly [status: number, body?: string | Uint8Array];
 type Handle = (request: IncomingMessage, body: Buffer, url: URL) => Answer;

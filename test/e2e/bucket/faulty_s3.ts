@@ -6,8 +6,8 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Cleanup } from '../../harness/nodes.ts';
 import { startService } from '../../compatibility/peers/services.ts';
+import type { Cleanup } from '../../harness/nodes.ts';
 
 export type Fault =
   | 'slowDown'

@@ -6,10 +6,10 @@ import { type TestContext, test } from 'node:test';
 import { systemClock } from '../../../src/lib/base/index.ts';
 import { Labels } from '../../../src/lib/model/index.ts';
 import { openBucket } from '../../../src/storage/objects/index.ts';
+import { skipWithoutServices } from '../../compatibility/peers/services.ts';
 import { query } from '../../harness/api.ts';
 import type { TestNode } from '../../harness/node.ts';
 import { TestNodes } from '../../harness/nodes.ts';
-import { skipWithoutServices } from '../../compatibility/peers/services.ts';
 import { bitsOf, connect, differing, json, readAll, someSeries, writeAll } from '../transfer/samples.ts';
 import { accessibilityFindings, launchBrowser, openPage, withoutBrowser } from '../ui/browser.ts';
 import {

@@ -10,9 +10,9 @@ import {
   DirectoryStore,
   type StoredObject,
 } from '../../../src/storage/objects/index.ts';
-import { TestNodes, testDirectory } from '../../harness/nodes.ts';
 import { azuriteAccount, skipWithoutAzurite } from '../../compatibility/peers/azurite.ts';
 import { skipWithoutServices } from '../../compatibility/peers/services.ts';
+import { TestNodes, testDirectory } from '../../harness/nodes.ts';
 import { connect, someSeries, writeAll } from '../transfer/samples.ts';
 import { bucketStatus, emptyCache, old, torchring, untilResults } from './bucket_cluster.ts';
 import { azureRequest, open, serve, startAzure, startGoogle, tempFile, useVariables } from './clouds.ts';

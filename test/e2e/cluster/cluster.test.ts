@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { runCli } from '../../../src/cli/cli.ts';
 import { reportFigure } from '../../../src/lib/base/testing/measure.ts';
 import { until } from '../../../src/lib/base/testing/until.ts';
-import type { ClusterAction, ClusterView } from '../../../src/server/api/index.ts';
+import type { ClusterAction, ClusterOverview } from '../../../src/server/api/index.ts';
 import { query } from '../../harness/api.ts';
 import type { TestNode } from '../../harness/node.ts';
 import { TestNodes } from '../../harness/nodes.ts';
@@ -31,7 +31,11 @@ const join = (cluster: TestNodes, seed: TestNode, flag: string): Promise<TestNod
     flags: [`--cluster.join=${seed.clusterAddress}`, '--cluster.expect=1', flag],
   });
 
-function seen(node: TestNode, what: string, isSo: (view: ClusterView) => boolean): Promise<ClusterView> {
+function seen(
+  node: TestNode,
+  what: string,
+  isSo: (view: ClusterOverview) => boolean,
+): Promise<ClusterOverview> {
   return until(`${node.name} sees ${what}`, async () => {
     const view = await viewOf(node);
     return view !== undefined && isSo(view) ? view : undefined;

@@ -9,10 +9,10 @@ import type { AddressInfo } from 'node:net';
 import { after, before, test } from 'node:test';
 import { until } from '../../../src/lib/base/testing/until.ts';
 import type { JobPlacementView } from '../../../src/server/api/index.ts';
-import { startSettled, viewOf } from './self_scraping.ts';
 import { query, settledTime, targets } from '../../harness/api.ts';
 import type { TestNode } from '../../harness/node.ts';
 import { TestNodes } from '../../harness/nodes.ts';
+import { startSettled, viewOf } from './self_scraping.ts';
 
 const nodeCount = 3;
 const seriesCount = 3_000;

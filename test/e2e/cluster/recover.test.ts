@@ -5,9 +5,14 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { runCli } from '../../../src/cli/cli.ts';
 import { freePorts } from '../../../src/lib/base/testing/ports.ts';
+import {
+  assertSilenceExists,
+  createSilence,
+  fireAlert,
+  startReceiver,
+} from '../../compatibility/upgrade/alerting.ts';
 import type { TestNode } from '../../harness/node.ts';
 import { memberFlags, TestNodes } from '../../harness/nodes.ts';
-import { assertSilenceExists, createSilence, fireAlert, startReceiver } from '../../compatibility/upgrade/alerting.ts';
 
 async function cluster({ url }: TestNode, ...words: string[]): Promise<string> {
   const parts: string[] = [];

@@ -1,7 +1,7 @@
 /** A cluster whose nodes scrape each other, for tests of membership and placement. */
 
 import { until } from '../../../src/lib/base/testing/until.ts';
-import type { ClusterView } from '../../../src/server/api/index.ts';
+import type { ClusterOverview } from '../../../src/server/api/index.ts';
 import type { TestNode } from '../../harness/node.ts';
 import type { TestNodes } from '../../harness/nodes.ts';
 
@@ -20,11 +20,11 @@ export async function addSelfScraping(cluster: TestNodes, count: number): Promis
 }
 
 /** Undefined while the node is starting, down or busy. */
-export const viewOf = (node: TestNode): Promise<ClusterView | undefined> =>
+export const viewOf = (node: TestNode): Promise<ClusterOverview | undefined> =>
   node.view(requestDeadlineMs).catch(() => undefined);
 
 /** The common view of the nodes, once they show the same table and leader. */
-export async function agreedTable(nodes: readonly TestNode[]): Promise<ClusterView | undefined> {
+export async function agreedTable(nodes: readonly TestNode[]): Promise<ClusterOverview | undefined> {
   const views = await Promise.all(nodes.map(viewOf));
   const [first] = views;
   if (first === undefined || first.leader === null || first.version === 0) return undefined;

@@ -29,7 +29,9 @@ interface Result {
 }
 
 export const readDashboard = (name: string): Dashboard =>
-  JSON.parse(readFileSync(new URL(`../../../deploy/grafana/dashboards/${name}.json`, import.meta.url), 'utf8'));
+  JSON.parse(
+    readFileSync(new URL(`../../../deploy/grafana/dashboards/${name}.json`, import.meta.url), 'utf8'),
+  );
 
 async function request<T>(
   url: string,

@@ -5,10 +5,10 @@ import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { until } from '../../../src/lib/base/testing/until.ts';
-import type { TestNode } from '../../harness/node.ts';
-import { startCluster, testDirectory } from '../../harness/nodes.ts';
 import { api } from '../../compatibility/peers/compare.ts';
 import { targetsPage } from '../../compatibility/peers/targets.ts';
+import type { TestNode } from '../../harness/node.ts';
+import { startCluster, testDirectory } from '../../harness/nodes.ts';
 import { PodApi } from './pod_api.ts';
 import { serveProvider } from './provider.ts';
 

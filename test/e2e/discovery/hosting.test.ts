@@ -8,8 +8,8 @@ import { join } from 'node:path';
 import { pipeline } from 'node:stream';
 import { type TestContext, test } from 'node:test';
 import { firstIdentity } from '../../../src/lib/http/testing/identities.ts';
-import { testDirectory } from '../../harness/nodes.ts';
 import { realTool, skipWithoutPeers } from '../../compatibility/peers/programs.ts';
+import { testDirectory } from '../../harness/nodes.ts';
 import { hostingApi, hostingToken, openstackApi } from './hosting_apis.ts';
 import { firstTargets, runProvider, serveProvider } from './provider.ts';
 

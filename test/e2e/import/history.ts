@@ -24,10 +24,10 @@ import {
   type WriteBatch,
   WriteBatchBuilder,
 } from '../../../src/lib/model/index.ts';
-import type { Server } from '../../harness/child.ts';
-import { type Cleanup, testDirectory } from '../../harness/nodes.ts';
 import { startReal } from '../../compatibility/peers/programs.ts';
 import { ownMetric } from '../../compatibility/peers/remote_write.ts';
+import type { Server } from '../../harness/child.ts';
+import { type Cleanup, testDirectory } from '../../harness/nodes.ts';
 
 const hourMs = 3_600_000;
 const requestMs = hourMs / 2;

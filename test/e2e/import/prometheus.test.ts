@@ -15,9 +15,9 @@ import {
   sampleCount,
 } from '../../../src/bulk/migrate/testing/raw_samples.ts';
 import { until } from '../../../src/lib/base/testing/until.ts';
-import { type Cleanup, startCluster, testDirectory } from '../../harness/nodes.ts';
 import { api } from '../../compatibility/peers/compare.ts';
 import { realTool, skipWithoutPeers } from '../../compatibility/peers/programs.ts';
+import { type Cleanup, startCluster, testDirectory } from '../../harness/nodes.ts';
 import { readRaw, startPrometheus, writeHistory } from './history.ts';
 
 const hourMs = 3_600_000;

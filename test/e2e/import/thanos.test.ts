@@ -12,9 +12,9 @@ import { systemClock } from '../../../src/lib/base/index.ts';
 import { freePorts, skipWithoutPeers } from '../../../src/lib/base/testing/peer.ts';
 import { Labels } from '../../../src/lib/model/index.ts';
 import { openBucket } from '../../../src/storage/objects/index.ts';
-import { startCluster, testDirectory } from '../../harness/nodes.ts';
 import { startReal } from '../../compatibility/peers/programs.ts';
 import { skipWithoutServices, startService } from '../../compatibility/peers/services.ts';
+import { startCluster, testDirectory } from '../../harness/nodes.ts';
 
 const bin = join(import.meta.dirname, '../../../bin/torchring');
 

@@ -8,7 +8,7 @@ import type { AddressInfo } from 'node:net';
 import { json } from 'node:stream/consumers';
 import { isDeepStrictEqual, promisify } from 'node:util';
 import { until } from '../../../src/lib/base/testing/until.ts';
-import type { ClusterView } from '../../../src/server/api/index.ts';
+import type { ClusterOverview } from '../../../src/server/api/index.ts';
 import type { Received } from '../../harness/api.ts';
 
 const waitMs = 240_000;
@@ -90,7 +90,7 @@ const valuesOf = async (query: string, time = ''): Promise<string[]> =>
   ).result.map(({ value }) => value[1]);
 const expectValue = (query: string, value: number) =>
   expectEqual(query, () => valuesOf(query), [String(value)]);
-const members = async () => (await api<ClusterView>('cluster')).members;
+const members = async () => (await api<ClusterOverview>('cluster')).members;
 const expectMembers = (count: number) =>
   expectEqual(
     `${count} active members`,
@@ -199,7 +199,7 @@ async function scale(): Promise<void> {
   await kubectl('scale', 'statefulset/torchring', '--replicas=3');
   await expectMembers(3);
   const replicas = async () =>
-    new Set((await api<ClusterView>('cluster')).shards.flatMap(({ inSync }) => inSync)).size;
+    new Set((await api<ClusterOverview>('cluster')).shards.flatMap(({ inSync }) => inSync)).size;
   await expectEqual('every node has shards again', replicas, 3);
   // A scale-down that is reverted while the pod is still terminating.
   const uid = await field('pod/torchring-2', '.metadata.uid');

@@ -2,8 +2,8 @@
 import { writeFileSync } from 'node:fs';
 import type { ServerResponse } from 'node:http';
 import { join } from 'node:path';
-import { serveProvider } from '../discovery/provider.ts';
 import { type Cleanup, testDirectory } from '../../harness/nodes.ts';
+import { serveProvider } from '../discovery/provider.ts';
 
 export interface FakeApi {
   readonly kubeconfig: string;

@@ -7,9 +7,9 @@ import { type TestContext, test } from 'node:test';
 import { rootCertificates } from 'node:tls';
 import { parse } from 'yaml';
 import { until, waitMs } from '../../../src/lib/base/testing/until.ts';
-import { serveProvider } from '../discovery/provider.ts';
 import { query } from '../../harness/api.ts';
 import { TestNodes } from '../../harness/nodes.ts';
+import { serveProvider } from '../discovery/provider.ts';
 import { serveFakeApi } from './fake_api.ts';
 
 /** kube-prometheus' `manifests/`, or its ServiceMonitors and PrometheusRules alone. */

@@ -4,7 +4,14 @@
  */
 import assert from 'node:assert/strict';
 import { until } from '../../../src/lib/base/testing/until.ts';
-import { cluster, type QueryResponse, query, type Received, settledTime, targets } from '../../harness/api.ts';
+import {
+  cluster,
+  type QueryResponse,
+  query,
+  type Received,
+  settledTime,
+  targets,
+} from '../../harness/api.ts';
 
 export interface ScenarioNode {
   readonly id: string;

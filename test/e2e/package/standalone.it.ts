@@ -10,10 +10,10 @@ import { exportJWK, generateKeyPair, SignJWT } from 'jose';
 import manifest from '../../../package.json' with { type: 'json' };
 import { freePortRange, freePorts } from '../../../src/lib/base/testing/ports.ts';
 import { until } from '../../../src/lib/base/testing/until.ts';
+import { testDirectory } from '../../harness/nodes.ts';
 import { serve, XmlBucket } from '../bucket/clouds.ts';
 import { PodApi } from '../discovery/pod_api.ts';
 import { serveProvider } from '../discovery/provider.ts';
-import { testDirectory } from '../../harness/nodes.ts';
 
 const root = join(import.meta.dirname, '../../..');
 const packages = join(root, 'dist/packages');

@@ -5,9 +5,9 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { until } from '../../../src/lib/base/testing/until.ts';
 import { Labels, type SeriesColumns } from '../../../src/lib/model/index.ts';
+import { randomData, requestsOf } from '../../compatibility/peers/promql/data.ts';
 import type { TestNode } from '../../harness/node.ts';
 import { startCluster, testDirectory } from '../../harness/nodes.ts';
-import { randomData, requestsOf } from '../../compatibility/peers/promql/data.ts';
 
 const nodeCount = 3;
 /** The CPU that the query uses on each node, and the CPU that an idle node may use in the same time. */
@@ -27,13 +27,16 @@ const manyTimes = (part: (quantile: string) => string): string =>
 /** Sorts windows of 3,600 values at 8,000 steps for each target, many times: tens of seconds at each node. */
 const heavy = {
   query: manyTimes((quantile) => `sum(${quantile})`),
-  ...{ start: String(startMs / 1000 + 400), end: String(startMs / 1000 + 1200), step: '0.1' },
+  start: String(startMs / 1000 + 400),
+  end: String(startMs / 1000 + 1200),
+  step: '0.1',
 };
 
 /** Estimated as small, with few series and one step, so it goes over worker streams first. */
 const deceptive = {
   query: manyTimes((quantile) => `sum(max_over_time(${quantile}[800s:100ms]))`),
-  ...{ start: heavy.end, end: heavy.end },
+  start: heavy.end,
+  end: heavy.end,
 };
 
 /** One series of each target. */
@@ -96,7 +99,8 @@ test('a query that its client gives up, or that runs out of time, stops at all n
   }
   const ask = (more: Record<string, string>, signal?: AbortSignal): Promise<Response> =>
     fetch(`${asked.url}/api/v1/query_range`, {
-      ...{ method: 'POST', body: new URLSearchParams({ ...heavy, ...more }) },
+      method: 'POST',
+      body: new URLSearchParams({ ...heavy, ...more }),
       ...(signal === undefined ? {} : { signal }),
     });
   const used = (): Promise<number[]> => Promise.all(nodes.map(cpuSeconds));

@@ -6,8 +6,8 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { until } from '../../../src/lib/base/testing/until.ts';
 import type { NodeCall } from '../../../src/query/distributed/node_calls.ts';
-import { startNode, testDirectory } from '../../harness/nodes.ts';
 import { randomData, requestsOf } from '../../compatibility/peers/promql/data.ts';
+import { startNode, testDirectory } from '../../harness/nodes.ts';
 
 const startMs = Math.floor(Date.now() / 60_000) * 60_000 - 40 * 60_000;
 const rules = `groups:

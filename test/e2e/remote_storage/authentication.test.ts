@@ -16,8 +16,8 @@ import { firstIdentity } from '../../../src/lib/http/testing/identities.ts';
 import { Endpoint } from '../../../src/remote/endpoint.ts';
 import { writeConfig } from '../../../src/remote/testing/world.ts';
 import { withSigV4 } from '../../../src/services/external_alertmanagers/signed_client.ts';
-import { serveProvider } from '../discovery/provider.ts';
 import { testDirectory } from '../../harness/nodes.ts';
+import { serveProvider } from '../discovery/provider.ts';
 
 const signal = new AbortController().signal;
 const sigv4 = { region: 'eu-west-1', access_key: 'AKID', secret_key: 'secret' };

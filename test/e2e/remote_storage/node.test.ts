@@ -9,9 +9,9 @@ import { snappyCompress } from '../../../src/lib/base/index.ts';
 import { until } from '../../../src/lib/base/testing/until.ts';
 import { FloatHistogram, Labels, type WriteBatch, WriteBatchBuilder } from '../../../src/lib/model/index.ts';
 import { batchOf } from '../../../src/storage/tsdb/testing/fixtures.ts';
+import { skipWithoutPeers } from '../../compatibility/peers/programs.ts';
 import { query } from '../../harness/api.ts';
 import { type Cleanup, startCluster, testDirectory } from '../../harness/nodes.ts';
-import { skipWithoutPeers } from '../../compatibility/peers/programs.ts';
 import { startTargets } from './faults.ts';
 import { metricSum, rawSamples, startPrometheus, untilReceived } from './receivers.ts';
 

@@ -6,9 +6,9 @@ import { join } from 'node:path';
 import { peersDirectory } from '../../../src/lib/base/testing/peer.ts';
 import { freePorts } from '../../../src/lib/base/testing/ports.ts';
 import { until } from '../../../src/lib/base/testing/until.ts';
+import { startReal } from '../../compatibility/peers/programs.ts';
 import { Server } from '../../harness/child.ts';
 import { type Cleanup, testDirectory } from '../../harness/nodes.ts';
-import { startReal } from '../../compatibility/peers/programs.ts';
 
 /** Values by series and timestamp. */
 export type RawSamples = Map<string, string>;

@@ -5,7 +5,7 @@ import { execFile } from 'node:child_process';
 import { seededRandom } from '../../../src/lib/base/index.ts';
 import { until } from '../../../src/lib/base/testing/until.ts';
 import { Labels, WriteBatchBuilder } from '../../../src/lib/model/index.ts';
-import type { ClusterView } from '../../../src/server/api/index.ts';
+import type { ClusterOverview } from '../../../src/server/api/index.ts';
 import { query } from '../../harness/api.ts';
 import { currentProgram, type TestNode } from '../../harness/node.ts';
 import { TestNodes } from '../../harness/nodes.ts';
@@ -79,7 +79,7 @@ export class ProbeCluster {
     const copies = Math.min(2, this.nodes.length);
     await until('all replicas are in sync', async () => {
       const views = await Promise.all(this.nodes.map((node) => node.view()));
-      const isWhole = ({ shards, version, members }: ClusterView): boolean =>
+      const isWhole = ({ shards, version, members }: ClusterOverview): boolean =>
         version === views[0]?.version &&
         members.every((member) => member.shards > 0) &&
         shards.every(({ inSync, holders }) => inSync.length === copies && holders.length === 1);

@@ -21,7 +21,10 @@ import { type EngineName, engineNamed, engineNames } from '../../../src/storage/
 import { DiskStoreFiles } from '../../../src/storage/tsdb/integrity/disk_store_files.ts';
 import { StoreIntegrity } from '../../../src/storage/tsdb/integrity/store_integrity.ts';
 import type { ShardStore } from '../../../src/storage/tsdb/shard/shard_store.ts';
-import { openStoreDirectory, type StoreDirectory } from '../../../src/storage/tsdb/shard/store/store_directory.ts';
+import {
+  openStoreDirectory,
+  type StoreDirectory,
+} from '../../../src/storage/tsdb/shard/store/store_directory.ts';
 import { engineLayout } from '../../../src/storage/tsdb/testing/engine_layout.ts';
 import { batchOf, type Row, storeOptions } from '../../../src/storage/tsdb/testing/fixtures.ts';
 import { testedEngines } from '../../../src/storage/tsdb/testing/tested_engines.ts';

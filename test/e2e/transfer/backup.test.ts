@@ -9,10 +9,10 @@ import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { until } from '../../../src/lib/base/testing/until.ts';
+import { skipWithoutServices, startService } from '../../compatibility/peers/services.ts';
 import { query } from '../../harness/api.ts';
 import type { TestNode } from '../../harness/node.ts';
 import { testDirectory } from '../../harness/nodes.ts';
-import { skipWithoutServices, startService } from '../../compatibility/peers/services.ts';
 import { nativeHistogramBody, protobufType, untilValues } from '../pushgateway/client.ts';
 import {
   bitsOf,
@@ -59,8 +59,11 @@ const silences = async (url: string) =>
 async function addState(url: string) {
   for (const value of ['a.*', 'b']) {
     const silence = {
-      ...{ matchers: [{ name: 'alertname', value, isRegex: true }], createdBy: 'test', comment: value },
-      ...{ startsAt: new Date(), endsAt: new Date(nowMs + 24 * hourMs) },
+      matchers: [{ name: 'alertname', value, isRegex: true }],
+      createdBy: 'test',
+      comment: value,
+      startsAt: new Date(),
+      endsAt: new Date(nowMs + 24 * hourMs),
     };
     const headers = { 'content-type': 'application/json' };
     await json(`${url}/alertmanager/api/v2/silences`, {

@@ -7,10 +7,10 @@ import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { until } from '../../../src/lib/base/testing/until.ts';
-import { serveProvider } from '../discovery/provider.ts';
 import { cluster, query, settledTime } from '../../harness/api.ts';
 import type { TestNode } from '../../harness/node.ts';
 import { startCluster, testDirectory } from '../../harness/nodes.ts';
+import { serveProvider } from '../discovery/provider.ts';
 import { bitsOf, connect, differing, hourMs, json, readAll, someSeries, writeAll } from './samples.ts';
 
 const program = fileURLToPath(new URL('../../../bin/torchring', import.meta.url));

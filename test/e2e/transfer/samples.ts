@@ -54,7 +54,10 @@ export function* someSeries({ targets, metrics, fromMs, toMs, stepMs }: Shape): 
 function histogramAt(_: number, i: number): FloatHistogram | null {
   if (i % 50 < 4) return null;
   return new FloatHistogram({
-    ...{ schema: 1, count: 3 * i, sum: i / 7, isInteger: true },
+    schema: 1,
+    count: 3 * i,
+    sum: i / 7,
+    isInteger: true,
     positiveSpans: [{ offset: 1, length: 2 }],
     positiveBuckets: Float64Array.of(i, 2 * i),
   });

@@ -10,9 +10,9 @@ import { hashSync } from 'bcryptjs';
 import type { Browser, Page } from 'playwright-core';
 import { freePorts } from '../../../src/lib/base/testing/ports.ts';
 import { until } from '../../../src/lib/base/testing/until.ts';
+import { skipWithoutPeers, startReal } from '../../compatibility/peers/programs.ts';
 import type { TestNode } from '../../harness/node.ts';
 import { TestNodes } from '../../harness/nodes.ts';
-import { skipWithoutPeers, startReal } from '../../compatibility/peers/programs.ts';
 import { accessibilityFindings, launchBrowser, openPage, withoutBrowser } from './browser.ts';
 
 const root = fileURLToPath(new URL('../../../', import.meta.url));

@@ -8,8 +8,8 @@ import { join } from 'node:path';
 import { after, afterEach, before, describe, test } from 'node:test';
 import type { Browser, Locator, Page } from 'playwright-core';
 import { until } from '../../../src/lib/base/testing/until.ts';
-import { accessFile, as } from '../access/secured_cluster.ts';
 import { TestNodes } from '../../harness/nodes.ts';
+import { accessFile, as } from '../access/secured_cluster.ts';
 import {
   accessibilityFindings,
   launchBrowser,

@@ -15,7 +15,9 @@ async function capture(name: string, path: string, text: string | RegExp, height
   await page.goto(demo.url + path);
   await page.getByText(text).first().waitFor();
   await waitUntilLoaded(page);
-  await page.screenshot({ path: fileURLToPath(new URL(`../../../docs/images/${name}.png`, import.meta.url)) });
+  await page.screenshot({
+    path: fileURLToPath(new URL(`../../../docs/images/${name}.png`, import.meta.url)),
+  });
 }
 
 try {

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { until } from '../../../src/lib/base/testing/until.ts';
+import { TestNodes } from '../../harness/nodes.ts';
 import { send, stalledQuery, stallingConfig, writeMetric } from '../access/requests.ts';
 import { accessFile, as, users } from '../access/secured_cluster.ts';
-import { TestNodes } from '../../harness/nodes.ts';
 import { accessibilityFindings, launchBrowser, openPage, withoutBrowser } from './browser.ts';
 
 const policy = `tenants: {label: tenant}

@@ -76,7 +76,10 @@ test('a node that is cut off does not list its outdated alerts', () =>
 function copyStatuses(cluster: VirtualCluster, node: VirtualNode): Promise<number[]> {
   return node.use((services) => {
     const backend = new NodeAlertmanagerBackend({
-      ...{ clusterName: 'c', clock: cluster.world.clock, startedAtMs: 0, reload: async () => undefined },
+      clusterName: 'c',
+      clock: cluster.world.clock,
+      startedAtMs: 0,
+      reload: async () => undefined,
       parts: () => ({ ...services, config: () => undefined }),
     });
     const copies = ['silences', 'notifications'] as const;

@@ -21,7 +21,11 @@ class Scenario {
   constructor(nodes: number, rule: object, flags: Record<string, string>, repeatInterval: string) {
     const rules = [{ alert: 'A', expr: 'last_over_time(signal[1d]) == 1', ...rule }];
     this.cluster = new VirtualCluster({
-      ...{ seed: 1, nodes, copies: nodes, shards: 2, flags },
+      seed: 1,
+      nodes,
+      copies: nodes,
+      shards: 2,
+      flags,
       rules: JSON.stringify({ groups: [{ name: 'g', interval: '5s', partial_data: 'evaluate', rules }] }),
       alertmanager: alertmanagerFile('http://127.0.0.1:1/', repeatInterval),
       onNotification: (_, { intent }) => this.sent.push(intent.firing.length > 0 ? 'page' : 'resolve'),

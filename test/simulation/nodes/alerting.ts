@@ -45,7 +45,10 @@ export class AlertingHistory {
 
   constructor(seed: number) {
     this.cluster = new VirtualCluster({
-      ...{ seed, nodes: 5, copies: 2, shards: 8 },
+      seed,
+      nodes: 5,
+      copies: 2,
+      shards: 8,
       rules: ruleFile(groups, intervalSeconds),
       alertmanager: alertmanagerFile('http://127.0.0.1:1/'),
       flags: { 'rules.alert.resend-delay': '2s' },

@@ -5,7 +5,11 @@ import { runHistory } from './history.ts';
 for (const nodes of [2, 3]) {
   test(`clock steps in a cluster of ${nodes} cost neither history, writes nor scrapes`, async () => {
     const { violation, trace } = await runHistory({
-      ...{ seed: nodes, nodes, copies: 2, shards: 8, targets: 3 },
+      seed: nodes,
+      nodes,
+      copies: 2,
+      shards: 8,
+      targets: 3,
       rounds: [['stepClock'], ['stepClock'], ['startWithWrongClock'], ['stepClock'], ['startWithWrongClock']],
     });
     assert.equal(violation, undefined, trace.slice(-40).join('\n'));

@@ -124,9 +124,20 @@ export class VirtualCluster {
     const addressOf = (index: number): string => `10.0.0.${index + 1}:7946`;
     const listenAddress = addressOf(this.nodes.length);
     const options = {
-      ...{ nodeId: `node-${this.nodes.length + 1}`, role, listenAddress, expect, shards, copies },
-      ...{ clusterName: 'c', secret: '', zone: '', version: '0', configHash: '', dataPath: '' },
-      ...{ httpAddress: '', alertmanagerAddress: '' },
+      nodeId: `node-${this.nodes.length + 1}`,
+      role,
+      listenAddress,
+      expect,
+      shards,
+      copies,
+      clusterName: 'c',
+      secret: '',
+      zone: '',
+      version: '0',
+      configHash: '',
+      dataPath: '',
+      httpAddress: '',
+      alertmanagerAddress: '',
       ...(replaceAfterMs !== undefined && { replaceAfterMs }),
       join: Array.from({ length: expect }, (_, i) => addressOf(i)).filter((seed) => seed !== listenAddress),
     };

@@ -31,7 +31,11 @@ async function passed(options: HistoryOptions): Promise<HistoryResult> {
 }
 
 const ofThree = (seed: number, copies: number, injury: Injury): HistoryOptions => ({
-  ...{ seed, copies, nodes: 3, shards: 8, targets: 3 },
+  seed,
+  copies,
+  nodes: 3,
+  shards: 8,
+  targets: 3,
   rounds: Array.from({ length: 6 }, () => [injury]),
 });
 
@@ -44,7 +48,12 @@ test(`${seeds} random combinations of features and faults agree with the model`,
 
 test('a history with all features uses each of them, and replays exactly', async () => {
   const options: HistoryOptions = {
-    ...{ seed: 7, nodes: 3, copies: 2, shards: 4, features: allFeatures, liftsPolicy: true },
+    seed: 7,
+    nodes: 3,
+    copies: 2,
+    shards: 4,
+    features: allFeatures,
+    liftsPolicy: true,
     pace: { lateMs: 20, copyMs: 100, diskMs: 0 },
     rounds: [['pause'], ['drain'], ['loseDisk']],
   };

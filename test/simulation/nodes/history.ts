@@ -79,7 +79,10 @@ export function drawHistory(seed: number, rounds = 1): HistoryOptions {
     return [first, hasReplicas && random.below(3) === 0 ? 'cutPower' : pick(random, passingInjuries)];
   };
   return {
-    ...{ seed, nodes, shards: nodes > 3 ? 8 : pick(random, [4, 4, 4, 8]), features: drawFeatures(random) },
+    seed,
+    nodes,
+    shards: nodes > 3 ? 8 : pick(random, [4, 4, 4, 8]),
+    features: drawFeatures(random),
     hasWitness: nodes === 2 && random.below(2) === 0,
     copies: Math.min(nodes, pick(random, [2, 2, 2, 3])),
     workers: pick(random, [1, 1, 1, 2]),

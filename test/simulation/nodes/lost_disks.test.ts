@@ -26,7 +26,12 @@ class Scene {
 
   constructor(shape: Partial<ClusterShape>) {
     this.cluster = new VirtualCluster({
-      ...{ seed: 1, nodes: 3, copies: 2, shards, targets: 8, ...shape },
+      seed: 1,
+      nodes: 3,
+      copies: 2,
+      shards,
+      targets: 8,
+      ...shape,
       rules: JSON.stringify({ groups: [{ name: 'g', interval: '5s', rules }] }),
       alertmanager: alertmanagerFile('http://127.0.0.1:1/'),
       onNotification: (_, { intent }) =>

@@ -18,11 +18,9 @@ async function acknowledge({ node, nowMs, sent }: RulesScene): Promise<void> {
     matchers: [{ name: 'alertname', value: 'Down', isRegex: false }],
     startsAt: new Date(nowMs).toISOString(),
     endsAt: new Date(nowMs + 600 * minuteMs).toISOString(),
-    ...{
-      createdBy: 'me',
-      comment: 'on it',
-      acknowledges: { fingerprint, startsAt: new Date(startsAtMs).toISOString() },
-    },
+    createdBy: 'me',
+    comment: 'on it',
+    acknowledges: { fingerprint, startsAt: new Date(startsAtMs).toISOString() },
   };
   await node.use(({ silences }) => silences.put(silence));
 }

@@ -173,7 +173,9 @@ export class VirtualNode {
     };
     this.disk.lostPowerSinceMs = undefined;
     const cluster = await startCluster(options, {
-      ...{ ...deps, registry, storage: this.disk.controlOf(clock) },
+      ...deps,
+      registry,
+      storage: this.disk.controlOf(clock),
       ...(replayMs > 0 && { ready: delay(clock, replayMs) }),
       openTransport: async ({ listenAddress }, handlers) =>
         transports.open({ id: this.id, process: clock }, listenAddress, handlers),

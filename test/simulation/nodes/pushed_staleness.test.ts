@@ -7,7 +7,9 @@ import { VirtualCluster } from './cluster.ts';
 import type { VirtualNode } from './node.ts';
 
 const shape = {
-  ...{ shards: 8, copies: 2, flags: { 'web.enable-pushgateway': 'true' } },
+  shards: 8,
+  copies: 2,
+  flags: { 'web.enable-pushgateway': 'true' },
   sections: { global: { scrape_interval: '5s' } },
 };
 

@@ -18,13 +18,11 @@ import type { VirtualNode } from './node.ts';
 const hook = { webhook_configs: [{ url: 'http://127.0.0.1:1/' }] };
 const alertmanager = JSON.stringify({
   route: {
-    ...{
-      receiver: 'all',
-      group_by: ['alertname', 'tenant'],
-      group_wait: '5s',
-      group_interval: '30s',
-      repeat_interval: '100s',
-    },
+    receiver: 'all',
+    group_by: ['alertname', 'tenant'],
+    group_wait: '5s',
+    group_interval: '30s',
+    repeat_interval: '100s',
     routes: [{ matchers: ['severity=page'], receiver: 'oncall', group_by: ['...'] }],
   },
   inhibit_rules: [{ source_matchers: ['alertname=Outage'], target_matchers: ['alertname=Always'] }],
@@ -40,15 +38,13 @@ export class RulesScene {
 
   private constructor(shape: Partial<ClusterShape>) {
     this.cluster = new VirtualCluster({
-      ...{
-        seed: 1,
-        nodes: 1,
-        copies: 2,
-        shards: 4,
-        alertmanager,
-        policy: 'tenants: {label: tenant}',
-        ...shape,
-      },
+      seed: 1,
+      nodes: 1,
+      copies: 2,
+      shards: 4,
+      alertmanager,
+      policy: 'tenants: {label: tenant}',
+      ...shape,
       onNotification: (_, request) => this.sent.push(request),
     });
   }
@@ -155,8 +151,13 @@ export class RulesScene {
   async #replay(given: Partial<ReplaySpec>, signal = new AbortController().signal): Promise<Uint8Array> {
     const spec: ReplaySpec = {
       task: 'preview',
-      ...{ rules: '', file: 'rules.yml', namespace: undefined, author: {}, tenantLabel: 'tenant' },
-      ...{ startMs: this.nowMs - 60_000, endMs: this.nowMs },
+      rules: '',
+      file: 'rules.yml',
+      namespace: undefined,
+      author: {},
+      tenantLabel: 'tenant',
+      startMs: this.nowMs - 60_000,
+      endMs: this.nowMs,
       alertmanager: parseAlertmanagerConfig(alertmanager, { file: 'alertmanager.yml' }),
       limits: { samplesMax: 1e6, timeoutMs: 60_000, lookbackMs: 300_000 },
       ...given,

@@ -43,7 +43,11 @@ export class SettingsScene {
   readonly #pages: string[] = [];
   readonly #incidents = ['Always firing'];
   readonly cluster: VirtualCluster = new VirtualCluster({
-    ...{ seed: 1, nodes: 3, copies: 2, shards: 4, pace: { lateMs: 20, copyMs: 20, diskMs: 0 } },
+    seed: 1,
+    nodes: 3,
+    copies: 2,
+    shards: 4,
+    pace: { lateMs: 20, copyMs: 20, diskMs: 0 },
     rules:
       'groups: [{name: g, interval: 20s, rules: [{alert: Always, expr: vector(1)}, {alert: Incident, expr: "last_over_time(incident[1d])"}]}]',
     alertmanager:

@@ -15,7 +15,11 @@ type Change = (
 function pageDuring(change: Change, { nodes = 3, notificationMs = 12_000 } = {}) {
   const requests: string[] = [];
   const cluster = new VirtualCluster({
-    ...{ seed: 1, nodes, copies: Math.min(nodes, 2), shards: 2, notificationMs },
+    seed: 1,
+    nodes,
+    copies: Math.min(nodes, 2),
+    shards: 2,
+    notificationMs,
     alertmanager: alertmanagerFile('http://127.0.0.1:1/'),
     onNotification: (_, { alerts }) => requests.push(alerts.map(({ labels }) => labels['alertname']).join()),
   });

@@ -50,7 +50,8 @@ test('alerts, scrapes and a remote write backlog go on through a split and the m
     return { status: 204, headers: {} };
   });
   const groups = ['A', 'B', 'C', 'D'].map((name) => ({
-    ...{ name, interval: '2s' },
+    name,
+    interval: '2s',
     rules: [
       { alert: `Firing${name}`, expr: 'count(up) == 8', for: '4s' },
       { alert: `Wrong${name}`, expr: 'count(up) != 8' },

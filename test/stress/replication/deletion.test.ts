@@ -5,9 +5,9 @@ import { test } from 'node:test';
 import { promisify } from 'node:util';
 import { until } from '../../../src/lib/base/testing/until.ts';
 import { Labels, WriteBatchBuilder } from '../../../src/lib/model/index.ts';
+import { connect, hourMs, startAdminCluster, untilInSync, writeAll } from '../../e2e/transfer/samples.ts';
 import { currentProgram, type TestNode } from '../../harness/node.ts';
 import { testDirectory } from '../../harness/nodes.ts';
-import { connect, hourMs, startAdminCluster, untilInSync, writeAll } from '../../e2e/transfer/samples.ts';
 import { samplesSince, write } from './client.ts';
 
 const fromMs = Date.now() - 11 * hourMs;

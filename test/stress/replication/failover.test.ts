@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { until } from '../../../src/lib/base/testing/until.ts';
-import { cluster as clusterView } from '../../harness/api.ts';
 import type { ProcessNode } from '../../e2e/node/process_cluster.ts';
+import { cluster as clusterView } from '../../harness/api.ts';
 import { FailoverCluster } from './failover.ts';
 
 /** Generous: the machine may be busy. */

@@ -3,8 +3,8 @@ import { once } from 'node:events';
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { until } from '../../../src/lib/base/testing/until.ts';
-import { cluster as clusterView } from '../../harness/api.ts';
 import { ProcessCluster, type ProcessNode } from '../../e2e/node/process_cluster.ts';
+import { cluster as clusterView } from '../../harness/api.ts';
 import { type Series, samplesSince } from './client.ts';
 import { longestGap } from './target_watch.ts';
 

@@ -5,8 +5,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { until } from '../../../src/lib/base/testing/until.ts';
-import { cluster as clusterView } from '../../harness/api.ts';
 import type { ProcessNode } from '../../e2e/node/process_cluster.ts';
+import { cluster as clusterView } from '../../harness/api.ts';
 import { write } from './client.ts';
 import { FailoverCluster } from './failover.ts';
 import { Ledger } from './ledger.ts';

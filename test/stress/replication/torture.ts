@@ -5,9 +5,9 @@
  */
 import { delay, type Random, seededRandom, systemClock } from '../../../src/lib/base/index.ts';
 import { until } from '../../../src/lib/base/testing/until.ts';
-import { type ClusterView, cluster as clusterView } from '../../harness/api.ts';
 import { targetCount, untilUp } from '../../e2e/node/main_job.ts';
 import { ProcessCluster, type ProcessNode } from '../../e2e/node/process_cluster.ts';
+import { type ClusterResponse, cluster as clusterView } from '../../harness/api.ts';
 import { countTargets, samplesSince, write } from './client.ts';
 import { Ledger } from './ledger.ts';
 import { SeparateNetworks } from './network.ts';
@@ -286,7 +286,7 @@ class Torture {
 }
 
 /** Describes what is unhealthy in a node's view; undefined if nothing is. */
-function troubleOf({ members, shards, frozen }: ClusterView, ids: readonly string[]): string | undefined {
+function troubleOf({ members, shards, frozen }: ClusterResponse, ids: readonly string[]): string | undefined {
   if (frozen || shards.length === 0) return 'no majority, or no table';
   const away = members.filter(({ state }) => state !== 'alive').length;
   const lacking = shards.filter(({ inSync }) => inSync.length < copies).length;

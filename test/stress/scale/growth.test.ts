@@ -6,10 +6,18 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
 import { freePorts } from '../../../src/lib/base/testing/ports.ts';
+import {
+  bitsOf,
+  connect,
+  differing,
+  hourMs,
+  readAll,
+  someSeries,
+  writeAll,
+} from '../../e2e/transfer/samples.ts';
 import { currentProgram, portsPerNode, type TestNode } from '../../harness/node.ts';
 import { joinFlags, TestNodes } from '../../harness/nodes.ts';
 import { Writer } from '../../integration/writer.ts';
-import { bitsOf, connect, differing, hourMs, readAll, someSeries, writeAll } from '../../e2e/transfer/samples.ts';
 
 const split = ({ url }: TestNode, ...words: string[]) =>
   promisify(execFile)(process.execPath, [currentProgram, 'cluster', 'split', `--url=${url}`, ...words]);

@@ -6,10 +6,10 @@
 import { delay, systemClock } from '../../../src/lib/base/index.ts';
 import { until } from '../../../src/lib/base/testing/until.ts';
 import { LabelsBuilder, type WriteBatch, WriteBatchBuilder } from '../../../src/lib/model/index.ts';
+import { ProcessCluster, type ProcessNode } from '../../e2e/node/process_cluster.ts';
 import { cluster as clusterView, query } from '../../harness/api.ts';
 import { samplesSince, write } from '../replication/client.ts';
 import { Ledger } from '../replication/ledger.ts';
-import { ProcessCluster, type ProcessNode } from '../../e2e/node/process_cluster.ts';
 
 export interface ScaleOptions {
   readonly bootstrapNodes: number;

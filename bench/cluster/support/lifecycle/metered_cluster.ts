@@ -3,7 +3,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { until } from '../../../../src/lib/base/testing/until.ts';
-import type { ClusterView } from '../../../../src/server/api/index.ts';
+import type { ClusterOverview } from '../../../../src/server/api/index.ts';
 import { TestNode } from '../../../../test/harness/node.ts';
 import { joinFlags } from '../../../../test/harness/nodes.ts';
 import type { SeparateNetworks } from '../../../../test/stress/replication/network.ts';
@@ -186,7 +186,7 @@ async function passesProbe(node: TestNode): Promise<boolean> {
 }
 
 /** What is not yet in place in a cluster of `count` nodes; empty if all is. */
-function lackOf(view: ClusterView | undefined, count: number): string {
+function lackOf(view: ClusterOverview | undefined, count: number): string {
   if (view === undefined || view.frozen || view.shards.length === 0) return 'no quorum';
   const { members, shards, movements } = view;
   if (members.filter(({ state }) => state === 'alive').length !== count) return 'a node is not alive';

@@ -74,7 +74,12 @@ export class RuleNode {
       'support',
     );
     const groups = new RuleGroups({
-      ...{ nodeId: id, system, support, clock, log: silentLogger, registry: this.registry },
+      nodeId: id,
+      system,
+      support,
+      clock,
+      log: silentLogger,
+      registry: this.registry,
       staleness: {
         setRules: () => undefined,
         open: ({ describe }) => {
@@ -96,7 +101,10 @@ export class RuleNode {
       'worker',
     );
     this.manager = new RuleManager({
-      ...{ system, clock, log: silentLogger, link: new NodeLink(system, transport, id) },
+      system,
+      clock,
+      log: silentLogger,
+      link: new NodeLink(system, transport, id),
       workers: { layout: { shards: 128, stores: 1, workers: 1 }, get: () => worker, running: [worker] },
       cluster: {
         isFrozen: false,

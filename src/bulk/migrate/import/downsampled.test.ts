@@ -72,9 +72,16 @@ function pointsOf({ labels, timestamps, values, histograms, summaries }: SeriesC
     const isPlain = summaryAt(summaries, at, Summary.Count) === 0;
     const field = (name: Summary, ofPlain: number) => (isPlain ? ofPlain : summaryAt(summaries, at, name));
     return {
-      ...{ series: String(labels), timeMs, value, histogram: histograms?.[at], isPlain },
-      ...{ count: field(Summary.Count, 1), sum: field(Summary.Sum, value), resets: field(Summary.Resets, 0) },
-      ...{ min: field(Summary.Min, value), max: field(Summary.Max, value) },
+      series: String(labels),
+      timeMs,
+      value,
+      histogram: histograms?.[at],
+      isPlain,
+      count: field(Summary.Count, 1),
+      sum: field(Summary.Sum, value),
+      resets: field(Summary.Resets, 0),
+      min: field(Summary.Min, value),
+      max: field(Summary.Max, value),
       resolutionMs: field(Summary.ResolutionMs, 0),
       isAfterGap: !isPlain && at > 0 && !followsPrevious(timestamps, summaries as Float64Array, at),
     };

@@ -12,6 +12,15 @@ import {
 import { counted, Progress, shownBytes } from '../../../bulk/migrate/index.ts';
 import { errorText, systemClock } from '../../../lib/base/index.ts';
 import type { TransferClient } from '../../../storage/transfer/index.ts';
+import type { Cli } from '../../command.ts';
+import {
+  httpConfigOption,
+  type QueriedNodeValues,
+  queriedNode,
+  urlOption,
+  wholeNumber,
+} from '../../options.ts';
+import { withCluster } from '../history/options.ts';
 import { checkFirstWord, sharedBucketWarning } from './location.ts';
 import {
   addLocation,
@@ -21,9 +30,6 @@ import {
   reporterOf,
   withRepository,
 } from './options.ts';
-import type { Cli } from '../../command.ts';
-import { withCluster } from '../history/options.ts';
-import { httpConfigOption, type QueriedNodeValues, queriedNode, urlOption, wholeNumber } from '../../options.ts';
 
 interface Values extends LocationValues, QueriedNodeValues {
   readonly full?: boolean;
@@ -123,8 +129,13 @@ async function list({ repository, values, progress, cli }: Session): Promise<boo
     if (manifest === undefined) continue;
     const { clusterId, startedMs, silences, pushedGroups, ruleGroups = [] } = manifest;
     backups.push({
-      ...{ name, clusterId, startedAt: new Date(startedMs), ...totalOf(blocksOf(manifest)) },
-      ...{ silences: silences.length, pushedGroups: pushedGroups.length, ruleGroups: ruleGroups.length },
+      name,
+      clusterId,
+      startedAt: new Date(startedMs),
+      ...totalOf(blocksOf(manifest)),
+      silences: silences.length,
+      pushedGroups: pushedGroups.length,
+      ruleGroups: ruleGroups.length,
     });
     if (!values.json) cli.out(`${name}  ${contentsOf(manifest)}\n`);
   }

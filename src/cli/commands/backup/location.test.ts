@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { isWithin } from './location.ts';
 import { runCli } from '../../cli.ts';
+import { isWithin } from './location.ts';
 
 async function backup(...words: string[]): Promise<string> {
   let text = '';

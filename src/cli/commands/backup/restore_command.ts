@@ -13,6 +13,9 @@ import { counted, type Progress, shownBytes, shownTime } from '../../../bulk/mig
 import { formatDuration } from '../../../lib/model/index.ts';
 import { parseSelector } from '../../../lib/promql/index.ts';
 import type { ClusterInfo, StateItem, TransferClient } from '../../../storage/transfer/index.ts';
+import { reportFilled } from '../../client/filled_gaps.ts';
+import type { Cli } from '../../command.ts';
+import { addSelectionOptions, type SelectionValues, selectionOf, withCluster } from '../history/options.ts';
 import {
   addLocation,
   backupOption,
@@ -21,9 +24,6 @@ import {
   reporterOf,
   withRepository,
 } from './options.ts';
-import type { Cli } from '../../command.ts';
-import { reportFilled } from '../../client/filled_gaps.ts';
-import { addSelectionOptions, type SelectionValues, selectionOf, withCluster } from '../history/options.ts';
 
 interface Values extends LocationValues, SelectionValues {
   readonly backup?: string;

@@ -22,9 +22,9 @@ import {
 import { loadAccess } from '../../../server/access/index.ts';
 import { loadWebConfig } from '../../../server/web/index.ts';
 import { parsePolicy } from '../../../storage/policy/index.ts';
+import type { CliOutput } from '../../command.ts';
 import { type FileProblem, missingFiles } from './files.ts';
 import { checkTargets } from './targets.ts';
-import type { CliOutput } from '../../command.ts';
 
 export type CheckKind = 'config' | 'rules' | 'alertmanager' | 'web-config' | 'policy' | 'access';
 

@@ -1,13 +1,13 @@
 /** The subcommands and options of `torchring check`. */
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { parseGoDuration } from '../../../lib/config/index.ts';
+import type { Cli } from '../../command.ts';
+import { addNames, httpConfigOption, type QueriedNodeValues, urlOption } from '../../options.ts';
+import { withCluster } from '../history/options.ts';
 import { type CheckKind, runCheck } from './check.ts';
 import { checkDashboards } from './dashboards.ts';
 import { checkDiscovery } from './discovery.ts';
 import { previewPolicy } from './policy.ts';
-import type { Cli } from '../../command.ts';
-import { withCluster } from '../history/options.ts';
-import { addNames, httpConfigOption, type QueriedNodeValues, urlOption } from '../../options.ts';
 import { warnOfPolicy } from './policy_warnings.ts';
 
 const checkDescriptions: Readonly<Record<CheckKind, string>> = {

@@ -8,11 +8,11 @@ import {
   type BucketReport,
   formatDuration,
 } from '../../../lib/model/index.ts';
-import type { ClusterView } from '../../../server/api/index.ts';
+import type { ClusterOverview } from '../../../server/api/index.ts';
 import type { ApiClient } from '../../client/api_client.ts';
+import type { CliOutput } from '../../command.ts';
 import { refusal } from './cluster.ts';
 import { problemLines } from './report.ts';
-import type { CliOutput } from '../../command.ts';
 
 const statusDeadlineMs = 15_000;
 /** Adopting downloads a manifest for each shard. */
@@ -120,7 +120,7 @@ export class BucketCommand {
   }
 
   async #problems(codes: RegExp): Promise<string[]> {
-    const { verdict } = (await this.#request<ClusterView>('cluster')).data;
+    const { verdict } = (await this.#request<ClusterOverview>('cluster')).data;
     return verdict.problems
       .filter(({ code }) => codes.test(code))
       .map((problem) => problemLines(problem).join('\n'));

@@ -1,10 +1,10 @@
 /** The subcommands and options of `torchring cluster bucket`. */
 import type { Command } from 'commander';
 import { systemClock } from '../../../lib/base/index.ts';
-import type { BucketCommand } from './bucket.ts';
+import { withNode } from '../../client/with_node.ts';
 import type { Cli } from '../../command.ts';
 import { httpConfigOption, type QueriedNodeValues, urlOption } from '../../options.ts';
-import { withNode } from '../../client/with_node.ts';
+import type { BucketCommand } from './bucket.ts';
 
 interface BucketValues extends QueriedNodeValues {
   readonly json?: boolean;

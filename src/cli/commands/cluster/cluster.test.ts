@@ -12,7 +12,7 @@ import {
 } from '../../../cluster/index.ts';
 import { freePorts } from '../../../lib/base/testing/ports.ts';
 import { VirtualClock } from '../../../lib/runtime/testing/index.ts';
-import type { ClusterMemberView, ClusterState, ClusterView } from '../../../server/api/index.ts';
+import type { ClusterLayout, ClusterMemberView, ClusterOverview } from '../../../server/api/index.ts';
 import { clusterView, type KnownCluster, verdictOf } from '../../../services/status/index.ts';
 import { runCli } from '../../cli.ts';
 import { runWait } from './wait.ts';
@@ -34,8 +34,8 @@ function member(id: string, changes: Partial<ClusterMemberView> = {}): ClusterMe
   };
 }
 
-function view(changes: Partial<ClusterView> = {}): ClusterView {
-  const state: ClusterState = {
+function view(changes: Partial<ClusterOverview> = {}): ClusterOverview {
+  const state: ClusterLayout = {
     name: 'c',
     self: 'a',
     leader: 'a',
@@ -145,13 +145,13 @@ test('a cluster is shown as tables or JSON, and the exit code says how it is', a
   const frozen = [{ data: view({ leader: null, frozen: true }) }];
   const ill = await run(context, frozen, 'status --json');
   assert.equal(ill.code, 3);
-  assert.equal((JSON.parse(ill.out) as ClusterView).frozen, true);
+  assert.equal((JSON.parse(ill.out) as ClusterOverview).frozen, true);
   const shards = await run(context, frozen, 'shards');
   assert.match(shards.out, /\n1 +a +2 +b\n$/);
 });
 
 /** Runs `cluster wait` against these responses, of which the last repeats. A number is an HTTP status. */
-async function wait(responses: readonly (ClusterView | number)[]): Promise<[number, string[]]> {
+async function wait(responses: readonly (ClusterOverview | number)[]): Promise<[number, string[]]> {
   const lines: string[] = [];
   let [asked, nowMs] = [0, 0];
   const ask = async () => {

@@ -2,7 +2,7 @@
 
 import { delay, systemClock } from '../../../lib/base/index.ts';
 import { statusText as httpStatusText } from '../../../lib/http/index.ts';
-import type { ClusterAction, ClusterView } from '../../../server/api/index.ts';
+import type { ClusterAction, ClusterOverview } from '../../../server/api/index.ts';
 import type { ApiClient, NodeResponse } from '../../client/api_client.ts';
 import { count, membersText, shardsText, statusText, timeLeft } from './report.ts';
 
@@ -53,7 +53,7 @@ const outcomes: Readonly<Record<ClusterAction, (nodeId: string) => string>> = {
 function show(
   action: 'status' | 'members' | 'shards',
   json: boolean,
-  view: ClusterView,
+  view: ClusterOverview,
   output: ClusterOutput,
 ): number {
   const nowMs = systemClock.nowMs();
@@ -95,15 +95,15 @@ async function waitUntilDrained(client: ApiClient, nodeId: string, output: Clust
 }
 
 /** The nodes that have needed data of a shard. */
-const named = ({ replicas, inSync, holders }: ClusterView['shards'][number]): readonly string[] => [
+const named = ({ replicas, inSync, holders }: ClusterOverview['shards'][number]): readonly string[] => [
   ...replicas,
   ...inSync,
   ...holders,
 ];
 
-async function queryCluster(client: ApiClient): Promise<ClusterView> {
+async function queryCluster(client: ApiClient): Promise<ClusterOverview> {
   const response = await client.ask('GET', 'cluster', deadlineMs);
-  const { data } = (response.json ?? {}) as { data?: ClusterView };
+  const { data } = (response.json ?? {}) as { data?: ClusterOverview };
   if (data?.verdict !== undefined) return data;
   if (data?.members !== undefined)
     throw new Error(

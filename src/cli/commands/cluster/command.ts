@@ -1,18 +1,18 @@
 /** The subcommands and options of `torchring cluster`. */
 
 import type { Command } from 'commander';
-import { runCluster } from './cluster.ts';
+import { withNode } from '../../client/with_node.ts';
 import type { Cli } from '../../command.ts';
 import { httpConfigOption, type QueriedNodeValues, urlOption } from '../../options.ts';
-import { runVerify } from './verify.ts';
-import { withNode } from '../../client/with_node.ts';
 import { registerBucket } from './bucket_command.ts';
+import { runCluster } from './cluster.ts';
 import { registerDrill } from './drill_command.ts';
 import { registerGaps } from './gaps_command.ts';
 import { registerPlannedWork } from './planned_commands.ts';
 import { registerRecover } from './recover_command.ts';
 import { registerReload } from './reload_command.ts';
 import { registerSplit } from './split_command.ts';
+import { runVerify } from './verify.ts';
 
 const clusterViews = {
   status: 'Show problems, nodes and shard transfers; exits with 3 if the cluster has an error',

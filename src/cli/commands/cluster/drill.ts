@@ -1,7 +1,13 @@
 /** Runs a drill for `torchring cluster drill` and `torchring local --drill`, and reports its verdict. */
 import { randomBytes } from 'node:crypto';
 import { errorText, systemClock } from '../../../lib/base/index.ts';
-import { type DrillOptions, type Limits, reportText, runDrill, verdictOf } from '../../../tools/drill/index.ts';
+import {
+  type DrillOptions,
+  type Limits,
+  reportText,
+  runDrill,
+  verdictOf,
+} from '../../../tools/drill/index.ts';
 import { ApiClient } from '../../client/api_client.ts';
 import type { CliOutput } from '../../command.ts';
 

@@ -4,10 +4,10 @@ import { gapTime, type KnownGap, Labels } from '../../../lib/model/index.ts';
 import { formatShards } from '../../../query/distributed/index.ts';
 import type { GapView } from '../../../server/api/index.ts';
 import type { ApiClient } from '../../client/api_client.ts';
-import { refusal } from './cluster.ts';
+import { withNode } from '../../client/with_node.ts';
 import type { Cli } from '../../command.ts';
 import { httpConfigOption, type QueriedNodeValues, urlOption } from '../../options.ts';
-import { withNode } from '../../client/with_node.ts';
+import { refusal } from './cluster.ts';
 
 const requestDeadlineMs = 15_000;
 const seriesShownMax = 5;

@@ -3,11 +3,11 @@ import { type Command, InvalidArgumentError, Option } from 'commander';
 import { systemClock } from '../../../lib/base/index.ts';
 import { formatDuration, parseDuration } from '../../../lib/model/index.ts';
 import type { ApiClient } from '../../client/api_client.ts';
-import { refusal } from './cluster.ts';
+import { withNode } from '../../client/with_node.ts';
 import type { Cli } from '../../command.ts';
 import { httpConfigOption, type QueriedNodeValues, urlOption } from '../../options.ts';
+import { refusal } from './cluster.ts';
 import { runWait } from './wait.ts';
-import { withNode } from '../../client/with_node.ts';
 
 const requestDeadlineMs = 10_000;
 

@@ -3,9 +3,9 @@ import type { Command } from 'commander';
 import { errorText } from '../../../lib/base/index.ts';
 import type { RecoveryView } from '../../../server/api/index.ts';
 import { ApiClient, type QueriedNode } from '../../client/api_client.ts';
-import { refusal } from './cluster.ts';
 import type { Cli } from '../../command.ts';
 import { addNames, httpConfigOption, type QueriedNodeValues, queriedNode, urlOption } from '../../options.ts';
+import { refusal } from './cluster.ts';
 
 /** Longer than a node waits for its peers. */
 const deadlineMs = 30_000;

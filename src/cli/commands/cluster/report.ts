@@ -1,7 +1,12 @@
 /** The output of `torchring cluster status`: problems first, then tables. */
 
 import { formatDuration } from '../../../lib/model/index.ts';
-import type { ClusterMemberView, ClusterView, MovementView, StatusProblem } from '../../../server/api/index.ts';
+import type {
+  ClusterMemberView,
+  ClusterOverview,
+  MovementView,
+  StatusProblem,
+} from '../../../server/api/index.ts';
 
 /** As on the UI's cluster page and in the problems. The API and the metrics keep gossip's terms. */
 const stateWords: Readonly<Record<string, string>> = {
@@ -13,7 +18,7 @@ const stateWords: Readonly<Record<string, string>> = {
 
 const isThere = ({ state }: ClusterMemberView): boolean => state === 'alive' || state === 'suspect';
 
-export function statusText(view: ClusterView, nowMs: number): string {
+export function statusText(view: ClusterOverview, nowMs: number): string {
   const { name, leader, shards, version, controlGroup, verdict } = view;
   const members = view.members.filter(({ status }) => status !== 'forgotten');
   const there = members.filter(isThere).length;
@@ -43,7 +48,7 @@ export function problemLines({ severity, scope, nodes, reason, code, remedy }: S
   return [`  ${severity}${reporters}: ${reason.replace(/\p{Cc}+/gu, ' ')} [${code}]`, `    ${remedy}`];
 }
 
-export function membersText({ members, leader, controlGroup }: ClusterView, nowMs: number): string {
+export function membersText({ members, leader, controlGroup }: ClusterOverview, nowMs: number): string {
   const shown = members.filter((member) => member.status !== 'forgotten' || isThere(member));
   const rows = shown.map((member) => [
     member.id,
@@ -66,7 +71,7 @@ function stateText({ state, status, isStarting, maintenanceUntil }: ClusterMembe
   ].join(', ');
 }
 
-export function shardsText({ shards }: ClusterView): string {
+export function shardsText({ shards }: ClusterOverview): string {
   const rows = shards.map(({ shard, owner, epoch, holders }) => [
     String(shard),
     owner,
@@ -77,7 +82,7 @@ export function shardsText({ shards }: ClusterView): string {
 }
 
 /** Grouped by pair of nodes, because single shards are too many to read. */
-function movementsText({ movements }: ClusterView): string {
+function movementsText({ movements }: ClusterOverview): string {
   if (movements.length === 0) return 'No shard transfers are in progress.';
   const pairs = Map.groupBy(movements, ({ from, to }) => JSON.stringify([from, to]));
   const rows = [...pairs.values()].map((moves) => {

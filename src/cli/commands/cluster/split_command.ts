@@ -1,10 +1,10 @@
 /** The options of `torchring cluster split`. */
 import { type Command, InvalidArgumentError } from 'commander';
 import { systemClock } from '../../../lib/base/index.ts';
+import { withNode } from '../../client/with_node.ts';
 import type { Cli } from '../../command.ts';
 import { httpConfigOption, type QueriedNodeValues, urlOption } from '../../options.ts';
 import type { SplitArguments } from './split.ts';
-import { withNode } from '../../client/with_node.ts';
 
 function shardCount(text: string): number {
   if (!/^[1-9]\d*$/.test(text)) throw new InvalidArgumentError('It must be a positive whole number.');

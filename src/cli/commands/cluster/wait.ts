@@ -1,7 +1,7 @@
 /** `torchring cluster wait`: waits until the next node may be stopped. */
 import { type Clock, delay, errorText } from '../../../lib/base/index.ts';
 import { formatDuration } from '../../../lib/model/index.ts';
-import type { ClusterView } from '../../../server/api/index.ts';
+import type { ClusterOverview } from '../../../server/api/index.ts';
 import type { ApiClient } from '../../client/api_client.ts';
 import { type ClusterOutput, refusal } from './cluster.ts';
 import { count, timeLeft } from './report.ts';
@@ -57,16 +57,16 @@ export async function runWait(timeoutMs: number, deps: Deps): Promise<number> {
 }
 
 /** Resolves with the reason if there is no view, since the queried node may be the one that is restarting. */
-async function queryView(client: Deps['client']): Promise<ClusterView | string> {
+async function queryView(client: Deps['client']): Promise<ClusterOverview | string> {
   const response = await client.ask('GET', 'cluster', requestDeadlineMs).catch(errorText);
   if (typeof response === 'string') return response;
-  const { data } = (response.json ?? {}) as { data?: ClusterView };
+  const { data } = (response.json ?? {}) as { data?: ClusterOverview };
   if (data?.verdict !== undefined) return data;
   if (response.status < 500 && response.status !== 429) throw refusal(response);
   return refusal(response).message;
 }
 
-function obstacleOf({ verdict, movements, members, controlGroup }: ClusterView): Obstacle | undefined {
+function obstacleOf({ verdict, movements, members, controlGroup }: ClusterOverview): Obstacle | undefined {
   const problem = verdict.problems.find(
     ({ scope, severity, code }) => scope === 'cluster' && (severity === 'error' || blockingCodes.has(code)),
   );

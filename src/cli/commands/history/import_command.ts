@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { type Command, InvalidArgumentError } from 'commander';
 import { importSamples } from '../../../bulk/migrate/index.ts';
 import { systemClock } from '../../../lib/base/index.ts';
-import { addS3Options, type LocationValues, s3OptionsOf } from '../backup/options.ts';
 import type { Cli } from '../../command.ts';
+import { addS3Options, type LocationValues, s3OptionsOf } from '../backup/options.ts';
 import { addSelectionOptions, type SelectionValues, selectionOf, withCluster } from './options.ts';
 
 type Pairs = readonly (readonly [string, string])[];

@@ -5,9 +5,9 @@ import { errorText, systemClock } from '../../../lib/base/index.ts';
 import { parseDuration, parseTimestamp } from '../../../lib/model/index.ts';
 import { parseSelector } from '../../../lib/promql/index.ts';
 import type { TransferClient } from '../../../storage/transfer/index.ts';
+import { openTransfer } from '../../client/transfer_client.ts';
 import type { Cli } from '../../command.ts';
 import { httpConfigOption, type QueriedNodeValues, queriedNode, urlOption } from '../../options.ts';
-import { openTransfer } from '../../client/transfer_client.ts';
 
 /** 3000-01-01. A later time is almost certainly in milliseconds. */
 const timeMaxMs = 32_503_680_000_000;

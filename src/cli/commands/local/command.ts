@@ -2,9 +2,9 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { flagTable, ignoredFlags } from '../../../node/index.ts';
 import type { Cli } from '../../command.ts';
+import { basePortDefault, wholeNumber } from '../../options.ts';
 import { allFaults, type Fault } from './faults.ts';
 import { runLocal } from './local.ts';
-import { basePortDefault, wholeNumber } from '../../options.ts';
 
 const localNodesDefault = 3;
 const localNodesMax = 20;

@@ -1,7 +1,7 @@
 /** Polls a local cluster's progress over the public HTTP API. */
 
 import { type Clock, errorText, pause } from '../../../lib/base/index.ts';
-import type { ClusterView } from '../../../server/api/index.ts';
+import type { ClusterOverview } from '../../../server/api/index.ts';
 import type { LocalNode } from './layout.ts';
 
 const requestTimeoutMs = 2_000;
@@ -48,9 +48,9 @@ async function statusOf(node: LocalNode, path: string): Promise<number> {
 }
 
 /** Undefined if the node does not respond. */
-export async function clusterViewOf(node: LocalNode): Promise<ClusterView | undefined> {
+export async function clusterViewOf(node: LocalNode): Promise<ClusterOverview | undefined> {
   const reply = await getJson(`http://127.0.0.1:${node.httpPort}/api/v1/cluster`).catch(() => ({}));
-  return (reply as { data?: ClusterView }).data;
+  return (reply as { data?: ClusterOverview }).data;
 }
 
 /** `/-/in-sync` is not enough: once it has returned 200 it keeps doing so, even after the node was paused. */

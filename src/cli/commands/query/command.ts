@@ -1,10 +1,10 @@
 /** The subcommands and options of `torchring query`. */
 import type { Command } from 'commander';
 import type { QueriedNode } from '../../client/api_client.ts';
+import { withNode } from '../../client/with_node.ts';
 import type { Cli } from '../../command.ts';
 import { httpConfigOption, type QueriedNodeValues, urlOption } from '../../options.ts';
 import { type ExplainArguments, explainQuery } from './explain.ts';
-import { withNode } from '../../client/with_node.ts';
 
 type ExplainValues = QueriedNodeValues & Omit<ExplainArguments, 'expr' | keyof QueriedNode>;
 

@@ -2,15 +2,15 @@
 import { type Command, Option } from 'commander';
 import { diskFiles } from '../../../node/index.ts';
 import type { ApiClient } from '../../client/api_client.ts';
+import { withNode } from '../../client/with_node.ts';
 import type { Cli } from '../../command.ts';
-import { parseTime, withCluster } from '../history/options.ts';
 import { httpConfigOption, type QueriedNodeValues, urlOption, wholeNumber } from '../../options.ts';
+import { parseTime, withCluster } from '../history/options.ts';
 import { backfillRules } from './backfill.ts';
 import { loadRules } from './load.ts';
 import { type PreviewOptions, previewRules } from './preview.ts';
 import type { ReplayedFile, RuleFile } from './requests.ts';
 import { deleteRules, getRules, listRules } from './stored.ts';
-import { withNode } from '../../client/with_node.ts';
 
 type Values = QueriedNodeValues & Omit<ReplayedFile, 'path' | 'text'> & PreviewOptions;
 

@@ -1,8 +1,8 @@
 /** `torchring rules list`, `get` and `delete`: the groups of the rules API. */
 import { counted } from '../../../bulk/migrate/index.ts';
 import type { ApiClient, NodeRequest } from '../../client/api_client.ts';
-import { table } from '../cluster/report.ts';
 import type { CliOutput } from '../../command.ts';
+import { table } from '../cluster/report.ts';
 import { tenantHeader } from './requests.ts';
 
 const deadlineMs = 30_000;

@@ -70,7 +70,11 @@ export function readAggregateChunk(
     if (!Number.isSafeInteger(samples) || samples < 1 || hasHistograms !== Boolean(ofSum && ofTotal))
       throw new DamageError(`the aggregates at ${timeMs} ms are invalid`);
     return {
-      ...{ timeMs, count: samples, sum: sum[at] as number, min: min[at] ?? 0, max: max[at] ?? 0 },
+      timeMs,
+      count: samples,
+      sum: sum[at] as number,
+      min: min[at] ?? 0,
+      max: max[at] ?? 0,
       total: total[at + skipped] as number,
       ...(ofSum && ofTotal && { histograms: { sum: ofSum, total: ofTotal } }),
     };

@@ -72,14 +72,12 @@ test('chunks are the very bytes that a real Prometheus 3.5.3 streams of the same
   );
   const integer = (count: number): FloatHistogram =>
     new FloatHistogram({
-      ...{
-        schema: 3,
-        count: count + 1,
-        sum: count * 1.25,
-        zeroThreshold: 0.001,
-        zeroCount: 1,
-        isInteger: true,
-      },
+      schema: 3,
+      count: count + 1,
+      sum: count * 1.25,
+      zeroThreshold: 0.001,
+      zeroCount: 1,
+      isInteger: true,
       positiveSpans: [{ offset: -1, length: 2 }],
       positiveBuckets: Float64Array.of(count - 2, 2),
     });
@@ -89,7 +87,10 @@ test('chunks are the very bytes that a real Prometheus 3.5.3 streams of the same
   );
   const custom = (count: number): FloatHistogram =>
     new FloatHistogram({
-      ...{ schema: -53, count, sum: count * 1.25, customValues: Float64Array.of(0.1, 0.25, 1.0001, 40_000) },
+      schema: -53,
+      count,
+      sum: count * 1.25,
+      customValues: Float64Array.of(0.1, 0.25, 1.0001, 40_000),
       positiveSpans: [{ offset: 0, length: 2 }],
       positiveBuckets: Float64Array.of(count - 0.5, 0.5),
     });

@@ -2,8 +2,9 @@
  * Reuses the memory of sample columns from batch to batch. A batch borrows the columns until its owner releases them.
  * A batch that is never released keeps its memory, and the next one allocates.
  */
-import { type ColumnMemory, ColumnPool } from './column_pool.ts';
+
 import type { FloatHistogram } from '../histogram/float_histogram.ts';
+import { type ColumnMemory, ColumnPool } from './column_pool.ts';
 import type { WriteBatch } from './write_batch.ts';
 
 export type SampleColumns = Pick<WriteBatch, 'refs' | 'timestamps' | 'values' | 'histograms'>;

@@ -2,10 +2,11 @@
  * A batch of samples on its way to shards: distinct label sets, then columns of (series index, time, value), and what
  * came with them. write_batch_codec.ts makes bytes of it.
  */
-import type { BatchExemplar, BatchMetadata } from './batch_extras.ts';
+
 import type { FloatHistogram } from '../histogram/float_histogram.ts';
 import type { LabelSets } from '../labels/label_sets.ts';
 import type { Labels } from '../labels/labels.ts';
+import type { BatchExemplar, BatchMetadata } from './batch_extras.ts';
 
 /**
  * In `startTimes`, marks a sample whose value is a delta. The shard's owner stores the series' running total instead.

@@ -12,11 +12,11 @@
  * A batch of floats alone is written as version 1, which every reader knows.
  */
 import { ByteFormatError, ByteReader, ByteWriter } from '../../base/index.ts';
-import type { BatchExemplar, BatchMetadata } from './batch_extras.ts';
 import { readHistogram, writeHistogram } from '../histogram/codec.ts';
 import type { FloatHistogram } from '../histogram/float_histogram.ts';
 import type { Labels } from '../labels/labels.ts';
 import { readLabels, writeLabels } from '../labels/labels_codec.ts';
+import type { BatchExemplar, BatchMetadata } from './batch_extras.ts';
 import type { WriteBatch } from './write_batch.ts';
 
 const floatsVersion = 1;

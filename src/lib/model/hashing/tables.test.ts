@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
+import { TextCache } from '../text/text_cache.ts';
 import { ByteTable } from './byte_table.ts';
 import { PieceTable } from './piece_table.ts';
-import { TextCache } from '../text/text_cache.ts';
 
 test('a table of bytes behaves as a map does, also after keys are dropped, and after a rest', () => {
   const keys = fc.array(fc.uint8Array({ maxLength: 6, max: 2 }), { maxLength: 60 });

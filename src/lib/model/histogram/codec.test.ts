@@ -39,7 +39,9 @@ const exponential = fc.record({
 });
 /** Zero counts other than 0 come of operators alone: 0 / 0. */
 const custom = fc.record({
-  ...{ ...shared, schema: fc.constant(-53), customValues: floats },
+  ...shared,
+  schema: fc.constant(-53),
+  customValues: floats,
   zeroCount: fc.constantFrom(0, 0, Number.NaN, -0),
 });
 

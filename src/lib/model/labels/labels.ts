@@ -4,9 +4,9 @@
  */
 import { CodedError } from '../../base/index.ts';
 import { fingerprintOf } from '../hashing/fingerprint.ts';
-import { isValidLabelName, isValidMetricName } from './names.ts';
-import { quoteGo } from '../text/quote.ts';
 import { type Hash64, hashMod, hashToBigInt, xxHash64Words } from '../hashing/xxhash64.ts';
+import { quoteGo } from '../text/quote.ts';
+import { isValidLabelName, isValidMetricName } from './names.ts';
 
 export const metricNameLabel = '__name__';
 

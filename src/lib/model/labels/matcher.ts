@@ -2,10 +2,11 @@
  * Label matchers: the four tests of a PromQL selector, also used by routes, silences and the series API. An
  * absent label counts as the empty value.
  */
+
+import { AnchoredRegex } from '../regex/anchored_regex.ts';
+import { quoteGo } from '../text/quote.ts';
 import { type Labels, metricNameLabel } from './labels.ts';
 import { isValidLabelName } from './names.ts';
-import { quoteGo } from '../text/quote.ts';
-import { AnchoredRegex } from '../regex/anchored_regex.ts';
 
 export const MatchType = { Equal: '=', NotEqual: '!=', Regexp: '=~', NotRegexp: '!~' } as const;
 export type MatchType = (typeof MatchType)[keyof typeof MatchType];

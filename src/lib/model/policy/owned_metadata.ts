@@ -3,8 +3,8 @@
  * writer can replace it.
  */
 import type { BatchMetadata } from '../batch/batch_extras.ts';
-import type { SeriesScope } from './series_scope.ts';
 import { notePrefix, type WriteBatch } from '../batch/write_batch.ts';
+import type { SeriesScope } from './series_scope.ts';
 
 const prefix = `${notePrefix}metadata/`;
 

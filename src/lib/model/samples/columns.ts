@@ -1,6 +1,6 @@
-import { Fold, type Folds } from './folds.ts';
 import type { FloatHistogram } from '../histogram/float_histogram.ts';
 import type { Labels } from '../labels/labels.ts';
+import { Fold, type Folds } from './folds.ts';
 import { type Points, sliceSummaries } from './summaries.ts';
 
 /**
@@ -57,7 +57,9 @@ export function seriesOfPoints(labels: Labels, points: Points): SeriesColumns {
   if (histograms === undefined && startTimes === undefined && summaries === undefined)
     return { labels, timestamps, values };
   return {
-    ...{ labels, timestamps, values },
+    labels,
+    timestamps,
+    values,
     ...(histograms && { histograms }),
     ...(startTimes && { startTimes }),
     ...(summaries && { summaries }),

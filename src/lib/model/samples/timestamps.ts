@@ -3,8 +3,8 @@
  * times are milliseconds. The API's own extreme times, which clients send to mean "all", lie outside four-digit years.
  */
 import { CodedError } from '../../base/index.ts';
-import { durationMaxMs, parseDuration } from '../text/durations.ts';
 import { DurationError } from '../errors.ts';
+import { durationMaxMs, parseDuration } from '../text/durations.ts';
 import { parseFloatText } from '../text/numbers.ts';
 import { quoteGo } from '../text/quote.ts';
 

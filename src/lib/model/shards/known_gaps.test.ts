@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { seededRandom } from '../../base/index.ts';
+import { Matcher } from '../labels/matcher.ts';
 import {
   gapsMax,
   hasShard,
@@ -10,7 +11,6 @@ import {
   withGap,
   withoutFilled,
 } from './known_gaps.ts';
-import { Matcher } from '../labels/matcher.ts';
 
 const named = (name: string): Matcher[] => [Matcher.create('=', '__name__', name)];
 
@@ -20,7 +20,8 @@ test('the list stays bounded, and covers every gap that was added, also after a 
     const [fromMs, of] = [random.below(20_000_000), 4 << random.below(2)];
     return {
       cause: random.below(2) === 0 ? 'damaged' : 'rule_steps',
-      ...{ fromMs, toMs: fromMs + random.below(100_000) },
+      fromMs,
+      toMs: fromMs + random.below(100_000),
       shards: { numbers: [random.below(of)], of },
       series: [{ __name__: `m${random.below(1_000)}` }],
     };

@@ -5,8 +5,8 @@
  * labels to the key of a job's series.
  */
 import { assert } from '../../base/index.ts';
-import { type Labels, metadataLabels, senderLabel } from '../labels/labels.ts';
 import { hashMod, hashModulusMax, xxHash64Words } from '../hashing/xxhash64.ts';
+import { type Labels, metadataLabels, senderLabel } from '../labels/labels.ts';
 
 /** Series whose `job` is this one and that have an instance are placed by these labels, too. */
 export interface PlacementRule {

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { durationMaxMs, formatDuration, parseDuration, parseSignedDuration } from './durations.ts';
 import { DurationError } from '../errors.ts';
+import { durationMaxMs, formatDuration, parseDuration, parseSignedDuration } from './durations.ts';
 
 test('durations add up their units', () => {
   const cases: [string, number][] = [

@@ -14,7 +14,10 @@ const never = (): Promise<never> => new Promise(() => undefined);
 const echo: Serve = async ({ payload }) => [payload];
 const bytesOf = (length: number): Uint8Array => new Uint8Array(length).map((_, i) => i ^ (i >> 10));
 const requestOf = (fields: Partial<ChannelRequest> = {}): ChannelRequest => ({
-  ...{ kind: 'k', shards: [], payload: new Uint8Array(), deadlineMs: 60_000 },
+  kind: 'k',
+  shards: [],
+  payload: new Uint8Array(),
+  deadlineMs: 60_000,
   ...fields,
 });
 

@@ -11,9 +11,20 @@ const queuedBytesMax = 8 << 20;
 
 export function newFollower(state: ReplicaState, node: string): Follower {
   return {
-    ...{ node, shard: state.shard, epoch: state.entry.epoch, disk: diskOf(state, node), isClosed: false },
-    ...{ progress: { name: 'idle' }, queue: [], queuedBytes: 0, queuedAfter: state.now.sequence },
-    ...{ writes: [], lastWrite: 0, storedThrough: undefined, joining: undefined, leaving: undefined },
+    node,
+    shard: state.shard,
+    epoch: state.entry.epoch,
+    disk: diskOf(state, node),
+    isClosed: false,
+    progress: { name: 'idle' },
+    queue: [],
+    queuedBytes: 0,
+    queuedAfter: state.now.sequence,
+    writes: [],
+    lastWrite: 0,
+    storedThrough: undefined,
+    joining: undefined,
+    leaving: undefined,
   };
 }
 
@@ -61,8 +72,10 @@ export function becomeIdle(state: ReplicaState, follower: Follower, pauseMs: num
 }
 
 const sentNow = ({ now }: ReplicaState, follower: Follower, stream: number): Sent => ({
-  ...{ follower, stream },
-  ...{ throughWrite: follower.lastWrite, throughSequence: now.sequence },
+  follower,
+  stream,
+  throughWrite: follower.lastWrite,
+  throughSequence: now.sequence,
 });
 
 export function addRecord(state: ReplicaState, follower: Follower, record: QueuedRecord, write: Write): void {
@@ -78,8 +91,10 @@ export function addRecord(state: ReplicaState, follower: Follower, record: Queue
   if (progress.name !== 'replicating') trim(state, follower);
   else
     state.effects.push({
-      ...{ type: 'send', ...sentNow(state, follower, progress.stream) },
-      ...{ records: [record], isFirst: false },
+      type: 'send',
+      ...sentNow(state, follower, progress.stream),
+      records: [record],
+      isFirst: false,
     });
 }
 

@@ -181,9 +181,16 @@ export const noEntry: ShardEntry = { owner: '', epoch: 0, replicas: [], inSync: 
 /** `firstStream` is random, so that stream numbers differ from those before a restart. */
 export function createState(shard: number, self: string, firstStream: number): ReplicaState {
   return {
-    ...{ shard, entry: noEntry, cluster: { self, table: { version: 0, shards: [] }, live: [] } },
-    ...{ followers: undefined, hasOwned: false, fence: undefined, positions: undefined },
-    ...{ lastStream: firstStream, now: { monotonicMs: 0, sequence: 0, isStamping: false }, effects: [] },
+    shard,
+    entry: noEntry,
+    cluster: { self, table: { version: 0, shards: [] }, live: [] },
+    followers: undefined,
+    hasOwned: false,
+    fence: undefined,
+    positions: undefined,
+    lastStream: firstStream,
+    now: { monotonicMs: 0, sequence: 0, isStamping: false },
+    effects: [],
   };
 }
 

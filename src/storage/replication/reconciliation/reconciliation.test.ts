@@ -128,7 +128,11 @@ class Pair {
     const other = node === this.a ? this.b : this.a;
     const { view, registry, deletions03 } = node;
     node.antiEntropy = new AntiEntropy({
-      ...{ view, registry, clock: this.clock, random: seededRandom(1), log: silentLogger },
+      view,
+      registry,
+      clock: this.clock,
+      random: seededRandom(1),
+      log: silentLogger,
       hosted: {
         hosted: [0],
         isMine: () => true,

@@ -42,8 +42,11 @@ export class FollowerSync implements SyncRoute {
     const peer = await this.#probe();
     if (peer === undefined || this.isOver()) return false;
     this.stream = new OutboundStream(store, {
-      ...{ shard: follower.shard, epoch: follower.epoch, stream: this.#deps.stream },
-      ...{ peerStamps: peer.stamps, ownStamp: () => store.syncTarget.ownStamp() },
+      shard: follower.shard,
+      epoch: follower.epoch,
+      stream: this.#deps.stream,
+      peerStamps: peer.stamps,
+      ownStamp: () => store.syncTarget.ownStamp(),
     });
     const sync = new Sync(store, view, this, { stamps: peer.stamps ?? noStamps, sequence: peer.sequence });
     for (let { missing } = sync; missing !== undefined; { missing } = sync) {

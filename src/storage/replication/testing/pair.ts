@@ -146,7 +146,9 @@ export class Pair {
     };
     let samples = 0;
     const sync = new OwnerSync(this.stores[1], {
-      ...{ ...deps, view, isOver: route.isOver },
+      ...deps,
+      view,
+      isOver: route.isOver,
       hosted: { change: (_, change) => actor.ask<void>((replyTo) => ({ ...change, replyTo }), 60_000) },
       moves: { expect: () => undefined, awaitBudget: route.budget },
       sendBlock: async (copy) =>

@@ -77,7 +77,11 @@ export class ReplicaNode {
       },
     };
     this.replication = new Replication(this.view, hosted, {
-      ...{ ...shared, system, control: this.control, registry: this.registry, peers: this.peers },
+      ...shared,
+      system,
+      control: this.control,
+      registry: this.registry,
+      peers: this.peers,
       moves: { expect: () => undefined, awaitBudget: () => Promise.resolve() },
       onAhead: () => this.timesAhead++,
     });

@@ -2,15 +2,22 @@
 
 import { assert, type Logger } from '../../../lib/base/index.ts';
 import { entriesOf, type StoreEngine } from '../engine.ts';
-import type { BlockHeader } from './format/block_header.ts';
-import { openChunk, Section } from './index/chunk_frame.ts';
 import { damaged } from './errors.ts';
-import { type BlockId, generationMax, isSameBlock, KeyKind, kindRange, parseTombstoneKey } from './format/keys.ts';
+import type { BlockHeader } from './format/block_header.ts';
+import {
+  type BlockId,
+  generationMax,
+  isSameBlock,
+  KeyKind,
+  kindRange,
+  parseTombstoneKey,
+} from './format/keys.ts';
+import { decodeTombstone, type Tombstone } from './format/tombstone.ts';
+import { openChunk, Section } from './index/chunk_frame.ts';
 import type { BlockStorage } from './stored/block_storage.ts';
 import { openEngineBlocks } from './stored/engine_blocks.ts';
 import { openFileCatalog } from './stored/file_catalog.ts';
 import { blockFileName } from './stored/file_format.ts';
-import { decodeTombstone, type Tombstone } from './format/tombstone.ts';
 
 export interface Catalog {
   /** By start, then generation. */

@@ -6,8 +6,8 @@ import { labelsOf, listedSeries } from '../testing/labels_of.ts';
 import { MemoryDisk } from '../testing/memory_engine.ts';
 import { indexItems } from './copy/block_items.ts';
 import type { FlushSeries } from './format/block_writer.ts';
-import { ByteCache } from './read/byte_cache.ts';
 import { blockRangeMs } from './limits.ts';
+import { ByteCache } from './read/byte_cache.ts';
 import type { Overlay } from './read/select_blocks.ts';
 import { everything, inOrder, oneSeries, openSet, shown, storedSeries } from './testing/fixtures.ts';
 

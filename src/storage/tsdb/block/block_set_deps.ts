@@ -3,9 +3,9 @@ import type { Split } from '../../../lib/model/index.ts';
 import type { StoreEngine } from '../engine.ts';
 import type { History } from '../retention/history.ts';
 import type { BlockHeader } from './format/block_header.ts';
-import type { ByteCache } from './read/byte_cache.ts';
 import type { BlockId } from './format/keys.ts';
 import type { BlockMetrics } from './metrics.ts';
+import type { ByteCache } from './read/byte_cache.ts';
 import type { BlockSink } from './stored/contents.ts';
 
 /** For tests of old data: while it is on, a store writes blocks and its WAL into the main database, as releases before 0.4.0 did. */

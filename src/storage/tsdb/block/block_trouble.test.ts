@@ -10,9 +10,9 @@ import { FaultyDisk } from '../testing/faulty_disk.ts';
 import { listedSeries } from '../testing/labels_of.ts';
 import { MemoryDisk } from '../testing/memory_engine.ts';
 import type { FlushSeries } from './format/block_writer.ts';
-import { ByteCache } from './read/byte_cache.ts';
 import { blockRangeMs } from './limits.ts';
 import { blockMetrics } from './metrics.ts';
+import { ByteCache } from './read/byte_cache.ts';
 import { printExport } from './testing/array_model.ts';
 import {
   copyBlocks,

@@ -2,15 +2,15 @@
 
 import { errorText, type Pace } from '../../../lib/base/index.ts';
 import { type Catalog, openCatalog } from '../block/block_catalog.ts';
-import type { BlockHeader } from '../block/format/block_header.ts';
-import { indexItems } from '../block/copy/block_items.ts';
 import { BlockSet } from '../block/block_set.ts';
 import type { BlockSetDeps } from '../block/block_set_deps.ts';
-import { BlockWriter } from '../block/format/block_writer.ts';
-import { openChunk, Section } from '../block/index/chunk_frame.ts';
 import { mergedStream } from '../block/compaction/compaction.ts';
+import { indexItems } from '../block/copy/block_items.ts';
 import { damaged, isMismatch } from '../block/errors.ts';
+import type { BlockHeader } from '../block/format/block_header.ts';
+import { BlockWriter } from '../block/format/block_writer.ts';
 import { type BlockId, blockKeyRange, KeyKind, kindRange } from '../block/format/keys.ts';
+import { openChunk, Section } from '../block/index/chunk_frame.ts';
 import { storagePace } from '../block/pace.ts';
 import { BlockStorage } from '../block/stored/block_storage.ts';
 import { headerKey, headerRemoval } from '../block/stored/catalog_entry.ts';

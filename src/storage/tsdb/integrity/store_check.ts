@@ -1,9 +1,9 @@
 /** Looks for damage in an open store. It changes no data: what it finds is repaired when the store is opened next. */
 import { errorText } from '../../../lib/base/index.ts';
 import { hasCode, isCorruption } from '../../../lib/disk/index.ts';
-import type { BlockHeader } from '../block/format/block_header.ts';
 import type { BlockSet } from '../block/block_set.ts';
 import type { BlockSetDeps } from '../block/block_set_deps.ts';
+import type { BlockHeader } from '../block/format/block_header.ts';
 import { blockFileName } from '../block/stored/file_format.ts';
 import { storeErrorCodes } from '../errors.ts';
 import { kindRange, shardRange, storeKey, WalKeyKind } from '../wal/keys.ts';

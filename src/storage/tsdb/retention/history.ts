@@ -10,8 +10,8 @@ import {
   longestRetentionMs,
   type PastChanges,
 } from '../../../lib/model/index.ts';
-import { compactedBlockRangeMs, lengthForAge } from '../block/limits.ts';
 import type { SeriesSet, Tombstone } from '../block/format/tombstone.ts';
+import { compactedBlockRangeMs, lengthForAge } from '../block/limits.ts';
 import { type Cut, Stage } from './stage.ts';
 
 /** What the cluster has agreed on, as a worker sees it. */

@@ -3,7 +3,11 @@ import { type TestContext, test } from 'node:test';
 import { type SteppedClock, steppedClock } from '../../../lib/base/testing/stepped_clock.ts';
 import { VirtualClock } from '../../../lib/base/testing/virtual_clock.ts';
 import type { ShardStore } from '../shard/shard_store.ts';
-import { openStoreDirectory, type StoreDirectory, type StoreOptions } from '../shard/store/store_directory.ts';
+import {
+  openStoreDirectory,
+  type StoreDirectory,
+  type StoreOptions,
+} from '../shard/store/store_directory.ts';
 import type { AppendOutcome } from '../shard/write/verdicts.ts';
 import { diskError } from '../testing/faulty_disk.ts';
 import { batchOf, storeOptions } from '../testing/fixtures.ts';

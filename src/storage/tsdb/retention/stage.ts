@@ -7,10 +7,10 @@ import type { Pace } from '../../../lib/base/index.ts';
 import type { Block } from '../block/block.ts';
 import type { BlockHeader } from '../block/format/block_header.ts';
 import type { FlushSeries } from '../block/format/block_writer.ts';
+import { isInSet, type SeriesSet } from '../block/format/tombstone.ts';
+import { shareIn } from '../block/index/series_sets.ts';
 import { ColumnArena } from '../block/read/column_arena.ts';
 import { cutOut } from '../block/read/series_part.ts';
-import { shareIn } from '../block/index/series_sets.ts';
-import { isInSet, type SeriesSet } from '../block/format/tombstone.ts';
 import { downsample } from './downsample.ts';
 
 /** A rule, and the start of the first day that it has not reached. */

@@ -12,7 +12,10 @@ import { openSegmentsMax, type SegmentedDeps, SegmentedEngine } from './segmente
 
 const open = (openEngine: OpenEngine, more: Partial<SegmentedDeps> = {}, path = ''): Promise<StoreEngine> =>
   SegmentedEngine.open(path, {
-    ...{ openEngine, clock: new VirtualClock(0), log: silentLogger, writesSegments: () => true },
+    openEngine,
+    clock: new VirtualClock(0),
+    log: silentLogger,
+    writesSegments: () => true,
     onMissing: async (number) => assert.fail(`segment ${number} is missing`),
     ...more,
   });

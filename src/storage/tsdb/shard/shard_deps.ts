@@ -9,9 +9,9 @@ import type { ExemplarRing } from '../memory/exemplar_ring.ts';
 import type { TsdbMetrics } from '../metrics.ts';
 import type { ShardWal } from '../wal/shard_wal.ts';
 import type { ShardWindows } from '../window/shard_windows.ts';
-import type { Admission } from './write/admission.ts';
-import type { ShardTimeDeps } from './shard_time.ts';
 import type { HeadSnapshotter } from './restart/snapshotter.ts';
+import type { ShardTimeDeps } from './shard_time.ts';
+import type { Admission } from './write/admission.ts';
 
 export interface ShardDeps<Shard> extends ShardTimeDeps {
   readonly engine: StoreEngine;

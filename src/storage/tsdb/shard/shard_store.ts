@@ -13,18 +13,18 @@ import type { Cardinality } from '../cardinality.ts';
 import type { Entry } from '../engine.ts';
 import type { ForeignOrigin, RecordOrigin } from '../wal/stamp_log.ts';
 import type { DeletedRange } from './maintenance/deletions.ts';
-import type { ExportedBatch } from './replica/export.ts';
-import type { Extent } from './read/extents.ts';
-import type { ShardObserver } from './write/observer.ts';
-import type { Replicate } from './replica/replicate.ts';
-import type { SeriesReads } from './read/series_reads.ts';
 import type { ShardBucket } from './maintenance/shard_bucket.ts';
+import type { Extent } from './read/extents.ts';
+import type { SeriesReads } from './read/series_reads.ts';
 import type { LabelSource } from './read/shard_labels.ts';
 import type { SelectOptions } from './read/shard_queries.ts';
-import type { ShardScan } from './replica/shard_scan.ts';
 import type { ShardSlicer } from './read/shard_slices.ts';
+import type { ExportedBatch } from './replica/export.ts';
+import type { Replicate } from './replica/replicate.ts';
+import type { ShardScan } from './replica/shard_scan.ts';
 import type { SyncSource } from './replica/sync_source.ts';
 import type { SyncTarget } from './replica/sync_target.ts';
+import type { ShardObserver } from './write/observer.ts';
 import type { AppendOutcome } from './write/verdicts.ts';
 
 export interface AppendOptions {

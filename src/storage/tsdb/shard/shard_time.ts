@@ -7,10 +7,10 @@ import { blockRangeMs } from '../block/limits.ts';
 import type { HeadStore } from '../memory/head_store.ts';
 import type { History } from '../retention/history.ts';
 import type { StoreTime } from '../retention/store_time.ts';
-import { type AdmitRules, futureToleranceMs, lagMaxMs } from './write/admission.ts';
 import { dueFloorMs, outOfOrderFlushCount } from './maintenance/block_flush.ts';
-import type { SeriesReserve } from './write/series_reserve.ts';
 import type { AppendOptions } from './shard_store.ts';
+import { type AdmitRules, futureToleranceMs, lagMaxMs } from './write/admission.ts';
+import type { SeriesReserve } from './write/series_reserve.ts';
 
 export interface ShardTimeDeps {
   readonly head: HeadStore;

@@ -17,33 +17,38 @@ import { DamagedSnapshotError } from '../wal/head_snapshot_store.ts';
 import { encodeSamples, noSamples } from '../wal/record.ts';
 import type { RecordOptions, ShardWal } from '../wal/shard_wal.ts';
 import type { Flushed } from '../wal/state.ts';
-import { assertEpoch, oldestOf } from './write/admission.ts';
-import { dropped, flushCut } from './maintenance/block_flush.ts';
 import { Changes } from './changes.ts';
-import { assertRoomForTombstones, type DeletedRange, deleteRanges, withoutRanges } from './maintenance/deletions.ts';
-import { hasDeltas, withTotals } from './write/delta_totals.ts';
-import { copyShard, type ExportedBatch } from './replica/export.ts';
-import { type Extent, extentsOf } from './read/extents.ts';
-import { acceptFlushedRetry } from './write/flushed_retries.ts';
-import { type ShardObserver, withNotes } from './write/observer.ts';
-import { receiveBlock } from './replica/received_blocks.ts';
-import { HeadReplay } from './restart/replay.ts';
-import type { ReplayLot } from './restart/replay_lot.ts';
-import { copyOf, recordOf, repeatedRecord } from './replica/replica_records.ts';
-import type { Replicate } from './replica/replicate.ts';
-import { SeriesReads } from './read/series_reads.ts';
+import { dropped, flushCut } from './maintenance/block_flush.ts';
+import {
+  assertRoomForTombstones,
+  type DeletedRange,
+  deleteRanges,
+  withoutRanges,
+} from './maintenance/deletions.ts';
 import { ShardBucket } from './maintenance/shard_bucket.ts';
-import { ShardCounts } from './shard_counts.ts';
-import type { ShardDeps } from './shard_deps.ts';
+import { type Extent, extentsOf } from './read/extents.ts';
+import { SeriesReads } from './read/series_reads.ts';
 import type { LabelSource } from './read/shard_labels.ts';
 import { keptFromMs, labelSourceOf, type SelectOptions, seriesOfShard } from './read/shard_queries.ts';
-import { ShardScan } from './replica/shard_scan.ts';
 import { ShardSlicer } from './read/shard_slices.ts';
 import { statsOfShard } from './read/shard_stats.ts';
-import type { AppendOptions, BlockOptions, ExemplarSeries, ShardStats, ShardStore } from './shard_store.ts';
-import { ShardTime } from './shard_time.ts';
+import { copyShard, type ExportedBatch } from './replica/export.ts';
+import { receiveBlock } from './replica/received_blocks.ts';
+import { copyOf, recordOf, repeatedRecord } from './replica/replica_records.ts';
+import type { Replicate } from './replica/replicate.ts';
+import { ShardScan } from './replica/shard_scan.ts';
 import { SyncSource } from './replica/sync_source.ts';
 import { SyncTarget } from './replica/sync_target.ts';
+import { HeadReplay } from './restart/replay.ts';
+import type { ReplayLot } from './restart/replay_lot.ts';
+import { ShardCounts } from './shard_counts.ts';
+import type { ShardDeps } from './shard_deps.ts';
+import type { AppendOptions, BlockOptions, ExemplarSeries, ShardStats, ShardStore } from './shard_store.ts';
+import { ShardTime } from './shard_time.ts';
+import { assertEpoch, oldestOf } from './write/admission.ts';
+import { hasDeltas, withTotals } from './write/delta_totals.ts';
+import { acceptFlushedRetry } from './write/flushed_retries.ts';
+import { type ShardObserver, withNotes } from './write/observer.ts';
 import type { AppendOutcome } from './write/verdicts.ts';
 
 /** Compactions of one shard in one round of maintenance. */

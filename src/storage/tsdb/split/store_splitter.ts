@@ -2,9 +2,9 @@
 
 import { assert, errorText, inSlices } from '../../../lib/base/index.ts';
 import { halfOf, type Split } from '../../../lib/model/index.ts';
-import { storedBytes } from '../block/format/block_header.ts';
 import { BlockSet } from '../block/block_set.ts';
 import type { BlockSetDeps } from '../block/block_set_deps.ts';
+import { storedBytes } from '../block/format/block_header.ts';
 import { mapAtOnce, storagePace } from '../block/pace.ts';
 import { isDiskTrouble, splitError } from '../errors.ts';
 import type { GroupCommit } from '../group_commit.ts';

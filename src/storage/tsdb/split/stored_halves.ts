@@ -1,8 +1,8 @@
 /** Gives the new half of a shard what its parent has on disk. Checksums cover the keys, so values are framed again. */
 
 import type { Logger } from '../../../lib/base/index.ts';
-import { frameChunk, openChunk, Section } from '../block/index/chunk_frame.ts';
 import { KeyKind, kindRange } from '../block/format/keys.ts';
+import { frameChunk, openChunk, Section } from '../block/index/chunk_frame.ts';
 import { headerPut } from '../block/stored/catalog_entry.ts';
 import type { DeletionsFile } from '../block/stored/deletions_file.ts';
 import { openFileCatalog } from '../block/stored/file_catalog.ts';

@@ -1,7 +1,7 @@
 /** Writes blocks into the engine as releases before 0.4.0 did, to test that their stores open. */
 
-import type { BlockHeader } from '../block/format/block_header.ts';
 import type { EngineLayout } from '../block/block_set_deps.ts';
+import type { BlockHeader } from '../block/format/block_header.ts';
 import { type BlockId, blockKey } from '../block/format/keys.ts';
 import { type BlockSink, storedValue } from '../block/stored/contents.ts';
 import { clearEngineBlock, engineContents } from '../block/stored/engine_blocks.ts';

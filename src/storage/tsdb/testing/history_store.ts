@@ -13,11 +13,15 @@ import {
   seriesWithin,
   setStaleNaN,
 } from '../../../lib/model/index.ts';
-import { compareMetricFirst } from '../block/index/order.ts';
 import { encodeBlock, PortableBlock } from '../block/copy/portable_block.ts';
+import { compareMetricFirst } from '../block/index/order.ts';
 import { downsample } from '../retention/downsample.ts';
 import type { ShardStore } from '../shard/shard_store.ts';
-import { openStoreDirectory, type StoreDirectory, type StoreOptions } from '../shard/store/store_directory.ts';
+import {
+  openStoreDirectory,
+  type StoreDirectory,
+  type StoreOptions,
+} from '../shard/store/store_directory.ts';
 import { storeOptions } from './fixtures.ts';
 import { MemoryDisk } from './memory_engine.ts';
 

@@ -7,7 +7,11 @@ import { test as nodeTest } from 'node:test';
 import { Matcher, MatchType } from '../../../lib/model/index.ts';
 import type { ExportedBatch } from '../shard/replica/export.ts';
 import type { AppendOptions, ShardStore } from '../shard/shard_store.ts';
-import { openStoreDirectory, type StoreDirectory, type StoreOptions } from '../shard/store/store_directory.ts';
+import {
+  openStoreDirectory,
+  type StoreDirectory,
+  type StoreOptions,
+} from '../shard/store/store_directory.ts';
 import type { AppendOutcome } from '../shard/write/verdicts.ts';
 import { batchOf, batchOfBits, printColumns, storeOptions } from './fixtures.ts';
 import { labelsOf } from './labels_of.ts';

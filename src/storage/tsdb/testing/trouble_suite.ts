@@ -5,7 +5,11 @@ import { Registry } from 'prom-client';
 import { type Logger, silentLogger } from '../../../lib/base/index.ts';
 import { VirtualClock } from '../../../lib/base/testing/virtual_clock.ts';
 import type { ShardStore } from '../shard/shard_store.ts';
-import { openStoreDirectory, type StoreDirectory, type StoreOptions } from '../shard/store/store_directory.ts';
+import {
+  openStoreDirectory,
+  type StoreDirectory,
+  type StoreOptions,
+} from '../shard/store/store_directory.ts';
 import { diskError, FaultyDisk } from './faulty_disk.ts';
 import { batchOf, storeOptions } from './fixtures.ts';
 import type { TestedEngine } from './tested_engines.ts';

@@ -45,7 +45,10 @@ export interface StampState {
 }
 
 export const emptyStampState = (): StampState => ({
-  ...{ have: new Map(), spans: [], checkpoints: [], marks: [] },
+  have: new Map(),
+  spans: [],
+  checkpoints: [],
+  marks: [],
   arriving: undefined,
 });
 

@@ -12,8 +12,8 @@ import {
   type SeriesColumns,
 } from '../../../lib/model/index.ts';
 import { selectionKey } from '../block/block.ts';
-import type { ByteCache } from '../block/read/byte_cache.ts';
 import { storagePace } from '../block/pace.ts';
+import type { ByteCache } from '../block/read/byte_cache.ts';
 import { StoreError, storeErrorCodes } from '../errors.ts';
 import {
   headReadMax,

@@ -109,7 +109,10 @@ function native(random: Random, schema: number): Draw {
     zero += random.below(2);
     sum += random.below(100) / 8;
     return new FloatHistogram({
-      ...{ schema, zeroThreshold: 0.001, zeroCount: zero, sum },
+      schema,
+      zeroThreshold: 0.001,
+      zeroCount: zero,
+      sum,
       count: zero + [...counts, ...negative].reduce((a, b) => a + b, 0),
       positiveSpans: [
         { offset: -1, length: 4 },
@@ -142,11 +145,16 @@ function custom(random: Random): Draw {
     counts = counts.map((count) => count + random.below(4));
     sum += random.below(50) / 4;
     return new FloatHistogram({
-      ...{ schema: -53, customValues: Float64Array.from(bounds), zeroThreshold: 0, zeroCount: 0, sum },
+      schema: -53,
+      customValues: Float64Array.from(bounds),
+      zeroThreshold: 0,
+      zeroCount: 0,
+      sum,
       count: counts.reduce((a, b) => a + b, 0),
       positiveSpans: [{ offset: 0, length: counts.length }],
       positiveBuckets: Float64Array.from(counts),
-      ...{ negativeSpans: [], negativeBuckets: new Float64Array(0) },
+      negativeSpans: [],
+      negativeBuckets: new Float64Array(0),
     });
   };
 }
@@ -178,7 +186,9 @@ function wireHistogram(histogram: FloatHistogram) {
   return {
     count: { case: 'countFloat' as const, value: count },
     zeroCount: { case: 'zeroCountFloat' as const, value: zeroCount },
-    ...{ schema: histogram.schema, sum: histogram.sum, zeroThreshold: histogram.zeroThreshold },
+    schema: histogram.schema,
+    sum: histogram.sum,
+    zeroThreshold: histogram.zeroThreshold,
     positiveSpans: positiveSpans.map((span) => ({ ...span })),
     negativeSpans: negativeSpans.map((span) => ({ ...span })),
     positiveCounts: [...positiveBuckets],

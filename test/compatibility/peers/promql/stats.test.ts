@@ -65,8 +65,11 @@ test('queries look at and hold as many samples as at a real Prometheus, step by 
   const range = { startMs: startMs + 400_000, endMs: startMs + 1_200_000, stepMs: 20_000, instant: false };
   for (const query of [...queries, ...ranges]) {
     const body = new URLSearchParams({
-      ...{ query, stats: 'all', step: '20' },
-      ...{ start: String(range.startMs / 1000), end: String(range.endMs / 1000) },
+      query,
+      stats: 'all',
+      step: '20',
+      start: String(range.startMs / 1000),
+      end: String(range.endMs / 1000),
     });
     const response = await fetch(`${url}/api/v1/query_range`, { method: 'POST', body });
     const { data: real } = (await response.json()) as { data: { stats: { samples: Samples } } };

@@ -20,7 +20,10 @@ setStaleNaN(marker, 0);
 
 export const histogramOf = (count: number): FloatHistogram =>
   new FloatHistogram({
-    ...{ schema: 0, count, sum: count, isInteger: true },
+    schema: 0,
+    count,
+    sum: count,
+    isInteger: true,
     positiveSpans: [{ offset: 1, length: 1 }],
     positiveBuckets: Float64Array.of(count),
   });

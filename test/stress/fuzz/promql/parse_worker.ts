@@ -28,8 +28,10 @@ export interface Trouble {
 }
 
 const everything = {
-  ...{ experimentalFunctions: true, durationExpressions: true },
-  ...{ extendedRangeSelectors: true, fillModifiers: true },
+  experimentalFunctions: true,
+  durationExpressions: true,
+  extendedRangeSelectors: true,
+  fillModifiers: true,
 };
 const troublesMax = 20;
 /** A slow text is tried again: a collection of garbage may have come between. */

@@ -180,7 +180,10 @@ function AlertEditor({ opened, obstacle }: { opened: Original | undefined; obsta
             )}
           </ConditionFields>
           <PreviewCards
-            {...{ form, values, original, scope }}
+            form={form}
+            values={values}
+            original={original}
+            scope={scope}
             place={settledPlace}
             period={previewRanges[range] ?? range}
           />
@@ -188,7 +191,10 @@ function AlertEditor({ opened, obstacle }: { opened: Original | undefined; obsta
         <Stack>
           {isRecord ? <RecordFields form={form} /> : <NotificationFields form={form} />}
           <SaveCard
-            {...{ original, place, obstacle, onSaved }}
+            original={original}
+            place={place}
+            obstacle={obstacle}
+            onSaved={onSaved}
             rule={form.rule}
             isRecording={isRecord}
             isNamed={form.draft.name.trim() !== ''}

@@ -59,7 +59,7 @@ export default function RunbookPage() {
     <Loaded query={query} what="the runbook">
       {(text) =>
         text ? (
-          <Article {...{ text, path, anchor }} />
+          <Article text={text} path={path} anchor={anchor} />
         ) : (
           <Empty title="Runbook not found">Torchring's manual has no page {path}.</Empty>
         )

@@ -24,7 +24,9 @@ export function routesOf(movements: Movement[]): Route[] {
       secondsLeft: started.find(({ secondsLeft }) => secondsLeft !== null)?.secondsLeft ?? null,
     };
     return {
-      ...{ from, to, shards: moves.length },
+      from,
+      to,
+      shards: moves.length,
       handoffs: moves.filter(({ handover }) => handover).length,
       waiting: moves.every(({ waiting }) => waiting),
       progress: started.length > 0 ? progress : null,

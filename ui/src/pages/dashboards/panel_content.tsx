@@ -89,7 +89,14 @@ function Content({ panel, results, unsupported, values, zone, width, height }: P
   return (
     <>
       <Visualization
-        {...{ panel, frames, values, theme, zone, width, height, stepMs }}
+        panel={panel}
+        frames={frames}
+        values={values}
+        theme={theme}
+        zone={zone}
+        width={width}
+        height={height}
+        stepMs={stepMs}
         period={results.period}
       />
       {total > seriesMax && (

@@ -40,7 +40,8 @@ export function VariableBar({
     if (isHidden || selection === undefined || !includes(name)) return null;
     if ((type === 'query' || type === 'adhoc') && !isPrometheus) return null;
     const onSelect = (values: readonly string[]) => select(name, values, variables);
-    if (type === 'adhoc') return <AdHocFilters key={index} {...{ label, selection, onSelect }} />;
+    if (type === 'adhoc')
+      return <AdHocFilters key={index} label={label} selection={selection} onSelect={onSelect} />;
     if (type === 'textbox')
       return (
         <div key={index} className="text-variable">

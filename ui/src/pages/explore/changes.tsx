@@ -233,7 +233,7 @@ function ChangeCard({ change, rank, result }: { change: Change; rank: number; re
           )),
         )}
       </p>
-      <MetricGraph drawing={{ queries: { '': query }, unit: unitOfChange(change) }} {...{ grid, band }} />
+      <MetricGraph drawing={{ queries: { '': query }, unit: unitOfChange(change) }} grid={grid} band={band} />
     </section>
   );
 }

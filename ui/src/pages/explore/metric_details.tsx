@@ -71,9 +71,10 @@ function Details({ metric, selection }: { metric: Metric; selection: Selection }
           <Actions texts={texts} title={metric.family} selection={selection} />
         </div>
         <MetricGraph
-          {...{ drawing, grid }}
+          drawing={drawing}
+          grid={grid}
           isGrouped={by !== ''}
-          legend={(lines) => (by || lines.length > 1) && <Legend {...{ lines, by }} unit={drawing.unit} />}
+          legend={(lines) => (by || lines.length > 1) && <Legend lines={lines} by={by} unit={drawing.unit} />}
         />
         <code className="muted">{texts[0]}</code>
       </section>

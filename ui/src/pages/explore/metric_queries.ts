@@ -28,7 +28,11 @@ export function metricOf(name: string, names: ReadonlySet<string>, metadata: Met
   const { type: declared, help = '' } = describe(metadata, name) ?? {};
   const [, stem = name, suffix] = /^(.+)_(bucket|sum|count)$/.exec(name) ?? [];
   const metric = (type: Metric['type'], family: string, ...measures: Metric['measures']): Metric => ({
-    ...{ name, family, type, help, unit: unitOfMetric(family, metadata) },
+    name,
+    family,
+    type,
+    help,
+    unit: unitOfMetric(family, metadata),
     measures: [...measures, 'series'],
   });
   const isSummed = names.has(`${stem}_sum`) && names.has(`${stem}_count`);

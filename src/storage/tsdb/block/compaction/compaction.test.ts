@@ -3,9 +3,9 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import { Matcher, MatchType } from '../../../../lib/model/index.ts';
 import type { BlockHeader } from '../format/block_header.ts';
-import { planCompaction as plan } from './compaction_plan.ts';
-import { blockRangeMs, compactedBlockRangeMs } from '../limits.ts';
 import { covers, type Tombstone } from '../format/tombstone.ts';
+import { blockRangeMs, compactedBlockRangeMs } from '../limits.ts';
+import { planCompaction as plan } from './compaction_plan.ts';
 
 interface Planned {
   readonly header: BlockHeader;

@@ -6,10 +6,10 @@
 import type { Pace } from '../../../../lib/base/index.ts';
 import type { BlockHeader } from '../format/block_header.ts';
 import type { FlushSeries } from '../format/block_writer.ts';
-import { ColumnArena } from '../read/column_arena.ts';
-import { compareMetricFirst } from '../index/order.ts';
-import { comparePrecedence, mergeParts, type SeriesPart, withEpochs } from '../read/series_part.ts';
 import { covers, type Tombstone, withoutDeleted } from '../format/tombstone.ts';
+import { compareMetricFirst } from '../index/order.ts';
+import { ColumnArena } from '../read/column_arena.ts';
+import { comparePrecedence, mergeParts, type SeriesPart, withEpochs } from '../read/series_part.ts';
 
 /** A block, or the head in the place of one. */
 export interface SeriesLayer {

@@ -4,12 +4,12 @@ import type { Pace } from '../../../../lib/base/index.ts';
 import type { History } from '../../retention/history.ts';
 import { Stage } from '../../retention/stage.ts';
 import type { Block } from '../block.ts';
+import { isDamage } from '../errors.ts';
+import { covers, type Tombstone } from '../format/tombstone.ts';
+import { shareIn } from '../index/series_sets.ts';
+import { compactedBlockRangeMs, isLong, longBlockChangeMin } from '../limits.ts';
 import type { BucketBlocks } from '../read/bucket_blocks.ts';
 import { planCompaction } from './compaction_plan.ts';
-import { isDamage } from '../errors.ts';
-import { compactedBlockRangeMs, isLong, longBlockChangeMin } from '../limits.ts';
-import { shareIn } from '../index/series_sets.ts';
-import { covers, type Tombstone } from '../format/tombstone.ts';
 
 /** How long compaction leaves blocks alone that it could not read. */
 const blockedMs = 3_600_000;
@@ -49,7 +49,8 @@ export class Compactor {
     }
     const heldMs = nowMs - blocks.reduce((oldest, { header }) => Math.min(oldest, header.startMs), nowMs);
     const group = planCompaction(blocks, {
-      ...{ nowMs, isBlocked },
+      nowMs,
+      isBlocked,
       isDirty: (block) => dirty.has(block),
       lengthMaxMs: (endMs) => this.#history?.lengthMaxMs(nowMs - endMs, heldMs) ?? compactedBlockRangeMs,
     });

@@ -3,8 +3,8 @@ import { test } from 'node:test';
 import { MemoryDisk } from '../../testing/memory_engine.ts';
 import { BlockSet } from '../block_set.ts';
 import { blockRangeMs } from '../limits.ts';
-import { enforceSize } from './size_retention.ts';
 import { blockDeps, oneSeries } from '../testing/fixtures.ts';
+import { enforceSize } from './size_retention.ts';
 
 test('the oldest blocks of all shards go until the rest fits', async () => {
   const deps = await blockDeps(new MemoryDisk());

@@ -5,15 +5,15 @@
 
 import type { Pace } from '../../../../lib/base/index.ts';
 import type { Block } from '../block.ts';
-import { type BlockCopy, copyOfBlock, isHeadOf, readHead, withDigests } from './block_copy.ts';
-import type { BlockDigests } from '../format/block_digests.ts';
-import { type BlockHeader, compareBlocks } from '../format/block_header.ts';
 import { mergedStream } from '../compaction/compaction.ts';
 import { isDamage } from '../errors.ts';
-import { importedEpoch } from '../limits.ts';
-import { copiesOfSeries } from './memory_block.ts';
-import { shareIn } from '../index/series_sets.ts';
+import type { BlockDigests } from '../format/block_digests.ts';
+import { type BlockHeader, compareBlocks } from '../format/block_header.ts';
 import { covers, type Tombstone } from '../format/tombstone.ts';
+import { shareIn } from '../index/series_sets.ts';
+import { importedEpoch } from '../limits.ts';
+import { type BlockCopy, copyOfBlock, isHeadOf, readHead, withDigests } from './block_copy.ts';
+import { copiesOfSeries } from './memory_block.ts';
 
 interface CopiedSet {
   readonly copies: BlockCopies;

@@ -2,11 +2,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Matcher, MatchType } from '../../../../lib/model/index.ts';
 import { MemoryDisk } from '../../testing/memory_engine.ts';
-import { type BlockCopy, type BlockIntake, readHead } from './block_copy.ts';
-import type { BlockHeader } from '../format/block_header.ts';
 import type { BlockSet } from '../block_set.ts';
+import type { BlockHeader } from '../format/block_header.ts';
 import { blockRangeMs } from '../limits.ts';
 import { copyBlocks, everything, inOrder, oneSeries, openSet, shown } from '../testing/fixtures.ts';
+import { type BlockCopy, type BlockIntake, readHead } from './block_copy.ts';
 
 const W = blockRangeMs;
 const up = { __name__: 'up', job: 'a' };

@@ -6,12 +6,12 @@ import { crc32 } from 'node:zlib';
 import { ByteFormatError, ByteReader, ByteWriter } from '../../../../lib/base/index.ts';
 import { type Digests, readDigests, writeDigests } from '../../digest.ts';
 import type { Block } from '../block.ts';
-import { type BlockHeader, decodeHeader, encodeHeader } from '../format/block_header.ts';
-import { indexItems, itemsOf } from './block_items.ts';
-import { frameBytes, Section } from '../index/chunk_frame.ts';
 import { BlockError, blockErrorCodes, damaged } from '../errors.ts';
+import { type BlockHeader, decodeHeader, encodeHeader } from '../format/block_header.ts';
 import { KeyKind } from '../format/keys.ts';
+import { frameBytes, Section } from '../index/chunk_frame.ts';
 import type { BlockItem, BlockSink, WrittenBlock } from '../stored/contents.ts';
+import { indexItems, itemsOf } from './block_items.ts';
 
 /** Of a piece, but for its last page. */
 const pieceBytesMax = 256 * 1024;

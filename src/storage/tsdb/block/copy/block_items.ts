@@ -1,10 +1,10 @@
 /** Reads all pages and index chunks of a block as they are stored, without the cache. Throws BlockError. */
 import { crc32 } from 'node:zlib';
 import type { Block } from '../block.ts';
-import { type ChunkSection, sectionsOfChunks } from '../format/block_header.ts';
-import { openChunk } from '../index/chunk_frame.ts';
 import { BlockError, damaged, unreadable } from '../errors.ts';
+import { type ChunkSection, sectionsOfChunks } from '../format/block_header.ts';
 import { type BlockKind, KeyKind, timesPagesFrom } from '../format/keys.ts';
+import { openChunk } from '../index/chunk_frame.ts';
 import { readsAtOnceMax } from '../limits.ts';
 import type { BlockItem } from '../stored/contents.ts';
 

@@ -2,11 +2,11 @@
 
 import type { Pace } from '../../../../lib/base/index.ts';
 import { Block } from '../block.ts';
-import { type BlockCopy, copyOfBlock } from './block_copy.ts';
 import type { BlockHeader } from '../format/block_header.ts';
 import { BlockWriter, type FlushSeries } from '../format/block_writer.ts';
 import { ByteCache } from '../read/byte_cache.ts';
 import { MemoryContents, type WrittenBlock } from '../stored/contents.ts';
+import { type BlockCopy, copyOfBlock } from './block_copy.ts';
 
 /** For the index, which is read in order. */
 const cacheBytes = 4 << 20;

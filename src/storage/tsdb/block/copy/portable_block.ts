@@ -6,18 +6,18 @@
 import { crc32 } from 'node:zlib';
 import { ByteFormatError, ByteReader, ByteWriter, type Clock } from '../../../../lib/base/index.ts';
 import { pointsOf, type SeriesColumns, Summary, summaryAt } from '../../../../lib/model/index.ts';
-import { type BlockCopy, BlockIntake, readHead } from './block_copy.ts';
+import { damaged } from '../errors.ts';
 import type { BlockHeader } from '../format/block_header.ts';
 import type { FlushSeries } from '../format/block_writer.ts';
-import { ColumnArena } from '../read/column_arena.ts';
-import { damaged } from '../errors.ts';
-import { blockRangeMs, compactedBlockRangeMs, importedEpoch, isLong, longestBlockMs } from '../limits.ts';
-import { blockIn, copyOfSeries } from './memory_block.ts';
 import { compareMetricFirst } from '../index/order.ts';
+import { blockRangeMs, compactedBlockRangeMs, importedEpoch, isLong, longestBlockMs } from '../limits.ts';
 import { storagePace } from '../pace.ts';
+import { ColumnArena } from '../read/column_arena.ts';
 import { columnsOf, partOf } from '../read/select_blocks.ts';
 import { mergeParts, type SeriesPart } from '../read/series_part.ts';
 import { MemoryContents } from '../stored/contents.ts';
+import { type BlockCopy, BlockIntake, readHead } from './block_copy.ts';
+import { blockIn, copyOfSeries } from './memory_block.ts';
 
 /** "TRBK" */
 const magic = 0x4b425254;

@@ -1,8 +1,8 @@
 /** The header of a block: what it covers and where the chunks of its index are. */
 import { ByteReader, ByteWriter } from '../../../../lib/base/index.ts';
 import { type Digests, readDigests, writeDigests } from '../../digest.ts';
-import { Section } from '../index/chunk_frame.ts';
 import { damaged } from '../errors.ts';
+import { Section } from '../index/chunk_frame.ts';
 
 /** The sections whose chunks follow the header, in the order of their numbers. */
 export type ChunkSection = Exclude<Section, typeof Section.Header | typeof Section.Tombstone>;

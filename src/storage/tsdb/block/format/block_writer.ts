@@ -7,14 +7,14 @@ import { PageBuilder } from '../../page/page_builder.ts';
 import { SharedTimes } from '../../page/shared_times.ts';
 import { TimesEncoder } from '../../page/times_encoder.ts';
 import { absentDaysOf } from '../index/absent_days.ts';
-import { digestUnitMs } from './block_digests.ts';
-import { type BlockHeader, type ChunkSection, chunkSections, downsamplingFields } from './block_header.ts';
 import { frameBytes, Section } from '../index/chunk_frame.ts';
 import { IndexBuilder } from '../index/index_builder.ts';
-import { KeyKind, timesPagesFrom } from './keys.ts';
-import { blockSamplesMax, isLong, pageBytesTarget } from '../limits.ts';
 import { compareMetricFirst } from '../index/order.ts';
+import { blockSamplesMax, isLong, pageBytesTarget } from '../limits.ts';
 import type { BlockItem, BlockSink, WrittenBlock } from '../stored/contents.ts';
+import { digestUnitMs } from './block_digests.ts';
+import { type BlockHeader, type ChunkSection, chunkSections, downsamplingFields } from './block_header.ts';
+import { KeyKind, timesPagesFrom } from './keys.ts';
 
 /** One series to be flushed: the first `count` samples of the columns, ascending in time. */
 export interface FlushSeries {
@@ -141,7 +141,10 @@ export class BlockWriter {
     const at = isLong(this.#plan) ? chunk % openPagesOfLongBlock : 0;
     this.#pages[at] ??= {
       builder: new PageBuilder(this.#sharedTimes, this.#timesEncoder),
-      ...{ firstOrdinal: -1, lastOrdinal: -1, minTimeMs: 0, maxTimeMs: 0 },
+      firstOrdinal: -1,
+      lastOrdinal: -1,
+      minTimeMs: 0,
+      maxTimeMs: 0,
     };
     return this.#pages[at];
   }
@@ -189,7 +192,11 @@ export class BlockWriter {
       return directory;
     };
     return {
-      ...{ startMs, lengthMs, generation, sequence, epoch },
+      startMs,
+      lengthMs,
+      generation,
+      sequence,
+      epoch,
       minTimeMs: this.#minTimeMs,
       maxTimeMs: this.#maxTimeMs,
       series: this.#index.seriesCount,

@@ -14,13 +14,13 @@ import {
   summaryFields,
 } from '../../../../lib/model/index.ts';
 import type { KeyOperation } from '../../engine.ts';
-import type { BlockHeader } from './block_header.ts';
-import { frameChunk, Section } from '../index/chunk_frame.ts';
-import type { ColumnArena } from '../read/column_arena.ts';
 import { BlockError, blockErrorCodes, damaged } from '../errors.ts';
-import { tombstoneKey } from './keys.ts';
+import { frameChunk, Section } from '../index/chunk_frame.ts';
 import { tombstoneMatchersMax } from '../limits.ts';
+import type { ColumnArena } from '../read/column_arena.ts';
 import { cutOut, type SeriesPart } from '../read/series_part.ts';
+import type { BlockHeader } from './block_header.ts';
+import { tombstoneKey } from './keys.ts';
 
 /** The series that pass `matchers`, but none of the lists in `except`. */
 export interface SeriesSet {

@@ -6,8 +6,8 @@
 import { assert, ByteWriter, sortInSteps } from '../../../../lib/base/index.ts';
 import { compareBytes, type Labels } from '../../../../lib/model/index.ts';
 import type { ChunkSection } from '../format/block_header.ts';
-import { Section } from './chunk_frame.ts';
 import { chunkBytesMax } from '../limits.ts';
+import { Section } from './chunk_frame.ts';
 import { writeOrdinals } from './ordinals.ts';
 
 /** One index value, not yet framed. */

@@ -5,11 +5,13 @@
 
 import type { Pace } from '../../../../lib/base/index.ts';
 import { compareBytes, Labels, type Matcher, MatchType, type Share } from '../../../../lib/model/index.ts';
-import { presentTimes, type SeriesTimes } from './absent_days.ts';
-import { chunkOf, firstChunkOf } from '../format/block_header.ts';
-import { type BlockSource, trusting } from '../read/block_source.ts';
-import { Section } from './chunk_frame.ts';
 import { damaged } from '../errors.ts';
+import { chunkOf, firstChunkOf } from '../format/block_header.ts';
+import { readsAtOnceMax } from '../limits.ts';
+import { mapPaced } from '../pace.ts';
+import { type BlockSource, trusting } from '../read/block_source.ts';
+import { presentTimes, type SeriesTimes } from './absent_days.ts';
+import { Section } from './chunk_frame.ts';
 import type { PageEntry } from './index_builder.ts';
 import {
   type NameEntry,
@@ -20,9 +22,7 @@ import {
   SeriesChunk,
 } from './index_chunks.ts';
 import { passesFilter } from './label_filter.ts';
-import { readsAtOnceMax } from '../limits.ts';
 import { allOrdinals, intersect, type Ordinals, subtract, uniteDisjoint } from './ordinals.ts';
-import { mapPaced } from '../pace.ts';
 
 /** What the index says of one series. */
 export interface SeriesInfo {

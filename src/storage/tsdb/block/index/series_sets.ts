@@ -4,9 +4,9 @@ import type { Pace } from '../../../../lib/base/index.ts';
 import type { Labels } from '../../../../lib/model/index.ts';
 import type { Block } from '../block.ts';
 import { storedBytes } from '../format/block_header.ts';
+import { isInSet, type SeriesSet } from '../format/tombstone.ts';
 import type { SeriesInfo } from './index_reader.ts';
 import { type Ordinals, subtract } from './ordinals.ts';
-import { isInSet, type SeriesSet } from '../format/tombstone.ts';
 
 type TimedSet = SeriesSet & { readonly fromMs: number; readonly toMs: number };
 

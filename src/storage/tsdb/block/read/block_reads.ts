@@ -3,16 +3,16 @@ import type { Pace, SortedPage } from '../../../../lib/base/index.ts';
 import type { Labels, Matcher, SeriesColumns } from '../../../../lib/model/index.ts';
 import type { FoundLabels, LabelQuery, SeriesQuery } from '../../label_query.ts';
 import type { Block } from '../block.ts';
-import type { BlockHeader } from '../format/block_header.ts';
 import type { BlockSetDeps } from '../block_set_deps.ts';
-import { BucketBlocks } from './bucket_blocks.ts';
 import { isDamage } from '../errors.ts';
+import type { BlockHeader } from '../format/block_header.ts';
+import { covers, type Tombstone } from '../format/tombstone.ts';
+import { storagePace } from '../pace.ts';
+import { BucketBlocks } from './bucket_blocks.ts';
 import { addKnownLabels, addListedSeries, type Listing, listLabels } from './label_lists.ts';
 import { isPastBlocks, neighbourReachMs, withNeighbours } from './neighbours.ts';
-import { storagePace } from '../pace.ts';
 import { mayMatch, type Overlay, type ReadOptions, selectBlocks } from './select_blocks.ts';
 import { SharedFindings } from './shared_findings.ts';
-import { covers, type Tombstone } from '../format/tombstone.ts';
 
 type StreamingRead<T> = (
   blocks: readonly Block[],

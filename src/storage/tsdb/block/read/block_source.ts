@@ -6,13 +6,13 @@ import { crc32 } from 'node:zlib';
 import { assert, ByteFormatError, errorText } from '../../../../lib/base/index.ts';
 import type { Share } from '../../../../lib/model/index.ts';
 import { PageFormatError } from '../../codec/page_format_error.ts';
-import { type BlockHeader, type ChunkSection, sectionsOfChunks } from '../format/block_header.ts';
-import type { ByteCache, Sized } from './byte_cache.ts';
-import { openChunk } from '../index/chunk_frame.ts';
 import { BlockError, damaged, unreadable } from '../errors.ts';
+import { type BlockHeader, type ChunkSection, sectionsOfChunks } from '../format/block_header.ts';
 import { type BlockKind, KeyKind, timesPagesFrom } from '../format/keys.ts';
+import { openChunk } from '../index/chunk_frame.ts';
 import { smallIndexBytesMax } from '../limits.ts';
 import type { BlockContents } from '../stored/contents.ts';
+import type { ByteCache, Sized } from './byte_cache.ts';
 
 export interface BlockDeps {
   /** Set if the block was written before a split. */

@@ -4,13 +4,13 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Pace } from '../../../../lib/base/index.ts';
 import { type Split, shareOf } from '../../../../lib/model/index.ts';
 import { Block } from '../block.ts';
-import { decodeHeader, decodeHeaderDigests } from '../format/block_header.ts';
 import type { BlockSetDeps } from '../block_set_deps.ts';
+import { decodeHeader, decodeHeaderDigests } from '../format/block_header.ts';
+import { createTombstone, type Tombstone } from '../format/tombstone.ts';
 import { blocksAtOnceMax } from '../limits.ts';
-import { neighbourReachMs } from './neighbours.ts';
 import { splitEntry } from '../stored/catalog_entry.ts';
 import { FileContents } from '../stored/file_reader.ts';
-import { createTombstone, type Tombstone } from '../format/tombstone.ts';
+import { neighbourReachMs } from './neighbours.ts';
 
 type Selection = Pick<Tombstone, 'matchers' | 'fromMs' | 'toMs'>;
 type Range = Pick<Tombstone, 'fromMs' | 'toMs'>;

@@ -2,8 +2,8 @@
 import { lowerBound, type SampledRanges } from '../../../../lib/model/index.ts';
 import type { Page } from '../../page/page.ts';
 import type { TimesColumns } from '../../page/times_columns.ts';
-import type { ColumnArena } from './column_arena.ts';
 import type { SeriesInfo } from '../index/index_reader.ts';
+import type { ColumnArena } from './column_arena.ts';
 import { type Precedence, plainPart, type SeriesPart, slicePart } from './series_part.ts';
 
 export interface WantedTimes {
@@ -87,7 +87,11 @@ export class ChunkDecoder {
     if (epochsKey !== 0 && this.#epochs.get(epochsKey)?.length !== times.length)
       this.#epochs.set(epochsKey, page.epochs(i));
     return {
-      ...{ labels, times, values, from: this.#from, epochs: this.#epochs.get(epochsKey) },
+      labels,
+      times,
+      values,
+      from: this.#from,
+      epochs: this.#epochs.get(epochsKey),
       histograms: page.histograms(i),
       startTimes: page.startTimes(i),
       summaries: page.summaries(i, times, values),

@@ -6,11 +6,11 @@ import { inSlices, type Pace, type SortedPage, sortInSteps } from '../../../../l
 import { type Labels, labelTextBytes, type Matcher, metricNameLabel } from '../../../../lib/model/index.ts';
 import type { FoundLabels, LabelQuery } from '../../label_query.ts';
 import { type Block, selectionKey } from '../block.ts';
+import { covers, deletesAll, type Tombstone } from '../format/tombstone.ts';
 import type { LabelSpan } from '../index/index_reader.ts';
 import { blocksAtOnceMax, keptTextsMax } from '../limits.ts';
 import { inTurn, mapAtOnce, mapPaced } from '../pace.ts';
 import { SharedFindings } from './shared_findings.ts';
-import { covers, deletesAll, type Tombstone } from '../format/tombstone.ts';
 
 /** What is asked for, of which blocks. */
 export interface Listing {

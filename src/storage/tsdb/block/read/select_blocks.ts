@@ -10,13 +10,13 @@ import {
   seriesOfPoints,
 } from '../../../../lib/model/index.ts';
 import { type Block, type Selection, selectionKey } from '../block.ts';
-import { ColumnArena } from './column_arena.ts';
-import { sortedBy } from './label_lists.ts';
+import { covers, type Tombstone, withoutDeleted } from '../format/tombstone.ts';
 import { blocksAtOnceMax } from '../limits.ts';
 import { inTurn, mapAtOnce, mapPaced } from '../pace.ts';
+import { ColumnArena } from './column_arena.ts';
+import { sortedBy } from './label_lists.ts';
 import { comparePrecedence, mergeParts, type Precedence, type SeriesPart } from './series_part.ts';
 import type { SharedFindings } from './shared_findings.ts';
-import { covers, type Tombstone, withoutDeleted } from '../format/tombstone.ts';
 
 /** Columns from elsewhere that are merged as if they were a block written after all others. */
 export interface Overlay {

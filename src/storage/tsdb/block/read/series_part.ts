@@ -189,7 +189,12 @@ function withOptional(
 ): SeriesPart {
   const { labels, times, values, from, epochs, summaries } = part;
   return {
-    ...{ labels, times, values, from, epochs, summaries },
+    labels,
+    times,
+    values,
+    from,
+    epochs,
+    summaries,
     histograms: histograms?.some((one) => one !== null) === true ? histograms : undefined,
     startTimes: startTimes?.some((time) => time !== 0) === true ? startTimes : undefined,
   };

@@ -3,8 +3,8 @@ import { ByteReader, ByteWriter } from '../../../../lib/base/index.ts';
 import type { Digests } from '../../digest.ts';
 import type { Entry, KeyOperation } from '../../engine.ts';
 import { type BlockHeader, decodeHeader, decodeHeaderDigests, encodeHeader } from '../format/block_header.ts';
-import { frameChunk, openChunk, Section } from '../index/chunk_frame.ts';
 import { type BlockId, blockKey, KeyKind } from '../format/keys.ts';
+import { frameChunk, openChunk, Section } from '../index/chunk_frame.ts';
 
 export const fileEntryKey = (shard: number, id: BlockId): Uint8Array =>
   blockKey(shard, KeyKind.Catalog, id, 0);

@@ -1,8 +1,8 @@
 /** A block's pages and index chunks, wherever they are kept: in a file, in memory, or in the engine as before release 0.4.0. */
 import type { Digests } from '../../digest.ts';
 import type { BlockHeader } from '../format/block_header.ts';
-import { frameChunk, type Section } from '../index/chunk_frame.ts';
 import { type BlockKind, blockKey, KeyKind } from '../format/keys.ts';
+import { frameChunk, type Section } from '../index/chunk_frame.ts';
 
 /** A page, or the payload of an index chunk. */
 export interface BlockItem {

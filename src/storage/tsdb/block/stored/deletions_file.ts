@@ -14,11 +14,11 @@ import {
   kindRange as walRange,
 } from '../../wal/keys.ts';
 import { readNumber, readState } from '../../wal/state.ts';
-import type { BlockHeader } from '../format/block_header.ts';
-import { openChunk, Section } from '../index/chunk_frame.ts';
 import { isMismatch } from '../errors.ts';
+import type { BlockHeader } from '../format/block_header.ts';
 import { KeyKind, kindRange } from '../format/keys.ts';
 import { covers, decodeTombstone } from '../format/tombstone.ts';
+import { openChunk, Section } from '../index/chunk_frame.ts';
 
 const deletionsFileName = (shard: number): string => `${shard}/deletions`;
 

@@ -2,7 +2,6 @@
 import { errorText, type Logger } from '../../../../lib/base/index.ts';
 import { entriesOf, type StoreEngine } from '../../engine.ts';
 import { type BlockHeader, decodeHeader } from '../format/block_header.ts';
-import { openChunk, Section } from '../index/chunk_frame.ts';
 import {
   type BlockId,
   behind,
@@ -14,6 +13,7 @@ import {
   nameOfId,
   parseBlockKey,
 } from '../format/keys.ts';
+import { openChunk, Section } from '../index/chunk_frame.ts';
 import { chunkBytesMax } from '../limits.ts';
 import type { BlockContents } from './contents.ts';
 import { readJointly } from './joint_reads.ts';

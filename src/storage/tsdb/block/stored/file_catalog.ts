@@ -4,8 +4,8 @@
  */
 import { errorText, type Logger } from '../../../../lib/base/index.ts';
 import { entriesOf, type StoreEngine } from '../../engine.ts';
-import type { BlockHeader } from '../format/block_header.ts';
 import { isMismatch } from '../errors.ts';
+import type { BlockHeader } from '../format/block_header.ts';
 import { type BlockId, KeyKind, kindRange, nameOfId, parseBlockKey } from '../format/keys.ts';
 import { decodeFileEntry, headerPut } from './catalog_entry.ts';
 import { lostDeletions } from './deletions_file.ts';

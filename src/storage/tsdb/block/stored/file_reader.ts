@@ -1,11 +1,11 @@
 /** Reads a block file by byte ranges. Its offset table is loaded on demand and lives in the block cache. */
 import { ByteFormatError, errorText } from '../../../../lib/base/index.ts';
 import { type FileTree, hasCode } from '../../../../lib/disk/index.ts';
-import { type BlockHeader, storedBytes } from '../format/block_header.ts';
-import type { ByteCache, Sized } from '../read/byte_cache.ts';
 import { damaged } from '../errors.ts';
+import { type BlockHeader, storedBytes } from '../format/block_header.ts';
 import { type BlockKind, KeyKind } from '../format/keys.ts';
 import { smallIndexBytesMax } from '../limits.ts';
+import type { ByteCache, Sized } from '../read/byte_cache.ts';
 import { type BlockContents, portableChunkKey } from './contents.ts';
 import {
   decodeTrailer,

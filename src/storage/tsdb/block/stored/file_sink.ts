@@ -1,10 +1,10 @@
 /** Writes a block file under its temporary name. It keeps no file open between writes. */
 import type { FileTree } from '../../../../lib/disk/index.ts';
-import type { BlockHeader } from '../format/block_header.ts';
-import type { ByteCache } from '../read/byte_cache.ts';
 import { damaged } from '../errors.ts';
+import type { BlockHeader } from '../format/block_header.ts';
 import { KeyKind } from '../format/keys.ts';
 import { LabelFilterBuilder } from '../index/label_filter.ts';
+import type { ByteCache } from '../read/byte_cache.ts';
 import {
   type BlockItem,
   type BlockSink,

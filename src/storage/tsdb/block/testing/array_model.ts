@@ -168,7 +168,9 @@ export function seriesOf(rows: readonly Row[]): FlushSeries[] {
 export function columnsOf(rows: readonly Row[]): SeriesColumns[] {
   return seriesOf(rows)
     .map(({ labels, times, values, histograms, startTimes }) => ({
-      ...{ labels, timestamps: times, values },
+      labels,
+      timestamps: times,
+      values,
       ...(histograms === undefined ? {} : { histograms }),
       ...(startTimes === undefined ? {} : { startTimes }),
     }))

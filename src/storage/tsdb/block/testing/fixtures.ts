@@ -3,13 +3,13 @@ import { silentLogger } from '../../../../lib/base/index.ts';
 import { VirtualClock } from '../../../../lib/base/testing/virtual_clock.ts';
 import { Labels, type SeriesColumns } from '../../../../lib/model/index.ts';
 import { MemoryDisk } from '../../testing/memory_engine.ts';
-import { compareBlocks } from '../format/block_header.ts';
 import { BlockSet } from '../block_set.ts';
 import type { BlockSetDeps } from '../block_set_deps.ts';
-import type { FlushSeries } from '../format/block_writer.ts';
-import { ByteCache } from '../read/byte_cache.ts';
 import { mergedStream } from '../compaction/compaction.ts';
+import { compareBlocks } from '../format/block_header.ts';
+import type { FlushSeries } from '../format/block_writer.ts';
 import { compareMetricFirst } from '../index/order.ts';
+import { ByteCache } from '../read/byte_cache.ts';
 import { decodeTrailer, footerBytes, type OffsetTable, trailerLength } from '../stored/file_format.ts';
 
 export const everything: readonly [number, number] = [Number.NEGATIVE_INFINITY, Number.POSITIVE_INFINITY];

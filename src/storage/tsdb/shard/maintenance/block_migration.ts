@@ -3,9 +3,9 @@
  * all the state that is needed to resume.
  */
 import { type Clock, errorText, type Logger } from '../../../../lib/base/index.ts';
-import { type BlockHeader, compareBlocks, storedBytes } from '../../block/format/block_header.ts';
 import type { BlockSet } from '../../block/block_set.ts';
 import { isDamage } from '../../block/errors.ts';
+import { type BlockHeader, compareBlocks, storedBytes } from '../../block/format/block_header.ts';
 import { isSplitError } from '../../errors.ts';
 import type { GroupCommit } from '../../group_commit.ts';
 

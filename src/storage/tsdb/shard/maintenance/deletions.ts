@@ -10,8 +10,8 @@ import {
 } from '../../../../lib/model/index.ts';
 import type { BlockSet } from '../../block/block_set.ts';
 import { BlockError, blockErrorCodes } from '../../block/errors.ts';
-import { tombstonesMax } from '../../block/limits.ts';
 import { assertDeletion } from '../../block/format/tombstone.ts';
+import { tombstonesMax } from '../../block/limits.ts';
 import type { GroupCommit } from '../../group_commit.ts';
 import type { HeadStore } from '../../memory/head_store.ts';
 import { encodeDeletion } from '../../wal/record.ts';

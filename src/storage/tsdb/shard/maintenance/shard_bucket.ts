@@ -2,22 +2,22 @@
 import type { Clock, Pace } from '../../../../lib/base/index.ts';
 import type { PastChanges, Split } from '../../../../lib/model/index.ts';
 import type { Block } from '../../block/block.ts';
-import { type BlockCopy, copyInto, copyOfBlock } from '../../block/copy/block_copy.ts';
-import type { BlockHeader } from '../../block/format/block_header.ts';
 import type { BlockSet } from '../../block/block_set.ts';
-import { BlockWriter } from '../../block/format/block_writer.ts';
-import type { BucketBlock, BucketBlocks } from '../../block/read/bucket_blocks.ts';
-import { ByteCache } from '../../block/read/byte_cache.ts';
 import { epochOf, mergedStream } from '../../block/compaction/compaction.ts';
 import { type PlanRules, planCompaction } from '../../block/compaction/compaction_plan.ts';
-import { BlockError, blockErrorCodes } from '../../block/errors.ts';
-import { blockRangeMs, compactedBlockRangeMs } from '../../block/limits.ts';
+import { type BlockCopy, copyInto, copyOfBlock } from '../../block/copy/block_copy.ts';
 import { copiesOfSeries } from '../../block/copy/memory_block.ts';
+import { BlockError, blockErrorCodes } from '../../block/errors.ts';
+import type { BlockHeader } from '../../block/format/block_header.ts';
+import { BlockWriter } from '../../block/format/block_writer.ts';
+import { covers, type Tombstone } from '../../block/format/tombstone.ts';
 import { shareIn } from '../../block/index/series_sets.ts';
+import { blockRangeMs, compactedBlockRangeMs } from '../../block/limits.ts';
+import type { BucketBlock, BucketBlocks } from '../../block/read/bucket_blocks.ts';
+import { ByteCache } from '../../block/read/byte_cache.ts';
 import { encodeEntry } from '../../block/stored/catalog_entry.ts';
 import type { BlockSink, WrittenBlock } from '../../block/stored/contents.ts';
 import { FileSink } from '../../block/stored/file_sink.ts';
-import { covers, type Tombstone } from '../../block/format/tombstone.ts';
 import {
   addBySlice,
   addDigests,

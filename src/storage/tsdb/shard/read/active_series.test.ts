@@ -3,8 +3,8 @@ import { test } from 'node:test';
 import { FloatHistogram, Labels, WriteBatchBuilder } from '../../../../lib/model/index.ts';
 import { storeOptions } from '../../testing/fixtures.ts';
 import { MemoryDisk } from '../../testing/memory_engine.ts';
-import { type Census, SeriesQuotas } from '../write/series_quotas.ts';
 import { openStoreDirectory } from '../store/store_directory.ts';
+import { type Census, SeriesQuotas } from '../write/series_quotas.ts';
 
 test('stale native histograms and their markers do not count against a series limit', async (context) => {
   const quotas = new SeriesQuotas({ monotonicMs: () => 0 });

@@ -1,5 +1,11 @@
 import type { Pace } from '../../../../lib/base/index.ts';
-import { type Labels, Matcher, MatchType, metricNameLabel, setStaleNaN } from '../../../../lib/model/index.ts';
+import {
+  type Labels,
+  Matcher,
+  MatchType,
+  metricNameLabel,
+  setStaleNaN,
+} from '../../../../lib/model/index.ts';
 import type { HeadStore } from '../../memory/head_store.ts';
 
 const marker = new Float64Array(1);

@@ -1,9 +1,9 @@
 /** Where in time a shard has samples, told without reading any. */
 
-import { type BlockHeader, compareBlocks } from '../../block/format/block_header.ts';
 import type { BlockSet } from '../../block/block_set.ts';
-import { compactedBlockRangeMs } from '../../block/limits.ts';
+import { type BlockHeader, compareBlocks } from '../../block/format/block_header.ts';
 import { coversSequence, type Tombstone } from '../../block/format/tombstone.ts';
+import { compactedBlockRangeMs } from '../../block/limits.ts';
 import type { HeadStore } from '../../memory/head_store.ts';
 
 /** A day of a block, or a part of the head. */

@@ -9,9 +9,9 @@ import { FoundLabels } from '../../label_query.ts';
 import { batchOf, storeOptions } from '../../testing/fixtures.ts';
 import { labelsOf } from '../../testing/labels_of.ts';
 import { MemoryDisk } from '../../testing/memory_engine.ts';
-import { findLabels } from './shard_labels.ts';
 import type { ShardStore } from '../shard_store.ts';
 import { openStoreDirectory, type StoreDirectory } from '../store/store_directory.ts';
+import { findLabels } from './shard_labels.ts';
 
 const hourMs = 3_600_000;
 const nowMs = 10 * hourMs;

@@ -15,8 +15,8 @@ import {
   seriesWithin,
 } from '../../../../lib/model/index.ts';
 import type { BlockSet } from '../../block/block_set.ts';
-import type { Overlay } from '../../block/read/select_blocks.ts';
 import { isInSet, type Tombstone } from '../../block/format/tombstone.ts';
+import type { Overlay } from '../../block/read/select_blocks.ts';
 import type { SeriesQuery } from '../../label_query.ts';
 import type { HeadStore } from '../../memory/head_store.ts';
 import type { History } from '../../retention/history.ts';

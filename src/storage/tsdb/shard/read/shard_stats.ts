@@ -1,6 +1,7 @@
 /** The figures of a shard's head and blocks as one. */
-import type { ShardParts } from './shard_queries.ts';
+
 import type { ShardStats } from '../shard_store.ts';
+import type { ShardParts } from './shard_queries.ts';
 
 export function statsOfShard(shard: number, { head, blocks }: ShardParts, walBytes: number): ShardStats {
   const { series, samples } = head.stats(shard);

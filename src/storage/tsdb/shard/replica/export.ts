@@ -2,9 +2,9 @@
 
 import { assert } from '../../../../lib/base/index.ts';
 import { type WriteBatch, WriteBatchBuilder } from '../../../../lib/model/index.ts';
+import type { BlockSet } from '../../block/block_set.ts';
 import type { BlockCopy } from '../../block/copy/block_copy.ts';
 import type { BlockHeader } from '../../block/format/block_header.ts';
-import type { BlockSet } from '../../block/block_set.ts';
 import type { HeadExport } from '../../memory/head_export.ts';
 import type { HeadStore } from '../../memory/head_store.ts';
 

@@ -1,14 +1,14 @@
 /** Adds a block from another replica, an import or a restore to a shard. */
 import type { Clock } from '../../../../lib/base/index.ts';
 import type { PastChanges } from '../../../../lib/model/index.ts';
+import type { BlockSet } from '../../block/block_set.ts';
 import { type BlockIntake, readHead } from '../../block/copy/block_copy.ts';
 import type { BlockHeader } from '../../block/format/block_header.ts';
-import type { BlockSet } from '../../block/block_set.ts';
 import { blocksOfDayMax, compactedBlockRangeMs, importedEpoch } from '../../block/limits.ts';
 import type { GroupCommit } from '../../group_commit.ts';
 import type { StoreTime } from '../../retention/store_time.ts';
-import { lagMaxMs } from '../write/admission.ts';
 import type { PassOn } from '../shard_store.ts';
+import { lagMaxMs } from '../write/admission.ts';
 
 interface Deps {
   readonly commit: GroupCommit;

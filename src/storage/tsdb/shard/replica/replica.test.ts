@@ -2,7 +2,13 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { ByteWriter } from '../../../../lib/base/index.ts';
-import { Labels, Matcher, MatchType, type WriteBatch, WriteBatchBuilder } from '../../../../lib/model/index.ts';
+import {
+  Labels,
+  Matcher,
+  MatchType,
+  type WriteBatch,
+  WriteBatchBuilder,
+} from '../../../../lib/model/index.ts';
 import { StoreError, storeErrorCodes } from '../../errors.ts';
 import { FaultyDisk } from '../../testing/faulty_disk.ts';
 import { batchOf, storeOptions } from '../../testing/fixtures.ts';
@@ -11,9 +17,9 @@ import { MemoryDisk } from '../../testing/memory_engine.ts';
 import { printSamples, readAll } from '../../testing/read_back.ts';
 import { beginMs, floats, histograms, hourMs, labelSets, tickMs } from '../../testing/shard_commands.ts';
 import { encodeDeletion, encodeSamples, type SampleParts } from '../../wal/record.ts';
-import { ReplicaBatches } from './replica_batches.ts';
 import type { ShardStore } from '../shard_store.ts';
 import { openStoreDirectory, type StoreDirectory } from '../store/store_directory.ts';
+import { ReplicaBatches } from './replica_batches.ts';
 
 interface Sample {
   readonly series: number;

@@ -54,7 +54,10 @@ export function repeatedRecord(
   }
   return recordOf(payload, {
     ...noSamples,
-    ...{ count, ids, times, values: new Float64Array(words.buffer) },
+    count,
+    ids,
+    times,
+    values: new Float64Array(words.buffer),
     ...(histograms.some((histogram) => histogram !== null) ? { histograms } : {}),
   });
 }
@@ -69,7 +72,12 @@ export function looseRecord({
   startTimes,
 }: LooseSamples): SampleParts {
   return {
-    ...{ epoch, newSeries: [], count, ids: new Uint32Array(count).fill(id), times, values },
+    epoch,
+    newSeries: [],
+    count,
+    ids: new Uint32Array(count).fill(id),
+    times,
+    values,
     ...(histograms === undefined ? {} : { histograms }),
     ...(startTimes === undefined ? {} : { startTimes }),
   };

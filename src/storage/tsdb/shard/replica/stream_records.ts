@@ -95,7 +95,14 @@ export class StreamRecords {
   #encode({ epoch, definitions: newSeries, columns, exemplars, metadata }: SamplesRecord): Uint8Array {
     const { count, ids, times, values, histograms, startTimes } = columns;
     return recordOf(this.#deps.payload, {
-      ...{ epoch, newSeries, count, ids, times, values, exemplars, metadata },
+      epoch,
+      newSeries,
+      count,
+      ids,
+      times,
+      values,
+      exemplars,
+      metadata,
       ...(histograms && { histograms }),
       ...(startTimes && { startTimes }),
     });

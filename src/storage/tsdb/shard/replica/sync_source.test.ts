@@ -7,9 +7,9 @@ import { MemoryDisk } from '../../testing/memory_engine.ts';
 import { printSamples, readAll } from '../../testing/read_back.ts';
 import { beginMs } from '../../testing/shard_commands.ts';
 import { noStamps } from '../../wal/stamps.ts';
-import { ReplicaBatches } from './replica_batches.ts';
 import type { ShardStore } from '../shard_store.ts';
 import { openStoreDirectory } from '../store/store_directory.ts';
+import { ReplicaBatches } from './replica_batches.ts';
 
 const minuteMs = 60_000;
 

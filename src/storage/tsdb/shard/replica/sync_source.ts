@@ -1,9 +1,9 @@
 /** Reads what another replica of the shard lacks: WAL records while they are there, and otherwise blocks and the head. */
 import type { ByteWriter } from '../../../../lib/base/index.ts';
 import type { BatchMetadata } from '../../../../lib/model/index.ts';
+import type { BlockSet } from '../../block/block_set.ts';
 import type { BlockCopy } from '../../block/copy/block_copy.ts';
 import type { BlockHeader } from '../../block/format/block_header.ts';
-import type { BlockSet } from '../../block/block_set.ts';
 import type { StoreEngine } from '../../engine.ts';
 import type { TimeRange } from '../../integrity/incident.ts';
 import type { HeadStore } from '../../memory/head_store.ts';

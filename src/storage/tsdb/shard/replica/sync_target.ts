@@ -1,8 +1,8 @@
 /** Takes in what a sync brings besides records and blocks, and keeps the shard's stamps. */
 import type { ByteWriter } from '../../../../lib/base/index.ts';
 import type { PastChanges } from '../../../../lib/model/index.ts';
-import type { BlockHeader } from '../../block/format/block_header.ts';
 import type { BlockSet } from '../../block/block_set.ts';
+import type { BlockHeader } from '../../block/format/block_header.ts';
 import { StoreError } from '../../errors.ts';
 import type { GroupCommit } from '../../group_commit.ts';
 import type { TimeRange } from '../../integrity/incident.ts';
@@ -12,11 +12,11 @@ import { encodeHeadPartRecord, encodeSamples, noSamples, type SampleParts } from
 import type { RecordOptions, ShardWal } from '../../wal/shard_wal.ts';
 import type { ForeignOrigin, RecordOrigin } from '../../wal/stamp_log.ts';
 import { hasStamp, type Stamp, type StampVector } from '../../wal/stamps.ts';
+import type { AppendOutcome } from '../write/verdicts.ts';
 import type { ExportedBatch } from './export.ts';
 import { batchesOfPart, takeChunks } from './head_parts.ts';
 import { copyOf } from './replica_records.ts';
 import type { Replicate } from './replicate.ts';
-import type { AppendOutcome } from '../write/verdicts.ts';
 
 interface Deps {
   readonly head: HeadStore;

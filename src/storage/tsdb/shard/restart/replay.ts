@@ -12,8 +12,8 @@ import { Verdict } from '../../memory/verdict.ts';
 import type { HeadPart } from '../../wal/head_part.ts';
 import type { NewSeries, RecordSink, ReplayColumns } from '../../wal/record.ts';
 import { samplesOfPart, takeChunks } from '../replica/head_parts.ts';
-import { IdTable } from './id_table.ts';
 import { setMetadata } from '../write/observer.ts';
+import { IdTable } from './id_table.ts';
 import type { ReplayLot } from './replay_lot.ts';
 
 /** In place of a reference: the series has no sample yet. */
@@ -106,12 +106,11 @@ export class HeadReplay implements RecordSink {
       const first = times.subarray(0, count).findIndex((timeMs) => timeMs >= fromMs);
       if (first < 0) continue;
       this.samples(epoch, {
-        ...{
-          count: count - first,
-          ids: new Uint32Array(count).fill(id),
-          startTimes: startTimes?.subarray(first),
-        },
-        ...{ times: times.subarray(first), values: values.subarray(first) },
+        count: count - first,
+        ids: new Uint32Array(count).fill(id),
+        startTimes: startTimes?.subarray(first),
+        times: times.subarray(first),
+        values: values.subarray(first),
       });
     }
   }

@@ -17,8 +17,8 @@ import { LogSpy } from '../../testing/trouble_suite.ts';
 import { readSnapshotHeader } from '../../wal/head_snapshot_store.ts';
 import { recordKey } from '../../wal/keys.ts';
 import type { ShardStore } from '../shard_store.ts';
-import { SnapshotPace } from './snapshotter.ts';
 import { openStoreDirectory, type StoreDirectory } from '../store/store_directory.ts';
+import { SnapshotPace } from './snapshotter.ts';
 
 const number = 3;
 const series: readonly Labels[] = Array.from({ length: 40 }, (_, i) =>

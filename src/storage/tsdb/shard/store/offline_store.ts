@@ -1,7 +1,13 @@
 /** A store that is open without its head, so that whole shards can be copied to another store as they are, and deleted. */
 import { type Clock, type Logger, Registry } from '../../../../lib/base/index.ts';
 import { kindRange as blockKindRange, KeyKind } from '../../block/format/keys.ts';
-import { blocksPath, type Entry, type KeyOperation, type OpenEngine, type StoreEngine } from '../../engine.ts';
+import {
+  blocksPath,
+  type Entry,
+  type KeyOperation,
+  type OpenEngine,
+  type StoreEngine,
+} from '../../engine.ts';
 import { type EngineName, engineNamed } from '../../engines.ts';
 import { DiskStoreFiles } from '../../integrity/disk_store_files.ts';
 import { StoreIntegrity } from '../../integrity/store_integrity.ts';

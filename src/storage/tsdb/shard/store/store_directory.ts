@@ -18,10 +18,10 @@ import {
 import { formatDuration, PastChanges, SymbolTable } from '../../../../lib/model/index.ts';
 import type { BlockSet } from '../../block/block_set.ts';
 import type { BlockSetDeps } from '../../block/block_set_deps.ts';
-import { ByteCache } from '../../block/read/byte_cache.ts';
+import { enforceSize } from '../../block/compaction/size_retention.ts';
 import { blockMetrics } from '../../block/metrics.ts';
 import { storagePace } from '../../block/pace.ts';
-import { enforceSize } from '../../block/compaction/size_retention.ts';
+import { ByteCache } from '../../block/read/byte_cache.ts';
 import type { Cardinality } from '../../cardinality.ts';
 import { FreedSpace } from '../../compat/freed_space.ts';
 import { isDiskTrouble, isSplitError, StoreError, splitError, storeErrorCodes } from '../../errors.ts';
@@ -45,16 +45,16 @@ import { StoreSplitter } from '../../split/store_splitter.ts';
 import { type WalMetrics, walMetrics } from '../../wal/metrics.ts';
 import { ShardWal } from '../../wal/shard_wal.ts';
 import { ShardWindows } from '../../window/shard_windows.ts';
-import { type ActiveSeriesRequest, visitActiveSeries } from '../read/active_series.ts';
-import { Admission } from '../write/admission.ts';
 import { BlockMigration } from '../maintenance/block_migration.ts';
 import { Maintenance } from '../maintenance/maintenance.ts';
+import { type ActiveSeriesRequest, visitActiveSeries } from '../read/active_series.ts';
 import { ReplayLot } from '../restart/replay_lot.ts';
-import type { ShardStore } from '../shard_store.ts';
 import { HeadSnapshotter, SnapshotPace } from '../restart/snapshotter.ts';
+import type { ShardStore } from '../shard_store.ts';
+import { TsdbShard } from '../tsdb_shard.ts';
+import { Admission } from '../write/admission.ts';
 import { claimFormat, listShards } from './store_format.ts';
 import type { StoreOptions, StoreSettings } from './store_options.ts';
-import { TsdbShard } from '../tsdb_shard.ts';
 
 export type { StoreOptions, StoreSettings };
 
@@ -126,7 +126,8 @@ export async function openStoreDirectory(path: string, options: StoreOptions): P
   const { openEngine = openLevelEngine, integrity, clock = systemClock, log } = options;
   const engine = await ReopenableEngine.open(path, () =>
     SegmentedEngine.open(path, {
-      ...{ clock, log },
+      clock,
+      log,
       openEngine: integrity?.guard(openEngine) ?? openEngine,
       writesSegments: () => options.engineLayout?.isOn !== true,
       onMissing: async (number) => integrity?.record(`WAL segment ${number} is missing`, [{ kind: 'tail' }]),
@@ -227,7 +228,11 @@ class EngineStoreDirectory implements StoreDirectory {
       onDamage: (shard) => options.integrity?.suspects.add(shard),
     };
     this.migration = new BlockMigration({
-      ...{ clock, log, sets: this.#blocks, commit: this.#commit, closing: this.#closing.signal },
+      clock,
+      log,
+      sets: this.#blocks,
+      commit: this.#commit,
+      closing: this.#closing.signal,
       reclaimSpace: () => this.#reclaimSpace(),
     });
     this.splitter = this.#createSplitter(splits);
@@ -241,8 +246,13 @@ class EngineStoreDirectory implements StoreDirectory {
 
   #createSplitter(record: SplitRecord): StoreSplitter {
     return new StoreSplitter(record, {
-      ...{ blockDeps: this.#blockDeps, closing: this.#closing.signal, commit: this.#commit },
-      ...{ head: this.#head, exemplars: this.#exemplars, shards: this.#shards, blocks: this.#blocks },
+      blockDeps: this.#blockDeps,
+      closing: this.#closing.signal,
+      commit: this.#commit,
+      head: this.#head,
+      exemplars: this.#exemplars,
+      shards: this.#shards,
+      blocks: this.#blocks,
       openAll: async () => Promise.all((await this.listShards()).map((shard) => this.openShard(shard))),
       createShard: (blocks) => this.#createShard(blocks),
     });

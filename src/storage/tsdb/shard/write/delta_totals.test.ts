@@ -101,8 +101,12 @@ test('histograms are added at their common resolution, and start again when thei
   const { add, stored } = await openShard(context);
   const histogram = (fields: Partial<FloatHistogram>): FloatHistogram =>
     new FloatHistogram({
-      ...{ count: 3, sum: 1.5, isInteger: true, positiveBuckets: Float64Array.of(1, 2) },
-      ...{ positiveSpans: [{ offset: 1, length: 2 }], ...fields },
+      count: 3,
+      sum: 1.5,
+      isInteger: true,
+      positiveBuckets: Float64Array.of(1, 2),
+      positiveSpans: [{ offset: 1, length: 2 }],
+      ...fields,
     });
   const custom = (...bounds: number[]) =>
     histogram({ schema: customBucketsSchema, customValues: Float64Array.from(bounds) });

@@ -12,8 +12,8 @@ import {
   type WriteBatch,
 } from '../../../../lib/model/index.ts';
 import type { HeadSample, HeadStore } from '../../memory/head_store.ts';
-import { assertConsistent } from './admission.ts';
 import type { AppendOptions } from '../shard_store.ts';
+import { assertConsistent } from './admission.ts';
 
 /** A total continues after this long without a delta, wherever it is stored. In the head it may last longer. */
 export const totalIdleMsMax = 3_600_000;

@@ -13,9 +13,9 @@ import { storeOptions } from '../../testing/fixtures.ts';
 import { importSeries, sampledSeries } from '../../testing/history_store.ts';
 import { MemoryDisk } from '../../testing/memory_engine.ts';
 import { ReplicaBatches } from '../replica/replica_batches.ts';
-import { SeriesReserve } from './series_reserve.ts';
 import type { AppendOptions, ShardStore } from '../shard_store.ts';
 import { openStoreDirectory, type StoreDirectory } from '../store/store_directory.ts';
+import { SeriesReserve } from './series_reserve.ts';
 import type { AppendOutcome } from './verdicts.ts';
 
 type LabelsAt = (i: number) => Record<string, string>;

@@ -61,7 +61,7 @@ function Cell({
       ? 'value'
       : undefined;
   const content = (
-    <DataLink {...{ frame, field, row, values }}>
+    <DataLink frame={frame} field={field} row={row} values={values}>
       <span className="reading">{text}</span>
     </DataLink>
   );
@@ -136,7 +136,7 @@ export function Table({ panel: { options }, frames, values }: PanelProps) {
             {rows.slice(0, count).map((row) => (
               <tr key={row}>
                 {fields.map((field, index) => (
-                  <Cell key={index} {...{ frame, field, row, values }} />
+                  <Cell key={index} frame={frame} field={field} row={row} values={values} />
                 ))}
               </tr>
             ))}
