@@ -44,7 +44,8 @@ export const moduleImports: Readonly<Record<string, readonly string[]>> = {
     'src/collect/staleness',
   ],
   'src/formats/remote': ['src/lib/disk', 'src/lib/config', 'proto/gen'],
-  'src/lib/rpc': ['src/lib/model', 'src/lib/runtime', 'proto/gen'],
+  'src/lib/calls': ['src/lib/model', 'src/lib/runtime'],
+  'src/lib/rpc': ['src/lib/calls', 'proto/gen'],
   'src/cluster': ['src/lib/disk', 'src/lib/rpc'],
   'src/query/distributed': ['src/query/promql', 'proto/gen'],
   'src/storage/shards': [
@@ -179,6 +180,7 @@ export const injectedTimeFolders: readonly string[] = [
   'src/formats/remote',
   'src/cluster',
   'src/lib/config',
+  'src/lib/calls',
   'src/lib/rpc',
   'src/query/distributed',
   'src/storage/shards',

@@ -7,6 +7,7 @@ import type { MessagePort } from 'node:worker_threads';
 import type { ReplaySpec } from '../../alerts/replay/index.ts';
 import type { ScrapeConfig } from '../../collect/scrape/index.ts';
 import type { PushTakeover } from '../../collect/staleness/index.ts';
+import type { CallMessage } from '../../lib/calls/index.ts';
 import type {
   BucketAction,
   BucketOutcome,
@@ -170,6 +171,7 @@ export type WorkerMessage =
       readonly replyTo: ReplyTo<ResponseMessage>;
     }
   | RuleMessage
+  | CallMessage
   | { readonly type: 'cancel'; readonly id: number }
   | { readonly type: 'scrape'; readonly settings: ScrapeSettings; readonly replyTo: ReplyTo<void> }
   /** The node is stopping: answered when the scrapes in flight are stored. */

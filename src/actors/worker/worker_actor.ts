@@ -7,6 +7,7 @@
 import { replayRules } from '../../alerts/replay/index.ts';
 import type { Staleness } from '../../collect/staleness/index.ts';
 import { CodedError, errorText, type Logger, type NodeClock, type Registry } from '../../lib/base/index.ts';
+import type { CallHandlers, CallMessage } from '../../lib/calls/index.ts';
 import { decodeWriteBatch } from '../../lib/model/index.ts';
 import {
   type ActorContext,
@@ -48,6 +49,7 @@ const workerMailboxMax = 4096;
 const maintenanceIntervalMs = 60_000;
 
 export interface WorkerParts {
+  readonly calls: CallHandlers;
   readonly view: ClusterView;
   readonly hosted: HostedShards;
   readonly deletionFence: DeletionFence;
@@ -95,6 +97,7 @@ class WorkerBehavior implements Behavior<Message> {
   }
 
   stopped(): void {
+    this.#parts.calls.stopped();
     this.#parts.staleness.stop();
   }
 
@@ -139,7 +142,9 @@ class WorkerBehavior implements Behavior<Message> {
         this.#parts.rules.receive(message);
         break;
       case 'cancel':
-        this.#running.get(message.id)?.tell({ type: 'cancel' });
+      case 'call':
+        if (typeof message.id === 'number') this.#running.get(message.id)?.tell({ type: 'cancel' });
+        else this.#parts.calls.receive(message as CallMessage);
         break;
       case 'scrape':
         settle(this.#configure(message.settings), message.replyTo);

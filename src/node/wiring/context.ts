@@ -5,6 +5,7 @@ import type { Notifiers } from '../../alerts/alertmanager/index.ts';
 import type { ClusterNode } from '../../cluster/index.ts';
 import { createDiscoveryMetrics, type DiscoveryDeps } from '../../collect/discovery/index.ts';
 import { type Clock, type Logger, NodeClock, type Random, type Registry } from '../../lib/base/index.ts';
+import type { Calls } from '../../lib/calls/index.ts';
 import type { FileTree } from '../../lib/disk/index.ts';
 import type { OpenPorts } from '../../lib/rpc/index.ts';
 import { ActorSystem, type NodeLink } from '../../lib/runtime/index.ts';
@@ -43,6 +44,7 @@ export interface NodeContext extends Environment {
 export interface ClusterContext extends NodeContext {
   readonly cluster: ClusterNode;
   readonly link: NodeLink;
+  readonly calls: Calls;
   /** Without a trailing slash. */
   readonly externalUrl: string;
   readonly web: Pick<WebSettings, 'scheme'>;

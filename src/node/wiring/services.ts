@@ -5,10 +5,12 @@
 
 import { type QueryService, Reports } from '../../actors/index.ts';
 import type { ClusterNode } from '../../cluster/index.ts';
+import type { Calls } from '../../lib/calls/index.ts';
 import { NodeLink } from '../../lib/runtime/index.ts';
 import type { ClusterStatus } from '../../services/status/index.ts';
 import { PresentTable } from '../../storage/shards/index.ts';
 import { ConfigApplier } from '../config/config_applier.ts';
+import { createCalls } from '../peers/call_transport.ts';
 import { ClusterRecovery } from '../peers/cluster_recovery.ts';
 import { watchClusterWarnings } from '../peers/cluster_warnings.ts';
 import { onMemberDeath } from '../peers/dead_members.ts';
@@ -33,6 +35,7 @@ import { type StorageServices, wireStorage } from './storage.ts';
 export interface NodeServices extends DiscoveryServices, AlertingServices, StorageServices {
   readonly cluster: ClusterNode;
   readonly link: NodeLink;
+  readonly calls: Calls;
   readonly recovery: ClusterRecovery;
   readonly externalUrl: string;
   readonly queries: QueryService;
@@ -45,12 +48,13 @@ export interface NodeServices extends DiscoveryServices, AlertingServices, Stora
   readonly stop: () => Promise<void>;
 }
 
-export function startServices(node: Omit<ClusterContext, 'link' | 'onStop'>): NodeServices {
+export function startServices(node: Omit<ClusterContext, 'link' | 'calls' | 'onStop'>): NodeServices {
   const { cluster, system, workers, externalUrl, clock } = node;
   const stopSteps: (() => void | Promise<void>)[] = [];
   const context: ClusterContext = {
     ...node,
     link: new NodeLink(system, new ClusterTransport(cluster), cluster.nodeId),
+    calls: createCalls(node),
     onStop: (step) => stopSteps.unshift(step),
   };
   // Storage may report that it has caught up before the applier exists.
@@ -93,5 +97,14 @@ export function startServices(node: Omit<ClusterContext, 'link' | 'onStop'>): No
     for (const step of stopSteps) await step();
   };
   const recovery = new ClusterRecovery(context);
-  return { ...services, link: context.link, applier, pushgateway, status, recovery, stop };
+  return {
+    ...services,
+    link: context.link,
+    calls: context.calls,
+    applier,
+    pushgateway,
+    status,
+    recovery,
+    stop,
+  };
 }

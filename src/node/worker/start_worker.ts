@@ -19,6 +19,7 @@ import {
 } from '../../actors/index.ts';
 import type { createHttpClient } from '../../collect/scrape/index.ts';
 import { type Clock, type Logger, NodeClock, type Random, Registry } from '../../lib/base/index.ts';
+import { CallHandlers } from '../../lib/calls/index.ts';
 import type { KnownGap } from '../../lib/model/index.ts';
 import type { ListenerOptions, openListener as OpenListener, OpenPorts } from '../../lib/rpc/index.ts';
 import {
@@ -150,7 +151,8 @@ export async function startWorker(
     { clock, log, registry },
   );
   const tracer = new Tracing({ nodeId, version, log, registry });
-  const shared = { control, clock, random, log, registry, tracer, ...gapReporters(disk) };
+  const calls = new CallHandlers(clock);
+  const shared = { calls, control, clock, random, log, registry, tracer, ...gapReporters(disk) };
   const view = new ClusterView(nodeId, layout.shards, clock);
   const bucket = await WorkerBucket.open(index, settings, { ...deps, ...shared, view, hosted, thread });
   const connections = new WorkerConnections(view, {

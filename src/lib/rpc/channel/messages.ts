@@ -20,6 +20,8 @@ export const requestKinds = {
   replicate: 'replicate',
   /** To a worker: compares the stamps of replicas. Requires cluster version 0.5. */
   probe: 'probe',
+  /** To a control thread: a call, as JSON. */
+  call: 'call',
   /** To a control thread: does nothing. */
   ping: 'ping',
   /** To a control thread: the sender is about to acknowledge writes without a quorum. */
