@@ -17,7 +17,7 @@ export interface LogMark {
   readonly index: number;
 }
 
-/** The payload is `RAFT_ID INDEX`, or empty. Release 0.4.0 ignores it. */
+/** The payload is `RAFT_ID INDEX`, or empty. */
 export function markDisk(nodeId: string, mark?: LogMark): ControlCommand {
   const payload = new TextEncoder().encode(mark === undefined ? '' : `${mark.raftId} ${mark.index}`);
   const put = { key: diskMarkKey(nodeId), payload, expiresAtMs: Number.MAX_SAFE_INTEGER };

@@ -66,10 +66,6 @@ export class RemoteStorage {
     return this.#writer?.handoffNotes(store) ?? [];
   }
 
-  resendNotes(times: Float64Array): readonly BatchMetadata[] {
-    return this.#writer?.resendNotes(times) ?? [];
-  }
-
   async flush(): Promise<void> {
     await this.#writer?.flush();
   }

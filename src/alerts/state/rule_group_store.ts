@@ -62,7 +62,7 @@ function overLimit(whose: string, { entries, bytes = 0 }: typeof spaceLimits.rul
   );
 }
 
-type Cluster = Pick<ClusterNode, 'keyed' | 'propose' | 'catchUp' | 'hasVersion'>;
+type Cluster = Pick<ClusterNode, 'keyed' | 'propose' | 'catchUp'>;
 
 const conflict = ({ namespace, group }: StoredGroup): CodedError =>
   new CodedError(
@@ -153,11 +153,10 @@ export class RuleGroupStore {
       throw overLimit(consumer ?? 'unrestricted editors', ownerLimits);
   }
 
-  /** 0.4 nodes cannot check the version on apply, so only the caller checks it until the upgrade is complete. */
   async #commit(updates: readonly EntryUpdate[], expected: string | undefined): Promise<void> {
     const [update] = updates;
     await this.#cluster.propose(
-      update !== undefined && expected !== undefined && this.#cluster.hasVersion('0.5')
+      update !== undefined && expected !== undefined
         ? { kind: 'updateEntryIf', update, expected }
         : { kind: 'updateEntries', updates },
       deadlineMs,

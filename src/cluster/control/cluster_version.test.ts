@@ -23,13 +23,13 @@ test('the common version counts live nodes, voters, and members that are down un
     versions.observe(peers, known);
     return versions.common(known, voters);
   };
-  assert.equal(common({ a: 4 }), 3, 'b has not been seen');
-  assert.equal(common({ a: 4 }, [member('a'), member('b', 'forgotten')]), 4);
-  assert.equal(common({ a: 4, b: 3 }), 3);
-  assert.equal(common({ a: 4, b: 4, joining: 3 }), 3);
-  assert.equal(common({ a: 4 }), 4, 'b went down after its upgrade');
-  assert.equal(common({ a: 4 }, members, ['a', 'unseen']), 3);
-  assert.equal(common({ a: 9, b: 9 }), 4, 'never beyond this release');
+  assert.equal(common({ a: 5 }), 4, 'b has not been seen');
+  assert.equal(common({ a: 5 }, [member('a'), member('b', 'forgotten')]), 5);
+  assert.equal(common({ a: 5, b: 4 }), 4);
+  assert.equal(common({ a: 5, b: 5, joining: 4 }), 4);
+  assert.equal(common({ a: 5 }), 5, 'b went down after its upgrade');
+  assert.equal(common({ a: 5 }, members, ['a', 'unseen']), 4);
+  assert.equal(common({ a: 9, b: 9 }), 5, 'never beyond this release');
 });
 
 test('the version never goes back, and a snapshot keeps it', () => {
@@ -74,9 +74,9 @@ test('one member holds the version, also while it is down, until it returns with
   const versions = new AnnouncedVersions();
   const members = [member('a'), member('b')];
   const common = (...holds: boolean[]): number => {
-    const alive = holds.map((holdsVersion, i) => ({ id: 'ab'.charAt(i), protocolMax: 4, holdsVersion }));
+    const alive = holds.map((holdsVersion, i) => ({ id: 'ab'.charAt(i), protocolMax: 5, holdsVersion }));
     versions.observe(alive, members);
     return versions.common(members, ['a']);
   };
-  assert.deepEqual([common(false, true), common(false), common(false, false)], [3, 3, 4]);
+  assert.deepEqual([common(false, true), common(false), common(false, false)], [4, 4, 5]);
 });

@@ -5,7 +5,6 @@
 import { gapId, type KnownGap } from '../../lib/model/index.ts';
 import type { ControlCommand, EntryUpdate, KeyedEntry } from './commands.ts';
 
-/** Release 0.4.0 ignores these keys. */
 const prefix = 'gap/';
 
 const decoded = new WeakMap<KeyedEntry, KnownGap>();

@@ -6,7 +6,7 @@ import type { ControlCommand } from './commands.ts';
 
 export const maintenanceKey = (nodeId: string): string => `maintenance/${nodeId}`;
 
-/** Without `untilMs`, ends the maintenance. Only a leader of cluster version 0.5 acts on it. */
+/** Without `untilMs`, ends the maintenance. */
 export function setMaintenance(nodeId: string, untilMs: number | undefined): ControlCommand {
   const key = maintenanceKey(nodeId);
   const update =

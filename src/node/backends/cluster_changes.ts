@@ -8,7 +8,7 @@ const statuses = { drain: 'draining', undrain: 'active', forget: 'forgotten' } a
 
 export type ChangingCluster = Pick<
   ClusterNode,
-  'setMember' | 'transferLeadership' | 'controlMembers' | 'hasVersion' | 'propose'
+  'setMember' | 'transferLeadership' | 'controlMembers' | 'propose'
 >;
 
 /**
@@ -36,11 +36,6 @@ export async function changeMaintenance(
   if (status === undefined) throw new CodedError('bad_data', `the cluster has no member ${nodeId}`);
   if (untilMs !== undefined && status !== 'active')
     throw new CodedError('bad_data', `${nodeId} is ${status}, so it keeps no replicas: undrain it first`);
-  if (!cluster.hasVersion('0.5'))
-    throw new CodedError(
-      'bad_data',
-      'maintenance needs release 0.5.0 on every node, without --cluster.hold-version',
-    );
   await committed(cluster.propose(setMaintenance(nodeId, untilMs)));
 }
 

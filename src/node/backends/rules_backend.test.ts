@@ -55,7 +55,6 @@ class Api {
       this.state.apply(command);
     },
     catchUp: async () => true,
-    hasVersion: () => true,
   });
   readonly ruleCatalog = new RuleCatalog({
     store: this.#store,

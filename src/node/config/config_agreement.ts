@@ -195,7 +195,7 @@ export class ConfigAgreement {
 
   /**
    * Compares secrets and target files, provided that the rest of the configuration is the same. A node that
-   * does not respond, such as one of release 0.4.0, is left out.
+   * does not respond is left out.
    */
   async #checkPrivate(): Promise<void> {
     const { cluster, reports } = this.#deps;

@@ -23,7 +23,7 @@ import { listed } from './config_summary.ts';
 type Entries = Pick<ClusterNode, 'nodeId' | 'keyed' | 'controlMembers'>;
 
 interface Deps {
-  readonly cluster: Entries & Pick<ClusterNode, 'members' | 'hasVersion' | 'propose' | 'subscribe'>;
+  readonly cluster: Entries & Pick<ClusterNode, 'members' | 'propose' | 'subscribe'>;
   readonly flags: NodeFlags;
   readonly clock: Clock;
   readonly log: Logger;
@@ -137,8 +137,7 @@ export class SettingsAgreement {
   #next(): ControlCommand | undefined {
     const { cluster } = this.#deps;
     const members = cluster.controlMembers();
-    if (this.#own === undefined || !cluster.hasVersion('0.5') || !castsVote(members, cluster.nodeId))
-      return undefined;
+    if (this.#own === undefined || !castsVote(members, cluster.nodeId)) return undefined;
     const committed = settingsIn(cluster.keyed('feature').get(settingsKey(cluster.nodeId)));
     if (JSON.stringify(committed) === JSON.stringify(this.#own)) return undefined;
     const forgotten = members.filter(({ status }) => status === 'forgotten').map(({ id }) => id);

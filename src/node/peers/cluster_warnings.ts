@@ -35,12 +35,12 @@ export function watchClusterWarnings({ cluster, flags, log }: Deps): void {
 }
 
 function pendingUpgrade(cluster: ClusterNode): Problem[] {
-  if (cluster.hasVersion('0.5')) return [];
+  if (cluster.hasVersion('0.6')) return [];
   const behind = cluster
     .controlMembers()
     .filter(({ status }) => status !== 'forgotten')
     .map(({ id }) => id)
-    .filter((id) => !memberHasVersion(cluster.member(id)?.meta, '0.5'));
+    .filter((id) => !memberHasVersion(cluster.member(id)?.meta, '0.6'));
   if (behind.length === 0) return [];
   const message = `New cluster features stay off until these members run this version or are forgotten: ${behind.join(', ')}`;
   return [{ code: 'upgrade_pending', severity: 'warning', message }];
@@ -55,8 +55,8 @@ function heldVersion(cluster: ClusterNode): Problem[] {
     .map(({ meta }) => meta.id)
     .sort()
     .join(', ')}`;
-  const message = cluster.hasVersion('0.5')
-    ? `${flag} has no effect: the upgrade is complete, and nodes cannot go back to 0.4.0`
-    : `${flag} keeps new cluster features and storage formats off, so nodes can go back to 0.4.0`;
+  const message = cluster.hasVersion('0.6')
+    ? `${flag} has no effect: the upgrade is complete, and nodes cannot go back to 0.5.0`
+    : `${flag} keeps new cluster features and storage formats off, so nodes can go back to 0.5.0`;
   return [{ code: 'version_held', severity: 'warning', message }];
 }

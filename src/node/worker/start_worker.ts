@@ -174,8 +174,7 @@ export async function startWorker(
   const handOver = new Handoff(view, hosted, router, { ...shared, peers, moves, queryTimeoutMs, notesOf });
   const sharding = { ...shared, view, hosted, peers, shareBlock: blockSharer(view, hosted, handOver) };
   const replication = new Replication(view, hosted, { ...sharding, system, moves, onAhead: handOver.offer });
-  const resendNotes = (times: Float64Array) => remoteStorage.resendNotes(times);
-  const antiEntropy = new AntiEntropy({ ...sharding, router, resendNotes });
+  const antiEntropy = new AntiEntropy({ ...sharding, router });
   const cache = createQueryCache((settings.queryCacheBytes ?? 0) / layout.workers, shared);
   const parts = {
     connections,

@@ -86,10 +86,7 @@ export async function execute(
         countsSteps,
         sides,
       });
-      // A coordinator of 0.4 cannot decode the samples read.
-      const { samplesRead: _, ...known } = partial.samples;
-      const samples = part.value.countsReads ? partial.samples : known;
-      return inSlices(encodePartialInSteps({ ...partial, samples }), engine.budgetFor(signal, limits).pace);
+      return inSlices(encodePartialInSteps(partial), engine.budgetFor(signal, limits).pace);
     }
     case 'series':
     case 'labelNames':

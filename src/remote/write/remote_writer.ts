@@ -129,17 +129,6 @@ export class RemoteWriter {
     return this.#notes.write(new Map(), positions, 0);
   }
 
-  /** Positions that make the shard's owner send the time range of these samples, even if it has them already. */
-  resendNotes(times: Float64Array): BatchMetadata[] {
-    const range = rangeOf({ count: times.length, times });
-    const position = { sinceMs: range[0], unsent: new TimeRanges([range]) };
-    return this.#notes.write(
-      new Map(),
-      new Map(this.#queues.map(({ config }) => [config.name, position])),
-      0,
-    );
-  }
-
   /** Every destination has been sent the shard's samples before this time. Works on any replica. */
   sentBeforeMs(store: ShardReader): number {
     const positions = this.#notes.read(store.metadata());

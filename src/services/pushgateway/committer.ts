@@ -24,7 +24,7 @@ export type Outcome =
   | { readonly kind: 'retry' }
   | { readonly kind: 'refused'; readonly status: number; readonly message: string };
 
-type Cluster = Pick<ClusterNode, 'isLeader' | 'term' | 'keyed' | 'proposer' | 'hasVersion'>;
+type Cluster = Pick<ClusterNode, 'isLeader' | 'term' | 'keyed' | 'proposer'>;
 
 interface Waiting {
   readonly change: Change;
@@ -133,7 +133,7 @@ export class Committer {
     const updates = decisions.flatMap((decision) => decision.updates);
     const removed = decisions.flatMap((decision) => decision.removed ?? []);
     if (removed.length > 0) {
-      const record = recordRemovals(this.#cluster, removed, Math.floor(this.#clock.nowMs()));
+      const record = recordRemovals(removed, Math.floor(this.#clock.nowMs()));
       if (removed.length > removedPerCommandMax) await this.#propose(term, [record]);
       else updates.push(record);
     }

@@ -1,17 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import {
-  type EntryUpdate,
-  type KeyedEntry,
-  ProposalError,
-  proposalErrorCodes,
-  spaceLimits,
-} from '../../cluster/index.ts';
+import { type EntryUpdate, type KeyedEntry, ProposalError, proposalErrorCodes } from '../../cluster/index.ts';
 import { systemClock as clock, silentLogger } from '../../lib/base/index.ts';
 import type { Change } from './changes.ts';
 import { Committer } from './committer.ts';
 import { encodeGroup } from './group.ts';
-import { recordRemovals, removedGroupIds } from './removals.ts';
+import { removedGroupIds } from './removals.ts';
 
 const emptyGroup = (job: string): Buffer =>
   encodeGroup({ labels: [['job', job]], families: [], pushedMs: 0, failedMs: 0 });
@@ -34,7 +28,6 @@ function leader(fault?: 'lost' | 'late'): Committer {
     cluster: {
       isLeader: () => true,
       term: () => 2,
-      hasVersion: () => true,
       keyed: () => ({ get: (key) => entries.get(key), entries: () => entries.values() }),
       proposer: {
         probeQuorum: () => assert.fail('not used'),
@@ -75,23 +68,8 @@ test('a proposal that timed out counts towards the limits only if it was committ
   }
 });
 
-test('before cluster version 0.5, the record of removed groups keeps the recent ones, and fits into its space', () => {
-  let entry: KeyedEntry | undefined;
-  const cluster = {
-    keyed: () => ({ get: () => entry, entries: () => [].values() }),
-    hasVersion: () => false,
-  };
-  const remove = (ids: string[], nowMs: number): void => {
-    const update = recordRemovals(cluster, ids, nowMs);
-    assert.ok('put' in update && update.put.payload.length < (spaceLimits.pushState.bytes ?? 0) * 0.6);
-    entry = update.put;
-  };
-  remove(['a'], 0);
-  remove(['b'], 20_000);
+test('the record of removed groups from before cluster version 0.5 is read', () => {
+  const entry = { key: 'removed', payload: Buffer.from('[[20000,["b"]],[0,["a"]]]'), expiresAtMs: 1 };
+  const cluster = { keyed: () => ({ get: () => entry, entries: () => [].values() }) };
   assert.deepEqual(removedGroupIds(cluster), ['b', 'a']);
-  remove(['c'], 40_000);
-  assert.deepEqual(removedGroupIds(cluster), ['c', 'b']);
-  const id = 'x'.repeat(13);
-  remove(new Array(30_000).fill(id), 1.8e12);
-  for (let i = 0; i < 1_100; i++) remove([id], 1.8e12 + i);
 });

@@ -3,13 +3,13 @@
  * removal, so that the next leader can mark their series stale if this one stops first.
  */
 import type { ClusterNode, EntryUpdate } from '../../cluster/index.ts';
-import { lastRemovedIds, recordLastRemovals } from './compat/last_removals.ts';
+import { lastRemovedIds } from './compat/last_removals.ts';
 
 const space = 'pushRemoval';
 /** By then queries no longer return the series anyway. */
 const expiryMs = 3_600_000;
 
-type Cluster = Pick<ClusterNode, 'keyed' | 'hasVersion'>;
+type Cluster = Pick<ClusterNode, 'keyed'>;
 
 export function removedGroupIds(cluster: Cluster): string[] {
   const entries = [...cluster.keyed(space).entries()];
@@ -17,8 +17,7 @@ export function removedGroupIds(cluster: Cluster): string[] {
   return ids.concat(lastRemovedIds(cluster));
 }
 
-export function recordRemovals(cluster: Cluster, groupIds: readonly string[], nowMs: number): EntryUpdate {
-  if (!cluster.hasVersion('0.5')) return recordLastRemovals(cluster, groupIds, nowMs);
+export function recordRemovals(groupIds: readonly string[], nowMs: number): EntryUpdate {
   const payload = new Uint8Array(Buffer.from(JSON.stringify(groupIds)));
   return { space, put: { key: `${nowMs}/${groupIds[0]}`, payload, expiresAtMs: nowMs + expiryMs } };
 }

@@ -18,7 +18,7 @@ export interface ScrapingJobsDeps {
   readonly hasTarget: (job: string, labelsHash: bigint) => boolean;
 }
 
-/** Release 0.4.0 names no target. */
+/** A record of release 0.4.0 names no target. */
 type Scraper = readonly [job: string, untilMs: number, target?: string];
 
 const key = 'scraped';
@@ -59,14 +59,10 @@ export class ScrapingJobs {
       .catch((error: unknown) => log.debug({ err: error }, 'Failed to record a scrape of the Pushgateway'));
   }
 
-  /** Nodes of release 0.4.0 do not name their cluster. */
   #isFromThisCluster(headers: IncomingHttpHeaders): boolean {
     const { cluster } = this.#deps;
     if (headers['user-agent']?.startsWith('Torchring/') !== true) return false;
-    const named = headers[clusterHeader];
-    return named === undefined
-      ? !cluster.hasVersion('0.5')
-      : named === digestOf(cluster.group()?.groupId ?? '');
+    return headers[clusterHeader] === digestOf(cluster.group()?.groupId ?? '');
   }
 
   /** Drops the targets that have left this node's list, and returns whether any remains. Every node calls it each second. */

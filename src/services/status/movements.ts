@@ -25,13 +25,11 @@ export function movementsOf(shards: ShardTable['shards'], members: readonly Memb
   });
 }
 
-/** Release 0.4.0 reports no rate and no worker. */
-export type WorkerMoveReport = Omit<MoveReport, 'bytesPerSecond'> & {
-  readonly bytesPerSecond?: number | null;
+export type WorkerMoveReport = MoveReport & {
   /**
    * Identifies the worker. All of its reports for one node repeat the same rate, which must be counted once.
    */
-  readonly worker?: number;
+  readonly worker: number;
 };
 
 /** Adds the senders' progress. The rates of a sender's workers add up, and a transfer ends when the slowest is done. */
@@ -41,11 +39,10 @@ export function withProgress(
 ): MovementView[] {
   const known = new Map(reports.map((report) => [keyOf(report), report]));
   const secondsLeft = new Map<string, number>();
-  const rates = new Map<string, Map<number | undefined, number>>();
+  const rates = new Map<string, Map<number, number>>();
   for (const { from, to, worker, bytesPerSecond, secondsLeft: seconds } of reports) {
     const pair = JSON.stringify([from, to]);
-    if (typeof bytesPerSecond === 'number')
-      rates.set(pair, (rates.get(pair) ?? new Map()).set(worker, bytesPerSecond));
+    if (bytesPerSecond !== null) rates.set(pair, (rates.get(pair) ?? new Map()).set(worker, bytesPerSecond));
     if (seconds !== null) secondsLeft.set(pair, Math.max(seconds, secondsLeft.get(pair) ?? 0));
   }
   return movements.map((movement) => {

@@ -76,13 +76,9 @@ export class FrameReceiver {
     return true;
   }
 
-  #streamOf({ stream: number, kind, place }: ReplicaFrame): InboundStream | undefined {
+  #streamOf({ stream: number, place }: ReplicaFrame): InboundStream | undefined {
     const stream = this.#stream;
-    if (stream?.number === number) return (place?.index ?? 0) <= stream.received ? stream : undefined;
-    // Release 0.4.0 sends batches outside its streams.
-    return kind === 'batch' && place === undefined
-      ? new InboundStream(number, this.#store, this.#deps)
-      : undefined;
+    return stream?.number === number && (place?.index ?? 0) <= stream.received ? stream : undefined;
   }
 
   /** Resolves with whether the frame is stored. If not, the stream has ended. */

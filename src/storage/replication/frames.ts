@@ -47,7 +47,7 @@ export interface ReplicaFrame {
    * For a record, batch or block: the number of the last deletion that was applied to its samples. Default 0.
    */
   readonly lastDeletion?: number;
-  /** From cluster version 0.5: the frame's place in its stream, from 0, and the stamp that stands for its samples. */
+  /** The frame's place in its stream, from 0, and the stamp that stands for its samples. */
   readonly place?: ({ readonly index: number } & ForeignOrigin) | undefined;
   readonly bytes: Uint8Array;
 }

@@ -1,27 +1,50 @@
 import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
 import test from 'node:test';
 import { Registry } from 'prom-client';
-import { clusterVersions, singleEntry } from '../../cluster/index.ts';
+import { singleEntry } from '../../cluster/index.ts';
 import { CodedError, seededRandom, silentLogger } from '../../lib/base/index.ts';
-import { Labels, WriteBatchBuilder } from '../../lib/model/index.ts';
+import { decodeWriteBatch, Labels, WriteBatchBuilder } from '../../lib/model/index.ts';
 import { DeterministicScheduler, TestInbox } from '../../lib/runtime/testing/index.ts';
 import type { ControlMessage } from '../shards/index.ts';
-import { ClusterView } from '../shards/index.ts';
+import { ClusterView, decompressSamples } from '../shards/index.ts';
 import { inboxPeers, type PeerCall } from '../shards/testing/inbox_peers.ts';
 import type { BlockCopy, ExportedBatch, ShardStore } from '../tsdb/index.ts';
-import { decodeFrames, encodeStatuses, type FrameStatus } from './frames.ts';
+import { blockKinds, decodeFrames, encodeStatuses, type FrameStatus, type ReplicaFrame } from './frames.ts';
 import { Handoff } from './handoff.ts';
+import { emptyReplica, respondToProbes } from './sync/probe.ts';
 
-const version04 = clusterVersions['0.5'] - 1;
 const queryTimeoutMs = 120_000;
+/** Makes each batch fill a message. */
+const padding = randomBytes(200_000).toString('base64');
 
 function batch(epoch: number, value: number): ExportedBatch {
   const builder = new WriteBatchBuilder();
-  builder.add(Labels.fromRecord({ a: 'b' }), 1000 + value, value);
+  builder.add(Labels.fromRecord({ padding }), 1000 + value, value);
   return { epoch, ...builder.finish() };
 }
 
-/** Node a with data of shard 0. The cluster is held at version 0.4, where the test can play the owner by its writes. */
+/** A store without a WAL, of which the owner has nothing. */
+function storeOf(data: readonly (ExportedBatch | BlockCopy)[]): ShardStore {
+  const blocks = data.filter((part) => 'head' in part);
+  const syncSource = {
+    stamps: new Map(),
+    missing: (_: unknown, after: number) => (after < 0 ? { from: 0, span: { sequence: 0 } } : undefined),
+    records: async () => undefined,
+    stream: () => undefined,
+    blockHeaders: () => blocks.map(() => ({})),
+    blocks: () => blocks.splice(0),
+    head: () => data.filter((part) => !('head' in part)),
+  };
+  return {
+    shard: 0,
+    lastSequence: 0,
+    stats: () => ({ samples: data.length }),
+    syncSource,
+  } as unknown as ShardStore;
+}
+
+/** Node a with data of shard 0. The test plays the owner. */
 class World {
   readonly scheduler = new DeterministicScheduler(1);
   readonly view = new ClusterView('a', 1, this.scheduler.clock);
@@ -30,52 +53,58 @@ class World {
   readonly written: string[] = [];
   readonly events: string[] = [];
   onWrite: () => void = () => undefined;
-  /** Samples of each batch that the owner refuses because of a limit. */
-  limited = 0;
+  /** The owner's response to batches. */
+  status: FrameStatus = 'ok';
   readonly handOver = new Handoff(
     this.view,
     {
       hosted: [0],
       isMine: () => true,
-      store: () => {
-        const samples = this.data.length;
-        return { shard: 0, stats: () => ({ samples }), copy: () => this.data } as unknown as ShardStore;
-      },
+      store: () => storeOf(this.data),
       change: async (_, { type }) => {
+        if (type === 'checkpoint') return;
         if (type === 'barrier') return void this.events.push('settled');
         this.events.push('deleted');
         this.data = [];
       },
     },
-    {
-      write: async (_shard, { values }, options) => {
-        this.onWrite();
-        this.written.push(`${values[0]}@${options?.handOverEpoch}`);
-        return {
-          appended: 1,
-          duplicates: 0,
-          outOfOrder: 0,
-          tooOld: 0,
-          tooFarInFuture: 0,
-          conflicts: 0,
-          limited: this.limited,
-          exemplarsRefused: 0,
-          exemplarsOutOfOrder: 0,
-        };
-      },
-    },
+    { write: () => assert.fail('there are no notes') },
     {
       clock: this.scheduler.clock,
       log: silentLogger,
       registry: new Registry(),
       control: this.control,
       random: seededRandom(1),
-      peers: inboxPeers(this.control),
+      peers: {
+        replicate: async (node, items, encode, options) => {
+          const payload = encode(items).slice();
+          if (options?.kind !== undefined)
+            return [
+              await respondToProbes(payload, async () => ({
+                ...emptyReplica,
+                own: { writer: 1, number: 1 },
+              })),
+            ];
+          const frames = decodeFrames(payload);
+          if (frames.some(({ kind }) => blockKinds.has(kind)))
+            return inboxPeers(this.control).replicate(node, items, encode, options);
+          return [encodeStatuses(new Map([[0, this.#take(frames)]]))];
+        },
+      },
       moves: { expect: () => undefined, awaitBudget: () => Promise.resolve() },
       queryTimeoutMs,
     },
   );
   #version = 0;
+
+  #take(frames: readonly ReplicaFrame[]): FrameStatus {
+    for (const { bytes, dataEpoch } of frames.filter(({ kind }) => kind === 'batch')) {
+      this.onWrite();
+      if (this.status !== 'ok') return this.status;
+      this.written.push(`${decodeWriteBatch(decompressSamples(bytes)).values[0]}@${dataEpoch}`);
+    }
+    return 'ok';
+  }
 
   /** Delivers a new table to the worker. */
   table(
@@ -88,7 +117,6 @@ class World {
     const entry = singleEntry(owner, epoch, others);
     this.view.update({
       self: 'a',
-      version: version04,
       table: { version: ++this.#version, shards: [entry] },
       live,
     });
@@ -168,7 +196,7 @@ test('a failed attempt restarts from the beginning after a pause, with a single 
   const world = new World();
   let failures = 2;
   world.onWrite = () => {
-    if (world.written.length % 3 === 1 && failures-- > 0) throw new CodedError('shard_unavailable', 'no');
+    world.status = world.written.length % 3 === 1 && failures-- > 0 ? 'stale' : 'ok';
   };
   world.table('b', 4, ['b', 'a']);
   assert.equal(await world.reports(), 0);
@@ -182,10 +210,10 @@ test('a failed attempt restarts from the beginning after a pause, with a single 
 
 test('samples that the owner refuses because of a limit do not count as handed off', async () => {
   const world = new World();
-  world.limited = 1;
+  world.status = 'failed';
   world.table('b', 4, ['b', 'a']);
   assert.equal(await world.reports(), 0);
-  world.limited = 0;
+  world.status = 'ok';
   await world.scheduler.runFor(2_000);
   assert.equal(await world.reports(), 1);
 });
@@ -269,9 +297,9 @@ test('local data that the shard table does not list is declared and then handed 
 test('nothing counts as declared under an old or provisional table', async () => {
   const world = new World();
   const table = { version: 7, shards: [singleEntry('a', 4)] };
-  world.view.update({ self: 'a', version: version04, table, live: ['a'], isProvisional: true });
+  world.view.update({ self: 'a', table, live: ['a'], isProvisional: true });
   await assert.rejects(world.handOver.declareAll(7, 1), { code: 'shard_unavailable' });
-  world.view.update({ self: 'a', version: version04, table, live: ['a', 'b'] });
+  world.view.update({ self: 'a', table, live: ['a', 'b'] });
   await assert.rejects(world.handOver.declareAll(8, 1), { code: 'shard_unavailable' });
   world.view.update({
     self: 'a',
@@ -332,7 +360,6 @@ test('records stored for an owner without a quorum are handed off, whatever was 
     const unlisted = ['a'];
     world.view.update({
       self: 'a',
-      version: version04,
       table: { version, shards: [entry] },
       live: ['a', 'b'],
       unlisted,
@@ -370,7 +397,6 @@ test('a replica that has completed its handoff is reported once', async () => {
   const entry = { ...singleEntry('b', 4), replicas: ['b', 'a'] };
   world.view.update({
     self: 'a',
-    version: version04,
     table: { version: 99, shards: [entry] },
     live: ['a', 'b'],
   });

@@ -19,15 +19,12 @@ import type { ActorRef, ReplyTo } from '../../lib/runtime/index.ts';
 import type { Router } from '../ingest/index.ts';
 import type { ClusterView, ControlMessage, HostedShards } from '../shards/index.ts';
 import { actorErrorCodes, isListed } from '../shards/index.ts';
-import type { BlockCopy, ExportedBatch, ShardReader } from '../tsdb/index.ts';
-import { handOffAll } from './compat/handoff_0_4.ts';
+import type { BlockCopy, ShardReader } from '../tsdb/index.ts';
 import { assertDeletable } from './invariants.ts';
 import type { Moves } from './moves.ts';
 import { OwnerSync } from './sync/owner_sync.ts';
 import { type BlockDeps, sendBlock } from './sync/sent_blocks.ts';
 
-/** The approximate size of a sample in a batch. */
-const sampleBytes = 20;
 /** Most shards are small, and each takes several round trips. */
 const shardsAtOnce = 4;
 /** How long a query may outlive its timeout. */
@@ -232,7 +229,7 @@ export class Handoff {
    */
   #isLeftover(shard: number): boolean {
     const wasGiven = this.#given.has(shard) && !this.#isGiven(shard);
-    return wasGiven && !this.#isRead(shard) && this.#view.hasVersion('0.5');
+    return wasGiven && !this.#isRead(shard);
   }
 
   /** Other replicas may lack data stored here without a quorum, even if this one is listed as in sync. */
@@ -269,21 +266,18 @@ export class Handoff {
     const isPending = this.#isHolder(shard);
     if (isPending || this.#isLeftover(shard)) this.#giving.add(shard);
     const isOver = this.#watch(shard);
-    const owner = this.#view.table.shards[shard]?.owner ?? '';
     try {
       await this.#hosted.change(shard, { type: 'barrier' });
       const store = this.#hosted.store(shard);
       const notes = store === undefined || !isPending ? [] : (this.#deps.notesOf?.(store) ?? []);
-      if (store !== undefined && !isOver()) await this.#send(store, owner, isOver);
+      if (store !== undefined && !isOver()) await this.#send(store, isOver);
       // A retired store may have ended its copy early.
       if (isOver()) return;
       // Notes follow the samples that they refer to.
-      if (notes.length > 0)
-        await this.#giveBatch(shard, owner, {
-          ...new WriteBatchBuilder().finish(),
-          metadata: notes,
-          epoch: 0,
-        });
+      if (notes.length > 0) {
+        const batch = { ...new WriteBatchBuilder().finish(), metadata: notes };
+        await this.#router.write(shard, batch, { handOverEpoch: 0, lastDeletion: 0 });
+      }
     } catch (error) {
       if (isOver()) return;
       if (!isPending) this.#offered.add(shard);
@@ -297,28 +291,15 @@ export class Handoff {
     if (this.#giving.delete(shard)) this.#given.set(shard, epoch);
   }
 
-  #send(store: ShardReader, owner: string, isOver: () => boolean): Promise<void> {
-    const [view, hosted, { shard }] = [this.#view, this.#hosted, store];
-    const route = { isOver, sendBlock: (copy: BlockCopy) => this.handOffBlock(shard, copy) };
-    if (view.hasVersion('0.5')) {
-      const onSamples = (samples: number): void => this.#samples.inc(samples);
-      return new OwnerSync(store, { ...this.#deps, ...route, view, hosted, onSamples }).run();
-    }
-    const lastDeletion = view.deletions.appliedTo(store);
-    return handOffAll(store, {
-      ...route,
-      sendBatch: (batch) => this.#giveBatch(shard, owner, batch, lastDeletion),
-    });
-  }
-
-  async #giveBatch(shard: number, owner: string, batch: ExportedBatch, lastDeletion = 0): Promise<void> {
-    const samples = batch.refs.length;
-    const isOver = this.#watch(shard);
-    await this.#deps.moves.awaitBudget(shard, owner, { cargo: 'head', bytes: samples * sampleBytes });
-    if (isOver()) throw unavailable(`shard ${shard} has moved or was split`);
-    const { limited } = await this.#router.write(shard, batch, { handOverEpoch: batch.epoch, lastDeletion });
-    if (limited > 0) throw unavailable(`${owner} has no room for ${limited} samples now`);
-    this.#samples.inc(samples);
+  #send(store: ShardReader, isOver: () => boolean): Promise<void> {
+    return new OwnerSync(store, {
+      ...this.#deps,
+      view: this.#view,
+      hosted: this.#hosted,
+      isOver,
+      sendBlock: (copy) => this.handOffBlock(store.shard, copy),
+      onSamples: (samples) => this.#samples.inc(samples),
+    }).run();
   }
 
   /** Resolves when the owner and its in-sync replicas have the block. Usually they have an identical one already. */

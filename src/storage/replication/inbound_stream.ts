@@ -54,9 +54,7 @@ export class InboundStream {
     const { kind, bytes, dataEpoch } = frame;
     const index = this.received - 1;
     const precondition = (): void => {
-      // Release 0.4.0 resends frames out of order.
-      const isInTurn = this.applied === index || frame.place === undefined;
-      if (!isInTurn || this.#store.incarnation !== this.#incarnation)
+      if (this.applied !== index || this.#store.incarnation !== this.#incarnation)
         throw new CodedError(actorErrorCodes.unavailable, 'an earlier record of the stream was not stored');
     };
     const onApplied = (): void => {

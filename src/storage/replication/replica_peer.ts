@@ -109,8 +109,7 @@ export class ReplicaPeer {
   ): Promise<Delivery> {
     const { view } = this.#deps;
     const lastDeletion = view.deletions.appliedTo(copy);
-    const record = view.hasVersion('0.5') ? route.record : undefined;
-    return sendBlock(copy, { ...follower, ...route, lastDeletion, record }, this.#deps);
+    return sendBlock(copy, { ...follower, ...route, lastDeletion }, this.#deps);
   }
 
   expect(follower: Follower, bytes: number, isWholeShard: boolean): void {

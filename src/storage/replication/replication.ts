@@ -12,7 +12,6 @@ import { type Followed, type PeerDeps, ReplicaPeer } from './replica_peer.ts';
 import { shardProps } from './shard_actor.ts';
 
 const tickMs = 250;
-const samplePositionsMs = 10_000;
 
 type Shards = Pick<HostedShards, 'startActors' | 'store' | 'isMine' | 'host'>;
 
@@ -37,7 +36,6 @@ export class Replication {
   #table: ShardTable | undefined;
   #hasSeenTable = false;
   #tickTimer: Timer | undefined;
-  #sampleTimer: Timer | undefined;
   #isStopped = false;
   #splitAtMs = Number.NEGATIVE_INFINITY;
 
@@ -79,7 +77,6 @@ export class Replication {
       this.actors.set(store.shard, actor);
       return actor;
     });
-    this.#samplePositions();
   }
 
   /** To be called after every update of the cluster view. */
@@ -121,7 +118,6 @@ export class Replication {
   stop(): void {
     this.#isStopped = true;
     this.#tickTimer?.cancel();
-    this.#sampleTimer?.cancel();
     for (const { link } of this.#peers.values()) link.close();
   }
 
@@ -162,13 +158,6 @@ export class Replication {
         this.#peers.delete(node);
       }
       if (this.#peers.size > 0) this.#tickLater();
-    });
-  }
-
-  #samplePositions(): void {
-    this.#sampleTimer = this.#deps.clock.after(samplePositionsMs, () => {
-      for (const { actor } of this.#running) actor.tell({ type: 'event', event: { type: 'samplePosition' } });
-      if (this.#view.table.version === 0 || !this.#view.hasVersion('0.5')) this.#samplePositions();
     });
   }
 }

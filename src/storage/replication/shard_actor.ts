@@ -34,7 +34,6 @@ import {
   type ShardStore,
   StoreError,
 } from '../tsdb/index.ts';
-import { positionOf } from './compat/wal_positions_0_4.ts';
 import { FrameReceiver } from './frame_receiver.ts';
 import { frameOf } from './frames.ts';
 import {
@@ -90,7 +89,6 @@ class ShardActor implements Behavior<ReplicaMessage>, RunningReplica {
   readonly #syncs = new WeakMap<Follower, FollowerSync>();
   /** The streams whose followers have taken the block that is being added. */
   #hasBlock: ReadonlySet<number> = new Set();
-  #isStamping = false;
   /** Defined while deletions are being applied: the operations that wait for them. */
   #held: Operation[] | undefined;
 
@@ -266,9 +264,7 @@ class ShardActor implements Behavior<ReplicaMessage>, RunningReplica {
     const { syncTarget, shard, splits } = this.#store;
     // The halves of a split shard start before their table arrives.
     if (view.state === this.state.cluster || splits > view.splits) return;
-    if (view.table.version > 0 && view.hasVersion('0.5')) syncTarget.startStamping();
-    if (syncTarget.isStamping && !this.#isStamping) this.#dispatch({ type: 'stamping' });
-    this.#isStamping = syncTarget.isStamping;
+    if (view.table.version > 0) syncTarget.startStamping();
     if (sampleEpoch(this.state.entry) !== view.sampleEpoch(shard)) {
       syncTarget.endWriter();
       syncTarget.stopExpectingRecord();
@@ -297,12 +293,7 @@ class ShardActor implements Behavior<ReplicaMessage>, RunningReplica {
   };
 
   #dispatch(event: Event): void {
-    const { lastSequence: sequence, syncTarget } = this.#store;
-    const now = {
-      monotonicMs: this.#context.clock.monotonicMs(),
-      sequence,
-      isStamping: syncTarget.isStamping,
-    };
+    const now = { monotonicMs: this.#context.clock.monotonicMs(), sequence: this.#store.lastSequence };
     for (const effect of step(this.state, event, now)) this.#perform(effect);
   }
 
@@ -359,7 +350,6 @@ class ShardActor implements Behavior<ReplicaMessage>, RunningReplica {
       peer: peer(follower.node),
       follower,
       stream,
-      position: positionOf(this.state, follower),
       isAwaited: () => isAwaited(this.state, follower),
       onBehind: () => this.#dispatch({ type: 'behind', follower, stream }),
       onSynced: (sequence) => this.#dispatch({ type: 'synced', follower, stream, sequence }),

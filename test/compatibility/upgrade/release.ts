@@ -1,12 +1,18 @@
 /** Installs a released version from the git history, with the dependencies of its own lock file. */
 import { execFileSync } from 'node:child_process';
-import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-export const release = { version: '0.4.0', commit: '71f4206cc889d4a7ff75c85a4d18667d952de124' } as const;
+export const release = { version: '0.5.0', commit: 'fa5f9e5aa4eb7c85f536015868145ed493cad191' } as const;
 
 /** Its data still opens, but it cannot run beside this checkout. */
 export const refusedRelease = {
+  version: '0.4.0',
+  commit: '71f4206cc889d4a7ff75c85a4d18667d952de124',
+} as const;
+
+/** The last release whose commands know nothing of splits. */
+export const releaseBeforeSplits = {
   version: '0.3.0',
   commit: 'f4bc698e28d94449368b6733dc23719468c348df',
 } as const;
@@ -40,26 +46,28 @@ export function installRelease({ version, commit }: { version: string; commit: s
   });
   execFileSync('tar', ['-x'], { cwd: directory, input: archive });
   const options = { cwd: directory, stdio: 'inherit', timeout: 600_000 } as const;
-  if (!copyDependencies(directory))
-    execFileSync('npm', ['ci', '--omit=dev', '--ignore-scripts', '--no-audit', '--no-fund'], options);
+  // From 0.5.0 on, the libraries are dev dependencies.
+  const needsDev = lockedPackages(directory)['node_modules/fastify']?.dev === true;
+  if (hasDependenciesOf(directory, needsDev))
+    execFileSync('cp', ['-al', join(root, 'node_modules'), '.'], options);
+  else
+    execFileSync(
+      'npm',
+      ['ci', needsDev ? '--include=dev' : '--omit=dev', '--ignore-scripts', '--no-audit', '--no-fund'],
+      options,
+    );
   // The first run builds the bundle.
   execFileSync(process.execPath, [program, '--version'], options);
   writeFileSync(marker, '');
   return program;
 }
 
-/** Copies the release's dependencies from this checkout, which needs no network. False when some version differs. */
-function copyDependencies(directory: string): boolean {
+/** Whether this checkout has the same versions installed. Linking those needs no network. */
+function hasDependenciesOf(directory: string, needsDev: boolean): boolean {
   const current = lockedPackages(root);
-  const needed = Object.entries(lockedPackages(directory)).filter(
-    ([path, { dev }]) => path !== '' && dev !== true,
-  );
-  if (needed.some(([path, { version }]) => current[path]?.version !== version)) return false;
-  for (const path of ['node_modules/.package-lock.json', ...needed.map(([name]) => name)]) {
-    // Optional packages for other platforms are locked but not installed.
-    if (existsSync(join(root, path))) cpSync(join(root, path), join(directory, path), { recursive: true });
-  }
-  return true;
+  return Object.entries(lockedPackages(directory))
+    .filter(([path, { dev }]) => path !== '' && (needsDev || dev !== true))
+    .every(([path, { version }]) => current[path]?.version === version);
 }
 
 function lockedPackages(directory: string): Record<string, { version: string; dev?: boolean }> {

@@ -41,7 +41,7 @@ export const dataMutations: readonly Mutation[] = [
     find: 'present.filter((id) => this.#survivors.includes(id));',
     replace: 'present;',
   }),
-  broken('hands off nothing', handOver('await this.#send(store, owner, isOver);', ';')),
+  broken('hands off nothing', handOver('await this.#send(store, isOver);', ';')),
   broken(
     'hands off within the out-of-order window only',
     inSource('storage/replication/inbound_stream')('{ bypassOutOfOrder: true }', '{}'),

@@ -19,7 +19,6 @@ const lookMs = 250;
 const confirmMs = 4_000;
 const progressMs = 15_000;
 
-/** Release 0.4.0 exports only `transfers`. */
 export const sentCounters = {
   records: 'torchring_replication_sync_bytes_total{kind="records"}',
   head: 'torchring_replication_sync_bytes_total{kind="head"}',

@@ -2,7 +2,6 @@
 import type { ShardEntry } from '../../../cluster/index.ts';
 import type { ClusterState } from '../../shards/index.ts';
 import type { ReplicateOptions } from '../../tsdb/index.ts';
-import type { WalPositions } from '../compat/wal_positions_state.ts';
 import type { Delivery } from '../peer_link.ts';
 
 /** An append that is acknowledged when nothing is left to wait for. */
@@ -89,8 +88,6 @@ export interface ReplicaState {
   followers: Map<string, Follower> | undefined;
   hasOwned: boolean;
   fence: Fence | undefined;
-  /** Undefined unless this replica was in sync before it had stamps. */
-  positions: WalPositions | undefined;
   lastStream: number;
   /** The inputs of the current step, and its effects so far. */
   now: Now;
@@ -101,7 +98,6 @@ export interface Now {
   readonly monotonicMs: number;
   /** The sequence of the WAL's last record. */
   readonly sequence: number;
-  readonly isStamping: boolean;
 }
 
 /** The status of a follower's node, across all shards of the worker. */
@@ -146,8 +142,6 @@ export type Event =
   | { readonly type: 'proposed'; readonly follower: Follower; readonly joins: boolean }
   /** Both start a sync: `retry` for a follower that writes wait for, and `turn` for any other. */
   | { readonly type: 'turn' | 'retry'; readonly follower: Follower }
-  /** The store has started to stamp its records, so all streams restart. */
-  | { readonly type: 'stamping' }
   /** Without `delivery`, the node is to be probed again. */
   | {
       readonly type: 'fenceProbe';
@@ -156,7 +150,6 @@ export type Event =
       readonly delivery?: Delivery;
     }
   | { readonly type: 'fenceExpired'; readonly fence: Fence }
-  | { readonly type: 'samplePosition' }
   | { readonly type: 'stop' };
 
 export type Effect =
@@ -187,9 +180,8 @@ export function createState(shard: number, self: string, firstStream: number): R
     followers: undefined,
     hasOwned: false,
     fence: undefined,
-    positions: undefined,
     lastStream: firstStream,
-    now: { monotonicMs: 0, sequence: 0, isStamping: false },
+    now: { monotonicMs: 0, sequence: 0 },
     effects: [],
   };
 }

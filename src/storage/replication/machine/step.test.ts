@@ -8,7 +8,7 @@ import { step } from './step.ts';
 /** Owner a of a shard with follower b. Writes are numbered from 1, and each has one record. */
 class Owner {
   readonly state = createState(0, 'a', 0);
-  readonly now = { monotonicMs: 0, sequence: 0, isStamping: true };
+  readonly now = { monotonicMs: 0, sequence: 0 };
   readonly settled: string[] = [];
   /** The effects that have not been carried out. */
   effects: Effect[] = [];

@@ -5,7 +5,6 @@
  */
 import type { ShardEntry } from '../../../cluster/index.ts';
 import { tableValidMs } from '../../shards/index.ts';
-import { samplePosition, updatePositions } from '../compat/wal_positions_0_4.ts';
 import { check } from '../invariants.ts';
 import {
   addRecord,
@@ -44,9 +43,6 @@ export function step(state: ReplicaState, event: Event, now: Now): Effect[] {
 function applyToReplica(state: ReplicaState, event: Exclude<Event, { follower: Follower }>): void {
   if (event.type === 'write') onWrite(state, event);
   else if (event.type === 'cluster') onCluster(state, event);
-  else if (event.type === 'samplePosition') samplePosition(state);
-  else if (event.type === 'stamping')
-    for (const follower of state.followers?.values() ?? []) becomeIdle(state, follower, 0);
   else if (event.type === 'stop')
     for (const follower of state.followers?.values() ?? []) close(state, follower);
   else if (event.fence !== state.fence) return;
@@ -104,7 +100,6 @@ function onCluster(state: ReplicaState, { cluster, inheritedEpoch }: EventOf<'cl
   const entry = cluster.table.shards[state.shard] ?? noEntry;
   state.cluster = cluster;
   state.entry = entry;
-  updatePositions(state);
   const isOwner = entry.owner === cluster.self;
   if (isOwner && wasCommitted && cluster.isProvisional !== true) beginFence(state, before);
   if (!isOwner || entry.epoch !== before.epoch) {

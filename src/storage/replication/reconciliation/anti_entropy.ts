@@ -20,7 +20,6 @@ import {
   type PeerChannel,
 } from '../../shards/index.ts';
 import { digestSliceMs, formatRange, sliceAt, type TimeRange } from '../../tsdb/index.ts';
-import { type CrashDeps, type CrashRange, CrashRanges } from '../compat/crash_ranges_0_4.ts';
 import { DeletionEnds } from './deletion_ends.ts';
 import { compareKind, decodeRequest, RemoteReplica, Responder } from './protocol.ts';
 import { Reconciliation, type ReconciliationDeps } from './reconciliation.ts';
@@ -32,14 +31,16 @@ const settleMs = 5 * 60_000;
 const lookBackMs = 2 * 3_600_000;
 /** Spreads the quarter-hourly work of many shards. */
 const periodicPerTickMax = 2;
-const retryMs = { crash: 0, periodic: 30_000, deletion: 10_000 } as const;
+const retryMs = { periodic: 30_000, deletion: 10_000 } as const;
 /** After this many attempts, remaining differences wait for the next trigger. */
 const attemptsMax = 20;
 const jobsPerShardMax = 8;
 /** A replica may have to decode a day of samples, or to send its block. */
 const requestDeadlineMs = 120_000;
 
-interface Job extends CrashRange {
+interface Job {
+  readonly shard: number;
+  readonly range: TimeRange;
   readonly trigger: keyof typeof retryMs;
   readonly reconciliation: Reconciliation;
   attempts: number;
@@ -47,8 +48,7 @@ interface Job extends CrashRange {
 }
 
 export interface AntiEntropyDeps
-  extends Pick<ReconciliationDeps, 'view' | 'router' | 'shareBlock' | 'clock'>,
-    Pick<CrashDeps, 'resendNotes'> {
+  extends Pick<ReconciliationDeps, 'view' | 'router' | 'shareBlock' | 'clock'> {
   readonly hosted: ReconciliationDeps['hosted'] & Pick<HostedShards, 'hosted' | 'isMine' | 'splits'>;
   readonly peers: Pick<PeerChannel, 'execute'>;
   readonly random: Random;
@@ -62,7 +62,6 @@ export class AntiEntropy {
   readonly #metrics: Record<'compared' | 'differences' | 'merged', Counter>;
   readonly #stopped = new AbortController();
   readonly #jobs = new Set<Job>();
-  readonly #crashes: CrashRanges;
   readonly #deletionEnds: DeletionEnds;
   /** The number of splits that the shards of the jobs reflect. */
   #splits: number;
@@ -74,7 +73,6 @@ export class AntiEntropy {
     this.#deps = deps;
     this.#splits = deps.hosted.splits.length;
     this.#responder = new Responder(deps.clock);
-    this.#crashes = new CrashRanges(deps);
     this.#deletionEnds = new DeletionEnds(deps);
     const counter = (name: string, help: string): Counter =>
       new Counter({ name, help, registers: [deps.registry] });
@@ -115,12 +113,11 @@ export class AntiEntropy {
     return request.method === 'series' ? compressSamples(response) : response;
   }
 
-  /** The caller makes the attempts. Differences are expected after a crash or a deletion; otherwise they are logged and counted. */
+  /** The caller makes the attempts. Differences are expected after a deletion; otherwise they are logged and counted. */
   reconciliation(shard: number, range: TimeRange, trigger: Job['trigger'] = 'periodic'): Reconciliation {
     const { compared, differences, merged } = this.#metrics;
     return new Reconciliation(shard, range, {
       ...this.#deps,
-      router: trigger === 'crash' ? this.#crashes.resendingRouter : this.#deps.router,
       replicaOn: (node) => this.#replicaOn(node, shard),
       onCompared: () => compared.inc(),
       onMerged: (samples) => merged.inc(samples),
@@ -143,13 +140,10 @@ export class AntiEntropy {
       ({ trigger }) => trigger,
     );
     this.#followSplits();
-    for (const { shard, range, independent } of this.#crashes.take())
-      this.#add('crash', shard, range, independent);
     for (const range of this.#deletionEnds.take())
       for (const shard of this.#deps.hosted.hosted) this.#addDeletion(shard, range);
     this.#addPeriodic();
     for (const job of [
-      ...(due.get('crash') ?? []),
       ...(due.get('deletion')?.slice(0, periodicPerTickMax) ?? []),
       ...(due.get('periodic')?.slice(0, periodicPerTickMax) ?? []),
     ])
@@ -164,7 +158,7 @@ export class AntiEntropy {
       job.trigger === 'periodic' ? view.owns(shard) : entry !== undefined && isListed(entry, view.self);
     const failed = (error: unknown): void =>
       log.debug({ shard, err: errorText(error) }, 'Failed to reconcile the replicas of a shard; retrying');
-    const result = isWanted ? await this.#reconcile(job, entry?.inSync ?? []).catch(failed) : 'equal';
+    const result = isWanted ? await job.reconciliation.attempt().catch(failed) : 'equal';
     if (result !== 'blocked') job.attempts++;
     job.dueMs = clock.monotonicMs() + retryMs[job.trigger];
     if (result === 'equal' || result === 'partial' || job.attempts >= attemptsMax) this.#jobs.delete(job);
@@ -173,18 +167,13 @@ export class AntiEntropy {
       this.#jobs.add({ ...job, reconciliation: this.reconciliation(shard, job.range, job.trigger) });
   }
 
-  async #reconcile(job: Job, inSync: readonly string[]): ReturnType<Reconciliation['attempt']> {
-    await this.#crashes.resendIfAlone(job, inSync);
-    return job.reconciliation.attempt();
-  }
-
-  #add(trigger: Job['trigger'], shard: number, range: TimeRange, independent: readonly string[] = []): void {
+  #add(trigger: Job['trigger'], shard: number, range: TimeRange): void {
     const same = [...this.#jobs].filter(
       (job) => job.reconciliation.shard === shard && job.trigger === trigger,
     );
     if (same.length >= jobsPerShardMax) this.#jobs.delete(same[0] as Job);
     const reconciliation = this.reconciliation(shard, range, trigger);
-    this.#jobs.add({ trigger, shard, reconciliation, range, independent, attempts: 0, dueMs: 0 });
+    this.#jobs.add({ trigger, shard, reconciliation, range, attempts: 0, dueMs: 0 });
   }
 
   /** Merges the range into the shard's single deletion job, so that many deletions cost one comparison. */
@@ -203,10 +192,8 @@ export class AntiEntropy {
     const later = this.#deps.view.table.splits?.slice(this.#splits) ?? [];
     if (later.length === 0) return;
     this.#splits += later.length;
-    for (const { trigger, reconciliation, range, independent } of [...this.#jobs])
-      for (const half of descendantsOf(reconciliation.shard, later).slice(1))
-        this.#add(trigger, half, range, independent);
-    this.#crashes.followSplits(later);
+    for (const { trigger, reconciliation, range } of [...this.#jobs])
+      for (const half of descendantsOf(reconciliation.shard, later).slice(1)) this.#add(trigger, half, range);
     for (const [shard, timeMs] of [...this.#nextFromMs])
       for (const half of descendantsOf(shard, later)) this.#nextFromMs.set(half, timeMs);
   }

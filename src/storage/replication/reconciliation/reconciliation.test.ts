@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { clusterVersions } from '../../../cluster/index.ts';
 import { ByteReader, ByteWriter, Registry, seededRandom, silentLogger } from '../../../lib/base/index.ts';
 import { VirtualClock } from '../../../lib/base/testing/virtual_clock.ts';
 import {
@@ -115,13 +114,12 @@ class Pair {
     return pair;
   }
 
-  table(inSync = ['a', 'b'], epoch = 1, version: number = clusterVersions['0.5']): void {
+  table(inSync = ['a', 'b'], epoch = 1): void {
     const table = {
       version: ++this.#tableVersion,
       shards: [{ owner: 'a', epoch, replicas: ['a', 'b'], inSync, holders: [] }],
     };
-    for (const { view } of [this.a, this.b])
-      view.update({ self: view.self, version, table, live: ['a', 'b'] });
+    for (const { view } of [this.a, this.b]) view.update({ self: view.self, table, live: ['a', 'b'] });
   }
 
   #start(node: Node): void {
@@ -323,7 +321,7 @@ test('equal histograms match despite empty buckets or blocks of an earlier relea
   assert.deepEqual([await pair.reconcile(), pair.b.pagesRead], [['equal'], 0]);
 });
 
-test('digests without sums of histograms, as release 0.4.0 sends them, equal those with them', () => {
+test('digests without sums of histograms, as release 0.4.0 stored them, equal those with them', () => {
   const ours: Digests = new Map([[7, { samples: 1, low: 2, high: 3, histograms: 4 }]]);
   const writer = new ByteWriter();
   writeDigests(writer, ours);
@@ -409,17 +407,6 @@ test('the owner reconciles each quarter of an hour once, five minutes after its 
   pair.requests = 0;
   await pair.tick(3600);
   assert.equal(pair.requests, 4);
-});
-
-test('at cluster version 0.4, a replica reconciles the last two minutes after its start and after a change of epoch', async () => {
-  const pair = await Pair.open({ stepMs: minuteMs });
-  for (const epoch of [1, 2]) {
-    await pair.a.append(batchOf(extra(nowMs - minuteMs - epoch)));
-    pair.table(['a', 'b'], epoch, clusterVersions['0.5'] - 1);
-    await pair.tick(4, pair.b);
-    assert.ok(await pair.areEqual());
-  }
-  assert.deepEqual([await pair.b.counted('merged_samples'), await pair.b.counted('differences')], [2, 0]);
 });
 
 const historyFromMs = beginMs - 60 * dayMs;

@@ -4,7 +4,7 @@
  * for shards that the start finds behind their other replicas.
  */
 
-import { clusterVersions, emptyTable, type ShardEntry, type ShardTable } from '../../../cluster/index.ts';
+import { emptyTable, type ShardEntry, type ShardTable } from '../../../cluster/index.ts';
 import {
   type Clock,
   delay,
@@ -89,7 +89,7 @@ export class LossTracker {
       return;
     }
     if (!this.#isReported && this.#reporting === undefined)
-      this.#isReported = this.#damaged.length + this.#probes(state).size === 0;
+      this.#isReported = this.#damaged.length + startProbes(state, this.#hosted).size === 0;
     if (this.#isReported) {
       follow(state);
       this.#advance(state);
@@ -121,11 +121,6 @@ export class LossTracker {
 
   get #damaged(): number[] {
     return [...shardsOf(this.#hosted.damage.losses.filter(({ state }) => state === 'detected'))];
-  }
-
-  #probes(state: ClusterState): ReturnType<typeof startProbes> {
-    const hasStamps = (state.version ?? Number.POSITIVE_INFINITY) >= clusterVersions['0.5'];
-    return hasStamps ? startProbes(state, this.#hosted) : new Map();
   }
 
   /** Delays `run` while a table is being withheld, so that the first queries after a start do not fail. */
@@ -174,7 +169,7 @@ export class LossTracker {
   async #report(first: ClusterState): Promise<void> {
     const { disk, clock, log, signal, peers } = this.#deps;
     const [damaged, splits] = [this.#damaged, this.#hosted.splits.length];
-    const behind = await shardsBehind(this.#probes(first), this.#hosted, peers);
+    const behind = await shardsBehind(startProbes(first, this.#hosted), this.#hosted, peers);
     const shards = [...new Set([...damaged, ...behind])];
     if (behind.length > 0)
       log.info(

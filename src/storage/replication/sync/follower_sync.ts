@@ -16,8 +16,6 @@ export interface FollowerSyncDeps {
   readonly follower: Follower;
   readonly stream: number;
   readonly isAwaited: () => boolean;
-  /** Without stamps: the sequence up to which the follower is taken to have this WAL. */
-  readonly position: number | undefined;
   /** Called when the follower lacks more than the queued records. */
   readonly onBehind: () => void;
   /** Called when the follower has been sent everything up to this sequence, and the queue has the rest. */
@@ -48,7 +46,7 @@ export class FollowerSync implements SyncRoute {
       peerStamps: peer.stamps,
       ownStamp: () => store.syncTarget.ownStamp(),
     });
-    const sync = new Sync(store, view, this, { stamps: peer.stamps ?? noStamps, sequence: peer.sequence });
+    const sync = new Sync(store, view, this, peer);
     for (let { missing } = sync; missing !== undefined; { missing } = sync) {
       // The queue is not enough after a flush, which may have removed the series of a queued record from the
       // head.
@@ -66,9 +64,9 @@ export class FollowerSync implements SyncRoute {
     return true;
   }
 
-  async #probe(): Promise<{ stamps: StampVector | undefined; sequence?: number | undefined } | undefined> {
-    const { store, peer, follower, position, isAwaited } = this.#deps;
-    if (!store.syncTarget.isStamping) return { stamps: undefined, sequence: position };
+  async #probe(): Promise<{ stamps: StampVector; sequence?: number | undefined } | undefined> {
+    const { store, peer, follower, isAwaited } = this.#deps;
+    const position = follower.storedThrough;
     const { stamps } = store.syncSource;
     const probe = (purpose: 'compare' | 'follow') => peer.probe({ shard: follower.shard, purpose, stamps });
     let result = await probe(position === undefined ? 'follow' : 'compare');

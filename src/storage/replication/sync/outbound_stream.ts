@@ -15,8 +15,8 @@ import {
 import { type FrameKind, type FrameTarget, frameOf, type ReplicaFrame } from '../frames.ts';
 
 export interface StreamOptions extends FrameTarget {
-  /** The stamps that the receiver has reported. Undefined for a stream in the format of release 0.4.0. */
-  readonly peerStamps: StampVector | undefined;
+  /** The stamps that the receiver has reported. */
+  readonly peerStamps: StampVector;
   /** Set on an owner. Returns a stamp that covers all its current data. */
   readonly ownStamp?: () => Stamp | undefined;
 }
@@ -43,11 +43,7 @@ export class OutboundStream {
     this.options = options;
     this.#store = store;
     this.#records = store.syncSource.stream(options.ownStamp !== undefined);
-    this.#add('begin', options.peerStamps && encodeStamps(options.peerStamps));
-  }
-
-  get isStamped(): boolean {
-    return this.options.peerStamps !== undefined;
+    this.#add('begin', encodeStamps(options.peerStamps));
   }
 
   /** The frames since the last call. */
@@ -68,7 +64,7 @@ export class OutboundStream {
   ): void {
     this.samples += samples;
     if (definitions !== undefined) this.#add('definitions', definitions);
-    if (blockRange !== undefined && this.isStamped) this.blockMark(blockRange, stamp);
+    if (blockRange !== undefined) this.blockMark(blockRange, stamp);
     else this.#add('record', isBulk === true ? compressSamples(record) : record, lastDeletion, stamp);
   }
 
@@ -95,14 +91,16 @@ export class OutboundStream {
   finish(isAdopted: boolean): void {
     const { syncSource } = this.#store;
     this.#add('definitions', syncSource.metadataRecord(this.#store.metadata().values()));
-    if (this.isStamped) this.#add(isAdopted ? 'adopt' : 'merge', encodeStamps(syncSource.stamps));
+    this.#add(isAdopted ? 'adopt' : 'merge', encodeStamps(syncSource.stamps));
     this.#records.follow();
   }
 
   #add(kind: FrameKind, bytes?: Uint8Array, lastDeletion = 0, stamp?: Stamp, dataEpoch = 0): void {
-    const place = this.isStamped
-      ? { index: this.#index++, stamp: stamp ?? this.options.ownStamp?.(), isStamped: stamp !== undefined }
-      : undefined;
+    const place = {
+      index: this.#index++,
+      stamp: stamp ?? this.options.ownStamp?.(),
+      isStamped: stamp !== undefined,
+    };
     this.#frames.push({ ...frameOf(this.options, kind, bytes, lastDeletion), dataEpoch, place });
     this.bytes += bytes?.length ?? 0;
   }

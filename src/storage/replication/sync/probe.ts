@@ -35,7 +35,7 @@ export interface ProbeResult {
 
 export const emptyReplica: ProbeResult = { stamps: noStamps, isAhead: false };
 
-/** Whether the replica has data but no stamps: data from release 0.4.0, or after damage. */
+/** Whether the replica has data but no stamps: data from before stamps existed, or after damage. */
 export const isUnstamped = ({ stamps, isAhead }: ProbeResult): boolean => isAhead && stamps.size === 0;
 
 const formatVersion = 1;

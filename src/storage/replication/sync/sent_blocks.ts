@@ -22,7 +22,7 @@ export interface BlockRoute {
   /** The last deletion that was applied to the block. */
   readonly lastDeletion: number;
   /**
-   * Set in a stamped stream: whether the block's WAL record is sent before or after the block. The block's
+   * Set for a follower: whether the block's WAL record is sent before or after the block. The block's
    * frames then have the index 0 or 1.
    */
   readonly record?: 'earlier' | 'later' | undefined;

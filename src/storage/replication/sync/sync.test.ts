@@ -1,54 +1,47 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { clusterVersions } from '../../../cluster/index.ts';
 import { CodedError } from '../../../lib/base/index.ts';
 import { FloatHistogram, Labels, Matcher, MatchType, WriteBatchBuilder } from '../../../lib/model/index.ts';
 import { batchOf } from '../../tsdb/testing/fixtures.ts';
 import { beginMs, Pair } from '../testing/pair.ts';
 
-const version04 = clusterVersions['0.5'] - 1;
 const named = (name: string): Matcher[] => [Matcher.create(MatchType.Equal, '__name__', name)];
 const bulkKinds = ['block', 'batch', 'headPart'];
 
-for (const [version, text] of [
-  [undefined, 'by its stamps'],
-  [version04, 'in a cluster at version 0.4'],
-] as const) {
-  test(`a replica gets the records that it missed ${text}, and then those that came meanwhile`, async (context) => {
-    const pair = await Pair.open(context, version);
-    await pair.miss();
-    pair.intercept = (frames) => {
-      if (frames.length >= 20) for (let i = 0; i < 5; i++) void pair.scrapeNow();
-      return undefined;
-    };
-    await pair.assertCaughtUp();
-    assert.deepEqual(pair.counts('record', ...bulkKinds), [25, 0, 0, 0]);
-  });
+test('a replica gets the records that it missed by its stamps, and then those that came meanwhile', async (context) => {
+  const pair = await Pair.open(context);
+  await pair.miss();
+  pair.intercept = (frames) => {
+    if (frames.length >= 20) for (let i = 0; i < 5; i++) void pair.scrapeNow();
+    return undefined;
+  };
+  await pair.assertCaughtUp();
+  assert.deepEqual(pair.counts('record', ...bulkKinds), [25, 0, 0, 0]);
+});
 
-  test(`blocks replace the records that were flushed ${text}, and older blocks are not offered`, async (context) => {
-    const pair = await Pair.open(context, version);
-    for (const store of pair.stores) await store.flushHead();
-    pair.second = 7_200;
-    await pair.miss(() => pair.stores[0].flushHead());
-    await pair.assertCaughtUp();
-    assert.deepEqual(pair.counts('block', 'blockEnd', 'record'), [1, 1, 0]);
-  });
+test('blocks replace the records that were flushed by its stamps, and older blocks are not offered', async (context) => {
+  const pair = await Pair.open(context);
+  for (const store of pair.stores) await store.flushHead();
+  pair.second = 7_200;
+  await pair.miss(() => pair.stores[0].flushHead());
+  await pair.assertCaughtUp();
+  assert.deepEqual(pair.counts('block', 'blockEnd', 'record'), [1, 1, 0]);
+});
 
-  test(`a received block is sent ${text} to a replica that has all records`, async (context) => {
-    const [pair, other] = [await Pair.open(context, version), (await Pair.open(context)).stores[1]];
-    await other.append(batchOf([{ __name__: 'c' }, beginMs - 7_200_000, 1]), {
-      epoch: 1,
-      nowMs: beginMs,
-      bypassOutOfOrder: true,
-    });
-    await other.flushHead();
-    await pair.miss(async () => {
-      for await (const copy of other.copyBlocks(0, beginMs - 1)) await pair.addBlock(copy);
-    });
-    await pair.assertCaughtUp();
-    assert.deepEqual(pair.counts('blockEnd', 'batch', 'headPart'), [1, 0, 0]);
+test('a received block is sent by its stamps to a replica that has all records', async (context) => {
+  const [pair, other] = [await Pair.open(context), (await Pair.open(context)).stores[1]];
+  await other.append(batchOf([{ __name__: 'c' }, beginMs - 7_200_000, 1]), {
+    epoch: 1,
+    nowMs: beginMs,
+    bypassOutOfOrder: true,
   });
-}
+  await other.flushHead();
+  await pair.miss(async () => {
+    for await (const copy of other.copyBlocks(0, beginMs - 1)) await pair.addBlock(copy);
+  });
+  await pair.assertCaughtUp();
+  assert.deepEqual(pair.counts('blockEnd', 'batch', 'headPart'), [1, 0, 0]);
+});
 
 test('a catch-up sends only the missed records, even after a deletion and restarts of both replicas', async (context) => {
   const pair = await Pair.open(context);
@@ -168,14 +161,17 @@ test('a replica that was down during a repeated import is still offered the bloc
   assert.deepEqual(pair.counts('block', 'blockEnd'), [1, 0]);
 });
 
-test('at the upgrade, a replica adopts the stamps of its owner without a copy, even if it is behind', async (context) => {
+test('on data without stamps, an in-sync replica adopts those of its owner, and one that is behind gets a copy', async (context) => {
   for (const isBehind of [false, true]) {
-    const pair = await Pair.open(context, version04);
+    const pair = await Pair.open(context);
     if (isBehind) await pair.miss();
+    for (const store of pair.stores) store.syncTarget.forgetStamps();
     pair.kinds.length = 0;
-    pair.raiseVersion();
+    await pair.restart();
+    if (isBehind) await pair.handOff();
     await pair.assertCaughtUp();
-    assert.deepEqual([pair.counts('adopt', ...bulkKinds), pair.b.timesAhead], [[1, 0, 0, 0], 0]);
+    assert.deepEqual(pair.counts('adopt', ...bulkKinds), isBehind ? [0, 0, 0, 1] : [1, 0, 0, 0]);
+    if (!isBehind) assert.equal(pair.b.timesAhead, 0);
     await pair.miss(() => pair.restart());
     await pair.assertCaughtUp();
     assert.deepEqual(pair.counts('record', ...bulkKinds), [20, 0, 0, 0]);

@@ -19,8 +19,6 @@ import type { OutboundStream } from './outbound_stream.ts';
 
 /** Small enough for the receiver to store within its deadline without delaying its scrapes. */
 const messageBytes = 1 << 20;
-/** Few enough for a busy node of release 0.4.0. */
-const batchSamples = 5_000;
 /** For the progress report. */
 export const headBytesPerSample = 2.5;
 
@@ -121,7 +119,7 @@ export class Sync {
     const lastDeletion = (): number => this.#view.deletions.appliedTo(this.#store);
     // A batch collects samples over several steps.
     const atStart = lastDeletion();
-    const all = this.#route.stream.isStamped ? source.head() : source.headBatches(batchSamples);
+    const all = source.head();
     this.#assertWanted();
     for (const part of all) {
       const { stream } = this.#route;
@@ -142,7 +140,7 @@ export class Sync {
     const headers = source.blockHeaders(ranges).filter((header) => !this.#copied.has(header));
     if (headers.length === 0) return;
     const { stream, isHandoff } = this.#route;
-    if (stream.isStamped && !isHandoff) {
+    if (!isHandoff) {
       const fromMs = headers.reduce((min, { minTimeMs }) => Math.min(min, minTimeMs), Infinity);
       stream.blockMark({
         fromMs,

@@ -97,11 +97,6 @@ export class Pair {
     }
   }
 
-  raiseVersion(): void {
-    this.#version = undefined;
-    this.#table(this.entry);
-  }
-
   /** Node b misses 20 scrapes. A new epoch begins when it leaves, so that they are not queued for it. */
   async miss(meanwhile?: () => Promise<unknown>): Promise<void> {
     this.isDown = true;

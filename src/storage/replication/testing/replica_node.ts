@@ -19,7 +19,6 @@ export type Peer = (frames: readonly ReplicaFrame[], payload: Uint8Array) => Pro
 export const syncWithoutData: object = {
   barrier: () => Promise.resolve(),
   syncTarget: {
-    isStamping: true,
     startStamping: () => {},
     endWriter: () => {},
     stopExpectingRecord: () => {},

@@ -46,7 +46,7 @@ export class StampLog {
   readonly #deps: StampLogDeps;
   #state = emptyStampState();
   #lastSequence = 0;
-  /** Before the cluster version allows stamps, none is given and nothing is saved. */
+  /** Until the shard is part of a cluster, no stamp is given and nothing is saved. */
   #isStarted = false;
   /** Whether the next record may continue the last span. */
   #isOpen = false;

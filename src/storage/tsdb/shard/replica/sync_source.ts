@@ -12,7 +12,7 @@ import { readHeadPartRecord } from '../../wal/record_reader.ts';
 import type { ShardWal } from '../../wal/shard_wal.ts';
 import { type Missing, stampAt } from '../../wal/stamp_log.ts';
 import type { Stamp, StampVector } from '../../wal/stamps.ts';
-import { type ExportedBatch, exportHead } from './export.ts';
+import type { ExportedBatch } from './export.ts';
 import { samplesOfPart, sendHead } from './head_parts.ts';
 import { looseRecord, recordOf } from './replica_records.ts';
 import { StreamRecords } from './stream_records.ts';
@@ -100,11 +100,6 @@ export class SyncSource {
   /** Encoded parts for `appendHeadPart`, and batches with the other samples. Those flushed meanwhile may be left out. */
   head(): Iterable<Uint8Array | ExportedBatch> {
     return sendHead(this.#shard, this.#deps.head);
-  }
-
-  /** The same in batches only, each of one epoch. */
-  headBatches(samplesMax: number): Iterable<ExportedBatch> {
-    return exportHead(this.#shard, this.#deps.head, samplesMax);
   }
 
   get headSamples(): number {

@@ -45,14 +45,10 @@ export class SyncTarget {
     this.#deps = deps;
   }
 
-  /** Whether records get stamps. */
-  get isStamping(): boolean {
-    return this.#deps.log.stamps.isStarted;
-  }
-
   /** From now on the store is one that release 0.4.0 cannot open. */
   startStamping(): void {
-    if (!this.isStamping) this.#deps.log.stamps.start();
+    const { stamps } = this.#deps.log;
+    if (!stamps.isStarted) stamps.start();
   }
 
   endWriter(): void {
