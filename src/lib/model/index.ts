@@ -41,9 +41,12 @@ export {
   isExponentialSchema,
 } from './histogram/bounds.ts';
 export { readHistogram, writeHistogram } from './histogram/codec.ts';
+export { HistogramColumn, type HistogramMatrix, RowMemory } from './histogram/column.ts';
 export { type Bucket, CounterResetHint, type HistogramFields, type Span } from './histogram/fields.ts';
 export { FloatHistogram, type HistogramSum, soundHistogram } from './histogram/float_histogram.ts';
 export { hashHistogram } from './histogram/hash.ts';
+export { BucketLayout, HistogramCell } from './histogram/layout.ts';
+export { HistogramFlag, HistogramRow, RowBuilder } from './histogram/row.ts';
 export { countsFromDeltas, deltasFromCounts } from './histogram/spans.ts';
 export { HistogramTotal, readSoundHistogram } from './histogram/total.ts';
 export { exemplarLabels } from './labels/exemplar_labels.ts';

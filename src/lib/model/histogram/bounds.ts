@@ -87,7 +87,10 @@ export function targetIndex(index: number, fromSchema: number, toSchema: number)
 }
 
 export function sameBounds(a: Float64Array, b: Float64Array): boolean {
-  return a.length === b.length && a.every((bound, i) => bound === b[i]);
+  if (a === b) return true;
+  if (a.length !== b.length) return false;
+  for (let i = 0; i < a.length; i++) if (a[i] !== b[i]) return false;
+  return true;
 }
 
 /** The bounds that both have. */

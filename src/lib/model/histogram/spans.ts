@@ -41,13 +41,16 @@ export function sideOf(spans: readonly Span[], buckets: Float64Array): Side {
 }
 
 /** The spans for ascending indices: neighbours share one. */
-export function spansOf(indices: Int32Array): Span[] {
+export function spansOf(indices: Int32Array | readonly number[]): Span[] {
   const spans: { offset: number; length: number }[] = [];
-  let next = 0;
-  for (const index of indices) {
-    const last = spans.at(-1);
+  let last: (typeof spans)[number] | undefined;
+  for (let i = 0, next = 0; i < indices.length; i++) {
+    const index = indices[i] as number;
     if (last !== undefined && index === next) last.length++;
-    else spans.push({ offset: last === undefined ? index : index - next, length: 1 });
+    else {
+      last = { offset: index - next, length: 1 };
+      spans.push(last);
+    }
     next = index + 1;
   }
   return spans;
@@ -73,10 +76,13 @@ export function filterSide(side: Side, keep: (position: number) => boolean): Sid
   const kept: number[] = [];
   for (let i = 0; i < side.indices.length; i++) if (keep(i)) kept.push(i);
   if (kept.length === side.indices.length) return side;
-  return {
-    indices: Int32Array.from(kept, (i) => side.indices[i] as number),
-    counts: Float64Array.from(kept, (i) => side.counts[i] as number),
-  };
+  const indices = new Int32Array(kept.length);
+  const counts = new Float64Array(kept.length);
+  for (let i = 0; i < kept.length; i++) {
+    indices[i] = side.indices[kept[i] as number] as number;
+    counts[i] = side.counts[kept[i] as number] as number;
+  }
+  return { indices, counts };
 }
 
 /** The buckets that hold something, of a dense column of counts. */

@@ -1,0 +1,244 @@
+/** One histogram as a row of cells. A loop points one `HistogramRow` at each sample in turn, and so allocates nothing. */
+import { CounterResetHint, type HistogramFields } from './fields.ts';
+import { FloatHistogram } from './float_histogram.ts';
+import { BucketLayout, HistogramCell } from './layout.ts';
+
+export const HistogramFlag = {
+  /** The mask of the `CounterResetHint`. */
+  Hint: 3,
+  Integer: 4,
+  Stale: 8,
+  /** The histogram has only those buckets of its layout that are not 0. */
+  Compact: 16,
+  /** Whether the counter was reset since the sample directly before, in a column. With neither, that is not known yet. */
+  Continues: 32,
+  Resets: 64,
+} as const;
+
+const { Count, Sum, Zero, Buckets } = HistogramCell;
+const noCells = new Float64Array(0);
+const noLayout = BucketLayout.totals(0);
+/** The fields of fixed size that Prometheus has for a histogram, and its time. */
+const headerBytes = 176;
+
+export class HistogramRow {
+  layout: BucketLayout = noLayout;
+  cells: Float64Array = noCells;
+  offset = 0;
+  flags = 0;
+
+  get count(): number {
+    return this.cells[this.offset + Count] as number;
+  }
+
+  get sum(): number {
+    return this.cells[this.offset + Sum] as number;
+  }
+
+  get zeroCount(): number {
+    return this.cells[this.offset + Zero] as number;
+  }
+
+  get hint(): CounterResetHint {
+    return (this.flags & HistogramFlag.Hint) as CounterResetHint;
+  }
+
+  get isCompact(): boolean {
+    return (this.flags & HistogramFlag.Compact) !== 0;
+  }
+
+  /** The number of samples that it counts as: its size in Prometheus' memory, in units of 16 bytes. */
+  get size(): number {
+    const { layout, cells } = this;
+    let words = layout.customValues.length;
+    if (this.isCompact) {
+      const { keys } = layout;
+      let next = Number.NaN;
+      for (let i = 0, at = this.offset + Buckets; i < keys.length; i++) {
+        if (cells[at + i] === 0) continue;
+        const key = keys[i] as number;
+        words += key === next ? 1 : 2;
+        next = key + 1;
+      }
+    } else words += layout.positiveSpans.length + layout.negativeSpans.length + layout.width - Buckets;
+    return (headerBytes + words * 8) >> 4;
+  }
+
+  /** A copy that shares no cells. */
+  toHistogram(): FloatHistogram {
+    const { layout, flags } = this;
+    let own = layout;
+    let buckets = this.cells.slice(this.offset + Buckets, this.offset + layout.width);
+    if (this.isCompact) {
+      const keys = layout.keys.filter((_, i) => buckets[i] !== 0);
+      own = BucketLayout.ofKeys(layout, keys);
+      for (let i = 0, kept = 0; kept < keys.length; i++)
+        if (buckets[i] !== 0) buckets[kept++] = buckets[i] as number;
+      if (keys.length < buckets.length) buckets = buckets.subarray(0, keys.length);
+    }
+    return new FloatHistogram({
+      schema: own.schema,
+      zeroThreshold: own.zeroThreshold,
+      zeroCount: this.zeroCount,
+      count: this.count,
+      sum: this.sum,
+      positiveSpans: own.positiveSpans,
+      positiveBuckets: own.negativeCount === 0 ? buckets : buckets.subarray(0, own.positiveCount),
+      negativeSpans: own.negativeSpans,
+      negativeBuckets: own.negativeCount === 0 ? noCells : buckets.subarray(own.positiveCount),
+      customValues: own.customValues,
+      counterResetHint: this.hint,
+      isInteger: (flags & HistogramFlag.Integer) !== 0,
+      isStale: (flags & HistogramFlag.Stale) !== 0,
+    });
+  }
+
+  /** As `FloatHistogram.detectReset`. */
+  detectReset(previous: HistogramRow): boolean {
+    const { layout, hint } = this;
+    if (hint === CounterResetHint.Reset) return true;
+    if (hint === CounterResetHint.NotReset) return false;
+    if (this.count < previous.count) return true;
+    if (!layout.alignsWith(previous.layout)) return this.toHistogram().detectReset(previous.toHistogram());
+    if (layout.schema > previous.layout.schema) return true;
+    if (this.zeroCount < previous.zeroCount && !layout.usesCustomBuckets) return true;
+    if (layout !== previous.layout || this.isCompact || previous.isCompact)
+      return this.#lacksCountsOf(previous);
+    const { cells, offset } = this;
+    const { cells: before, offset: beforeAt } = previous;
+    for (let i = Buckets, { width } = layout; i < width; i++)
+      if ((cells[offset + i] as number) < (before[beforeAt + i] as number)) return true;
+    return false;
+  }
+
+  #lacksCountsOf(previous: HistogramRow): boolean {
+    const { keys, schema } = this.layout;
+    const keysBefore = previous.layout.keysAt(schema);
+    for (let i = 0, at = 0; i < keysBefore.length; ) {
+      const key = keysBefore[i] as number;
+      let before = 0;
+      let existed = !previous.isCompact;
+      do {
+        before += previous.cells[previous.offset + Buckets + i++] as number;
+        existed ||= before !== 0;
+      } while (i < keysBefore.length && keysBefore[i] === key);
+      while (at < keys.length && (keys[at] as number) < key) at++;
+      const isInLayout = at < keys.length && keys[at] === key;
+      const now = isInLayout ? (this.cells[this.offset + Buckets + at] as number) : 0;
+      const exists = isInLayout && (now !== 0 || !this.isCompact);
+      if (existed && (exists ? now < before : before !== 0)) return true;
+    }
+    return false;
+  }
+}
+
+/** Computes one histogram after the other in the same cells. */
+export class RowBuilder {
+  /** Valid until the builder starts the next one. */
+  readonly row: HistogramRow = new HistogramRow();
+
+  /** Starts a histogram whose cells are all 0. */
+  begin(layout: BucketLayout, flags: number): HistogramRow {
+    const { row } = this;
+    const { width } = layout;
+    if (row.cells.length < width) row.cells = new Float64Array(width);
+    else for (let i = 0, { cells } = row; i < width; i++) cells[i] = 0;
+    row.layout = layout;
+    row.flags = flags;
+    return row;
+  }
+
+  /** Starts with a copy of another row. */
+  copy({ layout, flags, cells, offset }: HistogramRow): HistogramRow {
+    const row = this.begin(layout, flags);
+    copyCells(cells, offset, row.cells, 0, layout.width);
+    return row;
+  }
+
+  /** Starts with a copy of the histogram. */
+  load(histogram: HistogramFields): HistogramRow {
+    const flags =
+      histogram.counterResetHint |
+      (histogram.isInteger ? HistogramFlag.Integer : 0) |
+      (histogram.isStale ? HistogramFlag.Stale : 0);
+    const { cells, layout } = this.begin(BucketLayout.of(histogram, this.row.layout), flags);
+    cells[Count] = histogram.count;
+    cells[Sum] = histogram.sum;
+    cells[Zero] = histogram.zeroCount;
+    cells.set(histogram.positiveBuckets, Buckets);
+    if (layout.negativeCount > 0) cells.set(histogram.negativeBuckets, Buckets + layout.positiveCount);
+    return this.row;
+  }
+
+  /** Starts with the counts of `first`, in a layout that is a union with its own. */
+  widen(first: HistogramRow, layout: BucketLayout, flags: number): HistogramRow {
+    const { cells } = this.begin(layout, flags);
+    copyCells(first.cells, first.offset, cells, 0, Buckets);
+    this.#addBuckets(first, 1);
+    return this.row;
+  }
+
+  /** The layout of the result must be a union with that of `other`. */
+  add(other: HistogramRow, sign: 1 | -1): void {
+    const { row } = this;
+    row.cells[Count] = row.count + sign * other.count;
+    row.cells[Sum] = row.sum + sign * other.sum;
+    if (!row.layout.usesCustomBuckets) row.cells[Zero] = row.zeroCount + sign * other.zeroCount;
+    this.#addBuckets(other, sign);
+  }
+
+  /** As `FloatHistogram.scale`. */
+  scale(factor: number): HistogramRow {
+    const { cells, layout, isCompact } = this.row;
+    const keepsEmpty = isCompact && !Number.isFinite(factor);
+    for (let i = 0, { width } = layout; i < width; i++)
+      if (!keepsEmpty || i < Buckets || cells[i] !== 0) cells[i] = (cells[i] as number) * factor;
+    return this.#scaled(factor);
+  }
+
+  /** As `FloatHistogram.divide`. */
+  divide(divisor: number): HistogramRow {
+    const { row } = this;
+    if (divisor === 0) row.layout = BucketLayout.ofKeys(row.layout, []);
+    const { cells, layout, isCompact } = row;
+    for (let i = 0, { width } = layout; i < width; i++)
+      if (!isCompact || i < Buckets || cells[i] !== 0) cells[i] = (cells[i] as number) / divisor;
+    return this.#scaled(divisor);
+  }
+
+  #scaled(by: number): HistogramRow {
+    const { row } = this;
+    row.flags = (row.flags & HistogramFlag.Compact) | (by < 0 ? CounterResetHint.Gauge : row.hint);
+    return row;
+  }
+
+  #addBuckets({ layout: from, cells: source, offset }: HistogramRow, sign: 1 | -1): void {
+    const { cells, layout } = this.row;
+    if (from === layout) {
+      for (let i = Buckets, { width } = layout; i < width; i++)
+        cells[i] = (cells[i] as number) + sign * (source[offset + i] as number);
+      return;
+    }
+    const { keys } = layout;
+    const added = from.keysAt(layout.schema);
+    for (let i = 0, at = 0; i < added.length; ) {
+      const key = added[i] as number;
+      let count = 0;
+      do count += source[offset + Buckets + i++] as number;
+      while (i < added.length && added[i] === key);
+      while ((keys[at] as number) < key) at++;
+      cells[Buckets + at] = (cells[Buckets + at] as number) + sign * count;
+    }
+  }
+}
+
+/** For one row, a loop is faster than `set` with a view. */
+export function copyCells(
+  from: Float64Array,
+  fromAt: number,
+  to: Float64Array,
+  at: number,
+  count: number,
+): void {
+  for (let i = 0; i < count; i++) to[at + i] = from[fromAt + i] as number;
+}
