@@ -1,6 +1,7 @@
 /** Converts between the series of a range query and the vectors of its steps, in time proportional to the samples. */
 import {
   FloatHistogram,
+  HistogramColumn,
   type Labels,
   LabelsMap,
   type SeriesColumns,
@@ -62,7 +63,7 @@ export function* stepVectors(
       const { labels, timestamps, values, histograms } = series[index] as SeriesColumns;
       const at = (cursors[index] as number) + skipped;
       const following = next[index] as number;
-      const histogram = histograms?.[at];
+      const histogram = histograms?.at(at);
       vector.push(histogram ? { labels, value: 0, histogram } : { labels, value: values[at] as number });
       cursors[index] = at + 1;
       enqueue(index, timestamps[at + 1]);
@@ -117,7 +118,9 @@ export class RecordedSeries {
         labels,
         timestamps: new Float64Array(times),
         values,
-        ...(histograms.length > 0 && { histograms: times.map((_, at) => histograms[at] ?? null) }),
+        ...(histograms.length > 0 && {
+          histograms: HistogramColumn.of(times.map((_, at) => histograms[at] ?? null)),
+        }),
       };
     }).sort((a, b) => a.labels.compare(b.labels));
   }

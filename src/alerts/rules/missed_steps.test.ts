@@ -1,6 +1,12 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { FloatHistogram, Labels, type SeriesColumns, setStaleNaN } from '../../lib/model/index.ts';
+import {
+  FloatHistogram,
+  HistogramColumn,
+  Labels,
+  type SeriesColumns,
+  setStaleNaN,
+} from '../../lib/model/index.ts';
 import { parseRuleFile, type RuleGroupConfig } from './config.ts';
 import type { RuleGroupDeps } from './group.ts';
 import type { SharedGroupState } from './shared_state.ts';
@@ -52,7 +58,10 @@ test('a series that ended long ago does not hide the steps of a predecessor with
   });
   const ended = seriesAt('ended', 1000);
   setStaleNaN(ended.values, 0);
-  const histogram = { ...seriesAt('histogram', 1000), histograms: [FloatHistogram.stale] };
+  const histogram = {
+    ...seriesAt('histogram', 1000),
+    histograms: HistogramColumn.of([FloatHistogram.stale]),
+  };
   assert.deepEqual(await recording('hold', [ended, histogram, seriesAt('live', 7200)])(9000), [
     '8000=1',
     '9000=1',

@@ -1,6 +1,12 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { FloatHistogram, Labels, type SeriesColumns, setStaleNaN } from '../../lib/model/index.ts';
+import {
+  FloatHistogram,
+  HistogramColumn,
+  Labels,
+  type SeriesColumns,
+  setStaleNaN,
+} from '../../lib/model/index.ts';
 import { completeTimes } from './step_inputs.ts';
 
 /** Samples at these seconds; a negative number is a staleness marker. */
@@ -46,7 +52,7 @@ for (const [title, found, expected] of [
   ['a series that has ended beside a live one', [current, series('x', 10, -20)], [35, 45, 55]],
   [
     'a histogram that has ended beside a live series',
-    [current, { ...series('x', 20), histograms: [FloatHistogram.stale] }],
+    [current, { ...series('x', 20), histograms: HistogramColumn.of([FloatHistogram.stale]) }],
     [35, 45, 55],
   ],
   ['only series that have ended', [series('x', 10, -20)], []],

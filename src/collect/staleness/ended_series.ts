@@ -200,6 +200,6 @@ async function liveSeries(search: Search): Promise<SeriesColumns[]> {
 }
 
 function mark(markers: WriteBatchBuilder, { labels, histograms }: SeriesColumns, timeMs: number): void {
-  if (histograms?.at(-1)) markers.addHistogram(labels, timeMs, FloatHistogram.stale);
+  if (histograms?.has(histograms.length - 1)) markers.addHistogram(labels, timeMs, FloatHistogram.stale);
   else markers.addFrom(labels, timeMs, staleValue, 0);
 }

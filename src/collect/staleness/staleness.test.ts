@@ -3,6 +3,7 @@ import test from 'node:test';
 import { silentLogger } from '../../lib/base/index.ts';
 import {
   FloatHistogram,
+  HistogramColumn,
   isStaleNaN,
   Labels,
   matchesAll,
@@ -113,7 +114,12 @@ function columnsOf({ labels, samples }: { labels: Labels; samples: Sample[] }): 
   for (const [i, { value }] of samples.entries()) if (value === 'stale') setStaleNaN(values, i);
   assert.equal(isStaleNaN(values, values.length - 1), samples.at(-1)?.value === 'stale');
   const histograms = samples.map(({ value }) => (value instanceof FloatHistogram ? value : null));
-  return { labels, timestamps: Float64Array.from(samples, ({ timeMs }) => timeMs), values, histograms };
+  return {
+    labels,
+    timestamps: Float64Array.from(samples, ({ timeMs }) => timeMs),
+    values,
+    histograms: HistogramColumn.of(histograms),
+  };
 }
 
 const heartbeat = 'scrape_duration_seconds';

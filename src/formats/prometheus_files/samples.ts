@@ -1,5 +1,10 @@
 /** The samples of one series while they are decoded, filtered and merged. One buffer is reused for series after series. */
-import type { FloatHistogram, Labels, SeriesColumns } from '../../lib/model/index.ts';
+import {
+  type FloatHistogram,
+  HistogramColumn,
+  type Labels,
+  type SeriesColumns,
+} from '../../lib/model/index.ts';
 
 /** Both ends are inclusive. */
 export interface TimeRange {
@@ -98,7 +103,7 @@ export class Samples {
       timestamps: this.timestamps.subarray(0, length),
       values: new Float64Array(this.words.buffer, 0, length),
       ...(histograms.some((histogram) => histogram !== undefined)
-        ? { histograms: Array.from({ length }, (_, i) => histograms[i] ?? null) }
+        ? { histograms: HistogramColumn.of(Array.from({ length }, (_, i) => histograms[i] ?? null)) }
         : {}),
       ...(startTimes.length > 0
         ? { startTimes: Float64Array.from({ length }, (_, i) => startTimes[i] ?? 0) }

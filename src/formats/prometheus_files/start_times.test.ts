@@ -53,12 +53,9 @@ test('a histogram chunk with start timestamps has its gauge flag in the sample c
     '10 011 10 001 0 0 10 001',
   );
   assert.deepEqual([...timestamps, ...(startTimes ?? [])], [30, 33, 25, 25]);
-  const seen = histograms?.map((one) => [
-    one?.schema,
-    one?.count,
-    one?.positiveBuckets[0],
-    one?.counterResetHint,
-  ]);
+  const seen = histograms
+    ?.toArray()
+    .map((one) => [one?.schema, one?.count, one?.positiveBuckets[0], one?.counterResetHint]);
   assert.deepEqual(seen, [
     [1, 2, 2, CounterResetHint.Gauge],
     [1, 3, 3, CounterResetHint.Gauge],

@@ -16,7 +16,7 @@ import {
   type Steps,
 } from '../../lib/base/index.ts';
 import {
-  type FloatHistogram,
+  HistogramColumn,
   readHistogram,
   type SeriesColumns,
   summaryFields,
@@ -151,12 +151,13 @@ function readTimestamps(reader: ByteReader, count: number, before: Float64Array 
   return timestamps;
 }
 
-function writeHistograms(writer: ByteWriter, histograms: readonly (FloatHistogram | null)[]): void {
+function writeHistograms(writer: ByteWriter, histograms: HistogramColumn): void {
   let count = 0;
-  for (const histogram of histograms) if (histogram !== null) count++;
+  for (const matrix of histograms.matrices) if (matrix !== null) count++;
   writer.varint(count);
   let next = 0;
-  for (const [i, histogram] of histograms.entries()) {
+  for (let i = 0; i < histograms.length; i++) {
+    const histogram = histograms.at(i);
     if (histogram === null) continue;
     writer.varint(i - next);
     writeHistogram(writer, histogram);
@@ -164,14 +165,14 @@ function writeHistograms(writer: ByteWriter, histograms: readonly (FloatHistogra
   }
 }
 
-function readHistograms(reader: ByteReader, samples: number): (FloatHistogram | null)[] {
-  const histograms = new Array<FloatHistogram | null>(samples).fill(null);
+function readHistograms(reader: ByteReader, samples: number): HistogramColumn {
+  const histograms = new HistogramColumn(samples);
   const count = boundedCount(reader);
   let next = 0;
   for (let i = 0; i < count; i++) {
     const index = next + reader.varint();
     if (index >= samples) throw new ByteFormatError('a histogram is beyond the last sample');
-    histograms[index] = readHistogram(reader);
+    histograms.set(index, readHistogram(reader));
     next = index + 1;
   }
   return histograms;

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { atOnce } from '../../lib/base/index.ts';
-import { FloatHistogram, Labels, type SeriesColumns } from '../../lib/model/index.ts';
+import { FloatHistogram, HistogramColumn, Labels, type SeriesColumns } from '../../lib/model/index.ts';
 import { mergeSeries } from './merge.ts';
 
 const histogram = new FloatHistogram({ count: 3, sum: 1 });
@@ -16,12 +16,15 @@ function column(times: number[], more: Partial<SeriesColumns> = {}): SeriesColum
 }
 
 test('histograms and start times are merged, whichever node has them', () => {
-  const native = column([1, 3], { histograms: [null, histogram], values: Float64Array.of(1, 0) });
+  const native = column([1, 3], {
+    histograms: HistogramColumn.of([null, histogram]),
+    values: Float64Array.of(1, 0),
+  });
   const started = column([2, 3], { startTimes: Float64Array.of(1, 2) });
   const [merged] = atOnce(mergeSeries([[native], [started]]));
   assert.deepEqual([...(merged?.timestamps ?? [])], [1, 2, 3]);
   assert.deepEqual([...(merged?.values ?? [])], [1, 2, 0]);
-  assert.deepEqual(merged?.histograms, [null, null, histogram]);
+  assert.deepEqual(merged?.histograms?.toArray(), [null, null, histogram]);
   // The first node's sample wins, including its lack of a start time.
   assert.deepEqual([...(merged?.startTimes ?? [])], [0, 1, 0]);
 });

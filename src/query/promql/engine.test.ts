@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { type Clock, systemClock } from '../../lib/base/index.ts';
 import { VirtualClock } from '../../lib/base/testing/virtual_clock.ts';
-import { FloatHistogram, Labels, type SeriesColumns } from '../../lib/model/index.ts';
+import { FloatHistogram, HistogramColumn, Labels, type SeriesColumns } from '../../lib/model/index.ts';
 import type { QueryError } from '../../lib/promql/index.ts';
 import { Engine } from './engine.ts';
 import { resultToJson } from './testing/result_to_json.ts';
@@ -232,7 +232,10 @@ const native = new FloatHistogram({
   negativeBuckets: Float64Array.from([1]),
 });
 const nativeStorage = new GivenStorage([
-  { ...series({ __name__: 'h' }, [0, 7, 0]), histograms: [native, null, FloatHistogram.stale] },
+  {
+    ...series({ __name__: 'h' }, [0, 7, 0]),
+    histograms: HistogramColumn.of([native, null, FloatHistogram.stale]),
+  },
 ]);
 const nativeJson =
   '{"count":"6","sum":"2.5","buckets":[[1,"-2","-1","1"],[3,"-0.001","0.001","2"],[0,"0.5","1","1"],[0,"2","4","2"]]}';

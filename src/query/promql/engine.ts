@@ -5,7 +5,7 @@
 
 import { seriesObjectBytes } from '../../formats/series/index.ts';
 import { type Clock, CodedError, inSlices, Pace, type ReadBudget } from '../../lib/base/index.ts';
-import { type FloatHistogram, followsPrevious, sortByLabels } from '../../lib/model/index.ts';
+import { followsPrevious, type HistogramColumn, sortByLabels } from '../../lib/model/index.ts';
 import {
   type AggregateExpr,
   type Charge,
@@ -32,7 +32,7 @@ import { batchingOfPartial, batchingOfVector, type NextPart, partReader } from '
 import { type BatchOptions, planReads, prefetch, type ReadPlan, type Sources } from './eval/prefetch.ts';
 import type { QueryProfile } from './eval/profile.ts';
 import { SampleCounts } from './eval/sample_counts.ts';
-import { dropMarkedNames, histogramSize, withoutMetadata } from './eval/values.ts';
+import { dropMarkedNames, withoutMetadata } from './eval/values.ts';
 import { evaluateRange, moveWindow, Window } from './eval/windows.ts';
 import { InstantVector, instantValue, rangeValue, refuseSameLabels } from './result.ts';
 import type {
@@ -370,7 +370,7 @@ async function evaluateWindow(node: Expr, { evaluator, timings, context }: Run):
     const { from, to } = window;
     if (to === from) continue;
     context.options.charge(seriesObjectBytes);
-    if (node.kind === 'matrix') holdWindow(evaluator, to - from, histograms?.slice(from, to) ?? []);
+    if (node.kind === 'matrix') holdWindow(evaluator, to - from, histograms?.slice(from, to));
     const plain = {
       timestamps: timestamps.subarray(from, to),
       values: values.subarray(from, to),
@@ -388,17 +388,17 @@ async function evaluateWindow(node: Expr, { evaluator, timings, context }: Run):
 function holdWindow(
   { context, counts }: TreeEvaluator,
   samples: number,
-  histograms: readonly (FloatHistogram | null)[],
+  histograms: HistogramColumn | undefined,
 ): void {
   let size = samples;
-  for (const histogram of histograms) if (histogram !== null) size += histogramSize(histogram) - 1;
+  for (let i = 0; histograms !== undefined && i < histograms.length; i++) size += histograms.sizeAt(i) - 1;
   context.hold(size);
   counts.addAt(0, size);
 }
 
 /** Edges of histograms are only interpolated for functions. */
 function refuseExtended(extension: string, histograms: MatrixSeries['histograms']): void {
-  if (histograms?.some((histogram) => histogram !== null)) {
+  if (histograms?.isEmpty === false) {
     throw new ExecutionError(`${extension} modifier is not supported with histograms`);
   }
 }

@@ -2,7 +2,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Clock, systemClock } from '../../lib/base/index.ts';
-import { FloatHistogram, Labels, matchesAll, type SeriesColumns } from '../../lib/model/index.ts';
+import {
+  FloatHistogram,
+  HistogramColumn,
+  Labels,
+  matchesAll,
+  type SeriesColumns,
+} from '../../lib/model/index.ts';
 import { MemoryLimitError, QueryTimeoutError } from '../../lib/promql/index.ts';
 import { Engine } from './engine.ts';
 import type { Storage } from './types.ts';
@@ -27,7 +33,9 @@ const all: SeriesColumns[] = [
   // The huge value makes running sums lose the other values.
   ...pair('lopsided', (i) => (i === 1 ? 1e300 : saw(i))),
   ...pair('native', () => 0, {
-    histograms: Array.from({ length: samples }, (_, i) => new FloatHistogram({ count: i, sum: saw(i) })),
+    histograms: HistogramColumn.of(
+      Array.from({ length: samples }, (_, i) => new FloatHistogram({ count: i, sum: saw(i) })),
+    ),
   }),
   ...pair('coarse', saw, {
     summaries: Float64Array.from(
@@ -148,7 +156,9 @@ async function pausesOverRows(query: string, steps: number, count = rows): Promi
         }),
         timestamps: Float64Array.of(0),
         values: Float64Array.of(i),
-        ...(matchers[0]?.value === 'native' && { histograms: [new FloatHistogram({ count: 1, sum: 1 })] }),
+        ...(matchers[0]?.value === 'native' && {
+          histograms: HistogramColumn.of([new FloatHistogram({ count: 1, sum: 1 })]),
+        }),
       })),
   };
   let pauses = 0;

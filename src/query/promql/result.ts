@@ -51,7 +51,7 @@ export class InstantVector {
       this.#values = grown;
     }
     this.#values[at] = values[0] as number;
-    const histogram = histograms?.[0] ?? null;
+    const histogram = histograms?.at(0) ?? null;
     if (histogram === null && this.#histograms.length === 0) return;
     while (this.#histograms.length < at) this.#histograms.push(null);
     this.#histograms.push(histogram);

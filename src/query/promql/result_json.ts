@@ -187,9 +187,9 @@ function writePoints(out: JsonBytes, { values, histograms }: MatrixSeries, texts
     }
     out.raw(']');
   };
-  const isHistogram = (i: number): boolean => (histograms?.[i] ?? null) !== null;
-  const hasHistogram = histograms?.some((histogram) => histogram !== null) === true;
-  if (!hasHistogram || histograms.some((histogram) => histogram === null)) {
+  const isHistogram = (i: number): boolean => histograms?.has(i) === true;
+  const hasHistogram = histograms?.isEmpty === false;
+  if (!hasHistogram || histograms.matrices.includes(null)) {
     list(
       'values',
       (i) => !isHistogram(i),
@@ -197,7 +197,7 @@ function writePoints(out: JsonBytes, { values, histograms }: MatrixSeries, texts
     );
   }
   if (hasHistogram)
-    list('histograms', isHistogram, (i) => out.raw(histogramJson(histograms[i] as FloatHistogram)));
+    list('histograms', isHistogram, (i) => out.raw(histogramJson(histograms.at(i) as FloatHistogram)));
   out.raw('}');
 }
 

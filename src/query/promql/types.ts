@@ -7,6 +7,7 @@ import type { Pace } from '../../lib/base/index.ts';
 import type {
   FloatHistogram,
   FoldRequest,
+  HistogramColumn,
   Labels,
   Lookups,
   Matcher,
@@ -106,10 +107,10 @@ export interface StepSeries {
   /** 1 where there is a value. */
   readonly present: Uint8Array;
   /**
-   * The native histogram of each step, or null; `values` is 0 at a histogram. Meaningful only where `present` is 1.
-   * Absent if no step can have one. The histograms are shared and immutable.
+   * The native histogram of each step that has one; `values` is 0 at a histogram. Meaningful only where `present` is 1.
+   * Absent if no step can have one.
    */
-  readonly histograms?: (FloatHistogram | null)[];
+  readonly histograms?: HistogramColumn;
   /** The metric name is still there for label functions and is dropped when the query ends. */
   readonly dropName?: boolean;
 }
@@ -131,7 +132,7 @@ export interface SampleVector {
   readonly labels: readonly Labels[];
   /** 0 for a histogram sample. */
   readonly values: Float64Array;
-  /** As in SeriesColumns. */
+  /** Null for a float sample. */
   readonly histograms?: readonly (FloatHistogram | null)[];
 }
 
@@ -140,7 +141,7 @@ export interface MatrixSeries {
   readonly timestamps: Float64Array;
   readonly values: Float64Array;
   /** As in SeriesColumns. */
-  readonly histograms?: readonly (FloatHistogram | null)[];
+  readonly histograms?: HistogramColumn;
 }
 
 /** 'vector' only for instant queries; range queries and instant queries of a range selector give 'matrix'. */

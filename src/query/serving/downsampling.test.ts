@@ -1,4 +1,5 @@
 /** Random queries of a store that downsamples, beside one that keeps the raw samples. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { decodeSeries, encodeSeries } from '../../formats/series/index.ts';
@@ -10,6 +11,7 @@ import {
   PastChanges,
   type SeriesColumns,
 } from '../../lib/model/index.ts';
+import { comparable } from '../../lib/model/testing/comparable.ts';
 import { ShardGroups } from '../../storage/shards/index.ts';
 import {
   dayMs,
@@ -166,7 +168,10 @@ test('downsampling replaces the raw samples, and any order of steps gives the sa
   const stepwise = await openWorld({ downsampling: [fiveMinutes] });
   stepwise.follow(rules);
   await stepwise.maintain();
-  assert.deepEqual(await stepwise.store.select([], 0, Infinity), await coarse.store.select([], 0, Infinity));
+  assert.deepEqual(
+    comparable(await stepwise.store.select([], 0, Infinity)),
+    comparable(await coarse.store.select([], 0, Infinity)),
+  );
 });
 
 test('over aligned ranges, extremes, sums, counts and means equal those of the raw samples', async () => {
@@ -286,7 +291,10 @@ test('raw samples that come back are not counted twice, and deleted ones leave t
   await importSeries(world.store, all);
   assert.deepEqual(await counts(), before);
   await world.maintain();
-  assert.deepEqual(await world.store.select([], 0, Infinity), await coarse.store.select([], 0, Infinity));
+  assert.deepEqual(
+    comparable(await world.store.select([], 0, Infinity)),
+    comparable(await coarse.store.select([], 0, Infinity)),
+  );
 
   const [fromMs, toMs] = [originMs + 5 * hourMs, originMs + 7.5 * hourMs];
   await world.store.delete(compileScope([matching('c_total')]).flat(), fromMs, toMs);
@@ -316,7 +324,7 @@ test('steps that are far apart give the same results from fewer samples', async 
         return engine.evaluate(expr, range, { storage: { select } }, new AbortController().signal);
       }),
     );
-    assert.deepEqual(sparse?.value, whole?.value);
+    assert.deepEqual(comparable(sparse?.value), comparable(whole?.value));
     assert.ok((read[0] as number) * 3 < (read[1] as number), `${expr}: ${read}`);
   }
 });

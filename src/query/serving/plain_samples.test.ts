@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { seededRandom } from '../../lib/base/index.ts';
 import {
   FloatHistogram,
+  HistogramColumn,
   isStaleNaN,
   type SeriesColumns,
   Summary,
@@ -87,7 +88,10 @@ test('a function that needs the raw samples is refused, unless its range has the
   const betweenPoints = { fromMs: originMs + 4_000_000, toMs: originMs + 4_300_000 };
   assert.throws(() => plainSamplesFor('changes', points, betweenPoints), /needs raw samples/);
   const histograms = Array.from(points.timestamps, () => FloatHistogram.stale);
-  assert.throws(() => plainSamplesFor('sum_over_time', { ...points, histograms }), /needs raw samples/);
+  assert.throws(
+    () => plainSamplesFor('sum_over_time', { ...points, histograms: HistogramColumn.of(histograms) }),
+    /needs raw samples/,
+  );
 });
 
 test('a selector without a range finds a sample at every step, and a range that is too short is refused', () => {

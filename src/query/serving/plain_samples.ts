@@ -51,7 +51,7 @@ function checkServed(func: string, series: SeriesColumns, summaries: Float64Arra
   const rangeMs = range.hints?.rangeMs || Number.POSITIVE_INFINITY;
   const pointsMin = func === 'rate' || func === 'increase' ? 2 : Number(!expandedFunctions.has(func));
   const isServed = (i: number): boolean =>
-    (histograms?.[i] ? servedForHistograms : servedForFloats).has(func) &&
+    (histograms?.has(i) ? servedForHistograms : servedForFloats).has(func) &&
     rangeMs >= pointsMin * summaryAt(summaries, i, Summary.ResolutionMs);
   const point = timestamps.findIndex(
     (timeMs, i) =>
@@ -86,7 +86,7 @@ export function plainSamplesFor(
   if (func !== 'min_over_time' && func !== 'max_over_time') return series;
   const values = series.values.slice();
   for (let i = 0; i < values.length; i++) {
-    if (summaryAt(summaries, i, Summary.Count) > 0 && !histograms?.[i])
+    if (summaryAt(summaries, i, Summary.Count) > 0 && !histograms?.has(i))
       values[i] = summaryAt(summaries, i, func === 'min_over_time' ? Summary.Min : Summary.Max);
   }
   return { ...series, values };

@@ -1,4 +1,5 @@
 /** Some shards of a worker as one storage to read from. */
+import { Column } from '../../formats/series/index.ts';
 import { CodedError, errorText, inSlices, type ReadBudget } from '../../lib/base/index.ts';
 import {
   type Labels,
@@ -93,6 +94,7 @@ export class ShardsView implements LocalShards {
     };
     const options = {
       newestAt,
+      skipsBuckets: ((request.unneeded ?? 0) & Column.buckets) !== 0,
       sampled,
       fold,
       memory,

@@ -134,7 +134,7 @@ function* fromSamples(body: Uint8Array, into: Samples): Generator<Labels> {
   for (const { labels, timestamps, values, histograms } of sampledSeries(body, responseBytesMax)) {
     const words = new Int32Array(values.buffer);
     for (let i = 0; i < timestamps.length; i++) {
-      const histogram = histograms?.[i] ?? null;
+      const histogram = histograms?.at(i) ?? null;
       if (histogram !== null) into.addHistogram(timestamps[i] as number, histogram, 0);
       else into.addFloat(timestamps[i] as number, words[2 * i + 1] as number, words[2 * i] as number, 0);
     }

@@ -102,7 +102,7 @@ export class ChunkBuilder {
       series.push(one);
       for (let i = 0; i < timestamps.length; i++) {
         const timeMs = timestamps[i] as number;
-        if (this.#isSent(one, histograms?.[i] ?? null)) places.set(timeMs, (places.get(timeMs) ?? 0) + 1);
+        if (this.#isSent(one, histograms?.at(i) ?? null)) places.set(timeMs, (places.get(timeMs) ?? 0) + 1);
       }
       if (pace.due) await pace.pause();
     }
@@ -131,7 +131,7 @@ export class ChunkBuilder {
     const bySample =
       exemplars && Map.groupBy(exemplars, (one) => lowerBound(timestamps, 0, length - 1, one.timestampMs));
     for (let i = 0; i < length; i++) {
-      const histogram = histograms?.[i] ?? null;
+      const histogram = histograms?.at(i) ?? null;
       if (histogram !== null && !this.#takesHistogram(histogram)) continue;
       const timeMs = timestamps[i] as number;
       const at = places.get(timeMs) as number;

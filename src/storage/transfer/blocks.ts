@@ -18,7 +18,6 @@ export const decodedBlockBytes: number = 32 << 20;
 /** A request that spans several days reads at most this many stored samples, which takes seconds. */
 const longRequestSamplesMax = 32_000_000;
 const seriesBytes = 512;
-const histogramBytes = 640;
 
 /** An estimate of the memory that a series takes. */
 export function decodedBytes({
@@ -31,12 +30,7 @@ export function decodedBytes({
   let bytes =
     seriesBytes + timestamps.length * (startTimes === undefined ? 16 : 24) + (summaries?.byteLength ?? 0);
   for (const text of labels.flat) bytes += text.length;
-  for (const histogram of histograms ?? []) {
-    if (histogram === null) continue;
-    const { positiveBuckets, negativeBuckets, customValues } = histogram;
-    bytes += histogramBytes + 8 * (positiveBuckets.length + negativeBuckets.length + customValues.length);
-  }
-  return bytes;
+  return bytes + (histograms?.bytes ?? 0);
 }
 
 /**

@@ -211,8 +211,8 @@ function closesGap(given: SeriesColumns, i: number, stored: SeriesColumns, first
 }
 
 function isSame(given: SeriesColumns, i: number, stored: SeriesColumns, j: number): boolean {
-  const a = given.histograms?.[i] ?? null;
-  const b = stored.histograms?.[j] ?? null;
+  const a = given.histograms?.at(i) ?? null;
+  const b = stored.histograms?.at(j) ?? null;
   if (a !== null && b !== null) return a.equals(b);
   return (
     a === b && Object.is(given.values[i], stored.values[j]) && isStaleAt(given, i) === isStaleAt(stored, j)

@@ -4,7 +4,7 @@
  */
 import type { ByteReader, ByteWriter } from '../../lib/base/index.ts';
 import {
-  type FloatHistogram,
+  type HistogramColumn,
   hashHistogram,
   type Labels,
   lowerBound,
@@ -29,7 +29,7 @@ interface Samples {
   readonly labels: Labels;
   readonly times: Float64Array;
   readonly values: Float64Array;
-  readonly histograms?: readonly (FloatHistogram | null)[] | undefined;
+  readonly histograms?: HistogramColumn | undefined;
   readonly summaries?: Float64Array | undefined;
   readonly count: number;
 }
@@ -97,7 +97,7 @@ export function addSamples(digests: Digests, key: number, series: Samples, from:
     const second = words[i * 2 + 1] as number;
     low = (low + hash(labelsLow, time, first, second)) | 0;
     high = (high + hash(labelsHigh, second, time, first)) | 0;
-    const histogram = series.histograms?.[i];
+    const histogram = series.histograms?.at(i);
     if (histogram)
       histograms = (histograms + hash(labelsLow, labelsHigh, time, hashHistogram(histogram))) | 0;
   }

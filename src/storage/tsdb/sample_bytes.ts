@@ -5,11 +5,10 @@ export type ChargeRead = (bytes: number) => void;
 
 interface Samples {
   readonly values: Float64Array;
-  readonly histograms?: readonly unknown[] | undefined;
+  readonly histograms?: { readonly bytes: number } | undefined;
   readonly summaries?: Float64Array | undefined;
 }
 
-const histogramBytes = 400;
 /** The objects around the columns. */
 const seriesBytes = 300;
 
@@ -17,6 +16,6 @@ const seriesBytes = 300;
 export function sampleBytes(series: readonly Samples[]): number {
   let bytes = series.length * seriesBytes;
   for (const { values, histograms, summaries } of series)
-    bytes += values.byteLength + (summaries?.byteLength ?? 0) + (histograms?.length ?? 0) * histogramBytes;
+    bytes += values.byteLength + (summaries?.byteLength ?? 0) + (histograms?.bytes ?? 0);
   return bytes;
 }

@@ -1,5 +1,6 @@
 /** In-memory storage for the input series and rule results of one test. */
 import {
+  HistogramColumn,
   isStaleNaN,
   type Labels,
   matchesAll,
@@ -80,6 +81,6 @@ function columnsOf({ labels, times, points }: Series, fromMs: number, toMs: numb
     labels,
     timestamps: new Float64Array(times.slice(start, end)),
     values,
-    ...(histograms.some(Boolean) ? { histograms } : {}),
+    ...(histograms.some(Boolean) ? { histograms: HistogramColumn.of(histograms) } : {}),
   };
 }

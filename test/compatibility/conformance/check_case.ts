@@ -196,7 +196,7 @@ function judgePoints(
   for (const [index, point] of points.entries()) {
     if (point.kind === 'none') continue;
     if (timestamps[next] !== startMs + index * stepMs) return `no point ${index}: ${timestamps} ${values}`;
-    const sample = sampleOf(values[next] as number, histograms?.[next]);
+    const sample = sampleOf(values[next] as number, histograms?.at(next));
     if (!sameSample(point, sample)) return `point ${index} is ${shown(sample)}`;
     next++;
   }
@@ -214,7 +214,7 @@ function judgeRange(result: QueryResult, command: EvalCommand, at: number): Verd
   const samples: Sample[] = [];
   for (const { labels, timestamps, values, histograms } of value.series) {
     const index = timestamps.indexOf(at);
-    if (index >= 0) samples.push({ labels, ...sampleOf(values[index] as number, histograms?.[index]) });
+    if (index >= 0) samples.push({ labels, ...sampleOf(values[index] as number, histograms?.at(index)) });
   }
   if (command.scalar !== undefined) {
     const [only] = samples;

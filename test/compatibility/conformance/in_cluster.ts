@@ -66,7 +66,7 @@ async function batchOf(storage: MemoryStorage): Promise<WriteBatch> {
   for (const { labels, values, histograms, startTimes, timeMs, i } of samples.sort(
     (a, b) => a.timeMs - b.timeMs,
   )) {
-    const histogram = histograms?.[i];
+    const histogram = histograms?.at(i);
     if (histogram) builder.addHistogram(labels, timeMs, histogram, startTimes?.[i]);
     else builder.addFrom(labels, timeMs, values, i, startTimes?.[i]);
   }

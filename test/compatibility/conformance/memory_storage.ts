@@ -2,6 +2,7 @@
  * An in-memory Storage for scripts.
  */
 import {
+  HistogramColumn,
   type Labels,
   labelCache,
   matchesAll,
@@ -72,7 +73,7 @@ function columnsOf({ labels, points, startTimes }: StoredSeries): SeriesColumns 
     labels,
     timestamps,
     values,
-    ...(hasHistograms ? { histograms: storedHistograms(ascending) } : {}),
+    ...(hasHistograms ? { histograms: HistogramColumn.of(storedHistograms(ascending)) } : {}),
     ...(startTimes.size > 0 ? { startTimes: timestamps.map((at) => startTimes.get(at) ?? 0) } : {}),
   };
 }

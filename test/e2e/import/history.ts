@@ -19,6 +19,7 @@ import { freePorts } from '../../../src/lib/base/testing/ports.ts';
 import { until } from '../../../src/lib/base/testing/until.ts';
 import {
   FloatHistogram,
+  HistogramColumn,
   Labels,
   staleNaNBits,
   type WriteBatch,
@@ -258,7 +259,7 @@ function addBatch(samples: RawSamples, batch: WriteBatch): void {
       labels: batch.series.at(ref) as Labels,
       timestamps: batch.timestamps.subarray(i, i + 1),
       values: batch.values.subarray(i, i + 1),
-      histograms: [batch.histograms?.[i] ?? null],
+      histograms: HistogramColumn.of([batch.histograms?.[i] ?? null]),
     });
   }
 }

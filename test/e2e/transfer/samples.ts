@@ -6,6 +6,7 @@ import { ByteWriter, seededRandom } from '../../../src/lib/base/index.ts';
 import { until } from '../../../src/lib/base/testing/until.ts';
 import {
   FloatHistogram,
+  HistogramColumn,
   Labels,
   type SeriesColumns,
   setStaleNaN,
@@ -46,7 +47,8 @@ export function* someSeries({ targets, metrics, fromMs, toMs, stepMs }: Shape): 
       setStaleNaN(values, 2);
       new BigUint64Array(values.buffer)[3] = 0x7ff4_0000_0000_0123n;
       if (metric > 0) yield { labels, timestamps, values };
-      else yield { labels, timestamps, values, histograms: Array.from(values, histogramAt) };
+      else
+        yield { labels, timestamps, values, histograms: HistogramColumn.of(Array.from(values, histogramAt)) };
     }
   }
 }
@@ -72,7 +74,7 @@ export async function bitsOf(
     const writer = new ByteWriter();
     for (const [i, timeMs] of timestamps.entries()) {
       writer.f64(timeMs);
-      const histogram = histograms?.[i];
+      const histogram = histograms?.at(i);
       if (histogram) writeHistogram(writer, histogram);
       else writer.column(values.subarray(i, i + 1));
     }

@@ -233,7 +233,8 @@ export class VirtualCluster {
         copy
           .filter(({ labels }) => isCompared(labels))
           .map(
-            (one) => `${one.labels} ${one.timestamps} ${one.values} ${one.histograms?.map(contentOf) ?? ''}`,
+            (one) =>
+              `${one.labels} ${one.timestamps} ${one.values} ${one.histograms?.toArray().map(contentOf) ?? ''}`,
           ),
       );
       const differing = texts.flatMap((own, i) =>

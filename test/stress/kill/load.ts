@@ -137,7 +137,7 @@ function seriesFault(
     if (name === 'late' && !isOutOfOrderStep(step, newest))
       return `a sample of step ${step}, which never was`;
     if (name === 'doomed' && step <= known.deletionDone) return `step ${step} was deleted`;
-    const histogramThere = found?.histograms?.[i] ?? null;
+    const histogramThere = found?.histograms?.at(i) ?? null;
     if (name === 'histogram') {
       if (histogramThere?.equals(histogramOf(step)) !== true) return `${histogramThere} at step ${step}`;
     } else if (found?.values[i] !== sampleValue(shard, series, step)) {

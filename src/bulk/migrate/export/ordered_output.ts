@@ -34,7 +34,7 @@ export class OrderedOutput implements ExportOutput {
       sample.timeMs = timestamps[i] as number;
       sample.low = words[2 * i] as number;
       sample.high = words[2 * i + 1] as number;
-      sample.histogram = histograms?.[i] ?? undefined;
+      sample.histogram = histograms?.at(i) ?? undefined;
       this.#sorter.addSample(0, sample, false);
     }
     return 0;

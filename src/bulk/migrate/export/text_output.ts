@@ -34,7 +34,7 @@ export class TextOutput implements ExportOutput {
     const series = seriesText(labels);
     let count = 0;
     for (let i = 0; i < timestamps.length; i++) {
-      const histogram = histograms?.[i];
+      const histogram = histograms?.at(i);
       if (histogram?.isStale === false) this.#histograms++;
       // As NaN, a staleness marker would become a sample.
       if (histogram || isStaleNaN(values, i)) continue;

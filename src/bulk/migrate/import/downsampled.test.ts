@@ -9,6 +9,7 @@ import {
   CounterResetHint,
   FloatHistogram,
   followsPrevious,
+  HistogramColumn,
   Labels,
   type SeriesColumns,
   Summary,
@@ -75,7 +76,7 @@ function pointsOf({ labels, timestamps, values, histograms, summaries }: SeriesC
       series: String(labels),
       timeMs,
       value,
-      histogram: histograms?.[at],
+      histogram: histograms?.at(at),
       isPlain,
       count: field(Summary.Count, 1),
       sum: field(Summary.Sum, value),
@@ -207,7 +208,7 @@ test('a counter histogram has its last value in each window, and a gauge histogr
       series.values,
       (count) => new FloatHistogram({ count, zeroCount: count, counterResetHint: hint }),
     );
-    writeBlock(directory, hourMs, { ...series, histograms });
+    writeBlock(directory, hourMs, { ...series, histograms: HistogramColumn.of(histograms) });
     const { points } = imported(directory);
     assert.deepEqual(
       points.map(({ histogram, count }) => [histogram?.count, count]),

@@ -8,6 +8,7 @@ import type { AggregateChunk, AggregateWindow, TimeRange } from '../../../format
 import {
   CounterResetHint,
   type FloatHistogram,
+  HistogramColumn,
   type Labels,
   lowerBound,
   type SeriesColumns,
@@ -133,7 +134,7 @@ export function downsampledColumns(
     times: Float64Array.from(points, ({ timeMs }) => timeMs),
     values: Float64Array.from(points, ({ value }) => value),
     histograms: points.some(({ histogram }) => histogram)
-      ? points.map(({ histogram }) => histogram ?? null)
+      ? HistogramColumn.of(points.map(({ histogram }) => histogram ?? null))
       : undefined,
     summaries: sliceSummaries(summaries, 0, points.length),
   });

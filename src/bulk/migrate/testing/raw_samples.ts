@@ -16,7 +16,7 @@ export function addRaw(into: RawSamples, { labels, timestamps, values, histogram
   const list = into[key] ?? [];
   into[key] = list;
   for (const [i, timeMs] of timestamps.entries()) {
-    const histogram = histograms?.[i];
+    const histogram = histograms?.at(i);
     const isStale = histogram?.isStale ?? bits[i] === staleNaNBits;
     list.push(
       `${timeMs} ${isStale ? 'stale' : histogram ? histogramText(histogram) : bits[i]?.toString(16)}`,

@@ -2,7 +2,12 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { ByteWriter } from '../../../lib/base/index.ts';
-import { CounterResetHint, type FloatHistogram, type SeriesColumns } from '../../../lib/model/index.ts';
+import {
+  CounterResetHint,
+  type FloatHistogram,
+  HistogramColumn,
+  type SeriesColumns,
+} from '../../../lib/model/index.ts';
 import { chunkAt } from '../../remote/index.ts';
 import { IndexWriter } from '../write/index_writer.ts';
 import { writeChecksum, writeUint32, written } from '../write/output_file.ts';
@@ -37,7 +42,7 @@ export function writeDownsampledBlock(directory: string, block: DownsampledBlock
   for (const series of block.series.toSorted((a, b) => a.labels.compare(b.labels))) {
     const samples = Array.from(
       series.timestamps,
-      (timeMs, at): Sample => [timeMs, series.histograms?.[at] ?? (series.values[at] as number)],
+      (timeMs, at): Sample => [timeMs, series.histograms?.at(at) ?? (series.values[at] as number)],
     );
     const windows = [...Map.groupBy(samples, ([timeMs]) => Math.floor(timeMs / resolutionMs)).values()];
     const groups = [...Map.groupBy(windows, (_, at) => Math.floor(at / windowsPerChunk)).values()];
@@ -112,7 +117,7 @@ function writeInnerChunk(out: ByteWriter, samples: readonly Sample[]): void {
   const values = Float64Array.from(samples, ([, value]) => (typeof value === 'number' ? value : 0));
   const series = {
     timestamps: Float64Array.from(samples, ([timeMs]) => timeMs),
-    histograms: samples.map(([, value]) => (typeof value === 'number' ? null : value)),
+    histograms: HistogramColumn.of(samples.map(([, value]) => (typeof value === 'number' ? null : value))),
   };
   const { type, data, end } = chunkAt(series as unknown as SeriesColumns, new Uint32Array(values.buffer), 0);
   if (end < samples.length) throw new Error('the samples do not fit into one chunk');

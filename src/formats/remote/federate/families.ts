@@ -42,7 +42,7 @@ export function federateFamilies(
   for (const { labels, timestamps, values, histograms } of series) {
     const last = timestamps.length - 1;
     const name = labels.metricName;
-    const histogram = histograms?.[last] ?? undefined;
+    const histogram = histograms?.at(last) ?? undefined;
     if (last < 0 || name === '' || isStale(values, last, histogram)) continue;
     if (histogram !== undefined && !hasHistograms) continue;
     const sample = {

@@ -5,6 +5,7 @@ import {
   CounterResetHint,
   type EscapingScheme,
   FloatHistogram,
+  HistogramColumn,
   Labels,
   type SeriesColumns,
   setStaleNaN,
@@ -61,9 +62,9 @@ test('series that have ended are left out, native histograms too where the form 
   const ended = series({ __name__: 'ended' }, 1, 2);
   setStaleNaN(ended.values, 1);
   const histogram = new FloatHistogram({ count: 1, sum: 1 });
-  const native = { ...series({ __name__: 'h' }, 0), histograms: [histogram] };
-  const gauge = { ...native, histograms: [histogram.withHint(CounterResetHint.Gauge)] };
-  const stale = { ...native, histograms: [FloatHistogram.stale] };
+  const native = { ...series({ __name__: 'h' }, 0), histograms: HistogramColumn.of([histogram]) };
+  const gauge = { ...native, histograms: HistogramColumn.of([histogram.withHint(CounterResetHint.Gauge)]) };
+  const stale = { ...native, histograms: HistogramColumn.of([FloatHistogram.stale]) };
   assert.deepEqual(federateFamilies([ended, stale, native], {}, false), []);
   const kinds = federateFamilies([ended, native, gauge, series({ __name__: 'h' }, 1), stale], {}, true);
   assert.deepEqual(

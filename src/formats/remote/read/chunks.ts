@@ -70,16 +70,16 @@ export function* frames(
 /** The chunk that starts at sample `at`. `words` are the values as pairs of low and high words. */
 export function chunkAt(series: SeriesColumns, words: Uint32Array, at: number): Chunk {
   const { timestamps, histograms } = series;
-  const first = histograms?.[at] ?? null;
+  const first = histograms?.at(at) ?? null;
   const endMax = Math.min(timestamps.length, at + chunkSamplesMax);
   let end = at + 1;
   if (first === null) {
-    while (end < endMax && (histograms?.[end] ?? null) === null) end++;
+    while (end < endMax && (histograms?.at(end) ?? null) === null) end++;
     return { type: encodings.xor, data: encodeXorChunk(timestamps, words, at, end), end };
   }
   const run: FloatHistogram[] = [first];
   for (; end < endMax; end++) {
-    const next = histograms?.[end] ?? null;
+    const next = histograms?.at(end) ?? null;
     if (next === null || !mayFollow(run.at(-1) as FloatHistogram, next)) break;
     run.push(next);
   }

@@ -4,6 +4,7 @@ import { snappyCompress } from '../../../lib/base/index.ts';
 import { crc32c } from '../../../lib/disk/index.ts';
 import {
   type FloatHistogram,
+  HistogramColumn,
   Labels,
   type Matcher,
   MatchType,
@@ -127,7 +128,9 @@ function readSampled(reader: ProtoReader, end: number): SeriesColumns {
     labels: Labels.fromPairs(pairs),
     timestamps: Float64Array.from(times),
     values: new Float64Array(Int32Array.from(words).buffer),
-    ...(histograms.length > 0 && { histograms: times.map((_, i) => histograms[i] ?? null) }),
+    ...(histograms.length > 0 && {
+      histograms: HistogramColumn.of(times.map((_, i) => histograms[i] ?? null)),
+    }),
   };
 }
 

@@ -119,7 +119,7 @@ export class SampledResponse {
 function writeSamples(writer: ProtoWriter, { timestamps, values, histograms }: SeriesColumns): void {
   const words = new Uint32Array(values.buffer, values.byteOffset, values.length * 2);
   for (let i = 0; i < timestamps.length; i++) {
-    const histogram = histograms?.[i] ?? null;
+    const histogram = histograms?.at(i) ?? null;
     if (histogram !== null) continue;
     const start = writer.open(seriesSample);
     writer.varint(sampleValue);
@@ -128,7 +128,7 @@ function writeSamples(writer: ProtoWriter, { timestamps, values, histograms }: S
     writer.int64(timestamps[i] as number);
     writer.close(start);
   }
-  for (const [i, histogram] of (histograms ?? []).entries()) {
+  for (const [i, histogram] of (histograms?.toArray() ?? []).entries()) {
     if (histogram === null) continue;
     const start = writer.open(seriesHistogram);
     writeHistogram(writer, timestamps[i] as number, histogram);

@@ -1,4 +1,4 @@
-import type { FloatHistogram } from '../histogram/float_histogram.ts';
+import type { HistogramColumn } from '../histogram/column.ts';
 import type { Labels } from '../labels/labels.ts';
 import { Fold, type Folds } from './folds.ts';
 import { type Points, sliceSummaries } from './summaries.ts';
@@ -14,8 +14,8 @@ export interface SeriesColumns {
   readonly timestamps: Float64Array;
   /** Ignored (0) where `histograms` holds one. */
   readonly values: Float64Array;
-  /** Present when at least one sample is a native histogram; null where the sample is a float. */
-  readonly histograms?: readonly (FloatHistogram | null)[];
+  /** Present when at least one sample is a native histogram. */
+  readonly histograms?: HistogramColumn;
   /** Start timestamps of cumulative samples in milliseconds, 0 where unknown. Absent if none is known. */
   readonly startTimes?: Float64Array;
   /** Present when at least one point is downsampled: `summaryFields` elements for each. */

@@ -29,12 +29,17 @@ export function isStaleNaN(values: Float64Array, index: number): boolean {
 
 interface Samples {
   readonly values: Float64Array;
-  readonly histograms?: readonly ({ readonly isStale: boolean } | null)[] | undefined;
+  readonly histograms?:
+    | { has(index: number): boolean; isStale(index: number): boolean }
+    | readonly ({ readonly isStale: boolean } | null)[]
+    | undefined;
 }
 
 /** Whether the sample is a staleness marker, of a float or of a native histogram. */
 export function isStaleAt({ values, histograms }: Samples, index: number): boolean {
-  return histograms?.[index]?.isStale ?? isStaleNaN(values, index);
+  if (histograms !== undefined && !('has' in histograms))
+    return histograms[index]?.isStale ?? isStaleNaN(values, index);
+  return histograms?.has(index) ? histograms.isStale(index) : isStaleNaN(values, index);
 }
 
 /** Writes the staleness marker. */

@@ -2,7 +2,7 @@
  * Downsampled series. Each point is the last real sample of its interval, with a summary of all samples since the
  * previous point. A point without a summary is a plain sample. docs/design/storage.md has the rules.
  */
-import type { FloatHistogram } from '../histogram/float_histogram.ts';
+import { HistogramColumn } from '../histogram/column.ts';
 import { hashHistogram } from '../histogram/hash.ts';
 
 /** The fields of one point in a column of summaries. All are 0 in a point without a summary. */
@@ -64,8 +64,7 @@ export function followsPrevious(times: Float64Array, summaries: Float64Array, po
 export interface Points {
   readonly times: Float64Array;
   readonly values: Float64Array;
-  /** Null where the sample is a float. */
-  readonly histograms?: readonly (FloatHistogram | null)[] | undefined;
+  readonly histograms?: HistogramColumn | undefined;
   /** In ms, 0 where unknown. */
   readonly startTimes?: Float64Array | undefined;
   /** Absent where all samples have the epoch of the block. */
@@ -107,7 +106,7 @@ function compareRank(a: Points, i: number, b: Points, j: number): number {
 }
 
 function hashAt({ histograms }: Points, i: number): number {
-  const histogram = histograms?.[i];
+  const histogram = histograms?.at(i);
   return histogram ? hashHistogram(histogram) : 0;
 }
 
@@ -142,9 +141,7 @@ export function pickPoints(a: Points, picks: readonly number[], b: Points = a): 
   return {
     times: gather('times'),
     values,
-    histograms: has('histograms')
-      ? picks.map((pick) => (pick < 0 ? b.histograms?.[~pick] : a.histograms?.[pick]) ?? null)
-      : undefined,
+    histograms: has('histograms') ? HistogramColumn.pick(a.histograms, picks, b.histograms) : undefined,
     startTimes: has('startTimes') ? gather('startTimes') : undefined,
     epochs: has('epochs') ? gather('epochs') : undefined,
     summaries: sliceSummaries(summaries, 0, picks.length),

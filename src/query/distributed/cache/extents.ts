@@ -1,7 +1,7 @@
 /** A cache of computed range query steps, by query. Evicts the LRU entry of the largest consumer. Pure. */
 
 import { atOnce, FairPool, type Steps } from '../../../lib/base/index.ts';
-import { lowerBound } from '../../../lib/model/index.ts';
+import { HistogramColumn, lowerBound } from '../../../lib/model/index.ts';
 import type { MatrixSeries } from '../../promql/index.ts';
 
 /** The change sequence of each source when the read began, by the source's incarnation. */
@@ -21,14 +21,12 @@ export interface Extent {
 const seriesBytes = 200;
 const labelBytes = 60;
 const sampleBytes = 16;
-/** An overestimate. */
-const histogramBytes = 1_000;
 
 function bytesOf({ series }: Pick<Extent, 'series'>): number {
   let bytes = seriesBytes;
   for (const { labels, timestamps, histograms } of series) {
     bytes += seriesBytes + labels.flat.length * labelBytes + timestamps.length * sampleBytes;
-    if (histograms !== undefined) bytes += histograms.length * histogramBytes;
+    if (histograms !== undefined) bytes += histograms.bytes;
   }
   return bytes;
 }
@@ -86,7 +84,7 @@ export function within(series: readonly MatrixSeries[], fromMs: number, toMs: nu
         labels: one.labels,
         timestamps: ownSlice(timestamps, from, to),
         values: ownSlice(values, from, to),
-        ...(histograms === undefined ? {} : { histograms: histograms.slice(from, to) }),
+        ...(histograms === undefined ? {} : { histograms: histograms.slice(from, to).owned() }),
       },
     ];
   });
@@ -125,14 +123,14 @@ function concatenated(a: MatrixSeries, b: MatrixSeries): MatrixSeries {
     both.set(second, first.length);
     return both;
   };
-  const histogramsOf = ({ histograms, timestamps }: MatrixSeries): NonNullable<MatrixSeries['histograms']> =>
-    histograms ?? Array.from(timestamps, () => null);
-  const hasHistograms = a.histograms !== undefined || b.histograms !== undefined;
+  const histograms = (a.histograms ?? b.histograms) && new HistogramColumn(a.values.length + b.values.length);
+  histograms?.copy(0, a.histograms, 0, a.values.length);
+  histograms?.copy(a.values.length, b.histograms, 0, b.values.length);
   return {
     labels: b.labels,
     timestamps: column(a.timestamps, b.timestamps),
     values: column(a.values, b.values),
-    ...(hasHistograms ? { histograms: [...histogramsOf(a), ...histogramsOf(b)] } : {}),
+    ...(histograms && { histograms }),
   };
 }
 

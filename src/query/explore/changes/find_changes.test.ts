@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { FloatHistogram, type SeriesColumns } from '../../../lib/model/index.ts';
+import { FloatHistogram, HistogramColumn, type SeriesColumns } from '../../../lib/model/index.ts';
 import { QueryTimeoutError } from '../../promql/index.ts';
 import { exploreIn } from '../testing/in_memory.ts';
 import { counter, seriesOf } from '../testing/series.ts';
@@ -86,7 +86,7 @@ test('a native histogram is compared by its mean, also without metadata', async 
       const [count, sum] = [counter(10)(ago), counter(1, labels.get('instance') === 'b' ? 4 : 1)(ago)];
       return new FloatHistogram({ count, sum, zeroCount: count });
     });
-    return { labels, timestamps, histograms, values: values.map(() => 0) };
+    return { labels, timestamps, histograms: HistogramColumn.of(histograms), values: values.map(() => 0) };
   });
   for (const types of [new Map(), new Map([['native_seconds', 'histogram']])])
     assert.deepEqual(lines(await find(series, {}, types)), [

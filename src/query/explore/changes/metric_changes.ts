@@ -92,7 +92,7 @@ class MetricReading {
     const window = formatDuration(Math.max(grid.stepMs, 2 * intervalMs));
     const value = (more: Matcher[]): string => `avg_over_time(${this.#selector(more)}[${window}])`;
     const series = await this.#read(value([]), 'avg');
-    if (series.some(({ histograms }) => histograms?.some(Boolean))) return this.#histogram(true);
+    if (series.some(({ histograms }) => histograms?.isEmpty === false)) return this.#histogram(true);
     if (type === 'unknown' && (await inSlices(onlyGrows(series), reader.pace))) return this.#counter();
     const weights = new Float64Array(this.#steps).fill(1);
     const rows = await inSlices(

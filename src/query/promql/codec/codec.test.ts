@@ -8,7 +8,13 @@ import {
   encodeSeries,
 } from '../../../formats/series/index.ts';
 import { atOnce, ByteFormatError } from '../../../lib/base/index.ts';
-import { FloatHistogram, Labels, type SeriesColumns, setStaleNaN } from '../../../lib/model/index.ts';
+import {
+  FloatHistogram,
+  HistogramColumn,
+  Labels,
+  type SeriesColumns,
+  setStaleNaN,
+} from '../../../lib/model/index.ts';
 import { decodePartial } from './partial.ts';
 
 const labels = fc
@@ -60,7 +66,7 @@ const columns: fc.Arbitrary<SeriesColumns> = fc
       labels: set,
       timestamps,
       values,
-      ...(hasHistograms ? { histograms: samples.map((sample) => sample.histogram) } : {}),
+      ...(hasHistograms ? { histograms: HistogramColumn.of(samples.map((sample) => sample.histogram)) } : {}),
       ...(hasStartTimes ? { startTimes } : {}),
     };
   });
@@ -76,7 +82,7 @@ test('series come back bit for bit: staleness markers, histograms and start time
         assert.ok(one.labels.equals(series[i]?.labels ?? Labels.empty));
         assert.deepEqual(one.timestamps, series[i]?.timestamps);
         assert.deepEqual(bits(one.values), bits(series[i]?.values ?? new Float64Array(0)));
-        assert.deepEqual(one.histograms, series[i]?.histograms);
+        assert.deepEqual(one.histograms?.toArray(), series[i]?.histograms?.toArray());
         assert.deepEqual(one.startTimes, series[i]?.startTimes);
       }
     }),

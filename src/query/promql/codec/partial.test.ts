@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { ByteFormatError, systemClock } from '../../../lib/base/index.ts';
 import { FloatHistogram, type SeriesColumns } from '../../../lib/model/index.ts';
+import { comparable } from '../../../lib/model/testing/comparable.ts';
 import { evaluatePartial, finishPartial, type PartialAggregate } from '../distribute/partial.ts';
 import { Engine } from '../engine.ts';
 import { columnsOf, type GivenSeries } from '../testing/mixed_series.ts';
@@ -86,7 +87,11 @@ test('version 3 bytes decode to the same partial aggregate and encode to the sam
       stepMs: 60_000,
     };
     const read = await finishPartial(decodePartial(Buffer.from(hex, 'hex')), fragment, unhurried);
-    assert.deepEqual(read, await finishPartial(await partialOf(text, series, 3), fragment, unhurried), text);
+    assert.deepEqual(
+      comparable(read),
+      comparable(await finishPartial(await partialOf(text, series, 3), fragment, unhurried)),
+      text,
+    );
   }
 });
 

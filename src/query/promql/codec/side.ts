@@ -35,7 +35,7 @@ export function encodeSide(value: QueryValue, range: QueryRange): Uint8Array<Arr
   const { startMs, stepMs, steps } = gridOf(range.startMs, range.endMs, range.stepMs);
   const series = seriesOf(value);
   if (series === undefined || series.length > seriesMax) return undefined;
-  if (series.some(({ histograms }) => histograms?.some((histogram) => histogram !== null))) return undefined;
+  if (series.some(({ histograms }) => histograms?.isEmpty === false)) return undefined;
   const writer = new ByteWriter(64 + series.length * 64);
   writer.u8(sideVersion);
   writer.varint(steps);

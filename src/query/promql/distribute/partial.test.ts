@@ -183,8 +183,8 @@ function assertSame(got: QueryResult, wanted: QueryResult, text: string, scale: 
     assert.deepEqual(one.timestamps, other.timestamps, text);
     for (const [at, value] of other.values.entries()) {
       const what = `${text} ${other.labels.toString()}[${at}]`;
-      const histogram = other.histograms?.[at] ?? null;
-      const gotHistogram = one.histograms?.[at] ?? null;
+      const histogram = other.histograms?.at(at) ?? null;
+      const gotHistogram = one.histograms?.at(at) ?? null;
       if (histogram === null || gotHistogram === null) {
         assert.equal(gotHistogram, histogram, what);
         if (isRounded) assertClose(one.values[at] as number, value, scale, what);

@@ -111,7 +111,7 @@ function shown({ value }: QueryResult): unknown {
     labels.toString(),
     [...timestamps],
     [...values],
-    histograms?.map((histogram) => histogram?.toNotation()),
+    histograms?.toArray().map((histogram) => histogram?.toNotation()),
   ]);
 }
 

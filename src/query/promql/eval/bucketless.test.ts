@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { withoutBuckets } from '../../../formats/series/index.ts';
-import { CounterResetHint, FloatHistogram, Labels } from '../../../lib/model/index.ts';
+import { CounterResetHint, FloatHistogram, HistogramColumn, Labels } from '../../../lib/model/index.ts';
 import { parseExpr } from '../../../lib/promql/index.ts';
 import { bucketlessSelectors } from './bucketless.ts';
 
@@ -32,11 +32,11 @@ test('a counter reset detected in the buckets becomes a hint', () => {
     labels: Labels.empty,
     timestamps: Float64Array.of(1, 2, 3, 4),
     values: new Float64Array(4),
-    histograms: [histogram(4, 5), histogram(5, 4), FloatHistogram.stale, histogram(5, 4)],
+    histograms: HistogramColumn.of([histogram(4, 5), histogram(5, 4), FloatHistogram.stale, histogram(5, 4)]),
   });
   const { Unknown, Reset, NotReset } = CounterResetHint;
   assert.deepEqual(
-    histograms?.map((one) => [one?.positiveBuckets.length, one?.counterResetHint, one?.isStale]),
+    histograms?.toArray().map((one) => [one?.positiveBuckets.length, one?.counterResetHint, one?.isStale]),
     [
       [0, Unknown, false],
       [0, Reset, false],

@@ -4,7 +4,7 @@
  */
 
 import { inSlices } from '../../../lib/base/index.ts';
-import type { FloatHistogram } from '../../../lib/model/index.ts';
+import { type HistogramColumn, HistogramRow, RowBuilder } from '../../../lib/model/index.ts';
 import {
   ExecutionError,
   type Expr,
@@ -237,8 +237,11 @@ function negate(values: Float64Array): void {
   for (let i = 0; i < values.length; i++) values[i] = -(values[i] as number);
 }
 
-function negateHistograms(histograms: (FloatHistogram | null)[]): void {
-  for (const [i, histogram] of histograms.entries()) {
-    if (histogram !== null) histograms[i] = histogram.scale(-1);
+function negateHistograms(histograms: HistogramColumn): void {
+  const [row, builder] = [new HistogramRow(), new RowBuilder()];
+  for (let i = 0; i < histograms.length; i++) {
+    if (!histograms.has(i)) continue;
+    builder.copy(histograms.row(i, row));
+    histograms.set(i, builder.scale(-1));
   }
 }

@@ -3,11 +3,10 @@
  * once per series, and a kernel sees the window of either. Series of plain floats never come here (see windows.ts).
  */
 import type { Steps } from '../../../lib/base/index.ts';
-import type { FloatHistogram } from '../../../lib/model/index.ts';
+import { type FloatHistogram, HistogramColumn, RowBuilder } from '../../../lib/model/index.ts';
 import type { Grid } from './grid.ts';
 import type { SeriesNotes } from './notes.ts';
 import type { SampleCounts } from './sample_counts.ts';
-import { histogramSize, noHistograms } from './values.ts';
 import { moveWindow, type RangeSeries, type RangeShape, samplesBetweenPauses, Window } from './windows.ts';
 
 /** The histograms of a window; `values` of the base are not used. */
@@ -50,7 +49,7 @@ export type MixedKernel = (
 export interface MixedColumns {
   readonly values: Float64Array;
   readonly present: Uint8Array;
-  readonly histograms?: (FloatHistogram | null)[];
+  readonly histograms?: HistogramColumn;
   readonly windowMax: number;
   /** The samples of the last window. */
   readonly lastCount: number;
@@ -67,7 +66,7 @@ export function* runMixedWindows(
 ): Steps<MixedColumns> {
   const values = new Float64Array(grid.steps);
   const present = new Uint8Array(grid.steps);
-  let results: (FloatHistogram | null)[] | undefined;
+  let results: HistogramColumn | undefined;
   const window = split(columns);
   const { floats, histograms } = window;
   const sizes = cumulativeSizes(histograms.samples);
@@ -98,8 +97,8 @@ export function* runMixedWindows(
     present[step] = 1;
     if (typeof result === 'number') values[step] = result;
     else {
-      results ??= noHistograms(grid.steps);
-      results[step] = result;
+      results ??= new HistogramColumn(grid.steps);
+      results.set(step, result);
     }
   }
   return {
@@ -124,7 +123,7 @@ function split({ timestamps, values, histograms, startTimes }: RangeSeries): Mix
   const histogramIndexes: number[] = [];
   const samples: FloatHistogram[] = [];
   for (let i = 0; i < timestamps.length; i++) {
-    const histogram = histograms?.[i];
+    const histogram = histograms?.at(i);
     if (histogram) {
       samples.push(histogram);
       histogramIndexes.push(i);
@@ -149,6 +148,7 @@ function split({ timestamps, values, histograms, startTimes }: RangeSeries): Mix
 /** Element i is how many samples the first i histograms count as. */
 function cumulativeSizes(samples: readonly FloatHistogram[]): Float64Array {
   const sums = new Float64Array(samples.length + 1);
-  for (const [i, sample] of samples.entries()) sums[i + 1] = (sums[i] as number) + histogramSize(sample);
+  for (const [i, sample] of samples.entries())
+    sums[i + 1] = (sums[i] as number) + new RowBuilder().load(sample).size;
   return sums;
 }

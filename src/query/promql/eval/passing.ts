@@ -1,6 +1,6 @@
 /** Streamed series, whose columns the next series overwrites. An aggregation never holds streamed input in full. */
 import {
-  type FloatHistogram,
+  type HistogramColumn,
   type Labels,
   LabelsIndex,
   labelCache,
@@ -15,7 +15,7 @@ import { hasSameMetadata, sameLabelsetMessage, withoutMetadata } from './values.
 class NamelessSeries implements StepSeries {
   readonly values: Float64Array;
   readonly present: Uint8Array;
-  readonly histograms?: (FloatHistogram | null)[];
+  readonly histograms?: HistogramColumn;
   /** The original labels, including the metric name and other metadata. */
   readonly named: Labels;
   /** All series so far had the same metadata. */

@@ -263,8 +263,7 @@ function aggregateHints(expr: AggregateExpr): Hints {
   return { func: expr.op, grouping: expr.grouping, by: !expr.without };
 }
 
-/** About what a native histogram of a few dozen buckets takes, and what a series takes beside its columns. */
-const histogramBytes = 400;
+/** About what a series takes beside its columns. */
 const seriesBytes = 200;
 
 /** The memory of the series. Consecutive series often share one timestamp column. */
@@ -275,7 +274,7 @@ export function bytesOfSeries(series: readonly SeriesColumns[]): number {
     bytes += values.byteLength + (summaries?.byteLength ?? 0) + seriesBytes + labelSetBytes(labels);
     if (timestamps !== times) bytes += timestamps.byteLength;
     times = timestamps;
-    if (histograms !== undefined) bytes += histograms.length * histogramBytes;
+    if (histograms !== undefined) bytes += histograms.bytes;
   }
   return bytes;
 }

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { systemClock } from '../../../lib/base/index.ts';
-import { FloatHistogram, Labels, type SeriesColumns } from '../../../lib/model/index.ts';
+import { FloatHistogram, HistogramColumn, Labels, type SeriesColumns } from '../../../lib/model/index.ts';
 import { Engine } from '../engine.ts';
 import { GivenStorage } from '../testing/storage.ts';
 import type { SampleStats } from '../types.ts';
@@ -32,7 +32,12 @@ function storage(): GivenStorage {
   for (const i of ['0', '1']) {
     const labels = Labels.fromRecord({ __name__: 'h', i });
     const histograms = Array.from(timestamps, () => histogram);
-    series.push({ labels, timestamps, values: new Float64Array(21), histograms });
+    series.push({
+      labels,
+      timestamps,
+      values: new Float64Array(21),
+      histograms: HistogramColumn.of(histograms),
+    });
   }
   return new GivenStorage(series);
 }

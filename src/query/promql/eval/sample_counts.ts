@@ -6,7 +6,6 @@
  */
 import type { SampleStats, StepSeries } from '../types.ts';
 import type { Grid } from './grid.ts';
-import { histogramSize } from './values.ts';
 
 class Tally {
   total = 0;
@@ -29,8 +28,7 @@ class Tally {
     if (perStep === undefined) return;
     for (let step = 0; step < perStep.length; step++) {
       if (present[step] !== 1) continue;
-      const histogram = histograms?.[step];
-      perStep[step] = (perStep[step] as number) + (histogram ? histogramSize(histogram) : 1);
+      perStep[step] = (perStep[step] as number) + (histograms?.sizeAt(step) ?? 1);
     }
   }
 

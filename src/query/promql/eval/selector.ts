@@ -2,7 +2,15 @@
  * Instant selectors: at each step the newest sample inside the lookback window, nothing when that is a staleness
  * marker.
  */
-import { isStaleAt, isStaleNaN, type Labels, type SeriesColumns } from '../../../lib/model/index.ts';
+import { byteColumn, floatColumn } from '../../../formats/series/index.ts';
+import {
+  HistogramColumn,
+  HistogramRow,
+  isStaleAt,
+  isStaleNaN,
+  type Labels,
+  type SeriesColumns,
+} from '../../../lib/model/index.ts';
 import type { VectorSelector } from '../../../lib/promql/index.ts';
 import type { StepSeries } from '../types.ts';
 import { dueNowAndThen, type Evaluator, type QueryContext } from './context.ts';
@@ -14,17 +22,12 @@ import { hasNaN, leastNumber, seriesOf, withoutStale } from './raw.ts';
 import { smoothMixed } from './smooth_mixed.ts';
 import { type ColumnSource, PassingColumns, type StepCells, StepColumns } from './step_columns.ts';
 import { type StepWindows, StepWindowsCache } from './step_windows.ts';
-import {
-  histogramSize,
-  noHistograms,
-  samplesOf,
-  type Taken,
-  type TakeSeries,
-  type VectorValue,
-} from './values.ts';
+import { samplesOf, type Taken, type TakeSeries, type VectorValue } from './values.ts';
 
 /** What a step of the result holds: the sample's value, or its time or start time in seconds. */
 export type SelectorOutput = 'values' | 'timestamps' | 'startTimes';
+
+const row = new HistogramRow();
 
 const isPlain = ({ histograms, summaries }: SeriesColumns): boolean =>
   (histograms ?? summaries) === undefined;
@@ -81,7 +84,7 @@ async function eachSelected(
       smoothSeries(columns, lookup, node, context, takeStepped);
     else if (output === 'values' && isPlain(columns))
       stepFloats(columns, windows.of(columns.timestamps), cells, takeStepped);
-    else if (output === 'values') stepMixed(columns, lookup, takeStepped);
+    else if (output === 'values') stepMixed(columns, lookup, cells, takeStepped);
     else stepTimes(columns, lookup, output, takeStepped);
     if (taken !== undefined) await taken;
     taken = undefined;
@@ -225,18 +228,20 @@ function eachStep(
 }
 
 /** Evaluates a series that is downsampled or has histograms, possibly mixed with floats. */
-function stepMixed(columns: SeriesColumns, lookup: Lookup, take: TakeStepped): void {
+function stepMixed(columns: SeriesColumns, lookup: Lookup, cells: ColumnSource, take: TakeStepped): void {
   const { steps } = lookup.grid;
-  const values = new Float64Array(steps);
-  const present = new Uint8Array(steps);
-  const histograms = columns.histograms && noHistograms(steps);
+  const { values, present } = cells.takesShared
+    ? cells.next()
+    : { values: floatColumn(steps), present: byteColumn(steps) };
+  const histograms = columns.histograms && new HistogramColumn(steps);
   let count = 0;
   eachStep(columns, lookup, (step, index) => {
-    const histogram = columns.histograms?.[index] ?? null;
-    if (histograms !== undefined) histograms[step] = histogram;
-    if (histogram === null) values[step] = columns.values[index] as number;
+    const isHistogram = columns.histograms?.has(index) === true;
+    if (isHistogram && cells.takesShared) histograms?.copy(step, columns.histograms, index);
+    else if (isHistogram) histograms?.set(step, columns.histograms.row(index, row));
+    values[step] = isHistogram ? 0 : (columns.values[index] as number);
     present[step] = 1;
-    count += histogram === null ? 1 : histogramSize(histogram);
+    count += histograms?.sizeAt(step) ?? 1;
   });
   take({ labels: columns.labels, values, present, ...(histograms && { histograms }) }, count);
 }

@@ -5,6 +5,7 @@
 import {
   CounterResetHint,
   type FloatHistogram,
+  HistogramColumn,
   lowerBound,
   type SeriesColumns,
 } from '../../../lib/model/index.ts';
@@ -14,7 +15,6 @@ import { interpolate } from './extended.ts';
 import { type Grid, lookupMs, type Shift } from './grid.ts';
 import { interpolateHistograms } from './histogram_interpolation.ts';
 import type { SeriesNotes } from './notes.ts';
-import { noHistograms } from './values.ts';
 
 /** The series must have no staleness markers. */
 export function smoothMixed(
@@ -28,7 +28,7 @@ export function smoothMixed(
   const { labels, timestamps } = columns;
   const values = new Float64Array(grid.steps);
   const present = new Uint8Array(grid.steps);
-  const histograms = noHistograms(grid.steps);
+  const histograms = new HistogramColumn(grid.steps);
   let from = 0;
   let to = 0;
   for (let step = 0; step < grid.steps; step++) {
@@ -42,7 +42,7 @@ export function smoothMixed(
     if (value === undefined) continue;
     present[step] = 1;
     if (typeof value === 'number') values[step] = value;
-    else histograms[step] = value;
+    else histograms.set(step, value);
   }
   return { labels, values, present, histograms };
 }
@@ -58,7 +58,7 @@ function smoothedAt(
   let count = 0;
   let next = to;
   for (let i = from; i < to; i++) {
-    if (histograms?.[i]) count++;
+    if (histograms?.has(i)) count++;
     if (next === to && (timestamps[i] as number) >= atMs) next = i;
   }
   if (count > 0 && count < to - from) return void notes.mixedTypes();
@@ -77,9 +77,9 @@ function smoothedHistogram(
   atMs: number,
   notes: SeriesNotes,
 ): FloatHistogram | undefined {
-  const after = next < to ? histograms?.[next] : undefined;
+  const after = next < to ? histograms?.at(next) : undefined;
   if (after && timestamps[next] === atMs) return after;
-  const before = histograms?.[next - 1];
+  const before = histograms?.at(next - 1);
   if (!before) return undefined;
   // What it says of the sample before it is not so of the step before.
   if (!after) return before.withHint(CounterResetHint.Unknown);

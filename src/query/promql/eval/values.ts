@@ -7,6 +7,7 @@ import { byteColumn, floatColumn } from '../../../formats/series/index.ts';
 import { endsStep, type Pace, type Steps } from '../../../lib/base/index.ts';
 import {
   type FloatHistogram,
+  HistogramColumn,
   type LabelFunction,
   type Labels,
   LabelsIndex,
@@ -100,28 +101,11 @@ export function samplesOf({ present, histograms }: StepSeries): number {
 }
 
 /** By how much the histograms that are present exceed one sample each. */
-function histogramSurplus(histograms: readonly (FloatHistogram | null)[], present: Uint8Array): number {
+function histogramSurplus(histograms: HistogramColumn, present: Uint8Array): number {
   let surplus = 0;
-  for (const [i, histogram] of histograms.entries()) {
-    if (histogram !== null && present[i] === 1) surplus += histogramSize(histogram) - 1;
-  }
+  for (let i = 0; i < histograms.length; i++) if (present[i] === 1) surplus += histograms.sizeAt(i) - 1;
   return surplus;
 }
-
-/** The number of samples that a histogram counts as: its size in Prometheus' memory, in units of 16 bytes. */
-export function histogramSize(histogram: FloatHistogram): number {
-  const { positiveSpans, negativeSpans, positiveBuckets, negativeBuckets, customValues } = histogram;
-  const words =
-    positiveSpans.length +
-    negativeSpans.length +
-    positiveBuckets.length +
-    negativeBuckets.length +
-    customValues.length;
-  return Math.trunc((histogramHeaderBytes + words * 8) / 16);
-}
-
-/** The fields of fixed size, and the time. */
-const histogramHeaderBytes = 176;
 
 /** `present` holds 1 where a step has a value, else 0. */
 export function isEmptyColumn(present: Uint8Array): boolean {
@@ -189,26 +173,21 @@ export function* copySeries(series: readonly StepSeries[]): Steps<StepSeries[]> 
 function mergeInto(target: StepSeries, source: StepSeries): StepSeries {
   const { values, present } = target;
   const isMixed = target.histograms !== undefined || source.histograms !== undefined;
-  const histograms = isMixed ? (target.histograms ?? noHistograms(present.length)) : undefined;
+  const histograms = isMixed ? (target.histograms ?? new HistogramColumn(present.length)) : undefined;
   for (let i = 0; i < source.present.length; i++) {
     if (source.present[i] !== 1) continue;
     if (present[i] === 1) throw new ExecutionError(sameLabelsetMessage);
     present[i] = 1;
     values[i] = source.values[i] as number;
-    if (histograms !== undefined) histograms[i] = source.histograms?.[i] ?? null;
+    histograms?.copy(i, source.histograms, i);
   }
   return histograms === target.histograms || histograms === undefined ? target : { ...target, histograms };
-}
-
-/** A column that may take histograms. */
-export function noHistograms(steps: number): (FloatHistogram | null)[] {
-  return new Array<FloatHistogram | null>(steps).fill(null);
 }
 
 /** The histogram of a step, if that is its value. */
 export function histogramAt({ histograms, present }: StepSeries, step: number): FloatHistogram | undefined {
   if (histograms === undefined || present[step] !== 1) return undefined;
-  return histograms[step] ?? undefined;
+  return histograms.at(step) ?? undefined;
 }
 
 /** Keeps only the float steps, for functions of floats. Modifies `present` and returns the non-empty series. */
@@ -219,7 +198,7 @@ export function floatsOnly(series: readonly StepSeries[]): StepSeries[] {
     const { histograms, ...floats } = one;
     if (histograms === undefined) kept.push(one);
     else {
-      for (const [i, histogram] of histograms.entries()) if (histogram !== null) one.present[i] = 0;
+      for (let i = 0; i < histograms.length; i++) if (histograms.has(i)) one.present[i] = 0;
       if (!isEmptyColumn(one.present)) kept.push(floats);
     }
   }

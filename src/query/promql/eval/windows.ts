@@ -5,12 +5,7 @@
 
 import { floatColumn } from '../../../formats/series/index.ts';
 import type { Steps } from '../../../lib/base/index.ts';
-import {
-  CounterResetHint,
-  type FloatHistogram,
-  type SeriesColumns,
-  summaryFields,
-} from '../../../lib/model/index.ts';
+import { HistogramColumn, type SeriesColumns, summaryFields } from '../../../lib/model/index.ts';
 import {
   ExecutionError,
   type Expr,
@@ -212,10 +207,8 @@ function subqueryShape(
  */
 function withoutResetHints(series: RangeSeries): RangeSeries {
   if (series.histograms === undefined) return series;
-  const { Gauge, Unknown } = CounterResetHint;
-  const histograms = series.histograms.map((histogram) =>
-    histogram === null || histogram.counterResetHint === Gauge ? histogram : histogram.withHint(Unknown),
-  );
+  const histograms = series.histograms.slice();
+  histograms.forgetResets();
   return { ...series, histograms };
 }
 
@@ -240,19 +233,20 @@ export function toColumns(series: StepSeries, times: Float64Array): RangeSeries 
   const hasGaps = present.includes(1, first + count);
   const keptTimes = hasGaps ? floatColumn(count) : times.subarray(first, first + count);
   const keptValues = floatColumn(count);
-  const keptHistograms: (FloatHistogram | null)[] = [];
+  const keptSteps: number[] = [];
   let at = 0;
   for (let step = first; at < count; step++) {
     if (present[step] !== 1) continue;
     if (hasGaps) keptTimes[at] = times[step] as number;
     keptValues[at++] = values[step] as number;
-    if (histograms !== undefined) keptHistograms.push(histograms[step] ?? null);
+    if (histograms !== undefined) keptSteps.push(step);
   }
+  const kept = histograms && HistogramColumn.pick(histograms, keptSteps);
   return {
     labels,
     timestamps: keptTimes,
     values: keptValues,
-    ...(keptHistograms.some((histogram) => histogram !== null) ? { histograms: keptHistograms } : {}),
+    ...(kept?.isEmpty === false ? { histograms: kept } : {}),
     ...(dropName === true ? { dropName: true } : {}),
   };
 }

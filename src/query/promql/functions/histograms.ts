@@ -126,7 +126,7 @@ async function inputOf(
   for (const one of all) {
     const { histograms } = one;
     if (histograms === undefined) continue;
-    const present = one.present.map((bit, i) => (bit === 1 && histograms[i] !== null ? 1 : 0));
+    const present = one.present.map((bit, i) => (bit === 1 && histograms.has(i) ? 1 : 0));
     if (!isEmptyColumn(present)) natives.push({ ...one, present });
   }
   const families = await inSlices(
@@ -316,7 +316,7 @@ function ofHistogram(apply: (histogram: FloatHistogram) => number): FunctionSpec
       for (const one of series) {
         const { histograms } = one;
         if (histograms === undefined) continue;
-        const present = one.present.map((bit, i) => (bit === 1 && histograms[i] !== null ? 1 : 0));
+        const present = one.present.map((bit, i) => (bit === 1 && histograms.has(i) ? 1 : 0));
         const result = ofNative({ ...one, present }, one.labels, apply);
         if (result !== undefined) results.push(result);
       }

@@ -4,13 +4,19 @@
  */
 
 import { inSlices } from '../../../lib/base/index.ts';
-import { type Labels, LabelsBuilder, type Matcher, metricNameLabel } from '../../../lib/model/index.ts';
+import {
+  HistogramColumn,
+  type Labels,
+  LabelsBuilder,
+  type Matcher,
+  metricNameLabel,
+} from '../../../lib/model/index.ts';
 import { ExecutionError, type VectorSelector } from '../../../lib/promql/index.ts';
 import { vectorBytes } from '../eval/column_bytes.ts';
 import type { Evaluator } from '../eval/context.ts';
 import { seriesOf } from '../eval/raw.ts';
 import { evaluateSelector } from '../eval/selector.ts';
-import { isEmptyColumn, mergeSameLabels, noHistograms, sameLabelsetMessage } from '../eval/values.ts';
+import { isEmptyColumn, mergeSameLabels, sameLabelsetMessage } from '../eval/values.ts';
 import type { StepSeries } from '../types.ts';
 import { argument, type FunctionFamily, type FunctionSpec } from './function.ts';
 
@@ -61,7 +67,7 @@ async function refuseHistograms(
   if (!seriesOf(selector, evaluator).some(({ histograms }) => histograms !== undefined)) return;
   const { series } = await evaluateSelector(selector, evaluator);
   for (const { present, histograms } of series.filter(ofTargets(targets))) {
-    if (!histograms?.some((histogram, i) => histogram !== null && present[i] === 1)) continue;
+    if (!present.some((bit, i) => bit === 1 && histograms?.has(i))) continue;
     throw new ExecutionError('info sample should be float');
   }
 }
@@ -147,7 +153,7 @@ class Joiner {
       if (result === undefined) continue;
       if (result.present[step] === 1) throw new ExecutionError(sameLabelsetMessage);
       result.values[step] = base.values[step] as number;
-      if (result.histograms !== undefined) result.histograms[step] = base.histograms?.[step] ?? null;
+      result.histograms?.copy(step, base.histograms, step);
       result.present[step] = 1;
     }
     return [...byChoice.values()].filter(
@@ -173,7 +179,7 @@ class Joiner {
       labels: result.labels(),
       values: new Float64Array(steps),
       present: new Uint8Array(steps),
-      ...(base.histograms === undefined ? {} : { histograms: noHistograms(steps) }),
+      ...(base.histograms === undefined ? {} : { histograms: new HistogramColumn(steps) }),
       ...(base.dropName === true ? { dropName: true } : {}),
     };
   }

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import fc from 'fast-check';
 import { systemClock } from '../../../lib/base/index.ts';
-import { FloatHistogram, Labels, type SeriesColumns } from '../../../lib/model/index.ts';
+import { FloatHistogram, HistogramColumn, Labels, type SeriesColumns } from '../../../lib/model/index.ts';
 import { Engine } from '../engine.ts';
 import { GivenStorage } from '../testing/storage.ts';
 import type { QueryResult } from '../types.ts';
@@ -24,7 +24,7 @@ function points(
 ): unknown {
   if (result.value.type !== 'matrix') throw new TypeError('a range query gives a matrix');
   return result.value.series.map(({ timestamps, values, histograms }) =>
-    Array.from(timestamps, (at, i) => [at, read(values[i] as number, histograms?.[i])]),
+    Array.from(timestamps, (at, i) => [at, read(values[i] as number, histograms?.at(i))]),
   );
 }
 
@@ -73,7 +73,7 @@ test('floats give the same on the path of series with histograms, and with start
     fc.asyncProperty(samples, fc.constantFrom(...queries), async (plain, query) => {
       const expected = points(await evaluate(query, plain), (value) => value);
       const unknownStarts = { ...plain, startTimes: new Float64Array(plain.timestamps.length) };
-      const nullColumn = { ...plain, histograms: Array.from(plain.values, () => null) };
+      const nullColumn = { ...plain, histograms: HistogramColumn.of(Array.from(plain.values, () => null)) };
       for (const other of [unknownStarts, nullColumn]) {
         assert.deepEqual(
           points(await evaluate(query, other), (value) => value),
@@ -98,7 +98,7 @@ test('a histogram whose counts are those of a float changes as the float does', 
       const native = {
         ...plain,
         values: new Float64Array(plain.values.length),
-        histograms: Array.from(plain.values, histogramOf),
+        histograms: HistogramColumn.of(Array.from(plain.values, histogramOf)),
       };
       const expected = points(await evaluate(query, plain), (value) => value) as number[][][];
       const got = points(

@@ -66,7 +66,7 @@ function inspectCounter(call: CallExpr, evaluator: Evaluator, series: StepSeries
 }
 
 function hasFloat({ histograms, present }: StepSeries): boolean {
-  return histograms === undefined || present.some((bit, i) => bit === 1 && histograms[i] === null);
+  return histograms === undefined || present.some((bit, i) => bit === 1 && !histograms.has(i));
 }
 
 const both: readonly Extension[] = ['anchored', 'smoothed'];

@@ -6,6 +6,7 @@ import type { Steps } from '../../../lib/base/index.ts';
 import {
   type FloatHistogram,
   followsPrevious,
+  HistogramColumn,
   lowerBound,
   Summary,
   seriesWithin,
@@ -17,7 +18,6 @@ import { type Grid, lookupMs } from '../eval/grid.ts';
 import { KahanSum } from '../eval/kahan.ts';
 import { type MixedKernel, wholeWindow } from '../eval/mixed_windows.ts';
 import type { SeriesNotes } from '../eval/notes.ts';
-import { noHistograms } from '../eval/values.ts';
 import {
   type RangeSeries,
   type RangeShape,
@@ -57,7 +57,7 @@ export interface SummarizedRun {
 export interface Results {
   readonly values: Float64Array;
   readonly present: Uint8Array;
-  histograms?: (FloatHistogram | null)[];
+  histograms?: HistogramColumn;
 }
 
 type Result = number | FloatHistogram | undefined;
@@ -118,13 +118,13 @@ export class SummarizedWindows {
       if (summary >= this.#end) continue;
       for (let i = 0; i < args.length; i++) this.#args[i] = args[i]?.[step] as number;
       const ofPoints =
-        results.present[step] === 1 ? (results.histograms?.[step] ?? results.values[step]) : undefined;
+        results.present[step] === 1 ? (results.histograms?.at(step) ?? results.values[step]) : undefined;
       const result = this.#result(ofPoints, summary);
       results.present[step] = result === undefined ? 0 : 1;
       results.values[step] = typeof result === 'number' ? result : 0;
-      if (typeof result === 'object') results.histograms ??= noHistograms(grid.steps);
+      if (typeof result === 'object') results.histograms ??= new HistogramColumn(grid.steps);
       if (results.histograms !== undefined)
-        results.histograms[step] = typeof result === 'object' ? result : null;
+        results.histograms.set(step, typeof result === 'object' ? result : null);
     }
   }
 
@@ -200,8 +200,7 @@ export class SummarizedWindows {
     const points = seriesWithin(this.#series, this.#times[from] as number, this.#times[to - 1] as number);
     // The kernel for start times cannot see a reset inside a summary.
     const hidesResets = points.values.some((_, i) => summaryAt(points.summaries, i, Summary.Resets) !== 0);
-    const isPlain =
-      points.histograms?.some(Boolean) !== true && (points.startTimes === undefined || hidesResets);
+    const isPlain = points.histograms?.isEmpty !== false && (points.startTimes === undefined || hidesResets);
     if (isPlain) return floats(window, this.#args) ? window.result : undefined;
     return mixed.kernel(wholeWindow(points, window), this.#args, mixed.notes);
   }
@@ -226,7 +225,7 @@ export class SummarizedWindows {
     for (let i = this.#from; i < this.#end; i++) {
       const weight = this.#weightOf(i);
       samples += weight;
-      if (histograms?.[i]) continue;
+      if (histograms?.has(i)) continue;
       floats++;
       const count = this.#countOf(i);
       const value = count === 0 ? (values[i] as number) : summaryAt(this.#summaries, i, field);

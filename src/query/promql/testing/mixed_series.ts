@@ -5,6 +5,7 @@ import fc from 'fast-check';
 import {
   CounterResetHint,
   FloatHistogram,
+  HistogramColumn,
   Labels,
   type SeriesColumns,
   type Span,
@@ -144,7 +145,11 @@ export function columnsOf({ name, group, samples }: GivenSeries, index: number):
     timestamps: Float64Array.from(kept, ([at]) => at),
     values: Float64Array.from(kept, ([, sample]) => (typeof sample === 'number' ? sample : 0)),
     ...(kept.some(([, sample]) => typeof sample !== 'number')
-      ? { histograms: kept.map(([, sample]) => (typeof sample === 'number' ? null : sample)) }
+      ? {
+          histograms: HistogramColumn.of(
+            kept.map(([, sample]) => (typeof sample === 'number' ? null : sample)),
+          ),
+        }
       : {}),
   };
 }

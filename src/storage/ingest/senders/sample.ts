@@ -1,4 +1,9 @@
-import { type FloatHistogram, isStaleAt, type WriteBatch } from '../../../lib/model/index.ts';
+import {
+  type FloatHistogram,
+  isStaleAt,
+  type SeriesColumns,
+  type WriteBatch,
+} from '../../../lib/model/index.ts';
 
 /** The caller may reuse the object for the next sample. */
 export interface Sample {
@@ -15,13 +20,13 @@ export const newSample = (): Sample => ({ timeMs: 0, value: 0, isStale: false, h
 export const levelOf = ({ isStale, histogram, value }: Sample): number =>
   isStale ? Number.NaN : (histogram?.count ?? value);
 
-type Columns = Pick<WriteBatch, 'timestamps' | 'values' | 'histograms' | 'startTimes'>;
+type Columns = Pick<WriteBatch | SeriesColumns, 'timestamps' | 'values' | 'histograms' | 'startTimes'>;
 
 export function readSample(columns: Columns, at: number, into: Sample): Sample {
   into.timeMs = columns.timestamps[at] as number;
   into.value = columns.values[at] as number;
   into.isStale = isStaleAt(columns, at);
-  into.histogram = columns.histograms?.[at] ?? null;
+  into.histogram = columns.histograms?.at(at) ?? null;
   into.startMs = columns.startTimes?.[at] ?? 0;
   return into;
 }

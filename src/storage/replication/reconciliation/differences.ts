@@ -77,7 +77,7 @@ export async function* differingSamples(
   const add: AddSample = ({ labels, timestamps, values, histograms, startTimes }, i, epoch) => {
     const builder = builders.get(epoch) ?? new WriteBatchBuilder();
     builders.set(epoch, builder);
-    const histogram = histograms?.[i] ?? null;
+    const histogram = histograms?.at(i) ?? null;
     if (histogram === null) builder.addFrom(labels, timestamps[i] as number, values, i, startTimes?.[i]);
     else builder.addHistogram(labels, timestamps[i] as number, histogram, startTimes?.[i]);
   };
@@ -151,7 +151,7 @@ function addDiffering(a: StoredSeries, b: StoredSeries, addSample: AddSample): v
 }
 
 function hashAt({ histograms }: StoredSeries, i: number): number | undefined {
-  const histogram = histograms?.[i];
+  const histogram = histograms?.at(i);
   return histogram ? hashHistogram(histogram) : undefined;
 }
 

@@ -291,7 +291,7 @@ function histogramAt(timeMs: number, buckets: readonly number[]): WriteBatch {
 
 async function bucketsOn({ store }: Node): Promise<number[]> {
   const [series] = await store.select([Matcher.create(MatchType.Equal, '__name__', 'h')], 0, Infinity);
-  return [...(series?.histograms?.at(-1)?.positiveBuckets ?? [])];
+  return [...(series?.histograms?.toArray().at(-1)?.positiveBuckets ?? [])];
 }
 
 for (const place of ['the head', 'a block', 'a block of release 0.4.0'])

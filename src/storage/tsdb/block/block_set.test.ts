@@ -1,6 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { CounterResetHint, FloatHistogram, Labels, Matcher, MatchType } from '../../../lib/model/index.ts';
+import {
+  CounterResetHint,
+  FloatHistogram,
+  HistogramColumn,
+  Labels,
+  Matcher,
+  MatchType,
+} from '../../../lib/model/index.ts';
 import type { KeyOperation } from '../engine.ts';
 import { labelsOf, listedSeries } from '../testing/labels_of.ts';
 import { MemoryDisk } from '../testing/memory_engine.ts';
@@ -92,14 +99,17 @@ test('native histograms and floats of one series go and come back, merged too', 
     negativeBuckets: new Float64Array(0),
     counterResetHint: CounterResetHint.Unknown,
   });
-  const mixed: FlushSeries = { ...oneSeries(a, [1, 0], [4, 9]), histograms: [histogram, null] };
+  const mixed: FlushSeries = {
+    ...oneSeries(a, [1, 0], [4, 9]),
+    histograms: HistogramColumn.of([histogram, null]),
+  };
   await set.flush({ startMs: 0, epoch: 1, series: [mixed] });
   await set.flush({ startMs: 0, epoch: 1, series: [oneSeries(a, [2, 5])] });
   for (let round = 0; round < 2; round++) {
     const [columns] = await set.select([], ...everything);
     assert.deepEqual(Array.from(columns?.timestamps ?? []), [1, 2, 4]);
     assert.deepEqual(
-      columns?.histograms?.map((one) => one?.count),
+      columns?.histograms?.toArray().map((one) => one?.count),
       [3, undefined, undefined],
     );
     assert.equal((await set.select([], 2, 4))[0]?.histograms, undefined);

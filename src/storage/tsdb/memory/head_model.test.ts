@@ -393,7 +393,7 @@ function sorted(ids: readonly number[]): number[] {
 function toRow({ labels, timestamps, values, histograms: found, startTimes }: SeriesColumns): Row {
   const words = new BigUint64Array(values.buffer, values.byteOffset, values.length);
   const samples = Array.from(timestamps, (t, k) => {
-    const histogram = found?.[k];
+    const histogram = found?.at(k);
     const text =
       histogram == null ? words[k]?.toString(16) : `h${histograms.findIndex((one) => one.equals(histogram))}`;
     return `${t} ${text} ${startTimes?.[k] ?? 0}`;

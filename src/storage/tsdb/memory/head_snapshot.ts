@@ -4,7 +4,7 @@
  * as a WAL has them. docs/formats/wal-frame.md draws the parts.
  */
 import { ByteFormatError, ByteReader, ByteWriter } from '../../../lib/base/index.ts';
-import type { FloatHistogram, Labels } from '../../../lib/model/index.ts';
+import type { HistogramColumn, Labels } from '../../../lib/model/index.ts';
 import type { HeadPart } from '../wal/head_part.ts';
 import { snapshotKindMin } from '../wal/record.ts';
 import type { ChunkSnapshotWriter } from './chunk_snapshot.ts';
@@ -36,7 +36,7 @@ export interface LooseSamples {
   readonly count: number;
   readonly times: Float64Array;
   readonly values: Float64Array;
-  readonly histograms: readonly (FloatHistogram | null)[] | undefined;
+  readonly histograms: HistogramColumn | undefined;
   readonly startTimes: Float64Array | undefined;
 }
 

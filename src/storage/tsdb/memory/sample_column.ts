@@ -1,5 +1,5 @@
 /** Times and values that a reader gathers, ascending in time; reused from series to series, growing to the longest. */
-import type { FloatHistogram } from '../../../lib/model/index.ts';
+import { type FloatHistogram, HistogramColumn } from '../../../lib/model/index.ts';
 
 /** The first `count` samples of columns that belong to the caller. */
 export interface SampleView {
@@ -128,12 +128,12 @@ export class SampleColumn {
     this.#keep((k) => (this.times[k] as number) < fromMs || (this.times[k] as number) > toMs);
   }
 
-  /** The histograms as a column of their own, null where the sample is a float; undefined when there is none. */
-  takeHistograms(): (FloatHistogram | null)[] | undefined {
+  /** The histograms as a column of their own; undefined when there is none. */
+  takeHistograms(): HistogramColumn | undefined {
     const { histograms, count } = this;
     if (histograms === undefined) return undefined;
     const taken = Array.from({ length: count }, (_, k) => histograms[k] ?? null);
-    return taken.some((histogram) => histogram !== null) ? taken : undefined;
+    return taken.some((histogram) => histogram !== null) ? HistogramColumn.of(taken) : undefined;
   }
 
   #compare(a: number, b: number): number {

@@ -3,7 +3,7 @@ import { readFile } from 'node:fs/promises';
 import { test } from 'node:test';
 import { crc32, zstdDecompressSync } from 'node:zlib';
 import fc from 'fast-check';
-import { CounterResetHint, FloatHistogram, type Points } from '../../../lib/model/index.ts';
+import { CounterResetHint, FloatHistogram, HistogramColumn, type Points } from '../../../lib/model/index.ts';
 import { PageFormatError } from '../codec/page_format_error.ts';
 import { openPage, type Page } from './page.ts';
 import { PageBuilder } from './page_builder.ts';
@@ -89,7 +89,7 @@ test('histograms and start times come back beside the floats that have none', ()
   const builder = new PageBuilder();
   const times = Float64Array.of(0, 1000, 2000, 3000);
   const values = Float64Array.of(9, 0, 5, 0);
-  const histograms = [null, histogramOf(4), null, histogramOf(7)];
+  const histograms = HistogramColumn.of([null, histogramOf(4), null, histogramOf(7)]);
   const startTimes = Float64Array.of(0, 0, 1500, 1500);
   builder.add(1, { times, values, histograms, startTimes }, 1, 4);
   builder.add(2, { times, values, histograms, startTimes }, 0, 1);
@@ -102,7 +102,7 @@ test('histograms and start times come back beside the floats that have none', ()
     epochs: undefined,
   });
   const mixed = read(page, 0);
-  assert.deepEqual(mixed.histograms, histograms.slice(1));
+  assert.deepEqual(mixed.histograms?.toArray(), [histogramOf(4), null, histogramOf(7)]);
   assert.deepEqual(mixed.startTimes, startTimes.slice(1));
   assert.deepEqual(mixed.times, times.slice(1));
 });
@@ -204,7 +204,12 @@ function somePage(): Uint8Array<ArrayBuffer> {
     const startTimes = Float64Array.from({ length: 20 }, (_, i) => (i < 9 ? 0 : 900 + series));
     builder.add(
       series,
-      { times, values, startTimes, histograms: series === 1 ? [histogramOf(3)] : undefined },
+      {
+        times,
+        values,
+        startTimes,
+        histograms: series === 1 ? HistogramColumn.of([histogramOf(3)]) : undefined,
+      },
       0,
       20,
     );
@@ -251,7 +256,7 @@ function goldenBuilder(repeats: number, shared?: SharedTimes): PageBuilder {
   for (let repeat = 0; repeat < repeats; repeat++) {
     for (const [i, values] of odd.entries()) {
       const times = i === 3 ? fractions : i % 2 === 0 ? steady : jittered;
-      const histograms = i === 2 ? [null, histogramOf(6)] : undefined;
+      const histograms = i === 2 ? HistogramColumn.of([null, histogramOf(6)]) : undefined;
       const startTimes =
         hasStartTimes && i === 1 ? steady.map((time, at) => (at < 3 ? 0 : time - 7)) : undefined;
       builder.add(repeat * 10 + i, { times, values, histograms, startTimes }, 0, 30);
@@ -279,7 +284,7 @@ function assertSamePages(
     const [a, b] = [read(was, i, wasTimes), read(is, i, isTimes)];
     assert.deepEqual(a.times, b.times);
     assert.deepEqual(bitsOf(a.values, 0, 30), bitsOf(b.values, 0, 30));
-    assert.deepEqual(a.histograms, b.histograms);
+    assert.deepEqual(a.histograms?.toArray(), b.histograms?.toArray());
     assert.deepEqual(a.startTimes, b.startTimes);
   }
 }

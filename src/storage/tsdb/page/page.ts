@@ -2,7 +2,7 @@
  * Reads a page, docs/formats/page.md. Opening checks everything that can be checked without decoding a column, so that
  * damage anywhere is found before the first sample is given out.
  */
-import type { FloatHistogram } from '../../../lib/model/index.ts';
+import type { HistogramColumn } from '../../../lib/model/index.ts';
 import { PageFormatError } from '../codec/page_format_error.ts';
 import { decodeTimestamps } from '../codec/timestamps.ts';
 import { decodeValues } from '../codec/values.ts';
@@ -117,7 +117,7 @@ export class Page {
   }
 
   /** One for each sample, null where it is a float; undefined when all are. Throws PageFormatError. */
-  histograms(i: number): (FloatHistogram | null)[] | undefined {
+  histograms(i: number): HistogramColumn | undefined {
     const at = this.#entry(Column.Histograms, i);
     return at === 0 ? undefined : decodeHistograms(this.#body, at, this.samples(i));
   }

@@ -3,7 +3,7 @@
  * are stored once in a page, and once in a block where it shares them.
  */
 import { assert, ByteWriter } from '../../../lib/base/index.ts';
-import { type FloatHistogram, type Points, sliceSummaries } from '../../../lib/model/index.ts';
+import { type HistogramColumn, type Points, sliceSummaries } from '../../../lib/model/index.ts';
 import { encodeValues } from '../codec/values.ts';
 import { packFrame } from './frame.ts';
 import { encodeHistograms } from './histograms.ts';
@@ -135,14 +135,10 @@ export class PageBuilder {
     return sharedFlag + at * 2 ** sharedOffsetBits + place.offset;
   }
 
-  #addHistograms(
-    histograms: readonly (FloatHistogram | null)[] | undefined,
-    from: number,
-    to: number,
-  ): number {
+  #addHistograms(histograms: HistogramColumn | undefined, from: number, to: number): number {
     if (histograms === undefined) return none;
     let some = false;
-    for (let i = from; i < to && !some; i++) some = (histograms[i] ?? null) !== null;
+    for (let i = from; i < to && !some; i++) some = histograms.has(i);
     if (!some) return none;
     const at = this.#blocks.length;
     encodeHistograms(histograms, from, to, this.#blocks);

@@ -58,8 +58,8 @@ function continuesRun({ times, values, histograms, startTimes, summaries }: Poin
   if (summaries !== undefined && summaryAt(summaries, i, Summary.Count) > 0)
     return followsPrevious(times, summaries, i);
   if (timeMs - previousMs > summarizedGapMsMax || startTimes?.[i] !== startTimes?.[i - 1]) return false;
-  const histogram = histograms?.[i] ?? null;
-  const previous = histograms?.[i - 1] ?? null;
+  const histogram = histograms?.at(i) ?? null;
+  const previous = histograms?.at(i - 1) ?? null;
   if (histogram === null && previous === null) return !isStaleNaN(values, i) && !isStaleNaN(values, i - 1);
   if (histogram === null || previous === null || histogram.isStale || previous.isStale) return false;
   return histogram.counterResetHint !== CounterResetHint.Gauge && !histogram.detectReset(previous);
@@ -102,7 +102,7 @@ function summarize(
   out[at + Summary.Count] = count;
   out[at + Summary.SpanMs] = (times[last] as number) - (times[first - 1] as number);
   out[at + Summary.ResolutionMs] = resolutionMs;
-  if (histograms?.[last]) return;
+  if (histograms?.has(last)) return;
   out[at + Summary.Sum] = asDecimal(sum + lost, 1);
   out[at + Summary.Min] = min;
   out[at + Summary.Max] = max;

@@ -3,6 +3,7 @@
 import { VirtualClock } from '../../../lib/base/testing/virtual_clock.ts';
 import {
   type FloatHistogram,
+  HistogramColumn,
   type HistoryInForce,
   Labels,
   type MatcherSpec,
@@ -55,7 +56,7 @@ export function sampledSeries(
   for (const [i, value] of samples.entries()) if (value === 'stale') setStaleNaN(values, i);
   const histograms = samples.map((value) => (typeof value === 'object' ? value : null));
   const columns = { labels: Labels.fromRecord(labels), timestamps: Float64Array.from(times), values };
-  return histograms.some(Boolean) ? { ...columns, histograms } : columns;
+  return histograms.some(Boolean) ? { ...columns, histograms: HistogramColumn.of(histograms) } : columns;
 }
 
 export const downsampled = (series: SeriesColumns, resolutionMs: number): SeriesColumns =>

@@ -30,7 +30,7 @@ export function samplesOf(columns: readonly SeriesColumns[]): ReadSample[] {
     const bits = new BigUint64Array(values.slice().buffer);
     for (const [k, t] of timestamps.entries()) {
       assert.ok(k === 0 || (timestamps[k - 1] as number) < t, `${labels}: ${t} is out of order`);
-      const histogram = histograms?.[k] ?? null;
+      const histogram = histograms?.at(k) ?? null;
       const value = histogram === null ? floatText(bits[k] as bigint) : histogramText(histogram);
       samples.push({ labels, t, value, startMs: startTimes?.[k] ?? 0 });
     }

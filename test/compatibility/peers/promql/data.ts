@@ -6,7 +6,12 @@
 import { create, toBinary } from '@bufbuild/protobuf';
 import { WriteRequestSchema } from '../../../../proto/gen/prometheus/remote_pb.ts';
 import { type Random, seededRandom, snappyCompress } from '../../../../src/lib/base/index.ts';
-import { FloatHistogram, Labels, type SeriesColumns } from '../../../../src/lib/model/index.ts';
+import {
+  FloatHistogram,
+  HistogramColumn,
+  Labels,
+  type SeriesColumns,
+} from '../../../../src/lib/model/index.ts';
 
 export const intervalMs = 15_000;
 /** The number of samples in a series without gaps. */
@@ -64,7 +69,9 @@ function columnsOf(labels: Labels, startMs: number, random: Random, draw: Draw):
     histograms.push(typeof drawn === 'number' ? null : drawn);
   }
   const columns = { labels, timestamps: Float64Array.from(timestamps), values: Float64Array.from(values) };
-  return histograms.some((one) => one !== null) ? { ...columns, histograms } : columns;
+  return histograms.some((one) => one !== null)
+    ? { ...columns, histograms: HistogramColumn.of(histograms) }
+    : columns;
 }
 
 function counter(random: Random, growth: number): Draw {
@@ -170,7 +177,7 @@ export function* requestsOf(
       const i = timestamps.findIndex((at) => at >= fromMs && at < fromMs + intervalMs);
       if (i < 0) return [];
       const timestamp = BigInt(timestamps[i] as number);
-      const histogram = histograms?.[i];
+      const histogram = histograms?.at(i);
       return {
         labels: Array.from(labels, ([name, value]) => ({ name, value })),
         samples: histogram ? [] : [{ timestamp, value: values[i] as number }],

@@ -1,7 +1,7 @@
 /** Imports, backups and restores, through the product's transfer client. */
 
 import { errorText } from '../../../../src/lib/base/index.ts';
-import type { SeriesColumns } from '../../../../src/lib/model/index.ts';
+import { HistogramColumn, type SeriesColumns } from '../../../../src/lib/model/index.ts';
 import {
   ClusterApi,
   type NodeConnection,
@@ -70,7 +70,7 @@ export class Bulk {
             labels,
             timestamps,
             values: timestamps.map(() => 0),
-            histograms: times.map(valueAt).map(histogramOf),
+            histograms: HistogramColumn.of(times.map(valueAt).map(histogramOf)),
           }
         : { labels, timestamps, values: timestamps.map(valueAt) },
     );

@@ -148,8 +148,8 @@ export function checkStored(
         timeMs,
         isStaleAt(columns, i)
           ? 'stale'
-          : histograms?.[i]
-            ? numberOfHistogram(histograms[i])
+          : histograms?.at(i)
+            ? numberOfHistogram(histograms.at(i) as FloatHistogram)
             : (values[i] as number),
       ],
     );

@@ -42,7 +42,7 @@ export class CountValuesState implements GroupState {
   add({ values, present, histograms }: StepSeries): void {
     for (let i = 0; i < values.length; i++) {
       if (present[i] !== 1) continue;
-      const histogram = histograms?.[i];
+      const histogram = histograms?.at(i);
       const counts =
         histogram === undefined || histogram === null
           ? this.#ofNumber(values[i] as number)

@@ -47,7 +47,7 @@ export class ExtremumState implements GroupState {
     const seen = this.#present;
     for (let i = 0; i < values.length; i++) {
       if (present[i] !== 1) continue;
-      if (histograms !== undefined && histograms[i] !== null) {
+      if (histograms?.has(i)) {
         this.#ignored = true;
         continue;
       }

@@ -71,7 +71,7 @@ export class ExtremesState implements GroupState {
     { labels, values, present, dropName }: StepSeries,
     histograms: NonNullable<StepSeries['histograms']>,
   ): StepSeries {
-    const floats = present.map((bit, i) => (histograms[i] === null ? bit : 0));
+    const floats = present.map((bit, i) => (!histograms.has(i) ? bit : 0));
     for (let i = 0; i < floats.length; i++) {
       if (floats[i] !== present[i] && (this.#parameter[i] as number) >= 1) this.#ignored = true;
     }

@@ -98,5 +98,5 @@ export class FloatFirsts {
 function floatSteps({ present, histograms }: StepSeries): Uint8Array {
   return histograms === undefined
     ? present
-    : present.map((bit, i) => (bit === 1 && histograms[i] === null ? 1 : 0));
+    : present.map((bit, i) => (bit === 1 && !histograms.has(i) ? 1 : 0));
 }

@@ -53,7 +53,7 @@ export class FloatSums {
   add({ values, present, histograms }: StepSeries): void {
     if (histograms !== undefined || this.#scaled !== undefined) {
       for (let i = 0; i < values.length; i++) {
-        if (present[i] !== 1 || (histograms !== undefined && histograms[i] !== null)) continue;
+        if (present[i] !== 1 || histograms?.has(i)) continue;
         this.#combine(i, values[i] as number, 0, 1, false);
       }
       return;

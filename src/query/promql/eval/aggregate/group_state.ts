@@ -5,7 +5,7 @@
  */
 
 import type { ByteReader, ByteWriter, Steps } from '../../../../lib/base/index.ts';
-import type { FloatHistogram, Labels } from '../../../../lib/model/index.ts';
+import type { HistogramColumn, Labels } from '../../../../lib/model/index.ts';
 import type { AggregateExpr, Charge } from '../../../../lib/promql/index.ts';
 import type { StepSeries } from '../../types.ts';
 import type { Annotations } from '../annotations.ts';
@@ -58,7 +58,7 @@ export function groupSeries(
   { labels, dropName }: Finish,
   values: Float64Array,
   present: Uint8Array,
-  histograms?: (FloatHistogram | null)[],
+  histograms?: HistogramColumn,
 ): StepSeries[] {
   if (isEmptyColumn(present)) return [];
   if (histograms === undefined && !dropName) return [{ labels, values, present }];

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import fc from 'fast-check';
 import { systemClock } from '../../../../lib/base/index.ts';
-import { FloatHistogram, Labels, type SeriesColumns } from '../../../../lib/model/index.ts';
+import { FloatHistogram, HistogramColumn, Labels, type SeriesColumns } from '../../../../lib/model/index.ts';
 import { Engine } from '../../engine.ts';
 import { GivenStorage } from '../../testing/storage.ts';
 
@@ -59,7 +59,7 @@ test('mixed input gives the same annotations as adding the series in label order
           labels: Labels.fromRecord({ __name__: name, i: String(i) }),
           timestamps: Float64Array.of(0),
           values: Float64Array.of(typeof sample === 'number' ? sample : 0),
-          ...(typeof sample === 'number' ? {} : { histograms: [sample] }),
+          ...(typeof sample === 'number' ? {} : { histograms: HistogramColumn.of([sample]) }),
         }),
       );
       const { warnings, infos } = await engine.evaluate(
@@ -87,7 +87,7 @@ test('a short-lived float series counts at its own steps only', async () => {
     labels: Labels.fromRecord({ __name__: 'x', i }),
     timestamps: Float64Array.of(step * stepMs),
     values: Float64Array.of(1),
-    ...(typeof sample === 'number' ? {} : { histograms: [sample] }),
+    ...(typeof sample === 'number' ? {} : { histograms: HistogramColumn.of([sample]) }),
   });
   for (const floatStep of [0, 20, 21]) {
     const { warnings, infos } = await engine.evaluate(

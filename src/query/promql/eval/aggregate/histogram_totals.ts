@@ -2,10 +2,9 @@
 
 import { readSteps, writeSteps } from '../../../../formats/series/index.ts';
 import { ByteFormatError, type ByteReader, type ByteWriter } from '../../../../lib/base/index.ts';
-import { type FloatHistogram, HistogramTotal, type Labels } from '../../../../lib/model/index.ts';
+import { type HistogramColumn, HistogramTotal, type Labels } from '../../../../lib/model/index.ts';
 import type { Charge } from '../../../../lib/promql/index.ts';
 import type { StepSeries } from '../../types.ts';
-import { histogramSize } from '../values.ts';
 import type { ReadContext } from './group_state.ts';
 import { HistogramFirsts } from './histogram_firsts.ts';
 
@@ -24,16 +23,12 @@ export class HistogramTotals {
     this.at = new Array<StepTotal | undefined>(steps).fill(undefined);
   }
 
-  add(
-    { labels, present }: StepSeries,
-    histograms: readonly (FloatHistogram | null)[],
-    charge?: Charge,
-  ): void {
-    for (const [i, histogram] of histograms.entries()) {
+  add({ labels, present }: StepSeries, histograms: HistogramColumn, charge?: Charge): void {
+    for (const [i, histogram] of histograms.toArray().entries()) {
       if (histogram === null || present[i] !== 1) continue;
       let step = this.at[i];
       if (step === undefined) {
-        charge?.(totalOverheadBytes + histogramSize(histogram) * 48);
+        charge?.(totalOverheadBytes + histograms.sizeAt(i) * 48);
         step = { total: new HistogramTotal(), firsts: new HistogramFirsts() };
         this.at[i] = step;
       }

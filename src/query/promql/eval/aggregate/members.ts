@@ -2,9 +2,9 @@
 
 import { readNumbers, readSteps, writeNumbers, writeSteps } from '../../../../formats/series/index.ts';
 import { ByteFormatError, type ByteReader, type ByteWriter, type Steps } from '../../../../lib/base/index.ts';
-import { type FloatHistogram, readSoundHistogram, writeHistogram } from '../../../../lib/model/index.ts';
+import { HistogramColumn, readSoundHistogram, writeHistogram } from '../../../../lib/model/index.ts';
 import type { StepSeries } from '../../types.ts';
-import { endsSeriesStep, noHistograms } from '../values.ts';
+import { endsSeriesStep } from '../values.ts';
 import type { ReadContext } from './group_state.ts';
 
 const flags = { dropName: 1, histograms: 2 } as const;
@@ -49,20 +49,20 @@ export function* readMembers(context: ReadContext): Steps<{ members: StepSeries[
   return { members, ignored };
 }
 
-function writeHistograms(writer: ByteWriter, histograms: readonly (FloatHistogram | null)[]): void {
+function writeHistograms(writer: ByteWriter, histograms: HistogramColumn): void {
   writeSteps(
     writer,
-    Uint8Array.from(histograms, (histogram) => (histogram === null ? 0 : 1)),
+    Uint8Array.from(histograms.matrices, (matrix) => (matrix === null ? 0 : 1)),
   );
-  for (const histogram of histograms) if (histogram !== null) writeHistogram(writer, histogram);
+  for (const histogram of histograms.toArray()) if (histogram !== null) writeHistogram(writer, histogram);
 }
 
-function readHistograms(reader: ByteReader, present: Uint8Array): (FloatHistogram | null)[] {
-  const histograms = noHistograms(present.length);
+function readHistograms(reader: ByteReader, present: Uint8Array): HistogramColumn {
+  const histograms = new HistogramColumn(present.length);
   for (const [i, isThere] of readSteps(reader, present.length).entries()) {
     if (isThere !== 1) continue;
     if (present[i] !== 1) throw new ByteFormatError('a histogram is at a step that has no value');
-    histograms[i] = readSoundHistogram(reader);
+    histograms.set(i, readSoundHistogram(reader));
   }
   return histograms;
 }

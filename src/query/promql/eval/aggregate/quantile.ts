@@ -37,8 +37,8 @@ export class QuantileState implements GroupState {
       this.#columns.push({ values, present });
       return;
     }
-    for (const [i, histogram] of histograms.entries()) {
-      if (histogram === null || present[i] !== 1) continue;
+    for (let i = 0; i < histograms.length; i++) {
+      if (!histograms.has(i) || present[i] !== 1) continue;
       present[i] = 0;
       this.#ignored = true;
     }

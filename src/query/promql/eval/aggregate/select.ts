@@ -70,7 +70,9 @@ export class SelectState implements GroupState {
 function onlyPresent(series: StepSeries): StepSeries {
   const { histograms, present } = series;
   if (histograms === undefined) return series;
-  return { ...series, histograms: histograms.map((histogram, i) => (present[i] === 1 ? histogram : null)) };
+  const kept = histograms.slice();
+  for (let i = 0; i < kept.length; i++) if (present[i] !== 1) kept.set(i, null);
+  return { ...series, histograms: kept };
 }
 
 /** limitk: the first in label order at each step. */

@@ -5,9 +5,8 @@
 
 import { byteColumn, floatColumn } from '../../../../formats/series/index.ts';
 import type { ByteWriter } from '../../../../lib/base/index.ts';
-import type { Labels } from '../../../../lib/model/index.ts';
+import { HistogramColumn, type Labels } from '../../../../lib/model/index.ts';
 import type { StepSeries } from '../../types.ts';
-import { noHistograms } from '../values.ts';
 import { FloatFirsts } from './float_firsts.ts';
 import { FloatSums } from './float_sums.ts';
 import { type Finish, type GroupState, groupSeries, type ReadContext, type Setup } from './group_state.ts';
@@ -61,7 +60,7 @@ export class SumState implements GroupState {
 
   /** Sets `present` where there is a result; undefined when there is none. */
   #finishHistograms(totals: HistogramTotals, present: Uint8Array, context: Finish): StepSeries['histograms'] {
-    const results = noHistograms(this.#steps);
+    const results = new HistogramColumn(this.#steps);
     const firstFloats = this.#firsts.bySteps();
     for (const [i, step] of totals.at.entries()) {
       if (step?.firsts.judge(firstFloats[i], context) !== true) continue;
@@ -70,10 +69,10 @@ export class SumState implements GroupState {
         context.annotations.warn(text, context.expr.expr.span);
       }
       const result = this.#isMean ? step.total.mean() : step.total.sum();
-      results[i] = result?.compact() ?? null;
-      if (results[i] !== null) present[i] = 1;
+      results.set(i, result?.compact() ?? null);
+      if (results.has(i)) present[i] = 1;
     }
-    return results.some((result) => result !== null) ? results : undefined;
+    return results.isEmpty ? undefined : results;
   }
 
   memberLabels(): readonly Labels[] {

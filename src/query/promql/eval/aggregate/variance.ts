@@ -44,7 +44,7 @@ export class VarianceState implements GroupState {
     const squares = this.#squares;
     for (let i = 0; i < values.length; i++) {
       if (present[i] !== 1) continue;
-      if (histograms !== undefined && histograms[i] !== null) {
+      if (histograms?.has(i)) {
         this.#ignored = true;
         continue;
       }

@@ -113,7 +113,7 @@ function mixed(
     const { value, note } = combineMixed(op, left, right);
     if (note !== undefined) notes.add(i, 0, series.labels, note);
     if (value === undefined) present[i] = 0;
-    else if (typeof value !== 'number' && histograms !== undefined) histograms[i] = value;
+    else if (typeof value !== 'number' && histograms !== undefined) histograms.set(i, value);
   }
 }
 

@@ -7,6 +7,7 @@ import { byteColumn } from '../../../../formats/series/index.ts';
 import type { Steps } from '../../../../lib/base/index.ts';
 import {
   compareBytes,
+  HistogramColumn,
   keepingLabels,
   Labels,
   LabelsMap,
@@ -26,7 +27,6 @@ import {
   hasSameMetadata,
   isEmptyColumn,
   mergeSameLabels,
-  noHistograms,
   type VectorValue,
 } from '../values.ts';
 import { type ColumnOperation, combineColumns, combineInPlace } from './columns.ts';
@@ -315,7 +315,7 @@ class Pairer {
     const steps = many.present.length;
     const values = new Float64Array(steps);
     const present = new Uint8Array(steps);
-    const histograms = noHistograms(steps);
+    const histograms = new HistogramColumn(steps);
     const [left, right] = this.#swapped ? [one, many] : [many, one];
     const { notes, placeOf } = this.#pairNotes;
     for (let i = 0; i < steps; i++) {
@@ -328,7 +328,7 @@ class Pairer {
       if (this.#expr.returnBool) values[i] = held ? 1 : 0;
       else if (!held) continue;
       else if (typeof value === 'number') values[i] = value;
-      else histograms[i] = value;
+      else histograms.set(i, value);
       present[i] = 1;
     }
     if (isEmptyColumn(present)) return;

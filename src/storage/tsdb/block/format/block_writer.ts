@@ -1,7 +1,7 @@
 /** Encodes series as one block: pages as they fill, and then the index. */
 import { crc32 } from 'node:zlib';
 import { AssertionError, type Pace } from '../../../../lib/base/index.ts';
-import { type FloatHistogram, type Labels, Summary, summaryAt } from '../../../../lib/model/index.ts';
+import { type HistogramColumn, type Labels, Summary, summaryAt } from '../../../../lib/model/index.ts';
 import { addBySlice, type Digests } from '../../digest.ts';
 import { PageBuilder } from '../../page/page_builder.ts';
 import { SharedTimes } from '../../page/shared_times.ts';
@@ -22,7 +22,7 @@ export interface FlushSeries {
   readonly times: Float64Array;
   readonly values: Float64Array;
   readonly count: number;
-  readonly histograms?: readonly (FloatHistogram | null)[] | undefined;
+  readonly histograms?: HistogramColumn | undefined;
   /** In ms, 0 where unknown. */
   readonly startTimes?: Float64Array | undefined;
   /** Absent where all samples have the epoch of the block. */

@@ -4,7 +4,7 @@
  */
 import { assert } from '../../../../lib/base/index.ts';
 import {
-  type FloatHistogram,
+  HistogramColumn,
   type Labels,
   lowerBound,
   Summary,
@@ -20,7 +20,7 @@ export interface SeriesPart {
   readonly labels: Labels;
   readonly times: Float64Array;
   readonly values: Float64Array;
-  readonly histograms?: readonly (FloatHistogram | null)[] | undefined;
+  readonly histograms?: HistogramColumn | undefined;
   /** In ms, 0 where unknown; absent where none is known. */
   readonly startTimes?: Float64Array | undefined;
   /** Absent where no point is downsampled. */
@@ -149,20 +149,17 @@ function joinedExtras(parts: readonly SeriesPart[], count: number): Partial<Seri
   const epochs = parts.every((part) => part.epochs !== undefined) ? new Float64Array(count) : undefined;
   const hasSummaries = parts.some((part) => part.summaries !== undefined);
   const summaries = hasSummaries ? new Float64Array(count * summaryFields) : undefined;
+  const hasHistograms = parts.some((part) => part.histograms !== undefined);
+  const histograms = hasHistograms ? new HistogramColumn(count) : undefined;
   let at = 0;
   for (const part of parts) {
+    histograms?.copy(at, part.histograms, 0, part.times.length);
     if (part.summaries !== undefined) summaries?.set(part.summaries, at * summaryFields);
     if (part.epochs !== undefined) epochs?.set(part.epochs, at);
     if (part.startTimes !== undefined) startTimes?.set(part.startTimes, at);
     at += part.times.length;
   }
-  const hasHistograms = parts.some((part) => part.histograms !== undefined);
-  return {
-    startTimes,
-    epochs,
-    summaries,
-    histograms: hasHistograms ? parts.flatMap(histogramsOf) : undefined,
-  };
+  return { startTimes, epochs, summaries, histograms };
 }
 
 /** The part without the samples between the two times, both included; undefined when none is left. */
@@ -184,7 +181,7 @@ export function cutOut(
 /** With columns that say something; others are left out. */
 function withOptional(
   part: SeriesPart,
-  histograms: readonly (FloatHistogram | null)[] | undefined,
+  histograms: HistogramColumn | undefined,
   startTimes: Float64Array | undefined,
 ): SeriesPart {
   const { labels, times, values, from, epochs, summaries } = part;
@@ -195,7 +192,7 @@ function withOptional(
     from,
     epochs,
     summaries,
-    histograms: histograms?.some((one) => one !== null) === true ? histograms : undefined,
+    histograms: histograms?.isEmpty === false ? histograms : undefined,
     startTimes: startTimes?.some((time) => time !== 0) === true ? startTimes : undefined,
   };
 }
@@ -213,10 +210,6 @@ export function slicePart(part: SeriesPart, from: number, to: number): SeriesPar
   return withOptional(columns, histograms?.slice(from, to), startTimes?.subarray(from, to));
 }
 
-function histogramsOf(part: SeriesPart): readonly (FloatHistogram | null)[] {
-  return part.histograms ?? new Array<null>(part.times.length).fill(null);
-}
-
 /** Either both have per-sample epochs, which decide conflicts, or neither has, and `a` wins. */
 function mergeTwo(a: SeriesPart, b: SeriesPart, arena: ColumnArena): SeriesPart {
   if ((a.summaries ?? b.summaries) !== undefined) return { ...a, ...unitePoints(a, b) };
@@ -226,7 +219,7 @@ function mergeTwo(a: SeriesPart, b: SeriesPart, arena: ColumnArena): SeriesPart 
   const aWords = words(a.values);
   const bWords = words(b.values);
   const hasHistograms = a.histograms !== undefined || b.histograms !== undefined;
-  const histograms: (FloatHistogram | null)[] = [];
+  const picks: number[] = [];
   const hasStarts = a.startTimes !== undefined || b.startTimes !== undefined;
   const startTimes = new Float64Array(hasStarts ? times.length : 0);
   const hasEpochs = a.epochs !== undefined && b.epochs !== undefined;
@@ -243,7 +236,7 @@ function mergeTwo(a: SeriesPart, b: SeriesPart, arena: ColumnArena): SeriesPart 
     times[count] = takesA ? x : y;
     out[count * 2] = from[at * 2] as number;
     out[count * 2 + 1] = from[at * 2 + 1] as number;
-    if (hasHistograms) histograms.push((takesA ? a : b).histograms?.[at] ?? null);
+    if (hasHistograms) picks.push(takesA ? i : ~j);
     if (hasStarts) startTimes[count] = (takesA ? a : b).startTimes?.[at] ?? 0;
     if (epochs !== undefined) epochs[count] = (takesA ? a : b).epochs?.[at] ?? 0;
     if (x <= y) i++;
@@ -259,7 +252,7 @@ function mergeTwo(a: SeriesPart, b: SeriesPart, arena: ColumnArena): SeriesPart 
   };
   return withOptional(
     columns,
-    hasHistograms ? histograms : undefined,
+    hasHistograms ? HistogramColumn.pick(a.histograms, picks, b.histograms) : undefined,
     hasStarts ? startTimes.subarray(0, count) : undefined,
   );
 }

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import {
   CounterResetHint,
   FloatHistogram,
+  HistogramColumn,
   Labels,
   type Matcher,
   matchesAll,
@@ -110,7 +111,7 @@ export function printColumns(columns: readonly SeriesColumns[]): string[] {
   return columns.map(({ labels, timestamps, values, histograms, startTimes }) => {
     const bits = new BigUint64Array(values.slice().buffer);
     const samples = Array.from(timestamps, (t, i) =>
-      printSample(t, bits[i] ?? 0n, startTimes?.[i] ?? 0, histograms?.[i]?.count ?? 0),
+      printSample(t, bits[i] ?? 0n, startTimes?.[i] ?? 0, histograms?.at(i)?.count ?? 0),
     );
     return `${labels} ${samples.join(' ')}`;
   });
@@ -128,7 +129,7 @@ export async function printExport(all: AsyncIterable<StoredSeries>): Promise<str
       const sample = {
         bits: bits[i] ?? 0n,
         start: startTimes?.[i] ?? 0,
-        histogram: histograms?.[i]?.count ?? 0,
+        histogram: histograms?.at(i)?.count ?? 0,
       };
       const row = { name: labels.metricName, zone: labels.get('zone'), t, ...sample };
       const own = epochs?.[i] ?? epoch;
@@ -156,7 +157,7 @@ export function seriesOf(rows: readonly Row[]): FlushSeries[] {
       values: new Float64Array(BigUint64Array.from(list, ({ bits }) => bits).buffer),
       count: list.length,
       histograms: hasHistograms
-        ? list.map(({ histogram }) => (histogram > 0 ? histogramOf(histogram) : null))
+        ? HistogramColumn.of(list.map(({ histogram }) => (histogram > 0 ? histogramOf(histogram) : null)))
         : undefined,
       startTimes: hasStarts ? Float64Array.from(list, ({ start }) => start) : undefined,
     };

@@ -27,6 +27,8 @@ import { type ShardSlice, ShardSlicer } from './shard_slices.ts';
 export interface SelectOptions {
   /** Samples that are not the newest at any of these instants may be left out. */
   readonly newestAt?: Lookups | undefined;
+  /** Histograms may come without their buckets; see `HistogramMatrix.whole`. */
+  readonly skipsBuckets?: boolean | undefined;
   /** Samples outside of these ranges may be left out. */
   readonly sampled?: SampledRanges | undefined;
   /** Each series may come as one fold, in any order. */

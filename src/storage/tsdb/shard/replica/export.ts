@@ -51,7 +51,7 @@ export class Batches {
       const builder = this.#builder(epoch);
       const timeMs = times[i] as number;
       const startMs = startTimes?.[i] ?? 0;
-      const histogram = histograms?.[i] ?? null;
+      const histogram = histograms?.at(i) ?? null;
       if (histogram === null) builder.addFrom(labels, timeMs, values, i, startMs);
       else builder.addHistogram(labels, timeMs, histogram, startMs);
       if (builder.sampleCount >= this.#samplesMax) yield this.#finish(epoch, builder);

@@ -78,7 +78,7 @@ export function looseRecord({
     ids: new Uint32Array(count).fill(id),
     times,
     values,
-    ...(histograms === undefined ? {} : { histograms }),
+    ...(histograms === undefined ? {} : { histograms: histograms.toArray() }),
     ...(startTimes === undefined ? {} : { startTimes }),
   };
 }

@@ -5,6 +5,7 @@ import { setImmediate } from 'node:timers/promises';
 import { seededRandom } from '../../../../lib/base/index.ts';
 import {
   type FloatHistogram,
+  HistogramColumn,
   Labels,
   Matcher,
   MatchType,
@@ -47,7 +48,10 @@ test('the hash of histograms is that of release 0.5.0', () => {
     timestamps: Float64Array.of(1, 2, 3),
     values: zeros,
   };
-  assert.equal(digestsOf([{ ...series, histograms: histograms.slice(0, 3) }]).get(0)?.histograms, 400143922);
+  assert.equal(
+    digestsOf([{ ...series, histograms: HistogramColumn.of(histograms.slice(0, 3)) }]).get(0)?.histograms,
+    400143922,
+  );
 });
 
 test('digests and series of any range are those of a query, however the samples are stored', async () => {

@@ -38,7 +38,7 @@ async function openShard(context: TestContext, disk = new MemoryDisk()) {
   const stored = async () => {
     const [series] = await store.select([Matcher.create(MatchType.Equal, '__name__', 'm')], 0, 2 * nowMs);
     assert.equal(series?.startTimes, undefined);
-    return { values: [...(series?.values ?? [])], histograms: series?.histograms ?? [] };
+    return { values: [...(series?.values ?? [])], histograms: series?.histograms?.toArray() ?? [] };
   };
   return { store, disk, add, stored };
 }
@@ -66,7 +66,7 @@ test('another delta for a stored timestamp is refused, and a retry is not', asyn
   }
   const { values, histograms } = await stored();
   assert.deepEqual(
-    values.map((value, at) => histograms[at]?.count ?? value),
+    values.map((value, at) => histograms.at(at)?.count ?? value),
     [5, 10, 5, 10],
   );
 });

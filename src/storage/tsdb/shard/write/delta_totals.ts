@@ -69,7 +69,7 @@ function sampleAt({ timestamps, values, histograms }: SeriesColumns | WriteBatch
   return {
     timeMs: timestamps[at] as number,
     value: values[at] as number,
-    histogram: histograms?.[at] ?? null,
+    histogram: histograms?.at(at) ?? null,
   };
 }
 
