@@ -9,11 +9,23 @@ export { SharedDiscoveries } from './discovery/shared_discovery.ts';
 export { TargetAssigner } from './discovery/target_assigner.ts';
 export { jsonMessages } from './json_messages.ts';
 export type { CallerUse } from './query/caller_usage.ts';
+export {
+  activityCall,
+  type Callers,
+  callersCall,
+  cancelQueryCall,
+  handleActivityCalls,
+} from './query/calls.ts';
 export type { QueryOrigin, QueryRecord } from './query/query_accounting.ts';
-export { mergeQueryActivity, type QueryActivityReport } from './query/query_activity.ts';
+export { mergeQueryActivity } from './query/query_activity.ts';
 export { QueryService } from './query/query_service.ts';
-export type { RunningQuery } from './query/running_queries.ts';
-export { type RuleOptions, type RuleSupportMessage, ruleSupportName } from './rules/messages.ts';
+export {
+  type RuleOptions,
+  type RuleSupportMessage,
+  replayCall,
+  ruleSupportName,
+  rulesCall,
+} from './rules/messages.ts';
 export { RuleCatalog } from './rules/rule_catalog.ts';
 export { RuleEditor } from './rules/rule_editor.ts';
 export { RuleGroups } from './rules/rule_groups.ts';
@@ -21,14 +33,40 @@ export { RuleManager } from './rules/rule_manager.ts';
 export { RuleSources } from './rules/rule_sources.ts';
 export { ruleSupportProps } from './rules/rule_support_actor.ts';
 export { TableCheck } from './rules/table_check.ts';
+export {
+  distinctMetadata,
+  drainScrapesCall,
+  handleScrapeCalls,
+  metadataCall,
+  targetMetadataCall,
+  targetsCall,
+} from './scrape/calls.ts';
+export type { ActiveTarget } from './scrape/scrape_manager.ts';
 export { startScraping } from './scrape/start_scraping.ts';
 export type { LargeTarget } from './worker/large_targets.ts';
-export type { GroupMessage, ReportFilter, ReportKind, ShardSize, WorkerMessage } from './worker/messages.ts';
+export {
+  configureCall,
+  flushRemoteWriteCall,
+  type GroupMessage,
+  largeTargetsCall,
+  metricsCall,
+  problemsCall,
+  seriesGroupsCall,
+  seriesQuotasCall,
+  type WorkerMessage,
+} from './worker/messages.ts';
 export { controlName, workerName } from './worker/names.ts';
-export { type JoinedReport, type NodeReport, Reports, reportPrefix } from './worker/node_reports.ts';
 export { PeerRequests } from './worker/peer_requests.ts';
-export { RemoteHandler } from './worker/remote_handler.ts';
+export {
+  federateCall,
+  handleRemoteCalls,
+  otlpCall,
+  readCall,
+  readEndCall,
+  readNextCall,
+  writeCall,
+} from './worker/remote_handler.ts';
 export { RemoteStorage } from './worker/remote_storage.ts';
 export { type QuotaReport, SeriesLimiter } from './worker/series_limiter.ts';
-export { workerProps } from './worker/worker_actor.ts';
+export { handleWorkerCalls, workerProps } from './worker/worker_actor.ts';
 export { writerNotes } from './worker/writer_storage.ts';

@@ -8,11 +8,11 @@ import { type ClusterNode, startCluster } from '../cluster/index.ts';
 import { type Clock, type Logger, Problems, type Random, repeat, type Timer } from '../lib/base/index.ts';
 import { DiskFileTree } from '../lib/disk/index.ts';
 import type { ThreadGroup } from '../lib/runtime/index.ts';
-import { WebSettings } from '../server/web/index.ts';
+import { DashboardCatalog, WebSettings } from '../server/web/index.ts';
 import { nodeZone, type StatefulSetFollower } from '../services/kubernetes/index.ts';
 import { TargetSpreader } from '../services/limits/index.ts';
-import { InSyncProbe, StallWatch, UsageHistory } from '../services/status/index.ts';
-import { UseCounts } from '../services/usage/index.ts';
+import { InSyncProbe, StallWatch, UsageHistory, usageCall } from '../services/status/index.ts';
+import { metricUseCall, UseCounts } from '../services/usage/index.ts';
 import { MoveBudget } from '../storage/replication/index.ts';
 import { Notifications, notificationTexts } from './backends/notifications.ts';
 import { ConfigAgreement } from './config/config_agreement.ts';
@@ -26,11 +26,11 @@ import { privateSummary } from './config/private_config.ts';
 import { autoReloads, featuresWithoutEffect } from './flags/features.ts';
 import type { ParsedNodeFlags } from './flags/flags.ts';
 import { type ConfigStatus, createRegistry } from './own_metrics.ts';
+import { type NodeApi, started } from './routes/node_api.ts';
 import { hasPrometheusData } from './storage/data_directory.ts';
 import { PowerMark } from './storage/power_mark.ts';
 import { version } from './version.ts';
 import { type NodeAccess, wireAccess } from './wiring/access.ts';
-import { createBackends } from './wiring/backends.ts';
 import { clusterOptions } from './wiring/cluster_options.ts';
 import { createContext, type NodeContext } from './wiring/context.ts';
 import { HttpServer } from './wiring/http.ts';
@@ -61,6 +61,7 @@ export class TorchringNode {
   readonly #web: WebSettings;
   readonly #access: NodeAccess;
   readonly #http: HttpServer;
+  readonly #dashboards: DashboardCatalog;
   readonly #useCounts: UseCounts;
   #threads: ThreadGroup<WorkerData> | undefined;
   #cluster: ClusterNode | undefined;
@@ -87,7 +88,7 @@ export class TorchringNode {
       source,
       apply: async (config) => {
         await (this.#operator?.applyFiles(config) ?? this.#apply(config));
-        this.#http.dashboards.reload(config.prometheus.global.scrapeIntervalMs);
+        this.#dashboards.reload(config.prometheus.global.scrapeIntervalMs);
       },
       onReload: (isGood) => {
         if (isGood) this.#notifications.remove(notificationTexts.reloadFailed);
@@ -104,9 +105,11 @@ export class TorchringNode {
     const config = (): LoadedConfig => this.#services?.applier.config ?? initial;
     const inSync = new InSyncProbe(clock);
     this.#useCounts = new UseCounts(flags.storagePath, this.#context);
-    const backends = createBackends(this.#context, {
+    this.#dashboards = new DashboardCatalog(flags.webDashboardsPath, log);
+    const api: NodeApi = {
+      ...this.#context,
       useCounts: this.#useCounts,
-      dashboards: () => this.#http.dashboards,
+      dashboards: this.#dashboards,
       services: () => this.#services,
       config,
       configStatus,
@@ -117,11 +120,11 @@ export class TorchringNode {
         return this.#cluster === undefined ? 'the cluster' : inSync.pending(this.#cluster);
       },
       reload: () => this.reload(),
-      reloadCluster: async () => (await this.#agreement?.reloadAll()) ?? [],
+      reloadCluster: async () => started({ services: () => this.#agreement }).reloadAll(),
       quit: () => this.#onQuit(),
-    });
+    };
     this.#access = wireAccess(this.#context, this.#web, { cluster: () => this.#cluster, config });
-    this.#http = new HttpServer(this.#context, this.#web, backends, this.#access);
+    this.#http = new HttpServer(api, this.#web, this.#access);
   }
 
   /** Rejects with ConfigError or CodedError when the node can't start; nothing is left running then. */
@@ -199,11 +202,11 @@ export class TorchringNode {
       moves: new MoveBudget({ bytesPerSecond: flags.clusterMaxMoveRate, clock, registry }),
     });
     this.#stores.watch(this.#services);
-    const { link, applier, reports, discovery } = this.#services;
+    const { applier, calls, discovery } = this.#services;
     const usage = new UsageHistory(this.#context, flags.storagePath);
     this.#usage = usage;
-    reports.provide('usage', () => usage.report(settings.nodeId));
-    reports.provide('metricUse', async () => this.#useCounts.report());
+    calls.handle(usageCall, () => usage.report(settings.nodeId));
+    calls.handle(metricUseCall, () => this.#useCounts.report());
     const own = { config: () => applier.config ?? config, reload: () => this.reload() };
     const secrets = { files: diskFiles, key: `${flags.clusterName}\n${options.secret}` };
     const summarize = (): ReturnType<typeof privateSummary> =>
@@ -211,8 +214,7 @@ export class TorchringNode {
     this.#agreement = new ConfigAgreement({
       ...this.#context,
       cluster,
-      link,
-      reports,
+      calls,
       ...own,
       privateSummary: summarize,
     });
@@ -222,17 +224,13 @@ export class TorchringNode {
     if (flags.kubernetesStatefulSet !== '') await this.#followStatefulSet(cluster);
     this.#notifications.remove(notificationTexts.starting);
     this.#stalls = new StallWatch(clock);
-    this.#spreader = new TargetSpreader({ ...this.#context, cluster, reports });
+    this.#spreader = new TargetSpreader({ ...this.#context, cluster, calls });
     log.info({ node: settings.nodeId, version }, 'Node started');
   }
 
   async #startOperator(): Promise<void> {
     const { OperatorResources } = await import('./config/operator_resources.ts');
-    this.#operator = new OperatorResources(
-      this.#context,
-      (config) => this.#apply(config),
-      this.#http.dashboards,
-    );
+    this.#operator = new OperatorResources(this.#context, (config) => this.#apply(config), this.#dashboards);
     await this.#operator.waitForObjects();
   }
 

@@ -1,6 +1,6 @@
 /** A node's own metrics: those of the control thread, and those of all its workers added up. */
 import type { MetricObjectWithValues, MetricValue } from 'prom-client';
-import type { LocalWorkers } from '../actors/index.ts';
+import { type LocalWorkers, metricsCall } from '../actors/index.ts';
 import {
   AggregatorRegistry,
   collectProcessMetrics,
@@ -104,20 +104,14 @@ export async function ownMetrics(
   log: Logger,
 ): Promise<{ contentType: string; body: string }> {
   const ofWorkers = await Promise.all(
-    workers.running.map(async (worker) => {
-      try {
-        return await worker.ask<readonly object[]>(
-          (replyTo) => ({ type: 'metrics', replyTo }),
-          workerDeadlineMs,
-        );
-      } catch (error) {
+    workers.each(metricsCall, undefined, workerDeadlineMs).map((metrics) =>
+      metrics.catch((error: unknown) => {
         log.warn({ err: errorText(error) }, 'a worker did not tell its metrics');
         return [];
-      }
-    }),
+      }),
+    ),
   );
-  const own = await ofProcess(registry);
-  const all = [own, ...(ofWorkers as MetricObjectWithValues<MetricValue<string>>[][])];
+  const all = [await ofProcess(registry), ...ofWorkers];
   poolQuantiles(all.flat());
   const body = await AggregatorRegistry.aggregate(all).metrics();
   return { contentType: registry.contentType, body };

@@ -11,6 +11,7 @@ import {
   type Peers,
   type WorkerMessage,
   workerName,
+  writeCall,
 } from '../../src/actors/index.ts';
 import { dataNodes, type ShardEntry, type ShardTable, singleEntry } from '../../src/cluster/index.ts';
 import { encodeRemoteWrite } from '../../src/formats/remote/testing/encode_write.ts';
@@ -21,11 +22,12 @@ import {
   silentLogger,
   systemClock,
 } from '../../src/lib/base/index.ts';
+import { callThread } from '../../src/lib/calls/index.ts';
 import { Labels, WriteBatchBuilder } from '../../src/lib/model/index.ts';
 import type { Pipe } from '../../src/lib/rpc/index.ts';
 import { type ActorRef, ActorSystem, connectThread } from '../../src/lib/runtime/index.ts';
 import { startWorker } from '../../src/node/index.ts';
-import type { ResponseMessage } from '../../src/query/serving/index.ts';
+import { queryCall } from '../../src/query/serving/index.ts';
 import type { RemoteWriteOutcome } from '../../src/storage/shards/index.ts';
 
 const shards = 8;
@@ -121,7 +123,6 @@ class Member implements Peers {
   readonly #channel = new MessageChannel();
   readonly unheard: ShardTable[] = [];
   #stopWorker: () => Promise<void> = async () => undefined;
-  #id = 0;
 
   constructor(self: string, cluster: Cluster) {
     this.self = self;
@@ -215,19 +216,18 @@ class Member implements Peers {
   }
 
   remoteWrite(body: Uint8Array): Promise<RemoteWriteOutcome> {
-    return this.worker.ask(
-      (replyTo) => ({ type: 'remoteWrite', request: { body, protocol: 1, zeroSamples: false }, replyTo }),
-      20_000,
+    return callThread(
+      this.worker,
+      writeCall,
+      { body, protocol: 1, zeroSamples: false },
+      { deadlineMs: 20_000 },
     );
   }
 
   async vector(expr: string): Promise<{ samples: { value: number }[]; warnings: readonly string[] }> {
     const range = { startMs: nowMs, endMs: nowMs, stepMs: 1, instant: true };
     const spec = { expr, ...range, limits, partialResponse: true, seriesMax: 0 };
-    const { data, warnings } = await this.worker.ask<ResponseMessage>(
-      (replyTo) => ({ type: 'query', id: ++this.#id, spec, replyTo }),
-      10_000,
-    );
+    const { data, warnings } = await callThread(this.worker, queryCall, spec, { deadlineMs: 10_000 });
     const { result } = JSON.parse(new TextDecoder().decode(data)) as {
       result: { value: [number, string] }[];
     };

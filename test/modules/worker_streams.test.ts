@@ -8,19 +8,22 @@ import {
   controlName,
   controlProps,
   LocalWorkers,
+  metricsCall,
   type Peers,
   type WorkerMessage,
   workerName,
+  writeCall,
 } from '../../src/actors/index.ts';
 import { encodeRemoteWrite } from '../../src/formats/remote/testing/encode_write.ts';
 import { seededRandom, silentLogger, systemClock } from '../../src/lib/base/index.ts';
 import { freePorts } from '../../src/lib/base/testing/ports.ts';
 import { until } from '../../src/lib/base/testing/until.ts';
+import { callThread } from '../../src/lib/calls/index.ts';
 import { Labels, WriteBatchBuilder } from '../../src/lib/model/index.ts';
 import { checkedPipe, type Pipe } from '../../src/lib/rpc/index.ts';
 import { type ActorRef, ActorSystem, connectThread } from '../../src/lib/runtime/index.ts';
 import { startWorker } from '../../src/node/index.ts';
-import type { ResponseMessage } from '../../src/query/serving/index.ts';
+import { queryCall } from '../../src/query/serving/index.ts';
 import type { StreamListeners } from '../../src/storage/shards/messages.ts';
 import type { RemoteWriteOutcome } from '../../src/storage/shards/remote_messages.ts';
 
@@ -86,11 +89,11 @@ class Node implements Peers {
 
   async streams(): Promise<number> {
     const asked = this.workers.running.map((worker) =>
-      worker.ask<readonly object[]>((replyTo) => ({ type: 'metrics', replyTo }), 5_000),
+      callThread(worker, metricsCall, undefined, { deadlineMs: 5_000 }),
     );
-    const metrics = (await Promise.all(asked)).flat() as { name: string; values: [{ value: number }] }[];
+    const metrics = (await Promise.all(asked)).flat();
     return metrics.reduce(
-      (sum, { name, values }) => sum + (name === 'torchring_worker_lines' ? values[0].value : 0),
+      (sum, { name, values }) => sum + (name === 'torchring_worker_lines' ? (values[0]?.value ?? 0) : 0),
       0,
     );
   }
@@ -106,7 +109,7 @@ class Node implements Peers {
     for (let i = 0; i < 20; i++)
       builder.add(Labels.fromRecord({ __name__: 'm', instance: `i${i}`, job: 'j' }), timeMs, 1);
     const request = { body: encodeRemoteWrite(builder.finish()), protocol: 1, zeroSamples: false } as const;
-    return this.worker.ask((replyTo) => ({ type: 'remoteWrite', request, replyTo }), 10_000);
+    return callThread(this.worker, writeCall, request, { deadlineMs: 10_000 });
   }
 
   async count(timeMs: number, explains = false): Promise<string> {
@@ -121,10 +124,7 @@ class Node implements Peers {
       seriesMax: 0,
       explains,
     };
-    const response = await this.worker.ask<ResponseMessage>(
-      (replyTo) => ({ type: 'query', id: timeMs, spec, replyTo }),
-      5_000,
-    );
+    const response = await callThread(this.worker, queryCall, spec, { deadlineMs: 5_000 });
     return new TextDecoder().decode(response.data);
   }
 }

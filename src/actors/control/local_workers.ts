@@ -2,13 +2,12 @@
 import type { MessagePort } from 'node:worker_threads';
 import type { ShardTable } from '../../cluster/index.ts';
 import { CodedError } from '../../lib/base/index.ts';
+import { callThread, type LocalCall } from '../../lib/calls/index.ts';
 import { hashMod, xxHash64Words } from '../../lib/model/index.ts';
 import { codedError, type OpenPorts, openMessagePorts, type Pipe, portPipe } from '../../lib/rpc/index.ts';
 import type { ActorRef } from '../../lib/runtime/index.ts';
 import { actorErrorCodes, noteSplits, type StoreLayout, workerOfShard } from '../../storage/shards/index.ts';
-import type { WorkerMessage } from '../worker/messages.ts';
-
-const acceptDeadlineMs = 60_000;
+import { acceptCall, type WorkerMessage } from '../worker/messages.ts';
 
 export class LocalWorkers {
   readonly #layout: StoreLayout;
@@ -68,6 +67,21 @@ export class LocalWorkers {
     return this.#refs.every((ref) => ref !== undefined);
   }
 
+  /** Calls the workers that are running. */
+  each<Request, Result>(
+    call: LocalCall<Request, Result>,
+    request: NoInfer<Request>,
+    deadlineMs?: number,
+  ): Promise<Result>[] {
+    return this.running.map((worker) => callThread(worker, call, request, { deadlineMs }));
+  }
+
+  /** Calls all workers. Rejects with CodedError `unavailable` while one of them starts. */
+  async all<Request, Result>(call: LocalCall<Request, Result>, request: NoInfer<Request>): Promise<Result[]> {
+    if (!this.isComplete) throw new CodedError('unavailable', 'a worker of this node is starting');
+    return Promise.all(this.each(call, request));
+  }
+
   /** Workers in turn, for work that any of them can do. */
   next(): ActorRef<WorkerMessage> {
     if (this.#refs.length === 0) {
@@ -92,7 +106,7 @@ export class LocalWorkers {
   /** Has the worker with the shard serve the channel on this port. */
   async accept(shard: number, port: MessagePort): Promise<void> {
     const worker = this.get(workerOfShard(shard, this.#layout));
-    await worker.ask((replyTo) => ({ type: 'accept', port, replyTo }), acceptDeadlineMs, [port]);
+    await callThread(worker, acceptCall, port, { transfer: [port] });
   }
 
   /** A pipe to the worker with the shard. It closes with `shard_unavailable` if that worker is restarting. */

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import type { DiscoveryDeps, Publish, TargetGroup } from '../../collect/discovery/index.ts';
 import { seededRandom } from '../../lib/base/index.ts';
+import { CallNetwork } from '../../lib/calls/testing/index.ts';
 import { Labels } from '../../lib/model/index.ts';
-import { NodeLink } from '../../lib/runtime/index.ts';
-import { DeterministicScheduler, MemoryNetwork, testWorld } from '../../lib/runtime/testing/index.ts';
+import { DeterministicScheduler } from '../../lib/runtime/testing/index.ts';
 import { withLastTargets } from './last_targets.ts';
 import { PeerLists } from './peer_lists.ts';
 
@@ -17,17 +17,14 @@ const unread = (source: string): TargetGroup => ({ ...group(source), isUnread: t
 
 class World {
   readonly scheduler = new DeterministicScheduler(3);
-  readonly network = new MemoryNetwork(this.scheduler);
+  readonly network = new CallNetwork(this.scheduler.clock);
   readonly ids = ['never-started'];
 
   /** `addresses` is undefined until the node has a list. */
   start(id: string, section: object = {}): { find: Publish; addresses?: string[]; stop: () => void } {
-    const { system } = testWorld({ scheduler: this.scheduler, name: id });
-    const link = new NodeLink(system, this.network.transport(id), id);
     const peers = (): string[] => this.ids.filter((other) => other !== id);
     const lists = new PeerLists({
-      system,
-      link,
+      calls: this.network.add(id).calls,
       clock: this.scheduler.clock,
       random: seededRandom(1),
       peers,

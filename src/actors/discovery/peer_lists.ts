@@ -3,25 +3,21 @@
  * by key, and sends them in pages.
  */
 import { type Backoff, backoffMs, type Clock, pause, type Random } from '../../lib/base/index.ts';
-import type { ActorSystem, NodeLink, ReplyTo } from '../../lib/runtime/index.ts';
-import { jsonMessages } from '../json_messages.ts';
+import { type Calls, type ControlCall, controlCall } from '../../lib/calls/index.ts';
 
-const kind = 'peer_lists';
 /** Encoding a page must not delay gossip or Raft. */
 const pageLength = 256 * 1024;
-const requestDeadlineMs = 5_000;
+/** Returns null if the node does not have the list. */
+const pageCall: ControlCall<PageRequest, Page | null> = controlCall('peerList');
 /** A list that is being sent is kept this long after each page, so that changes do not restart the transfer. */
-const transferIdleMs = 2 * requestDeadlineMs;
+const transferIdleMs = 2 * pageCall.deadlineMs;
 const backoff: Backoff = { firstMs: 250, maxMs: 15_000 };
 
-interface Message {
-  readonly type: 'page';
+interface PageRequest {
   readonly key: string;
   /** Both 0 for the first page. */
   readonly transfer: number;
   readonly offset: number;
-  /** Null if the node does not have the list. */
-  readonly replyTo: ReplyTo<Page | null>;
 }
 
 interface Page {
@@ -31,8 +27,7 @@ interface Page {
 }
 
 interface Deps {
-  readonly system: ActorSystem;
-  readonly link: NodeLink;
+  readonly calls: Calls;
   readonly clock: Clock;
   readonly random: Random;
   /** The other nodes that are up. */
@@ -49,9 +44,7 @@ export class PeerLists {
 
   constructor(deps: Deps) {
     this.#deps = deps;
-    deps.link.registerCodec(kind, jsonMessages<Message>(['page']));
-    const receive = (message: Message): void => message.replyTo.ok(this.#page(message));
-    deps.system.spawn<Message>({ kind, create: () => ({ receive }) }, kind);
+    deps.calls.handle(pageCall, (request) => this.#page(request));
   }
 
   /** Offers the list until `signal` is aborted. The key must not reveal secrets. */
@@ -81,13 +74,9 @@ export class PeerLists {
   }
 
   async #fetchFrom(nodeId: string, key: string, goesOn: () => boolean): Promise<unknown[] | undefined> {
-    const peer = this.#deps.link.remoteRef<Message>(nodeId, `/${kind}`, kind);
     const list: unknown[] = [];
     for (let transfer = 0; goesOn(); ) {
-      const page = await peer.ask<Page | null>(
-        (replyTo) => ({ type: 'page', key, transfer, offset: list.length, replyTo }),
-        requestDeadlineMs,
-      );
+      const page = await this.#deps.calls.node(nodeId, pageCall, { key, transfer, offset: list.length });
       if (page === null) break;
       for (const item of page.items) list.push(item);
       if (list.length >= page.total) return list;
@@ -96,7 +85,7 @@ export class PeerLists {
     return undefined;
   }
 
-  #page({ key, transfer, offset }: Message): Page | null {
+  #page({ key, transfer, offset }: PageRequest): Page | null {
     const nowMs = this.#deps.clock.monotonicMs();
     for (const [id, { untilMs }] of this.#transfers) if (untilMs < nowMs) this.#transfers.delete(id);
     const list = transfer === 0 ? this.#offers.get(key)?.() : this.#transfers.get(transfer)?.list;

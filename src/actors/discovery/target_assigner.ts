@@ -141,9 +141,9 @@ export class TargetAssigner {
   }
 
   /** In the shape of /api/v1/targets. An item with `omitted` counts the targets beyond `keep_dropped_targets`. */
-  async droppedTargets(): Promise<object[]> {
+  async droppedTargets(): Promise<{ scrapePool: string; omitted?: number }[]> {
     const pace = new Pace(this.#deps.clock, neverAborted);
-    const items: object[] = [];
+    const items = [];
     for (const { name: scrapePool, config, targets } of [...this.#jobs.values()]) {
       const dropped = [...targets.dropped()];
       const shown = dropped.slice(0, config.keepDroppedTargets || dropped.length);

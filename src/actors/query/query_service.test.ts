@@ -2,10 +2,11 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { Registry } from 'prom-client';
 import { CodedError } from '../../lib/base/index.ts';
+import { isCall, type Received } from '../../lib/calls/testing/index.ts';
 import { TestInbox, VirtualClock } from '../../lib/runtime/testing/index.ts';
 import { QueryError } from '../../query/promql/index.ts';
 import type { QuerySpec, ResponseMessage } from '../../query/serving/index.ts';
-import { QueryMetrics } from '../../query/serving/index.ts';
+import { QueryMetrics, queryCall } from '../../query/serving/index.ts';
 import { LocalWorkers } from '../control/local_workers.ts';
 import type { WorkerMessage } from '../worker/messages.ts';
 import type { QueryRecord } from './query_accounting.ts';
@@ -23,7 +24,7 @@ const spec: QuerySpec = {
 };
 const response: ResponseMessage = { data: new Uint8Array(1), warnings: [], infos: [] };
 const never = new AbortController().signal;
-type Query = Extract<WorkerMessage, { type: 'query' }>;
+type Query = Received<QuerySpec>;
 
 class World {
   readonly clock = new VirtualClock();
@@ -52,7 +53,7 @@ class World {
   }
 
   async queries(): Promise<Query[]> {
-    return (await this.messages()).filter((message) => message.type === 'query');
+    return (await this.messages()).filter((message) => isCall(queryCall, message));
   }
 }
 
@@ -64,13 +65,13 @@ test('a limited number of queries run at a time, and the others start in order o
   assert.equal(world.service.running, 2);
   second?.replyTo.ok(response);
   assert.deepEqual(
-    (await world.queries()).map((query) => query.spec.expr),
+    (await world.queries()).map((query) => query.request.expr),
     ['q3'],
   );
   first?.replyTo.fail(new CodedError('bad_data', 'no'));
   await assert.rejects(done[0] as Promise<unknown>, /no/);
   assert.deepEqual(
-    (await world.queries()).map((query) => query.spec.expr),
+    (await world.queries()).map((query) => query.request.expr),
     ['q4'],
   );
 });
@@ -140,7 +141,7 @@ test('time in the queue counts towards the timeout', async () => {
   query?.replyTo.ok(response);
   await first;
   const [next] = await world.queries();
-  assert.equal(next?.spec.limits.timeoutMs, 4_000);
+  assert.equal(next?.request.limits.timeoutMs, 4_000);
   next?.replyTo.ok(response);
   await patient;
   assert.equal(world.clock.pending, 0);
@@ -168,7 +169,7 @@ test('a finished query is counted and reported with its statistics and queue tim
   query?.replyTo.ok({ ...response, stats: { samples, timings } });
   await first;
   const [late] = await world.queries();
-  assert.equal(late?.spec.queueSeconds, 0.25);
+  assert.equal(late?.request.queueSeconds, 0.25);
   late?.replyTo.fail(new CodedError('execution', 'too much'));
   await assert.rejects(second);
   assert.deepEqual(

@@ -1,10 +1,12 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { silentLogger } from '../../lib/base/index.ts';
+import { isCall } from '../../lib/calls/testing/index.ts';
 import type { ActorRef } from '../../lib/runtime/index.ts';
 import { DeterministicScheduler, testWorld } from '../../lib/runtime/testing/index.ts';
 import type { WorkerMessage } from '../worker/messages.ts';
 import { AssignmentSender } from './assignment_sender.ts';
+import { assignRulesCall } from './messages.ts';
 import { testRuleOptions } from './testing/rule_node.ts';
 
 test('changes share a message, settings travel once, and a restarted worker gets them again', async () => {
@@ -13,9 +15,9 @@ test('changes share a message, settings travel once, and a restarted worker gets
   const received: string[] = [];
   const start = (name: string): ActorRef<WorkerMessage> => {
     const receive = (message: WorkerMessage): void => {
-      if (message.type !== 'assignRules') return;
-      received.push(`${name}${message.assignment.settings === undefined ? '' : ' with settings'}`);
-      message.replyTo.ok();
+      if (!isCall(assignRulesCall, message)) return;
+      received.push(`${name}${message.request.settings === undefined ? '' : ' with settings'}`);
+      message.replyTo.ok(undefined);
     };
     return system.spawn({ kind: 'worker', create: () => ({ receive }) }, name);
   };

@@ -1,21 +1,17 @@
 /** Keeps one worker's rule assignment up to date. Changes that arrive while a message is in flight share the next one. */
 import { type Clock, errorText, type Logger, type Timer } from '../../lib/base/index.ts';
-import type { ActorRef } from '../../lib/runtime/index.ts';
-import type { WorkerMessage } from '../worker/messages.ts';
-import type { RuleAssignment, RuleSettings } from './messages.ts';
+import { callThread, type Thread } from '../../lib/calls/index.ts';
+import { assignRulesCall, type RuleAssignment, type RuleSettings } from './messages.ts';
 
-const deadlineMs = 10_000;
 const retryMs = 1_000;
-
-type Worker = ActorRef<WorkerMessage>;
 
 export class AssignmentSender {
   /** Undefined until the node has a configuration. */
   readonly current: () => Required<RuleAssignment> | undefined;
-  readonly #worker: () => Worker;
+  readonly #worker: () => Thread;
   readonly #deps: { readonly clock: Clock; readonly log: Logger };
   /** The settings that each incarnation of the worker has acknowledged. */
-  readonly #settings = new WeakMap<Worker, RuleSettings>();
+  readonly #settings = new WeakMap<Thread, RuleSettings>();
   #last: Promise<void> = Promise.resolve();
   #isQueued = false;
   #retry: Timer | undefined;
@@ -23,7 +19,7 @@ export class AssignmentSender {
 
   /** `worker` throws while the worker restarts. */
   constructor(
-    worker: () => Worker,
+    worker: () => Thread,
     current: AssignmentSender['current'],
     deps: { readonly clock: Clock; readonly log: Logger },
   ) {
@@ -58,7 +54,7 @@ export class AssignmentSender {
     try {
       const worker = this.#worker();
       const assignment = this.#settings.get(worker) === settings ? changing : current;
-      await worker.ask<void>((replyTo) => ({ type: 'assignRules', assignment, replyTo }), deadlineMs);
+      await callThread(worker, assignRulesCall, assignment);
       this.#settings.set(worker, settings);
     } catch (error) {
       if (this.#isStopped) return;

@@ -1,13 +1,15 @@
 /** The messages about rule groups between the control thread and the workers. None carries the results of a query. */
 
-import type { IdentifiedGroup, PostedAlert, RuleGroupOptions } from '../../alerts/rules/index.ts';
+import type { ReplaySpec } from '../../alerts/replay/index.ts';
+import type { IdentifiedGroup, PostedAlert, RuleGroupOptions, ViewPart } from '../../alerts/rules/index.ts';
 import type { RuleAuthority } from '../../alerts/state/index.ts';
 import type { EntryUpdate, KeyedEntry, ShardFence } from '../../cluster/index.ts';
 import type { Relabeler } from '../../collect/scrape/settings.ts';
+import { type LocalCall, localCall, type WorkerCall, workerCall } from '../../lib/calls/index.ts';
 import type { ReplyTo } from '../../lib/runtime/index.ts';
+import type { ResponseMessage } from '../../query/serving/index.ts';
 import type { RefusedSeries } from '../../storage/ingest/index.ts';
 import type { QueryRecord } from '../query/query_accounting.ts';
-import type { QueryActivityReport } from '../query/query_activity.ts';
 
 /** RuleGroupOptions as plain data, with the settings of rule queries. */
 export interface RuleOptions extends Omit<RuleGroupOptions, 'outgoing'> {
@@ -40,12 +42,16 @@ export interface RuleAssignment {
   readonly resends: number;
 }
 
-export type RuleMessage =
-  /** Acknowledged once the groups that belong elsewhere have stopped. */
-  | { readonly type: 'assignRules'; readonly assignment: RuleAssignment; readonly replyTo: ReplyTo<void> }
-  /** The worker's groups for the rules API, as a JSON list. */
-  | { readonly type: 'ruleViews'; readonly hasAlerts: boolean; readonly replyTo: ReplyTo<Uint8Array[]> }
-  | { readonly type: 'ruleQueries'; readonly replyTo: ReplyTo<QueryActivityReport> };
+/** Returns once the groups that belong elsewhere have stopped. */
+export const assignRulesCall: LocalCall<RuleAssignment, void> = localCall('assignRules', {
+  deadlineMs: 10_000,
+});
+/** The groups for the rules API, with IDs for `withLocalPaths`. */
+export const rulesCall: WorkerCall<{ alerts: 'none' | 'parts' }, ViewPart> = workerCall('rules', {
+  deadlineMs: 10_000,
+});
+/** A preview of rules, or a part of a backfill. */
+export const replayCall: LocalCall<ReplaySpec, ResponseMessage> = localCall('replay');
 
 export interface ConfirmedTable {
   readonly version: number;

@@ -4,7 +4,6 @@ import {
   alertsForStateMetric,
   alertsMetric,
   createRuleMetrics,
-  encodeViewParts,
   familyOf,
   type GroupListing,
   type PostedAlert,
@@ -17,6 +16,8 @@ import {
   ruleProblems,
   type StepInputs,
   scheduleOf,
+  type ViewPart,
+  viewParts,
 } from '../../alerts/rules/index.ts';
 import {
   ReplicatedRuleState,
@@ -31,24 +32,20 @@ import {
   type Staleness,
   type WriterLease,
 } from '../../collect/staleness/index.ts';
-import {
-  type Clock,
-  CodedError,
-  type Logger,
-  Problems,
-  type Registry,
-  runPaced,
-} from '../../lib/base/index.ts';
+import { type Clock, CodedError, type Logger, Problems, type Registry } from '../../lib/base/index.ts';
+import type { CallHandlers } from '../../lib/calls/index.ts';
 import { Labels } from '../../lib/model/index.ts';
-import { type ActorRef, type ActorSystem, settle } from '../../lib/runtime/index.ts';
+import type { ActorRef, ActorSystem } from '../../lib/runtime/index.ts';
+import { activityCall } from '../query/calls.ts';
 import { groupOptions } from './group_options.ts';
-import type {
-  PlacedGroup,
-  RuleAssignment,
-  RuleMessage,
-  RuleOptions,
-  RuleSettings,
-  RuleSupportMessage,
+import {
+  assignRulesCall,
+  type PlacedGroup,
+  type RuleAssignment,
+  type RuleOptions,
+  type RuleSettings,
+  type RuleSupportMessage,
+  rulesCall,
 } from './messages.ts';
 import { type RuleGroupActorDeps, type RuleGroupMessage, ruleGroupProps } from './rule_group_actor.ts';
 import type { RuleSources } from './rule_sources.ts';
@@ -59,6 +56,7 @@ const supportDeadlineMs = 10_000;
 
 export interface RuleGroupsDeps {
   readonly nodeId: string;
+  readonly calls: CallHandlers;
   readonly system: ActorSystem;
   readonly support: ActorRef<RuleSupportMessage>;
   readonly sources: Pick<RuleSources, 'within' | 'configure' | 'activity' | 'plannedReads'>;
@@ -107,6 +105,9 @@ export class RuleGroups {
   constructor(deps: RuleGroupsDeps) {
     this.#deps = deps;
     this.#metrics = createRuleMetrics(deps.registry);
+    deps.calls.handle(assignRulesCall, (assignment) => this.#assign(assignment));
+    deps.calls.handle(rulesCall, ({ alerts }) => this.#views(alerts !== 'none'));
+    deps.calls.handle(activityCall, () => [deps.sources.activity.report(deps.nodeId)]);
     Problems.of(deps.registry).watch(() =>
       ruleProblems([...this.#running.values()].flatMap(({ slot }) => slot.current ?? [])),
     );
@@ -119,20 +120,6 @@ export class RuleGroups {
       groups: Array.from(this.#configured.values(), ({ config }) => config),
       options: this.#shared.options,
     };
-  }
-
-  receive(message: RuleMessage): void {
-    switch (message.type) {
-      case 'assignRules':
-        settle(this.#assign(message.assignment), message.replyTo);
-        break;
-      case 'ruleViews':
-        settle(this.#views(message.hasAlerts), message.replyTo);
-        break;
-      case 'ruleQueries':
-        message.replyTo.ok(this.#deps.sources.activity.report(this.#deps.nodeId));
-        break;
-    }
   }
 
   async #assign({ settings, keys, authority, resends }: RuleAssignment): Promise<void> {
@@ -256,7 +243,7 @@ export class RuleGroups {
     );
   }
 
-  async #views(hasAlerts: boolean): Promise<Uint8Array[]> {
+  async #views(hasAlerts: boolean): Promise<Iterable<ViewPart>> {
     const views = await Promise.allSettled(
       [...this.#running.values()].map(async ({ slot, actor }) => {
         const { view, alerts } = await actor.ask<GroupListing>(
@@ -267,9 +254,7 @@ export class RuleGroups {
       }),
     );
     // Groups that did not respond are omitted. The API reports those that no node has listed.
-    const listed = views.flatMap((view) => (view.status === 'fulfilled' ? [view.value] : []));
-    const signal = AbortSignal.timeout(viewDeadlineMs);
-    return runPaced(encodeViewParts(listed), { clock: this.#deps.clock, signal });
+    return viewParts(views.flatMap((view) => (view.status === 'fulfilled' ? [view.value] : [])));
   }
 }
 

@@ -15,14 +15,14 @@ import {
 import type { QuorumWatch, RuleAuthority } from '../../alerts/state/index.ts';
 import type { ClusterNode, ShardTable } from '../../cluster/index.ts';
 import { type Clock, errorText, type Logger } from '../../lib/base/index.ts';
+import type { Calls } from '../../lib/calls/index.ts';
 import type { ActorSystem, Behavior, NodeLink, ReplyTo, VirtualActors } from '../../lib/runtime/index.ts';
 import { KeyPlacement, workerOfShard } from '../../storage/shards/index.ts';
 import type { LocalWorkers } from '../control/local_workers.ts';
 import { jsonMessages } from '../json_messages.ts';
-import type { QueryActivityReport } from '../query/query_activity.ts';
 import { AssignmentSender } from './assignment_sender.ts';
 import { groupOptions } from './group_options.ts';
-import type { RuleOptions, RuleSettings } from './messages.ts';
+import { type RuleOptions, type RuleSettings, rulesCall } from './messages.ts';
 
 const reportDeadlineMs = 4_000;
 
@@ -35,7 +35,8 @@ interface LeaseMessage {
 export interface RuleManagerDeps {
   readonly system: ActorSystem;
   readonly link: NodeLink;
-  readonly workers: Pick<LocalWorkers, 'layout' | 'get' | 'running'>;
+  readonly calls: Calls;
+  readonly workers: Pick<LocalWorkers, 'layout' | 'get'>;
   readonly cluster: Pick<ClusterNode, 'isFrozen' | 'isProvisional' | 'members'>;
   readonly quorum: Pick<QuorumWatch, 'mayActAlone'>;
   readonly clock: Clock;
@@ -56,6 +57,7 @@ export class RuleManager {
   constructor(deps: RuleManagerDeps) {
     const { system, link, workers } = deps;
     this.#deps = deps;
+    deps.calls.handleBeforeWorkers(rulesCall, () => this.#started().then(() => []));
     this.#authority = this.#currentAuthority();
     this.#senders = Array.from(
       { length: workers.layout.workers },
@@ -167,9 +169,8 @@ export class RuleManager {
     for (const sender of this.#senders) sender.stopRetries();
   }
 
-  /** The API views of this node's groups, as JSON lists for `joinViewParts`, with IDs for `withLocalPaths`. */
-  async views(hasAlerts: boolean): Promise<Uint8Array[]> {
-    // Groups that a reload or a move has just brought here are listed too.
+  /** Waits for the groups that a reload or a move has just brought here, so that they are listed too. */
+  async #started(): Promise<void> {
     const starting = this.#leases.localKeys.filter((key) => !this.#heldKeys.has(key));
     await Promise.allSettled(
       starting.map((key) =>
@@ -177,20 +178,6 @@ export class RuleManager {
       ),
     );
     await Promise.all(this.#senders.map((sender) => sender.sent()));
-    const chunks = this.#deps.workers.running.map((worker) =>
-      worker.ask<Uint8Array[]>((replyTo) => ({ type: 'ruleViews', hasAlerts, replyTo }), reportDeadlineMs),
-    );
-    return (await Promise.all(chunks)).flat();
-  }
-
-  /** The running and the costliest rule queries of each worker that responds in time. */
-  async queryActivity(): Promise<QueryActivityReport[]> {
-    const reports = await Promise.allSettled(
-      this.#deps.workers.running.map((worker) =>
-        worker.ask<QueryActivityReport>((replyTo) => ({ type: 'ruleQueries', replyTo }), reportDeadlineMs),
-      ),
-    );
-    return reports.flatMap((report) => (report.status === 'fulfilled' ? [report.value] : []));
   }
 
   /** Shows other nodes' groups under the paths that their files have on this node, and adds each group's origin. */

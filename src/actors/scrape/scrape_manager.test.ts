@@ -314,7 +314,7 @@ test('a node starts without the files of a job, whose targets are scraped when t
   world.failClient = true;
   await world.begin('t:1');
   await world.run(intervalMs);
-  const [target] = world.manager.activeTargets() as { lastError: string; health: string }[];
+  const [target] = world.manager.activeTargets() as unknown as { lastError: string; health: string }[];
   assert.equal(target?.lastError, 'Get "http://t:1/metrics": unable to read TLS file');
   assert.equal(target?.health, 'down');
   world.failClient = false;
@@ -349,14 +349,14 @@ test('beyond target_limit every target of the job fails without being asked', as
   await world.run(intervalMs);
   assert.deepEqual(world.scrapes, []);
   assert.equal(world.take().filter((line) => line === 'up 0').length, 2);
-  const [target] = world.manager.activeTargets() as { lastError: string; health: string }[];
+  const [target] = world.manager.activeTargets() as unknown as { lastError: string; health: string }[];
   assert.match(target?.lastError ?? '', /target_limit exceeded/);
   assert.equal(target?.health, 'down');
 });
 
 test('a target that was never scraped shows the zero time', async () => {
   const world = await new World().begin('t:1');
-  const [target] = world.manager.activeTargets() as { lastScrape: string; health: string }[];
+  const [target] = world.manager.activeTargets() as unknown as { lastScrape: string; health: string }[];
   assert.equal(target?.lastScrape, '0001-01-01T00:00:00Z');
   assert.equal(target?.health, 'unknown');
 });
@@ -364,7 +364,7 @@ test('a target that was never scraped shows the zero time', async () => {
 test('what is discovered of a target is shown anew without a new start', async () => {
   const world = await new World().begin('t:1');
   world.assign([{ __address__: 't:1', __meta_zone: 'z' }]);
-  const [target] = world.manager.activeTargets() as { discoveredLabels: Record<string, string> }[];
+  const [target] = world.manager.activeTargets() as unknown as { discoveredLabels: Record<string, string> }[];
   assert.equal(target?.discoveredLabels['__meta_zone'], 'z');
   assert.equal(world.world.system.paths.length, 1);
 });

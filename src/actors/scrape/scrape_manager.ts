@@ -457,7 +457,7 @@ export class ScrapeManager {
   }
 
   /** This worker's targets in the shape of /api/v1/targets. */
-  activeTargets(): object[] {
+  activeTargets(): ActiveTarget[] {
     return [...this.#allRunning()].map(({ pool, target, status, refusal }) => ({
       discoveredLabels: target.discoveredLabels.toRecord(),
       labels: target.publicLabels.toRecord(),
@@ -500,4 +500,13 @@ function sameConfig(a: ScrapeConfig, b: ScrapeConfig): boolean {
   const text = (config: ScrapeConfig): string =>
     JSON.stringify({ ...config, serviceDiscoveryConfigs: [], placementLabels: [] });
   return text(a) === text(b);
+}
+
+/** An entry of `/api/v1/targets`. */
+export interface ActiveTarget {
+  readonly [field: string]: unknown;
+  readonly scrapeUrl: string;
+  readonly node: string;
+  readonly scrapePool: string;
+  readonly labels: Readonly<Record<string, string>>;
 }

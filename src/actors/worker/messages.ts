@@ -4,28 +4,23 @@
  */
 
 import type { MessagePort } from 'node:worker_threads';
-import type { ReplaySpec } from '../../alerts/replay/index.ts';
 import type { ScrapeConfig } from '../../collect/scrape/index.ts';
 import type { PushTakeover } from '../../collect/staleness/index.ts';
-import type { CallMessage } from '../../lib/calls/index.ts';
-import type {
-  BucketAction,
-  BucketOutcome,
-  LabelsFlat,
-  SeriesLimit,
-  SeriesScope,
-  UnevenRetention,
-} from '../../lib/model/index.ts';
-import type { ReplyTo } from '../../lib/runtime/index.ts';
+import type { Problem, Registry } from '../../lib/base/index.ts';
+import {
+  type CallMessage,
+  type LocalCall,
+  localCall,
+  type WorkerCall,
+  workerCall,
+} from '../../lib/calls/index.ts';
+import type { LabelsFlat, SeriesLimit, UnevenRetention } from '../../lib/model/index.ts';
 import type { TracingConfig } from '../../lib/tracing/index.ts';
-import type { ExploreSpec } from '../../query/explore/index.ts';
-import type { LookupSpec, QuerySpec, ResponseMessage } from '../../query/serving/index.ts';
 import type { RemoteStorageSettings } from '../../remote/index.ts';
-import type { IngestOutcome } from '../../storage/ingest/index.ts';
-import type { ClusterState, DeletionBounds, RemoteMessage, StoreAction } from '../../storage/shards/index.ts';
-import type { StoreSettings } from '../../storage/tsdb/index.ts';
-import type { RuleMessage } from '../rules/messages.ts';
-import type { Grants } from './series_limiter.ts';
+import type { ClusterState } from '../../storage/shards/index.ts';
+import type { GroupUse, StoreSettings } from '../../storage/tsdb/index.ts';
+import type { LargeTarget } from './large_targets.ts';
+import type { Grants, QuotaReport } from './series_limiter.ts';
 
 /** One source's targets of a job, as discovery found them. */
 export interface GroupMessage {
@@ -76,117 +71,27 @@ export interface ScrapeSettings {
   readonly tracing?: TracingConfig | undefined;
 }
 
-export type ReportKind =
-  | 'targets'
-  | 'metadata'
-  | 'targetMetadata'
-  | 'cardinality'
-  | 'shardSizes'
-  | 'problems'
-  | 'bucket'
-  | 'retention'
-  | 'scrub'
-  | 'startScrub'
-  | 'senders'
-  | 'refusedSeries'
-  | 'largeTargets'
-  | 'split'
-  | 'seriesQuotas'
-  | 'seriesGroups'
-  | 'moves';
+/** Serves the channel on the port. */
+export const acceptCall: LocalCall<MessagePort, void> = localCall('accept', { deadlineMs: 60_000 });
+export const configureCall: LocalCall<ScrapeSettings, void> = localCall('configure', { deadlineMs: 60_000 });
+/** The node is stopping: returns when remote write has sent what it can. */
+export const flushRemoteWriteCall: LocalCall<void, void> = localCall('flushRemoteWrite');
+export const metricsCall: LocalCall<void, Awaited<ReturnType<Registry['getMetricsAsJSON']>>> = localCall(
+  'metrics',
+);
+export const problemsCall: WorkerCall<void, Problem> = workerCall('problems', { deadlineMs: 1_000 });
+export const largeTargetsCall: WorkerCall<void, LargeTarget> = workerCall('largeTargets');
+/** The grants are applied first. */
+export const seriesQuotasCall: WorkerCall<{ grants: Grants }, QuotaReport> = workerCall('seriesQuotas');
+export const seriesGroupsCall: WorkerCall<void, GroupUse> = workerCall('seriesGroups');
 
-/** An item of the `shardSizes` report. */
-export interface ShardSize {
-  readonly shard: number;
-  /** The number of series in the head. */
-  readonly series: number;
-  /** The size of the local blocks. */
-  readonly bytes: number;
-}
-
-/** Filters a report. Each kind of report uses the fields that apply to it. */
-export interface ReportFilter {
-  readonly scope?: SeriesScope | undefined;
-  /** Restricts metadata to this metric family. */
-  readonly metric?: string;
-  /**
-   * The maximum number of metrics in metadata, of entries in target metadata, or of entries in each cardinality list.
-   */
-  readonly limit?: number;
-  readonly limitPerMetric?: number;
-  /** Restricts refused series to these metric names. */
-  readonly metrics?: readonly string[] | undefined;
-  /** The query to cancel. */
-  readonly queryId?: string;
-  /** Series quota grants, applied before the report is built. */
-  readonly grants?: Grants;
-  /** A selector that the labels of targets must pass. */
-  readonly matchTarget?: string;
-  /** How the rules report includes alerts. */
-  readonly alerts?: 'none' | 'parts';
-}
-
+/** Whatever has a response is a call. */
 export type WorkerMessage =
-  | { readonly type: 'cluster'; readonly state: ClusterState }
-  /** Responds when the committed table, of that version or a newer one, lists all data that this worker has. */
-  | {
-      readonly type: 'declare';
-      readonly version: number;
-      /** How many times an owner without a quorum has started to replicate to this node. */
-      readonly timesShared: number;
-      readonly replyTo: ReplyTo<void>;
-    }
-  /** A bulk transfer request for one of this worker's shards. */
-  | {
-      readonly type: 'transfer';
-      readonly payload: Uint8Array;
-      readonly replyTo: ReplyTo<Uint8Array<ArrayBuffer>>;
-    }
-  /** Serves the channel on this port. */
-  | { readonly type: 'accept'; readonly port: MessagePort; readonly replyTo: ReplyTo<void> }
-  | { readonly type: 'ingest'; readonly batch: Uint8Array; readonly replyTo: ReplyTo<IngestOutcome> }
-  | RemoteMessage
-  | {
-      readonly type: 'query';
-      readonly id: number;
-      readonly spec: QuerySpec;
-      readonly replyTo: ReplyTo<ResponseMessage>;
-    }
-  | {
-      readonly type: 'lookup';
-      readonly id: number;
-      readonly spec: LookupSpec;
-      readonly replyTo: ReplyTo<ResponseMessage>;
-    }
-  | {
-      readonly type: 'replay';
-      readonly id: number;
-      readonly spec: ReplaySpec;
-      readonly replyTo: ReplyTo<ResponseMessage>;
-    }
-  | {
-      readonly type: 'explore';
-      readonly id: number;
-      readonly spec: ExploreSpec;
-      readonly replyTo: ReplyTo<ResponseMessage>;
-    }
-  | RuleMessage
   | CallMessage
-  | { readonly type: 'cancel'; readonly id: number }
-  | { readonly type: 'scrape'; readonly settings: ScrapeSettings; readonly replyTo: ReplyTo<void> }
-  /** The node is stopping: answered when the scrapes in flight are stored. */
-  | { readonly type: 'drainScrapes'; readonly replyTo: ReplyTo<void> }
-  /** The node is stopping: answered when remote write has sent what it can. */
-  | { readonly type: 'flushRemoteWrite'; readonly replyTo: ReplyTo<void> }
+  | { readonly type: 'cluster'; readonly state: ClusterState }
   | { readonly type: 'targets'; readonly update: TargetsUpdate }
   | { readonly type: 'markPushed'; readonly takeover: PushTakeover }
   | { readonly type: 'targetsSynced'; readonly sync: TargetsSync }
-  | {
-      readonly type: 'report';
-      readonly kind: ReportKind;
-      readonly filter: ReportFilter;
-      readonly replyTo: ReplyTo<Uint8Array>;
-    }
   | {
       readonly type: 'seriesLimits';
       readonly limits: readonly SeriesLimit[];
@@ -195,11 +100,4 @@ export type WorkerMessage =
   /** See NodeClock. */
   | { readonly type: 'clock'; readonly clusterOriginMs: number | undefined; readonly confirmedUpToMs: number }
   /** `nodeBytes` is the size of all stores of the node. */
-  | { readonly type: 'retention'; readonly uneven: readonly UnevenRetention[]; readonly nodeBytes: number }
-  | {
-      readonly type: 'storeAction';
-      readonly action: StoreAction;
-      readonly replyTo: ReplyTo<DeletionBounds | undefined>;
-    }
-  | { readonly type: 'bucketAction'; readonly action: BucketAction; readonly replyTo: ReplyTo<BucketOutcome> }
-  | { readonly type: 'metrics'; readonly replyTo: ReplyTo<readonly object[]> };
+  | { readonly type: 'retention'; readonly uneven: readonly UnevenRetention[]; readonly nodeBytes: number };

@@ -9,13 +9,34 @@ import {
   type TranslatedOtlp,
 } from '../../formats/remote/index.ts';
 import { type Clock, errorText, type Logger, type Registry } from '../../lib/base/index.ts';
+import { type LocalCall, localCall } from '../../lib/calls/index.ts';
 import { withOwnedMetadata } from '../../lib/model/index.ts';
-import { type ReplyTo, settle } from '../../lib/runtime/index.ts';
-import { type ReadDeps, RemoteReads } from '../../query/serving/index.ts';
+import { type ReadDeps, type ReadParts, RemoteReads } from '../../query/serving/index.ts';
 import { nothingWritten, otlpOutcome, RemoteWrites, type Router } from '../../storage/ingest/index.ts';
-import type { OtlpRequest, RemoteMessage, RemoteWriteOutcome } from '../../storage/shards/index.ts';
+import type {
+  FederateOutcome,
+  FederateSpec,
+  OtlpRequest,
+  RemoteReadPart,
+  RemoteReadSpec,
+  RemoteReadStart,
+  RemoteWriteOutcome,
+  RemoteWriteRequest,
+} from '../../storage/shards/index.ts';
 
-interface Deps extends ReadDeps {
+const [writing, reading] = [{ deadlineMs: 20_000 }, { deadlineMs: 70_000 }];
+export const writeCall: LocalCall<RemoteWriteRequest, RemoteWriteOutcome> = localCall('remoteWrite', writing);
+export const otlpCall: LocalCall<OtlpRequest, RemoteWriteOutcome> = localCall('otlp', writing);
+export const federateCall: LocalCall<FederateSpec, FederateOutcome> = localCall('federate', reading);
+export const readCall: LocalCall<RemoteReadSpec & { id: number }, RemoteReadStart> = localCall(
+  'remoteRead',
+  reading,
+);
+/** These two take the `id` of the read. */
+export const readNextCall: LocalCall<number, RemoteReadPart> = localCall('remoteReadNext', reading);
+export const readEndCall: LocalCall<number, void> = localCall('remoteReadEnd', reading);
+
+interface Deps extends ReadDeps, Pick<ReadParts, 'calls' | 'whenServing'> {
   readonly router: Pick<Router, 'ingest'>;
   /** This worker's part of the node's memory limit. */
   readonly memoryBytes?: number;
@@ -24,83 +45,57 @@ interface Deps extends ReadDeps {
   readonly log: Logger;
 }
 
-export class RemoteHandler {
-  readonly #deps: Deps;
-  readonly #metrics: RemoteWriteMetrics;
-  readonly #writes: RemoteWrites;
-  readonly #reads: RemoteReads;
-
-  constructor(deps: Deps) {
-    this.#deps = deps;
-    this.#metrics = createRemoteWriteMetrics(deps.registry);
-    this.#writes = new RemoteWrites(deps.router, this.#metrics, deps.memoryBytes);
-    this.#reads = new RemoteReads(deps);
-  }
-
-  receive(message: RemoteMessage): void {
-    switch (message.type) {
-      case 'remoteWrite':
-        settle(this.#writes.write(message.request), message.replyTo);
-        break;
-      case 'otlp':
-        settle(this.#otlp(message.request), message.replyTo);
-        break;
-      case 'remoteRead':
-        settleBytes(this.#reads.start(message.id, message.spec), message.replyTo, bodyOf);
-        break;
-      case 'remoteReadNext':
-        settleBytes(this.#reads.next(message.id), message.replyTo, ({ bytes }) => bytes);
-        break;
-      case 'remoteReadEnd':
-        this.#reads.end(message.id);
-        break;
-      case 'federate':
-        settleBytes(this.#reads.federate(message.id, message.spec), message.replyTo, bodyOf);
-        break;
-    }
-  }
-
-  /**
-   * Data that cannot be translated is logged and reported to the sender, and the rest is stored. Senders would otherwise
-   * retry for ever.
-   */
-  async #otlp({ body, rules, ...sender }: OtlpRequest): Promise<RemoteWriteOutcome> {
-    let translated: TranslatedOtlp;
-    try {
-      const { receiveOtlp } = await loadOtlp();
-      translated = await receiveOtlp(body, rules, sender);
-    } catch (error) {
-      return { status: 400, message: errorText(error), ...nothingWritten };
-    }
-    const { refused, firstError } = translated;
-    const admitted = admitBatch(translated.batch, admission(sender));
-    if (firstError !== undefined)
-      this.#deps.log.warn({ refused, err: firstError }, 'Dropped OTLP metrics that cannot be translated');
-    const stored = await this.#deps.router.ingest(withOwnedMetadata(admitted.batch, sender.metadataOwner), {
-      isPromised: true,
-    });
-    const outcome = otlpOutcome(translated, admitted, stored);
-    const labels = { protocol: 'otlp' };
-    this.#metrics.samples.inc(labels, outcome.samplesWritten + outcome.histogramsWritten);
-    this.#metrics.refused.inc(labels, outcome.refused);
-    return outcome;
-  }
-}
-
-const bodyOf = (response: object): Uint8Array | undefined =>
-  'body' in response && response.body instanceof Uint8Array ? response.body : undefined;
-
-/** Replies with the promise's outcome, and transfers its bytes to the caller. */
-function settleBytes<T>(
-  promise: Promise<T>,
-  replyTo: ReplyTo<T>,
-  bytesOf: (response: T) => Uint8Array | undefined,
-): void {
-  promise.then(
-    (response) => {
-      const buffer = bytesOf(response)?.buffer;
-      replyTo.ok(response, buffer instanceof ArrayBuffer && buffer.byteLength > 0 ? [buffer] : []);
-    },
-    (error: unknown) => replyTo.fail(error instanceof Error ? error : new Error(String(error))),
+export function handleRemoteCalls(deps: Deps): void {
+  const { calls, whenServing } = deps;
+  const metrics = createRemoteWriteMetrics(deps.registry);
+  const writes = new RemoteWrites(deps.router, metrics, deps.memoryBytes);
+  const reads = new RemoteReads(deps);
+  calls.handle(writeCall, (request) => writes.write(request));
+  calls.handle(otlpCall, (request) => writeOtlp(request, deps, metrics));
+  calls.handle(federateCall, (spec, { signal }) => whenServing(() => reads.federate(spec, signal)), bodyOf);
+  const start = async (spec: RemoteReadSpec & { id: number }, signal: AbortSignal) => {
+    signal.throwIfAborted();
+    return reads.start(spec.id, spec);
+  };
+  calls.handle(readCall, (spec, { signal }) => whenServing(() => start(spec, signal)), bodyOf);
+  calls.handle(
+    readNextCall,
+    (id) => reads.next(id),
+    ({ bytes }) => bufferOf(bytes),
   );
+  calls.handle(readEndCall, (id) => reads.end(id));
 }
+
+/**
+ * Data that cannot be translated is logged and reported to the sender, and the rest is stored. Senders would otherwise
+ * retry for ever.
+ */
+async function writeOtlp(
+  { body, rules, ...sender }: OtlpRequest,
+  { router, log }: Deps,
+  metrics: RemoteWriteMetrics,
+): Promise<RemoteWriteOutcome> {
+  let translated: TranslatedOtlp;
+  try {
+    const { receiveOtlp } = await loadOtlp();
+    translated = await receiveOtlp(body, rules, sender);
+  } catch (error) {
+    return { status: 400, message: errorText(error), ...nothingWritten };
+  }
+  const { refused, firstError } = translated;
+  const admitted = admitBatch(translated.batch, admission(sender));
+  if (firstError !== undefined)
+    log.warn({ refused, err: firstError }, 'Dropped OTLP metrics that cannot be translated');
+  const stored = await router.ingest(withOwnedMetadata(admitted.batch, sender.metadataOwner), {
+    isPromised: true,
+  });
+  const outcome = otlpOutcome(translated, admitted, stored);
+  const labels = { protocol: 'otlp' };
+  metrics.samples.inc(labels, outcome.samplesWritten + outcome.histogramsWritten);
+  metrics.refused.inc(labels, outcome.refused);
+  return outcome;
+}
+
+const bufferOf = ({ buffer }: Uint8Array): ArrayBuffer[] =>
+  buffer instanceof ArrayBuffer && buffer.byteLength > 0 ? [buffer] : [];
+const bodyOf = (result: RemoteReadStart | FederateOutcome) => ('body' in result ? bufferOf(result.body) : []);

@@ -1,14 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Registry } from 'prom-client';
-import { atOnce } from '../../lib/base/index.ts';
 import { VirtualClock } from '../../lib/base/testing/virtual_clock.ts';
 import { Labels, type Matcher, matchesAll, type SeriesColumns, setStaleNaN } from '../../lib/model/index.ts';
 import type { RuleGroup } from './group.ts';
 import { createRuleMetrics } from './metrics.ts';
 import { ruleProblems } from './problems.ts';
 import { groupConfig, RuleWorld, ruleConfig, vector } from './testing/world.ts';
-import { encodeViewParts, joinViewParts, listGroup } from './view_parts.ts';
+import { joinViewParts, listGroup, viewParts } from './view_parts.ts';
 import { ruleGroupView } from './views.ts';
 
 const minute = 60_000;
@@ -279,8 +278,8 @@ test('the rules and alerts APIs show Prometheus\u2019 fields', async () => {
     value: '5e-01',
   };
   const status = { health: 'ok', evaluationTime: 0, lastEvaluation: '1970-01-01T00:01:00Z' };
-  const [chunk] = atOnce(encodeViewParts([listGroup(group, true)]));
-  assert.deepEqual(joinViewParts(JSON.parse(new TextDecoder().decode(chunk)))[0], {
+  const json = JSON.stringify([...viewParts([listGroup(group, true)])]);
+  assert.deepEqual(joinViewParts(JSON.parse(json))[0], {
     name: 'group',
     file: 'rules.yml',
     interval: 60,

@@ -69,7 +69,7 @@ export type {
   SeriesReader,
   VectorSample,
 } from './types.ts';
-export { encodeViewParts, type GroupListing, joinViewParts, listGroup } from './view_parts.ts';
+export { type GroupListing, joinViewParts, listGroup, type ViewPart, viewParts } from './view_parts.ts';
 export {
   type AlertingRuleView,
   type AlertView,

@@ -63,6 +63,14 @@ export class Calls extends CallHandlers {
     return (call.kind === 'workers' ? results : results[0]) as never;
   }
 
+  /** Calls the workers of this node. */
+  here<Request, Result>(
+    call: Call<'workers', Request, Result>,
+    request: NoInfer<Request>,
+  ): Promise<Result[]> {
+    return this.node(this.#deps.nodeId, call, request);
+  }
+
   /** Calls all live nodes, or `nodes`. Rejects only if the signal is aborted. */
   async all<Request, Result>(
     call: Call<ClusterKind, Request, Result>,

@@ -8,35 +8,26 @@ import { join } from 'node:path';
 import type { LocalWorkers } from '../../actors/index.ts';
 import { type ClusterNode, dataNodes, shardsMax } from '../../cluster/index.ts';
 import { type Clock, CodedError, errorText, type Random } from '../../lib/base/index.ts';
+import { type Calls, type ControlCall, callThread, controlCall } from '../../lib/calls/index.ts';
 import type { BucketAction, BucketOutcome } from '../../lib/model/index.ts';
+import { bucketActionCall, storeActionCall } from '../../storage/bucket/index.ts';
 import { workerOfShard } from '../../storage/shards/index.ts';
-import { requestDeadlineMs, shardOfRequest } from '../../storage/transfer/index.ts';
+import { requestDeadlineMs, shardOfRequest, transferCall } from '../../storage/transfer/index.ts';
+import { liveNodes } from '../peers/call_transport.ts';
 import { copyIdentity } from '../storage/data_directory.ts';
 import type { SeriesDeletion } from './series_deletion.ts';
-import {
-  actOnStores,
-  adminDeadlineMs,
-  assertAdminAllowed,
-  failuresOn,
-  liveNodes,
-  throwFailed,
-} from './store_actions.ts';
-
-/** The request kind that distinguishes admin requests from query fragments. */
-export const adminKind = 'admin';
+import { adminDeadlineMs, assertAdminAllowed, throwFailed } from './store_actions.ts';
 
 const snapshotsFolder = 'snapshots';
-const decoder = new TextDecoder();
-const encoder = new TextEncoder();
-
-/** The wire form: a snapshot has a name, and each node knows its own directory. */
-type AdminAction =
-  | { readonly type: 'cleanTombstones' }
-  | { readonly type: 'snapshot'; readonly name: string };
-
-type Members = Pick<ClusterNode, 'nodeId' | 'members' | 'controlMembers' | 'client' | 'table'>;
+const slow = { deadlineMs: adminDeadlineMs, isCommand: true };
+const cleanTombstonesCall: ControlCall<void, void> = controlCall('cleanTombstones', slow);
+const snapshotCall: ControlCall<{ name: string }, void> = controlCall('snapshot', slow);
 
 interface Deps {
+  readonly cluster: Pick<ClusterNode, 'members' | 'table'>;
+  readonly calls: Calls;
+  readonly workers: LocalWorkers;
+  readonly dataPath: string;
   readonly clock: Clock;
   readonly isAdminAllowed: boolean;
   readonly random: Random;
@@ -44,16 +35,21 @@ interface Deps {
 }
 
 export class Admin {
-  readonly #cluster: Members;
-  readonly #workers: LocalWorkers;
-  readonly #dataPath: string;
   readonly #deps: Deps;
 
-  constructor(cluster: Members, workers: LocalWorkers, dataPath: string, deps: Deps) {
-    this.#cluster = cluster;
-    this.#workers = workers;
-    this.#dataPath = dataPath;
+  constructor(deps: Deps) {
     this.#deps = deps;
+    const { calls, workers, dataPath, isAdminAllowed } = deps;
+    calls.handle(cleanTombstonesCall, async () => {
+      assertAdminAllowed(isAdminAllowed);
+      await workers.all(storeActionCall, { type: 'cleanTombstones' });
+    });
+    calls.handle(snapshotCall, async ({ name }) => {
+      assertAdminAllowed(isAdminAllowed);
+      const path = this.#newSnapshot(name);
+      await workers.all(storeActionCall, { type: 'snapshot', path });
+      copyIdentity(dataPath, path);
+    });
   }
 
   /** Resolves with a warning, if any. Rejects with QueryError on a bad selector, and with CodedError `unavailable`. */
@@ -63,19 +59,17 @@ export class Admin {
 
   /** Rejects with CodedError: `bad_data` if the action is refused. */
   async bucket(action: BucketAction): Promise<BucketOutcome> {
-    return this.#workers
-      .next()
-      .ask((replyTo) => ({ type: 'bucketAction', action, replyTo }), adminDeadlineMs);
+    return callThread(this.#deps.workers.next(), bucketActionCall, action);
   }
 
   cleanTombstones(): Promise<void> {
-    return this.#everywhere({ type: 'cleanTombstones' });
+    return this.#everywhere(cleanTombstonesCall, undefined);
   }
 
   /** Every node writes its own part to `snapshots/NAME` in its data directory; resolves with the name. */
   async snapshot(): Promise<string> {
     const name = this.#newName();
-    await this.#everywhere({ type: 'snapshot', name });
+    await this.#everywhere(snapshotCall, { name });
     return name;
   }
 
@@ -89,34 +83,17 @@ export class Admin {
     return `${time}-${id}`;
   }
 
-  /** Carries out this node's part of the action that a peer sent in `bytes`. */
-  async local(bytes: Uint8Array): Promise<void> {
-    assertAdminAllowed(this.#deps.isAdminAllowed);
-    const action = JSON.parse(decoder.decode(bytes)) as AdminAction;
-    switch (action.type) {
-      case 'cleanTombstones':
-        await actOnStores(this.#workers, action);
-        return;
-      case 'snapshot': {
-        const path = this.#newSnapshot(action.name);
-        await actOnStores(this.#workers, { type: 'snapshot', path });
-        copyIdentity(this.#dataPath, path);
-      }
-    }
-  }
-
   /** Passes a bulk transfer request to the worker that has its shard. */
   async transfer(payload: Uint8Array): Promise<Uint8Array> {
     assertAdminAllowed(this.#deps.isAdminAllowed);
-    const { layout } = this.#workers;
-    return this.#workers
-      .get(workerOfShard(shardOfRequest(payload, shardsMax), layout))
-      .ask<Uint8Array>((replyTo) => ({ type: 'transfer', payload, replyTo }), requestDeadlineMs);
+    const { workers } = this.#deps;
+    const worker = workers.get(workerOfShard(shardOfRequest(payload, shardsMax), workers.layout));
+    return callThread(worker, transferCall, payload, { deadlineMs: requestDeadlineMs });
   }
 
   #newSnapshot(name: string): string {
     if (!/^[\w-]+$/.test(name)) throw new CodedError('bad_data', 'invalid snapshot name');
-    const path = join(this.#dataPath, snapshotsFolder, name);
+    const path = join(this.#deps.dataPath, snapshotsFolder, name);
     try {
       mkdirSync(path, { recursive: true });
     } catch (error) {
@@ -126,20 +103,10 @@ export class Admin {
     return path;
   }
 
-  async #everywhere(action: AdminAction): Promise<void> {
-    const present = liveNodes(this.#cluster);
-    const withData = new Set(this.#cluster.table()?.shards.flatMap(dataNodes));
-    const away = [...withData].filter((id) => !present.includes(id)).map((id) => `node ${id} is down`);
-    throwFailed([...away, ...(await this.#attempt(action))]);
-  }
-
-  /** Returns the live nodes on which the action failed, with the reasons. */
-  #attempt(action: AdminAction): Promise<readonly string[]> {
-    const cluster = this.#cluster;
-    const payload = encoder.encode(JSON.stringify(action));
-    const request = { kind: adminKind, payload, deadlineMs: adminDeadlineMs };
-    return failuresOn(liveNodes(cluster), (id) =>
-      id === cluster.nodeId ? this.local(payload) : cluster.client(id).request(request),
-    );
+  async #everywhere<Request>(call: ControlCall<Request, void>, request: Request): Promise<void> {
+    const { cluster, calls } = this.#deps;
+    const live = liveNodes(cluster);
+    const down = [...new Set(cluster.table()?.shards.flatMap(dataNodes))].filter((id) => !live.includes(id));
+    throwFailed((await calls.all(call, request)).failures, { down });
   }
 }

@@ -21,6 +21,7 @@ import type { ClusterNode } from '../../cluster/index.ts';
 import { type Clock, CodedError } from '../../lib/base/index.ts';
 import { Labels } from '../../lib/model/index.ts';
 import type { AlertmanagerBackend, AlertsQuery, NotificationsQuery } from '../../server/api/index.ts';
+import { started } from '../routes/node_api.ts';
 import { alertmanagerVersion, version } from '../version.ts';
 
 export interface AlertmanagerParts {
@@ -32,12 +33,12 @@ export interface AlertmanagerParts {
     readonly history: Pick<AlertService['history'], 'list'>;
   };
   readonly silences: Pick<SilenceStore, 'all' | 'get' | 'put' | 'expire'>;
-  readonly config: () => (AlertmanagerConfig & { readonly shownYaml: string }) | undefined;
 }
 
 export interface AlertmanagerBackendDeps {
   /** Undefined while the node starts. */
-  readonly parts: () => AlertmanagerParts | undefined;
+  readonly services: () => AlertmanagerParts | undefined;
+  readonly config: () => (AlertmanagerConfig & { readonly shownYaml: string }) | undefined;
   readonly clusterName: string;
   readonly clock: Clock;
   readonly startedAtMs: number;
@@ -55,13 +56,11 @@ export class NodeAlertmanagerBackend implements AlertmanagerBackend {
   }
 
   get #parts(): AlertmanagerParts {
-    const parts = this.#deps.parts();
-    if (parts !== undefined) return parts;
-    throw new CodedError('unavailable', 'this node is starting');
+    return started(this.#deps);
   }
 
   get #config(): AlertmanagerConfig & { readonly shownYaml: string } {
-    const config = this.#parts.config();
+    const config = this.#deps.config();
     if (config !== undefined) return config;
     throw new CodedError('not_supported', 'this node has no --alertmanager.config.file');
   }

@@ -1,14 +1,16 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { Registry } from 'prom-client';
-import { LocalWorkers, Reports, type WorkerMessage } from '../../actors/index.ts';
+import { LocalWorkers, targetsCall, type WorkerMessage } from '../../actors/index.ts';
 import { alertmanagerConfig } from '../../alerts/alertmanager/testing/config.ts';
 import { SilenceStore } from '../../alerts/state/index.ts';
 import type { KeyedEntry, Member } from '../../cluster/index.ts';
-import { type Clock, CodedError, Problems } from '../../lib/base/index.ts';
-import { TestInbox, VirtualClock } from '../../lib/runtime/testing/index.ts';
+import { type Clock, CodedError } from '../../lib/base/index.ts';
+import { controlCall, toJson } from '../../lib/calls/index.ts';
+import { TestInbox, testWorld, VirtualClock } from '../../lib/runtime/testing/index.ts';
+import { createCalls } from '../peers/call_transport.ts';
 import { type AlertmanagerParts, NodeAlertmanagerBackend } from './alertmanager_backend.ts';
-import { type ClusterParts, NodeBackend } from './prometheus_backend.ts';
+import { NodeBackend } from './prometheus_backend.ts';
 import { NodeRemoteBackend } from './remote_backend.ts';
 
 const signal = new AbortController().signal;
@@ -55,9 +57,15 @@ function alertmanager(store: SilenceStore, clock: Clock): NodeAlertmanagerBacken
       view: async () => [],
     },
     silences: store,
-    config: () => ({ ...alertmanagerConfig(), shownYaml: '' }),
   };
-  const deps = { parts: () => parts, clusterName: 'c', clock, startedAtMs: 0, reload: async () => undefined };
+  const deps = {
+    services: () => parts,
+    config: () => ({ ...alertmanagerConfig(), shownYaml: '' }),
+    clusterName: 'c',
+    clock,
+    startedAtMs: 0,
+    reload: async () => undefined,
+  };
   return new NodeAlertmanagerBackend(deps);
 }
 
@@ -87,19 +95,17 @@ test('a filter that is not a matcher is refused', async () => {
   assert.equal(((await backend.silences(['a="b"'])) as unknown[]).length, 1);
 });
 
-function prometheus(reports: Partial<ClusterParts['reports']>): NodeBackend {
+function prometheus(results: object[], warnings: string[] = []): NodeBackend {
   const parts = {
-    reports: { here: async () => [], everywhere: async () => ({ items: [], warnings: [] }), ...reports },
+    calls: { all: async () => ({ results, warnings }) },
+    targets: { droppedTargets: async () => [{ scrapePool: 'p' }, { scrapePool: 'p' }] },
     cluster: { nodeId: 'n', member: () => undefined },
     externalUrl: 'http://me.example:9090',
-    scrapePools: () => ['p', 'q'],
     rules: { withLocalPaths: (groups: unknown) => groups },
     ruleCatalog: { groups: new Map(['f.yml;g', 'f.yml;h'].map((key) => [key, {}])) },
-  } as unknown as ClusterParts;
-  return new NodeBackend({
-    parts: () => parts,
-    clock: new VirtualClock(),
-  } as unknown as ConstructorParameters<typeof NodeBackend>[0]);
+  };
+  const config = () => ({ prometheus: { scrapeConfigs: [{ jobName: 'p' }, { jobName: 'q' }] } });
+  return new NodeBackend({ services: () => parts, config, clock: new VirtualClock() } as never, {} as never);
 }
 
 const dataOf = (response: { data: Uint8Array }): Record<string, unknown> =>
@@ -108,10 +114,7 @@ const dataOf = (response: { data: Uint8Array }): Record<string, unknown> =>
 test('targets that were dropped are counted by pool, and not at all when only active ones are asked for', async () => {
   const scrapeUrl = 'http://localhost:7/metrics';
   const target = { scrapePool: 'q', labels: { instance: 'i' }, scrapeUrl, node: 'n' };
-  const backend = prometheus({
-    here: async () => [{ scrapePool: 'p' }, { scrapePool: 'p' }],
-    everywhere: async () => ({ items: [target], warnings: ['w'] }),
-  });
+  const backend = prometheus([target], ['w']);
   const any = await backend.targets({ state: 'any' }, signal);
   assert.deepEqual(dataOf(any)['droppedTargetCounts'], { p: 2, q: 0 });
   assert.deepEqual(any.warnings, ['w']);
@@ -128,18 +131,18 @@ test('targets that were dropped are counted by pool, and not at all when only ac
 test('a rule group that no node reports is named', async () => {
   const group = (name: string): object => ({ file: 'f.yml', name, rules: [] });
   const all = { ruleNames: [], ruleGroups: [], files: [], excludeAlerts: false, match: [] };
-  const half = prometheus({ everywhere: async () => ({ items: [group('g')], warnings: [] }) });
+  const half = prometheus([group('g')]);
   const warning = 'incomplete answer: no node is running rule group f.yml;h';
   assert.deepEqual((await half.rules(all, signal)).warnings, [warning]);
   assert.deepEqual((await half.alerts(signal)).warnings, [warning]);
-  const whole = prometheus({ everywhere: async () => ({ items: [group('g'), group('h')], warnings: [] }) });
+  const whole = prometheus([group('g'), group('h')]);
   assert.deepEqual((await whole.rules(all, signal)).warnings, []);
 });
 
 test('metadata: a limit of 0 returns nothing, and a metric from several targets is listed once', async () => {
   const item = { metric: 'm', type: 'counter', help: 'h', unit: '' };
   const items = [item, item, { ...item, help: 'other' }, { ...item, metric: 'n' }];
-  const backend = prometheus({ everywhere: async () => ({ items, warnings: [] }) });
+  const backend = prometheus(items);
   assert.deepEqual(Object.keys(dataOf(await backend.metadata({}, signal))), ['m', 'n']);
   assert.deepEqual(Object.keys(dataOf(await backend.metadata({ limit: 1 }, signal))), ['m']);
   assert.deepEqual(Object.keys(dataOf(await backend.metadata({ limit: 0 }, signal))), []);
@@ -156,21 +159,22 @@ test('a cluster-wide report names the node that did not respond and the worker t
   const client = (): never => {
     throw new CodedError('transport_unavailable', 'refused');
   };
-  const rules = { views: async () => [] };
-  const cluster = { nodeId: 'a', members: () => members, client, problems: Problems.of(new Registry()) };
-  const reports = new Reports(cluster, workers, rules, new VirtualClock());
-  const broken = await reports.everywhere('targets', signal);
+  const cluster = { nodeId: 'a', members: () => members, client } as never;
+  const { system } = testWorld();
+  const link = { registerCodec: () => undefined } as never;
+  const calls = createCalls({ cluster, workers, system, link, clock: new VirtualClock() });
+  const broken = await calls.all(targetsCall, undefined, { signal });
   assert.equal(broken.warnings.length, 2);
   assert.match(broken.warnings.join('\n'), /node a did not answer .*starting/);
   assert.match(broken.warnings.join('\n'), /node b did not answer .*refused/);
   workers.set(1, inbox);
-  const whole = reports.everywhere('targets', signal);
+  const whole = calls.all(targetsCall, undefined, { signal });
   await new Promise((resolve) => setImmediate(resolve));
   for (const message of inbox.takeAll()) {
-    if (message.type === 'report') message.replyTo.ok(new TextEncoder().encode('[{"x":1}]'));
+    if (message.type === 'call') message.replyTo.ok([toJson([{ x: 1 }])]);
   }
-  assert.deepEqual((await whole).items, [{ x: 1 }, { x: 1 }]);
-  await assert.rejects(reports.local('nonsense', new Uint8Array(0)), { code: 'unknown_report' });
+  assert.deepEqual((await whole).results, [{ x: 1 }, { x: 1 }]);
+  await assert.rejects(calls.node('a', controlCall('nonsense'), undefined), { code: 'unknown_call' });
 });
 
 test('remote write that no worker accepts gets a retryable status', async () => {

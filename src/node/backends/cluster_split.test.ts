@@ -19,7 +19,7 @@ function partsOf({ view, worker, capacity }: Changes, proposed: unknown[]): Spli
   const workers = [usual, { ...usual, ...worker }];
   return {
     status: { view: async () => ({ ...healthy, ...view }) as unknown as ClusterOverview },
-    reports: { ofNode: async () => [{ workers, freeBytes: 120e6, idleWorkers: 0, ...capacity }] },
+    calls: { node: async () => ({ workers, freeBytes: 120e6, idleWorkers: 0, ...capacity }) as never },
     cluster: {
       members: () => [],
       hasUnlistedData: () => false,

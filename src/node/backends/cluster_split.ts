@@ -1,11 +1,11 @@
-/** Plans and starts a shard split, for `/api/v1/cluster/split`. The checks spare the operator trouble; safety does not rely on them. */
-import type { Reports } from '../../actors/index.ts';
 import { type ClusterNode, shardsMax } from '../../cluster/index.ts';
 import { CodedError, errorText } from '../../lib/base/index.ts';
+import { type Calls, type ControlCall, controlCall } from '../../lib/calls/index.ts';
 import type { ClusterOverview, NodeSplitView, SplitView } from '../../server/api/index.ts';
 import type { SplitStatus } from '../../storage/shards/index.ts';
 
-/** The `splitCapacity` report of a node. */
+export const splitCapacityCall: ControlCall<void, SplitCapacity> = controlCall('splitCapacity');
+
 export interface SplitCapacity extends Pick<NodeSplitView, 'freeBytes' | 'idleWorkers'> {
   readonly workers: readonly SplitStatus[];
   readonly hasBucket?: boolean;
@@ -18,7 +18,7 @@ export type SplittingCluster = Pick<ClusterNode, 'propose' | 'members' | 'hasUnl
 export interface SplitParts {
   readonly cluster: SplittingCluster;
   readonly status: { view(): Promise<ClusterOverview> };
-  readonly reports: Pick<Reports, 'ofNode'>;
+  readonly calls: Pick<Calls, 'node'>;
 }
 
 const blockingProblems: ReadonlySet<string> = new Set([
@@ -34,7 +34,7 @@ const blockingProblems: ReadonlySet<string> = new Set([
   ...['shards_under_replicated', 'replica_damaged', 'disk_full', 'split_stalled'],
 ]);
 
-export async function planSplit({ cluster, status, reports }: SplitParts): Promise<SplitView> {
+export async function planSplit({ cluster, status, calls }: SplitParts): Promise<SplitView> {
   const {
     members,
     movements,
@@ -56,7 +56,7 @@ export async function planSplit({ cluster, status, reports }: SplitParts): Promi
   const nodeView = async ({ id, state }: (typeof members)[number]): Promise<NodeSplitView> => {
     try {
       if (state === 'alive' || state === 'suspect') {
-        const [capacity] = (await reports.ofNode(id, 'splitCapacity')) as [SplitCapacity];
+        const capacity = await calls.node(id, splitCapacityCall, undefined);
         const view = summed(id, shards, capacity);
         obstacles.push(...obstaclesOf(view, capacity));
         return view;

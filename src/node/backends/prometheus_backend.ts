@@ -1,62 +1,49 @@
 /** The backend of the Prometheus API, served by the actors of this node and its peers. */
 
 import { cpus, hostname } from 'node:os';
-import type {
-  LocalWorkers,
-  QueryOrigin,
-  QueryService,
-  Reports,
-  RuleCatalog,
-  RuleManager,
+import {
+  type ActiveTarget,
+  distinctMetadata,
+  metadataCall,
+  type QueryOrigin,
+  targetMetadataCall,
+  targetsCall,
 } from '../../actors/index.ts';
-import type { ClusterNode } from '../../cluster/index.ts';
-import { atOnce, type Clock, CodedError, inSlices, Pace, sortInSteps } from '../../lib/base/index.ts';
-import type { BucketReport, SeriesScope } from '../../lib/model/index.ts';
+import { atOnce, inSlices, Pace, sortInSteps } from '../../lib/base/index.ts';
+import type { SeriesScope } from '../../lib/model/index.ts';
 import { parseSelector } from '../../lib/promql/index.ts';
-import type { LookupSpec, QueryLimits, QuerySpec } from '../../query/serving/index.ts';
+import type { LookupSpec, QuerySpec } from '../../query/serving/index.ts';
 import type {
   AdminBackend,
-  ClusterAction,
-  ClusterOverview,
   LiveNotifications,
   MetadataFilter,
-  NodeVerification,
   Permit,
   PrometheusBackend,
   QueryOptions,
-  RecoveryView,
-  ReloadResult,
   RemoteBackend,
   Reply,
   RulesFilter,
   SelectorsRequest,
-  SplitView,
   TargetMetadataFilter,
   TargetsFilter,
 } from '../../server/api/index.ts';
-import type { AlertmanagerEndpoints } from '../../services/external_alertmanagers/index.ts';
-import type { ClusterStatus, KnownCluster } from '../../services/status/index.ts';
-import type { FeatureList } from '../flags/feature_list.ts';
-import type { ConfigStatus } from '../own_metrics.ts';
-import type { ClusterRecovery } from '../peers/cluster_recovery.ts';
+import { bucketCall } from '../../storage/bucket/index.ts';
+import { cardinalityCall } from '../../storage/shards/index.ts';
+import type { PrometheusConfig } from '../config/config_types.ts';
+import { type FeatureList, featureList } from '../flags/feature_list.ts';
+import { countsSteps } from '../flags/features.ts';
+import { ownMetrics } from '../own_metrics.ts';
 import { unreachableInfos } from '../peers/unreachable_nodes.ts';
+import { type NodeApi, replyOf, started } from '../routes/node_api.ts';
+import { retentionText } from '../storage/storage_settings.ts';
 import { buildInfo } from '../version.ts';
+import type { NodeServices } from '../wiring/services.ts';
 import { bucketStatus } from './bucket_status.ts';
-import { type ChangingCluster, changeCluster, changeMaintenance } from './cluster_changes.ts';
-import { gapsBackend } from './cluster_gaps.ts';
-import { planSplit, type SplittingCluster, startSplit } from './cluster_split.ts';
 import { globalUrl } from './global_url.ts';
 import { jsonInSteps } from './json_in_steps.ts';
 import { RuleListings } from './rule_listings.ts';
 import { withLabelsIn } from './scoped_views.ts';
-import {
-  askedEntries,
-  scopedTsdbStatus,
-  tsdbStatus,
-  ValueCounter,
-  type WorkerCardinality,
-} from './tsdb_status.ts';
-import { verifyCluster } from './verification.ts';
+import { askedEntries, scopedTsdbStatus, tsdbStatus, ValueCounter } from './tsdb_status.ts';
 
 const encoder = new TextEncoder();
 /**
@@ -65,66 +52,6 @@ const encoder = new TextEncoder();
  */
 const scopedCardinalityMs = 2 * 3_600_000;
 
-/** Available once the node has joined its cluster. */
-export interface ClusterParts {
-  readonly cluster: KnownCluster & ChangingCluster & SplittingCluster & Pick<ClusterNode, 'member'>;
-  readonly status: Pick<ClusterStatus, 'view'>;
-  readonly gaps: Parameters<typeof gapsBackend>[0];
-  readonly recovery: Pick<ClusterRecovery, 'run'>;
-  readonly queries: QueryService;
-  readonly reports: Pick<Reports, 'here' | 'everywhere' | 'from' | 'ofNode'>;
-  readonly admin: AdminBackend;
-  readonly endpoints: Pick<AlertmanagerEndpoints, 'list'>;
-  readonly rules: Pick<RuleManager, 'withLocalPaths'>;
-  readonly reloadCluster: () => Promise<readonly ReloadResult[]>;
-  readonly configText: () => string;
-  readonly scrapePools: () => readonly string[];
-  /** This node's external URL, without a trailing slash. */
-  readonly externalUrl: string;
-  readonly ruleCatalog: Pick<RuleCatalog, 'groups'>;
-}
-
-export interface BackendDeps {
-  /** Undefined while the node starts; requests that need it get "unavailable". */
-  readonly parts: () => ClusterParts | undefined;
-  readonly clock: Clock;
-  readonly workers: LocalWorkers;
-  readonly limits: QueryLimits;
-  /** Whether `stats=all` counts the samples of each step. */
-  readonly countsSteps: boolean;
-  /** The default for requests without the parameter. */
-  readonly partialResponse: boolean;
-  readonly flags: Readonly<Record<string, string>>;
-  readonly retentionText: () => string;
-  readonly startedAtMs: number;
-  readonly features: FeatureList;
-  readonly notifications: LiveNotifications;
-  readonly configStatus: () => ConfigStatus;
-  readonly isReady: () => boolean;
-  readonly metrics: () => Promise<{ contentType: string; body: string }>;
-  readonly reload: () => Promise<void>;
-  readonly quit: () => void;
-  readonly remote: RemoteBackend;
-}
-
-function responseOf(value: unknown, warnings: readonly string[] = []): Reply {
-  return { data: encoder.encode(JSON.stringify(value)), warnings, infos: [] };
-}
-
-interface ActiveTarget {
-  readonly scrapeUrl: string;
-  readonly node: string;
-  readonly scrapePool: string;
-  readonly labels: Readonly<Record<string, string>>;
-}
-
-interface MetadataItem {
-  readonly metric: string;
-  readonly type: string;
-  readonly help: string;
-  readonly unit: string;
-}
-
 function originOf({ request, caller }: QueryOptions): QueryOrigin {
   return request === undefined
     ? {}
@@ -132,25 +59,27 @@ function originOf({ request, caller }: QueryOptions): QueryOrigin {
 }
 
 export class NodeBackend implements PrometheusBackend {
-  readonly #deps: BackendDeps;
+  readonly remote: RemoteBackend;
+  readonly #node: NodeApi;
+  readonly #startedAtMs: number;
   readonly #valueCounter: ValueCounter;
   readonly #ruleListings: RuleListings;
 
-  constructor(deps: BackendDeps) {
-    this.#deps = deps;
-    this.#valueCounter = new ValueCounter(deps.clock);
-    this.#ruleListings = new RuleListings(() => this.#parts, deps.clock);
+  constructor(node: NodeApi, remote: RemoteBackend) {
+    this.remote = remote;
+    this.#node = node;
+    this.#startedAtMs = node.clock.nowMs();
+    this.#valueCounter = new ValueCounter(node.clock);
+    this.#ruleListings = new RuleListings(() => this.#parts, node.clock);
   }
 
-  get remote(): RemoteBackend {
-    return this.#deps.remote;
+  get #config(): PrometheusConfig {
+    started(this.#node);
+    return this.#node.config().prometheus;
   }
 
-  /** Throws CodedError `unavailable` while the node starts. */
-  get #parts(): ClusterParts {
-    const parts = this.#deps.parts();
-    if (parts !== undefined) return parts;
-    throw new CodedError('unavailable', 'this node is starting');
+  get #parts(): NodeServices {
+    return started(this.#node);
   }
 
   query(expr: string, timeMs: number, options: QueryOptions, signal: AbortSignal): Promise<Reply> {
@@ -171,7 +100,7 @@ export class NodeBackend implements PrometheusBackend {
   }
 
   async #withInfos(running: Promise<Reply>): Promise<Reply> {
-    const infos = unreachableInfos(this.#parts.cluster, this.#deps.clock.monotonicMs());
+    const infos = unreachableInfos(this.#parts.cluster, this.#node.clock.monotonicMs());
     const response = await running;
     return infos.length === 0 ? response : { ...response, infos: [...response.infos, ...infos] };
   }
@@ -181,7 +110,8 @@ export class NodeBackend implements PrometheusBackend {
     range: Pick<QuerySpec, 'startMs' | 'endMs' | 'stepMs' | 'instant'>,
     { timeoutMs, lookbackMs, limit, partialResponse, stats, ...options }: QueryOptions,
   ): QuerySpec {
-    const { limits, countsSteps } = this.#deps;
+    const { limits } = this.#node.settings;
+    const hasSteps = stats === 'all' && countsSteps(this.#node.flags.enableFeatures);
     const { samplesMax, memoryMax } = limits;
     return {
       expr,
@@ -194,12 +124,12 @@ export class NodeBackend implements PrometheusBackend {
         timeoutMs: Math.min(timeoutMs ?? limits.timeoutMs, limits.timeoutMs),
         lookbackMs: lookbackMs ?? limits.lookbackMs,
       },
-      partialResponse: !options.refusesPartial && (partialResponse ?? this.#deps.partialResponse),
+      partialResponse: !options.refusesPartial && (partialResponse ?? this.#node.flags.queryPartialResponse),
       seriesMax: limit ?? 0,
       explains: options.explains === true,
       isFresh: options.isFresh === true,
       ...(options.traceparent === undefined ? {} : { traceparent: options.traceparent }),
-      ...(stats === undefined ? {} : { stats: countsSteps && stats === 'all' ? 'steps' : 'samples' }),
+      ...(stats === undefined ? {} : { stats: hasSteps ? 'steps' : 'samples' }),
     };
   }
 
@@ -222,7 +152,7 @@ export class NodeBackend implements PrometheusBackend {
     signal: AbortSignal,
   ): Promise<Reply> {
     const partialResponse =
-      !options.refusesPartial && (options.partialResponse ?? this.#deps.partialResponse);
+      !options.refusesPartial && (options.partialResponse ?? this.#node.flags.queryPartialResponse);
     const spec = { what, label, selectors, fromMs, toMs, limit, partialResponse, scope };
     return this.#withInfos(this.#parts.queries.lookup(spec, signal, options));
   }
@@ -240,27 +170,26 @@ export class NodeBackend implements PrometheusBackend {
   }
 
   async targets({ state, scrapePool, scope }: TargetsFilter, signal: AbortSignal): Promise<Reply> {
-    const { reports } = this.#parts;
-    const inPool = (item: unknown): boolean =>
-      scrapePool === undefined || (item as ActiveTarget).scrapePool === scrapePool;
+    const { calls, targets } = this.#parts;
+    const inPool = (item: { scrapePool: string }) =>
+      scrapePool === undefined || item.scrapePool === scrapePool;
     const active =
-      state === 'dropped' ? { items: [], warnings: [] } : await reports.everywhere('targets', signal);
-    const pace = new Pace(this.#deps.clock, signal);
+      state === 'dropped'
+        ? { results: [], warnings: [] }
+        : await calls.all(targetsCall, undefined, { signal });
+    const pace = new Pace(this.#node.clock, signal);
     const respond = async (value: object): Promise<Reply> => {
       const data = await inSlices(jsonInSteps(value, ['activeTargets', 'droppedTargets']), pace);
       return { data, warnings: active.warnings, infos: [] };
     };
-    const visible = await inSlices(withLabelsIn(scope, active.items.filter(inPool) as ActiveTarget[]), pace);
+    const visible = await inSlices(withLabelsIn(scope, active.results.filter(inPool)), pace);
     const found = await inSlices(sortInSteps(visible, byPoolAndInstance), pace);
     const activeTargets = found.map((target) => ({ ...target, globalUrl: this.#globalUrl(target) }));
     // Dropped targets have no final labels to filter by.
     if (state === 'active' || scope !== undefined) {
       return respond({ activeTargets, droppedTargets: [], droppedTargetCounts: null });
     }
-    const dropped = (await reports.here('droppedTargets')).flat() as {
-      scrapePool: string;
-      omitted?: number;
-    }[];
+    const dropped = await targets.droppedTargets();
     const droppedTargetCounts = Object.fromEntries(this.scrapePools().map((pool) => [pool, 0]));
     for (const { scrapePool: pool, omitted } of dropped) {
       droppedTargetCounts[pool] = (droppedTargetCounts[pool] ?? 0) + (omitted ?? 1);
@@ -277,39 +206,40 @@ export class NodeBackend implements PrometheusBackend {
   }
 
   scrapePools(): readonly string[] {
-    return [...this.#parts.scrapePools()].sort();
+    return this.#config.scrapeConfigs.map(({ jobName }) => jobName).sort();
   }
 
   async scrapePoolsIn(scope: SeriesScope, signal: AbortSignal): Promise<readonly string[]> {
-    const { items } = await this.#parts.reports.everywhere('targets', signal);
-    return [
-      ...new Set(atOnce(withLabelsIn(scope, items as ActiveTarget[])).map(({ scrapePool }) => scrapePool)),
-    ].sort();
+    const { results } = await this.#parts.calls.all(targetsCall, undefined, { signal });
+    return [...new Set(atOnce(withLabelsIn(scope, results)).map(({ scrapePool }) => scrapePool))].sort();
   }
 
-  async metadata(filter: MetadataFilter, signal: AbortSignal): Promise<Reply> {
-    const { items, warnings } = await this.#parts.reports.everywhere('metadata', signal, filter);
-    return responseOf(joinedMetadata(items as MetadataItem[], filter), warnings);
+  async metadata({ scope, ...filter }: MetadataFilter, signal: AbortSignal): Promise<Reply> {
+    const { results, warnings } = await this.#parts.calls.all(metadataCall, filter, { signal, scope });
+    const byMetric = distinctMetadata(results, filter).map(([metric, entries]) => [
+      metric,
+      entries.map(({ type, unit, help }) => ({ type, unit, help })),
+    ]);
+    return replyOf(Object.fromEntries(byMetric), warnings);
   }
 
-  async targetMetadata(filter: TargetMetadataFilter, signal: AbortSignal): Promise<Reply> {
+  async targetMetadata({ scope, ...filter }: TargetMetadataFilter, signal: AbortSignal): Promise<Reply> {
     // Validated here, so that not every node reports the same error.
     if (filter.matchTarget !== undefined) parseSelector(filter.matchTarget, { emptyAllowed: true });
-    const { items, warnings } = await this.#parts.reports.everywhere('targetMetadata', signal, filter);
-    return responseOf(items, warnings);
+    const { results, warnings } = await this.#parts.calls.all(targetMetadataCall, filter, { signal, scope });
+    return replyOf(results, warnings);
   }
 
   async tsdbStatus(limit: number, signal: AbortSignal, permit: Permit = {}): Promise<Reply> {
     if (permit.scope !== undefined) {
-      const range = { fromMs: this.#deps.clock.nowMs() - scopedCardinalityMs, toMs: Number.MAX_SAFE_INTEGER };
+      const range = { fromMs: this.#node.clock.nowMs() - scopedCardinalityMs, toMs: Number.MAX_SAFE_INTEGER };
       const counted = await this.#lookup('cardinality', '', { ...permit, ...range, selectors: [] }, signal);
       return { ...counted, data: encoder.encode(scopedTsdbStatus(counted.data, limit)) };
     }
-    const { reports, queries } = this.#parts;
+    const { calls, queries } = this.#parts;
     const filter = { limit: askedEntries(limit) };
-    const { items, warnings } = await reports.everywhere('cardinality', signal, filter);
+    const { results: parts, warnings } = await calls.all(cardinalityCall, filter, { signal });
     const lookup = (spec: LookupSpec): Promise<Reply> => queries.lookup(spec, signal);
-    const parts = items as WorkerCardinality[];
     const status = tsdbStatus(parts, limit, await this.#valueCounter.count(parts, lookup));
     return {
       data: encoder.encode(status.data),
@@ -319,17 +249,17 @@ export class NodeBackend implements PrometheusBackend {
   }
 
   walReplay(): { readonly min: number; readonly max: number; readonly current: number } {
-    const { workers } = this.#deps;
+    const { workers } = this.#node;
     if (workers.isComplete) return { min: 0, max: 0, current: 0 };
     return { min: 0, max: workers.layout.workers, current: workers.running.length };
   }
 
   features(): FeatureList {
-    return this.#deps.features;
+    return featureList(this.#node.flags);
   }
 
   get notifications(): LiveNotifications {
-    return this.#deps.notifications;
+    return this.#node.notifications;
   }
 
   get admin(): AdminBackend {
@@ -340,20 +270,16 @@ export class NodeBackend implements PrometheusBackend {
     return this.#ruleListings.rules(filter, signal);
   }
 
-  async reloadCluster(): Promise<readonly ReloadResult[]> {
-    return this.#parts.reloadCluster();
-  }
-
   alerts(signal: AbortSignal, permit?: Permit): Promise<Reply> {
     return this.#ruleListings.alerts(signal, permit);
   }
 
   configText(): string {
-    return this.#parts.configText();
+    return this.#config.shownYaml;
   }
 
   flags(): Readonly<Record<string, string>> {
-    return this.#deps.flags;
+    return this.#node.flags.flagTexts;
   }
 
   buildInfo(): Readonly<Record<string, string>> {
@@ -361,10 +287,10 @@ export class NodeBackend implements PrometheusBackend {
   }
 
   runtimeInfo(): Promise<Readonly<Record<string, unknown>>> {
-    const { startedAtMs, configStatus, retentionText } = this.#deps;
+    const { configStatus, config, flags } = this.#node;
     const { isLastReloadGood, lastConfigMs } = configStatus();
     return Promise.resolve({
-      startTime: new Date(startedAtMs).toISOString(),
+      startTime: new Date(this.#startedAtMs).toISOString(),
       CWD: process.cwd(),
       hostname: hostname(),
       serverTime: new Date().toISOString(),
@@ -376,7 +302,7 @@ export class NodeBackend implements PrometheusBackend {
       GOMEMLIMIT: 0,
       GOGC: '',
       GODEBUG: '',
-      storageRetention: retentionText(),
+      storageRetention: retentionText(config().prometheus.storage, flags),
     });
   }
 
@@ -386,46 +312,13 @@ export class NodeBackend implements PrometheusBackend {
     return { activeAlertmanagers: shown(active), droppedAlertmanagers: shown(dropped) };
   }
 
-  async cluster(): Promise<ClusterOverview> {
-    return this.#parts.status.view();
-  }
-
   async bucketStatus(signal: AbortSignal): Promise<Reply> {
-    const { items, warnings } = await this.#parts.reports.everywhere('bucket', signal);
-    return responseOf(bucketStatus(items as BucketReport[]), warnings);
-  }
-
-  verifyCluster(start: boolean): Promise<readonly NodeVerification[]> {
-    return verifyCluster(this.#parts.cluster, this.#parts.reports, start);
-  }
-
-  recoverCluster(gone: readonly string[], isConfirmed: boolean): Promise<RecoveryView> {
-    return this.#parts.recovery.run(gone, isConfirmed);
-  }
-
-  planSplit(): Promise<SplitView> {
-    return planSplit(this.#parts);
-  }
-
-  startSplit(shards: number): Promise<void> {
-    return startSplit(this.#parts, shards);
-  }
-
-  changeCluster(action: ClusterAction, nodeId: string): Promise<void> {
-    return changeCluster(this.#parts.cluster, action, nodeId);
-  }
-
-  gaps(): ReturnType<typeof gapsBackend> {
-    return gapsBackend(this.#parts.gaps, this.#parts.cluster.table()?.shards.length ?? 0);
-  }
-
-  setMaintenance(nodeId: string, forMs: number): Promise<void> {
-    const untilMs = forMs === 0 ? undefined : Math.ceil(this.#deps.clock.nowMs() + forMs);
-    return changeMaintenance(this.#parts.cluster, nodeId, untilMs);
+    const { results, warnings } = await this.#parts.calls.all(bucketCall, undefined, { signal });
+    return replyOf(bucketStatus(results), warnings);
   }
 
   metrics(): Promise<{ readonly contentType: string; readonly body: string }> {
-    return this.#deps.metrics();
+    return ownMetrics(this.#node.registry, this.#node.workers, this.#node.log);
   }
 
   healthy(): boolean {
@@ -433,35 +326,16 @@ export class NodeBackend implements PrometheusBackend {
   }
 
   ready(): boolean {
-    return this.#deps.isReady();
+    return this.#node.isReady();
   }
 
   reload(): Promise<void> {
-    return this.#deps.reload();
+    return this.#node.reload();
   }
 
   quit(): void {
-    this.#deps.quit();
+    this.#node.quit();
   }
-}
-
-/**
- * Merges the entries of all nodes by metric, without duplicates, within the limits on metrics and on entries per
- * metric.
- */
-function joinedMetadata(
-  items: readonly MetadataItem[],
-  { limit, limitPerMetric = 0 }: MetadataFilter,
-): Record<string, Omit<MetadataItem, 'metric'>[]> {
-  const byMetric = new Map<string, Map<string, Omit<MetadataItem, 'metric'>>>();
-  for (const { metric, type, help, unit } of items) {
-    const known = byMetric.get(metric) ?? new Map<string, Omit<MetadataItem, 'metric'>>();
-    byMetric.set(metric, known);
-    if (limitPerMetric > 0 && known.size >= limitPerMetric) continue;
-    known.set(`${type}\n${unit}\n${help}`, { type, unit, help });
-  }
-  const metrics = [...byMetric.keys()].sort().slice(0, limit ?? byMetric.size);
-  return Object.fromEntries(metrics.map((metric) => [metric, [...(byMetric.get(metric)?.values() ?? [])]]));
 }
 
 function byPoolAndInstance(a: ActiveTarget, b: ActiveTarget): number {

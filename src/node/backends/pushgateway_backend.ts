@@ -1,26 +1,18 @@
 /** What the Pushgateway's HTTP API needs from the node. */
 
-import { type Clock, Counter, Gauge, type Registry } from '../../lib/base/index.ts';
+import { Counter, Gauge } from '../../lib/base/index.ts';
 import { isWithinScope, Matcher, MatchType, scopeText } from '../../lib/model/index.ts';
 import { ApiError, type Permit, type PushgatewayApiOptions } from '../../server/api/index.ts';
-import type { Gateway } from '../../services/pushgateway/index.ts';
-import type { ParsedNodeFlags } from '../flags/flags.ts';
 import { isPushgatewayEnabled } from '../flags/pushgateway_flags.ts';
+import type { NodeApi } from '../routes/node_api.ts';
 import { buildInfo } from '../version.ts';
 
 /** The release whose API is served. */
 const pushgatewayVersion = '1.11.2';
 
-interface Node {
-  readonly services: () => { pushgateway: () => Promise<Gateway>; externalUrl: string } | undefined;
-  readonly isReady: () => boolean;
-}
-
 /** Undefined if the Pushgateway is disabled. */
-export function pushgatewayBackend(
-  { flags, clock, registry }: { flags: ParsedNodeFlags; clock: Clock; registry: Registry },
-  node: Node,
-): PushgatewayApiOptions | undefined {
+export function pushgatewayBackend(node: NodeApi): PushgatewayApiOptions | undefined {
+  const { flags, clock, registry } = node;
   if (!isPushgatewayEnabled(flags)) return undefined;
   const requests = new Counter({
     name: 'torchring_pushgateway_http_requests_total',

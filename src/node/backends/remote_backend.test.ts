@@ -21,7 +21,7 @@ function backendWith(
       return 'queued';
     },
     ask: async (make: (replyTo: unknown) => Message) => {
-      const { type } = make(undefined);
+      const { name: type } = make(undefined);
       told.push(type);
       if (type === 'federate') return { status: 200, body: new Uint8Array(), warnings: 0 };
       return type === 'remoteRead' ? { type: 'chunks' } : { bytes: Buffer.from('part'), isLast: false };

@@ -1,6 +1,14 @@
 /** Remote write, OTLP, remote read and federation, spread over this node's workers in turn. */
 
-import type { LocalWorkers, WorkerMessage } from '../../actors/index.ts';
+import {
+  federateCall,
+  type LocalWorkers,
+  otlpCall,
+  readCall,
+  readEndCall,
+  readNextCall,
+  writeCall,
+} from '../../actors/index.ts';
 import type { OtlpRules, WriteRules } from '../../formats/remote/index.ts';
 import { federateContentType, negotiateFederateFormat } from '../../formats/remote/settings.ts';
 import {
@@ -13,7 +21,7 @@ import {
   type OnRefusal,
   type Registry,
 } from '../../lib/base/index.ts';
-import type { ActorRef } from '../../lib/runtime/index.ts';
+import { callThread, type Thread } from '../../lib/calls/index.ts';
 import type {
   FederateResponse,
   OtlpBody,
@@ -23,14 +31,10 @@ import type {
   WriteProtocol,
   WriteResponse,
 } from '../../server/api/index.ts';
-import type { FederateOutcome, RemoteReadPart, RemoteReadStart } from '../../storage/shards/index.ts';
 import type { OtlpConfig, PrometheusConfig } from '../config/config_types.ts';
 import { sumsDeltas } from '../flags/features.ts';
 
-const writeDeadlineMs = 20_000;
-const readDeadlineMs = 70_000;
 const readsWaitingMax = 1_000;
-const federateDeadlineMs = 70_000;
 
 export interface RemoteBackendDeps {
   readonly workers: LocalWorkers;
@@ -114,13 +118,7 @@ export class NodeRemoteBackend implements RemoteBackend {
         ...this.#writeRules(permit),
         replicaLabel,
       };
-      return this.#deps.workers
-        .next()
-        .ask<WriteResponse>(
-          (replyTo) => ({ type: 'remoteWrite', request, replyTo }),
-          writeDeadlineMs,
-          movable(body),
-        );
+      return callThread(this.#deps.workers.next(), writeCall, request, { transfer: movable(body) });
     });
   }
 
@@ -128,13 +126,7 @@ export class NodeRemoteBackend implements RemoteBackend {
     return this.#counted(permit, () => {
       const rules = otlpRules(this.#config().otlp, this.#deltaRule());
       const request = { body, rules, ...this.#writeRules(permit) };
-      return this.#deps.workers
-        .next()
-        .ask<WriteResponse>(
-          (replyTo) => ({ type: 'otlp', request, replyTo }),
-          writeDeadlineMs,
-          movable(body.bytes),
-        );
+      return callThread(this.#deps.workers.next(), otlpCall, request, { transfer: movable(body.bytes) });
     });
   }
 
@@ -158,29 +150,28 @@ export class NodeRemoteBackend implements RemoteBackend {
   async read(body: Uint8Array, signal: AbortSignal, { scope, consumer }: Permit = {}): Promise<ReadResponse> {
     await this.#gate.enter(signal, consumer);
     const id = ++this.#lastId;
-    let worker: ActorRef<WorkerMessage> | undefined;
+    let worker: Thread | undefined;
     let isOver = false;
     // Also runs if the client disconnects before reading anything, in which case the pieces are never iterated.
     const end = (): void => {
-      if (isOver) return;
+      if (worker !== undefined) callThread(worker, readEndCall, id).catch(() => undefined);
+      if (!isOver) this.#gate.leave(consumer);
       isOver = true;
-      worker?.tell({ type: 'remoteReadEnd', id });
-      this.#gate.leave(consumer);
     };
     signal.addEventListener('abort', end, { once: true });
     try {
       const { readSamplesMax, frameBytesMax } = this.#deps.limits;
       const { externalLabels } = this.#config().global;
-      const spec = { body, externalLabels, samplesMax: readSamplesMax, frameBytesMax, scope };
+      const spec = { id, body, externalLabels, samplesMax: readSamplesMax, frameBytesMax, scope };
       if (!(await this.#deps.isTablePresent())) throw incomplete();
       signal.throwIfAborted();
-      const reader = this.#deps.workers.next();
-      worker = reader;
-      const start = await reader.ask<RemoteReadStart>(
-        (replyTo) => ({ type: 'remoteRead', id, spec, replyTo }),
-        readDeadlineMs,
-      );
-      if (start.type === 'chunks') return { type: 'chunks', pieces: pieces(reader, id, end) };
+      worker = this.#deps.workers.next();
+      const start = await callThread(worker, readCall, spec, { signal });
+      if (start.type === 'chunks') {
+        // The worker may have opened the stream after it was told to end it.
+        if (signal.aborted) end();
+        return { type: 'chunks', pieces: pieces(worker, id, end) };
+      }
       end();
       return start;
     } catch (error) {
@@ -209,13 +200,7 @@ export class NodeRemoteBackend implements RemoteBackend {
         lookbackMs: this.#deps.limits.lookbackMs,
         scope,
       };
-      signal?.throwIfAborted();
-      const [worker, id] = [this.#deps.workers.next(), ++this.#lastId];
-      const cancel = (): void => void worker.tell({ type: 'remoteReadEnd', id });
-      signal?.addEventListener('abort', cancel, { once: true });
-      const outcome = await worker
-        .ask<FederateOutcome>((replyTo) => ({ type: 'federate', id, spec, replyTo }), federateDeadlineMs)
-        .finally(cancel);
+      const outcome = await callThread(this.#deps.workers.next(), federateCall, spec, { signal });
       if (outcome.status === 500) this.#federationErrors.inc();
       if (outcome.status !== 200) return outcome;
       const warnings = Math.max(outcome.warnings, isTablePresent ? 0 : 1);
@@ -249,17 +234,10 @@ const incomplete = (): CodedError =>
   new CodedError('incomplete', 'nodes that may hold some of the data are unreachable');
 
 /** The parts of a streamed response, as the worker produces them. */
-async function* pieces(
-  worker: ActorRef<WorkerMessage>,
-  id: number,
-  end: () => void,
-): AsyncGenerator<Uint8Array> {
+async function* pieces(worker: Thread, id: number, end: () => void): AsyncGenerator<Uint8Array> {
   try {
     for (;;) {
-      const { bytes, isLast } = await worker.ask<RemoteReadPart>(
-        (replyTo) => ({ type: 'remoteReadNext', id, replyTo }),
-        readDeadlineMs,
-      );
+      const { bytes, isLast } = await callThread(worker, readNextCall, id);
       if (bytes.length > 0) yield bytes;
       if (isLast) return;
     }

@@ -1,9 +1,11 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { Reports } from '../../actors/index.ts';
-import { encodeViewParts, listGroup } from '../../alerts/rules/index.ts';
+import { rulesCall } from '../../actors/index.ts';
+import { listGroup, viewParts } from '../../alerts/rules/index.ts';
 import { groupConfig, RuleWorld, ruleConfig, vector } from '../../alerts/rules/testing/world.ts';
 import { atOnce, systemClock } from '../../lib/base/index.ts';
+import type { Gathered } from '../../lib/calls/index.ts';
+import { CallNetwork } from '../../lib/calls/testing/index.ts';
 import { jsonInSteps } from './json_in_steps.ts';
 import { RuleListings } from './rule_listings.ts';
 
@@ -27,17 +29,21 @@ async function nodeWithAlerts() {
   const groups = ['g', 'h'].map((name) => world.group(groupConfig(rules, { name })));
   for (const group of groups) await world.at(group, 60_000);
   const chunkSizes: number[] = [];
-  const manager = {
-    withLocalPaths: <T>(views: readonly T[]) => [...views],
-    async views(hasAlerts: boolean) {
-      const chunks = atOnce(encodeViewParts(groups.map((group) => listGroup(group, hasAlerts))));
-      chunkSizes.push(...chunks.map(({ length }) => length));
-      return chunks;
-    },
+  const { calls, worker } = new CallNetwork().add('a');
+  worker.handle(rulesCall, ({ alerts }) =>
+    viewParts(groups.map((group) => listGroup(group, alerts !== 'none'))),
+  );
+  const serve = calls.serve.bind(calls);
+  calls.serve = async (...args) => {
+    const chunks = await serve(...args);
+    chunkSizes.push(...chunks.map(({ length }) => length));
+    return chunks;
   };
-  const cluster = { nodeId: 'a', members: () => [{ state: 'alive', meta: { id: 'a' } }] };
-  const reports = new Reports(cluster as never, undefined as never, manager, systemClock);
-  const parts = { reports, rules: manager, ruleCatalog: { groups: new Map() } };
+  const parts = {
+    calls,
+    rules: { withLocalPaths: <T>(views: readonly T[]) => [...views] },
+    ruleCatalog: { groups: new Map() },
+  };
   return { chunkSizes, listings: new RuleListings(() => parts, systemClock) };
 }
 
@@ -60,9 +66,9 @@ test('workers do not send alerts that the request excludes', async () => {
 });
 
 test('a caller that fills its queue is refused, and others are still served', async () => {
-  const report = Promise.withResolvers<{ items: []; warnings: [] }>();
+  const report = Promise.withResolvers<Gathered<never>>();
   const parts = {
-    reports: { everywhere: () => report.promise },
+    calls: { all: () => report.promise },
     rules: { withLocalPaths: () => [] },
     ruleCatalog: { groups: new Map() },
   };
@@ -77,7 +83,7 @@ test('a caller that fills its queue is refused, and others are still served', as
     listings.rules({ ...all, consumer: 'b' }, signal),
     listings.alerts(signal, { consumer: 'c' }),
   ];
-  report.resolve({ items: [], warnings: [] });
+  report.resolve({ results: [], failures: new Map(), warnings: [] });
   await Promise.all(others);
   assert.deepEqual([...new Set(await Promise.all(flood))], ['served', 'unavailable']);
 });

@@ -1,14 +1,15 @@
 /** The responses of /api/v1/rules and /api/v1/alerts, built in slices because the control thread also runs gossip and Raft. */
-import type { Reports, RuleCatalog, RuleManager } from '../../actors/index.ts';
+import { type RuleCatalog, type RuleManager, rulesCall } from '../../actors/index.ts';
 import { type AlertView, joinViewParts, type RuleGroupView } from '../../alerts/rules/index.ts';
 import { type Clock, CodedError, Gate, inSlices, Pace, type Steps } from '../../lib/base/index.ts';
+import type { Calls } from '../../lib/calls/index.ts';
 import type { Permit, Reply, RulesFilter } from '../../server/api/index.ts';
 import { jsonInSteps } from './json_in_steps.ts';
 import { distinctGroups, missingGroups, rulesPage } from './rules_page.ts';
 import { groupsIn, withLabelsIn } from './scoped_views.ts';
 
 export interface RuleListingParts {
-  readonly reports: Pick<Reports, 'everywhere'>;
+  readonly calls: Pick<Calls, 'all'>;
   readonly rules: Pick<RuleManager, 'withLocalPaths'>;
   readonly ruleCatalog: Pick<RuleCatalog, 'groups'>;
 }
@@ -53,11 +54,11 @@ export class RuleListings {
     signal: AbortSignal,
     encode: (groups: readonly RuleGroupView[]) => Steps<Uint8Array>,
   ): Promise<Reply> {
-    const { reports, rules, ruleCatalog } = this.#parts();
+    const { calls, rules, ruleCatalog } = this.#parts();
     await this.#gate.enter(signal, consumer);
     try {
-      const report = await reports.everywhere('rules', signal, { alerts: needsAlerts ? 'parts' : 'none' });
-      const groups = rules.withLocalPaths(joinViewParts(report.items));
+      const report = await calls.all(rulesCall, { alerts: needsAlerts ? 'parts' : 'none' }, { signal });
+      const groups = rules.withLocalPaths(joinViewParts(report.results));
       const missing = missingGroups([...ruleCatalog.groups.keys()], groups, scope !== undefined);
       const data = await inSlices(encode(groups), new Pace(this.#clock, signal));
       return { data, warnings: [...report.warnings, ...missing], infos: [] };

@@ -1,5 +1,5 @@
 /** The backend of the rules API, previews and backfills. */
-import type { QueryService, RuleCatalog, RuleEditor } from '../../actors/index.ts';
+import { type QueryService, type RuleCatalog, type RuleEditor, replayCall } from '../../actors/index.ts';
 import { CodedError } from '../../lib/base/index.ts';
 import type { QueryLimits } from '../../query/serving/index.ts';
 import type { RulesBackend } from '../../server/api/index.ts';
@@ -34,7 +34,8 @@ export function rulesBackend(limits: QueryLimits, node: Node): RulesBackend {
         ruleCatalog: { tenantLabel },
       } = started();
       const { alertmanager } = node.config();
-      return queries.replay({ ...request, author, tenantLabel, alertmanager, limits }, signal, caller);
+      const spec = { ...request, author, tenantLabel, alertmanager, limits };
+      return queries.read(replayCall, spec, `${spec.task} of ${spec.file}`, signal, caller);
     },
   };
 }

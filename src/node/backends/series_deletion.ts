@@ -2,26 +2,32 @@
 import type { LocalWorkers } from '../../actors/index.ts';
 import type { ClusterNode } from '../../cluster/index.ts';
 import { type Clock, CodedError, delay, errorText, type Logger, type Random } from '../../lib/base/index.ts';
+import { type Calls, type ControlCall, controlCall } from '../../lib/calls/index.ts';
 import type { FileTree } from '../../lib/disk/index.ts';
 import { isConnectionRefused, transportErrorCodes } from '../../lib/rpc/index.ts';
+import { storeActionCall } from '../../storage/bucket/index.ts';
 import { DeletionLog } from '../../storage/replication/index.ts';
 import {
   type Deletion,
   type DeletionBounds,
   type DeletionList,
   rangesOf,
-  type StoreAction,
 } from '../../storage/shards/index.ts';
-import { actOnStores, assertAdminAllowed, failuresOn, liveNodes, throwFailed } from './store_actions.ts';
+import { liveNodes } from '../peers/call_transport.ts';
+import { adminDeadlineMs, assertAdminAllowed, throwFailed } from './store_actions.ts';
 
-/** The kind of these requests on the channel. */
-export const deletionKind = 'deletion';
+const prepareCall: ControlCall<{ deletion: Deletion; nowMs: number }, DeletionBounds[]> = controlCall(
+  'prepareDeletion',
+  { deadlineMs: 30_000, isCommand: true },
+);
+const awaitCall: ControlCall<{ number: number }, void> = controlCall('awaitDeletion', {
+  deadlineMs: 120_000,
+  isCommand: true,
+});
+const listCall: ControlCall<{ after: number }, DeletionList> = controlCall('listDeletions', {
+  deadlineMs: 2_000,
+});
 
-type Request =
-  | Extract<StoreAction, { type: 'prepareDeletion' | 'awaitDeletion' }>
-  | { readonly type: 'list'; readonly after: number };
-
-const deadlinesMs = { prepareDeletion: 30_000, awaitDeletion: 120_000, list: 2_000 } as const;
 /** Longer than it takes to replace an unreachable owner. */
 const failoverMs = 20_000;
 const catchUpMs = 5_000;
@@ -32,11 +38,9 @@ const unreachableCodes: readonly string[] = [unavailable, deadline, refused, unk
 const isUnreachable = (error: unknown): boolean =>
   error instanceof CodedError && unreachableCodes.includes(error.code);
 
-const encode = (value: unknown): Uint8Array => new TextEncoder().encode(JSON.stringify(value));
-const decode = <T>(bytes: Uint8Array | undefined): T => JSON.parse(new TextDecoder().decode(bytes));
-
 interface Parts {
   readonly cluster: ClusterNode;
+  readonly calls: Calls;
   readonly workers: LocalWorkers;
   readonly isAdminAllowed: boolean;
   /** How long samples are kept. */
@@ -56,13 +60,28 @@ export class SeriesDeletion {
 
   constructor(parts: Parts) {
     this.#parts = parts;
-    const { cluster } = parts;
+    const { cluster, calls, workers, isAdminAllowed } = parts;
     this.log = new DeletionLog({
       ...parts,
       askPeers: (after, take) => {
         for (const id of liveNodes(cluster).filter((one) => one !== cluster.nodeId))
-          this.#request<DeletionList>(id, { type: 'list', after }).then(take, () => undefined);
+          calls.node(id, listCall, { after }).then(take, () => undefined);
       },
+    });
+    calls.handle(listCall, ({ after }) => {
+      const { last, entries } = this.log.list;
+      return { last, entries: entries.filter(({ number }) => number > after) };
+    });
+    calls.handle(prepareCall, async ({ deletion, nowMs }) => {
+      assertAdminAllowed(isAdminAllowed);
+      const bounds = await workers.all(storeActionCall, { type: 'prepareDeletion', deletion, nowMs });
+      return bounds.flatMap((one) => one ?? []);
+    });
+    calls.handle(awaitCall, async ({ number }) => {
+      assertAdminAllowed(isAdminAllowed);
+      if (this.log.list.last < number) await cluster.catchUp(catchUpMs);
+      await workers.all(storeActionCall, { type: 'awaitDeletion', number });
+      await this.log.saved();
     });
   }
 
@@ -116,27 +135,21 @@ export class SeriesDeletion {
     });
     const nodes = [...new Set([...liveNodes(cluster), ...this.#owners()])];
     const endMs = clock.monotonicMs() + failoverMs;
-    const failed = await failuresOn(nodes, (id) => this.#awaitApplied(id, number, endMs));
-    throwFailed(failed, 'the deletion is committed, but some nodes have not applied it yet');
+    const failures = new Map<string, unknown>();
+    await Promise.all(
+      nodes.map((id) => this.#awaitApplied(id, number, endMs).catch((error) => failures.set(id, error))),
+    );
+    throwFailed(failures, { what: 'the deletion is committed, but some nodes have not applied it yet' });
   }
 
   async #prepare(deletion: Deletion): Promise<DeletionBounds & { readonly reached: ReadonlySet<string> }> {
-    const reached = new Set<string>();
-    const nowMs = Math.floor(this.#parts.clock.nowMs());
-    const all: DeletionBounds[] = [{ newestMs: nowMs, lastDeletion: 0 }];
-    const prepare = async (id: string): Promise<void> => {
-      try {
-        all.push(
-          ...(await this.#request<DeletionBounds[]>(id, { type: 'prepareDeletion', deletion, nowMs })),
-        );
-        reached.add(id);
-      } catch (error) {
-        if (!isUnreachable(error)) throw error;
-      }
-    };
-    throwFailed(await failuresOn(liveNodes(this.#parts.cluster), prepare));
+    const { cluster, calls, clock } = this.#parts;
+    const [nowMs, nodes] = [Math.floor(clock.nowMs()), liveNodes(cluster)];
+    const { results, failures } = await calls.all(prepareCall, { deletion, nowMs }, { nodes });
+    throwFailed([...failures].filter(([, error]) => !isUnreachable(error)));
+    const all = [{ newestMs: nowMs, lastDeletion: 0 }, ...results.flat()];
     return {
-      reached,
+      reached: new Set(nodes.filter((id) => !failures.has(id))),
       newestMs: Math.max(...all.map((one) => one.newestMs)),
       lastDeletion: Math.max(...all.map((one) => one.lastDeletion)),
     };
@@ -144,10 +157,11 @@ export class SeriesDeletion {
 
   /** An unreachable node matters only while it runs and owns a shard: it would order new writes before the deletion. */
   async #awaitApplied(id: string, number: number, endMs: number): Promise<void> {
-    const { clock } = this.#parts;
+    const { cluster, calls, clock } = this.#parts;
+    const deadlineMs = id === cluster.nodeId ? adminDeadlineMs : undefined;
     for (;;) {
       try {
-        return await this.#request(id, { type: 'awaitDeletion', number });
+        return await calls.node(id, awaitCall, { number }, { deadlineMs });
       } catch (error) {
         if (!isUnreachable(error)) throw error;
         if (isConnectionRefused(error) || !this.#owners().includes(id)) return;
@@ -159,42 +173,5 @@ export class SeriesDeletion {
 
   #owners(): string[] {
     return this.#parts.cluster.table()?.shards.flatMap(({ owner }) => owner || []) ?? [];
-  }
-
-  /** Gives up when the node is declared dead. */
-  async #request<T>(id: string, request: Request): Promise<T> {
-    const { cluster } = this.#parts;
-    const payload = encode(request);
-    if (id === cluster.nodeId) return decode(await this.serve(payload));
-    const died = new AbortController();
-    const unsubscribe = cluster.subscribe({
-      onMembers: () => {
-        if (!liveNodes(cluster).includes(id)) died.abort(new CodedError(unavailable, `${id} is down`));
-      },
-    });
-    try {
-      died.signal.throwIfAborted();
-      const sent = { kind: deletionKind, payload, deadlineMs: deadlinesMs[request.type] };
-      return decode((await cluster.client(id).request(sent, died.signal))[0]);
-    } catch (error) {
-      throw died.signal.reason ?? error;
-    } finally {
-      unsubscribe();
-    }
-  }
-
-  /** Carries out this node's part of a deletion. */
-  async serve(payload: Uint8Array): Promise<Uint8Array> {
-    const { cluster, workers, isAdminAllowed } = this.#parts;
-    const request = decode<Request>(payload);
-    const { last, entries } = this.log.list;
-    if (request.type === 'list')
-      return encode({ last, entries: entries.filter(({ number }) => number > request.after) });
-    assertAdminAllowed(isAdminAllowed);
-    if (request.type === 'prepareDeletion') return encode(await actOnStores(workers, request));
-    if (last < request.number) await cluster.catchUp(catchUpMs);
-    const bounds = await actOnStores(workers, { type: 'awaitDeletion', number: request.number });
-    await this.log.saved();
-    return encode(bounds);
   }
 }

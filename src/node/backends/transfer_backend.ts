@@ -1,7 +1,7 @@
 /** What the bulk transfer endpoint needs from the node. */
 
 import type { ClusterNode } from '../../cluster/index.ts';
-import { type Clock, CodedError } from '../../lib/base/index.ts';
+import { CodedError } from '../../lib/base/index.ts';
 import { type HistoryRules, keptMs, longestRetentionMs } from '../../lib/model/index.ts';
 import { policyInForce } from '../../services/limits/index.ts';
 import {
@@ -11,12 +11,10 @@ import {
   transferKind,
   transferRequestType,
 } from '../../storage/transfer/index.ts';
-import type { LoadedConfig } from '../config/load_config.ts';
-import type { ParsedNodeFlags } from '../flags/flags.ts';
-import { onMemberDeath } from '../peers/dead_members.ts';
+import { requestWhileLive } from '../peers/call_transport.ts';
+import { type NodeApi, started } from '../routes/node_api.ts';
 import { storageSettings } from '../storage/storage_settings.ts';
-import type { Admin } from './admin.ts';
-import { type StateServices, stateKeeper } from './transfer_state.ts';
+import { stateKeeper } from './transfer_state.ts';
 
 const auditedActions: Readonly<Record<string, string>> = {
   write: 'restore_or_import',
@@ -24,16 +22,10 @@ const auditedActions: Readonly<Record<string, string>> = {
   read: 'backup_or_export',
 };
 
-interface Node {
-  /** Undefined while the node starts. */
-  readonly services: () => (StateServices & { readonly admin: Admin }) | undefined;
-  readonly config: () => LoadedConfig;
-}
-
 export function transferBackend(
-  { flags, clock }: { readonly flags: ParsedNodeFlags; readonly clock: Clock },
-  node: Node,
+  node: Pick<NodeApi, 'flags' | 'clock' | 'services' | 'config'>,
 ): (request: Uint8Array, audit: (action: string) => void) => Promise<Uint8Array> {
+  const { flags, clock } = node;
   const retentionOf = (
     cluster: ClusterNode,
   ): Pick<ClusterInfo, 'retentionMs' | 'nodeRetentionMs' | 'retentionBytes' | 'ruleAgesMs'> => {
@@ -55,11 +47,15 @@ export function transferBackend(
   return async (request, audit) => {
     const action = auditedActions[transferRequestType(request)];
     if (action !== undefined) audit(action);
-    const services = node.services();
-    if (services === undefined) throw new CodedError('unavailable', 'the node is starting');
+    const services = started(node);
     const { cluster, admin } = services;
-    const execute = (nodeId: string, payload: Uint8Array): Promise<Uint8Array> =>
-      nodeId === cluster.nodeId ? admin.transfer(payload) : executeAt(cluster, nodeId, payload);
+    const execute = async (nodeId: string, payload: Uint8Array): Promise<Uint8Array> => {
+      if (nodeId === cluster.nodeId) return admin.transfer(payload);
+      const sent = { kind: transferKind, payload, deadlineMs: requestDeadlineMs };
+      const [response] = await requestWhileLive(cluster, nodeId, sent);
+      if (response === undefined) throw new CodedError('unavailable', 'empty response');
+      return response;
+    };
     return coordinateTransfer(request, {
       cluster,
       clock,
@@ -68,21 +64,4 @@ export function transferBackend(
       state: stateKeeper(services, clock),
     });
   };
-}
-
-/** A request to a hanging node is aborted when gossip declares the node dead. */
-async function executeAt(cluster: ClusterNode, nodeId: string, payload: Uint8Array): Promise<Uint8Array> {
-  const abort = new AbortController();
-  const onMembers = onMemberDeath((dead) => {
-    if (dead === nodeId) abort.abort(new CodedError('unavailable', 'the node is down'));
-  });
-  const unsubscribe = cluster.subscribe({ onMembers });
-  try {
-    const request = { kind: transferKind, payload, deadlineMs: requestDeadlineMs };
-    const [response] = await cluster.client(nodeId).request(request, abort.signal);
-    if (response === undefined) throw new CodedError('unavailable', 'empty response');
-    return response;
-  } finally {
-    unsubscribe();
-  }
 }

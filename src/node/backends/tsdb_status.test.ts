@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { systemClock } from '../../lib/base/index.ts';
 import type { LookupSpec } from '../../query/serving/index.ts';
-import { ValueCounter, type WorkerCardinality } from './tsdb_status.ts';
+import type { WorkerCardinality } from '../../storage/shards/index.ts';
+import { ValueCounter } from './tsdb_status.ts';
 
 const part = (series: number): WorkerCardinality => ({
   series,

@@ -3,23 +3,7 @@
 import type { Clock } from '../../lib/base/index.ts';
 import type { LookupSpec, SeriesCounts } from '../../query/serving/index.ts';
 import type { Reply } from '../../server/api/index.ts';
-
-interface Count {
-  readonly name: string;
-  readonly count: number;
-}
-
-/** One worker's `cardinality` report. */
-export interface WorkerCardinality {
-  readonly series: number;
-  readonly seriesByMetric: readonly Count[];
-  readonly seriesByPair: readonly Count[];
-  readonly valuesByLabel: readonly Count[];
-  readonly minTimeMs: number | null;
-  readonly maxTimeMs: number | null;
-  /** Null if the head is empty. */
-  readonly headMinTimeMs: number | null;
-}
+import type { Count, WorkerCardinality } from '../../storage/shards/index.ts';
 
 interface ValueCount extends Count {
   readonly bytes: number;

@@ -1,29 +1,21 @@
 /** Starts a scrub on every node and sums up the workers' progress, for `/api/v1/cluster/verify`. */
 
-import type { Reports } from '../../actors/index.ts';
-import type { ClusterNode } from '../../cluster/index.ts';
 import { errorText } from '../../lib/base/index.ts';
 import type { NodeVerification } from '../../server/api/index.ts';
-import type { ScrubStatus } from '../../storage/replication/index.ts';
+import { type ScrubStatus, scrubCall, startScrubCall } from '../../storage/replication/index.ts';
+import type { NodeServices } from '../wiring/services.ts';
 
 /** A node's state is the first of these that one of its workers is in. */
 const states = ['running', 'failed', 'idle', 'done'] as const;
 
-export function verifyCluster(
-  cluster: Pick<ClusterNode, 'members' | 'controlMembers'>,
-  reports: Pick<Reports, 'ofNode'>,
-  start: boolean,
-): Promise<NodeVerification[]> {
+export function verifyCluster({ cluster, calls }: NodeServices, start: boolean): Promise<NodeVerification[]> {
   const verifyNode = async (node: string): Promise<NodeVerification> => {
     const blank = { node, progress: 0, comparedShards: 0, skippedShards: 0, bucketBlocks: 0 };
     const member = cluster.members().find(({ meta }) => meta.id === node);
     if (member?.state !== 'alive' && member?.state !== 'suspect')
       return { ...blank, state: 'failed', findings: ['the node is down'] };
     try {
-      return summed(
-        node,
-        (await reports.ofNode(node, start ? 'startScrub' : 'scrub')) as readonly ScrubStatus[],
-      );
+      return summed(node, await calls.node(node, start ? startScrubCall : scrubCall, undefined));
     } catch (error) {
       return { ...blank, state: 'unavailable', findings: [errorText(error)] };
     }

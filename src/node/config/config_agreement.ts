@@ -1,8 +1,3 @@
-/**
- * Each node reads its own files and runs only its share of them, so a job or rule that some nodes lack runs in part or
- * not at all. This reports such a disagreement, and reloads all nodes on request.
- */
-import { jsonMessages, type Reports } from '../../actors/index.ts';
 import type { ClusterNode, Member } from '../../cluster/index.ts';
 import {
   type Clock,
@@ -14,26 +9,17 @@ import {
   repeat,
   type Timer,
 } from '../../lib/base/index.ts';
+import { type Calls, type ControlCall, controlCall } from '../../lib/calls/index.ts';
 import { digestOf } from '../../lib/config/index.ts';
-import {
-  type ActorRef,
-  type ActorSystem,
-  type NodeLink,
-  type ReplyTo,
-  settle,
-} from '../../lib/runtime/index.ts';
 import type { ReloadResult } from '../../server/api/index.ts';
 import { KeyPlacement } from '../../storage/shards/index.ts';
 import { type ConfigSummary, differences } from './config_summary.ts';
 import type { LoadedConfig } from './load_config.ts';
 
-const kind = 'config';
 /** Nodes that reload together disagree for a moment. */
 const checkDelayMs = 2_000;
 /** Secrets and target files are compared this often. They reach the nodes at different times, so a difference must show twice. */
 const privateCheckMs = 15_000;
-const summaryDeadlineMs = 5_000;
-const reloadDeadlineMs = 60_000;
 
 /** The policy is no part of the configuration's hash, because nodes agree on it through Raft. */
 type Hashes = Pick<ReloadResult, 'configHash' | 'policyHash'>;
@@ -43,23 +29,18 @@ const hashesOf = ({ hash, policy }: LoadedConfig): Hashes => ({
   ...(Object.keys(policy).length > 0 && { policyHash: digestOf(policy) }),
 });
 
-type Message =
-  | {
-      readonly type: 'summary';
-      readonly replyTo: ReplyTo<Pick<LoadedConfig, 'hash' | 'summary'>>;
-    }
-  | { readonly type: 'reload'; readonly replyTo: ReplyTo<Hashes> };
+const summaryCall: ControlCall<void, Pick<LoadedConfig, 'hash' | 'summary'>> = controlCall('configSummary');
+const privateSummaryCall: ControlCall<void, ConfigSummary> = controlCall('privateConfig');
+const reloadCall: ControlCall<void, Hashes> = controlCall('reload', { deadlineMs: 60_000, isCommand: true });
 
 interface Deps {
   readonly cluster: Pick<
     ClusterNode,
     'nodeId' | 'members' | 'controlMembers' | 'table' | 'subscribe' | 'problems'
   >;
-  readonly system: ActorSystem;
-  readonly link: NodeLink;
   readonly config: () => LoadedConfig;
   readonly reload: () => Promise<void>;
-  readonly reports: Pick<Reports, 'provide' | 'ofNode'>;
+  readonly calls: Calls;
   readonly privateSummary: () => Promise<ConfigSummary>;
   readonly clock: Clock;
   readonly log: Logger;
@@ -70,7 +51,6 @@ const isUp = ({ state }: Member): boolean => state === 'alive' || state === 'sus
 
 export class ConfigAgreement {
   readonly #deps: Deps;
-  readonly #own: ActorRef<Message>;
   readonly #gauge: Gauge;
   /** By configuration hash. */
   readonly #summaries = new Map<string, ConfigSummary>();
@@ -95,12 +75,10 @@ export class ConfigAgreement {
       help: 'Whether the running nodes have different configurations.',
       registers: [deps.registry],
     });
-    deps.link.registerCodec(kind, jsonMessages<Message>(['summary', 'reload']));
-    this.#own = deps.system.spawn<Message>(
-      { kind, create: () => ({ receive: (message) => this.#receive(message) }) },
-      kind,
-    );
-    deps.reports.provide('privateConfig', deps.privateSummary);
+    const { calls, config, reload } = deps;
+    calls.handle(summaryCall, () => ({ hash: config().hash, summary: config().summary }));
+    calls.handle(privateSummaryCall, deps.privateSummary);
+    calls.handle(reloadCall, () => reload().then(() => hashesOf(config())));
     this.#privateChecks = repeat(deps.clock, privateCheckMs, () => this.#checkPrivate());
     this.#unsubscribe = deps.cluster.subscribe({
       onMembers: () => this.#plan(),
@@ -113,22 +91,6 @@ export class ConfigAgreement {
     this.#unsubscribe();
     this.#privateChecks.cancel();
     this.#timer?.cancel();
-  }
-
-  #receive(message: Message): void {
-    const { config, reload } = this.#deps;
-    const { hash, summary } = config();
-    if (message.type === 'summary') message.replyTo.ok({ hash, summary });
-    else
-      settle(
-        reload().then(() => hashesOf(config())),
-        message.replyTo,
-      );
-  }
-
-  #ref(nodeId: string): ActorRef<Message> {
-    const { cluster, link } = this.#deps;
-    return nodeId === cluster.nodeId ? this.#own : link.remoteRef(nodeId, `/${kind}`, kind);
   }
 
   /** Every node reads its own files again. A node that fails keeps its previous configuration. */
@@ -149,10 +111,7 @@ export class ConfigAgreement {
     const { id: node, role } = member.meta;
     if (!isUp(member)) return { node, role, status: 'down', error: 'the node is down or unreachable' };
     try {
-      const hashes = await this.#ref(node).ask<Hashes>(
-        (replyTo) => ({ type: 'reload', replyTo }),
-        reloadDeadlineMs,
-      );
+      const hashes = await this.#deps.calls.node(node, reloadCall, undefined);
       return { node, role, status: 'reloaded', ...hashes };
     } catch (error) {
       return { node, role, status: 'failed', error: errorText(error) };
@@ -172,7 +131,10 @@ export class ConfigAgreement {
 
   async #check(): Promise<void> {
     const unknown = this.#compared().filter(({ meta }) => !this.#summaries.has(meta.configHash));
-    await Promise.allSettled(unknown.map(({ meta }) => this.#fetchSummary(meta.id)));
+    const { results } = await this.#deps.calls.all(summaryCall, undefined, {
+      nodes: unknown.map(({ meta }) => meta.id),
+    });
+    for (const { hash, summary } of results) this.#summaries.set(hash, summary);
     this.#timer = undefined;
     const summaries = new Map<string, ConfigSummary>();
     for (const { meta } of this.#compared()) {
@@ -198,7 +160,7 @@ export class ConfigAgreement {
    * does not respond is left out.
    */
   async #checkPrivate(): Promise<void> {
-    const { cluster, reports } = this.#deps;
+    const { cluster, calls } = this.#deps;
     const members = cluster.members().filter(isUp);
     const isDue =
       this.#isFirst &&
@@ -206,8 +168,7 @@ export class ConfigAgreement {
       new Set(this.#compared().map(({ meta }) => meta.configHash)).size === 1;
     const summaries = new Map<string, ConfigSummary>();
     const fetch = async ({ meta }: Member): Promise<void> => {
-      const [summary] = await reports.ofNode(meta.id, 'privateConfig');
-      summaries.set(meta.id, summary as ConfigSummary);
+      summaries.set(meta.id, await calls.node(meta.id, privateSummaryCall, undefined));
     };
     if (isDue) await Promise.allSettled(members.map(fetch));
     // A witness needs no jobs, but sends the notifications if it leads.
@@ -223,14 +184,6 @@ export class ConfigAgreement {
     const seen = [files, others].flatMap((some) => differences(new Map(some), () => undefined).sort());
     this.#private = { seen, confirmed: seen.filter((text) => this.#private.seen.includes(text)) };
     if (!this.#isStopped) this.#plan();
-  }
-
-  async #fetchSummary(nodeId: string): Promise<void> {
-    const { hash, summary } = await this.#ref(nodeId).ask<Pick<LoadedConfig, 'hash' | 'summary'>>(
-      (replyTo) => ({ type: 'summary', replyTo }),
-      summaryDeadlineMs,
-    );
-    this.#summaries.set(hash, summary);
   }
 
   #report(found: readonly string[]): void {

@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { LocalWorkers, type WorkerMessage } from '../../actors/index.ts';
+import { configureCall, LocalWorkers, type WorkerMessage } from '../../actors/index.ts';
 import { type ClusterHooks, emptyTable, type Member, type ShardTable } from '../../cluster/index.ts';
 import { CodedError, silentLogger } from '../../lib/base/index.ts';
+import { isCall } from '../../lib/calls/testing/index.ts';
 import { TestInbox, VirtualClock } from '../../lib/runtime/testing/index.ts';
 import { ConfigApplier } from './config_applier.ts';
 import { type LoadedConfig, loadConfig } from './load_config.ts';
@@ -18,7 +19,7 @@ scrape_configs: [${['{job_name: j, static_configs: [{targets: [a]}]}', ...jobs].
   return loadConfig({ prometheus: 'prometheus.yml', alertmanager: '' }, files);
 }
 
-type Scrape = Extract<WorkerMessage, { type: 'scrape' }>;
+type Scrape = Extract<WorkerMessage, { type: 'call' }>;
 
 class World {
   readonly clock = new VirtualClock();
@@ -109,7 +110,7 @@ class World {
     await settle();
     const told = this.inboxes[index]?.takeAll() ?? [];
     for (const message of told) {
-      if (message.type !== 'scrape') continue;
+      if (!isCall(configureCall, message)) continue;
       if (error === undefined) message.replyTo.ok(undefined);
       else message.replyTo.fail(error);
     }
@@ -117,7 +118,7 @@ class World {
     return told.map((message) => {
       if (message.type === 'cluster')
         return `cluster ${message.state.table.version} ${message.state.live.join(' ')}`;
-      return message.type === 'scrape' ? `scrape ${(message as Scrape).settings.settleMs}` : message.type;
+      return isCall(configureCall, message) ? `scrape ${message.request.settleMs}` : message.type;
     });
   }
 }

@@ -3,19 +3,21 @@
  * targets to discovery, groups to the rules, routes to alerting. A worker that starts later gets everything at once.
  */
 
-import type {
-  AlertService,
-  DiscoveryManager,
-  LocalWorkers,
-  RuleCatalog,
-  RuleManager,
-  RuleOptions,
-  TargetAssigner,
-  WorkerMessage,
+import {
+  type AlertService,
+  configureCall,
+  type DiscoveryManager,
+  type LocalWorkers,
+  type RuleCatalog,
+  type RuleManager,
+  type RuleOptions,
+  type TargetAssigner,
+  type WorkerMessage,
 } from '../../actors/index.ts';
 import { type ClusterNode, emptyTable } from '../../cluster/index.ts';
 import { withScrapeFeatures } from '../../collect/scrape/settings.ts';
 import { type Clock, errorText, type Logger, type Timer } from '../../lib/base/index.ts';
+import { callThread } from '../../lib/calls/index.ts';
 import { compareBytes } from '../../lib/model/index.ts';
 import type { ActorRef } from '../../lib/runtime/index.ts';
 import type { Tracing } from '../../lib/tracing/index.ts';
@@ -34,7 +36,6 @@ import { remoteStorageSettings } from './remote_storage_settings.ts';
 import type { SettingsAgreement } from './settings_agreement.ts';
 
 /** Generous, because the machine may be busy and a starting node can only wait. */
-const configureDeadlineMs = 60_000;
 /** Pause before the configuration is sent again to a worker that did not accept it. */
 const configureRetryMs = 10_000;
 /** A new owner has scraped every target and evaluated every rule once after two intervals of the slowest. */
@@ -225,7 +226,7 @@ export class ConfigApplier {
       remoteStorage: remoteStorageSettings(prometheus, this.#flags),
       tracing: prometheus.tracing,
     };
-    await worker.ask<void>((replyTo) => ({ type: 'scrape', settings, replyTo }), configureDeadlineMs);
+    await callThread(worker, configureCall, settings);
     this.#taken.set(worker, config);
   }
 

@@ -4,8 +4,16 @@ import { type ClusterNode, isLiving } from '../../cluster/index.ts';
 import { type Clock, CodedError } from '../../lib/base/index.ts';
 import { Calls, toJson } from '../../lib/calls/index.ts';
 import { type ChannelRequest, requestKinds, transportErrorCodes } from '../../lib/rpc/index.ts';
+import type { ActorSystem, NodeLink } from '../../lib/runtime/index.ts';
+import { retryAs05, serveActors05 } from './compat/calls_05.ts';
 
-export type PeerRequest = Pick<ChannelRequest, 'kind' | 'payload' | 'deadlineMs'>;
+type Deps = {
+  cluster: ClusterNode;
+  workers: LocalWorkers;
+  system: ActorSystem;
+  link: NodeLink;
+  clock: Clock;
+};
 
 export function liveNodes(cluster: Pick<ClusterNode, 'members'>): string[] {
   return cluster.members().flatMap(({ state, meta }) => (isLiving(state) ? meta.id : []));
@@ -15,7 +23,7 @@ export function liveNodes(cluster: Pick<ClusterNode, 'members'>): string[] {
 export async function requestWhileLive(
   cluster: ClusterNode,
   nodeId: string,
-  request: PeerRequest,
+  request: Pick<ChannelRequest, 'kind' | 'payload' | 'deadlineMs'>,
   signal?: AbortSignal,
 ): Promise<Uint8Array[]> {
   const died = new AbortController();
@@ -28,16 +36,8 @@ export async function requestWhileLive(
   return cluster.client(nodeId).request(request, either).finally(unsubscribe);
 }
 
-export function createCalls({
-  cluster,
-  workers,
-  clock,
-}: {
-  cluster: ClusterNode;
-  workers: LocalWorkers;
-  clock: Clock;
-}): Calls {
-  return new Calls({
+export function createCalls({ cluster, workers, system, link, clock }: Deps): Calls {
+  const calls = new Calls({
     nodeId: cluster.nodeId,
     liveNodes: () => liveNodes(cluster),
     send(nodeId, sent, isCommand, signal) {
@@ -46,9 +46,13 @@ export function createCalls({
         if (isCommand) return requestWhileLive(cluster, nodeId, whole, signal);
         return cluster.client(nodeId).request({ ...whole, isReplaceable: true }, signal);
       };
-      return request(requestKinds.call, sent);
+      return request(requestKinds.call, sent).catch((error) =>
+        retryAs05(error, sent, { nodeId, request, link }),
+      );
     },
     workers,
     clock,
   });
+  serveActors05(calls, system, link);
+  return calls;
 }

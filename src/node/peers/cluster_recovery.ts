@@ -1,8 +1,5 @@
-/** `torchring cluster recover`: surveys the Raft logs of all running nodes, and has the most complete one continued. */
-import { jsonMessages } from '../../actors/index.ts';
 import {
   type ClusterNode,
-  isLiving,
   type LogReport,
   mostCompleteLog,
   proposalErrorCodes,
@@ -10,41 +7,27 @@ import {
   type RecoveryRequest,
 } from '../../cluster/index.ts';
 import { CodedError, errorText } from '../../lib/base/index.ts';
-import {
-  type ActorRef,
-  type ActorSystem,
-  type NodeLink,
-  type ReplyTo,
-  settle,
-} from '../../lib/runtime/index.ts';
+import { type Calls, type ControlCall, controlCall } from '../../lib/calls/index.ts';
 
-const kind = 'recovery';
-const reportDeadlineMs = 5_000;
-const recoverDeadlineMs = 20_000;
-
-type Message =
-  | { readonly type: 'report'; readonly replyTo: ReplyTo<LogReport> }
-  | { readonly type: 'recover'; readonly request: RecoveryRequest; readonly replyTo: ReplyTo<RecoveryPlan> };
+const raftLogCall: ControlCall<void, LogReport> = controlCall('raftLog');
+const recoverCall: ControlCall<{ request: RecoveryRequest }, RecoveryPlan> = controlCall('recover', {
+  deadlineMs: 20_000,
+  isCommand: true,
+});
 
 interface Deps {
-  readonly cluster: Pick<ClusterNode, 'nodeId' | 'members' | 'recovery'>;
-  readonly system: ActorSystem;
-  readonly link: NodeLink;
+  readonly cluster: Pick<ClusterNode, 'recovery'>;
+  readonly calls: Calls;
 }
 
 export class ClusterRecovery {
   readonly #deps: Deps;
-  readonly #own: ActorRef<Message>;
 
   constructor(deps: Deps) {
     this.#deps = deps;
     const { recovery } = deps.cluster;
-    const receive = (message: Message): void => {
-      if (message.type === 'report') message.replyTo.ok(recovery.report());
-      else settle(recovery.recover(message.request), message.replyTo);
-    };
-    deps.link.registerCodec(kind, jsonMessages<Message>(['report', 'recover']));
-    this.#own = deps.system.spawn<Message>({ kind, create: () => ({ receive }) }, kind);
+    deps.calls.handle(raftLogCall, () => recovery.report());
+    deps.calls.handle(recoverCall, ({ request }) => recovery.recover(request));
   }
 
   /**
@@ -52,42 +35,18 @@ export class ClusterRecovery {
    * the cluster's state forbids a recovery, `unavailable` if the outcome is unknown.
    */
   async run(gone: readonly string[], isConfirmed: boolean): Promise<RecoveryPlan> {
+    const { calls } = this.#deps;
     try {
-      const reports = await this.#survey(gone);
+      const { results: reports, failures } = await calls.all(raftLogCall, undefined);
+      // A node that gossip shows as running may have the best log, so it must respond or be named as gone.
+      for (const [id, error] of failures)
+        if (!gone.includes(id))
+          throw new Error(`${id} seems to be running, but did not respond; try again: ${errorText(error)}`);
       const request = { reports, gone, isConfirmed };
-      return await this.#ref(mostCompleteLog(reports).nodeId).ask<RecoveryPlan>(
-        (replyTo) => ({ type: 'recover', request, replyTo }),
-        recoverDeadlineMs,
-      );
+      return await calls.node(mostCompleteLog(reports).nodeId, recoverCall, { request });
     } catch (error) {
       const isRefused = error instanceof CodedError && error.code === proposalErrorCodes.refused;
       throw new CodedError(isRefused ? 'bad_data' : 'unavailable', errorText(error), { cause: error });
     }
-  }
-
-  /** A node that gossip shows as running may have the best log, so it must respond or be named as gone. */
-  async #survey(gone: readonly string[]): Promise<LogReport[]> {
-    const running = this.#deps.cluster.members().filter(({ state }) => isLiving(state));
-    const reports = running.map(async ({ meta }) => {
-      try {
-        return [
-          await this.#ref(meta.id).ask<LogReport>(
-            (replyTo) => ({ type: 'report', replyTo }),
-            reportDeadlineMs,
-          ),
-        ];
-      } catch (error) {
-        if (gone.includes(meta.id)) return [];
-        throw new Error(
-          `${meta.id} seems to be running, but did not respond; try again: ${errorText(error)}`,
-        );
-      }
-    });
-    return (await Promise.all(reports)).flat();
-  }
-
-  #ref(nodeId: string): ActorRef<Message> {
-    const { cluster, link } = this.#deps;
-    return nodeId === cluster.nodeId ? this.#own : link.remoteRef(nodeId, `/${kind}`, kind);
   }
 }

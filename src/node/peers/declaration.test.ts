@@ -3,7 +3,9 @@ import { test } from 'node:test';
 import { LocalWorkers, type WorkerMessage } from '../../actors/index.ts';
 import { type ClusterHooks, emptyTable } from '../../cluster/index.ts';
 import { CodedError, silentLogger } from '../../lib/base/index.ts';
+import { isCall } from '../../lib/calls/testing/index.ts';
 import { DeterministicScheduler, TestInbox } from '../../lib/runtime/testing/index.ts';
+import { declareCall } from '../../storage/replication/index.ts';
 import { keepDeclared } from './declaration.ts';
 
 test('workers are asked with the current shard table until they have declared all their data', async () => {
@@ -36,9 +38,9 @@ test('workers are asked with the current shard table until they have declared al
       },
     },
   });
-  const asked = (): Extract<WorkerMessage, { type: 'declare' }> | undefined => {
+  const asked = () => {
     const [message] = inbox.takeAll();
-    assert.ok(message === undefined || message.type === 'declare');
+    assert.ok(message === undefined || isCall(declareCall, message));
     return message;
   };
   hooks.onTable?.({ ...emptyTable(4), version });
@@ -48,7 +50,7 @@ test('workers are asked with the current shard table until they have declared al
   version = 12;
   await scheduler.runFor(1_000);
   const first = asked();
-  assert.equal(first?.version, 12);
+  assert.equal(first?.request.version, 12);
   first?.replyTo.fail(new CodedError('shard_unavailable', 'table 12 is not heard of yet'));
   await scheduler.runFor(2_000);
   asked()?.replyTo.ok(undefined);

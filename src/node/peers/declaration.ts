@@ -6,8 +6,8 @@
 import type { LocalWorkers } from '../../actors/index.ts';
 import type { ClusterNode } from '../../cluster/index.ts';
 import { type Clock, CodedError, delay, errorText, type Logger, pause } from '../../lib/base/index.ts';
+import { declareCall } from '../../storage/replication/index.ts';
 
-const requestDeadlineMs = 60_000;
 const catchUpMs = 5_000;
 const retryMs = 2_000;
 /**
@@ -21,7 +21,7 @@ interface Parts {
     ClusterNode,
     'subscribe' | 'mustDeclare' | 'timesShared' | 'declaredAll' | 'catchUp' | 'table'
   >;
-  readonly workers: Pick<LocalWorkers, 'running' | 'isComplete'>;
+  readonly workers: Pick<LocalWorkers, 'all'>;
   readonly clock: Clock;
   readonly log: Logger;
 }
@@ -68,10 +68,5 @@ export async function declareOnce({ cluster, workers }: Parts): Promise<void> {
     throw new CodedError('unavailable', 'the shard table may be out of date');
   const version = cluster.table()?.version ?? 0;
   const { timesShared } = cluster;
-  if (!workers.isComplete) throw new CodedError('unavailable', 'a worker of this node is starting');
-  await Promise.all(
-    workers.running.map((worker) =>
-      worker.ask<void>((replyTo) => ({ type: 'declare', version, timesShared, replyTo }), requestDeadlineMs),
-    ),
-  );
+  await workers.all(declareCall, { version, timesShared });
 }

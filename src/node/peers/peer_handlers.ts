@@ -1,36 +1,31 @@
 /** The channel on the cluster port: streams for workers are relayed, and the control thread serves the others. */
-import { type LocalWorkers, type Reports, reportPrefix } from '../../actors/index.ts';
+import type { LocalWorkers } from '../../actors/index.ts';
 import type { ClusterNode, UpperHandlers } from '../../cluster/index.ts';
-import { type Clock, CodedError } from '../../lib/base/index.ts';
+import type { Clock } from '../../lib/base/index.ts';
 import { type Calls, fromJson } from '../../lib/calls/index.ts';
 import { type ChannelRequest, ChannelServer, requestKinds, splice } from '../../lib/rpc/index.ts';
 import { transferKind } from '../../storage/transfer/index.ts';
-import { type Admin, adminKind } from '../backends/admin.ts';
-import { deletionKind, type SeriesDeletion } from '../backends/series_deletion.ts';
+import type { Admin } from '../backends/admin.ts';
+import { serveRequest05 } from './compat/calls_05.ts';
 
 interface Parts {
   readonly cluster: Pick<ClusterNode, 'noteShared'>;
   readonly workers: Pick<LocalWorkers, 'pipeTo'>;
-  readonly reports: Pick<Reports, 'local'>;
-  readonly admin: Pick<Admin, 'local' | 'transfer'>;
-  readonly seriesDeletion: Pick<SeriesDeletion, 'serve'>;
+  readonly admin: Pick<Admin, 'transfer'>;
   readonly calls: Calls;
   readonly clock: Clock;
 }
 
 async function serve(
-  { kind, payload }: ChannelRequest,
-  { cluster, reports, admin, seriesDeletion, calls }: Parts,
+  request: ChannelRequest,
+  { cluster, admin, calls }: Parts,
   signal: AbortSignal,
 ): Promise<Uint8Array[]> {
+  const { kind, payload } = request;
   if (kind === requestKinds.call) return calls.serve(fromJson(payload), signal);
-  if (kind.startsWith(reportPrefix)) return reports.local(kind.slice(reportPrefix.length), payload);
   if (kind === transferKind) return [await admin.transfer(payload)];
-  if (kind === deletionKind) return [await seriesDeletion.serve(payload)];
-  if (kind === adminKind) await admin.local(payload);
-  else if (kind === requestKinds.noteUnlisted) await cluster.noteShared();
-  else if (kind !== requestKinds.ping)
-    throw new CodedError('bad_request', `unknown request kind ${JSON.stringify(kind)}`);
+  if (kind === requestKinds.noteUnlisted) await cluster.noteShared();
+  else if (kind !== requestKinds.ping) return serveRequest05(calls, request, signal);
   return [];
 }
 

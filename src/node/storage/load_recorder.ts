@@ -1,9 +1,9 @@
 /** Records the shards' load for the next start, and reports when a restart or a split would spread it better. */
 
-import type { Reports, ShardSize } from '../../actors/index.ts';
 import { type ClusterNode, firstShardCount, shardsMax } from '../../cluster/index.ts';
 import { type Clock, errorText, type Logger, type Problem, type Timer } from '../../lib/base/index.ts';
-import type { SplitStatus, StoreLayout } from '../../storage/shards/index.ts';
+import type { Calls } from '../../lib/calls/index.ts';
+import { type ShardSize, type StoreLayout, shardSizesCall, splitCall } from '../../storage/shards/index.ts';
 import { currentIdentity, writeIdentity } from './data_directory.ts';
 import { writeShardLoad } from './shard_load.ts';
 import { planStores } from './store_plan.ts';
@@ -22,7 +22,7 @@ interface Deps {
   /** Why the shard move at this start failed, if it did. */
   readonly failure: string | undefined;
   readonly cluster: Pick<ClusterNode, 'table' | 'subscribe' | 'problems'>;
-  readonly reports: Pick<Reports, 'here'>;
+  readonly calls: Pick<Calls, 'here'>;
   readonly clock: Clock;
   readonly log: Logger;
 }
@@ -67,15 +67,14 @@ export class LoadRecorder {
   }
 
   async #record(): Promise<void> {
-    const { cluster, reports, dataPath } = this.#deps;
+    const { cluster, calls, dataPath } = this.#deps;
     const table = cluster.table();
     if (table === undefined) return;
-    const sizes = (await reports.here('shardSizes')) as readonly ShardSize[];
+    const sizes = await calls.here(shardSizesCall, undefined);
     // A node that joined may have been started with another --cluster.shards.
     const shards = firstShardCount(table);
     if (currentIdentity(dataPath).shards !== shards) {
-      if (!((await reports.here('split')) as readonly SplitStatus[]).every(({ fitsCluster }) => fitsCluster))
-        return;
+      if (!(await calls.here(splitCall, undefined)).every(({ fitsCluster }) => fitsCluster)) return;
       writeIdentity(dataPath, { ...currentIdentity(dataPath), shards });
     }
     const byShard = new Map(sizes.map(({ shard, series }) => [shard, series]));

@@ -2,7 +2,6 @@
 
 import {
   AlertService,
-  type Reports,
   RuleCatalog,
   RuleEditor,
   RuleManager,
@@ -24,14 +23,11 @@ import {
   UnsentAlerts,
 } from '../../services/external_alertmanagers/index.ts';
 import { policyInForce } from '../../services/limits/index.ts';
-import type { RefusedSeries } from '../../storage/ingest/index.ts';
+import { refusedSeriesCall } from '../../storage/ingest/index.ts';
 import type { PresentTable } from '../../storage/shards/index.ts';
 import { ruleFileChecks } from '../config/config_files.ts';
 import { largestOfOthers } from '../config/settings_agreement.ts';
 import type { ClusterContext } from './context.ts';
-
-/** How long an alert that is about to resolve waits for the nodes' lists of refused samples. */
-const refusalsDeadlineMs = 1_000;
 
 /** Sends alerts to the built-in Alertmanager and the external ones. */
 type SendAlerts = (alerts: readonly PostedAlert[], fence?: ShardFence, consumer?: string) => Promise<void>;
@@ -51,7 +47,6 @@ export function wireAlerting(
   context: ClusterContext,
   table: PresentTable,
   endpoints: AlertmanagerEndpoints,
-  reports: () => Reports,
 ): AlertingServices {
   const { cluster, system, link, flags, externalUrl, clock, random, log, registry } = context;
   const onRefusal = refusalReporter(context);
@@ -81,7 +76,7 @@ export function wireAlerting(
     void sender.send(posted);
     return alerts.post(posted, fence, consumer && confinedConsumerPrefix + consumer);
   };
-  const rules = wireRules(context, table, quorum, sendAlerts, reports);
+  const rules = wireRules(context, table, quorum, sendAlerts);
   const alerts: AlertService = new AlertService({
     system,
     link,
@@ -145,12 +140,13 @@ function wireRules(
   table: PresentTable,
   quorum: QuorumWatch,
   sendAlerts: SendAlerts,
-  reports: () => Reports,
 ): RuleManager {
-  const { cluster, system, queryLog } = context;
+  const { cluster, calls, system, queryLog } = context;
   const logQuery = queryLog.write.bind(queryLog);
-  const refusedSeries = async (metrics: readonly string[] | undefined): Promise<readonly RefusedSeries[]> =>
-    (await reports().within(refusalsDeadlineMs, 'refusedSeries', { metrics })) as readonly RefusedSeries[];
+  const refusedSeries = async (metrics: readonly string[] | undefined) => {
+    const nodes = cluster.members().flatMap(({ state, meta }) => (state === 'alive' ? meta.id : []));
+    return (await calls.all(refusedSeriesCall, { metrics }, { nodes })).results;
+  };
   system.spawn(ruleSupportProps({ cluster, table, sendAlerts, refusedSeries, logQuery }), ruleSupportName);
   const rules = new RuleManager({ ...context, quorum });
   const follow = (): void => rules.followCluster();

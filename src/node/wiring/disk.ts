@@ -1,5 +1,5 @@
 /** Wires the workers' reports about their disks to the cluster, and stores and sends the samples in flight at shutdown. */
-import { diskName, diskProps } from '../../actors/index.ts';
+import { diskName, diskProps, drainScrapesCall, flushRemoteWriteCall } from '../../actors/index.ts';
 import { type ClusterNode, diskMarkKey, markDisk } from '../../cluster/index.ts';
 import { type Clock, repeat } from '../../lib/base/index.ts';
 import type { GapKeeper } from '../../services/gaps/index.ts';
@@ -7,7 +7,6 @@ import type { ClusterContext } from './context.ts';
 
 /** The limit for all nodes together, so each node of a large cluster writes its mark less often. */
 const marksPerMinuteMax = 10;
-const drainDeadlineMs = 7_000;
 /** The next owner continues from the stored position, so flushing only spares the receiver some repeats. */
 const clusterFlushMs = 2_000;
 
@@ -17,11 +16,7 @@ export function wireDisk(context: ClusterContext, gaps: GapKeeper): void {
   system.spawn(diskProps(cluster, gaps), diskName);
   onStop(keepDiskMarked(cluster, clock));
   onStop(async () => {
-    await Promise.allSettled(
-      workers.running.map((worker) =>
-        worker.ask<void>((replyTo) => ({ type: 'drainScrapes', replyTo }), drainDeadlineMs),
-      ),
-    );
+    await Promise.allSettled(workers.each(drainScrapesCall, undefined));
     const hasOthers = cluster
       .members()
       .some(({ meta, state }) => state === 'alive' && meta.id !== cluster.nodeId);
@@ -29,11 +24,7 @@ export function wireDisk(context: ClusterContext, gaps: GapKeeper): void {
       ? Math.min(clusterFlushMs, flags.remoteFlushDeadlineMs)
       : flags.remoteFlushDeadlineMs;
     if (flushMs === 0) return;
-    await Promise.allSettled(
-      workers.running.map((worker) =>
-        worker.ask<void>((replyTo) => ({ type: 'flushRemoteWrite', replyTo }), flushMs),
-      ),
-    );
+    await Promise.allSettled(workers.each(flushRemoteWriteCall, undefined, flushMs));
   });
 }
 

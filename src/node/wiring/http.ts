@@ -1,46 +1,73 @@
 /** The node's HTTP listeners and the routes mounted on them. */
 import type { FastifyInstance } from 'fastify';
 import { pause, refusalReporter } from '../../lib/base/index.ts';
-import { AnchoredRegex } from '../../lib/model/index.ts';
+import { AnchoredRegex, type Labels } from '../../lib/model/index.ts';
 import { type AccessControl, accessRoutes, controlAccess } from '../../server/access/index.ts';
 import {
   alertmanagerApi,
   limitRequests,
   needs,
+  type PushgatewayApiOptions,
   prometheusApi,
   pushgatewayApi,
 } from '../../server/api/index.ts';
 import {
-  DashboardCatalog,
   type HttpListener,
   listen,
   registerUi,
   routePrefix,
   type WebSettings,
 } from '../../server/web/index.ts';
-import { dashboardBackend } from '../backends/dashboard_backend.ts';
-import type { Backends } from './backends.ts';
+import { NodeAlertmanagerBackend } from '../backends/alertmanager_backend.ts';
+import { NodeBackend } from '../backends/prometheus_backend.ts';
+import { pushgatewayBackend } from '../backends/pushgateway_backend.ts';
+import { routingTree } from '../backends/routing_tree.ts';
+import { rulesBackend } from '../backends/rules_backend.ts';
+import { transferBackend } from '../backends/transfer_backend.ts';
+import { clusterRoutes } from '../routes/cluster.ts';
+import { dashboardRoutes } from '../routes/dashboards.ts';
+import { exploreRoutes } from '../routes/explore.ts';
+import { inspectionRoutes } from '../routes/inspection.ts';
+import { countMetricUse, metricUseRoutes } from '../routes/metric_use.ts';
+import type { NodeApi } from '../routes/node_api.ts';
+import { usageRoutes } from '../routes/usage.ts';
 import { reachableAddress } from './cluster_options.ts';
-import type { NodeContext } from './context.ts';
+import { remoteBackend } from './remote.ts';
 
+/** Torchring's own routes under `/api/v1`. */
+const routes = [
+  clusterRoutes,
+  dashboardRoutes,
+  exploreRoutes,
+  inspectionRoutes,
+  metricUseRoutes,
+  usageRoutes,
+];
 /** How long a stopping node lets HTTP requests finish: well below what container runtimes wait before they kill. */
 const requestsDeadlineMs = 3_000;
 
 export class HttpServer {
-  readonly #context: NodeContext;
+  readonly #node: NodeApi;
   readonly #web: WebSettings;
-  readonly #backends: Backends;
+  readonly #prometheus: NodeBackend;
+  readonly #alertmanager: NodeAlertmanagerBackend;
+  readonly #pushgateway: PushgatewayApiOptions | undefined;
   readonly #control: AccessControl;
   readonly #listeners: HttpListener[] = [];
-  readonly dashboards: DashboardCatalog;
 
-  constructor(context: NodeContext, web: WebSettings, backends: Backends, control: AccessControl) {
+  constructor(node: NodeApi, web: WebSettings, control: AccessControl) {
     this.#control = control;
-    this.#context = context;
+    this.#node = node;
     this.#web = web;
-    web.passwords.onRefusal = refusalReporter(context);
-    this.#backends = backends;
-    this.dashboards = new DashboardCatalog(context.flags.webDashboardsPath, context.log);
+    web.passwords.onRefusal = refusalReporter(node);
+    this.#prometheus = new NodeBackend(node, remoteBackend(node));
+    this.#pushgateway = pushgatewayBackend(node);
+    this.#alertmanager = new NodeAlertmanagerBackend({
+      ...node,
+      config: () => node.config().alertmanager,
+      clusterName: node.flags.clusterName,
+      startedAtMs: node.clock.nowMs(),
+    });
   }
 
   /** The address of the first listener. */
@@ -49,14 +76,14 @@ export class HttpServer {
   }
 
   get externalUrl(): string {
-    const given = this.#context.flags.webExternalUrl.replace(/\/+$/, '');
+    const given = this.#node.flags.webExternalUrl.replace(/\/+$/, '');
     if (given !== '' && !given.startsWith('/')) return given;
-    const path = given === '' ? routePrefix(this.#context.flags.webRoutePrefix, '') : given;
+    const path = given === '' ? routePrefix(this.#node.flags.webRoutePrefix, '') : given;
     return `${this.#web.scheme}://${reachableAddress(this.address)}${path}`;
   }
 
   async start(): Promise<void> {
-    const { flags, log } = this.#context;
+    const { flags, log } = this.#node;
     for (const address of flags.webListenAddresses) {
       await this.#listen('web.listen-address', address, (app) => this.#mountPrometheus(app));
       log.info({ address }, 'Listening for HTTP requests');
@@ -71,7 +98,7 @@ export class HttpServer {
 
   /** Beside a running Alertmanager the default port is taken, and a node that notifies nobody does not need it. */
   async #listenForAlertmanager(): Promise<void> {
-    const { flags, log } = this.#context;
+    const { flags, log } = this.#node;
     const [flag, address] = ['alertmanager.listen-address', flags.alertmanagerListenAddress];
     try {
       await this.#listen(flag, address, (app) => this.#mountAlertmanager(app, ''));
@@ -90,29 +117,29 @@ export class HttpServer {
     address: string,
     mount: (app: FastifyInstance) => Promise<void>,
   ): Promise<void> {
-    const { flags } = this.#context;
+    const { flags } = this.#node;
     const limits = { readTimeoutMs: flags.webReadTimeoutMs, connectionsMax: flags.webMaxConnections };
     const options = { flag, settings: this.#web, limits, hasAccessControl: flags.webAccessFile !== '' };
     const mountGuarded = (app: FastifyInstance): Promise<void> => {
       controlAccess(app, this.#control);
-      limitRequests(app, flags.webMaxConnections, refusalReporter(this.#context));
+      limitRequests(app, flags.webMaxConnections, refusalReporter(this.#node));
       return mount(app);
     };
     this.#listeners.push(await listen(address, mountGuarded, options));
   }
 
   async #mountPrometheus(app: FastifyInstance): Promise<void> {
-    const { flags, clock, registry } = this.#context;
+    const node = this.#node;
+    const { flags, clock, registry } = node;
     const prefix = routePrefix(flags.webRoutePrefix, flags.webExternalUrl);
+    countMetricUse(app, node);
     await app.register(prometheusApi, {
-      backend: this.#backends.prometheus,
-      inspection: this.#backends.inspection,
-      explore: this.#backends.explore,
-      rules: this.#backends.rules,
+      backend: this.#prometheus,
+      rules: rulesBackend(node.settings.limits, node),
       isRulesApiEnabled: flags.webEnableRulesApi,
-      usage: this.#backends.usage,
-      metricUse: this.#backends.metricUse,
-      dashboards: dashboardBackend(this.dashboards),
+      registerRoutes(api) {
+        for (const register of routes) register(api, node);
+      },
       registerPages: (scope) => registerUi(scope, 'prometheus', { homeDashboard: flags.webDashboardsHome }),
       clock,
       registry,
@@ -121,11 +148,10 @@ export class HttpServer {
         acceptedMessages: flags.webRemoteWriteMessages,
       },
       otlp: { isEnabled: flags.webEnableOtlpReceiver },
-      transfer: this.#backends.transfer,
-      pendingSync: this.#backends.pendingSync,
+      transfer: transferBackend(node),
+      pendingSync: node.pendingSync,
       isLifecycleEnabled: flags.webEnableLifecycle,
       isAdminEnabled: flags.webEnableAdminApi,
-      hasAccessControl: flags.webAccessFile !== '',
       isAgent: flags.isAgent,
       corsOrigin: AnchoredRegex.compile(flags.webCorsOrigin),
       ...(prefix === '' ? {} : { prefix }),
@@ -137,23 +163,23 @@ export class HttpServer {
   }
 
   async #mountAccess(app: FastifyInstance, uiPrefix: string): Promise<void> {
-    const externalUrl = this.#context.flags.webExternalUrl.replace(/\/+$/, '');
+    const externalUrl = this.#node.flags.webExternalUrl.replace(/\/+$/, '');
     const options = { control: this.#control, externalUrl, uiPrefix };
     await app.register(accessRoutes, { ...options, prefix: `${uiPrefix}/api/v1/access` });
   }
 
   async #mountPushgateway(app: FastifyInstance, prefix: string): Promise<void> {
-    const options = this.#backends.pushgateway;
+    const options = this.#pushgateway;
     if (options !== undefined) await app.register(pushgatewayApi, { ...options, prefix });
   }
 
   async #mountAlertmanager(app: FastifyInstance, prefix: string): Promise<void> {
     const options = {
-      backend: this.#backends.alertmanager,
-      isReady: () => this.#backends.prometheus.ready(),
-      routing: this.#backends.inspection,
+      backend: this.#alertmanager,
+      isReady: () => this.#prometheus.ready(),
+      routing: { routingTree: (labels?: Labels) => routingTree(this.#node.config().alertmanager, labels) },
       registerPages: (scope: FastifyInstance) => registerUi(scope, 'alertmanager'),
-      metrics: () => this.#backends.prometheus.metrics(),
+      metrics: () => this.#prometheus.metrics(),
     };
     await app.register(alertmanagerApi, { ...options, ...(prefix === '' ? {} : { prefix }) });
     await this.#mountAccess(app, prefix);
@@ -163,7 +189,7 @@ export class HttpServer {
   async close(): Promise<void> {
     const closed = new AbortController();
     const closing = Promise.all(this.#listeners.map((listener) => listener.close()));
-    const late = pause(this.#context.clock, requestsDeadlineMs, closed.signal);
+    const late = pause(this.#node.clock, requestsDeadlineMs, closed.signal);
     try {
       await Promise.race([closing, late]);
     } finally {

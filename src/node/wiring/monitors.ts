@@ -1,16 +1,17 @@
 /** Wires the comparison of this node's clock and retention with those of its peers. */
 
-import type { Reports } from '../../actors/index.ts';
 import { ClockMonitor, type ClockReading } from '../../cluster/index.ts';
+import { type ControlCall, controlCall } from '../../lib/calls/index.ts';
 import { RetentionMonitor } from '../../services/limits/index.ts';
-import type { RetentionReport } from '../../storage/shards/index.ts';
+import { retentionCall } from '../../storage/shards/index.ts';
 import type { ClusterContext } from './context.ts';
 
+const clockCall: ControlCall<void, ClockReading> = controlCall('clock');
 /** Every node measures the same first nodes by name, so all reach the same result. */
 const clockPeersMax = 8;
 
-export function wireMonitors(context: ClusterContext, reports: Reports): void {
-  const { cluster, workers, clock, onStop } = context;
+export function wireMonitors(context: ClusterContext): void {
+  const { cluster, calls, workers, clock, onStop } = context;
   const peers = (): string[] =>
     cluster
       .members()
@@ -21,17 +22,17 @@ export function wireMonitors(context: ClusterContext, reports: Reports): void {
   const clocks = new ClockMonitor({
     ...context,
     peers: () => peers().slice(0, clockPeersMax),
-    read: async (nodeId) => (await reports.ofNode(nodeId, 'clock'))[0] as ClockReading,
+    read: (nodeId) => calls.node(nodeId, clockCall, undefined),
     onMeasured: (confirmedUpToMs) => {
       const { clusterOriginMs } = clock;
       for (const worker of workers.running) worker.tell({ type: 'clock', clusterOriginMs, confirmedUpToMs });
     },
   });
-  reports.clockReading = () => clocks.reading();
+  calls.handle(clockCall, () => clocks.reading());
   const retention = new RetentionMonitor({
     ...context,
     peers,
-    read: (nodeId) => reports.ofNode(nodeId, 'retention') as Promise<RetentionReport[]>,
+    read: (nodeId) => calls.node(nodeId, retentionCall, undefined),
   });
   for (const monitor of [clocks, retention]) {
     monitor.start();

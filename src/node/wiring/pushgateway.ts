@@ -4,10 +4,11 @@
  */
 import { jsonMessages, type TargetAssigner } from '../../actors/index.ts';
 import { CodedError, refusalReporter, repeat } from '../../lib/base/index.ts';
+import { callThread } from '../../lib/calls/index.ts';
 import { encodeWriteBatch, keptMs, type WriteBatch } from '../../lib/model/index.ts';
 import { type ActorRef, type ReplyTo, settle } from '../../lib/runtime/index.ts';
 import type { Change, Gateway, Outcome } from '../../services/pushgateway/index.ts';
-import type { IngestOutcome } from '../../storage/ingest/index.ts';
+import { ingestCall } from '../../storage/ingest/index.ts';
 import type { PrometheusConfig } from '../config/config.ts';
 import { largestOfOthers } from '../config/settings_agreement.ts';
 import { isPushgatewayEnabled } from '../flags/pushgateway_flags.ts';
@@ -28,7 +29,6 @@ const kind = 'pushgateway';
 const tickMs = 1_000;
 /** Keeps pushed series within the default lookback delta, however long the global scrape interval is. */
 const intervalMsMax = 60_000;
-const appendDeadlineMs = 30_000;
 
 export function wirePushgateway(
   context: ClusterContext,
@@ -98,14 +98,8 @@ async function createGateway(
 }
 
 async function append({ workers, log }: ClusterContext, samples: WriteBatch): Promise<void> {
-  const batch = encodeWriteBatch(samples);
-  const {
-    unavailable,
-    unavailableReason = '',
-    firstError,
-  } = await workers
-    .next()
-    .ask<IngestOutcome>((replyTo) => ({ type: 'ingest', batch, replyTo }), appendDeadlineMs);
+  const outcome = await callThread(workers.next(), ingestCall, encodeWriteBatch(samples));
+  const { unavailable, unavailableReason = '', firstError } = outcome;
   // As in a scrape, a staleness marker gives way silently to a newer sample.
   if (firstError !== undefined && !samples.values.every(Number.isNaN))
     log.warn({ reason: firstError }, 'Some pushed samples were rejected by storage');

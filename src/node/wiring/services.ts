@@ -3,7 +3,7 @@
  * and randomness from the context.
  */
 
-import { type QueryService, Reports } from '../../actors/index.ts';
+import { handleActivityCalls, type QueryService } from '../../actors/index.ts';
 import type { ClusterNode } from '../../cluster/index.ts';
 import type { Calls } from '../../lib/calls/index.ts';
 import { NodeLink } from '../../lib/runtime/index.ts';
@@ -21,7 +21,6 @@ import { type AlertingServices, wireAlerting } from './alerting.ts';
 import type { ClusterContext } from './context.ts';
 import { type DiscoveryServices, wireDiscovery } from './discovery.ts';
 import { wireDisk } from './disk.ts';
-import { wireInspection } from './inspection.ts';
 import { wireMonitors } from './monitors.ts';
 import { wirePolicy } from './policy.ts';
 import { wirePushgateway } from './pushgateway.ts';
@@ -34,12 +33,10 @@ import { type StorageServices, wireStorage } from './storage.ts';
 
 export interface NodeServices extends DiscoveryServices, AlertingServices, StorageServices {
   readonly cluster: ClusterNode;
-  readonly link: NodeLink;
   readonly calls: Calls;
   readonly recovery: ClusterRecovery;
   readonly externalUrl: string;
   readonly queries: QueryService;
-  readonly reports: Reports;
   readonly status: ClusterStatus;
   readonly pushgateway: ReturnType<typeof wirePushgateway>;
   /** Nothing is scraped or evaluated until this has applied a configuration. */
@@ -49,14 +46,11 @@ export interface NodeServices extends DiscoveryServices, AlertingServices, Stora
 }
 
 export function startServices(node: Omit<ClusterContext, 'link' | 'calls' | 'onStop'>): NodeServices {
-  const { cluster, system, workers, externalUrl, clock } = node;
+  const { cluster, system, externalUrl, clock } = node;
   const stopSteps: (() => void | Promise<void>)[] = [];
-  const context: ClusterContext = {
-    ...node,
-    link: new NodeLink(system, new ClusterTransport(cluster), cluster.nodeId),
-    calls: createCalls(node),
-    onStop: (step) => stopSteps.unshift(step),
-  };
+  const link = new NodeLink(system, new ClusterTransport(cluster), cluster.nodeId);
+  const calls = createCalls({ ...node, link });
+  const context: ClusterContext = { ...node, link, calls, onStop: (step) => stopSteps.unshift(step) };
   // Storage may report that it has caught up before the applier exists.
   let tellWorkers = (): void => undefined;
 
@@ -64,23 +58,21 @@ export function startServices(node: Omit<ClusterContext, 'link' | 'calls' | 'onS
   const table = new PresentTable(cluster, clock);
   const queries = wireQueries(context, table);
   const discovery = wireDiscovery(context);
-  const alerting = wireAlerting(context, table, discovery.endpoints, () => reports);
+  const alerting = wireAlerting(context, table, discovery.endpoints);
   const storage = wireStorage(context, () => tellWorkers());
-  const reports: Reports = new Reports(cluster, workers, alerting.rules, clock);
-  reports.provide('droppedTargets', () => discovery.targets.droppedTargets());
-  wireInspection(context, reports, queries, alerting.rules);
-  const services = { ...discovery, ...alerting, ...storage, cluster, externalUrl, queries, reports };
+  handleActivityCalls(calls, queries, cluster.nodeId);
+  const services = { ...discovery, ...alerting, ...storage, cluster, externalUrl, queries };
 
   watchClusterWarnings(context);
-  context.onStop(cluster.subscribe({ onMembers: onMemberDeath((nodeId) => context.link.nodeLost(nodeId)) }));
+  context.onStop(cluster.subscribe({ onMembers: onMemberDeath((nodeId) => link.nodeLost(nodeId)) }));
   cluster.handle(peerHandlers({ ...context, ...services }));
-  wireMonitors(context, reports);
-  exchangeSplits(context, reports);
+  wireMonitors(context);
+  exchangeSplits(context);
   const applier = new ConfigApplier(
     {
       ...context,
       ...services,
-      policy: wirePolicy(context, reports),
+      policy: wirePolicy(context),
       agreement: wireSettings(context, () => tellWorkers()),
     },
     context.flags,
@@ -90,8 +82,8 @@ export function startServices(node: Omit<ClusterContext, 'link' | 'calls' | 'onS
   wireDisk(context, storage.gaps);
   context.onStop(() => releaseOwnership(context));
   const pushgateway = wirePushgateway(context, () => applier.config?.prometheus, discovery.targets);
-  wireShadow(context, reports, alerting.unsent, () => applier.config?.prometheus);
-  const status = wireStatus(context, reports, alerting);
+  wireShadow(context, alerting.unsent, () => applier.config?.prometheus);
+  const status = wireStatus(context, alerting);
 
   const stop = async (): Promise<void> => {
     for (const step of stopSteps) await step();
@@ -99,8 +91,7 @@ export function startServices(node: Omit<ClusterContext, 'link' | 'calls' | 'onS
   const recovery = new ClusterRecovery(context);
   return {
     ...services,
-    link: context.link,
-    calls: context.calls,
+    calls,
     applier,
     pushgateway,
     status,

@@ -1,20 +1,22 @@
 /** Wires the status of `--shadow`, and this node's part of /api/v1/status/shadow. */
 
-import type { Reports } from '../../actors/index.ts';
+import { type ControlCall, controlCall } from '../../lib/calls/index.ts';
 import { shownUrl } from '../../lib/http/index.ts';
 import type { UnsentAlerts } from '../../services/external_alertmanagers/index.ts';
 import type { PrometheusConfig } from '../config/config_types.ts';
 import { ShadowPeers } from '../shadow/shadow_peers.ts';
 import type { ClusterContext } from './context.ts';
 
+/** What a node holds back because of `--shadow`. */
+export const shadowCall: ControlCall<void, { enabled: boolean }> = controlCall('shadow');
+
 export function wireShadow(
-  { cluster, flags, clock, log, onStop }: ClusterContext,
-  reports: Reports,
+  { cluster, calls, flags, clock, log, onStop }: ClusterContext,
   unsent: UnsentAlerts | undefined,
   config: () => PrometheusConfig | undefined,
 ): void {
   const { isShadow } = flags;
-  reports.provide('shadow', async () => ({
+  calls.handle(shadowCall, () => ({
     node: cluster.nodeId,
     enabled: isShadow,
     alerts: unsent?.list() ?? [],
@@ -23,7 +25,7 @@ export function wireShadow(
   if (!isShadow) return;
   log.warn({}, 'Shadow mode: notifications, alerts, remote write and traces are not sent (--shadow)');
   const hasShadowFlag = async (nodeId: string): Promise<boolean> =>
-    ((await reports.ofNode(nodeId, 'shadow'))[0] as { enabled: boolean }).enabled;
+    (await calls.node(nodeId, shadowCall, undefined)).enabled;
   const peers = new ShadowPeers({ cluster, hasShadowFlag, clock, log });
   cluster.problems.watch(() => peers.problems());
   const check = (): void => void peers.check();

@@ -1,11 +1,12 @@
 /** Wires the control thread's part in a split of the shards. */
 
-import type { Reports } from '../../actors/index.ts';
 import { isLiving } from '../../cluster/index.ts';
 import type { Timer } from '../../lib/base/index.ts';
+import { type ControlCall, controlCall } from '../../lib/calls/index.ts';
 import type { Split } from '../../lib/model/index.ts';
 import type { ClusterContext } from './context.ts';
 
+const splitsCall: ControlCall<void, readonly Split[]> = controlCall('committedSplits');
 const pollMs = 2_000;
 
 /** Must subscribe first, because the other subscribers look up the workers of the table's shards. */
@@ -14,7 +15,7 @@ export function followSplits({ cluster, workers, onStop }: ClusterContext): void
 }
 
 /** Nodes without a quorum can only work together under the same splits, so they fetch them from each other. */
-export function exchangeSplits({ cluster, clock, onStop }: ClusterContext, reports: Reports): void {
+export function exchangeSplits({ cluster, calls, clock, onStop }: ClusterContext): void {
   let timer: Timer | undefined;
   const poll = (): void => {
     timer?.cancel();
@@ -22,13 +23,13 @@ export function exchangeSplits({ cluster, clock, onStop }: ClusterContext, repor
     timer = clock.after(pollMs, poll);
     for (const { state, meta } of cluster.members()) {
       if (!isLiving(state) || meta.id === cluster.nodeId) continue;
-      reports.ofNode(meta.id, 'committedSplits').then(
-        ([splits]) => cluster.splits.learn(splits as Split[]),
+      calls.node(meta.id, splitsCall, undefined).then(
+        (splits) => cluster.splits.learn(splits),
         () => undefined,
       );
     }
   };
-  reports.provide('committedSplits', async () => cluster.table()?.splits ?? []);
+  calls.handle(splitsCall, () => cluster.table()?.splits ?? []);
   onStop(() => timer?.cancel());
   onStop(cluster.subscribe({ onFrozen: poll }));
 }

@@ -1,23 +1,27 @@
 /** Wires the verdict about the cluster to the API, the metrics and the alert about full disks. */
-import type { Reports } from '../../actors/index.ts';
+import { problemsCall } from '../../actors/index.ts';
 import { ClusterStatus, registerStatusMetrics, watchFullDisks } from '../../services/status/index.ts';
 import type { AlertingServices } from './alerting.ts';
 import type { ClusterContext } from './context.ts';
 
 export function wireStatus(
   context: ClusterContext,
-  reports: Reports,
   { alerts, rules, sendAlerts }: AlertingServices,
 ): ClusterStatus {
-  const { cluster, workers, flags, clock, registry } = context;
+  const { cluster, calls, workers, flags, clock, registry } = context;
   const message = 'A shard worker is restarting, so its shards are unavailable on this node';
   cluster.problems.watch(() =>
     workers.isComplete ? [] : [{ code: 'worker_unavailable', severity: 'warning', message }],
   );
+  // A worker that is busy or restarting must not hide the problems of the other threads.
+  const silent = 'A shard worker did not report in time, so its problems are unknown';
+  calls.handleBeforeWorkers(problemsCall, () => cluster.problems.list(), [
+    { code: 'worker_unavailable', severity: 'warning', message: silent },
+  ]);
   const status = new ClusterStatus({
     name: flags.clusterName,
     cluster,
-    reports,
+    calls,
     notifier: () => alerts.notifier,
     layout: workers.layout,
     clock,

@@ -2,12 +2,11 @@
 
 import { controlName, controlProps } from '../../actors/index.ts';
 import { GapKeeper } from '../../services/gaps/index.ts';
-import { bucketActorName, bucketProps, bucketState } from '../../storage/bucket/index.ts';
+import { bucketActorName, bucketProps, bucketState, storeActionCall } from '../../storage/bucket/index.ts';
 import { Deletions03 } from '../../storage/replication/index.ts';
 import type { BucketState, DeletionList } from '../../storage/shards/index.ts';
 import { Admin } from '../backends/admin.ts';
 import { SeriesDeletion } from '../backends/series_deletion.ts';
-import { actOnStores } from '../backends/store_actions.ts';
 import { declareOnce, keepDeclared } from '../peers/declaration.ts';
 import { ClusterPeers } from '../peers/peer_calls.ts';
 import { longestKeptMs } from '../storage/storage_settings.ts';
@@ -29,7 +28,7 @@ export interface StorageServices {
 
 /** Calls `onChange` when the workers need a new cluster state. */
 export function wireStorage(context: ClusterContext, onChange: () => void): StorageServices {
-  const { cluster, system, workers, moves, files, clock, random, log } = context;
+  const { cluster, system, workers, moves, clock, log } = context;
   const { dataPath, layout, storage } = context.settings;
   const peers = new ClusterPeers(cluster, layout);
   context.onStop(cluster.subscribe({ onTable: () => peers.announcePorts() }));
@@ -43,14 +42,13 @@ export function wireStorage(context: ClusterContext, onChange: () => void): Stor
     clock,
     log,
     perform: async (deletion) => {
-      if (isAdminAllowed) await actOnStores(workers, { type: 'delete', ...deletion });
+      if (isAdminAllowed) await workers.all(storeActionCall, { type: 'delete', ...deletion });
       else log.warn(deletion, ignoredText);
     },
     onCaughtUp: onChange,
   });
   const keptMs = (): number => longestKeptMs(storage, cluster) || longestMs;
-  const shared = { clock, random, isAdminAllowed, keptMs };
-  const seriesDeletion = new SeriesDeletion({ ...shared, cluster, workers, files, log, onChange });
+  const seriesDeletion = new SeriesDeletion({ ...context, isAdminAllowed, keptMs, onChange });
   for (const part of [deletions03, seriesDeletion.log]) {
     part.start();
     context.onStop(() => part.stop());
@@ -58,7 +56,7 @@ export function wireStorage(context: ClusterContext, onChange: () => void): Stor
   context.onStop(keepDeclared({ cluster, workers, clock, log }));
   const gaps = new GapKeeper({ ...context, keptMs, onChange, declare: () => declareOnce(context) });
   context.onStop(gaps.start());
-  const admin = new Admin(cluster, workers, dataPath, { ...shared, seriesDeletion });
+  const admin = new Admin({ ...context, dataPath, isAdminAllowed, seriesDeletion });
   let ignored = 0;
   const deletions = (): DeletionList => {
     const { list } = seriesDeletion.log;

@@ -1,7 +1,7 @@
 /** Wires the arrangement of shards in stores: the moves at a start, and the reports of load and capacity. */
 import { statfs } from 'node:fs/promises';
-import { diskReserveBytes, type SplitStatus, workerOfShard } from '../../storage/shards/index.ts';
-import type { SplitCapacity } from '../backends/cluster_split.ts';
+import { diskReserveBytes, splitCall, workerOfShard } from '../../storage/shards/index.ts';
+import { type SplitCapacity, splitCapacityCall } from '../backends/cluster_split.ts';
 import { clusterFlags } from '../flags/cluster_flags.ts';
 import { adoptFirstTable, arrangeStores, hasStores } from '../storage/arrange_stores.ts';
 import { hardLinkError, writeIdentity } from '../storage/data_directory.ts';
@@ -61,13 +61,13 @@ export class NodeStores {
   }
 
   watch(services: NodeServices): void {
-    const { cluster, reports } = services;
-    reports.provide('splitCapacity', () => this.#splitCapacity(services));
+    const { cluster, calls } = services;
+    calls.handle(splitCapacityCall, () => this.#splitCapacity(services));
     const { flags, settings, clock, log } = this.#context;
     this.#recorder = new LoadRecorder({
       ...settings,
       cluster,
-      reports,
+      calls,
       clock,
       log,
       workersWanted: workersWanted(flags),
@@ -75,14 +75,14 @@ export class NodeStores {
     });
   }
 
-  async #splitCapacity({ cluster, reports }: NodeServices): Promise<SplitCapacity> {
+  async #splitCapacity({ cluster, calls }: NodeServices): Promise<SplitCapacity> {
     const { flags, settings } = this.#context;
     const { bavail, blocks, bsize } = await statfs(flags.storagePath);
     const linkError = this.#hasHardLinks ? undefined : hardLinkError(flags.storagePath);
     this.#hasHardLinks = linkError === undefined;
     const used = new Set(cluster.table()?.shards.map((_, shard) => workerOfShard(shard, settings.layout)));
     return {
-      workers: (await reports.here('split')) as readonly SplitStatus[],
+      workers: await calls.here(splitCall, undefined),
       freeBytes: Math.max(
         0,
         Math.floor(bavail * bsize - diskReserveBytes(flags.storageMinFreeBytes, blocks * bsize)),

@@ -3,8 +3,10 @@
 import {
   controlName,
   diskName,
+  handleRemoteCalls,
+  handleScrapeCalls,
+  handleWorkerCalls,
   PeerRequests,
-  RemoteHandler,
   RemoteStorage,
   RuleGroups,
   RuleSources,
@@ -31,24 +33,38 @@ import {
 } from '../../lib/runtime/index.ts';
 import { Tracing } from '../../lib/tracing/index.ts';
 import { selectSeries } from '../../query/distributed/index.ts';
+import { handleExploreCall } from '../../query/explore/index.ts';
 import { Engine, type EngineFeatures } from '../../query/promql/index.ts';
-import type { QueryLimits } from '../../query/serving/index.ts';
 import {
   type AskingQuery,
   createQueryCache,
   Executions,
+  handleQueryCalls,
   Lookups,
   Queries,
+  type QueryLimits,
   RemoteReplicas,
   ShardsView,
 } from '../../query/serving/index.ts';
-import { type BucketAccess, type BucketSettings, WorkerBucket } from '../../storage/bucket/index.ts';
-import { heldNotes, ReceivedWrites, Router, type SelectFromCluster } from '../../storage/ingest/index.ts';
+import {
+  type BucketAccess,
+  type BucketSettings,
+  handleBucketCalls,
+  WorkerBucket,
+} from '../../storage/bucket/index.ts';
+import {
+  handleIngestCalls,
+  heldNotes,
+  ReceivedWrites,
+  Router,
+  type SelectFromCluster,
+} from '../../storage/ingest/index.ts';
 import {
   AntiEntropy,
   type DiskMessage,
   FollowedShards,
   Handoff,
+  handleReplicationCalls,
   Moves,
   Replication,
   startRepair,
@@ -58,11 +74,13 @@ import {
   type ControlMessage,
   DeletionFence,
   HostedShards,
+  handleShardCalls,
   PeerChannel,
   ShardSplitter,
   type StoreLayout,
   WorkerConnections,
 } from '../../storage/shards/index.ts';
+import { handleTransferCall } from '../../storage/transfer/index.ts';
 import {
   type BlockCopy,
   DiskStoreFiles,
@@ -122,6 +140,19 @@ export interface WorkerDeps {
   /** In place of connections to targets. */
   readonly createClient?: typeof createHttpClient;
 }
+
+const callHandlers = [
+  handleShardCalls,
+  handleIngestCalls,
+  handleReplicationCalls,
+  handleBucketCalls,
+  handleTransferCall,
+  handleQueryCalls,
+  handleExploreCall,
+  handleScrapeCalls,
+  handleRemoteCalls,
+  handleWorkerCalls,
+];
 
 const shutdownDeadlineMs = 5_000;
 const commitGapDeadlineMs = 15_000;
@@ -192,23 +223,18 @@ export async function startWorker(
     ...startScraping({ ...deps, ...shared, system, view, hosted, router, replicasFor, engine }, settings),
     queries: new Queries(engine, replicasFor, { clock, cache }),
     lookups: new Lookups({ replicasFor, engine, memoryMax }),
-    remote: new RemoteHandler({
-      router,
-      replicasFor,
-      engine,
-      memoryMax,
-      registry,
-      clock,
-      log,
-      memoryBytes: (settings.memoryLimitBytes ?? 0) / layout.workers,
-    }),
+    whenServing: <T>(read: () => Promise<T>): Promise<T> =>
+      parts.repair.losses.whenServing(() => parts.deletionFence.pass(read)),
     ...shared,
   };
   const requests: PeerRequests = servePeers({ ...parts, peers, engine });
   const remoteStorage: RemoteStorage = startRemoteStorage(parts, settings);
   const rules = startRules({ ...parts, engine, tableCheck: totals.tableCheck }, settings, system, thread);
   const limiter = new SeriesLimiter(index, settings, { ...parts, quotas });
-  system.spawn(workerProps({ ...parts, remoteStorage, rules, limiter }), workerName);
+  const memoryBytes = (settings.memoryLimitBytes ?? 0) / layout.workers;
+  const all = { ...parts, remoteStorage, rules, limiter, replicasFor, engine, memoryMax, memoryBytes };
+  for (const register of callHandlers) register(all);
+  system.spawn(workerProps(all), workerName);
   const stoppable = [remoteStorage, parts.repair, connections, handOver, router, replication, antiEntropy];
   const upkeep = maintainLabelCache(settings, shared);
   return async () => {
@@ -302,13 +328,7 @@ function startRules(
   thread: ThreadLink,
 ): RuleGroups {
   const support = thread.remoteRef<RuleSupportMessage>(`/${ruleSupportName}`);
-  const { losses } = parts.repair;
-  const sources = new RuleSources({
-    ...parts,
-    support,
-    limits,
-    whenServing: (run) => losses.whenServing(() => parts.deletionFence.pass(run)),
-  });
+  const sources = new RuleSources({ ...parts, support, limits });
   return new RuleGroups({ ...parts, nodeId, system, support, sources });
 }
 

@@ -8,13 +8,16 @@ import {
   controlName,
   controlProps,
   LocalWorkers,
+  metricsCall,
   type Peers,
   type WorkerMessage,
   workerName,
+  writeCall,
 } from '../../actors/index.ts';
 import { type ShardEntry, type ShardTable, singleEntry } from '../../cluster/index.ts';
 import { encodeRemoteWrite } from '../../formats/remote/testing/encode_write.ts';
 import { CodedError, seededRandom, silentLogger, systemClock } from '../../lib/base/index.ts';
+import { Calls, callThread } from '../../lib/calls/index.ts';
 import {
   encodeWriteBatch,
   Labels,
@@ -34,8 +37,9 @@ import {
   type Serve,
 } from '../../lib/rpc/index.ts';
 import { type ActorRef, ActorSystem, connectThread } from '../../lib/runtime/index.ts';
-import type { QuerySpec, ResponseMessage } from '../../query/serving/index.ts';
-import type { RemoteWriteOutcome } from '../../storage/shards/index.ts';
+import { lookupCall, type QuerySpec, queryCall, type ResponseMessage } from '../../query/serving/index.ts';
+import { ingestCall } from '../../storage/ingest/index.ts';
+import { cardinalityCall, type RemoteWriteOutcome } from '../../storage/shards/index.ts';
 import { startWorker } from './start_worker.ts';
 
 const layout = { shards: 8, stores: 2, workers: 1 };
@@ -153,21 +157,20 @@ class Node implements Peers {
   }
 
   remoteWrite(body: Uint8Array): Promise<RemoteWriteOutcome> {
-    return this.worker.ask(
-      (replyTo) => ({ type: 'remoteWrite', request: { body, protocol: 1, zeroSamples: false }, replyTo }),
-      5_000,
+    return callThread(
+      this.worker,
+      writeCall,
+      { body, protocol: 1, zeroSamples: false },
+      { deadlineMs: 5_000 },
     );
   }
 
   query(expr: string): Promise<ResponseMessage> {
-    return this.worker.ask(
-      (replyTo) => ({ type: 'query', id: ++this.#id, spec: specOf(expr), replyTo }),
-      5_000,
-    );
+    return callThread(this.worker, queryCall, specOf(expr), { deadlineMs: 5_000 });
   }
 
   range(spec: QuerySpec): Promise<ResponseMessage> {
-    return this.worker.ask((replyTo) => ({ type: 'query', id: ++this.#id, spec, replyTo }), 5_000);
+    return callThread(this.worker, queryCall, spec, { deadlineMs: 5_000 });
   }
 
   async vector(expr: string): Promise<{ samples: { value: number }[]; warnings: readonly string[] }> {
@@ -177,8 +180,6 @@ class Node implements Peers {
     };
     return { samples: result.map(({ value }) => ({ value: Number(value[1]) })), warnings };
   }
-
-  #id = 0;
 }
 
 const nowMs = Math.floor(systemClock.nowMs() / 1000) * 1000;
@@ -258,7 +259,7 @@ test('acknowledged samples and staleness markers survive a restart', async () =>
     setStaleNaN(marker, 0);
     stale.addFrom(Labels.fromRecord({ __name__: 'm', instance: 'i5', job: 'j' }), nowMs, marker, 0);
     const batch = encodeWriteBatch(stale.finish());
-    await node.worker.ask((replyTo) => ({ type: 'ingest', batch, replyTo }), 5_000);
+    await callThread(node.worker, ingestCall, batch, { deadlineMs: 5_000 });
     const again = await restart();
     again.own(() => 'a');
     const { samples, warnings } = await again.vector('sum by (job) (m)');
@@ -288,10 +289,7 @@ test('a series stays one series in every result while its placement rules are ad
   await withNode(async (node) => {
     const lookup = async (what: 'series' | 'labelValues', limit: number): Promise<number> => {
       const spec = { what, label: 'instance', selectors: ['m'], fromMs: nowMs - 60_000, toMs: nowMs, limit };
-      const response = await node.worker.ask<ResponseMessage>(
-        (replyTo) => ({ type: 'lookup', id: 77, spec, replyTo }),
-        4_000,
-      );
+      const response = await callThread(node.worker, lookupCall, spec, { deadlineMs: 4_000 });
       return JSON.parse(text(response)).length;
     };
     node.own(() => 'a');
@@ -339,7 +337,7 @@ test('malformed bytes do not harm the worker', async () => {
   await withNode(async (node) => {
     node.own(() => 'a');
     const batch = new Uint8Array([9, 9, 9]);
-    await assert.rejects(node.worker.ask((replyTo) => ({ type: 'ingest', batch, replyTo }), 1_000));
+    await assert.rejects(callThread(node.worker, ingestCall, batch, { deadlineMs: 1_000 }));
     const [response] = await node.request({ kind: 'select', shards: [0], payload: batch });
     assert.equal(response?.[0], 1, 'an error response');
     assert.match(text(await node.query('vector(1)')), /"1"/);
@@ -361,11 +359,14 @@ test('a node that does not respond is named in a warning, and only its data is m
 test("series are counted on their shard's owner, not on every replica", async () => {
   await withNode(async (node) => {
     const counted = async (): Promise<number[]> => {
-      const items = await node.worker.ask<Uint8Array>(
-        (replyTo) => ({ type: 'report', kind: 'cardinality', filter: { limit: 10 }, replyTo }),
-        1_000,
-      );
-      const [{ series, seriesByMetric }] = JSON.parse(new TextDecoder().decode(items));
+      const calls = new Calls({
+        nodeId: 'a',
+        liveNodes: () => ['a'],
+        send: () => assert.fail(),
+        workers: node.workers,
+        clock: systemClock,
+      });
+      const [{ series, seriesByMetric } = assert.fail()] = await calls.here(cardinalityCall, { limit: 10 });
       // The metric has an entry for each store.
       return [series, seriesByMetric.reduce((sum: number, one: { count: number }) => sum + one.count, 0)];
     };
@@ -387,17 +388,15 @@ test('a cancelled query ends at once, also on another node that is working on it
 }, async () => {
   await withNode(async (node) => {
     node.own((shard) => (shard === 0 ? 'b' : 'a'), ['a', 'b']);
+    const abort = new AbortController();
     const toldThere = new Promise<void>((resolve) => {
       node.serve = (_, { signal }) => {
-        node.worker.tell({ type: 'cancel', id: 99 });
+        abort.abort();
         return new Promise<never>(() => signal.addEventListener('abort', () => resolve()));
       };
     });
     const spec = { what: 'labelNames', label: '', selectors: [], fromMs: 0, toMs: nowMs, limit: 0 } as const;
-    const found = node.worker.ask<ResponseMessage>(
-      (replyTo) => ({ type: 'lookup', id: 99, spec, replyTo }),
-      4_000,
-    );
+    const found = callThread(node.worker, lookupCall, spec, { signal: abort.signal, deadlineMs: 4_000 });
     await assert.rejects(found, { code: 'canceled' });
     await toldThere;
   });
@@ -427,7 +426,7 @@ test('a query that exceeds its memory limit is refused, and the next one succeed
     await node.remoteWrite(request(instances.map((instance) => [instance, nowMs - 1000, 1])));
     const small = { ...specOf('m'), limits: { ...limits, memoryMax: 1_500 } };
     const ask = (spec: QuerySpec): Promise<ResponseMessage> =>
-      node.worker.ask((replyTo) => ({ type: 'query', id: 7, spec, replyTo }), 5_000);
+      callThread(node.worker, queryCall, spec, { deadlineMs: 5_000 });
     await assert.rejects(ask(small), { code: 'execution', message: /--query.max-memory/ });
     assert.match(text(await ask({ ...small, expr: 'count(m)', limits })), /"resultType":"vector"/);
   });
@@ -443,14 +442,11 @@ test('cached range steps are invalidated by an out-of-order write or a deletion'
     const spec = { ...specOf('sum(m)'), startMs: old[0] ?? 0, endMs, stepMs: minuteMs, instant: false };
     const first = text(await node.range(spec));
     const steps = async (): Promise<number> => {
-      const metrics = await node.worker.ask<readonly object[]>(
-        (replyTo) => ({ type: 'metrics', replyTo }),
-        5_000,
-      );
+      const metrics = await callThread(node.worker, metricsCall, undefined, { deadlineMs: 5_000 });
       const [counter] = metrics.filter(
         (one) => 'name' in one && one.name === 'torchring_query_cache_steps_total',
       );
-      const { values } = counter as { values: { labels: { source: string }; value: number }[] };
+      const { values } = counter as unknown as { values: { labels: { source: string }; value: number }[] };
       return values.find(({ labels }) => labels.source === 'remembered')?.value ?? 0;
     };
     assert.equal(text(await node.range(spec)), first);

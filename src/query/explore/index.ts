@@ -1,2 +1,2 @@
-export { explore } from './explore.ts';
+export { exploreCall, handleExploreCall } from './explore.ts';
 export type { Change, ChangesView, EmptyReason, ExploreSpec } from './types.ts';

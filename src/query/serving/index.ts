@@ -1,3 +1,4 @@
+export { handleQueryCalls, handleRead, lookupCall, queryCall, type ReadParts } from './calls.ts';
 export type { ReadDeps } from './cluster_reads.ts';
 export { Executions } from './executions.ts';
 export { Lookups } from './lookups.ts';

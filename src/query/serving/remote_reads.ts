@@ -79,13 +79,8 @@ export class RemoteReads {
     }
   }
 
-  /** `end` cancels it. */
-  federate(id: number, spec: FederateSpec): Promise<FederateOutcome> {
-    const abort = new AbortController();
-    this.#sessions.set(id, { abort, frames: undefined });
-    return collectingAfter(() => federate(spec, this.#deps, abort.signal)).finally(() =>
-      this.#sessions.delete(id),
-    );
+  federate(spec: FederateSpec, signal: AbortSignal): Promise<FederateOutcome> {
+    return collectingAfter(() => federate(spec, this.#deps, signal));
   }
 
   /** The next part of a streamed answer. */

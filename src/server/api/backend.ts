@@ -7,7 +7,6 @@ import type { Problem } from '../../lib/base/index.ts';
 import type { BucketAction, BucketOutcome, SeriesScope } from '../../lib/model/index.ts';
 import type { Permit } from './access.ts';
 import type { RemoteBackend } from './remote_backend.ts';
-import type { SplitView } from './split_view.ts';
 
 /** The JSON text of a result, made by a worker. `warnings` name the data that it lacks. */
 export interface Reply {
@@ -161,18 +160,6 @@ export interface GapView {
   readonly series: readonly Readonly<Record<string, string>>[] | null;
 }
 
-/** Changes reject as `changeCluster` does. */
-export interface GapsBackend {
-  list(): readonly GapView[];
-  accept(ids: readonly string[]): Promise<void>;
-  /** Removes the gaps that a restore, or a backfill of `metric`, has filled in this range. */
-  fill(range: {
-    readonly fromMs: number;
-    readonly toMs: number;
-    readonly metric?: string | undefined;
-  }): Promise<void>;
-}
-
 /** A shard transfer between two nodes. */
 export interface MovementView {
   readonly shard: number;
@@ -316,30 +303,8 @@ export interface PrometheusBackend {
   alertmanagers(): unknown;
   /** Remote write, OTLP, remote read and federation. */
   readonly remote: RemoteBackend;
-  cluster(): Promise<ClusterOverview>;
-  /**
-   * Rejects with CodedError: `bad_data` when the cluster's state forbids the change, `unavailable` without a leader.
-   */
-  changeCluster(action: ClusterAction, nodeId: string): Promise<void>;
-  /**
-   * Keeps a node from being replaced for `forMs` from now; 0 ends the maintenance. Rejects as `changeCluster`
-   * does.
-   */
-  setMaintenance(nodeId: string, forMs: number): Promise<void>;
-  gaps(): GapsBackend;
-  /** The progress of each node's scrub. `start` first starts one at full speed wherever none is running. */
-  verifyCluster(start: boolean): Promise<readonly NodeVerification[]>;
   /** A BucketReport, summed over the nodes that are up. */
   bucketStatus(signal: AbortSignal): Promise<Reply>;
-  reloadCluster(): Promise<readonly ReloadResult[]>;
-  /**
-   * Forms a new Raft group after the quorum is lost for good, or only plans it. `gone` are members that will not
-   * return. Rejects as `changeCluster` does.
-   */
-  recoverCluster(gone: readonly string[], isConfirmed: boolean): Promise<RecoveryView>;
-  planSplit(): Promise<SplitView>;
-  /** Doubles the shards, unless the cluster already has this many. Rejects as `changeCluster` does. */
-  startSplit(shards: number): Promise<void>;
   /** The exposition of this node's own metrics, all threads summed. */
   metrics(): Promise<{ readonly contentType: string; readonly body: string }>;
   healthy(): boolean;

@@ -1,9 +1,10 @@
 /** While the policy has series limits: gives them to this node's workers and, on the leader, divides them among all workers. */
 import { isDeepStrictEqual } from 'node:util';
-import type { LocalWorkers, QuotaReport, Reports } from '../../actors/index.ts';
+import { type LocalWorkers, type QuotaReport, seriesQuotasCall } from '../../actors/index.ts';
 import { neverMs, putJson, readJson } from '../../alerts/state/index.ts';
 import { type ClusterNode, isLiving } from '../../cluster/index.ts';
 import { type Clock, errorText, type Logger, type Timer } from '../../lib/base/index.ts';
+import type { Calls } from '../../lib/calls/index.ts';
 import type { SeriesLimit } from '../../lib/model/index.ts';
 import type { Grant } from '../../storage/tsdb/index.ts';
 import { areComplete, fullGroupsOf, grantsFor } from './allowances.ts';
@@ -15,7 +16,7 @@ const fullGroupsKey = 'full-groups';
 interface Deps {
   readonly cluster: Pick<ClusterNode, 'nodeId' | 'keyed' | 'leader' | 'members' | 'table' | 'propose'>;
   readonly workers: Pick<LocalWorkers, 'running'>;
-  readonly reports: Pick<Reports, 'ofNode'>;
+  readonly calls: Pick<Calls, 'node'>;
   readonly clock: Clock;
   readonly log: Logger;
 }
@@ -106,11 +107,9 @@ export class SeriesLimitRounds {
 
   /** A node that does not respond keeps its allowances, and so do all others if it owns a shard. */
   async #exchange(node: string): Promise<QuotaReport[]> {
-    const { reports, log } = this.#deps;
+    const { calls, log } = this.#deps;
     try {
-      return (await reports.ofNode(node, 'seriesQuotas', {
-        grants: this.#grants.get(node) ?? {},
-      })) as QuotaReport[];
+      return await calls.node(node, seriesQuotasCall, { grants: this.#grants.get(node) ?? {} });
     } catch (error) {
       log.debug({ node, err: errorText(error) }, 'Failed to get the series counts of a node; retrying');
       return [];

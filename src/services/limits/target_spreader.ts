@@ -2,10 +2,11 @@
  * Commits a placement rule for the job of a target that is much larger than the others. Rules are never
  * removed, so they cannot flap.
  */
-import type { LargeTarget, Reports } from '../../actors/index.ts';
+import { type LargeTarget, largeTargetsCall } from '../../actors/index.ts';
 import { neverMs, putJson } from '../../alerts/state/index.ts';
 import { type ClusterNode, type EntryUpdate, spreadKey, spreadRules } from '../../cluster/index.ts';
 import { type Clock, errorText, type Logger, repeat, type Timer } from '../../lib/base/index.ts';
+import type { Calls } from '../../lib/calls/index.ts';
 import { compileScope } from '../../lib/model/index.ts';
 import type { Policy } from '../../storage/policy/index.ts';
 import { policyInForce } from './policy_agreement.ts';
@@ -20,7 +21,7 @@ const memoryShareMax = 0.7;
 
 interface Deps {
   readonly cluster: Pick<ClusterNode, 'keyed' | 'table' | 'members' | 'controlMembers' | 'propose'>;
-  readonly reports: Pick<Reports, 'here'>;
+  readonly calls: Pick<Calls, 'here'>;
   readonly flags: { readonly clusterReplicationFactor: number };
   readonly settings: { readonly memoryLimitBytes?: number };
   readonly clock: Clock;
@@ -63,7 +64,7 @@ export class TargetSpreader {
   }
 
   async #updates(): Promise<EntryUpdate[]> {
-    const { cluster, reports, flags, settings, log } = this.#deps;
+    const { cluster, calls, flags, settings, log } = this.#deps;
     const table = cluster.table();
     if (table === undefined) return [];
     const policy = policyInForce(cluster)?.policy ?? {};
@@ -80,7 +81,7 @@ export class TargetSpreader {
     // Otherwise every node has every series anyway.
     if (nodes <= flags.clusterReplicationFactor || made.length >= rulesMax) return [];
     const placed = [...made, ...(table.placement?.jobs ?? [])].filter(({ labels }) => labels.length > 0);
-    for (const target of (await reports.here('largeTargets')) as LargeTarget[]) {
+    for (const target of await calls.here(largeTargetsCall, undefined)) {
       const { job, instance, series, labels } = target;
       const perNode = (series + target.usualShardSeries * table.shards.length) / nodes;
       if (placed.some((rule) => rule.job === job) || series < perNode * nodeShareMin) continue;

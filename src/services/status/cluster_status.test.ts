@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { problemsCall } from '../../actors/index.ts';
 import { type Member, singleEntry } from '../../cluster/index.ts';
 import { Registry, systemClock } from '../../lib/base/index.ts';
+import { CallNetwork } from '../../lib/calls/testing/index.ts';
 import { ClusterStatus } from './cluster_status.ts';
 import { registerStatusMetrics } from './status_metrics.ts';
 
@@ -24,20 +26,22 @@ function statusOfA(asked: string[]): ClusterStatus {
     table: () => ({ version: 1, shards: [singleEntry('a', 1)] }),
     group: () => ({ groupId: 'g', voters: ['a'] }),
   } as unknown as Deps['cluster'];
-  const full = { code: 'disk_full', severity: 'error', message: 'No space' };
-  const reports: Deps['reports'] = {
-    from: async () => [],
-    async ofNode(node) {
+  const full = { code: 'disk_full', severity: 'error', message: 'No space' } as const;
+  const network = new CallNetwork();
+  const [calls = assert.fail()] = ['a', 'b', 'c'].map((node) => {
+    const { calls, worker } = network.add(node);
+    worker.handle(problemsCall, () => {
       asked.push(node);
       if (node === 'c') throw new Error('refused');
       return node === 'b' ? [full, full] : [];
-    },
-  };
+    });
+    return calls;
+  });
   const layout = { shards: 1, stores: 1, workers: 1 };
   return new ClusterStatus({
     name: 'test',
     cluster,
-    reports,
+    calls,
     notifier: () => 'a',
     layout,
     clock: systemClock,

@@ -1,24 +1,23 @@
 /** Gathers the inputs of the verdict, for `/api/v1/cluster` and for the status metrics. */
 
-import type { Reports } from '../../actors/index.ts';
+import { problemsCall } from '../../actors/index.ts';
 import type { ClusterNode } from '../../cluster/index.ts';
-import { type Clock, delay, type Problem } from '../../lib/base/index.ts';
+import type { Clock, Problem } from '../../lib/base/index.ts';
+import type { Calls } from '../../lib/calls/index.ts';
 import type { ClusterLayout, ClusterOverview, Verdict } from '../../server/api/index.ts';
+import { movesCall } from '../../storage/replication/index.ts';
 import { type StoreLayout, workerOfShard } from '../../storage/shards/index.ts';
 import { clusterView, type KnownCluster, maintenanceUntil } from './cluster_view.ts';
-import { type WorkerMoveReport, withProgress } from './movements.ts';
+import { withProgress } from './movements.ts';
 import { verdictOf } from './verdict.ts';
 
-/** How long to wait for the senders' transfer progress. */
-const movesDeadlineMs = 500;
-const problemsDeadlineMs = 1_000;
 /** How long to wait to catch up with the leader before this node's own state is returned. */
 const catchUpMs = 1_000;
 
 interface Deps {
   readonly name: string;
   readonly cluster: KnownCluster & Pick<ClusterNode, 'catchUp' | 'recovery'>;
-  readonly reports: Pick<Reports, 'from' | 'ofNode'>;
+  readonly calls: Pick<Calls, 'node' | 'all'>;
   readonly notifier: () => string | undefined;
   readonly layout: StoreLayout;
   readonly clock: Clock;
@@ -33,17 +32,17 @@ export class ClusterStatus {
 
   /** Includes the problems of all live nodes. */
   async view(): Promise<ClusterOverview> {
-    const { cluster, reports } = this.#deps;
+    const { cluster, calls } = this.#deps;
     // Makes a change just made through another node visible here. That needs a leader.
     if (!cluster.isFrozen && cluster.leader() !== undefined) await cluster.catchUp(catchUpMs);
     const state = this.#state();
     const senders = new Set(state.movements.filter(({ waiting }) => !waiting).map(({ from }) => from));
     const live = state.members.filter((member) => member.state === 'alive').map(({ id }) => id);
     const [moves, view] = await Promise.all([
-      reports.from([...senders], 'moves', movesDeadlineMs) as Promise<readonly WorkerMoveReport[]>,
+      calls.all(movesCall, undefined, { nodes: [...senders] }),
       this.#judge(state, live),
     ]);
-    return { ...view, movements: withProgress(state.movements, moves) };
+    return { ...view, movements: withProgress(state.movements, moves.results) };
   }
 
   /** With this node's problems only. If every scrape asked every node, the cost would be quadratic. */
@@ -80,14 +79,10 @@ export class ClusterStatus {
 
   /** Undefined if the node does not respond in time. */
   async #problemsOf(node: string): Promise<(Problem & { node: string })[] | undefined> {
-    const { reports, clock } = this.#deps;
-    const done = new AbortController();
-    const deadline = delay(clock, problemsDeadlineMs, done.signal);
-    const reported = await Promise.race([reports.ofNode(node, 'problems'), deadline]).catch(() => undefined);
-    done.abort();
-    if (!Array.isArray(reported)) return undefined;
+    const reported = await this.#deps.calls.node(node, problemsCall, undefined).catch(() => undefined);
+    if (reported === undefined) return undefined;
     // Several workers of a node may report the same problem.
-    const distinct = new Map((reported as Problem[]).map((one) => [`${one.code}/${one.message}`, one]));
+    const distinct = new Map(reported.map((one) => [`${one.code}/${one.message}`, one]));
     return [...distinct.values()].map(({ code, severity, message }) => ({ node, code, severity, message }));
   }
 }

@@ -4,5 +4,5 @@ export { watchFullDisks } from './disk_alert.ts';
 export { InSyncProbe } from './in_sync.ts';
 export { StallWatch } from './stall_watch.ts';
 export { registerStatusMetrics } from './status_metrics.ts';
-export { UsageHistory } from './usage_history.ts';
+export { UsageHistory, usageCall } from './usage_history.ts';
 export { verdictOf } from './verdict.ts';

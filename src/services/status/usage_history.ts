@@ -1,7 +1,8 @@
 /** How busy and how full this node is, with a short history. It is kept in memory, so it needs no scrape job. */
 import { statfs } from 'node:fs/promises';
-import type { LocalWorkers } from '../../actors/index.ts';
+import { type LocalWorkers, metricsCall } from '../../actors/index.ts';
 import { type Clock, errorText, type Logger, type Registry, type Timer } from '../../lib/base/index.ts';
+import { type ControlCall, callThread, controlCall } from '../../lib/calls/index.ts';
 
 const intervalMs = 15_000;
 const pointsMax = 120;
@@ -168,8 +169,10 @@ export class UsageHistory {
 
   async #workerMetrics(): Promise<Metric[] | undefined> {
     const asked = this.#deps.workers.running.map((worker) =>
-      worker.ask<readonly object[]>((replyTo) => ({ type: 'metrics', replyTo }), workerDeadlineMs),
+      callThread(worker, metricsCall, undefined, { deadlineMs: workerDeadlineMs }),
     );
     return (await Promise.all(asked).catch(() => undefined))?.flat() as Metric[] | undefined;
   }
 }
+
+export const usageCall: ControlCall<void, object> = controlCall('usage');

@@ -2,6 +2,7 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type Clock, errorText, type Logger, type Timer } from '../../lib/base/index.ts';
+import { type ControlCall, controlCall } from '../../lib/calls/index.ts';
 import { replaceFile, unlessMissing } from '../../lib/disk/index.ts';
 import { type MetricKey, namedMetrics } from './named_metrics.ts';
 
@@ -92,3 +93,5 @@ export class UseCounts {
     if (counts.size > max) counts.delete(counts.keys().next().value as MetricKey);
   }
 }
+
+export const metricUseCall: ControlCall<void, UseReport> = controlCall('metricUse');

@@ -1,9 +1,19 @@
 /** Joins the metrics in the head with the requests, rules and dashboards that name them. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { AnchoredRegex, BadRegexError } from '../../lib/model/index.ts';
-import type { MetricUseRecord } from '../../server/api/index.ts';
 import type { MetricKey } from './named_metrics.ts';
 import type { UseCount } from './use_counts.ts';
+
+export interface MetricUseRecord {
+  readonly metricName: string;
+  /** In the head. */
+  readonly series: number;
+  readonly queryRequestsCount: number;
+  /** In seconds; 0 without a request. */
+  readonly lastRequestTimestamp: number;
+  readonly usedByRules: boolean;
+  readonly usedByDashboards: boolean;
+}
 
 export interface Uses {
   /** Of all nodes. */

@@ -1,3 +1,13 @@
+export {
+  type Count,
+  cardinalityCall,
+  handleShardCalls,
+  retentionCall,
+  type ShardSize,
+  shardSizesCall,
+  splitCall,
+  type WorkerCardinality,
+} from './calls.ts';
 export { ClusterView } from './cluster_view.ts';
 export { compressSamples, decompressSamples } from './compressed_samples.ts';
 export { DeletionFence } from './deletion_fence.ts';
@@ -29,14 +39,13 @@ export type {
   FederateOutcome,
   FederateSpec,
   OtlpRequest,
-  RemoteMessage,
   RemoteReadPart,
   RemoteReadSpec,
   RemoteReadStart,
   RemoteWriteOutcome,
   RemoteWriteRequest,
 } from './remote_messages.ts';
-export { type RetentionReport, retentionReport, unevenRetention } from './retention_reports.ts';
+export { type RetentionReport, unevenRetention } from './retention_reports.ts';
 export { ShardGroups, seriesCounter } from './shard_groups.ts';
 export type { ShardMessage } from './shard_messages.ts';
 export { ShardSplitter } from './shard_splitter.ts';

@@ -2,7 +2,6 @@
 
 import type { FederateFormat, OtlpBody, OtlpRules, WriteRules } from '../../formats/remote/index.ts';
 import type { SeriesScope } from '../../lib/model/index.ts';
-import type { ReplyTo } from '../../lib/runtime/index.ts';
 
 export interface RemoteWriteRequest extends WriteRules {
   /** As it came: a snappy block. */
@@ -67,26 +66,3 @@ export interface FederateSpec {
 export type FederateOutcome =
   | { readonly status: 200; readonly body: Uint8Array; readonly warnings: number }
   | { readonly status: 400 | 500; readonly message: string };
-
-export type RemoteMessage =
-  | {
-      readonly type: 'remoteWrite';
-      readonly request: RemoteWriteRequest;
-      readonly replyTo: ReplyTo<RemoteWriteOutcome>;
-    }
-  | { readonly type: 'otlp'; readonly request: OtlpRequest; readonly replyTo: ReplyTo<RemoteWriteOutcome> }
-  | {
-      readonly type: 'remoteRead';
-      readonly id: number;
-      readonly spec: RemoteReadSpec;
-      readonly replyTo: ReplyTo<RemoteReadStart>;
-    }
-  | { readonly type: 'remoteReadNext'; readonly id: number; readonly replyTo: ReplyTo<RemoteReadPart> }
-  /** Cancels a remote read or a federation request. */
-  | { readonly type: 'remoteReadEnd'; readonly id: number }
-  | {
-      readonly type: 'federate';
-      readonly id: number;
-      readonly spec: FederateSpec;
-      readonly replyTo: ReplyTo<FederateOutcome>;
-    };

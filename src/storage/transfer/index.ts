@@ -14,4 +14,4 @@ export {
   transferRequestType,
 } from './protocol.ts';
 export { type SeriesWriter, sliceOf, type WriteCounts } from './series_writer.ts';
-export { WorkerTransfers } from './worker_transfers.ts';
+export { handleTransferCall, transferCall } from './worker_transfers.ts';

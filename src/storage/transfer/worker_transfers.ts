@@ -1,5 +1,6 @@
 /** Where a worker takes the transfer requests for its shards. A few run at a time, which bounds their memory. */
 import { type Clock, CodedError, Gate, Pace } from '../../lib/base/index.ts';
+import { type CallHandlers, type LocalCall, localCall } from '../../lib/calls/index.ts';
 import {
   decodeMessage,
   encodeMessage,
@@ -13,7 +14,7 @@ import { ShardWrites, type WriteDeps } from './shard_writes.ts';
 const runningMax = 4;
 const waitingMax = 16;
 
-export class WorkerTransfers {
+class WorkerTransfers {
   readonly #clock: Clock;
   readonly #reads: ShardReads;
   readonly #writes: ShardWrites;
@@ -49,4 +50,18 @@ export class WorkerTransfers {
       timer.cancel();
     }
   }
+}
+
+/** A bulk transfer request for one of the worker's shards. */
+export const transferCall: LocalCall<Uint8Array, Uint8Array<ArrayBuffer>> = localCall('transfer');
+
+export function handleTransferCall(
+  parts: ConstructorParameters<typeof WorkerTransfers>[0] & { calls: CallHandlers },
+): void {
+  const transfers = new WorkerTransfers(parts);
+  parts.calls.handle(
+    transferCall,
+    (payload) => transfers.respond(payload),
+    ({ buffer }) => [buffer],
+  );
 }

@@ -6,6 +6,7 @@ import { query } from '../../harness/api.ts';
 import { currentProgram, type TestNode } from '../../harness/node.ts';
 import { write } from '../../stress/replication/client.ts';
 import { metricsOfTenant, runCommand } from './fixture.ts';
+import { checkCalls } from './mixed_calls.ts';
 import { testOlderCommands } from './older_commands.ts';
 import { installRelease, release } from './release.ts';
 import { type Name, names, UpgradingCluster, untilProblem } from './upgrading_cluster.ts';
@@ -98,6 +99,7 @@ test(`three nodes upgrade from ${release.version} one at a time under writes and
   await checkCommands(program, a);
   await checkCommands(currentProgram, cluster.node('b'));
   for (const node of [a, cluster.node('b')]) await deleteHalf(node);
+  for (const node of [a, cluster.node('b')]) await checkCalls(node);
   await cluster.lead('a');
   await agree(cluster, ['a', 'c'], 'site', 'eu');
 

@@ -31,19 +31,13 @@ export async function declaredRoutes(): Promise<DeclaredRoute[]> {
   };
   const context = {
     flags: resolveNodeFlags(new Map(), environment, () => true),
+    settings: {},
     log: silentLogger,
     clock: systemClock,
     registry: new Registry(),
   };
-  // Every backend exists, so that every optional route is added. None is called.
-  const backends = new Proxy({}, { get: () => ({ bodyBytesMax: 1 }) });
   subscribe('fastify.initialization', onServer);
-  const server = new HttpServer(
-    context as never,
-    new WebSettings('', silentLogger),
-    backends as never,
-    {} as never,
-  );
+  const server = new HttpServer(context as never, new WebSettings('', silentLogger), {} as never);
   await server.start();
   unsubscribe('fastify.initialization', onServer);
   await server.close();

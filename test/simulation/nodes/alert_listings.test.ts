@@ -80,7 +80,8 @@ function copyStatuses(cluster: VirtualCluster, node: VirtualNode): Promise<numbe
       clock: cluster.world.clock,
       startedAtMs: 0,
       reload: async () => undefined,
-      parts: () => ({ ...services, config: () => undefined }),
+      services: () => services,
+      config: () => undefined,
     });
     const copies = ['silences', 'notifications'] as const;
     return Promise.all(copies.map((copy) => backend.catchUp(copy).then(() => 200, statusOfError)));

@@ -1,7 +1,8 @@
 /** A virtual cluster with imported history and a bucket. */
 import assert from 'node:assert/strict';
 import type { BucketAction, BucketOutcome, BucketReport } from '../../../src/lib/model/index.ts';
-import { bucketState } from '../../../src/storage/bucket/index.ts';
+import { bucketCall, bucketState } from '../../../src/storage/bucket/index.ts';
+import { type ScrubStatus, scrubCall, startScrubCall } from '../../../src/storage/replication/index.ts';
 import { bucketFlags } from './bucket.ts';
 import { type ClusterShape, VirtualCluster } from './cluster.ts';
 import type { VirtualNode } from './node.ts';
@@ -88,7 +89,7 @@ export class BucketScene {
   }
 
   async report(node: VirtualNode = this.node): Promise<BucketReport> {
-    return (await node.use(({ reports }) => reports.ofNode(node.id, 'bucket')))[0] as BucketReport;
+    return (await node.use(({ calls }) => calls.here(bucketCall, undefined)))[0] as BucketReport;
   }
 
   async problems(): Promise<string[]> {
@@ -157,14 +158,13 @@ export class BucketScene {
   }
 
   async verify(): Promise<string> {
-    const { id } = this.node;
-    const status = async (kind: 'startScrub' | 'scrub') =>
-      (await this.node.use(({ reports }) => reports.ofNode(id, kind)))[0] as {
-        state: string;
-        findings: string[];
-      };
-    await status('startScrub');
-    await this.cluster.until('the scrub has ended', async () => (await status('scrub')).state !== 'running');
-    return (await status('scrub')).findings.join('\n');
+    const status = async (call: typeof scrubCall) =>
+      (await this.node.use(({ calls }) => calls.here(call, undefined)))[0] as ScrubStatus;
+    await status(startScrubCall);
+    await this.cluster.until(
+      'the scrub has ended',
+      async () => (await status(scrubCall)).state !== 'running',
+    );
+    return (await status(scrubCall)).findings.join('\n');
   }
 }

@@ -1,5 +1,5 @@
 /** Disks that corrupt data or fill up. The other replicas must be intact, so no other node is hurt at the same time. */
-import type { ScrubStatus } from '../../../src/storage/replication/index.ts';
+import { type ScrubStatus, scrubCall, startScrubCall } from '../../../src/storage/replication/index.ts';
 import type { VirtualCluster } from './cluster.ts';
 import type { VirtualNode } from './node.ts';
 
@@ -24,12 +24,12 @@ function untilRepaired(cluster: VirtualCluster, { id, disk }: VirtualNode): Prom
 
 /** As `torchring cluster verify` does. A repair that a query triggers may restart the node meanwhile. */
 export async function scrub(cluster: VirtualCluster, node: VirtualNode): Promise<void> {
-  let kind: 'startScrub' | 'scrub' = 'startScrub';
+  let call = startScrubCall;
   await cluster.until(`${node.id} is scrubbed`, async () => {
-    const asked = node.services?.reports.here(kind).catch(() => undefined);
+    const asked = node.services?.calls.here(call, undefined).catch(() => undefined);
     const workers = (await Promise.race([asked, cluster.pause(1_000)])) as ScrubStatus[] | undefined;
     if (workers === undefined) return false;
-    kind = workers.some(({ state }) => state === 'idle') ? 'startScrub' : 'scrub';
+    call = workers.some(({ state }) => state === 'idle') ? startScrubCall : scrubCall;
     return workers.every(({ state }) => state === 'done');
   });
 }

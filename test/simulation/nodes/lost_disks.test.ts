@@ -4,6 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { problemsCall } from '../../../src/actors/index.ts';
 import type { RecoveryPlan } from '../../../src/cluster/index.ts';
 import { hasShard, isLoss, Labels, placementShard, WriteBatchBuilder } from '../../../src/lib/model/index.ts';
 import { alertmanagerFile, silence } from '../../e2e/alerting/incidents.ts';
@@ -312,7 +313,7 @@ for (const downMs of [0, 20_000]) {
       await lost.start();
       await cluster.pause(20_000);
       assert.deepEqual(await warning(scene), all);
-      const problems = JSON.stringify(await lost.services?.reports.here('problems'));
+      const problems = JSON.stringify(await lost.services?.calls.here(problemsCall, undefined));
       assert.match(problems, /"data_lost".*lost samples with the data directory/);
       await other.cluster.setMember(lost.id, 'draining');
       await cluster.pause(20_000);

@@ -3,7 +3,7 @@
  * threads, sockets and the disk.
  */
 
-import { type LocalWorkers, type WorkerMessage, workerName } from '../../../src/actors/index.ts';
+import { type LocalWorkers, metricsCall, type WorkerMessage, workerName } from '../../../src/actors/index.ts';
 import { type ClusterNode, startCluster } from '../../../src/cluster/cluster_node.ts';
 import {
   type ClusterOptions,
@@ -21,6 +21,7 @@ import {
   Registry,
   seededRandom,
 } from '../../../src/lib/base/index.ts';
+import { callThread } from '../../../src/lib/calls/index.ts';
 import {
   bucketReason,
   encodeWriteBatch,
@@ -35,14 +36,15 @@ import { transferBackend } from '../../../src/node/backends/transfer_backend.ts'
 import { bucketSettings } from '../../../src/node/flags/bucket_flags.ts';
 import type { WorkerSettings } from '../../../src/node/index.ts';
 import { clusterState } from '../../../src/node/peers/cluster_state.ts';
-import { remoteBackend } from '../../../src/node/wiring/backends.ts';
 import { createContext } from '../../../src/node/wiring/context.ts';
+import { remoteBackend } from '../../../src/node/wiring/remote.ts';
 import { type NodeServices, startServices } from '../../../src/node/wiring/services.ts';
 import { startWorker } from '../../../src/node/worker/start_worker.ts';
 import { ExecuteKind, encodeSelect } from '../../../src/query/distributed/payload.ts';
 import { openResponse } from '../../../src/query/distributed/response.ts';
 import type { EvaluationRange } from '../../../src/query/promql/index.ts';
 import type { RemoteBackend } from '../../../src/server/api/index.ts';
+import { ingestCall } from '../../../src/storage/ingest/index.ts';
 import type { IngestOutcome } from '../../../src/storage/ingest/ingest_outcome.ts';
 import type { ApiResponse } from '../../compatibility/peers/compare.ts';
 import type { Series } from '../../stress/replication/client.ts';
@@ -204,8 +206,8 @@ export class VirtualNode {
     const files = this.#config;
     const config = await loadVirtualConfig(targets, files);
     await services.applier.apply(config);
-    const node = { services: () => services, config: () => services.applier.config ?? config };
-    const [transfer, remote] = [transferBackend(context, node), remoteBackend(context, node)];
+    const node = { ...context, services: () => services, config: () => services.applier.config ?? config };
+    const [transfer, remote] = [transferBackend(node), remoteBackend(node)];
     const stop = async (): Promise<void> => {
       stopObserving();
       await services.stop();
@@ -343,7 +345,7 @@ export class VirtualNode {
 
   ingest(batch: WriteBatch): Promise<IngestOutcome> {
     return this.#serve(({ workers }) =>
-      workers.next().ask((replyTo) => ({ type: 'ingest', batch: encodeWriteBatch(batch), replyTo }), askMs),
+      callThread(workers.next(), ingestCall, encodeWriteBatch(batch), { deadlineMs: askMs }),
     );
   }
 
@@ -395,9 +397,7 @@ export class VirtualNode {
   /** A counter without labels, of one worker. */
   counted(name: string, worker = 0): Promise<number> {
     return this.#serve(async ({ workers }) => {
-      const metrics = await workers
-        .get(worker)
-        .ask<readonly object[]>((replyTo) => ({ type: 'metrics', replyTo }), askMs);
+      const metrics = await callThread(workers.get(worker), metricsCall, undefined, { deadlineMs: askMs });
       return (metrics as readonly Metric[]).find((one) => one.name === name)?.values[0]?.value ?? 0;
     });
   }

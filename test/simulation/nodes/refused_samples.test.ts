@@ -4,6 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { refusedSeriesCall } from '../../../src/storage/ingest/index.ts';
 import { BucketScene, samplesPerDay } from './bucket_scene.ts';
 import { RulesScene } from './rules_scene.ts';
 
@@ -105,7 +106,7 @@ test('a write that was refused and then repeated does not delay a resolution', (
       await cluster.pause(2_000);
       const { nowMs } = scene;
       await scene.write({ __name__: 'load' }, 0, nowMs);
-      assert.equal((await node.use(({ reports }) => reports.here('refusedSeries'))).length, 1);
+      assert.equal((await node.use(({ calls }) => calls.here(refusedSeriesCall, {}))).length, 1);
       node.disk.setFreeBytes(2 ** 40);
       await cluster.pause(2_000);
       await scene.write({ __name__: 'load' }, 0, nowMs);

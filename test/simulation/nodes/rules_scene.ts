@@ -1,5 +1,6 @@
 /** A simulated cluster for the tests of the rules API, previews and backfills. */
 import assert from 'node:assert/strict';
+import { replayCall } from '../../../src/actors/index.ts';
 import { type NotifyRequest, parseAlertmanagerConfig } from '../../../src/alerts/alertmanager/index.ts';
 import type { PreviewView, ReplaySpec } from '../../../src/alerts/replay/index.ts';
 import { Progress } from '../../../src/bulk/migrate/index.ts';
@@ -162,6 +163,6 @@ export class RulesScene {
       limits: { samplesMax: 1e6, timeoutMs: 60_000, lookbackMs: 300_000 },
       ...given,
     };
-    return (await this.node.use(({ queries }) => queries.replay(spec, signal, {}))).data;
+    return (await this.node.use(({ queries }) => queries.read(replayCall, spec, 'replay', signal, {}))).data;
   }
 }

@@ -12,6 +12,7 @@ import { StoreSplitter } from '../../../src/storage/tsdb/split/store_splitter.ts
 import { batchOf } from '../../../src/storage/tsdb/testing/fixtures.ts';
 // Workers import it lazily, and loading files takes real time.
 import '../../../src/remote/index.ts';
+import { problemsCall } from '../../../src/actors/index.ts';
 import { dayMs, sampledSeries } from '../../../src/storage/tsdb/testing/history_store.ts';
 import { longestGap } from '../../stress/replication/target_watch.ts';
 import { hurt } from './injuries.ts';
@@ -192,9 +193,7 @@ test('a node that cannot divide its stores reports that and gives up its shards 
       'two nodes own all shards',
       () => new Set(cluster.table.shards.map(({ owner }) => owner)).size === 2,
     );
-    const problems = await scene.node.use(({ reports }) =>
-      reports.everywhere('problems', new AbortController().signal),
-    );
+    const problems = await scene.node.use(({ calls }) => calls.all(problemsCall, undefined));
     assert.match(JSON.stringify(problems), /split_stalled.*EMLINK/);
     const healthy = cluster.node(cluster.table.shards[0]?.owner ?? '');
     assert.equal((await healthy.query('m', scene.nowMs))?.length, instances.length);

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { Labels, placementShard } from '../../../src/lib/model/index.ts';
 import { ExecuteKind } from '../../../src/query/distributed/index.ts';
 import { Executions } from '../../../src/query/serving/index.ts';
-import type { RetentionReport } from '../../../src/storage/shards/index.ts';
+import { retentionCall } from '../../../src/storage/shards/index.ts';
 import {
   type ClusterInfo,
   decodeMessage,
@@ -210,9 +210,7 @@ test("stores of unequal size share the node's retention size, also while their h
       placementShard(Labels.fromRecord(labels), 2),
     ).values();
     const storedBytes = async (): Promise<number> => {
-      const stores = (await node.use(({ reports }) =>
-        reports.ofNode(node.id, 'retention'),
-      )) as RetentionReport[];
+      const stores = await node.use(({ calls }) => calls.here(retentionCall, undefined));
       return stores.reduce((sum, { bytes }) => sum + bytes, 0);
     };
     const limitTo = async (bytes: number): Promise<number> => {

@@ -8,10 +8,12 @@ import {
 } from '../../../alerts/rules/index.ts';
 import type { ClusterNode, ControlCommand, KeyedEntry } from '../../../cluster/index.ts';
 import { type Clock, Registry, silentLogger } from '../../../lib/base/index.ts';
+import type { CallMessage, Calls } from '../../../lib/calls/index.ts';
+import { CallNetwork } from '../../../lib/calls/testing/index.ts';
 import { type ActorRef, type ActorSystem, NodeLink, type NodeTransport } from '../../../lib/runtime/index.ts';
 import { QueryActivity } from '../../query/query_activity.ts';
 import type { WorkerMessage } from '../../worker/messages.ts';
-import type { RuleMessage, RuleOptions } from '../messages.ts';
+import { type RuleOptions, rulesCall } from '../messages.ts';
 import { RuleGroups } from '../rule_groups.ts';
 import { RuleManager } from '../rule_manager.ts';
 import { ruleSupportProps } from '../rule_support_actor.ts';
@@ -53,6 +55,7 @@ export interface RuleNodeDeps {
 }
 
 export class RuleNode {
+  readonly #calls: Calls;
   readonly manager: RuleManager;
   /** The calls of the rules to the staleness module, with the metric name. */
   readonly leases: string[] = [];
@@ -73,7 +76,10 @@ export class RuleNode {
       }),
       'support',
     );
-    const groups = new RuleGroups({
+    const { calls, worker: handlers } = new CallNetwork(clock).add(id);
+    this.#calls = calls;
+    new RuleGroups({
+      calls: handlers,
       nodeId: id,
       system,
       support,
@@ -95,17 +101,18 @@ export class RuleNode {
         activity: new QueryActivity(clock),
       },
     });
-    const receive = (message: WorkerMessage): void => groups.receive(message as RuleMessage);
+    const receive = (message: WorkerMessage): void => handlers.receive(message as CallMessage);
     const worker: ActorRef<WorkerMessage> = system.spawn(
       { kind: 'worker', create: () => ({ receive }) },
       'worker',
     );
     this.manager = new RuleManager({
+      calls,
       system,
       clock,
       log: silentLogger,
       link: new NodeLink(system, transport, id),
-      workers: { layout: { shards: 128, stores: 1, workers: 1 }, get: () => worker, running: [worker] },
+      workers: { layout: { shards: 128, stores: 1, workers: 1 }, get: () => worker },
       cluster: {
         isFrozen: false,
         isProvisional: false,
@@ -116,7 +123,6 @@ export class RuleNode {
   }
 
   async views(): Promise<RuleGroupView[]> {
-    const chunks = await this.manager.views(true);
-    return joinViewParts(chunks.flatMap((bytes) => JSON.parse(new TextDecoder().decode(bytes))));
+    return joinViewParts(await this.#calls.here(rulesCall, { alerts: 'parts' }));
   }
 }

@@ -13,14 +13,8 @@ import type { RulesBackend } from '../rules_backend.ts';
 import { type AdminOptions, registerAdminRoutes } from './admin_routes.ts';
 import { refuseServerRoutes } from './agent_mode.ts';
 import { registerBucketRoutes } from './bucket_routes.ts';
-import { registerClusterReloadRoute } from './cluster_reload_route.ts';
-import { registerClusterRoutes } from './cluster_routes.ts';
-import { type DashboardBackend, registerDashboardRoutes } from './dashboard_routes.ts';
-import { type ExploreBackend, registerExploreRoutes } from './explore_routes.ts';
 import { registerFederateRoute } from './federate_route.ts';
-import { type InspectionBackend, registerInspectionRoutes } from './inspection_routes.ts';
 import { type ManagementOptions, registerManagementRoutes } from './management_routes.ts';
-import { countMetricUse, type MetricUseBackend, registerMetricUseRoute } from './metric_use_routes.ts';
 import { registerNotificationRoutes } from './notification_routes.ts';
 import { type OtlpOptions, registerOtlpRoute } from './otlp_route.ts';
 import { registerQueryRoutes } from './query_routes.ts';
@@ -30,21 +24,16 @@ import { registerReplayRoutes } from './replay_routes.ts';
 import { rulerRoutes } from './ruler_routes.ts';
 import { registerStatusRoutes } from './status_routes.ts';
 import { registerTransferRoute, type TransferOptions } from './transfer_route.ts';
-import { registerUsageRoutes, type UsageBackend } from './usage_routes.ts';
 
 /** Bytes of a form body. */
 const formBytesMax = 10 * 1024 * 1024;
 
 export interface PrometheusApiOptions extends ManagementOptions, AdminOptions, TransferOptions {
   readonly backend: PrometheusBackend;
-  readonly inspection?: InspectionBackend;
-  readonly explore?: ExploreBackend;
-  readonly hasAccessControl?: boolean;
   readonly rules?: RulesBackend;
   readonly isRulesApiEnabled?: boolean;
-  readonly usage?: UsageBackend;
-  readonly metricUse?: MetricUseBackend;
-  readonly dashboards?: DashboardBackend;
+  /** Adds routes under `/api/v1`. */
+  readonly registerRoutes?: (api: FastifyInstance) => void;
   /** Adds `/` and the other pages of the web UI. */
   readonly registerPages?: (app: FastifyInstance) => void;
   readonly clock: Clock;
@@ -94,7 +83,6 @@ export const prometheusApi: FastifyPluginAsync<PrometheusApiOptions> = async (ap
   const isEnabled = options.isRulesApiEnabled ?? false;
   registerBodyParsers(app);
   countRequests(app, registry);
-  if (options.metricUse !== undefined) countMetricUse(app, options.metricUse);
   if (options.isAgent === true) refuseServerRoutes(app);
   const refuseTheRest = refuseOtherMethods(app, plainRefusal);
   app.setNotFoundHandler((_request, reply) => plainError(reply, 404, '404 page not found'));
@@ -112,21 +100,10 @@ export const prometheusApi: FastifyPluginAsync<PrometheusApiOptions> = async (ap
         registerCors(readable, corsOrigin);
         registerQueryRoutes(readable, backend, clock);
         registerStatusRoutes(readable, backend);
-        if (options.inspection !== undefined) registerInspectionRoutes(readable, options.inspection);
-        if (options.explore !== undefined) registerExploreRoutes(readable, options.explore, clock);
-        if (options.metricUse !== undefined) registerMetricUseRoute(readable, options.metricUse);
-        if (options.dashboards !== undefined) registerDashboardRoutes(readable, options.dashboards);
-        if (options.usage !== undefined)
-          registerUsageRoutes(
-            readable,
-            options.usage,
-            options.isAdminEnabled || options.hasAccessControl === true,
-          );
+        options.registerRoutes?.(readable);
         if (rules !== undefined) registerReplayRoutes(readable, rules, clock);
         registerAdminRoutes(readable, backend, options);
         registerBucketRoutes(readable, backend, options);
-        registerClusterRoutes(readable, backend);
-        registerClusterReloadRoute(readable, backend, options.isLifecycleEnabled);
         registerNotificationRoutes(readable, backend);
       });
     },

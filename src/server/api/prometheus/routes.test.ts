@@ -16,10 +16,6 @@ const responses: [string, string][] = [
   ['/api/v1/status/flags', '{"config.file":"p.yml","web.listen-address":"\\u003c:9090\\u003e"}'],
   ['/api/v1/status/buildinfo', '{"version":"3.5.3"}'],
   ['/api/v1/status/runtimeinfo', '{"storageRetention":"15d"}'],
-  [
-    '/api/v1/cluster',
-    '{"name":"c","self":"a","leader":null,"frozen":true,"notifier":null,"version":1,"members":[],"controlGroup":null,"shards":[],"movements":[],"placement":[],"verdict":{"state":"ok","summary":"all is well","problems":[]}}',
-  ],
   ['//api/v1/alerts/', '{"alerts":[]}'],
 ];
 
@@ -219,25 +215,4 @@ test('two servers count into one registry', async () => {
   for (const { app } of [first, second]) await app.inject({ url: '/-/ready' });
   const text = await first.registry.metrics();
   assert.match(text, /prometheus_http_requests_total\{handler="\/-\/ready",code="200"\} 2\n/);
-});
-
-test('cluster changes are passed on, and refusals and missing IDs are reported', async () => {
-  const { app, calls } = await prometheusServer();
-  const post = async (url: string): Promise<string> => {
-    const { statusCode, body } = await app.inject({ method: 'POST', url: `/api/v1/cluster/${url}` });
-    return `${statusCode} ${body}`;
-  };
-  assert.equal(await post('drain?id=a'), '204 ');
-  assert.equal(await post('forget?id=b'), '204 ');
-  assert.deepEqual(calls, [
-    { method: 'drain', args: ['a'] },
-    { method: 'forget', args: ['b'] },
-  ]);
-  const error = (text: string): string => `400 {"status":"error","errorType":"bad_data","error":"${text}"}`;
-  assert.equal(await post('undrain?id=x'), error('the cluster has no member x'));
-  assert.equal(await post('undrain'), error('no id parameter provided'));
-  assert.equal(await post('maintenance?id=a&for=2h'), '204 ');
-  assert.deepEqual(calls.at(-1), { method: 'maintenance', args: ['a', 7_200_000] });
-  for (const time of ['', 'soon', '-1h', '31d'])
-    assert.match(await post(`maintenance?id=a&for=${time}`), /^400 .*at most 30d/);
 });

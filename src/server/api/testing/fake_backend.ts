@@ -139,44 +139,7 @@ function fakeBackend(overrides: Partial<PrometheusBackend> = {}): Fake {
         return { status: 200, body: Buffer.from('up 1\n'), contentType: 'text/plain' };
       },
     },
-    cluster: async () => ({
-      name: 'c',
-      self: 'a',
-      leader: null,
-      frozen: true,
-      notifier: null,
-      version: 1,
-      members: [],
-      controlGroup: null,
-      shards: [],
-      movements: [],
-      placement: [],
-      verdict: { state: 'ok', summary: 'all is well', problems: [] },
-    }),
-    reloadCluster: async () => [],
     bucketStatus: async () => ({ data: Buffer.from('{}'), warnings: [], infos: [] }),
-    verifyCluster: async () => [],
-    planSplit: async () => ({ shards: 1, transfers: 0, obstacles: [], nodes: [] }),
-    startSplit: async () => undefined,
-    recoverCluster: async (gone) => ({
-      source: 'a',
-      emptied: [],
-      gone,
-      down: [],
-      shardCount: 1,
-      lostShards: [],
-    }),
-    gaps: () => ({
-      list: () => [],
-      accept: async (ids) => void calls.push({ method: 'acceptGaps', args: [ids] }),
-      fill: async (range) => void calls.push({ method: 'fillGaps', args: [range] }),
-    }),
-    setMaintenance: async (nodeId, forMs) =>
-      void calls.push({ method: 'maintenance', args: [nodeId, forMs] }),
-    changeCluster: async (action, nodeId) => {
-      calls.push({ method: action, args: [nodeId] });
-      if (nodeId === 'x') throw new CodedError('bad_data', 'the cluster has no member x');
-    },
     metrics: async () => ({ contentType: 'text/plain; version=0.0.4', body: 'up 1\n' }),
     healthy: () => true,
     ready: () => true,

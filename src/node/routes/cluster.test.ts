@@ -1,0 +1,92 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import fastify from 'fastify';
+import { ProposalError, proposalErrorCodes, setMaintenance } from '../../cluster/index.ts';
+import { clusterActions } from '../../server/api/index.ts';
+import { prometheusServer } from '../../server/api/testing/fake_backend.ts';
+import { clusterRoutes } from './cluster.ts';
+
+function fakeNode(onChange: (change: unknown) => void): never {
+  const change = async (...args: unknown[]): Promise<void> => {
+    if (args[0] === 'x') throw new ProposalError(proposalErrorCodes.refused, 'the cluster has no member x');
+    onChange(args);
+  };
+  const cluster = {
+    setMember: change,
+    transferLeadership: change,
+    propose: change,
+    controlMembers: () => [{ id: 'a', status: 'active' }],
+  };
+  const status = { view: async () => ({ name: 'c', leader: null }) };
+  return { clock: { nowMs: () => 1_000 }, services: () => ({ cluster, status }) } as never;
+}
+
+const serverOf = (changes: unknown[]) =>
+  prometheusServer(
+    {},
+    {
+      registerRoutes: (api) =>
+        clusterRoutes(
+          api,
+          fakeNode((one) => changes.push(one)),
+        ),
+    },
+  );
+
+test('GET /api/v1/cluster answers success', async () => {
+  const { app } = await serverOf([]);
+  const { statusCode, body, headers } = await app.inject('/api/v1/cluster');
+  assert.equal(`${statusCode} ${body}`, '200 {"status":"success","data":{"name":"c","leader":null}}');
+  assert.deepEqual([headers['content-type'], headers['vary']], ['application/json', 'Origin']);
+});
+
+test('cluster changes are refused for other origins, and accepted from the UI and from other clients', async () => {
+  let changes = 0;
+  const node = fakeNode(() => changes++);
+  const app = fastify().register(async (api) => clusterRoutes(api, node), { prefix: '/p/api/v1' });
+  const cases = [
+    [{}, 204],
+    [{ origin: 'http://node:9090' }, 204],
+    [{ origin: 'https://proxy.test', 'sec-fetch-site': 'same-origin' }, 204],
+    [{ origin: 'http://proxy.test', 'x-forwarded-host': 'proxy.test:80' }, 204],
+    [{ origin: 'http://other.test' }, 403],
+    [{ origin: 'http://node:3000' }, 403],
+    [{ origin: 'null' }, 403],
+    [{ 'sec-fetch-site': 'same-site' }, 403],
+    [{ 'sec-fetch-site': 'cross-site' }, 403],
+  ] as const;
+  for (const action of clusterActions) {
+    for (const [given, status] of cases) {
+      changes = 0;
+      const headers = { host: 'node:9090', ...given };
+      const { statusCode } = await app.inject({
+        method: 'POST',
+        url: `/p/api/v1/cluster/${action}?id=a`,
+        headers,
+      });
+      assert.deepEqual([statusCode, changes], [status, status === 204 ? 1 : 0], JSON.stringify(given));
+    }
+  }
+});
+
+test('cluster changes are passed on, and refusals and missing IDs are reported', async () => {
+  const calls: unknown[] = [];
+  const { app } = await serverOf(calls);
+  const post = async (url: string): Promise<string> => {
+    const { statusCode, body } = await app.inject({ method: 'POST', url: `/api/v1/cluster/${url}` });
+    return `${statusCode} ${body}`;
+  };
+  assert.equal(await post('drain?id=a'), '204 ');
+  assert.equal(await post('forget?id=b'), '204 ');
+  assert.deepEqual(calls, [
+    ['a', 'draining'],
+    ['b', 'forgotten'],
+  ]);
+  const error = (text: string): string => `400 {"status":"error","errorType":"bad_data","error":"${text}"}`;
+  assert.equal(await post('undrain?id=x'), error('the cluster has no member x'));
+  assert.equal(await post('undrain'), error('no id parameter provided'));
+  assert.equal(await post('maintenance?id=a&for=2h'), '204 ');
+  assert.deepEqual(calls.at(-1), [setMaintenance('a', 7_201_000)]);
+  for (const time of ['', 'soon', '-1h', '31d'])
+    assert.match(await post(`maintenance?id=a&for=${time}`), /^400 .*at most 30d/);
+});

@@ -1,0 +1,31 @@
+/** Wires remote write, OTLP, remote read and federation. */
+
+import { refusalReporter } from '../../lib/base/index.ts';
+import { agreedSection } from '../../services/limits/index.ts';
+import { NodeRemoteBackend } from '../backends/remote_backend.ts';
+import type { NodeApi } from '../routes/node_api.ts';
+import type { NodeContext } from './context.ts';
+
+export function remoteBackend(node: NodeContext & Pick<NodeApi, 'services' | 'config'>): NodeRemoteBackend {
+  const { flags, workers, clock, log, registry } = node;
+  const { enableFeatures: features, queryLookbackDeltaMs: lookbackMs } = flags;
+  return new NodeRemoteBackend({
+    workers,
+    features,
+    onWritten: (permit, samples) => node.services()?.queries.usage.add(permit, { samples }),
+    onRefusal: refusalReporter({ clock, log, registry }),
+    partialResponse: flags.queryPartialResponse,
+    isTablePresent: async () => (await node.services()?.queries.isTablePresent()) === true,
+    limits: {
+      readSamplesMax: flags.remoteReadSampleLimit,
+      readsMax: flags.remoteReadConcurrentLimit,
+      frameBytesMax: flags.remoteReadMaxBytesInFrame,
+      lookbackMs,
+    },
+    config: () => node.services()?.applier.config?.prometheus,
+    replicaLabel: () =>
+      agreedSection('haSenders', node.services()?.cluster, node.config().policy)?.replicaLabel,
+    clock,
+    registry,
+  });
+}

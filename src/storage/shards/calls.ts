@@ -1,0 +1,75 @@
+/** The calls about a worker's shards. */
+
+import { type CallHandlers, type WorkerCall, workerCall } from '../../lib/calls/index.ts';
+import type { ClusterView } from './cluster_view.ts';
+import type { HostedShards } from './hosted_shards.ts';
+import type { SplitStatus } from './messages.ts';
+import { type RetentionReport, retentionReport } from './retention_reports.ts';
+import type { ShardSplitter } from './shard_splitter.ts';
+
+export interface ShardSize {
+  readonly shard: number;
+  /** The number of series in the head. */
+  readonly series: number;
+  /** The size of the local blocks. */
+  readonly bytes: number;
+}
+
+export interface Count {
+  readonly name: string;
+  readonly count: number;
+}
+
+export interface WorkerCardinality {
+  readonly series: number;
+  readonly seriesByMetric: readonly Count[];
+  readonly seriesByPair: readonly Count[];
+  readonly valuesByLabel: readonly Count[];
+  readonly minTimeMs: number | null;
+  readonly maxTimeMs: number | null;
+  /** Null if the head is empty. */
+  readonly headMinTimeMs: number | null;
+}
+
+export const shardSizesCall: WorkerCall<void, ShardSize> = workerCall('shardSizes');
+/** `limit` applies to each list of each store. */
+export const cardinalityCall: WorkerCall<{ limit: number }, WorkerCardinality> = workerCall('cardinality');
+export const retentionCall: WorkerCall<void, RetentionReport> = workerCall('retention');
+export const splitCall: WorkerCall<void, SplitStatus> = workerCall('split');
+
+type Parts = { calls: CallHandlers; hosted: HostedShards; view: ClusterView; splitter: ShardSplitter };
+
+export function handleShardCalls({ calls, hosted, view, splitter }: Parts): void {
+  calls.handle(shardSizesCall, () =>
+    hosted.hosted.map((shard) => {
+      const stats = hosted.store(shard)?.stats();
+      return { shard, series: stats?.series ?? 0, bytes: stats?.blocksBytes ?? 0 };
+    }),
+  );
+  calls.handle(cardinalityCall, async ({ limit }) => [await cardinality(hosted, view, limit)]);
+  calls.handle(retentionCall, () => Promise.all(hosted.directories.map(retentionReport)));
+  calls.handle(splitCall, () => [splitter.status()]);
+}
+
+/** Only owners count their shards, or every replica would be counted. */
+async function cardinality(
+  hosted: HostedShards,
+  view: ClusterView,
+  topMax: number,
+): Promise<WorkerCardinality> {
+  const owns = (shard: number): boolean => view.owns(shard);
+  const stats = hosted.hosted.filter(owns).flatMap((shard) => hosted.store(shard)?.stats() ?? []);
+  const stores = await hosted.cardinality(owns, topMax);
+  return {
+    series: stores.reduce((sum, { series }) => sum + series, 0),
+    seriesByMetric: stores.flatMap(({ seriesByMetric }) => seriesByMetric),
+    seriesByPair: stores.flatMap(({ seriesByPair }) => seriesByPair),
+    valuesByLabel: stores.flatMap(({ valuesByLabel }) => valuesByLabel),
+    // JSON cannot represent Infinity.
+    minTimeMs: finite(Math.min(...stats.map(({ minTimeMs }) => minTimeMs))),
+    headMinTimeMs: finite(Math.min(...stats.map(({ headMinTimeMs }) => headMinTimeMs))),
+    maxTimeMs: finite(Math.max(...stats.map(({ maxTimeMs }) => maxTimeMs))),
+  };
+}
+
+const finite = (timeMs: number): number | null => (Number.isFinite(timeMs) ? timeMs : null);
