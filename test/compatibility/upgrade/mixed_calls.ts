@@ -23,7 +23,7 @@ const commands: Readonly<Record<string, RegExp>> = {
   'admin/queries/cancel?id=none': /^404/,
   'admin/tsdb/clean_tombstones': /^204/,
   'admin/tsdb/snapshot': /^200/,
-  'cluster/recover': /^400.*leader/,
+  'cluster/recover': /^400.*nothing to recover/,
   'cluster/verify': /("state":"(running|done)".*){3}/,
 };
 
