@@ -79,6 +79,11 @@ export const longSuites: Readonly<Record<string, LongSuite>> = {
     program: ['test/stress/fuzz/promql/run.ts'],
     seedOption: '--seed',
   },
+  'fuzz-histograms': {
+    description: 'Damaged native histograms in records, pages and head snapshots (--series, --seed)',
+    program: ['test/stress/fuzz/histograms/run.ts'],
+    seedOption: '--seed',
+  },
   'fuzz-http': {
     description: 'Malformed requests and targets (--minutes, --seed)',
     program: ['test/stress/fuzz/http/run.ts'],

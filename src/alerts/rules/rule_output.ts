@@ -3,7 +3,13 @@
  * one `series` array with its store references, so that neither routing nor appending looks at labels, as for a scrape.
  */
 import { endsStep, type Steps } from '../../lib/base/index.ts';
-import { type Labels, LabelsIndex, setStaleNaN, type WriteBatch } from '../../lib/model/index.ts';
+import {
+  type Labels,
+  LabelsIndex,
+  PackedHistograms,
+  setStaleNaN,
+  type WriteBatch,
+} from '../../lib/model/index.ts';
 import type { VectorSample } from './types.ts';
 
 export class RuleOutput {
@@ -43,7 +49,9 @@ export class RuleOutput {
       refs,
       timestamps: new Float64Array(refs.length).fill(timestampMs),
       values,
-      ...(hasHistograms && { histograms: Array.from(refs, (_, i) => samples[i]?.histogram ?? null) }),
+      ...(hasHistograms && {
+        histograms: PackedHistograms.of(Array.from(refs, (_, i) => samples[i]?.histogram ?? null)),
+      }),
     };
     return { batch, output };
   }

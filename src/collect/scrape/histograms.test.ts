@@ -50,7 +50,7 @@ const loopOf = (
 const samples = ({ batch }: ScrapeResult): string[] =>
   batchLines(batch)
     .map((line, i) => {
-      const histogram = batch.histograms?.[i];
+      const histogram = batch.histograms?.at(i);
       if (histogram === null || histogram === undefined) return line;
       const shown = histogram.isStale ? 'stale' : `${histogram}`;
       return line.replace(' 0 @', ` ${shown} @`);
@@ -68,9 +68,9 @@ test('native histograms are stored only if enabled, and go stale with a histogra
   assert.deepEqual(samples(await loop.scrape(1000)), [`${nativeText} @1000`]);
   const second = await loop.scrape(2000);
   assert.deepEqual(samples(second), ['g 1 @2000', 'h stale @2000']);
-  assert.equal(second.batch.histograms?.[1]?.isStale, true);
+  assert.equal(second.batch.histograms?.at(1)?.isStale, true);
   const gauge = await loopOf([family('h', types.gaugeHistogram, [[message(7, ...nativeFields)]])]);
-  const [histogram] = (await gauge.scrape(1000)).batch.histograms ?? [];
+  const [histogram] = (await gauge.scrape(1000)).batch.histograms?.toArray() ?? [];
   assert.equal(histogram?.counterResetHint, CounterResetHint.Gauge);
   const off = await (await loopOf([native], { scrapeNativeHistograms: false })).scrape(1000);
   assert.deepEqual(samples(off), asClassic);
@@ -122,7 +122,7 @@ test('too many buckets lower the resolution; where that does not help, the scrap
   const four = [message(7, int(1, 4), int(5, zigzag(1)), spans, packed(13, [1, 0, 0, 0]))];
   const wide = family('h', types.histogram, [four]);
   const within = await (await loopOf([wide], { nativeHistogramBucketLimit: 2 })).scrape(1000);
-  const histogram = within.batch.histograms?.[0];
+  const histogram = within.batch.histograms?.at(0);
   assert.deepEqual([histogram?.schema, [...(histogram?.positiveBuckets ?? [])]], [0, [2, 2]]);
   const { registry: own, count } = registry();
   const over = await (await loopOf([native], { nativeHistogramBucketLimit: 1 }, protobuf, own)).scrape(1000);
@@ -137,7 +137,7 @@ test('native_histogram_min_bucket_factor caps the schema', async () => {
     [8, 8, 8, 8, 2, 0, 0, -1, -4],
   );
   const result = await (await loopOf([native], { nativeHistogramMinBucketFactor: 1.5 })).scrape(1000);
-  assert.equal(result.batch.histograms?.[0]?.schema, 0);
+  assert.equal(result.batch.histograms?.at(0)?.schema, 0);
 });
 
 test('classic histograms convert to native ones with custom buckets, and count as one sample each', async () => {
@@ -235,5 +235,5 @@ test('a schema above 8 is reduced to 8', async () => {
   ]);
   const result = await (await loopOf([fine])).scrape(1000);
   assert.equal(result.lastError, '');
-  assert.equal(result.batch.histograms?.[0]?.schema, 8);
+  assert.equal(result.batch.histograms?.at(0)?.schema, 8);
 });

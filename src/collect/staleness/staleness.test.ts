@@ -70,7 +70,7 @@ class World {
     if (!this.isAvailable) throw new Error('unavailable');
     for (const [i, ref] of refs.entries()) {
       const labels = series.at(ref) as Labels;
-      const kind = histograms?.[i]?.isStale ? ' histogram' : '';
+      const kind = histograms?.at(i)?.isStale ? ' histogram' : '';
       this.markers.push(`${labels.get('__name__')}@${(timestamps[i] as number) - this.startMs}${kind}`);
       this.write(labels.toRecord(), 'stale', timestamps[i]);
     }

@@ -29,8 +29,8 @@ function histogram(given: Given): FloatHistogram {
   assert.equal(firstError, undefined);
   assert.deepEqual([...batch.timestamps], [1, 9]);
   assert.deepEqual([...batch.values], [4, 0]);
-  assert.equal(batch.histograms?.[0], null);
-  const read = batch.histograms?.[1];
+  assert.equal(batch.histograms?.at(0), null);
+  const read = batch.histograms?.at(1);
   assert.ok(read !== null && read !== undefined);
   return read;
 }
@@ -95,7 +95,7 @@ test('the staleness marker is one, and a schema that is too fine is reduced', ()
   const { batch } = new RemoteWriteDecoder({ sizeMax: 1 << 20, hashSeed: 1 }).decodeRequest(
     Uint8Array.of(0x0a, body.length, ...body),
   );
-  assert.equal(batch.histograms?.[0]?.isStale, true);
+  assert.equal(batch.histograms?.at(0)?.isStale, true);
   const fine = histogram({
     count: { case: 'countInt', value: 3n },
     schema: 9,

@@ -6,7 +6,7 @@
 
 import {
   CounterResetHint,
-  countsFromDeltas,
+  CountList,
   FloatHistogram,
   HistogramError,
   type Span,
@@ -34,11 +34,20 @@ const hints: readonly CounterResetHint[] = [
 export interface ReadHistogram {
   /** May exceed the safe integer range. */
   readonly timestampMs: number;
-  /** Throws HistogramError. */
+  /** Its counts and bounds are valid until the next histogram is read. Throws HistogramError. */
   build(): FloatHistogram;
 }
 
-/** What was read so far. */
+const lists = {
+  negativeDeltas: new CountList(),
+  negativeCounts: new CountList(),
+  positiveDeltas: new CountList(),
+  positiveCounts: new CountList(),
+  customValues: new CountList(),
+} as const;
+const allLists = Object.values(lists);
+
+/** What was read so far, besides `lists`. */
 class Draft implements ReadHistogram {
   count = 0;
   isFloat = false;
@@ -51,14 +60,9 @@ class Draft implements ReadHistogram {
   timestampMs = 0;
   isTooLarge = false;
   readonly negativeSpans: Span[] = [];
-  readonly negativeDeltas: number[] = [];
-  readonly negativeCounts: number[] = [];
   readonly positiveSpans: Span[] = [];
-  readonly positiveDeltas: number[] = [];
-  readonly positiveCounts: number[] = [];
-  readonly customValues: number[] = [];
 
-  push<T>(list: T[], item: T): void {
+  push(list: Span[], item: Span): void {
     if (list.length < bucketsMax) list.push(item);
     else this.isTooLarge = true;
   }
@@ -72,8 +76,6 @@ class Draft implements ReadHistogram {
       );
     }
     const { isFloat } = this;
-    const side = (deltas: number[], counts: number[]): Float64Array =>
-      isFloat ? Float64Array.from(counts) : countsFromDeltas(deltas);
     return soundHistogram({
       schema: this.schema,
       count: this.count,
@@ -81,10 +83,10 @@ class Draft implements ReadHistogram {
       zeroThreshold: this.zeroThreshold,
       zeroCount: this.zeroCount,
       positiveSpans: this.positiveSpans,
-      positiveBuckets: side(this.positiveDeltas, this.positiveCounts),
+      positiveBuckets: (isFloat ? lists.positiveCounts : lists.positiveDeltas).view(),
       negativeSpans: this.negativeSpans,
-      negativeBuckets: side(this.negativeDeltas, this.negativeCounts),
-      customValues: Float64Array.from(this.customValues),
+      negativeBuckets: (isFloat ? lists.negativeCounts : lists.negativeDeltas).view(),
+      customValues: lists.customValues.view(),
       counterResetHint: hints[this.hint] ?? CounterResetHint.Unknown,
       isInteger: !isFloat,
     });
@@ -94,6 +96,7 @@ class Draft implements ReadHistogram {
 /** Throws RemoteRequestError: `message_malformed`. */
 export function readRemoteHistogram(reader: ProtoReader, end: number): ReadHistogram {
   const draft = new Draft();
+  for (const list of allLists) list.length = 0;
   while (reader.at < end) readField(reader, end, draft);
   return draft;
 }
@@ -142,32 +145,36 @@ function readField(reader: ProtoReader, end: number, draft: Draft): void {
 /** Lists may be packed or not. */
 function readList(reader: ProtoReader, tag: number, end: number, draft: Draft): void {
   const type = tag & 7;
-  const { list, isFloat } = listOf(tag - type + packedType, draft);
+  const list = listOf(tag - type + packedType);
+  const isFloat = list !== lists.negativeDeltas && list !== lists.positiveDeltas;
   const single = isFloat ? fixedType : varintType;
   if (list === undefined || (type !== packedType && type !== single)) {
     reader.skipUnknown(tag, end, knownFields.histogram);
     return;
   }
   const listEnd = type === packedType ? reader.window(end) : reader.at + 1;
+  const within = type === packedType ? listEnd : end;
   while (reader.at < listEnd) {
-    const within = type === packedType ? listEnd : end;
-    draft.push(list, isFloat ? reader.float(within) : reader.signed(within));
+    const value = isFloat ? reader.float(within) : reader.signed(within);
+    if (list.length === bucketsMax) draft.isTooLarge = true;
+    else if (isFloat) list.push(value);
+    else list.pushDelta(value);
   }
 }
 
-function listOf(tag: number, draft: Draft): { list: number[] | undefined; isFloat: boolean } {
+function listOf(tag: number): CountList | undefined {
   switch (tag) {
     case histogramTags.negativeDeltas:
-      return { list: draft.negativeDeltas, isFloat: false };
+      return lists.negativeDeltas;
     case histogramTags.positiveDeltas:
-      return { list: draft.positiveDeltas, isFloat: false };
+      return lists.positiveDeltas;
     case histogramTags.negativeCounts:
-      return { list: draft.negativeCounts, isFloat: true };
+      return lists.negativeCounts;
     case histogramTags.positiveCounts:
-      return { list: draft.positiveCounts, isFloat: true };
+      return lists.positiveCounts;
     case histogramTags.customValues:
-      return { list: draft.customValues, isFloat: true };
+      return lists.customValues;
     default:
-      return { list: undefined, isFloat: false };
+      return undefined;
   }
 }

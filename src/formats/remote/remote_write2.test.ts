@@ -153,9 +153,9 @@ test('histograms, exemplars and metadata come with their series', () => {
   );
   const { batch } = decoder.decodeRequest(bytes);
   assert.deepEqual([...batch.timestamps], [5, 6]);
-  assert.equal(batch.histograms?.[0]?.counterResetHint, CounterResetHint.Gauge);
-  assert.equal(batch.histograms?.[0]?.isInteger, true);
-  assert.deepEqual([...(batch.histograms?.[1]?.customValues ?? [])], [1, 2]);
+  assert.equal(batch.histograms?.at(0)?.counterResetHint, CounterResetHint.Gauge);
+  assert.equal(batch.histograms?.at(0)?.isInteger, true);
+  assert.deepEqual([...(batch.histograms?.at(1)?.customValues ?? [])], [1, 2]);
   const exemplars = batch.exemplars?.map(({ ref, labels, value, timestampMs }) => [
     ref,
     (labels as Labels).toString(),
@@ -190,7 +190,7 @@ test('where it is wanted, a created timestamp becomes a sample of value 0 before
   assert.deepEqual([...decoded.batch.timestamps], [20, 50, 60, 70, 30, 50]);
   assert.deepEqual([...decoded.batch.values], [0, 7, 8, 9, 0, 0]);
   assert.deepEqual(decoded.zeroSamplesAt, [0, 4]);
-  const zero = decoded.batch.histograms?.[4];
+  const zero = decoded.batch.histograms?.at(4);
   assert.deepEqual([zero?.schema, zero?.count, zero?.counterResetHint], [2, 0, CounterResetHint.Reset]);
   assert.equal(
     decode(

@@ -54,7 +54,7 @@ export function admitBatch(
     const [timeMs, startMs, histogram] = [
       batch.timestamps[at] as number,
       batch.startTimes?.[at],
-      batch.histograms?.[at],
+      batch.histograms?.at(at),
     ];
     if (histogram == null) builder.addFrom(labels, timeMs, batch.values, at, startMs);
     else builder.addHistogram(labels, timeMs, histogram, startMs);

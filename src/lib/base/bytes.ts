@@ -182,6 +182,15 @@ export class ByteReader {
     return this.#bytes.length - this.#at;
   }
 
+  get offset(): number {
+    return this.#at;
+  }
+
+  /** Goes to an offset within the input. */
+  seek(offset: number): void {
+    this.#at = offset;
+  }
+
   /** All of the input, for reading in place what `skip` has passed. */
   get bytes(): Uint8Array {
     return this.#bytes;
@@ -281,4 +290,22 @@ export function concatBytes(parts: readonly Uint8Array[]): Uint8Array<ArrayBuffe
     at += part.length;
   }
   return whole;
+}
+
+/** For short ranges, where a view of each would cost more than the comparison. */
+export function sameBytes(a: Uint8Array, aAt: number, b: Uint8Array, bAt: number, length: number): boolean {
+  for (let i = 0; i < length; i++) if (a[aAt + i] !== b[bAt + i]) return false;
+  return true;
+}
+
+/** A short range is copied in a loop, because `set` needs a view of it. */
+export function copyBytes(
+  from: Uint8Array,
+  fromAt: number,
+  to: Uint8Array,
+  toAt: number,
+  length: number,
+): void {
+  if (length > 48) to.set(from.subarray(fromAt, fromAt + length), toAt);
+  else for (let i = 0; i < length; i++) to[toAt + i] = from[fromAt + i] as number;
 }

@@ -1,6 +1,6 @@
 export { AssertionError, assert } from './assert.ts';
 export { ByteBudget } from './byte_budget.ts';
-export { ByteFormatError, ByteReader, ByteWriter, concatBytes } from './bytes.ts';
+export { ByteFormatError, ByteReader, ByteWriter, concatBytes, copyBytes, sameBytes } from './bytes.ts';
 export { type Clock, delay, pause, systemClock, type Timer } from './clock.ts';
 export { ClockSteps, wallOriginMs } from './clock_steps.ts';
 export { noteStreamed } from './dead_buffers.ts';

@@ -109,6 +109,14 @@ export abstract class ProtobufCursor {
 
   /** sint32 and sint64 (zigzag); beyond 2^53 it is rounded. */
   signed(end: number): number {
+    // The differences between a histogram's buckets mostly have up to three bytes, and stay small integers here.
+    for (let at = this.at, small = 0, shift = 0; at < end && shift <= 14; shift += 7) {
+      const byte = this.bytes[at++] as number;
+      small |= (byte & 0x7f) << shift;
+      if (byte >= 0x80) continue;
+      this.at = at;
+      return (small >> 1) ^ -(small & 1);
+    }
     const coded = this.unsigned(end);
     return (this.low & 1) === 0 ? coded / 2 : -(coded + 1) / 2;
   }

@@ -12,12 +12,11 @@ export {
 export {
   decodeWriteBatch,
   encodeWriteBatch,
-  readHistograms,
   readMetadata,
   writeBatchVersion,
-  writeHistograms,
   writeMetadata,
 } from './batch/write_batch_codec.ts';
+export { type DataFormat, readWholeHistograms, writeWholeHistograms } from './compat/histograms_0_5.ts';
 export { BadRegexError, DurationError, HistogramError } from './errors.ts';
 export { ByteTable } from './hashing/byte_table.ts';
 export { emptyFingerprint, hashOfBytes, hashOfText, mixHash } from './hashing/fingerprint.ts';
@@ -42,11 +41,15 @@ export {
 } from './histogram/bounds.ts';
 export { readHistogram, writeHistogram } from './histogram/codec.ts';
 export { HistogramColumn, type HistogramMatrix, RowMemory } from './histogram/column.ts';
+export { CountList, compactInPlace } from './histogram/count_list.ts';
 export { type Bucket, CounterResetHint, type HistogramFields, type Span } from './histogram/fields.ts';
 export { FloatHistogram, type HistogramSum, soundHistogram } from './histogram/float_histogram.ts';
 export { hashHistogram } from './histogram/hash.ts';
 export { BucketLayout, HistogramCell } from './histogram/layout.ts';
+export { readLayout, writeLayout } from './histogram/layout_codec.ts';
+export { HistogramPacker, PackedHistograms } from './histogram/packed.ts';
 export { HistogramFlag, HistogramRow, RowBuilder } from './histogram/row.ts';
+export { checkRow, isWholeCount, readRow, sampleFlags } from './histogram/row_codec.ts';
 export { countsFromDeltas, deltasFromCounts } from './histogram/spans.ts';
 export { HistogramTotal, readSoundHistogram } from './histogram/total.ts';
 export { exemplarLabels } from './labels/exemplar_labels.ts';

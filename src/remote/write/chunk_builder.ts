@@ -75,7 +75,7 @@ export class ChunkBuilder {
     const words = wordsOf(parts.values);
     for (let i = 0; i < count; i++) {
       const one = this.#seriesOf(known, ids[i] as number, series);
-      const histogram = histograms?.[i] ?? null;
+      const histogram = histograms?.at(i) ?? null;
       if (!this.#isSent(one, histogram)) continue;
       const at = chunk.count++;
       chunk.put(at, one, times[i] as number, words, i);

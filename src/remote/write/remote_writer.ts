@@ -153,7 +153,7 @@ export class RemoteWriter {
   #accepted(store: ShardReader, parts: SampleParts, series: () => Iterable<NewSeries>): BatchMetadata[] {
     const range = rangeOf(parts);
     const { metrics } = this.#deps;
-    const histograms = parts.histograms?.reduce((count, one) => count + (one === null ? 0 : 1), 0) ?? 0;
+    const histograms = parts.histograms?.histogramCount ?? 0;
     metrics.incoming.samples += parts.count - histograms;
     metrics.incoming.histograms += histograms;
     metrics.incoming.exemplars += parts.exemplars?.length ?? 0;

@@ -67,7 +67,7 @@ for (const protocol of [1, 2]) {
       assert.deepEqual([...batch.timestamps], [timeMs, timeMs, timeMs]);
       assert.equal(batch.values[at('jobs_total')], 2.5);
       assert.equal(new BigUint64Array(batch.values.slice().buffer)[at('gone')], staleNaNBits);
-      assert.deepEqual(batch.histograms?.[at('latency')]?.positiveBuckets, Float64Array.of(1, 2));
+      assert.deepEqual(batch.histograms?.at(at('latency'))?.positiveBuckets, Float64Array.of(1, 2));
       const [exemplar] = batch.exemplars ?? [];
       assert.equal(exemplar?.labels.get('trace'), 't');
       assert.equal(batch.series.at(exemplar.ref)?.get('größe'), 'ü'.repeat(200));

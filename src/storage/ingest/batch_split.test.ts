@@ -6,6 +6,7 @@ import {
   type BatchExemplar,
   FloatHistogram,
   Labels,
+  PackedHistograms,
   type PlacementRule,
   placementShard,
   setStaleNaN,
@@ -34,7 +35,7 @@ const describe = ({ series, refs, timestamps, values, histograms, startTimes }: 
   Array.from(
     refs,
     (ref, i) =>
-      `${series.at(ref)} @${timestamps[i]} ${bitsOf(values, i)} ${histograms?.[i]?.count} ${startTimes?.[i] ?? 0}`,
+      `${series.at(ref)} @${timestamps[i]} ${bitsOf(values, i)} ${histograms?.at(i)?.count} ${startTimes?.[i] ?? 0}`,
   );
 
 test('a batch of one shard is passed on as it is', () => {
@@ -62,7 +63,9 @@ test('the parts together are the batch: bits, histograms, start times and exempl
       const batch: WriteBatch = rich
         ? {
             ...plain,
-            histograms: picks.map((pick) => (pick % 2 === 0 ? new FloatHistogram({ count: pick }) : null)),
+            histograms: PackedHistograms.of(
+              picks.map((pick) => (pick % 2 === 0 ? new FloatHistogram({ count: pick }) : null)),
+            ),
             startTimes: Float64Array.from(picks, (pick) => pick % 5),
             ...(exemplars.length === 0 ? {} : { exemplars }),
           }

@@ -10,7 +10,6 @@ import {
   type BatchMetadata,
   type ColumnMemory,
   ColumnPool,
-  type FloatHistogram,
   hashMod,
   type LabelSets,
   type Labels,
@@ -251,14 +250,14 @@ function partsOf(batch: WriteBatch, plan: SplitPlan, memory: ColumnMemory): Batc
     const [from, to] = [begins[part] as number, begins[part + 1] as number];
     const own = exemplars.get(part);
     if (from === to && own === undefined) return [];
-    const histograms = columns.histograms?.slice(from, to);
+    const histograms = columns.sources && batch.histograms?.pick(columns.sources.subarray(from, to));
     const ofPart: WriteBatch = {
       series,
       storeRefs,
       refs: columns.refs.subarray(from, to),
       timestamps: columns.timestamps.subarray(from, to),
       values: columns.values.subarray(from, to),
-      ...(histograms?.some((histogram) => histogram !== null) ? { histograms } : {}),
+      ...(histograms === undefined ? {} : { histograms }),
       ...(columns.startTimes === undefined ? {} : { startTimes: columns.startTimes.subarray(from, to) }),
       ...(own === undefined
         ? {}
@@ -287,12 +286,13 @@ function columnsOf(
   next: Uint32Array,
   { refs, timestamps, values }: ColumnMemory,
 ): ColumnMemory & {
-  histograms: (FloatHistogram | null)[] | undefined;
+  /** Each sample's position in the batch, if that has histograms. */
+  sources: Uint32Array | undefined;
   startTimes: Float64Array | undefined;
 } {
   const { refs: sentRefs, timestamps: sentTimes } = batch;
   const count = sentRefs.length;
-  const histograms = batch.histograms && new Array<FloatHistogram | null>(count).fill(null);
+  const sources = batch.histograms && new Uint32Array(count);
   const startTimes = batch.startTimes && new Float64Array(count);
   // Values move as words, so that no bit changes.
   const from = new Int32Array(batch.values.buffer, batch.values.byteOffset, count * 2);
@@ -306,10 +306,10 @@ function columnsOf(
     timestamps[place] = sentTimes[i] as number;
     to[place * 2] = from[i * 2] as number;
     to[place * 2 + 1] = from[i * 2 + 1] as number;
-    if (histograms !== undefined) histograms[place] = batch.histograms?.[i] ?? null;
+    if (sources !== undefined) sources[place] = i;
     if (startTimes !== undefined) startTimes[place] = batch.startTimes?.[i] ?? 0;
   }
-  return { refs, timestamps, values, histograms, startTimes };
+  return { refs, timestamps, values, sources, startTimes };
 }
 
 export const metadataShard = ({ metric }: BatchMetadata, shards: number): number =>

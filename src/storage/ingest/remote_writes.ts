@@ -159,7 +159,7 @@ function writtenOf(
   let histogramsWritten = 0;
   const count = (at: number, step: number): void => {
     if (!isThere(at)) return;
-    if (histograms?.[at] == null) samplesWritten += step;
+    if (histograms?.has(at) !== true) samplesWritten += step;
     else histogramsWritten += step;
   };
   for (let at = 0; at < refs.length; at++) count(at, 1);

@@ -145,8 +145,9 @@ export class TransferClient {
     shards = this.#info.shards,
     ...selection
   }: Cursor): AsyncGenerator<Uint8Array | [Cursor, Cursor]> {
+    const { format = '0.5' } = this.#info;
     do {
-      const { header, body } = await call(this.#api, { ...selection, type: 'read', shards, after });
+      const { header, body } = await call(this.#api, { ...selection, type: 'read', shards, after, format });
       if (isSplit(header)) {
         const [a, b] = halvesOf({ shard: selection.shard, shards });
         return yield (await Promise.all(
@@ -185,7 +186,12 @@ export class TransferClient {
 
   /** Encodes the series as a replica encodes one of its `ranges`. Undefined without samples. */
   encode({ fromMs, toMs }: TimeRange, series: AsyncIterable<SeriesColumns>): Promise<Uint8Array | undefined> {
-    return encodeBlock({ startMs: fromMs, lengthMs: toMs + 1 - fromMs }, series, this.#pausing);
+    return encodeBlock(
+      { startMs: fromMs, lengthMs: toMs + 1 - fromMs },
+      series,
+      this.#pausing,
+      this.#info.format ?? '0.5',
+    );
   }
 
   /** Counts the samples on a replica, in a range of any length. */

@@ -18,7 +18,7 @@ import {
 } from './protocol.ts';
 
 export interface CoordinatorDeps {
-  readonly cluster: Pick<ClusterNode, 'table' | 'member' | 'nodeId'>;
+  readonly cluster: Pick<ClusterNode, 'hasVersion' | 'table' | 'member' | 'nodeId'>;
   readonly clock: Clock;
   readonly state: StateKeeper;
   readonly retention: () => Pick<
@@ -90,6 +90,7 @@ function respondForCluster(request: ClusterRequest, table: ShardTable, deps: Coo
     placement,
     ...deps.retention(),
     listsGaps: true,
+    format: cluster.hasVersion('0.6') ? '0.6' : '0.5',
     bytesShare: Math.max(0, ...Array.from(ofNodes, ({ length }) => length)) / shards.length,
     nowMs: Math.floor(clock.nowMs()),
   } satisfies ClusterInfo;

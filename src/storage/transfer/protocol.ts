@@ -5,7 +5,7 @@
 
 import { firstShardCount, type ShardTable } from '../../cluster/index.ts';
 import { ByteReader, ByteWriter, CodedError, errorText } from '../../lib/base/index.ts';
-import type { HistoryRules } from '../../lib/model/index.ts';
+import type { DataFormat, HistoryRules } from '../../lib/model/index.ts';
 import type { Usage } from '../tsdb/index.ts';
 import type { BackedUpState, StateItem, StateKeeper } from './cluster_state.ts';
 
@@ -34,6 +34,8 @@ export interface ClusterInfo {
   readonly ruleAgesMs?: readonly number[];
   /** Present from release 0.5.0. */
   readonly listsGaps?: true;
+  /** What every node can read. Absent before release 0.6.0. */
+  readonly format?: DataFormat;
   /** The share of the shards that the fullest node stores. */
   readonly bytesShare: number;
   readonly nowMs: number;
@@ -78,8 +80,12 @@ type ShardOperation =
       readonly rules: HistoryRules;
       readonly nodeRetentionMs: number;
     }
-  /** `after`: the `next` of the previous response. */
-  | ({ readonly type: 'read'; readonly after?: readonly string[] | undefined } & Selection)
+  /** `after`: the `next` of the previous response. `format`: what the client reads, by default '0.5'. */
+  | ({
+      readonly type: 'read';
+      readonly after?: readonly string[] | undefined;
+      readonly format?: DataFormat;
+    } & Selection)
   | {
       readonly type: 'write';
       readonly shard: number;

@@ -34,7 +34,7 @@ export interface WriterOptions {
   readonly isCheckOnly?: boolean;
 }
 
-export interface WriteTarget extends Pick<ClusterInfo, 'nowMs' | 'retentionMs'> {
+export interface WriteTarget extends Pick<ClusterInfo, 'nowMs' | 'retentionMs' | 'format'> {
   readonly shardOf: (labels: Labels) => number;
   /** After a misplaced block, `shardOf` goes by the cluster's present rules. */
   readonly send: (shard: number, block: Uint8Array) => Promise<Responses['write']>;
@@ -181,7 +181,7 @@ export class SeriesWriter {
       (left, { timestamps }) => left - timestamps.length,
       pending.samples,
     );
-    const block = await encodeBlock(pending, series, this.#pausing);
+    const block = await encodeBlock(pending, series, this.#pausing, this.#target.format ?? '0.5');
     if (block !== undefined) await this.#send(pending.shard, block);
   }
 

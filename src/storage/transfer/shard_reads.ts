@@ -200,6 +200,11 @@ async function readBlock(
       return;
     }
   }
-  const block = await encodeBlock(spanOf(request), untilFull(), pausing);
+  const block = await encodeBlock(
+    spanOf(request),
+    untilFull(),
+    pausing,
+    request.format === '0.6' ? '0.6' : '0.5',
+  );
   return encodeMessage({ next }, block);
 }

@@ -5,6 +5,7 @@
 import type { ByteReader, ByteWriter } from '../../lib/base/index.ts';
 import {
   type HistogramColumn,
+  HistogramRow,
   hashHistogram,
   type Labels,
   lowerBound,
@@ -38,6 +39,8 @@ interface Samples {
 export const digestSliceMs: number = 15 * 60_000;
 
 export const emptyDigest: Digest = { samples: 0, low: 0, high: 0, histograms: 0 };
+
+const row = new HistogramRow();
 
 export const sliceAt = (timeMs: number): number => Math.floor(timeMs / digestSliceMs);
 
@@ -97,7 +100,7 @@ export function addSamples(digests: Digests, key: number, series: Samples, from:
     const second = words[i * 2 + 1] as number;
     low = (low + hash(labelsLow, time, first, second)) | 0;
     high = (high + hash(labelsHigh, second, time, first)) | 0;
-    const histogram = series.histograms?.at(i);
+    const histogram = series.histograms?.has(i) && series.histograms.row(i, row).view();
     if (histogram)
       histograms = (histograms + hash(labelsLow, labelsHigh, time, hashHistogram(histogram))) | 0;
   }

@@ -16,7 +16,7 @@ test('a store of an unknown version is left alone', () =>
     await engine.close();
     await assert.rejects(openStoreDirectory(path, storeOptions()), {
       code: 'store_open',
-      message: /has format version 9, this program knows 4/,
+      message: /has format version 9, this program knows 5/,
     });
     await assert.rejects(openStoreDirectory(path, storeOptions()), /version 9/);
   }));

@@ -61,7 +61,7 @@ export class TestStorage implements Storage {
 }
 
 function pointOf({ values, histograms }: WriteBatch, index: number): Point {
-  const histogram = histograms?.[index];
+  const histogram = histograms?.at(index);
   if (histogram) return { kind: 'histogram', histogram, hintNamed: false };
   return isStaleNaN(values, index) ? { kind: 'stale' } : { kind: 'float', value: values[index] as number };
 }

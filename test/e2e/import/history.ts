@@ -259,7 +259,7 @@ function addBatch(samples: RawSamples, batch: WriteBatch): void {
       labels: batch.series.at(ref) as Labels,
       timestamps: batch.timestamps.subarray(i, i + 1),
       values: batch.values.subarray(i, i + 1),
-      histograms: HistogramColumn.of([batch.histograms?.[i] ?? null]),
+      histograms: HistogramColumn.of([batch.histograms?.at(i) ?? null]),
     });
   }
 }

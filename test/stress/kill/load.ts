@@ -8,6 +8,7 @@ import {
   Labels,
   Matcher,
   MatchType,
+  PackedHistograms,
   type SeriesColumns,
   type WriteBatch,
 } from '../../../src/lib/model/index.ts';
@@ -82,7 +83,9 @@ export function batchFor(shard: number, step: number, storeRefs: Int32Array): Wr
     values: Float64Array.from(refs, (series, i) =>
       series === plainSeries ? 0 : sampleValue(shard, series, steps[i] as number),
     ),
-    histograms: refs.map((series) => (series === plainSeries ? histogramOf(step) : null)),
+    histograms: PackedHistograms.of(
+      refs.map((series) => (series === plainSeries ? histogramOf(step) : null)),
+    ),
     storeRefs,
   };
 }

@@ -4,7 +4,8 @@
  */
 import {
   CounterResetHint,
-  countsFromDeltas,
+  CountList,
+  compactInPlace,
   type FloatHistogram,
   HistogramError,
   type Span,
@@ -57,8 +58,14 @@ export class ProtoHistogram implements HistogramSource {
   /** Where the native histogram's own exemplars are: start, end, start, end... */
   readonly exemplars: number[] = [];
   readonly #spans: Record<'negative' | 'positive', Span[]> = { negative: [], positive: [] };
-  readonly #deltas: Record<'negative' | 'positive', number[]> = { negative: [], positive: [] };
-  readonly #counts: Record<'negative' | 'positive', number[]> = { negative: [], positive: [] };
+  readonly #deltas: Record<'negative' | 'positive', CountList> = {
+    negative: new CountList(),
+    positive: new CountList(),
+  };
+  readonly #counts: Record<'negative' | 'positive', CountList> = {
+    negative: new CountList(),
+    positive: new CountList(),
+  };
 
   clear(): void {
     this.count = 0;
@@ -94,21 +101,21 @@ export class ProtoHistogram implements HistogramSource {
   /** The native buckets, without empty ones. Throws HistogramError when they contradict each other. */
   build(): FloatHistogram {
     const isFloat = this.countFloat > 0 || this.zeroCountFloat > 0;
-    const side = (name: 'negative' | 'positive'): Float64Array =>
-      isFloat ? Float64Array.from(this.#counts[name]) : countsFromDeltas(this.#deltas[name]);
-    return soundHistogram({
+    const lists = isFloat ? this.#counts : this.#deltas;
+    const histogram = soundHistogram({
       schema: this.schema,
       count: isFloat ? this.countFloat : this.count,
       sum: this.sum,
       zeroThreshold: this.zeroThreshold,
       zeroCount: isFloat ? this.zeroCountFloat : this.zeroCount,
       positiveSpans: this.#spans.positive.slice(),
-      positiveBuckets: side('positive'),
+      positiveBuckets: lists.positive.view(),
       negativeSpans: this.#spans.negative.slice(),
-      negativeBuckets: side('negative'),
+      negativeBuckets: lists.negative.view(),
       counterResetHint: this.isGauge ? CounterResetHint.Gauge : CounterResetHint.Unknown,
       isInteger: !isFloat,
-    }).compact();
+    });
+    return compactInPlace(histogram);
   }
 
   /** Reads the message that ends at `end` on top of what is there. */
@@ -174,7 +181,12 @@ export class ProtoHistogram implements HistogramSource {
     // Packed or not: both are allowed for either list.
     const listEnd = type === Wire.bytes ? cursor.window(end) : cursor.at + 1;
     const within = type === Wire.bytes ? listEnd : end;
-    while (cursor.at < listEnd) push(list, isDelta ? cursor.signed(within) : cursor.float(within));
+    while (cursor.at < listEnd) {
+      const value = isDelta ? cursor.signed(within) : cursor.float(within);
+      if (list.length >= bucketsMax) throw tooLarge();
+      if (isDelta) list.pushDelta(value);
+      else list.push(value);
+    }
     return true;
   }
 
@@ -221,7 +233,7 @@ function tooLarge(): HistogramError {
   return new HistogramError('histogram_size', `the histogram has more than ${bucketsMax} buckets or spans`);
 }
 
-function push<T>(list: T[], item: T): void {
+function push(list: Span[], item: Span): void {
   if (list.length >= bucketsMax) throw tooLarge();
   list.push(item);
 }

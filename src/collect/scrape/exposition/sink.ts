@@ -49,7 +49,7 @@ export const plainExposition: ExpositionOptions = {
 
 /** A histogram that is built on demand. */
 export interface HistogramSource {
-  /** Throws HistogramError if the exposed histogram is inconsistent. */
+  /** Call it once. The counts are valid until the parser continues. Throws HistogramError if the histogram is inconsistent. */
   build(): FloatHistogram;
 }
 

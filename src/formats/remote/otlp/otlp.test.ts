@@ -47,7 +47,7 @@ function request(metrics: readonly Json[], resource: Record<string, string> = {}
 function rowsOf({ series, refs, timestamps, values, histograms }: WriteBatch): string[] {
   return Array.from(refs, (ref, i) => {
     const value = isStaleNaN(values, i) ? 'stale' : String(values[i]);
-    return `${series.at(ref)} ${histograms?.[i]?.toString() ?? value} ${timestamps[i]}`;
+    return `${series.at(ref)} ${histograms?.at(i)?.toString() ?? value} ${timestamps[i]}`;
   }).sort();
 }
 
@@ -215,10 +215,10 @@ test('exponential histograms become native ones, of a finer scale than there is 
     /^e \{count:9, sum:4.5, \[-2,-1\):4, \[-1e-128,1e-128\]:1, \(0.5,1\]:1, \(8,16\]:3\}/,
   );
   const { batch } = translate(of(point(9)));
-  assert.equal(batch.histograms?.[0]?.schema, 8);
-  assert.deepEqual([...(batch.histograms?.[0]?.positiveBuckets ?? [])], [1, 0, 3]);
+  assert.equal(batch.histograms?.at(0)?.schema, 8);
+  assert.deepEqual([...(batch.histograms?.at(0)?.positiveBuckets ?? [])], [1, 0, 3]);
   const stale = translate(of(point(0, { flags: 1 })));
-  assert.equal(stale.batch.histograms?.[0]?.isStale, true);
+  assert.equal(stale.batch.histograms?.at(0)?.isStale, true);
   assert.match(translate(of(point(-5))).firstError ?? '', /Scale must be >= -4, was -5/);
   assert.match(translate(of(point(0, { count: '1' }))).firstError ?? '', /observations|count/);
 });

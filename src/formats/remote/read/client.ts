@@ -3,8 +3,8 @@
 import { snappyCompress } from '../../../lib/base/index.ts';
 import { crc32c } from '../../../lib/disk/index.ts';
 import {
-  type FloatHistogram,
   HistogramColumn,
+  HistogramPacker,
   Labels,
   type Matcher,
   MatchType,
@@ -114,13 +114,14 @@ function readSampled(reader: ProtoReader, end: number): SeriesColumns {
   const pairs: [string, string][] = [];
   const times: number[] = [];
   const words: number[] = [];
-  const histograms: FloatHistogram[] = [];
+  let histograms: HistogramPacker | undefined;
   eachField(reader, end, (tag) => {
     if (tag === 0x0a) return pairs.push(readLabel(reader, reader.window(end)));
     if (tag === 0x12) return readSample(reader, reader.window(end), times, words);
     if (tag !== 0x22) return false;
     const histogram = readRemoteHistogram(reader, reader.window(end));
-    histograms[times.length] = histogram.build();
+    histograms ??= new HistogramPacker();
+    histograms.add(times.length, histogram.build());
     words.push(0, 0);
     return times.push(histogram.timestampMs);
   });
@@ -128,8 +129,8 @@ function readSampled(reader: ProtoReader, end: number): SeriesColumns {
     labels: Labels.fromPairs(pairs),
     timestamps: Float64Array.from(times),
     values: new Float64Array(Int32Array.from(words).buffer),
-    ...(histograms.length > 0 && {
-      histograms: HistogramColumn.of(times.map((_, i) => histograms[i] ?? null)),
+    ...(histograms && {
+      histograms: HistogramColumn.of(histograms.finish(times.length).toArray()),
     }),
   };
 }

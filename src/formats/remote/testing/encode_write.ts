@@ -65,7 +65,7 @@ function writeLabels(writer: ProtoWriter, { flat }: Labels): void {
 
 function writeSample(writer: ProtoWriter, batch: WriteBatch, words: Uint32Array, at: number): void {
   const timestampMs = batch.timestamps[at] as number;
-  const histogram = batch.histograms?.[at] ?? null;
+  const histogram = batch.histograms?.at(at) ?? null;
   const start = writer.open(histogram === null ? seriesSample : seriesHistogram);
   if (histogram === null) {
     writer.varint(sampleValue);

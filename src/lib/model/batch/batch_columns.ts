@@ -4,6 +4,7 @@
  */
 
 import type { FloatHistogram } from '../histogram/float_histogram.ts';
+import { HistogramPacker } from '../histogram/packed.ts';
 import { type ColumnMemory, ColumnPool } from './column_pool.ts';
 import type { WriteBatch } from './write_batch.ts';
 
@@ -25,7 +26,9 @@ export class BatchColumns {
   /** The two 32-bit words of every value. */
   #words: Uint32Array = new Uint32Array(0);
   #count = 0;
-  #histograms: (FloatHistogram | null)[] | undefined;
+  #histograms: HistogramPacker | undefined;
+  /** The size of the last batch's histograms. */
+  #histogramBytes = 0;
 
   /** `lentMax`: how many unreleased batches at a time have their memory reused through the pool. */
   constructor(lentMax: number, pool: ColumnPool = new ColumnPool()) {
@@ -75,10 +78,10 @@ export class BatchColumns {
     this.#words[at * 2 + 1] = high;
   }
 
+  /** Copies the histogram of the sample that was added last. */
   setHistogram(at: number, histogram: FloatHistogram): void {
-    this.#histograms ??= [];
-    while (this.#histograms.length < at) this.#histograms.push(null);
-    this.#histograms[at] = histogram;
+    this.#histograms ??= new HistogramPacker(Math.ceil(this.#histogramBytes * 1.1) + 1024);
+    this.#histograms.add(at, histogram);
     this.#memory.values[at] = 0;
   }
 
@@ -92,7 +95,7 @@ export class BatchColumns {
   /** Forgets the samples from position `first` on. */
   truncate(first: number): void {
     this.#count = first;
-    if (this.#histograms !== undefined && this.#histograms.length > first) this.#histograms.length = first;
+    this.#histograms?.truncate(first);
   }
 
   /** Lends the columns out. They are to be given back with `release`, or else forgotten. */
@@ -108,8 +111,9 @@ export class BatchColumns {
     this.#lend(columns.refs, memory);
     this.#use(noMemory);
     if (histograms === undefined) return columns;
-    while (histograms.length < count) histograms.push(null);
-    return { ...columns, histograms };
+    this.#histograms = undefined;
+    this.#histogramBytes = histograms.byteLength;
+    return { ...columns, histograms: histograms.finish(count) };
   }
 
   /** Releases the columns that `finish` returned. They must not be read afterwards. */

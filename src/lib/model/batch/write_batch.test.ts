@@ -4,6 +4,7 @@ import fc from 'fast-check';
 import { ByteFormatError } from '../../base/index.ts';
 import { CounterResetHint } from '../histogram/fields.ts';
 import { FloatHistogram } from '../histogram/float_histogram.ts';
+import { PackedHistograms } from '../histogram/packed.ts';
 import { Labels } from '../labels/labels.ts';
 import { setStaleNaN, staleNaNBits } from '../samples/stale.ts';
 import { type WriteBatch, WriteBatchBuilder } from './write_batch.ts';
@@ -106,7 +107,7 @@ test('property: histograms, start times, exemplars and metadata come back, and o
           assert.equal(batch.timestamps[i], one.timeMs);
           assert.equal(batch.startTimes?.[i] ?? 0, one.startTimeMs);
           assert.equal(bits[i], one.histogram === null ? one.bits : 0n);
-          assert.deepEqual(batch.histograms?.[i] ?? null, one.histogram);
+          assert.deepEqual(batch.histograms?.at(i) ?? null, one.histogram);
         }
         assert.equal(
           batch.histograms !== undefined,
@@ -211,19 +212,22 @@ test('a long batch keeps every column', () => {
     [...Array(count).keys()].map((i) => (i === 300 ? 0 : i / 2)),
   );
   assert.equal(
-    batch.histograms?.findIndex((one) => one !== null),
+    batch.histograms?.toArray().findIndex((one) => one !== null),
     300,
   );
 });
 
 test('what refers to a series or a sample that is not there, and an unknown flag, are refused', () => {
-  const { exemplars = [], histograms = [], ...batch } = fullBatch();
+  const { exemplars = [], histograms = assert.fail(), ...batch } = fullBatch();
   const wrong = (changes: Partial<WriteBatch>) => () =>
     decodeWriteBatch(encodeWriteBatch({ ...batch, ...changes }));
   assert.equal(wrong({ exemplars, histograms })().exemplars?.length, 1);
   assert.throws(wrong({ exemplars: exemplars.map((one) => ({ ...one, ref: 3 })) }), ByteFormatError);
   assert.throws(wrong({ refs: batch.refs.map(() => 3) }), ByteFormatError);
-  assert.throws(wrong({ histograms: [...histograms, FloatHistogram.stale] }), ByteFormatError);
+  assert.throws(
+    wrong({ histograms: PackedHistograms.of([...histograms.toArray(), FloatHistogram.stale]) }),
+    ByteFormatError,
+  );
   const bytes = encodeWriteBatch({ ...batch, exemplars });
   bytes[1] = (bytes[1] ?? 0) | 16;
   assert.throws(() => decodeWriteBatch(bytes), ByteFormatError);

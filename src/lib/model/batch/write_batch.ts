@@ -4,6 +4,7 @@
  */
 
 import type { FloatHistogram } from '../histogram/float_histogram.ts';
+import { HistogramPacker, type PackedHistograms } from '../histogram/packed.ts';
 import type { LabelSets } from '../labels/label_sets.ts';
 import type { Labels } from '../labels/labels.ts';
 import type { BatchExemplar, BatchMetadata } from './batch_extras.ts';
@@ -27,8 +28,8 @@ export interface WriteBatch {
   readonly timestamps: Float64Array;
   /** Bit-exact values, one per sample; 0 where `histograms` holds one. */
   readonly values: Float64Array;
-  /** One per sample, null where it is a float; absent when all are. */
-  readonly histograms?: readonly (FloatHistogram | null)[];
+  /** Absent when all samples are floats. */
+  readonly histograms?: PackedHistograms;
   /** Milliseconds, one per sample, 0 where unknown: since when a cumulative value counts. Absent when none is known. */
   readonly startTimes?: Float64Array;
   readonly exemplars?: readonly BatchExemplar[];
@@ -49,7 +50,7 @@ export class WriteBatchBuilder {
   #timestamps = new Float64Array(64);
   #values = new Float64Array(64);
   #startTimes: Float64Array<ArrayBuffer> | undefined;
-  #histograms: (FloatHistogram | null)[] | undefined;
+  #histograms: HistogramPacker | undefined;
   readonly #exemplars: BatchExemplar[] = [];
   readonly #metadata = new Map<string, BatchMetadata>();
   #count = 0;
@@ -77,9 +78,8 @@ export class WriteBatchBuilder {
 
   addHistogram(labels: Labels, timestampMs: number, histogram: FloatHistogram, startTimeMs = 0): void {
     const at = this.#begin(labels, timestampMs, startTimeMs);
-    this.#histograms ??= [];
-    while (this.#histograms.length < at) this.#histograms.push(null);
-    this.#histograms.push(histogram);
+    this.#histograms ??= new HistogramPacker();
+    this.#histograms.add(at, histogram);
   }
 
   /** Adds an exemplar of the series with these labels, whether the batch has a sample of it or not. */
@@ -94,8 +94,7 @@ export class WriteBatchBuilder {
 
   finish(): WriteBatch {
     const count = this.#count;
-    const histograms = this.#histograms?.slice();
-    if (histograms !== undefined) while (histograms.length < count) histograms.push(null);
+    const histograms = this.#histograms?.finish(count);
     return {
       series: this.#series,
       refs: this.#refs.slice(0, count),

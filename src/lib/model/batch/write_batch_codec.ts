@@ -3,17 +3,17 @@
  *
  *     version 1:  1 · series · samples
  *     version 2:  2 · flags · series · samples · what the flags say, in this order:
- *                 1 histograms · 2 start times · 4 exemplars · 8 metadata
+ *                 16 histograms (1 up to release 0.5.0) · 2 start times · 4 exemplars · 8 metadata
  *
  *     series      number, then each label set
  *     samples     number, then columns of series index (u32), time (f64), value (bits)
- *     histograms  number, then each with the samples between it and the one before
+ *     histograms  see docs/formats/histograms.md
  *
  * A batch of floats alone is written as version 1, which every reader knows.
  */
 import { ByteFormatError, ByteReader, ByteWriter } from '../../base/index.ts';
-import { readHistogram, writeHistogram } from '../histogram/codec.ts';
-import type { FloatHistogram } from '../histogram/float_histogram.ts';
+import { type DataFormat, readWholeHistograms } from '../compat/histograms_0_5.ts';
+import { PackedHistograms } from '../histogram/packed.ts';
 import type { Labels } from '../labels/labels.ts';
 import { readLabels, writeLabels } from '../labels/labels_codec.ts';
 import type { BatchExemplar, BatchMetadata } from './batch_extras.ts';
@@ -23,15 +23,16 @@ const floatsVersion = 1;
 /** The newest version that is written and read. */
 export const writeBatchVersion = 2;
 
-const histogramsFlag = 1;
+const wholeHistogramsFlag = 1;
 const startTimesFlag = 2;
 const exemplarsFlag = 4;
 const metadataFlag = 8;
-const flagsMax = 0b1111;
+const histogramsFlag = 16;
+const flagsMax = 0b11111;
 
-export function encodeWriteBatch(batch: WriteBatch): Uint8Array<ArrayBuffer> {
+export function encodeWriteBatch(batch: WriteBatch, format: DataFormat = '0.6'): Uint8Array<ArrayBuffer> {
   const writer = new ByteWriter(64 + batch.refs.length * 20 + batch.series.length * 64);
-  const flags = flagsOf(batch);
+  const flags = flagsOf(batch, format);
   writer.u8(flags === 0 ? floatsVersion : writeBatchVersion);
   if (flags !== 0) writer.u8(flags);
   writer.varint(batch.series.length);
@@ -40,7 +41,7 @@ export function encodeWriteBatch(batch: WriteBatch): Uint8Array<ArrayBuffer> {
   writer.column(batch.refs);
   writer.column(batch.timestamps);
   writer.column(batch.values);
-  if (batch.histograms !== undefined) writeHistograms(writer, batch.histograms);
+  batch.histograms?.write(writer, format);
   if (batch.startTimes !== undefined) writer.column(batch.startTimes);
   if (batch.exemplars !== undefined) writeExemplars(writer, batch.exemplars);
   if (batch.metadata !== undefined) writeMetadata(writer, batch.metadata);
@@ -70,36 +71,14 @@ export function decodeWriteBatch(bytes: Uint8Array): WriteBatch {
   if (flags === 0) return ended(reader, floats);
   return ended(reader, {
     ...floats,
-    ...((flags & histogramsFlag) !== 0 && { histograms: readHistograms(reader, count) }),
+    ...((flags & wholeHistogramsFlag) !== 0 && {
+      histograms: PackedHistograms.of(readWholeHistograms(reader, count)),
+    }),
+    ...((flags & histogramsFlag) !== 0 && { histograms: PackedHistograms.read(reader, count) }),
     ...((flags & startTimesFlag) !== 0 && { startTimes: reader.floats(count) }),
     ...((flags & exemplarsFlag) !== 0 && { exemplars: readExemplars(reader, series.length) }),
     ...((flags & metadataFlag) !== 0 && { metadata: readMetadata(reader) }),
   });
-}
-
-/** The histograms among a column of samples: their number, then for each how many samples lie before it, and itself. */
-export function writeHistograms(writer: ByteWriter, histograms: readonly (FloatHistogram | null)[]): void {
-  writer.varint(histograms.reduce((count, histogram) => (histogram === null ? count : count + 1), 0));
-  let next = 0;
-  for (const [i, histogram] of histograms.entries()) {
-    if (histogram === null) continue;
-    writer.varint(i - next);
-    writeHistogram(writer, histogram);
-    next = i + 1;
-  }
-}
-
-/** `count` elements, which must be bounded by what was read before. Throws ByteFormatError. */
-export function readHistograms(reader: ByteReader, count: number): (FloatHistogram | null)[] {
-  const histograms = new Array<FloatHistogram | null>(count).fill(null);
-  let next = 0;
-  for (let left = reader.varint(); left > 0; left--) {
-    const at = next + reader.varint();
-    if (at >= count) throw new ByteFormatError(`a histogram at sample ${at} of ${count}`);
-    histograms[at] = readHistogram(reader);
-    next = at + 1;
-  }
-  return histograms;
 }
 
 export function writeMetadata(writer: ByteWriter, metadata: readonly BatchMetadata[]): void {
@@ -117,9 +96,9 @@ export function readMetadata(reader: ByteReader): BatchMetadata[] {
   return metadata;
 }
 
-function flagsOf(batch: WriteBatch): number {
+function flagsOf(batch: WriteBatch, format: DataFormat): number {
   return (
-    (batch.histograms === undefined ? 0 : histogramsFlag) |
+    (batch.histograms === undefined ? 0 : format === '0.5' ? wholeHistogramsFlag : histogramsFlag) |
     (batch.startTimes === undefined ? 0 : startTimesFlag) |
     (batch.exemplars === undefined ? 0 : exemplarsFlag) |
     (batch.metadata === undefined ? 0 : metadataFlag)

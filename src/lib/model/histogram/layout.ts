@@ -8,7 +8,7 @@ export const HistogramCell = { Count: 0, Sum: 1, Zero: 2, Buckets: 3 } as const;
 
 /** What gives a bucket index its bounds. */
 export type BucketScale = Pick<HistogramFields, 'schema' | 'zeroThreshold' | 'customValues'>;
-type LayoutFields = BucketScale & Pick<HistogramFields, 'positiveSpans' | 'negativeSpans'>;
+export type LayoutFields = BucketScale & Pick<HistogramFields, 'positiveSpans' | 'negativeSpans'>;
 
 /** Added to the index of a negative bucket, so that the keys of a row ascend. */
 export const negativeKey: number = 2 ** 40;
@@ -73,6 +73,14 @@ export class BucketLayout implements LayoutFields {
       totalsBySchema.set(schema, layout);
     }
     return layout;
+  }
+
+  /** Whether the spans describe exactly the buckets of a row. */
+  get matchesSpans(): boolean {
+    return (
+      bucketsIn(this.positiveSpans) === this.positiveCount &&
+      bucketsIn(this.negativeSpans) === this.negativeCount
+    );
   }
 
   get usesCustomBuckets(): boolean {

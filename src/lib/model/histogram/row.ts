@@ -66,9 +66,19 @@ export class HistogramRow {
 
   /** A copy that shares no cells. */
   toHistogram(): FloatHistogram {
+    return this.#withBuckets(this.cells.slice(this.offset + Buckets, this.offset + this.layout.width));
+  }
+
+  /** Several times faster than `toHistogram`, but valid only as long as the cells are. */
+  view(): FloatHistogram {
+    if (this.isCompact) return this.toHistogram();
+    return this.#withBuckets(this.cells.subarray(this.offset + Buckets, this.offset + this.layout.width));
+  }
+
+  #withBuckets(all: Float64Array): FloatHistogram {
     const { layout, flags } = this;
     let own = layout;
-    let buckets = this.cells.slice(this.offset + Buckets, this.offset + layout.width);
+    let buckets = all;
     if (this.isCompact) {
       const keys = layout.keys.filter((_, i) => buckets[i] !== 0);
       own = BucketLayout.ofKeys(layout, keys);

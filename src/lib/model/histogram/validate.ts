@@ -60,7 +60,8 @@ function validateExponential(histogram: HistogramFields): void {
 
 function validateCustom(histogram: HistogramFields): void {
   let previous = Number.NEGATIVE_INFINITY;
-  for (const [i, bound] of histogram.customValues.entries()) {
+  for (let i = 0; i < histogram.customValues.length; i++) {
+    const bound = histogram.customValues[i] as number;
     if (Number.isNaN(bound)) fail('custom_bounds', 'custom buckets: histogram custom bounds must not be NaN');
     if (i > 0 && bound <= previous) {
       const where = `previous bound is ${formatFloatG(previous)} and current is ${formatFloatG(bound)}`;
@@ -94,7 +95,8 @@ function validateCustom(histogram: HistogramFields): void {
 function validateSpans(spans: readonly Span[], bucketCount: number, where: string, checkFrom = 1): void {
   let described = 0;
   let index = 0;
-  for (const [i, span] of spans.entries()) {
+  for (let i = 0; i < spans.length; i++) {
+    const span = spans[i] as Span;
     if (i >= checkFrom && span.offset < 0) {
       fail('spans', `${where}: span number ${i + 1} with offset ${span.offset}: the offset is negative`);
     }
@@ -109,8 +111,9 @@ function validateSpans(spans: readonly Span[], bucketCount: number, where: strin
 }
 
 function validateCounts(counts: Float64Array, side: string): void {
-  const at = counts.findIndex((count) => count < 0);
-  if (at < 0) return;
+  let at = 0;
+  while (at < counts.length && !((counts[at] as number) < 0)) at++;
+  if (at === counts.length) return;
   const count = formatFloatG(counts[at] as number);
   fail(
     'bucket_count',
@@ -121,12 +124,17 @@ function validateCounts(counts: Float64Array, side: string): void {
 /** Integer counts are exact, so they must add up; observations of NaN are counted but in no bucket. */
 function validateTotal(histogram: HistogramFields): void {
   const { count, positiveBuckets, negativeBuckets } = histogram;
-  const add = (sum: number, bucket: number): number => sum + bucket;
-  const found = positiveBuckets.reduce(add, 0) + negativeBuckets.reduce(add, 0) + histogram.zeroCount;
+  const found = totalOf(positiveBuckets) + totalOf(negativeBuckets) + histogram.zeroCount;
   const fits = Number.isNaN(histogram.sum) ? found <= count : found === count;
   if (fits) return;
   fail(
     'count',
     `${formatFloatG(found)} observations found in buckets, but the count is ${formatFloatG(count)}`,
   );
+}
+
+function totalOf(counts: Float64Array): number {
+  let total = 0;
+  for (let i = 0; i < counts.length; i++) total += counts[i] as number;
+  return total;
 }

@@ -29,16 +29,11 @@ export function isStaleNaN(values: Float64Array, index: number): boolean {
 
 interface Samples {
   readonly values: Float64Array;
-  readonly histograms?:
-    | { has(index: number): boolean; isStale(index: number): boolean }
-    | readonly ({ readonly isStale: boolean } | null)[]
-    | undefined;
+  readonly histograms?: { has(index: number): boolean; isStale(index: number): boolean } | undefined;
 }
 
 /** Whether the sample is a staleness marker, of a float or of a native histogram. */
 export function isStaleAt({ values, histograms }: Samples, index: number): boolean {
-  if (histograms !== undefined && !('has' in histograms))
-    return histograms[index]?.isStale ?? isStaleNaN(values, index);
   return histograms?.has(index) ? histograms.isStale(index) : isStaleNaN(values, index);
 }
 

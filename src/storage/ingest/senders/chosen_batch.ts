@@ -4,6 +4,7 @@ import {
   type FloatHistogram,
   type Labels,
   NumberedLabelSets,
+  PackedHistograms,
   setStaleNaN,
   type WriteBatch,
 } from '../../../lib/model/index.ts';
@@ -73,7 +74,7 @@ export class ChosenBatch {
     );
     const startTimes = new Float64Array(this.#refs.map((_, at) => this.#extras.get(at)?.startMs ?? 0));
     return {
-      ...(histograms.some((one) => one !== null) && { histograms }),
+      ...(histograms.some((one) => one !== null) && { histograms: PackedHistograms.of(histograms) }),
       ...(startTimes.some((one) => one !== 0) && { startTimes }),
     };
   }

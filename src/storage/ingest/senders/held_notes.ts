@@ -4,6 +4,7 @@
  */
 import {
   type BatchMetadata,
+  type DataFormat,
   decodeWriteBatch,
   encodeWriteBatch,
   Labels,
@@ -50,15 +51,21 @@ export class HeldNote<Series extends { readonly labels: Labels }> {
   }
 
   /** Deletions after `lastDeletion` will apply to the samples. */
-  encode({ values, histograms, startTimes }: WriteBatch, lastDeletion: number): BatchMetadata {
+  encode(
+    { values, histograms, startTimes }: WriteBatch,
+    lastDeletion: number,
+    format?: DataFormat,
+  ): BatchMetadata {
     const builder = new WriteBatchBuilder();
     for (const [at, source] of this.#sources.splice(0).entries()) {
       const [{ labels }, timeMs] = [this.series[at] as Series, this.times[at] as number];
-      const histogram = histograms?.[source];
+      const histogram = histograms?.at(source);
       if (histogram) builder.addHistogram(labels, timeMs, histogram, startTimes?.[source]);
       else builder.addFrom(labels, timeMs, values, source, startTimes?.[source]);
     }
-    const samples = Buffer.from(compressSamples(encodeWriteBatch(builder.finish()))).toString('base64');
+    const samples = Buffer.from(compressSamples(encodeWriteBatch(builder.finish(), format))).toString(
+      'base64',
+    );
     const fields: Fields = { sender: this.sender, lastDeletion, samples };
     return { metric: this.name, type: '', unit: '', help: JSON.stringify(fields) };
   }

@@ -92,6 +92,7 @@ export class Senders {
         read,
         lastDeletion: () => store.bySeries.lastDeletion,
         lastDeletionNumber: () => this.#view.deletions.appliedTo(store),
+        format: () => this.#view.format,
         newNoteId: () => `${this.#deps.clock.nowMs()}/${this.#view.self}/${this.#notes++}`,
       },
       this.#view.policy.tenants?.label,

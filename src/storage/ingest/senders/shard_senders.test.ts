@@ -31,7 +31,9 @@ function shard() {
   const append = async ({ series, refs, timestamps, histograms }: WriteBatch) => {
     if (state.fails) throw new Error('the disk is full');
     for (const [at, ref] of refs.entries())
-      stored.push(`${series.at(ref)} ${(timestamps[at] ?? 0) / 1000}${histograms?.[at] ? ' histogram' : ''}`);
+      stored.push(
+        `${series.at(ref)} ${(timestamps[at] ?? 0) / 1000}${histograms?.at(at) ? ' histogram' : ''}`,
+      );
     return emptyOutcome();
   };
   const send = (sender: string, seconds: number, ...series: Record<string, string>[]) => {

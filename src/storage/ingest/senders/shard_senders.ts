@@ -4,6 +4,7 @@
  */
 import { CodedError } from '../../../lib/base/index.ts';
 import {
+  type DataFormat,
   type LabelSets,
   type Labels,
   matchesAll,
@@ -67,6 +68,7 @@ interface Stored {
   readonly read: (range: SeriesRange) => Promise<SeriesColumns | undefined>;
   readonly lastDeletion: () => DeletionCursor;
   readonly lastDeletionNumber: () => number;
+  readonly format?: () => DataFormat;
   readonly newNoteId: () => string;
 }
 
@@ -387,7 +389,7 @@ export class ShardSenders {
     };
     const metadata = [...(batch.metadata ?? [])];
     for (const note of notes.values()) {
-      metadata.push(note.encode(batch, this.#stored.lastDeletionNumber()));
+      metadata.push(note.encode(batch, this.#stored.lastDeletionNumber(), this.#stored.format?.()));
       this.#notes.add(note);
     }
     for (const exemplar of batch.exemplars ?? []) {

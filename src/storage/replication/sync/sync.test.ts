@@ -89,7 +89,7 @@ test('an empty replica gets the head in its chunks, keeps it through a restart a
   const [owner, replica] = pair.stores;
   assert.equal(replica.syncSource.missing(owner.syncSource.stamps), undefined, 'it has nothing to hand off');
   const missing = replica.syncSource.missing(new Map()) ?? assert.fail();
-  assert.equal((await replica.syncSource.records(missing, Infinity))?.records.length, 82 + 1);
+  assert.equal((await replica.syncSource.records(missing, Infinity))?.records.length, 83 + 1);
   await replica.flushHead();
   await pair.restart();
   await pair.assertEqual();

@@ -5,7 +5,7 @@
  */
 
 import { assert, type Counter, errorText, type Pace } from '../../../lib/base/index.ts';
-import type { Matcher } from '../../../lib/model/index.ts';
+import type { DataFormat, Matcher } from '../../../lib/model/index.ts';
 import type { Cardinality } from '../cardinality.ts';
 import type { KeyOperation } from '../engine.ts';
 import { Block } from './block.ts';
@@ -80,6 +80,11 @@ export class BlockSet extends BlockReads {
         if (this.#shown.includes(block)) await this.#writing(() => deps.engine.write([put], false));
       }),
     );
+  }
+
+  /** What the store writes, in blocks and elsewhere. */
+  get format(): DataFormat {
+    return this.#deps.format?.written ?? '0.6';
   }
 
   /** Throws BlockError (`window_damaged`) when a deletion can't be read; blocks that can't be are left out. */
@@ -380,7 +385,7 @@ export class BlockSet extends BlockReads {
   ): Promise<BlockHeader | undefined> {
     const plan: FlushPlan = { ...span, generation: this.#generations.take(span.startMs) };
     const pace = this.pace();
-    const fill: Fill = (sink) => new BlockWriter(plan, sink, pace).write(series(pace));
+    const fill: Fill = (sink) => new BlockWriter(plan, sink, pace, this.format).write(series(pace));
     const header = await this.#replace(replaced, plan, fill, alongside);
     if (header !== undefined) this.#metrics?.compactions.inc();
     return header;

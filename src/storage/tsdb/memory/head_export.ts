@@ -33,8 +33,7 @@ export function* exportSeries(
       column.keepHighest();
       column.keepEpoch(epoch);
       if (column.count === 0) continue;
-      const { times, values, count } = column;
-      const histograms = column.takeHistograms();
+      const { times, values, count, histograms } = column;
       const startTimes = samples.startTimes(slot, column);
       yield { epoch, labels: index.labels(slot), times, values, count, histograms, startTimes };
     }
@@ -61,7 +60,7 @@ export function* scanSeries(
     const extras = index.series.page(slot).extras[slot & pageMask] as number;
     if ((extras & SeriesExtra.outOfOrder) !== 0) column.keepHighest();
     const { times, values, epochs, count } = column;
-    const optional = { histograms: column.takeHistograms(), startTimes: samples.startTimes(slot, column) };
+    const optional = { histograms: column.histograms, startTimes: samples.startTimes(slot, column) };
     yield count === 0 ? undefined : { labels: index.labels(slot), times, values, epochs, count, ...optional };
   }
 }

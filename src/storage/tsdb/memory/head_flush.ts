@@ -57,8 +57,7 @@ export class HeadFlush {
       if (slot < 0) continue;
       this.#samples.readEpoch(slot, startMs, toMs, OutOfOrder.frozen, epoch, column);
       if (column.count === 0) continue;
-      const { times, values, count } = column;
-      const histograms = column.takeHistograms();
+      const { times, values, count, histograms } = column;
       const startTimes = this.#samples.startTimes(slot, column);
       yield { labels: this.#index.labels(slot), times, values, count, histograms, startTimes };
     }

@@ -10,6 +10,7 @@ import {
   Matcher,
   MatchType,
   matchesAll,
+  PackedHistograms,
   type SeriesColumns,
   SymbolTable,
 } from '../../../lib/model/index.ts';
@@ -172,10 +173,10 @@ class Pair {
         ? this.head.appendOutOfOrder(ref, t, values, 1, epoch)
         : this.head.append(ref, t, values, 1);
     } else {
-      const histogram = histograms[code - bitPatterns.length] ?? histogramTwin;
+      const packed = PackedHistograms.of([histograms[code - bitPatterns.length] ?? histogramTwin]);
       verdict = outOfOrder
-        ? this.head.appendOutOfOrderHistogram(ref, t, histogram, epoch)
-        : this.head.appendHistogram(ref, t, histogram);
+        ? this.head.appendOutOfOrderHistogram(ref, t, packed, 0, epoch)
+        : this.head.appendHistogram(ref, Float64Array.of(t), packed, 0);
     }
     const text = pattern?.toString(16) ?? `h${(code - bitPatterns.length) % histograms.length}`;
     assert.equal(verdict, this.model.append(series, t, text, epoch, outOfOrder));

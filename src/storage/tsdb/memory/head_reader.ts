@@ -46,8 +46,10 @@ export function pickPinned({ refs, newestMs }: PinnedSeries, places: ArrayLike<n
 }
 
 export interface HeadSelectOptions {
-  /** Samples of floats that are not the newest at any of these instants may be left out. */
+  /** Samples that are not the newest at any of these instants may be left out. */
   readonly newestAt?: Lookups | undefined;
+  /** Histograms may come without their buckets. */
+  readonly skipsBuckets?: boolean | undefined;
   readonly memory?: PartMemory | undefined;
   /** Only these series are read. They have passed the matchers. */
   readonly pinned?: PinnedSeries | undefined;
@@ -78,7 +80,7 @@ export class HeadReader {
     matchers: readonly Matcher[],
     fromMs: number,
     toMs: number,
-    { newestAt, memory, pinned, bytesMax = Number.POSITIVE_INFINITY }: HeadSelectOptions,
+    { newestAt, skipsBuckets, memory, pinned, bytesMax = Number.POSITIVE_INFINITY }: HeadSelectOptions,
   ): SeriesColumns[] | undefined {
     const from = Math.max(fromMs, this.#index.table.get(shard, Cell.floorMs));
     const response: SeriesColumns[] = [];
@@ -94,6 +96,8 @@ export class HeadReader {
     const arena = new ColumnArena(memory);
     const reader = this.#chunks;
     reader.begin({ fromMs: from, toMs, newestAt }, arena);
+    const newestAtMs = newestAt?.steps === 1 && skipsBuckets !== true ? newestAt.firstMs : undefined;
+    const wanted = { arena, skipsBuckets, newestAtMs };
     let bytes = 0;
     for (let k = 0; k < slots.length; k++) {
       if (bytes > bytesMax) return undefined;
@@ -109,7 +113,7 @@ export class HeadReader {
         bytes += reader.values.byteLength;
         continue;
       }
-      this.#samples.read(slot, from, pinnedMs ?? toMs, column);
+      this.#samples.read(slot, from, pinnedMs ?? toMs, column, wanted);
       if (column.count === 0) continue;
       const columns = this.#columns(slot, column, arena);
       response.push(columns);
@@ -125,8 +129,7 @@ export class HeadReader {
     const column = this.#column;
     this.#samples.readAll(slot, fromMs, toMs, OutOfOrder.both, column);
     column.keepHighest();
-    const { times, values, count } = column;
-    const histograms = column.takeHistograms();
+    const { times, values, count, histograms } = column;
     return {
       labels,
       timestamps: times.slice(0, count),
@@ -253,7 +256,7 @@ export class HeadReader {
     const values = arena.take(column.count);
     // `set` preserves NaN bit patterns, such as staleness markers.
     values.set(column.values.subarray(0, column.count));
-    const histograms = column.takeHistograms();
+    const histograms = column.histograms;
     const startTimes = this.#samples.startTimes(slot, column);
     return {
       labels,

@@ -1,9 +1,10 @@
 /**
  * The samples of every series: those that came in order in tails and chunks (sample_chunks.ts), and beside them what
- * few series have: histograms, changes of epoch, start times, out-of-order samples. A bit in the series' page says
+ * only some have: histograms, changes of epoch, start times, out-of-order samples. A bit in the series' page says
  * which, so that a plain series costs one look.
  */
-import type { FloatHistogram } from '../../../lib/model/index.ts';
+import { type FloatHistogram, lowerBound, PackedHistograms } from '../../../lib/model/index.ts';
+import type { HistogramRead } from '../codec/histogram_chunk.ts';
 import { HistogramSamples } from './histogram_samples.ts';
 import { OutOfOrderSamples } from './out_of_order_samples.ts';
 import { SampleChunks } from './sample_chunks.ts';
@@ -16,6 +17,11 @@ import { StepChunks } from './step_chunks.ts';
 /** Which out-of-order samples a reader wants. */
 export const OutOfOrder = { fresh: 1, frozen: 2, both: 3 } as const;
 export type OutOfOrder = (typeof OutOfOrder)[keyof typeof OutOfOrder];
+
+export interface WantedHistograms extends HistogramRead {
+  /** Samples before the newest one at this time may be left out. */
+  readonly newestAtMs?: number | undefined;
+}
 
 /** Undefined where nothing changes. */
 export interface SeriesSteps {
@@ -40,6 +46,7 @@ export class HeadSamples {
   readonly #work = new SampleColumn();
   /** Out-of-order samples of all shards. */
   #outOfOrderCount = 0;
+  #histogramBytes = 0;
 
   constructor(series: SeriesTable, table: ShardTable) {
     this.#series = series;
@@ -51,19 +58,29 @@ export class HeadSamples {
     return this.#starts.size > 0;
   }
 
+  get histogramBytes(): number {
+    return this.#histogramBytes;
+  }
+
   get outOfOrderCount(): number {
     return this.#outOfOrderCount;
   }
 
   /** Replaces what `into` holds by the series' samples in the range, for each time the one that stands. */
-  read(slot: number, fromMs: number, toMs: number, into: SampleColumn): void {
+  read(slot: number, fromMs: number, toMs: number, into: SampleColumn, wanted?: WantedHistograms): void {
     into.clear();
     const page = this.#series.page(slot);
     const i = slot & pageMask;
     this.chunks.read(page, i, fromMs, toMs, into);
     const extras = page.extras[i] as number;
     if (extras === 0) return;
-    if ((extras & SeriesExtra.histograms) !== 0) this.#histograms.get(slot)?.readInto(into);
+    if ((extras & SeriesExtra.histograms) !== 0) {
+      if (wanted?.newestAtMs !== undefined) {
+        const newest = lowerBound(into.times, 0, into.count, wanted.newestAtMs + 1) - 1;
+        if (newest > 0) into.clip(0, into.times[newest] as number, toMs);
+      }
+      this.#readHistograms(slot, into, wanted);
+    }
     if ((extras & SeriesExtra.outOfOrder) === 0) return;
     if (this.#readOutOfOrder(slot, page, i, fromMs, toMs, OutOfOrder.both, into)) into.keepHighest();
   }
@@ -78,7 +95,7 @@ export class HeadSamples {
     const i = slot & pageMask;
     this.chunks.read(page, i, fromMs, toMs, into);
     const extras = page.extras[i] as number;
-    if ((extras & SeriesExtra.histograms) !== 0) this.#histograms.get(slot)?.readInto(into);
+    if ((extras & SeriesExtra.histograms) !== 0) this.#readHistograms(slot, into);
     const isSorted =
       (extras & SeriesExtra.outOfOrder) !== 0 &&
       this.#readOutOfOrder(slot, page, i, fromMs, toMs, outOfOrder, into);
@@ -166,14 +183,26 @@ export class HeadSamples {
   }
 
   /** Keeps the histogram of a sample that was just appended in order. */
-  addHistogram(slot: number, timeMs: number, histogram: FloatHistogram): void {
+  addHistogram(slot: number, timeMs: number, packed: PackedHistograms, index: number): void {
     let histograms = this.#histograms.get(slot);
     if (histograms === undefined) {
-      histograms = new HistogramSamples();
-      this.#histograms.set(slot, histograms);
-      this.#mark(slot, SeriesExtra.histograms);
+      histograms = new HistogramSamples(slot);
+      this.setHistograms(slot, histograms);
     }
-    histograms.append(timeMs, histogram);
+    const before = histograms.heldBytes;
+    histograms.append(timeMs, packed, index);
+    this.#histogramBytes += histograms.heldBytes - before;
+  }
+
+  histogramsOf(slot: number): HistogramSamples | undefined {
+    return (this.#extras(slot) & SeriesExtra.histograms) === 0 ? undefined : this.#histograms.get(slot);
+  }
+
+  /** For a series that has none. */
+  setHistograms(slot: number, histograms: HistogramSamples): void {
+    this.#histograms.set(slot, histograms);
+    this.#histogramBytes += histograms.heldBytes;
+    this.#mark(slot, SeriesExtra.histograms);
   }
 
   /** Keeps an out-of-order sample, or one that takes the place of another of a lower epoch. */
@@ -304,7 +333,7 @@ export class HeadSamples {
 
   /** Forgets what is kept beside the page of a series without samples. */
   forget(slot: number): void {
-    this.#histograms.delete(slot);
+    this.#forgetHistograms(slot);
     this.#epochs.delete(slot);
     this.#starts.delete(slot);
     this.#series.page(slot).extras[slot & pageMask] = 0;
@@ -354,6 +383,15 @@ export class HeadSamples {
     for (const samples of frozen.values()) count += samples.count;
     for (const samples of outOfOrder.values()) count += samples.countBefore(floorMs);
     this.#table.set(shard, Cell.outOfOrder, count);
+  }
+
+  #readHistograms(slot: number, into: SampleColumn, read?: HistogramRead): void {
+    into.histograms = this.#histograms.get(slot)?.read(into.times, into.count, read);
+  }
+
+  #forgetHistograms(slot: number): void {
+    this.#histogramBytes -= this.#histograms.get(slot)?.heldBytes ?? 0;
+    this.#histograms.delete(slot);
   }
 
   #extras(slot: number): number {
@@ -428,9 +466,11 @@ export class HeadSamples {
 
   #dropExtras(slot: number, page: SeriesPage, i: number, floorMs: number): void {
     const histograms = this.#histograms.get(slot);
-    histograms?.dropBefore(floorMs);
-    if (histograms?.count === 0) {
-      this.#histograms.delete(slot);
+    const before = histograms?.heldBytes ?? 0;
+    const hasHistograms = histograms?.dropBefore(floorMs);
+    this.#histogramBytes += (histograms?.heldBytes ?? 0) - before;
+    if (hasHistograms === false) {
+      this.#forgetHistograms(slot);
       page.extras[i] = (page.extras[i] as number) & ~SeriesExtra.histograms;
     }
     const epochs = this.#epochs.get(slot);
@@ -450,7 +490,7 @@ export class HeadSamples {
   #clearInOrder(slot: number, page: SeriesPage, i: number): number {
     const count = this.chunks.clear(page, i);
     this.#table.add(page.shard[i] as number, Cell.samples, -count);
-    this.#histograms.delete(slot);
+    this.#forgetHistograms(slot);
     this.#epochs.delete(slot);
     page.extras[i] = (page.extras[i] as number) & ~(SeriesExtra.histograms | SeriesExtra.epochs);
     return count;
@@ -484,21 +524,22 @@ export class HeadSamples {
   #readInOrder(slot: number, page: SeriesPage, i: number, into: SampleColumn): void {
     into.clear();
     this.chunks.read(page, i, Number.NEGATIVE_INFINITY, Number.POSITIVE_INFINITY, into);
-    this.#histograms.get(slot)?.readInto(into);
+    this.#readHistograms(slot, into);
     this.#fillEpochs(slot, page, i, into);
   }
 
   /** Takes a column with epochs, which is newer than all in-order samples of the series. */
   #appendAll(slot: number, page: SeriesPage, i: number, column: SampleColumn): void {
-    const { times, epochs, histograms = [], count } = column;
+    const { times, epochs, histograms, count } = column;
     for (let from = 0, to = 0; from < count; from = to) {
       const epoch = epochs[from] as number;
       while (to < count && epochs[to] === epoch) to++;
       if (page.epoch[i] !== epoch) this.changeEpoch(slot, times[from] as number, epoch);
       this.chunks.pushColumn(page, i, column, from, to);
     }
-    for (const [k, histogram] of histograms.entries())
-      if (histogram !== null) this.addHistogram(slot, times[k] as number, histogram);
+    const packed = histograms && PackedHistograms.ofColumn(histograms);
+    for (let k = 0; packed !== undefined && k < count; k++)
+      if (packed.has(k)) this.addHistogram(slot, times[k] as number, packed, k);
     this.#table.add(page.shard[i] as number, Cell.samples, count);
   }
 }

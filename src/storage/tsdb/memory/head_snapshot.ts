@@ -1,16 +1,17 @@
 /**
  * What the head holds of a shard as bytes, so that a restart takes it back as it was instead of sample by sample from
- * the WAL. Series with out-of-order samples or histograms are few and many-shaped: they are given sample by sample,
+ * the WAL. Series with out-of-order samples are few and many-shaped: they are given sample by sample,
  * as a WAL has them. docs/formats/wal-frame.md draws the parts.
  */
 import { ByteFormatError, ByteReader, ByteWriter } from '../../../lib/base/index.ts';
-import type { HistogramColumn, Labels } from '../../../lib/model/index.ts';
+import type { DataFormat, HistogramColumn, Labels } from '../../../lib/model/index.ts';
 import type { HeadPart } from '../wal/head_part.ts';
 import { snapshotKindMin } from '../wal/record.ts';
 import type { ChunkSnapshotWriter } from './chunk_snapshot.ts';
 import type { HeadExport } from './head_export.ts';
 import type { HeadIndex } from './head_index.ts';
 import { type HeadSamples, OutOfOrder } from './head_samples.ts';
+import { HistogramSamples } from './histogram_samples.ts';
 import { SampleColumn } from './sample_column.ts';
 import { pageMask, SeriesExtra } from './series_page.ts';
 import { Cell } from './shard_table.ts';
@@ -25,8 +26,11 @@ const seriesPerStep = 1024;
 const looseSampleBytes = 20;
 
 const PartKind = { series: snapshotKindMin, blocks: snapshotKindMin + 1 } as const;
-const StepFlag = { epochs: 1, starts: 2 } as const;
-const notPlain = SeriesExtra.outOfOrder | SeriesExtra.histograms;
+const SeriesFlag = { epochs: 1, starts: 2, histograms: 4 } as const;
+
+/** A series with any of these is given sample by sample. */
+const looseExtras = (format: DataFormat): number =>
+  SeriesExtra.outOfOrder | (format === '0.5' ? SeriesExtra.histograms : 0);
 
 /** Samples of one series and one epoch. The columns are lent until the next step. */
 export interface LooseSamples {
@@ -65,7 +69,12 @@ export class HeadSnapshots {
    * is appended between two steps may be in later parts. Parts are lent until the next step; `undefined` is a chance
    * to pause. Series that are in none are noted in `loose`. Nothing may be deleted or flushed before the end.
    */
-  *parts(shard: number, throughId: number, loose: number[]): Generator<ByteWriter | undefined, void> {
+  *parts(
+    shard: number,
+    throughId: number,
+    loose: number[],
+    format: DataFormat = '0.6',
+  ): Generator<ByteWriter | undefined, void> {
     const { series } = this.#index;
     const chunks = this.#samples.chunks.snapshotWriter();
     const body = this.#body;
@@ -83,7 +92,7 @@ export class HeadSnapshots {
         const i = slot & pageMask;
         const id = page.id[i] as number;
         if (id === 0 || id > throughId) continue;
-        if (((page.extras[i] as number) & notPlain) !== 0) {
+        if (((page.extras[i] as number) & looseExtras(format)) !== 0) {
           loose.push(refs[k] as number);
           continue;
         }
@@ -110,11 +119,12 @@ export class HeadSnapshots {
 
   /**
    * A shard's series for another replica, in parts of about `bytesMax` that are complete in themselves and lent until the next
-   * step. `onLoose` gets histograms and out-of-order samples in the same step, because a later one may find them in the chunks.
+   * step. `onLoose` gets the out-of-order samples in the same step, because a later one may find them in the chunks.
    */
   *transfer(
     shard: number,
     bytesMax: number,
+    format: DataFormat,
     onLoose: (samples: HeadExport) => void,
   ): Generator<HeadPart, void> {
     const { series } = this.#index;
@@ -131,8 +141,8 @@ export class HeadSnapshots {
         const slot = series.slotOf(refs[k] as number);
         const [page, i] = [slot < 0 ? undefined : series.page(slot), slot & pageMask];
         if (page?.shard[i] !== shard) continue;
-        const extras = page.extras[i] as number;
-        if ((extras & notPlain) !== 0) looseCount += this.#exportLoose(slot, extras, column, onLoose);
+        const extras = (page.extras[i] as number) & looseExtras(format);
+        if (extras !== 0) looseCount += this.#exportLoose(slot, extras, column, onLoose);
         if ((extras & SeriesExtra.histograms) !== 0 || page.tailCount[i] === 0) continue;
         labels.push(this.#index.labels(slot));
         oldestMs = Math.min(oldestMs, this.#samples.chunks.oldestMs(page, i));
@@ -165,7 +175,7 @@ export class HeadSnapshots {
         column,
       );
     const { times, values, epochs, count } = column;
-    const [histograms, startTimes] = [column.takeHistograms(), this.#samples.startTimes(slot, column)];
+    const [histograms, startTimes] = [column.histograms, this.#samples.startTimes(slot, column)];
     onLoose({
       labels: this.#index.labels(slot),
       epoch: 0,
@@ -183,7 +193,7 @@ export class HeadSnapshots {
     const page = this.#index.series.page(slot);
     into.varsint(idStep);
     into.varint(page.epoch[slot & pageMask] as number);
-    this.#writeSteps(slot, into);
+    this.#writeExtras(slot, into);
     chunks.write(page, slot & pageMask, into);
   }
 
@@ -202,8 +212,7 @@ export class HeadSnapshots {
       for (const epoch of [...epochs].sort((a, b) => a - b)) {
         this.#samples.readEpoch(slot, fromMs, toMs, OutOfOrder.both, epoch, column);
         if (column.count === 0) continue;
-        const { times, values, count } = column;
-        const histograms = column.takeHistograms();
+        const { times, values, count, histograms } = column;
         const startTimes = this.#samples.startTimes(slot, column);
         yield { id, epoch, count, times, values, histograms, startTimes };
       }
@@ -230,14 +239,18 @@ export class HeadSnapshots {
       while (reader.remaining > 0) {
         id += reader.varsint();
         const epoch = reader.varint();
-        const steps = readSteps(reader);
+        const flags = reader.u8();
+        const steps = readSteps(reader, flags);
         const ref = target.refOf(id);
         if (ref < 0) throw new ByteFormatError(`series ${id} is unknown`);
         const slot = this.#index.series.slotOf(ref);
         const page = this.#index.series.page(slot);
         const i = slot & pageMask;
         if (page.tailCount[i] !== 0) throw new ByteFormatError(`series ${id} is there twice`);
+        const histograms =
+          (flags & SeriesFlag.histograms) === 0 ? undefined : HistogramSamples.read(reader, slot);
         const samples = chunks.read(page, i, reader);
+        if (histograms !== undefined) this.#samples.setHistograms(slot, histograms);
         page.epoch[i] = epoch;
         this.#samples.setSteps(slot, steps);
         this.#count(slot, samples, target);
@@ -261,11 +274,17 @@ export class HeadSnapshots {
     table.set(shard, Cell.newestMs, Math.max(table.get(shard, Cell.newestMs), page.newestMs(i)));
   }
 
-  #writeSteps(slot: number, into: ByteWriter): void {
+  #writeExtras(slot: number, into: ByteWriter): void {
     const { epochs, starts } = this.#samples.steps(slot);
-    into.u8((epochs === undefined ? 0 : StepFlag.epochs) | (starts === undefined ? 0 : StepFlag.starts));
+    const histograms = this.#samples.histogramsOf(slot);
+    into.u8(
+      (histograms === undefined ? 0 : SeriesFlag.histograms) |
+        (epochs === undefined ? 0 : SeriesFlag.epochs) |
+        (starts === undefined ? 0 : SeriesFlag.starts),
+    );
     epochs?.write(into);
     starts?.write(into);
+    histograms?.write(into);
   }
 
   #writeBlocks(shard: number, into: ByteWriter): void {
@@ -293,10 +312,12 @@ function writeSeriesPart(chunks: ChunkSnapshotWriter, body: ByteWriter, into: By
   into.raw(body.bytes.subarray(0, body.length));
 }
 
-function readSteps(reader: ByteReader): { epochs: StepChunks | undefined; starts: StepChunks | undefined } {
-  const flags = reader.u8();
+function readSteps(
+  reader: ByteReader,
+  flags: number,
+): { epochs: StepChunks | undefined; starts: StepChunks | undefined } {
   return {
-    epochs: (flags & StepFlag.epochs) === 0 ? undefined : StepChunks.read(reader),
-    starts: (flags & StepFlag.starts) === 0 ? undefined : StepChunks.read(reader),
+    epochs: (flags & SeriesFlag.epochs) === 0 ? undefined : StepChunks.read(reader),
+    starts: (flags & SeriesFlag.starts) === 0 ? undefined : StepChunks.read(reader),
   };
 }

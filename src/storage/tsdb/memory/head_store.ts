@@ -16,6 +16,7 @@ import type {
   Labels,
   Lookups,
   Matcher,
+  PackedHistograms,
   PartMemory,
   SeriesColumns,
   SymbolTable,
@@ -174,7 +175,7 @@ export class HeadStore {
   append(ref: number, timeMs: number, values: Float64Array, index: number): Verdict {
     if (values !== this.#values) this.#lookAt(values);
     this.#time[0] = timeMs;
-    return this.#append(ref, this.#time, 0, this.#words, index * 2, null);
+    return this.#append(ref, this.#time, 0, this.#words, index * 2);
   }
 
   /**
@@ -215,7 +216,7 @@ export class HeadStore {
   /** As `append`, at `times[index]`: a time that is handed over as a number of its own is an object to V8 each time. */
   appendAt(ref: number, times: Float64Array, values: Float64Array, index: number): Verdict {
     if (values !== this.#values) this.#lookAt(values);
-    return this.#append(ref, times, index, this.#words, index * 2, null);
+    return this.#append(ref, times, index, this.#words, index * 2);
   }
 
   /**
@@ -247,10 +248,9 @@ export class HeadStore {
     return to;
   }
 
-  /** As `append`; a series may have floats and histograms. */
-  appendHistogram(ref: number, timeMs: number, histogram: FloatHistogram): Verdict {
-    this.#time[0] = timeMs;
-    return this.#append(ref, this.#time, 0, zeroWords, 0, histogram);
+  /** As `appendAt`; a series may have floats and histograms. */
+  appendHistogram(ref: number, times: Float64Array, histograms: PackedHistograms, index: number): Verdict {
+    return this.#append(ref, times, index, zeroWords, 0, histograms, index);
   }
 
   /**
@@ -259,11 +259,17 @@ export class HeadStore {
    */
   appendOutOfOrder(ref: number, timeMs: number, values: Float64Array, index: number, epoch: number): Verdict {
     if (values !== this.#values) this.#lookAt(values);
-    return this.#appendOutOfOrder(ref, timeMs, this.#words, index * 2, null, epoch);
+    return this.#appendOutOfOrder(ref, timeMs, this.#words, index * 2, epoch);
   }
 
-  appendOutOfOrderHistogram(ref: number, timeMs: number, histogram: FloatHistogram, epoch: number): Verdict {
-    return this.#appendOutOfOrder(ref, timeMs, zeroWords, 0, histogram, epoch);
+  appendOutOfOrderHistogram(
+    ref: number,
+    timeMs: number,
+    histograms: PackedHistograms,
+    index: number,
+    epoch: number,
+  ): Verdict {
+    return this.#appendOutOfOrder(ref, timeMs, zeroWords, 0, epoch, histograms, index);
   }
 
   /** To be called after appends of which some may have been late, before anything is deleted or flushed. */
@@ -294,7 +300,7 @@ export class HeadStore {
     const { count, values, histograms } = this.#standing;
     return count === 0
       ? undefined
-      : { timeMs, value: values[0] as number, histogram: histograms?.[0] ?? null };
+      : { timeMs, value: values[0] as number, histogram: histograms?.at(0) ?? null };
   }
 
   /** Whether what is read of the series at that time is this sample; `values` are not looked at where there is a histogram. */
@@ -484,6 +490,11 @@ export class HeadStore {
     return { series: this.#index.seriesCount(shard), samples: table.get(shard, Cell.samples) };
   }
 
+  /** The memory of all in-order histograms. */
+  get histogramBytes(): number {
+    return this.#samples.histogramBytes;
+  }
+
   memory(): HeadMemory {
     const { heldBytes, liveBytes } = this.#samples.chunks.memory;
     return {
@@ -491,8 +502,8 @@ export class HeadStore {
       pairs: this.#index.pairs.heldBytes,
       postings: this.#index.postings.heldBytes,
       symbols: this.#options.symbols.bytes,
-      chunksHeld: heldBytes,
-      chunksLive: liveBytes,
+      chunksHeld: heldBytes + this.histogramBytes,
+      chunksLive: liveBytes + this.histogramBytes,
     };
   }
 
@@ -508,7 +519,8 @@ export class HeadStore {
     timeAt: number,
     words: Uint32Array,
     wordsAt: number,
-    histogram: FloatHistogram | null,
+    histograms?: PackedHistograms,
+    histogramAt = 0,
   ): Verdict {
     const timeMs = times[timeAt] as number;
     const { series, table } = this.#index;
@@ -530,12 +542,21 @@ export class HeadStore {
       const newest = i * tailSamples + count - 1;
       const delta = timeMs - (page.tailBaseMs[i] as number) - (page.tailDeltas[newest] as number);
       if (delta < 0) return Verdict.outOfOrder;
-      if (delta === 0) return this.#atNewest(slot, page, newest, timeMs, words, wordsAt, histogram);
+      if (delta === 0)
+        return this.#atNewest(
+          slot,
+          page,
+          newest,
+          timeMs,
+          words,
+          wordsAt,
+          histograms?.at(histogramAt) ?? null,
+        );
     }
     if (!isHot) table.enter(shard, timeMs, epoch);
     if (page.epoch[i] !== epoch) this.#samples.changeEpoch(slot, timeMs, epoch);
     this.#samples.chunks.push(page, i, times, timeAt, words, wordsAt);
-    if (histogram !== null) this.#samples.addHistogram(slot, timeMs, histogram);
+    if (histograms !== undefined) this.#samples.addHistogram(slot, timeMs, histograms, histogramAt);
     cells[at + Cell.samples] = (cells[at + Cell.samples] as number) + 1;
     if (timeMs > (cells[at + Cell.newestMs] as number)) cells[at + Cell.newestMs] = timeMs;
     if (timeMs < (cells[at + Cell.oldestMs] as number)) cells[at + Cell.oldestMs] = timeMs;
@@ -571,8 +592,9 @@ export class HeadStore {
     timeMs: number,
     words: Uint32Array,
     wordsAt: number,
-    histogram: FloatHistogram | null,
     epoch: number,
+    histograms?: PackedHistograms,
+    histogramAt = 0,
   ): Verdict {
     const { series, table } = this.#index;
     const slot = series.slotOf(ref);
@@ -584,11 +606,11 @@ export class HeadStore {
       const own = this.#epoch;
       this.#epoch = epoch;
       this.#time[0] = timeMs;
-      const verdict = this.#append(ref, this.#time, 0, words, wordsAt, histogram);
+      const verdict = this.#append(ref, this.#time, 0, words, wordsAt, histograms, histogramAt);
       this.#epoch = own;
       return verdict;
     }
     this.#outOfOrder.seek(slot, timeMs, closedMs);
-    return this.#outOfOrder.take(words, wordsAt, histogram, epoch);
+    return this.#outOfOrder.take(words, wordsAt, histograms?.at(histogramAt) ?? null, epoch);
   }
 }

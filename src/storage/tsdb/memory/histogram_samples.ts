@@ -1,94 +1,240 @@
 /**
- * The native histograms of one series that came in order: ascending times and the histograms' bytes consecutively.
- * Their samples stand among the series' others too, as zeros, so that order, floors and chunks know no difference.
+ * The native histograms of one series that came in order, in one buffer: compressed chunks, and then a tail of the newest
+ * ones as their batches had them. Their samples stand among the series' others too, as zeros, so that order, floors and
+ * epochs know no difference. Head snapshots hold these bytes; docs/formats/histograms.md draws them.
  */
-import { ByteReader, ByteWriter } from '../../../lib/base/index.ts';
-import { type FloatHistogram, lowerBound, readHistogram, writeHistogram } from '../../../lib/model/index.ts';
-import type { SampleColumn } from './sample_column.ts';
+import { ByteFormatError, ByteReader, ByteWriter, copyBytes } from '../../../lib/base/index.ts';
+import {
+  type BucketLayout,
+  checkRow,
+  HistogramColumn,
+  type HistogramMatrix,
+  lowerBound,
+  type PackedHistograms,
+  readLayout,
+  readRow,
+} from '../../../lib/model/index.ts';
+import {
+  type ChunkTarget,
+  decodeHistogramChunk,
+  encodeHistogramChunk,
+  type HistogramRead,
+  resetFlagOf,
+} from '../codec/histogram_chunk.ts';
+import { Scratch } from '../codec/scratch.ts';
+import { decodeTimestamps, encodeTimestamps } from '../codec/timestamps.ts';
 
-const writer = new ByteWriter(1024);
+/** A longer tail takes more memory than the headers of the columns that it saves. */
+const chunkSamples = 32;
+/** The buffer grows by at most this many samples at a time. */
+const spareSamples = 8;
+
+const writer = new ByteWriter(4096);
+const chunkWriter = new ByteWriter(4096);
+const cellScratch = new Scratch();
+const scratchRead: HistogramRead = { arena: { take: (length) => cellScratch.bounded(length) } };
+/** Of the chunk or the tail at hand. */
+const ownTimes = new Float64Array(chunkSamples + 1);
+/** Of the tail at hand. */
+const tailLayouts: BucketLayout[] = [];
+const tailRowsAt = new Uint32Array(chunkSamples + 1);
 
 export class HistogramSamples {
-  #times = new Float64Array(4);
-  /** Where each histogram's bytes end. */
-  #ends = new Uint32Array(4);
-  #bytes = new Uint8Array(512);
-  #count = 0;
+  #bytes = new Uint8Array(0);
+  #length = 0;
+  #tailAt = 0;
+  /** At least 1 after the first append. */
+  #tailCount = 0;
+  /** The offset of the tail's last layout. */
+  #layoutAt = -1;
+  /** The reset flag of the tail's first sample. */
+  #firstReset = 0;
+  /** The length of the next chunk. */
+  #dueCount: number;
 
-  get count(): number {
-    return this.#count;
+  /** The first chunk's length depends on `slot`, so that the series of a target are not all compressed in one append. */
+  constructor(slot: number) {
+    this.#dueCount = chunkSamples - (slot % (chunkSamples / 4));
   }
 
-  /** -Infinity when empty. */
-  get newestMs(): number {
-    return this.#count === 0 ? Number.NEGATIVE_INFINITY : (this.#times[this.#count - 1] as number);
+  /** Reads what `write` wrote. Throws ByteFormatError. */
+  static read(source: ByteReader, slot: number): HistogramSamples {
+    const samples = new HistogramSamples(slot);
+    samples.#tailAt = source.varint();
+    samples.#bytes = source.block().slice();
+    samples.#length = samples.#bytes.length;
+    const reader = new ByteReader(samples.#bytes);
+    while (reader.offset < samples.#tailAt) {
+      reader.f64();
+      if (reader.u8() > chunkSamples) throw new ByteFormatError('a chunk has too many histograms');
+      reader.skip(reader.varint());
+    }
+    if (reader.offset !== samples.#tailAt)
+      throw new ByteFormatError('a chunk of histograms overlaps the tail');
+    for (let width = 0; reader.remaining > 0 || width === 0; ) {
+      if (++samples.#tailCount > chunkSamples) throw new ByteFormatError('a tail has too many histograms');
+      reader.f64();
+      const at = reader.offset;
+      const length = reader.varint();
+      if (length > 0 || width === 0) {
+        width = readLayout(reader, length).width;
+        samples.#layoutAt = at;
+      }
+      checkRow(reader.bytes, reader.skip(reader.varint()), reader.offset, width);
+    }
+    return samples;
   }
 
-  /** Adds one that is newer than all others. */
-  append(timeMs: number, histogram: FloatHistogram): void {
+  write(out: ByteWriter): void {
+    out.varint(this.#tailAt);
+    out.block(this.#bytes.subarray(0, this.#length));
+  }
+
+  get heldBytes(): number {
+    return this.#bytes.length;
+  }
+
+  /** Adds sample `index` of `histograms`, which is newer than all others. */
+  append(timeMs: number, histograms: PackedHistograms, index: number): void {
+    this.#appendToTail(timeMs, histograms, index);
+    if (this.#tailCount <= this.#dueCount) return;
+    this.#compressTail();
+    this.#appendToTail(timeMs, histograms, index);
+  }
+
+  /** The histograms among `count` adjacent samples of the series. Undefined if there are none. */
+  read(times: Float64Array, count: number, read: HistogramRead = {}): HistogramColumn | undefined {
+    if (count === 0) return undefined;
+    const column = new HistogramColumn(count);
+    const reader = new ByteReader(this.#bytes);
+    let endMs = Number.NEGATIVE_INFINITY;
+    const isDone = (): boolean => endMs >= (times[count - 1] as number);
+    while (reader.offset < this.#tailAt && !isDone()) {
+      endMs = reader.f64();
+      const rows = reader.u8();
+      const at = reader.skip(reader.varint());
+      if (endMs < (times[0] as number)) continue;
+      const chunk = this.#bytes.subarray(decodeTimestamps(this.#bytes, at, rows, ownTimes, 0), reader.offset);
+      placeRows(rows, times, column, (target) => decodeHistogramChunk(chunk, target, read));
+    }
+    if (!isDone()) {
+      this.#scanTail(reader);
+      placeRows(this.#tailCount, times, column, (target) => this.#decodeTail(reader, target, read));
+    }
+    return column.isEmpty ? undefined : column;
+  }
+
+  /** Frees the chunks that end before `floorMs`, and returns whether any sample from then on is left. */
+  dropBefore(floorMs: number): boolean {
+    const reader = new ByteReader(this.#bytes);
+    this.#scanTail(reader);
+    if ((ownTimes[this.#tailCount - 1] as number) < floorMs) return false;
+    let dropped = 0;
+    for (reader.seek(0); dropped < this.#tailAt && reader.f64() < floorMs; dropped = reader.offset) {
+      reader.u8();
+      reader.skip(reader.varint());
+    }
+    if (dropped === 0) return true;
+    this.#bytes.copyWithin(0, dropped, this.#length);
+    this.#length -= dropped;
+    this.#tailAt -= dropped;
+    this.#layoutAt -= dropped;
+    this.#resize(this.#length);
+    return true;
+  }
+
+  #appendToTail(timeMs: number, histograms: PackedHistograms, index: number): void {
     writer.reset();
-    writeHistogram(writer, histogram);
-    if (this.#count === this.#times.length) this.#growIndex();
-    const at = this.#endOf(this.#count - 1);
-    const end = at + writer.length;
-    if (end > this.#bytes.length) {
-      const grown = new Uint8Array(Math.max(end, Math.ceil(this.#bytes.length * growth)));
-      grown.set(this.#bytes.subarray(0, at));
-      this.#bytes = grown;
+    writer.f64(timeMs);
+    const at = this.#length + writer.length;
+    if (histograms.writeSample(index, writer, this.#bytes, this.#layoutAt)) this.#layoutAt = at;
+    this.#tailCount++;
+    const left = Math.max(0, this.#dueCount + 1 - this.#tailCount);
+    this.#appendWritten(writer.length * Math.min(left, this.#tailCount, spareSamples));
+  }
+
+  #appendWritten(spareBytes: number): void {
+    const end = this.#length + writer.length;
+    // The share keeps the copying linear for a series with very many samples.
+    if (end > this.#bytes.length) this.#resize(end + Math.max(spareBytes, end >>> 5));
+    copyBytes(writer.bytes, 0, this.#bytes, this.#length, writer.length);
+    this.#length = end;
+  }
+
+  /** `transfer` frees the old buffer at once, which would otherwise wait for a full garbage collection. */
+  #resize(length: number): void {
+    this.#bytes = new Uint8Array(this.#bytes.buffer.transfer(length));
+  }
+
+  /** Replaces the tail by a chunk of all its samples but the last, of which it keeps the reset flag. */
+  #compressTail(): void {
+    const rows = this.#tailCount - 1;
+    const reader = new ByteReader(this.#bytes);
+    const column = new HistogramColumn(rows + 1);
+    this.#scanTail(reader);
+    this.#decodeTail(reader, { column, index: 0, from: 0, to: rows + 1 }, scratchRead);
+    chunkWriter.reset();
+    encodeTimestamps(ownTimes, 0, rows, chunkWriter);
+    encodeHistogramChunk(column, 0, rows, chunkWriter, this.#firstReset);
+    writer.reset();
+    writer.f64(ownTimes[rows - 1] as number);
+    writer.u8(rows);
+    writer.block(chunkWriter.bytes.subarray(0, chunkWriter.length));
+    this.#firstReset = resetFlagOf(column, rows);
+    this.#length = this.#tailAt;
+    this.#appendWritten(0);
+    this.#tailAt = this.#length;
+    this.#tailCount = 0;
+    this.#layoutAt = -1;
+    this.#dueCount = chunkSamples;
+  }
+
+  /** Fills `ownTimes`, `tailLayouts` and `tailRowsAt`. */
+  #scanTail(reader: ByteReader): void {
+    reader.seek(this.#tailAt);
+    for (let row = 0; row < this.#tailCount; row++) {
+      ownTimes[row] = reader.f64();
+      const length = reader.varint();
+      tailLayouts[row] = length > 0 ? readLayout(reader, length) : (tailLayouts[row - 1] as BucketLayout);
+      tailRowsAt[row] = reader.skip(reader.varint());
     }
-    this.#bytes.set(writer.bytes.subarray(0, writer.length), at);
-    this.#times[this.#count] = timeMs;
-    this.#ends[this.#count] = end;
-    this.#count++;
   }
 
-  /** The histogram at a time, or null. */
-  find(timeMs: number): FloatHistogram | null {
-    const place = lowerBound(this.#times, 0, this.#count, timeMs);
-    return place < this.#count && this.#times[place] === timeMs ? this.#at(place) : null;
-  }
-
-  /** Puts the histograms of the times of a column into it. */
-  readInto(into: SampleColumn): void {
-    const { times, count } = into;
-    if (count === 0) return;
-    let place = lowerBound(this.#times, 0, this.#count, times[0] as number);
-    for (let k = 0; k < count && place < this.#count; k++) {
-      if (times[k] === this.#times[place]) into.setHistogram(k, this.#at(place++));
+  #decodeTail(reader: ByteReader, { column, index, from, to }: ChunkTarget, { arena }: HistogramRead): void {
+    let size = 0;
+    for (let row = from; row < to; row++) size += (tailLayouts[row] as BucketLayout).width;
+    const cells = arena?.take(size) ?? new Float64Array(size);
+    const firstReset = index > 0 && column.has(index - 1) ? this.#firstReset : 0;
+    let matrix: HistogramMatrix | undefined;
+    for (let row = from, offset = 0; row < to; row++) {
+      const layout = tailLayouts[row] as BucketLayout;
+      if (matrix?.layout !== layout) matrix = { layout, cells };
+      reader.seek(tailRowsAt[row] as number);
+      const flags = readRow(reader, layout.width, cells, offset);
+      column.setRow(index + row - from, matrix, offset, row === 0 ? flags | firstReset : flags);
+      offset += layout.width;
     }
-  }
-
-  /** Forgets those older than `floorMs`. */
-  dropBefore(floorMs: number): void {
-    const dropped = lowerBound(this.#times, 0, this.#count, floorMs);
-    if (dropped === 0) return;
-    const at = this.#endOf(dropped - 1);
-    const end = this.#endOf(this.#count - 1);
-    this.#bytes = this.#bytes.slice(at, end);
-    for (let k = dropped; k < this.#count; k++) {
-      this.#times[k - dropped] = this.#times[k] as number;
-      this.#ends[k - dropped] = (this.#ends[k] as number) - at;
-    }
-    this.#count -= dropped;
-  }
-
-  #at(place: number): FloatHistogram {
-    const from = this.#endOf(place - 1);
-    return readHistogram(new ByteReader(this.#bytes.subarray(from, this.#ends[place])));
-  }
-
-  #endOf(place: number): number {
-    return place < 0 ? 0 : (this.#ends[place] as number);
-  }
-
-  #growIndex(): void {
-    const times = new Float64Array(this.#count * 2);
-    const ends = new Uint32Array(this.#count * 2);
-    times.set(this.#times);
-    ends.set(this.#ends);
-    this.#times = times;
-    this.#ends = ends;
   }
 }
 
-const growth = 1.5;
+/** Puts those of the `rows` samples at `ownTimes` into the column that lie within its `times`. */
+function placeRows(
+  rows: number,
+  times: Float64Array,
+  column: HistogramColumn,
+  decode: (target: ChunkTarget) => void,
+): void {
+  const placeOf = (row: number): number => lowerBound(times, 0, column.length, ownTimes[row] as number);
+  const from = lowerBound(ownTimes, 0, rows, times[0] as number);
+  const to = lowerBound(ownTimes, from, rows, (times[column.length - 1] as number) + 1);
+  if (from === to) return;
+  const index = placeOf(from);
+  const hasFloatsBetween = placeOf(to - 1) - index !== to - 1 - from;
+  if (!hasFloatsBetween) {
+    decode({ column, index, from, to });
+    return;
+  }
+  const dense = new HistogramColumn(to - from);
+  decode({ column: dense, index: 0, from, to });
+  for (let row = from; row < to; row++) column.copy(placeOf(row), dense, row - from);
+}

@@ -81,10 +81,9 @@ export class OutOfOrderSamples {
     into.reserve(end - first);
     for (let place = first; place < end; place++) {
       into.epochs[into.count] = this.#epochs[place] as number;
-      const histogram = this.#histograms?.[place] ?? null;
-      if (histogram !== null) into.setHistogram(into.count, histogram);
       into.push(this.#times[place] as number, this.#words, place * 2);
     }
+    into.extendHistograms(into.count - (end - first), this.#histograms?.slice(first, end));
   }
 
   /** Takes out the samples older than `floorMs`; undefined when there are none. */

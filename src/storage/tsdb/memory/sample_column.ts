@@ -15,8 +15,8 @@ export class SampleColumn {
   words: Uint32Array<ArrayBuffer> = new Uint32Array(this.values.buffer);
   /** The epoch each sample was written under, where the reader asked for it. */
   epochs: Float64Array<ArrayBuffer> = new Float64Array(512);
-  /** Histograms by place; undefined while there is none. */
-  histograms: (FloatHistogram | null)[] | undefined;
+  /** Undefined while there is none. It is replaced rather than changed, so a reader may keep it. */
+  histograms: HistogramColumn | undefined;
   count = 0;
 
   /** Forgets everything and keeps the memory. */
@@ -25,11 +25,13 @@ export class SampleColumn {
     this.histograms = undefined;
   }
 
-  /** Puts a histogram at a place at the end or among those that are there. */
-  setHistogram(place: number, histogram: FloatHistogram): void {
-    this.histograms ??= [];
-    while (this.histograms.length < place) this.histograms.push(null);
-    this.histograms[place] = histogram;
+  /** To be called after samples were pushed at `from`, with their histograms if they have any. */
+  extendHistograms(from: number, added: readonly (FloatHistogram | null)[] | undefined): void {
+    if (this.histograms === undefined && added === undefined) return;
+    const histograms = new HistogramColumn(this.count);
+    histograms.copy(0, this.histograms, 0, from);
+    for (const [k, histogram] of added?.entries() ?? []) histograms.set(from + k, histogram);
+    this.#setHistograms(histograms);
   }
 
   /** Makes room for `more` samples after those that are there. */
@@ -85,7 +87,7 @@ export class SampleColumn {
 
   /** Whether the sample at `place` is the histogram, or the float in `words[at, at + 2)` if that is null. */
   equals(place: number, words: Uint32Array, at: number, histogram: FloatHistogram | null): boolean {
-    const own = this.histograms?.[place] ?? null;
+    const own = this.histograms?.at(place) ?? null;
     if (own !== null || histogram !== null)
       return own !== null && histogram !== null && own.equals(histogram);
     return this.words[place * 2] === words[at] && this.words[place * 2 + 1] === words[at + 1];
@@ -110,7 +112,7 @@ export class SampleColumn {
       words[k * 2] = wordsBefore[from * 2] as number;
       words[k * 2 + 1] = wordsBefore[from * 2 + 1] as number;
     }
-    if (histograms !== undefined) this.histograms = Array.from(order, (from) => histograms[from] ?? null);
+    if (histograms !== undefined) this.histograms = HistogramColumn.pick(histograms, order);
   }
 
   /** Of the samples at one time, in order by epoch, keeps the last. */
@@ -128,12 +130,8 @@ export class SampleColumn {
     this.#keep((k) => (this.times[k] as number) < fromMs || (this.times[k] as number) > toMs);
   }
 
-  /** The histograms as a column of their own; undefined when there is none. */
-  takeHistograms(): HistogramColumn | undefined {
-    const { histograms, count } = this;
-    if (histograms === undefined) return undefined;
-    const taken = Array.from({ length: count }, (_, k) => histograms[k] ?? null);
-    return taken.some((histogram) => histogram !== null) ? HistogramColumn.of(taken) : undefined;
+  #setHistograms(histograms: HistogramColumn): void {
+    this.histograms = histograms.isEmpty ? undefined : histograms;
   }
 
   #compare(a: number, b: number): number {
@@ -145,6 +143,7 @@ export class SampleColumn {
 
   #keep(isKept: (place: number) => boolean): void {
     const { times, epochs, words, histograms, count } = this;
+    const picks: number[] = [];
     let kept = 0;
     for (let k = 0; k < count; k++) {
       if (!isKept(k)) continue;
@@ -152,10 +151,11 @@ export class SampleColumn {
       epochs[kept] = epochs[k] as number;
       words[kept * 2] = words[k * 2] as number;
       words[kept * 2 + 1] = words[k * 2 + 1] as number;
-      if (histograms !== undefined) histograms[kept] = histograms[k] ?? null;
+      if (histograms !== undefined) picks.push(k);
       kept++;
     }
     this.count = kept;
-    if (histograms !== undefined) histograms.length = kept;
+    if (histograms !== undefined && kept < count)
+      this.#setHistograms(HistogramColumn.pick(histograms, picks));
   }
 }

@@ -7,6 +7,8 @@ export const epochsVersion = 3;
 
 /** The version of pages with downsampled series. */
 export const summariesVersion = 4;
+/** The version of pages with native histograms as columns. Earlier ones hold each histogram whole. */
+export const histogramsVersion = 5;
 
 export const compressionNone = 0;
 export const compressionZstd = 1;
@@ -43,6 +45,7 @@ export const directoryColumns: Readonly<Record<number, number>> = {
   [pageVersion]: 6,
   [epochsVersion]: 7,
   [summariesVersion]: 8,
+  [histogramsVersion]: 8,
 };
 
 /** Number and checksum of a page of times that the page refers to, u32 each, after the directory. */

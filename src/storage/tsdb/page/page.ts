@@ -7,7 +7,7 @@ import { PageFormatError } from '../codec/page_format_error.ts';
 import { decodeTimestamps } from '../codec/timestamps.ts';
 import { decodeValues } from '../codec/values.ts';
 import { openFrame, type PageFrame } from './frame.ts';
-import { decodeHistograms } from './histograms.ts';
+import { decodeHistograms, type HistogramRange } from './histograms.ts';
 import {
   Column,
   directoryColumns,
@@ -34,6 +34,7 @@ export class Page {
   readonly #body: Uint8Array;
   readonly #directory: Uint32Array;
   readonly #columns: number;
+  readonly #version: number;
   /** Series in the page. */
   readonly count: number;
   /** The page of times that must be in the `TimesColumns` passed to `times`. */
@@ -45,6 +46,7 @@ export class Page {
     timesPages: readonly TimesPageRef[],
   ) {
     this.#body = body;
+    this.#version = version;
     this.#directory = directory;
     this.#columns = directoryColumns[version] ?? 0;
     this.count = series;
@@ -116,10 +118,15 @@ export class Page {
     decodeValues(this.#body, this.#entry(Column.Values, i), this.samples(i), out, at);
   }
 
-  /** One for each sample, null where it is a float; undefined when all are. Throws PageFormatError. */
-  histograms(i: number): HistogramColumn | undefined {
+  /** Undefined when all samples are floats. Throws PageFormatError. */
+  histograms(
+    i: number,
+    range: HistogramRange = { from: 0, to: this.samples(i) },
+  ): HistogramColumn | undefined {
     const at = this.#entry(Column.Histograms, i);
-    return at === 0 ? undefined : decodeHistograms(this.#body, at, this.samples(i));
+    return at === 0
+      ? undefined
+      : decodeHistograms(this.#body.subarray(at), this.#version, this.samples(i), range);
   }
 
   /** In ms, 0 where unknown; undefined when all are. Throws PageFormatError. */

@@ -3,7 +3,13 @@
  * are stored once in a page, and once in a block where it shares them.
  */
 import { assert, ByteWriter } from '../../../lib/base/index.ts';
-import { type HistogramColumn, type Points, sliceSummaries } from '../../../lib/model/index.ts';
+import {
+  type DataFormat,
+  type HistogramColumn,
+  type Points,
+  sliceSummaries,
+  writeWholeHistograms,
+} from '../../../lib/model/index.ts';
 import { encodeValues } from '../codec/values.ts';
 import { packFrame } from './frame.ts';
 import { encodeHistograms } from './histograms.ts';
@@ -12,6 +18,7 @@ import {
   directoryColumns,
   epochsVersion,
   headerBytes,
+  histogramsVersion,
   pageSeriesMax,
   pageVersion,
   seriesSamplesMax,
@@ -40,6 +47,7 @@ const bodyScratch = new Uint8Array(256 * 1024);
 export class PageBuilder {
   readonly #shared: SharedTimes;
   readonly #encoder: TimesEncoder;
+  readonly #format: DataFormat;
   readonly #ordinals: number[] = [];
   readonly #samples: number[] = [];
   /** Offsets among the blocks, or references. */
@@ -55,7 +63,12 @@ export class PageBuilder {
   #version = pageVersion;
 
   /** Pages of one block have one `shared`, whose page is closed before each of theirs. */
-  constructor(shared: SharedTimes = new SharedTimes(), encoder: TimesEncoder = new TimesEncoder()) {
+  constructor(
+    shared: SharedTimes = new SharedTimes(),
+    encoder: TimesEncoder = new TimesEncoder(),
+    format: DataFormat = '0.6',
+  ) {
+    this.#format = format;
     this.#shared = shared;
     this.#encoder = encoder;
   }
@@ -101,7 +114,7 @@ export class PageBuilder {
   #addSummaries({ times, values, summaries: all }: Points, from: number, to: number): number {
     const summaries = sliceSummaries(all, from, to);
     if (summaries === undefined) return none;
-    this.#version = summariesVersion;
+    this.#version = Math.max(this.#version, summariesVersion);
     const at = this.#blocks.length;
     const chunk = { times: times.subarray(from, to), values: values.subarray(from, to), summaries };
     encodeSummaries(chunk, this.#blocks);
@@ -136,12 +149,14 @@ export class PageBuilder {
   }
 
   #addHistograms(histograms: HistogramColumn | undefined, from: number, to: number): number {
-    if (histograms === undefined) return none;
-    let some = false;
-    for (let i = from; i < to && !some; i++) some = histograms.has(i);
-    if (!some) return none;
+    const own = histograms?.slice(from, to);
+    if (own === undefined || own.isEmpty) return none;
     const at = this.#blocks.length;
-    encodeHistograms(histograms, from, to, this.#blocks);
+    if (this.#format === '0.5') writeWholeHistograms(this.#blocks, own.toArray());
+    else {
+      this.#version = histogramsVersion;
+      encodeHistograms(own, this.#blocks);
+    }
     return at;
   }
 

@@ -4,6 +4,7 @@
  */
 import {
   compileScope,
+  type DataFormat,
   type HistoryInForce,
   type HistoryRules,
   keptMs,
@@ -23,6 +24,8 @@ export interface ClusterHistory {
   readonly hasQuorum: boolean;
   /** False until the rules are known, because they limit the length of blocks. */
   readonly allowsLongBlocks: boolean;
+  /** What every node can read. */
+  readonly format?: DataFormat;
 }
 
 export interface NodeRetention {

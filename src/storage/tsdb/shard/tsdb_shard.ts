@@ -196,7 +196,7 @@ export class TsdbShard implements ShardStore {
     const logged = this.syncTarget.toLog(parts, options.origin, outcome);
     options.onAdmitted?.(outcome);
     if (logged !== undefined) {
-      const encode = (): void => encodeSamples(this.#deps.payload, logged.parts);
+      const encode = (): void => encodeSamples(this.#deps.payload, logged.parts, this.#deps.blocks.format);
       const mayWait = options.mayWait === true;
       const written = this.#write(options.epoch, newestMs, encode, { mayWait, origin: logged.origin });
       const stamp = log.stamps.lastOwn;
@@ -250,7 +250,10 @@ export class TsdbShard implements ShardStore {
   #repeat(batch: WriteBatch, { verdicts }: AppendOutcome, isBulk: boolean): Promise<void> | undefined {
     if (this.#replicate === undefined) return undefined;
     const { head, payload } = this.#deps;
-    return this.#replicate(repeatedRecord(payload, batch, verdicts, head, this.shard), { isBulk });
+    return this.#replicate(
+      repeatedRecord(payload, batch, verdicts, head, this.shard, this.#deps.blocks.format),
+      { isBulk },
+    );
   }
 
   select(
@@ -468,6 +471,7 @@ export class TsdbShard implements ShardStore {
     const incarnation = this.incarnation;
     const beganMs = clock.monotonicMs();
     await this.#deps.snapshotter.run({
+      format: this.#deps.blocks.format,
       ...this.#deps,
       shard: this.shard,
       pace: this.#pace(),

@@ -1,5 +1,5 @@
 /** A sender of samples that keeps the store's references of its series for as long as the store is open. */
-import type { Labels, WriteBatch } from '../../../lib/model/index.ts';
+import { type Labels, PackedHistograms, type WriteBatch } from '../../../lib/model/index.ts';
 import type { NaiveSample } from './naive_store.ts';
 import { floatText, histogramText } from './read_back.ts';
 import { beginMs, floats, histograms, hourMs, type SampleSpec, tickMs } from './shard_commands.ts';
@@ -36,7 +36,11 @@ export class Sender {
     return {
       ...batch,
       ...(hasHistograms
-        ? { histograms: specs.map(({ value }) => histograms[value - floats.length] ?? null) }
+        ? {
+            histograms: PackedHistograms.of(
+              specs.map(({ value }) => histograms[value - floats.length] ?? null),
+            ),
+          }
         : {}),
       ...(hasStarts ? { startTimes: Float64Array.from(specs, ({ start }) => startOf(start)) } : {}),
       ...(handedOver ? {} : { storeRefs: this.#storeRefs }),

@@ -169,9 +169,6 @@ export function storeKey(letter: string): Uint8Array<ArrayBuffer> {
   return new Uint8Array([0xff, 0xff, letter.charCodeAt(0)]);
 }
 
-/** Written with a shard's stamps. Release 0.4.0 refuses such a store, whose WAL it would take for damaged. */
-export const stampedFormat: KeyOperation = { type: 'put', key: storeKey('V'), value: Uint8Array.of(4) };
-
 /** An entry whose only purpose is to be written with a sync, which carries everything before it to the disk. */
 export const syncMarker: KeyOperation = { type: 'put', key: storeKey('S'), value: new Uint8Array(0) };
 

@@ -4,7 +4,14 @@ import { readFile } from 'node:fs/promises';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { ByteFormatError, ByteReader, ByteWriter } from '../../../lib/base/index.ts';
-import { FloatHistogram, Labels, Matcher, MatchType } from '../../../lib/model/index.ts';
+import {
+  type DataFormat,
+  FloatHistogram,
+  Labels,
+  Matcher,
+  MatchType,
+  PackedHistograms,
+} from '../../../lib/model/index.ts';
 import { readDefinitions, writeDefinitions } from './definitions.ts';
 import { decodeFrame, encodeFrame, frameVersion } from './frame.ts';
 import {
@@ -69,16 +76,16 @@ function partsOf(drawn: Drawn): SampleParts {
     ids: Uint32Array.from([...samples.map((one) => one.id), 0]),
     times: Float64Array.from([...samples.map((one) => one.t), Number.NaN]),
     values: new Float64Array(BigUint64Array.from([...samples.map((one) => one.bits), 7n]).buffer),
-    ...(drawn.withHistograms && { histograms: samples.map((one) => one.histogram) }),
+    ...(drawn.withHistograms && { histograms: PackedHistograms.of(samples.map((one) => one.histogram)) }),
     ...(drawn.withStartTimes && { startTimes: Float64Array.from(samples, (one) => one.startMs) }),
     exemplars: drawn.exemplars,
     metadata: drawn.metadata,
   };
 }
 
-function payloadOf(parts: SampleParts): Uint8Array<ArrayBuffer> {
+function payloadOf(parts: SampleParts, format?: DataFormat): Uint8Array<ArrayBuffer> {
   const writer = new ByteWriter();
-  encodeSamples(writer, parts);
+  encodeSamples(writer, parts, format);
   return writer.finish();
 }
 
@@ -107,7 +114,7 @@ test('property: a record of samples comes back in all its parts, bit by bit', ()
         samples.map((one) => one.bits),
       );
       const histograms = drawn.withHistograms ? samples.map((one) => one.histogram) : undefined;
-      assert.deepEqual(columns.histograms, histograms);
+      assert.deepEqual(columns.histograms?.toArray(), histograms);
       const startTimes = drawn.withStartTimes && count > 0 ? samples.map((one) => one.startMs) : undefined;
       assert.deepEqual(columns.startTimes && [...columns.startTimes.subarray(0, count)], startTimes);
       assert.deepEqual(
@@ -313,39 +320,42 @@ test('a record of version 1 is read as it was written', async () => {
 function goldenEntries(): [Uint8Array, Uint8Array][] {
   const up = Labels.fromRecord({ __name__: 'up', instance: 'host:9100', job: 'node' });
   const metadata = { metric: 'up', type: 'gauge', unit: '', help: 'Is it there?' };
-  const samples = payloadOf({
-    epoch: 7,
-    newSeries: [
-      { id: 300, labels: up },
-      { id: 301, labels: Labels.fromRecord({ __name__: 'down' }) },
-    ],
-    count: 3,
-    ids: Uint32Array.of(300, 301, 2),
-    times: Float64Array.of(1_700_000_000_123, 1_700_000_000_123, 1_699_999_999_000),
-    values: new Float64Array(BigUint64Array.of(0x7ff0000000000002n, 0n, 0x3ff8000000000000n).buffer),
-    histograms: [
-      null,
-      new FloatHistogram({
-        schema: 1,
-        count: 3,
-        sum: 4.5,
-        positiveSpans: [{ offset: -1, length: 2 }],
-        positiveBuckets: Float64Array.of(1, 2),
-        isInteger: true,
-      }),
-      null,
-    ],
-    startTimes: Float64Array.of(0, 1_699_000_000_000, 0),
-    exemplars: [
-      {
-        id: 300,
-        labels: Labels.fromRecord({ trace_id: 'abc' }),
-        value: 0.25,
-        timestampMs: 1_700_000_000_100,
-      },
-    ],
-    metadata: [metadata],
-  });
+  const samples = payloadOf(
+    {
+      epoch: 7,
+      newSeries: [
+        { id: 300, labels: up },
+        { id: 301, labels: Labels.fromRecord({ __name__: 'down' }) },
+      ],
+      count: 3,
+      ids: Uint32Array.of(300, 301, 2),
+      times: Float64Array.of(1_700_000_000_123, 1_700_000_000_123, 1_699_999_999_000),
+      values: new Float64Array(BigUint64Array.of(0x7ff0000000000002n, 0n, 0x3ff8000000000000n).buffer),
+      histograms: PackedHistograms.of([
+        null,
+        new FloatHistogram({
+          schema: 1,
+          count: 3,
+          sum: 4.5,
+          positiveSpans: [{ offset: -1, length: 2 }],
+          positiveBuckets: Float64Array.of(1, 2),
+          isInteger: true,
+        }),
+        null,
+      ]),
+      startTimes: Float64Array.of(0, 1_699_000_000_000, 0),
+      exemplars: [
+        {
+          id: 300,
+          labels: Labels.fromRecord({ trace_id: 'abc' }),
+          value: 0.25,
+          timestampMs: 1_700_000_000_100,
+        },
+      ],
+      metadata: [metadata],
+    },
+    '0.5',
+  );
   const deletion = new ByteWriter();
   const matchers = [Matcher.create(MatchType.Regexp, '__name__', 'up|down')];
   encodeDeletion(deletion, { matchers, fromMs: 1000, toMs: Number.POSITIVE_INFINITY });

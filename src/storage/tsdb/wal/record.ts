@@ -6,11 +6,11 @@
 import { assert, type ByteWriter } from '../../../lib/base/index.ts';
 import {
   type BatchMetadata,
-  type FloatHistogram,
+  type DataFormat,
   type Labels,
   type Matcher,
   MatchType,
-  writeHistograms,
+  type PackedHistograms,
   writeLabels,
   writeMetadata,
 } from '../../../lib/model/index.ts';
@@ -26,7 +26,14 @@ export const RecordKind = { Samples: 1, Deletion: 2, HeadPart: 3 } as const;
 export const snapshotKindMin = 0x10;
 
 /** Flags for the data after a record's samples, and for the encoding of their values. */
-export const RecordFlag = { Histograms: 1, StartTimes: 2, Exemplars: 4, Metadata: 8, Halves: 16 } as const;
+export const RecordFlag = {
+  WholeHistograms: 1,
+  StartTimes: 2,
+  Exemplars: 4,
+  Metadata: 8,
+  Halves: 16,
+  Histograms: 32,
+} as const;
 
 /** A deletion record stores a match type as its index in this list. */
 export const matchTypes: readonly MatchType[] = [
@@ -54,8 +61,8 @@ export interface SampleParts {
   /** Milliseconds; safe integers. */
   readonly times: Float64Array;
   readonly values: Float64Array;
-  /** `count` elements, null where the sample is a float. */
-  readonly histograms?: readonly (FloatHistogram | null)[];
+  /** Of exactly `count` samples. */
+  readonly histograms?: PackedHistograms;
   /** 0 where unknown. */
   readonly startTimes?: Float64Array;
   readonly exemplars?: readonly RecordExemplar[];
@@ -78,7 +85,7 @@ export interface ReplayColumns {
   readonly ids: Uint32Array;
   readonly times: Float64Array;
   readonly values: Float64Array;
-  readonly histograms?: readonly (FloatHistogram | null)[] | undefined;
+  readonly histograms?: PackedHistograms | undefined;
   readonly startTimes?: Float64Array | undefined;
 }
 
@@ -109,12 +116,13 @@ export interface Deletion {
   readonly toMs: number;
 }
 
-export function encodeSamples(into: ByteWriter, parts: SampleParts): void {
+export function encodeSamples(into: ByteWriter, parts: SampleParts, format: DataFormat = '0.6'): void {
+  const histogramsFlag = format === '0.5' ? RecordFlag.WholeHistograms : RecordFlag.Histograms;
   const { count, histograms, startTimes, exemplars = [], metadata = [] } = parts;
   into.u8(RecordKind.Samples);
   const flagsAt = into.length;
   into.u8(
-    (histograms === undefined ? 0 : RecordFlag.Histograms) |
+    (histograms === undefined ? 0 : histogramsFlag) |
       (startTimes === undefined ? 0 : RecordFlag.StartTimes) |
       (exemplars.length === 0 ? 0 : RecordFlag.Exemplars) |
       (metadata.length === 0 ? 0 : RecordFlag.Metadata),
@@ -132,7 +140,7 @@ export function encodeSamples(into: ByteWriter, parts: SampleParts): void {
   }
   if (histograms !== undefined) {
     assert(histograms.length === count, `${histograms.length} histograms for ${count} samples`);
-    writeHistograms(into, histograms);
+    histograms.write(into, format);
   }
   if (startTimes !== undefined && count > 0) writeTimes(into, startTimes, count);
   if (exemplars.length > 0) writeExemplars(into, exemplars);

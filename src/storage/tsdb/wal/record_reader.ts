@@ -7,12 +7,12 @@ import {
   BadRegexError,
   type BatchMetadata,
   decodeWriteBatch,
-  type FloatHistogram,
   type Labels,
   Matcher,
-  readHistograms,
+  PackedHistograms,
   readLabels,
   readMetadata,
+  readWholeHistograms,
 } from '../../../lib/model/index.ts';
 import { ColumnReader, readIds, readTimes } from './columns.ts';
 import { type NewSeries, readDefinitions } from './definitions.ts';
@@ -28,7 +28,7 @@ import {
   type ReplayColumns,
 } from './record.ts';
 
-const flagsMax = 0b11111;
+const flagsMax = 0b111111;
 
 /** Growing columns of samples; only the first `count` elements count. */
 export class RecordColumns implements ReplayColumns {
@@ -36,7 +36,7 @@ export class RecordColumns implements ReplayColumns {
   ids: Uint32Array<ArrayBuffer> = new Uint32Array(256);
   times: Float64Array<ArrayBuffer> = new Float64Array(256);
   values: Float64Array<ArrayBuffer> = new Float64Array(256);
-  histograms: (FloatHistogram | null)[] | undefined;
+  histograms: PackedHistograms | undefined;
   startTimes: Float64Array<ArrayBuffer> | undefined;
   #startTimes: Float64Array<ArrayBuffer> = new Float64Array(0);
 
@@ -109,7 +109,7 @@ export class RecordReader {
     columns.begin(count);
     columns.times.set(batch.timestamps);
     columns.values.set(batch.values);
-    columns.histograms = batch.histograms?.slice();
+    columns.histograms = batch.histograms;
     if (batch.startTimes !== undefined) columns.withStartTimes().set(batch.startTimes);
     const newestMs = newestOf(columns);
     const ids = Array.from(batch.series, idOf);
@@ -134,7 +134,9 @@ export class RecordReader {
     columns.begin(count);
     const usedId = count === 0 ? 0 : readColumns(reader, payload, columns, hasHalves);
     const newestMs = newestOf(columns);
-    if ((flags & RecordFlag.Histograms) !== 0) columns.histograms = readHistograms(reader, count);
+    if ((flags & RecordFlag.Histograms) !== 0) columns.histograms = PackedHistograms.read(reader, count);
+    else if ((flags & RecordFlag.WholeHistograms) !== 0)
+      columns.histograms = PackedHistograms.of(readWholeHistograms(reader, count));
     if ((flags & RecordFlag.StartTimes) !== 0 && count > 0) readStartTimes(reader, payload, columns);
     const exemplars = (flags & RecordFlag.Exemplars) === 0 ? [] : readExemplars(reader);
     const metadata = (flags & RecordFlag.Metadata) === 0 ? [] : readMetadata(reader);
@@ -156,6 +158,7 @@ export function readHeadPartRecord(payload: Uint8Array): HeadPartRecord {
 /** Removes the other samples from the columns. */
 export function keepSamples(columns: RecordColumns, isKept: (id: number, place: number) => boolean): void {
   const { ids, times, values, histograms, startTimes, count } = columns;
+  const picks: number[] = [];
   let kept = 0;
   for (let i = 0; i < count; i++) {
     if (!isKept(ids[i] as number, i)) continue;
@@ -163,13 +166,13 @@ export function keepSamples(columns: RecordColumns, isKept: (id: number, place: 
       ids[kept] = ids[i] as number;
       times[kept] = times[i] as number;
       values.copyWithin(kept, i, i + 1);
-      if (histograms !== undefined) histograms[kept] = histograms[i] ?? null;
       if (startTimes !== undefined) startTimes[kept] = startTimes[i] as number;
     }
+    if (histograms !== undefined) picks.push(i);
     kept++;
   }
   columns.count = kept;
-  if (kept < count) histograms?.splice(kept);
+  if (kept < count) columns.histograms = histograms?.pick(picks);
 }
 
 /** Returns the highest id. */

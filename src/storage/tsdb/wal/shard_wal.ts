@@ -22,7 +22,6 @@ import {
   recordKey,
   recordKeyBytes,
   splitSequencesKey,
-  stampedFormat,
   stampsKey,
   WalKeyKind,
 } from './keys.ts';
@@ -75,6 +74,7 @@ export interface WalLineage {
 }
 
 export interface ShardWalDeps {
+  readonly format?: { readonly marker: KeyOperation };
   readonly lineage?: WalLineage | undefined;
   readonly commit: GroupCommit;
   readonly metrics: WalMetrics;
@@ -133,7 +133,10 @@ export class ShardWal {
       // A failure is reported by the writes that follow.
       save: (state) =>
         void deps.commit
-          .write([stampedFormat, stampsOperation(shard, state)], { mayWait: true, isKept: true })
+          .write([...(deps.format ? [deps.format.marker] : []), stampsOperation(shard, state)], {
+            mayWait: true,
+            isKept: true,
+          })
           .catch(() => undefined),
     });
   }

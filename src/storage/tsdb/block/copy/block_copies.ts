@@ -4,6 +4,7 @@
  */
 
 import type { Pace } from '../../../../lib/base/index.ts';
+import type { DataFormat } from '../../../../lib/model/index.ts';
 import type { Block } from '../block.ts';
 import { mergedStream } from '../compaction/compaction.ts';
 import { isDamage } from '../errors.ts';
@@ -16,6 +17,7 @@ import { type BlockCopy, copyOfBlock, isHeadOf, readHead, withDigests } from './
 import { copiesOfSeries } from './memory_block.ts';
 
 interface CopiedSet {
+  readonly format: DataFormat;
   readonly copies: BlockCopies;
   readonly digests: BlockDigests;
   readonly deletions: readonly Tombstone[];
@@ -53,7 +55,12 @@ export class BlockCopies {
         const { deletions } = set;
         const { lastDeletion } = set.copies;
         if (set.hasDeletions(header) || block.share !== undefined)
-          for await (const copy of copiesOfSeries(header, mergedStream([block], deletions, pace), pace))
+          for await (const copy of copiesOfSeries(
+            header,
+            mergedStream([block], deletions, pace),
+            pace,
+            set.format,
+          ))
             yield { ...copy, lastDeletion };
         else {
           const copy = await copyOfBlock(block);

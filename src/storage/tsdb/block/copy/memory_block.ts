@@ -1,6 +1,7 @@
 /** Writes series as a block in memory, for another node or a backup. */
 
 import type { Pace } from '../../../../lib/base/index.ts';
+import type { DataFormat } from '../../../../lib/model/index.ts';
 import { Block } from '../block.ts';
 import type { BlockHeader } from '../format/block_header.ts';
 import { BlockWriter, type FlushSeries } from '../format/block_writer.ts';
@@ -23,9 +24,10 @@ export async function copyOfSeries(
   { startMs, lengthMs, epoch }: Span,
   series: AsyncIterable<FlushSeries>,
   pace: Pace,
+  format: DataFormat,
 ): Promise<BlockCopy | undefined> {
   const plan = { startMs, lengthMs, epoch, generation: 0, sequence: 0, skipsDigests: true };
-  const written = await new BlockWriter(plan, new MemoryContents(), pace).write(series);
+  const written = await new BlockWriter(plan, new MemoryContents(), pace, format).write(series);
   return written && copyOfBlock(blockIn(written));
 }
 
@@ -34,6 +36,7 @@ export async function* copiesOfSeries(
   span: Span,
   series: AsyncGenerator<FlushSeries>,
   pace: Pace,
+  format: DataFormat,
 ): AsyncGenerator<BlockCopy> {
   async function* some(): AsyncGenerator<FlushSeries> {
     for (let count = 0, samples = 0; count < copyMax.series && samples < copyMax.samples; count++) {
@@ -45,7 +48,7 @@ export async function* copiesOfSeries(
   }
   try {
     for (;;) {
-      const copy = await copyOfSeries(span, some(), pace);
+      const copy = await copyOfSeries(span, some(), pace, format);
       if (copy === undefined) return;
       yield copy;
     }

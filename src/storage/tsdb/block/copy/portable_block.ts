@@ -5,7 +5,13 @@
 
 import { crc32 } from 'node:zlib';
 import { ByteFormatError, ByteReader, ByteWriter, type Clock } from '../../../../lib/base/index.ts';
-import { pointsOf, type SeriesColumns, Summary, summaryAt } from '../../../../lib/model/index.ts';
+import {
+  type DataFormat,
+  pointsOf,
+  type SeriesColumns,
+  Summary,
+  summaryAt,
+} from '../../../../lib/model/index.ts';
 import { damaged } from '../errors.ts';
 import type { BlockHeader } from '../format/block_header.ts';
 import type { FlushSeries } from '../format/block_writer.ts';
@@ -21,9 +27,12 @@ import { blockIn, copyOfSeries } from './memory_block.ts';
 
 /** "TRBK" */
 const magic = 0x4b425254;
+const versionAt = 4;
 const formatVersion = 1;
 /** Of a block with downsampled series, which earlier releases must refuse. */
 const downsampledVersion = 2;
+/** Of a block with native histograms as columns, which releases before 0.6.0 must refuse. */
+const histogramsVersion = 3;
 
 /** Whole two-hour ranges within one UTC day, or whole days within the range of one long block. */
 export interface BlockSpan {
@@ -44,24 +53,28 @@ export async function encodeBlock(
   { startMs, lengthMs }: BlockSpan,
   series: Series,
   { clock, breathe }: Pausing,
+  format: DataFormat = '0.6',
 ): Promise<Uint8Array<ArrayBuffer> | undefined> {
   const span = { startMs, lengthMs, epoch: importedEpoch };
-  const copy = await copyOfSeries(span, toFlush(series), storagePace(clock, breathe));
+  let hasColumns = false;
+  async function* toFlush(): AsyncGenerator<FlushSeries> {
+    for await (const one of series) {
+      hasColumns ||= format !== '0.5' && one.histograms?.isEmpty === false;
+      yield { ...pointsOf(one), labels: one.labels, count: one.timestamps.length };
+    }
+  }
+  const copy = await copyOfSeries(span, toFlush(), storagePace(clock, breathe), format);
   if (copy === undefined) return undefined;
   const { head, pieces } = copy;
   const header = readHead(head);
   const writer = new ByteWriter(header.pageBytes + header.indexBytes + 1024);
   writer.u32(magic);
-  writer.u8(header.resolutionMs === undefined ? formatVersion : downsampledVersion);
+  if (hasColumns) writer.u8(histogramsVersion);
+  else writer.u8(header.resolutionMs === undefined ? formatVersion : downsampledVersion);
   writer.block(head);
   for await (const piece of pieces()) writer.block(piece);
   writer.u32(crc32(writer.bytes.subarray(0, writer.length)));
   return writer.finish();
-}
-
-async function* toFlush(series: Series): AsyncGenerator<FlushSeries> {
-  for await (const one of series)
-    yield { ...pointsOf(one), labels: one.labels, count: one.timestamps.length };
 }
 
 /** Parts of one series as one; of several samples with one timestamp the first stays. */
@@ -76,11 +89,14 @@ export class PortableBlock {
   readonly header: BlockHeader;
   /** For `ShardStore.receiveBlock` and replication. */
   readonly copy: BlockCopy;
+  /** The oldest format in which it could have been written. */
+  readonly format: DataFormat;
 
   /** Shares the memory of `bytes`. Throws BlockError (`window_damaged`). */
   constructor(bytes: Uint8Array) {
     const [head = new Uint8Array(), ...pieces] = sectionsOf(bytes);
     this.header = readHead(head);
+    this.format = bytes[versionAt] === histogramsVersion ? '0.6' : '0.5';
     const { startMs, lengthMs, epoch, samples } = this.header;
     const [unitMs, rangeMs] = isLong(this.header)
       ? [compactedBlockRangeMs, longestBlockMs]
@@ -146,7 +162,7 @@ function sectionsOf(bytes: Uint8Array): Uint8Array[] {
     const reader = new ByteReader(content);
     if (reader.u32() !== magic) throw new ByteFormatError('it is not a block');
     const version = reader.u8();
-    if (version !== formatVersion && version !== downsampledVersion)
+    if (version < formatVersion || version > histogramsVersion)
       throw new ByteFormatError(`format version ${version} is not supported`);
     if (new ByteReader(bytes.subarray(content.length)).u32() !== crc32(content))
       throw new ByteFormatError('checksum mismatch');

@@ -78,9 +78,17 @@ export abstract class BlockReads {
     const refusal =
       fromMs <= this.bucket.range.toMs && this.bucket.onSelect?.({ matchers, fromMs, toMs }, options.pace);
     if (refusal) return Promise.reject(refusal);
-    const { memory, charge, sampled, slice, pace, takesNeighbours = false } = options;
+    const { memory, charge, sampled, skipsBuckets, slice, pace, takesNeighbours = false } = options;
     const reachMs = takesNeighbours ? neighbourReachMs(this.#blocks, fromMs, toMs) : 0;
-    const wanted = { fromMs: fromMs - reachMs, toMs: toMs + reachMs, sampled, slice, memory, charge };
+    const wanted = {
+      fromMs: fromMs - reachMs,
+      toMs: toMs + reachMs,
+      sampled,
+      skipsBuckets,
+      slice,
+      memory,
+      charge,
+    };
     const found = this.reading(wanted.fromMs, wanted.toMs, (all, _, own) =>
       selectBlocks(all, this.hiding(wanted.fromMs), { ...wanted, matchers, overlays }, pace ?? own),
     );

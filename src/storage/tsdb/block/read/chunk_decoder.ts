@@ -11,6 +11,8 @@ export interface WantedTimes {
   readonly toMs: number;
   /** Floats outside of these may be left out. */
   readonly sampled?: SampledRanges | undefined;
+  /** Histograms may come without their buckets. */
+  readonly skipsBuckets?: boolean | undefined;
 }
 
 /** A column of times, and which of them are wanted. */
@@ -54,7 +56,7 @@ export class ChunkDecoder {
     const span = this.#spanOf(i);
     const { all, begin, end } = span;
     if (begin === end) return undefined;
-    if (!page.isPlain(i)) return slicePart(this.#withExtras(i, labels, all), begin, end);
+    if (!page.isPlain(i)) return slicePart(this.#withExtras(i, labels, span), begin, end);
     const { sampled } = this.#wanted;
     if (sampled !== undefined) {
       span.sampled ??= sampledOf(span, sampled, this.#arena);
@@ -79,7 +81,7 @@ export class ChunkDecoder {
     return scratchWords;
   }
 
-  #withExtras(i: number, labels: SeriesPart['labels'], times: Float64Array): SeriesPart {
+  #withExtras(i: number, labels: SeriesPart['labels'], { all: times, begin, end }: Span): SeriesPart {
     const page = this.#page;
     const values = this.#arena.take(times.length);
     page.values(i, values, 0);
@@ -92,7 +94,12 @@ export class ChunkDecoder {
       values,
       from: this.#from,
       epochs: this.#epochs.get(epochsKey),
-      histograms: page.histograms(i),
+      histograms: page.histograms(i, {
+        from: begin,
+        to: end,
+        arena: this.#arena,
+        skipsBuckets: this.#wanted.skipsBuckets,
+      }),
       startTimes: page.startTimes(i),
       summaries: page.summaries(i, times, values),
     };

@@ -24,7 +24,8 @@ export interface Overlay {
   readonly columns: readonly SeriesColumns[];
 }
 
-export interface ReadOptions extends Pick<Selection, 'memory' | 'charge' | 'sampled' | 'slice'> {
+export interface ReadOptions
+  extends Pick<Selection, 'memory' | 'charge' | 'sampled' | 'skipsBuckets' | 'slice'> {
   readonly pace?: Pace | undefined;
   /** A downsampled series may come with a point on either side of the range, where an interval crosses its edge. */
   readonly takesNeighbours?: boolean | undefined;

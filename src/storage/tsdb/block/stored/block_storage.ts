@@ -6,7 +6,7 @@ import { errorText } from '../../../../lib/base/index.ts';
 import { type Share, shareOf } from '../../../../lib/model/index.ts';
 import type { Digests } from '../../digest.ts';
 import { blocksPath, type Entry, entriesOf, type KeyOperation, type StoreEngine } from '../../engine.ts';
-import { shardRange } from '../../wal/keys.ts';
+import { shardRange, storeKey } from '../../wal/keys.ts';
 import { Block } from '../block.ts';
 import type { BlockSetDeps } from '../block_set_deps.ts';
 import { damaged } from '../errors.ts';
@@ -159,7 +159,7 @@ export class BlockStorage {
     );
   }
 
-  /** All keys of the shard as they are at the first step. The files that they name are linked into the store at `path`. */
+  /** All keys of the shard as they are at the first step, and the store's version. The files that they name are linked into the store at `path`. */
   async *snapshot(path: string): AsyncGenerator<Entry> {
     const { promise, resolve } = Promise.withResolvers<void>();
     this.#snapshots.add(promise);
@@ -176,6 +176,8 @@ export class BlockStorage {
       yield* live;
       if (next.done !== true) yield next.value;
       yield* entries;
+      const version = await this.engine.get(storeKey('V'));
+      if (version !== undefined) yield [storeKey('V'), version];
     } finally {
       resolve();
       this.#snapshots.delete(promise);

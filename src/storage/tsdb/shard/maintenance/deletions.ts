@@ -94,7 +94,7 @@ export function assertRoomForTombstones(blocks: BlockSet): void {
 
 export function withoutRanges(batch: WriteBatch, ranges: readonly DeletedRange[] | undefined): WriteBatch {
   if (ranges === undefined || ranges.length === 0) return batch;
-  const { series, refs, timestamps, values, histograms, startTimes } = batch;
+  const { series, refs, timestamps, values, startTimes } = batch;
   const byRef = new Map<number, readonly DeletedRange[]>();
   for (const ref of new Set(refs)) {
     const labels = series.at(ref) as Labels;
@@ -109,12 +109,14 @@ export function withoutRanges(batch: WriteBatch, ranges: readonly DeletedRange[]
   };
   // Values move as integers, so that a stale marker keeps its bits.
   const bits = new BigUint64Array(values.buffer, values.byteOffset, refs.length);
+  const { histograms: all, ...rest } = batch;
+  const histograms = all?.pick([...refs.keys()].filter(isKept));
   return {
-    ...batch,
+    ...rest,
     refs: refs.filter(isKept),
     timestamps: timestamps.filter(isKept),
     values: new Float64Array(bits.filter(isKept).buffer),
-    ...(histograms && { histograms: histograms.filter(isKept) }),
+    ...(histograms && { histograms }),
     ...(startTimes && { startTimes: startTimes.filter(isKept) }),
   };
 }

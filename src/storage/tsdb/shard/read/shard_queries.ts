@@ -88,7 +88,7 @@ export function selectFromShard(
   // Most shards have no series of a given selector.
   const isAbsent = options.slice === undefined && head.reader.matches.knownCount(shard, matchers) === 0;
   if (isAbsent && !blocks.mayMatch(matchers, fromMs, toMs)) return [];
-  const { newestAt, memory, pace } = options;
+  const { newestAt, skipsBuckets, memory, pace } = options;
   const expiries = rules.expiries(fromMs);
   const pinned = options.slice?.ofHead(matchers);
   const refs = pinned?.refs;
@@ -100,7 +100,7 @@ export function selectFromShard(
   const bytesMax = pace && headReadMax.bytes;
   let newest = hasTooMany
     ? undefined
-    : head.reader.select(shard, matchers, fromMs, toMs, { newestAt, memory, pinned, bytesMax });
+    : head.reader.select(shard, matchers, fromMs, toMs, { newestAt, skipsBuckets, memory, pinned, bytesMax });
   if (newest === undefined) {
     options.onTooLarge?.();
     return selectSlices(shard, parts, { matchers, fromMs, toMs }, options);

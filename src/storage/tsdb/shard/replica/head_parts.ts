@@ -3,7 +3,7 @@
  * samples. For any other, they are decoded in a head of their own, and merged like samples from a handoff.
  */
 import { ByteFormatError } from '../../../../lib/base/index.ts';
-import { SymbolTable } from '../../../../lib/model/index.ts';
+import { type DataFormat, SymbolTable } from '../../../../lib/model/index.ts';
 import type { LooseSamples } from '../../memory/head_snapshot.ts';
 import { HeadStore } from '../../memory/head_store.ts';
 import { encodeHeadPart, type HeadPart } from '../../wal/head_part.ts';
@@ -16,10 +16,16 @@ const batchSamples = 20_000;
  * Encoded parts, and batches with the samples that are in no chunk. Series may come and go between the steps, and samples
  * that are flushed meanwhile may be left out.
  */
-export function* sendHead(shard: number, head: HeadStore): Generator<Uint8Array | ExportedBatch> {
+export function* sendHead(
+  shard: number,
+  head: HeadStore,
+  format: DataFormat,
+): Generator<Uint8Array | ExportedBatch> {
   const batches = new Batches(batchSamples);
   const full: ExportedBatch[] = [];
-  const parts = head.snapshots.transfer(shard, partBytes, (samples) => full.push(...batches.add(samples)));
+  const parts = head.snapshots.transfer(shard, partBytes, format, (samples) =>
+    full.push(...batches.add(samples)),
+  );
   for (const part of parts) {
     if (part.series.length > 0) yield encodeHeadPart(part);
     yield* full.splice(0);

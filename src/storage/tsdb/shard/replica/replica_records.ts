@@ -3,7 +3,13 @@
  * them. All are encoded in the caller's writer.
  */
 import type { ByteWriter } from '../../../../lib/base/index.ts';
-import { type FloatHistogram, isStaleAt, type Labels, type WriteBatch } from '../../../../lib/model/index.ts';
+import {
+  type DataFormat,
+  isStaleAt,
+  type Labels,
+  PackedHistograms,
+  type WriteBatch,
+} from '../../../../lib/model/index.ts';
 import type { LooseSamples } from '../../memory/head_snapshot.ts';
 import type { HeadStore } from '../../memory/head_store.ts';
 import { encodeSamples, noSamples, type SampleParts } from '../../wal/record.ts';
@@ -24,6 +30,7 @@ export function repeatedRecord(
   verdicts: Uint8Array | undefined,
   head: HeadStore,
   shard: number,
+  format: DataFormat,
 ): Uint8Array<ArrayBuffer> {
   const { refs, timestamps, values } = batch;
   const ids = new Uint32Array(refs.length);
@@ -31,7 +38,7 @@ export function repeatedRecord(
   // Values move as words, so that no bit changes.
   const from = new Uint32Array(values.buffer, values.byteOffset, refs.length * 2);
   const words = new Uint32Array(refs.length * 2);
-  const histograms: (FloatHistogram | null)[] = [];
+  const picks: number[] = [];
   let [count, series, ref, id] = [0, -1, -1, 0];
   for (let i = 0; i < refs.length; i++) {
     if (verdicts?.[i] !== SampleVerdict.duplicate) continue;
@@ -42,24 +49,32 @@ export function repeatedRecord(
       id = ref < 0 ? 0 : head.idOf(ref);
     }
     if (id === 0) continue;
-    const histogram = batch.histograms?.[i] ?? null;
     // The dropped marker of an unknown series also counts as a duplicate, and a later sample may have created the series.
-    if (isStaleAt(batch, i) && !head.holds(ref, timestamps[i] as number, values, i, histogram)) continue;
+    if (
+      isStaleAt(batch, i) &&
+      !head.holds(ref, timestamps[i] as number, values, i, batch.histograms?.at(i) ?? null)
+    )
+      continue;
     ids[count] = id;
     times[count] = timestamps[i] as number;
     words[count * 2] = from[i * 2] as number;
     words[count * 2 + 1] = from[i * 2 + 1] as number;
-    if (batch.histograms !== undefined) histograms.push(histogram);
+    if (batch.histograms !== undefined) picks.push(i);
     count++;
   }
-  return recordOf(payload, {
-    ...noSamples,
-    count,
-    ids,
-    times,
-    values: new Float64Array(words.buffer),
-    ...(histograms.some((histogram) => histogram !== null) ? { histograms } : {}),
-  });
+  const histograms = batch.histograms?.pick(picks);
+  return recordOf(
+    payload,
+    {
+      ...noSamples,
+      count,
+      ids,
+      times,
+      values: new Float64Array(words.buffer),
+      ...(histograms && { histograms }),
+    },
+    format,
+  );
 }
 
 export function looseRecord({
@@ -78,13 +93,17 @@ export function looseRecord({
     ids: new Uint32Array(count).fill(id),
     times,
     values,
-    ...(histograms === undefined ? {} : { histograms: histograms.toArray() }),
+    ...(histograms && { histograms: PackedHistograms.ofColumn(histograms) }),
     ...(startTimes === undefined ? {} : { startTimes }),
   };
 }
 
-export function recordOf(payload: ByteWriter, parts: SampleParts): Uint8Array<ArrayBuffer> {
+export function recordOf(
+  payload: ByteWriter,
+  parts: SampleParts,
+  format?: DataFormat,
+): Uint8Array<ArrayBuffer> {
   payload.reset();
-  encodeSamples(payload, parts);
+  encodeSamples(payload, parts, format);
   return copyOf(payload);
 }

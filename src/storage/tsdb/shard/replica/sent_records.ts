@@ -4,7 +4,12 @@
  * are kept in WriteBatch.storeRefs, since a series is either stored here or sent away.
  */
 import type { ByteWriter } from '../../../../lib/base/index.ts';
-import { type Labels, uncachedStoreRef, type WriteBatch } from '../../../../lib/model/index.ts';
+import {
+  type DataFormat,
+  type Labels,
+  uncachedStoreRef,
+  type WriteBatch,
+} from '../../../../lib/model/index.ts';
 import { encodeSamples, type NewSeries } from '../../wal/record.ts';
 import { assertConsistent } from '../write/admission.ts';
 
@@ -30,7 +35,7 @@ export class SentRecords {
    * Appends the batch as a record of that stream, and notes in its `storeRefs` what the series are called. Returns how many
    * series it defines. Throws StoreError (`bad_batch`) for what no store would take, and has written nothing then.
    */
-  write(into: ByteWriter, batch: WriteBatch, stream: number): number {
+  write(into: ByteWriter, batch: WriteBatch, stream: number, format?: DataFormat): number {
     assertConsistent(batch);
     const { series, refs, timestamps, values, histograms, startTimes, metadata, storeRefs } = batch;
     const newSeries: NewSeries[] = [];
@@ -46,18 +51,22 @@ export class SentRecords {
     if (count > this.#ids.length) this.#ids = new Uint32Array(count * 2);
     for (let i = 0; i < count; i++) this.#ids[i] = numberOf(refs[i] as number);
     const exemplars = batch.exemplars?.map(({ ref, ...exemplar }) => ({ id: numberOf(ref), ...exemplar }));
-    encodeSamples(into, {
-      epoch: 0,
-      newSeries,
-      count,
-      ids: this.#ids,
-      times: timestamps,
-      values,
-      ...(histograms === undefined ? {} : { histograms }),
-      ...(startTimes === undefined ? {} : { startTimes }),
-      ...(exemplars === undefined ? {} : { exemplars }),
-      ...(metadata === undefined ? {} : { metadata }),
-    });
+    encodeSamples(
+      into,
+      {
+        epoch: 0,
+        newSeries,
+        count,
+        ids: this.#ids,
+        times: timestamps,
+        values,
+        ...(histograms === undefined ? {} : { histograms }),
+        ...(startTimes === undefined ? {} : { startTimes }),
+        ...(exemplars === undefined ? {} : { exemplars }),
+        ...(metadata === undefined ? {} : { metadata }),
+      },
+      format,
+    );
     return newSeries.length;
   }
 

@@ -82,6 +82,7 @@ export class ShardScan {
       stage,
     );
     const { fromMs: startMs, toMs } = wholeDays(range);
+    const { format } = this.#blocks;
     return this.#blocks.streaming(startMs, toMs, async function* (blocks, tombstones, pace) {
       const mayBeDownsampled =
         startMs < stage.beforeMs || blocks.some(({ header }) => header.resolutionMs !== undefined);
@@ -91,7 +92,7 @@ export class ShardScan {
           if (isWanted === undefined || series.summaries !== undefined) yield series;
       }
       const epoch = epochOf([...blocks, { header: headLayer }]);
-      yield* copiesOfSeries({ startMs, lengthMs: toMs + 1 - startMs, epoch }, wanted(), pace);
+      yield* copiesOfSeries({ startMs, lengthMs: toMs + 1 - startMs, epoch }, wanted(), pace, format);
     });
   }
 

@@ -1,6 +1,6 @@
 /** Reads what another replica of the shard lacks: WAL records while they are there, and otherwise blocks and the head. */
 import type { ByteWriter } from '../../../../lib/base/index.ts';
-import type { BatchMetadata } from '../../../../lib/model/index.ts';
+import type { BatchMetadata, DataFormat } from '../../../../lib/model/index.ts';
 import type { BlockSet } from '../../block/block_set.ts';
 import type { BlockCopy } from '../../block/copy/block_copy.ts';
 import type { BlockHeader } from '../../block/format/block_header.ts';
@@ -42,6 +42,11 @@ export class SyncSource {
     this.#deps = deps;
   }
 
+  /** What the other replicas can read. */
+  get format(): DataFormat {
+    return this.#deps.blocks.format;
+  }
+
   /** The stamps that this replica has. */
   get stamps(): StampVector {
     return this.#deps.log.stamps.have;
@@ -72,7 +77,7 @@ export class SyncSource {
         return { bytes, stamp: span.kind === 'stamped' ? stampAt(span, sequence) : undefined };
       const { part, firstId } = readHeadPartRecord(bytes);
       return Array.from(samplesOfPart(part, firstId), (samples) => ({
-        bytes: recordOf(payload, looseRecord(samples)),
+        bytes: recordOf(payload, looseRecord(samples), this.format),
         stamp: undefined,
       }));
     });
@@ -99,7 +104,7 @@ export class SyncSource {
 
   /** Encoded parts for `appendHeadPart`, and batches with the other samples. Those flushed meanwhile may be left out. */
   head(): Iterable<Uint8Array | ExportedBatch> {
-    return sendHead(this.#shard, this.#deps.head);
+    return sendHead(this.#shard, this.#deps.head, this.format);
   }
 
   get headSamples(): number {

@@ -5,7 +5,12 @@
  * record order.
  */
 
-import type { BatchMetadata, Labels, Matcher } from '../../../../lib/model/index.ts';
+import {
+  type BatchMetadata,
+  type Labels,
+  type Matcher,
+  PackedHistograms,
+} from '../../../../lib/model/index.ts';
 import type { ExemplarRing } from '../../memory/exemplar_ring.ts';
 import type { HeadStore } from '../../memory/head_store.ts';
 import { Verdict } from '../../memory/verdict.ts';
@@ -102,7 +107,7 @@ export class HeadReplay implements RecordSink {
       if (takeChunks(head, part, { shard, fromMs, refs })) this.#hasStartTimes = true;
       return;
     }
-    for (const { id, epoch, count, times, values, startTimes } of samplesOfPart(part, firstId)) {
+    for (const { id, epoch, count, times, values, histograms, startTimes } of samplesOfPart(part, firstId)) {
       const first = times.subarray(0, count).findIndex((timeMs) => timeMs >= fromMs);
       if (first < 0) continue;
       this.samples(epoch, {
@@ -111,6 +116,7 @@ export class HeadReplay implements RecordSink {
         startTimes: startTimes?.subarray(first),
         times: times.subarray(first),
         values: values.subarray(first),
+        histograms: histograms && PackedHistograms.ofColumn(histograms.slice(first)),
       });
     }
   }
@@ -172,14 +178,14 @@ export class HeadReplay implements RecordSink {
         continue;
       }
       const timeMs = times[i] as number;
-      const histogram = histograms?.[i] ?? null;
       let verdict: Verdict;
-      if (histogram === null) {
+      if (histograms?.has(i) !== true) {
         verdict = head.append(ref, timeMs, values, i);
         if (verdict !== Verdict.ok) verdict = head.appendOutOfOrder(ref, timeMs, values, i, epoch);
       } else {
-        verdict = head.appendHistogram(ref, timeMs, histogram);
-        if (verdict !== Verdict.ok) verdict = head.appendOutOfOrderHistogram(ref, timeMs, histogram, epoch);
+        verdict = head.appendHistogram(ref, times, histograms, i);
+        if (verdict !== Verdict.ok)
+          verdict = head.appendOutOfOrderHistogram(ref, timeMs, histograms, i, epoch);
       }
       if (isTaken(verdict)) head.setStartTime(ref, timeMs, startTimes?.[i] ?? 0);
     }

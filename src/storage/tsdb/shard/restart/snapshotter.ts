@@ -3,6 +3,7 @@
  * written each time the head has grown by half, so a sample is copied about twice, compressed, before it is flushed.
  */
 import type { ByteWriter, Clock, Pace } from '../../../../lib/base/index.ts';
+import type { DataFormat } from '../../../../lib/model/index.ts';
 import type { ExemplarRing } from '../../memory/exemplar_ring.ts';
 import type { HeadStore } from '../../memory/head_store.ts';
 import { encodeSamples, noSamples, type RecordExemplar, type SampleParts } from '../../wal/record.ts';
@@ -66,6 +67,7 @@ export interface SnapshotParts {
   readonly exemplars: ExemplarRing;
   /** Where records are put together. */
   readonly payload: ByteWriter;
+  readonly format: DataFormat;
   readonly pace: Pace;
   /** False when the shard was deleted meanwhile. */
   readonly isCurrent: () => boolean;
@@ -149,7 +151,7 @@ export class HeadSnapshotter {
     if (!isCurrent()) return;
     await log.snapshot.begin();
     const loose: number[] = [];
-    for (const part of head.snapshots.parts(shard, throughId, loose)) {
+    for (const part of head.snapshots.parts(shard, throughId, loose, parts.format)) {
       if (!isCurrent()) return;
       if (part !== undefined) await log.snapshot.put(part);
       await pace.pauseIfDue();
@@ -159,7 +161,7 @@ export class HeadSnapshotter {
       if (!isCurrent()) return;
       looseCount += record.count;
       parts.payload.reset();
-      encodeSamples(parts.payload, record);
+      encodeSamples(parts.payload, record, parts.format);
       await log.snapshot.put(parts.payload);
       await pace.pauseIfDue();
     }
@@ -176,10 +178,7 @@ export class HeadSnapshotter {
   }
 }
 
-/**
- * Records for the data that `head.snapshots.parts` omits: series with out-of-order samples or histograms, and
- * exemplars.
- */
+/** Records for the data that `head.snapshots.parts` omits: series with out-of-order samples, and exemplars. */
 function* looseRecords(
   { shard, head, exemplars }: SnapshotParts,
   refs: readonly number[],

@@ -5,7 +5,7 @@
 import type { KeyOperation, OpenEngine } from '../../engine.ts';
 import { type SplitRecord, writeSplitRecord } from '../../split/split_record.ts';
 import type { ShardStore } from '../shard_store.ts';
-import { claimFormat, claimFormatOf } from './store_format.ts';
+import { claimFormat } from './store_format.ts';
 
 /** Bytes that are written at a time. */
 const batchBytesMax = 1024 * 1024;
@@ -13,7 +13,7 @@ const batchBytesMax = 1024 * 1024;
 /** Resolves when everything is on the disk. Rejects with StoreError when the folder can't be written. */
 export async function copyStore(
   path: string,
-  shards: readonly Pick<ShardStore, 'snapshot' | 'shard'>[],
+  shards: readonly Pick<ShardStore, 'snapshot'>[],
   openEngine: OpenEngine,
   splits?: SplitRecord,
 ): Promise<void> {
@@ -34,7 +34,6 @@ export async function copyStore(
     }
     // Each shard's snapshot has waited for its WAL copy.
     if (splits?.splits.length) await writeSplitRecord(engine, { ...splits, walCopies: [] });
-    for (const { shard } of shards) await claimFormatOf(shard, engine);
     await claimFormat(engine, path);
   } finally {
     await engine.close();

@@ -53,7 +53,7 @@ import { HeadSnapshotter, SnapshotPace } from '../restart/snapshotter.ts';
 import type { ShardStore } from '../shard_store.ts';
 import { TsdbShard } from '../tsdb_shard.ts';
 import { Admission } from '../write/admission.ts';
-import { claimFormat, listShards } from './store_format.ts';
+import { claimFormat, listShards, StoreFormat } from './store_format.ts';
 import type { StoreOptions, StoreSettings } from './store_options.ts';
 
 export type { StoreOptions, StoreSettings };
@@ -134,8 +134,8 @@ export async function openStoreDirectory(path: string, options: StoreOptions): P
     }),
   );
   try {
-    await claimFormat(engine, path);
-    return new EngineStoreDirectory(path, engine, await recoverSplitRecord(engine), options);
+    const format = new StoreFormat(await claimFormat(engine, path), options.format ?? '0.6');
+    return new EngineStoreDirectory(path, engine, await recoverSplitRecord(engine), format, options);
   } catch (error) {
     await engine.close();
     throw error;
@@ -147,6 +147,7 @@ class EngineStoreDirectory implements StoreDirectory {
   readonly splitter: StoreSplitter;
   readonly #engine: ReopenableEngine;
   readonly #options: StoreOptions;
+  readonly #format: StoreFormat;
   readonly #clock: Clock;
   readonly #metrics: TsdbMetrics;
   readonly #pastChanges: PastChanges;
@@ -181,9 +182,16 @@ class EngineStoreDirectory implements StoreDirectory {
   });
   #closed: Promise<void> | undefined;
 
-  constructor(path: string, engine: ReopenableEngine, splits: SplitRecord, options: StoreOptions) {
+  constructor(
+    path: string,
+    engine: ReopenableEngine,
+    splits: SplitRecord,
+    format: StoreFormat,
+    options: StoreOptions,
+  ) {
     const { fsync, log, registry } = options;
     this.#engine = engine;
+    this.#format = format;
     this.#options = options;
     this.#clock = options.clock ?? systemClock;
     this.#metrics = tsdbMetrics(registry);
@@ -216,6 +224,7 @@ class EngineStoreDirectory implements StoreDirectory {
     this.#retentionBytes = options.retentionBytes ?? 0;
     this.#blockDeps = {
       engine,
+      format,
       engineLayout: options.engineLayout,
       cache: new ByteCache(options.cacheBytes ?? cacheBytesDefault),
       clock,
@@ -285,6 +294,7 @@ class EngineStoreDirectory implements StoreDirectory {
 
   follow(cluster: ClusterHistory): void {
     this.#rules.follow(cluster);
+    if (cluster.format === '0.6') this.#format.raise(this.#commit);
   }
 
   get history(): History {
@@ -419,7 +429,8 @@ class EngineStoreDirectory implements StoreDirectory {
   }
 
   #headSamples(): number {
-    let samples = 0;
+    // A byte of compressed histograms takes about as long to replay as a float.
+    let samples = this.#format.written === '0.5' ? 0 : this.#head.histogramBytes;
     for (const shard of this.#shards.keys()) samples += this.#head.stats(shard).samples;
     return samples;
   }
@@ -513,6 +524,7 @@ class EngineStoreDirectory implements StoreDirectory {
       admission: this.#admission,
       log: new ShardWal(shard, {
         commit: this.#commit,
+        format: this.#format,
         metrics: this.#walMetrics,
         lineage: this.splitter.lineage.ofShard(shard),
         log: this.#options.log,

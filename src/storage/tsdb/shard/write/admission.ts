@@ -8,7 +8,6 @@ import {
   type BatchExemplar,
   type BatchMetadata,
   deltaStartTime,
-  type FloatHistogram,
   isStaleAt,
   type Labels,
   type WriteBatch,
@@ -112,7 +111,8 @@ export class Admission {
   #values = new Float64Array(this.#words.buffer);
   #startTimes = new Float64Array(1024);
   #refs = new Int32Array(1024);
-  #histograms: (FloatHistogram | null)[] = [];
+  /** The positions of the accepted samples in a batch with histograms. */
+  #picks: number[] = [];
   #newSeries: NewSeries[] = [];
   #count = 0;
   #newestMs = Number.NEGATIVE_INFINITY;
@@ -179,7 +179,7 @@ export class Admission {
     this.#overLimit = undefined;
     this.#newestMs = Number.NEGATIVE_INFINITY;
     this.#newSeries = [];
-    this.#histograms = [];
+    this.#picks = [];
     this.#batchWords = new Uint32Array(values.buffer as ArrayBuffer, values.byteOffset, values.length * 2);
   }
 
@@ -295,12 +295,12 @@ export class Admission {
       refs[series] = ref;
       if (ref < 0) return verdict === SampleVerdict.ok ? SampleVerdict.limited : verdict;
     }
-    const histogram = batch.histograms?.[i] ?? null;
+    const { histograms } = batch;
     if (isCurrent) {
       const verdict =
-        histogram === null
-          ? this.#head.appendAt(ref, batch.timestamps, batch.values, i)
-          : this.#head.appendHistogram(ref, timeMs, histogram);
+        histograms?.has(i) === true
+          ? this.#head.appendHistogram(ref, batch.timestamps, histograms, i)
+          : this.#head.appendAt(ref, batch.timestamps, batch.values, i);
       // A merged sample may replace one of a lower epoch or raise its epoch, so only new samples take this path.
       const isOutOfOrder = merge
         ? verdict !== Verdict.ok
@@ -312,9 +312,9 @@ export class Admission {
       }
     }
     const verdict =
-      histogram === null
-        ? this.#head.appendOutOfOrder(ref, timeMs, batch.values, i, rules.epoch)
-        : this.#head.appendOutOfOrderHistogram(ref, timeMs, histogram, rules.epoch);
+      histograms?.has(i) === true
+        ? this.#head.appendOutOfOrderHistogram(ref, timeMs, histograms, i, rules.epoch)
+        : this.#head.appendOutOfOrder(ref, timeMs, batch.values, i, rules.epoch);
     // A duplicate for the sender, but the raised epoch must survive a crash.
     if (verdict === Verdict.raised) this.#keep(place, batch, refs, i);
     // Prometheus does not check out-of-order samples for conflicts: it accepts them, and queries return one of the
@@ -344,7 +344,7 @@ export class Admission {
 
   #isThere({ shard }: AdmitPlace, batch: WriteBatch, i: number): boolean {
     const ref = this.#head.find(shard, batch.series.at(batch.refs[i] as number) as Labels);
-    const histogram = batch.histograms?.[i] ?? null;
+    const histogram = batch.histograms?.at(i) ?? null;
     return ref >= 0 && this.#head.holds(ref, batch.timestamps[i] as number, batch.values, i, histogram);
   }
 
@@ -366,7 +366,7 @@ export class Admission {
     this.#words[at * 2] = this.#batchWords[i * 2] as number;
     this.#words[at * 2 + 1] = this.#batchWords[i * 2 + 1] as number;
     if (timeMs > this.#newestMs) this.#newestMs = timeMs;
-    if (batch.histograms !== undefined) this.#histograms.push(batch.histograms[i] ?? null);
+    if (batch.histograms !== undefined) this.#picks.push(i);
     const startMs = batch.startTimes?.[i] ?? 0;
     if (batch.startTimes !== undefined) this.#startTimes[at] = startMs;
     this.#head.setStartTime(ref, timeMs, startMs);
@@ -391,7 +391,8 @@ export class Admission {
     const isNothing = this.#count === 0 && exemplars.length === 0 && metadata.length === 0;
     // A refused exemplar may have brought a new series, whose number later records use.
     if (isNothing && this.#newSeries.length === 0) return undefined;
-    const hasHistograms = this.#histograms.some((histogram) => histogram !== null);
+    const histograms =
+      this.#count === batch.refs.length ? batch.histograms : batch.histograms?.pick(this.#picks);
     return {
       epoch,
       newSeries: this.#newSeries,
@@ -399,7 +400,7 @@ export class Admission {
       ids: this.#ids,
       times: this.#times,
       values: this.#values,
-      ...(hasHistograms ? { histograms: this.#histograms } : {}),
+      ...(histograms === undefined ? {} : { histograms }),
       ...(batch.startTimes === undefined ? {} : { startTimes: this.#startTimes }),
       ...(exemplars.length === 0 ? {} : { exemplars }),
       ...(metadata.length === 0 ? {} : { metadata }),

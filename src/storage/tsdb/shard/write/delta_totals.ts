@@ -8,6 +8,7 @@ import {
   FloatHistogram,
   type Labels,
   lowerBound,
+  PackedHistograms,
   type SeriesColumns,
   type WriteBatch,
 } from '../../../../lib/model/index.ts';
@@ -33,7 +34,7 @@ export function withTotals(
 ): WriteBatch {
   assertConsistent(batch);
   const values = batch.values.slice();
-  const histograms = batch.histograms?.slice();
+  const histograms = batch.histograms?.toArray();
   const startTimes = (batch.startTimes as Float64Array).slice();
   for (const [series, places] of deltasBySeries(batch)) {
     const labels = batch.series.at(series) as Labels;
@@ -61,7 +62,11 @@ export function withTotals(
       }
     }
   }
-  const { startTimes: _, ...plain } = { ...batch, values, ...(histograms && { histograms }) };
+  const { startTimes: _, ...plain } = {
+    ...batch,
+    values,
+    ...(histograms && { histograms: PackedHistograms.of(histograms) }),
+  };
   return startTimes.some((startMs) => startMs !== 0) ? { ...plain, startTimes } : plain;
 }
 

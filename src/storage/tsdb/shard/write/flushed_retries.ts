@@ -35,7 +35,7 @@ function holdsAll(stored: SeriesColumns, batch: WriteBatch, indexes: readonly nu
   return indexes.every((i) => {
     const at = places.get(batch.timestamps[i] as number);
     if (at === undefined) return false;
-    const [own, sent] = [stored.histograms?.at(at), batch.histograms?.[i]];
+    const [own, sent] = [stored.histograms?.at(at), batch.histograms?.at(i)];
     return own && sent ? own.equals(sent) : !own && !sent && storedBits[at] === sentBits[i];
   });
 }

@@ -10,6 +10,7 @@ import {
   type FloatHistogram,
   Labels,
   type Matcher,
+  PackedHistograms,
   type WriteBatch,
 } from '../../../../lib/model/index.ts';
 import type { OpenEngine } from '../../engine.ts';
@@ -55,7 +56,7 @@ export class TextSink implements RecordSink {
     const bits = new BigUint64Array(values.buffer, values.byteOffset, values.length);
     for (let i = 0; i < count; i++) {
       const labels = this.#labels.get(ids[i] as number);
-      const value = histograms?.[i] ?? `0x${bits[i]?.toString(16)}`;
+      const value = histograms?.at(i) ?? `0x${bits[i]?.toString(16)}`;
       const start = startTimes === undefined ? '' : ` since ${startTimes[i]}`;
       this.lines.push(`${labels?.get('id')} @${times[i]} ${value} epoch ${epoch} record ${sequence}${start}`);
     }
@@ -157,7 +158,7 @@ export class WalScene {
       ids: Uint32Array.from(samples, ({ id }) => id),
       times: Float64Array.from(samples, ({ t }) => t),
       values: new Float64Array(bits.buffer),
-      ...(histograms.some((one) => one !== null) && { histograms }),
+      ...(histograms.some((one) => one !== null) && { histograms: PackedHistograms.of(histograms) }),
       metadata,
     });
     const newestMs = Math.max(...samples.map(({ t }) => t));

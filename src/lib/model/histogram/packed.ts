@@ -1,0 +1,218 @@
+/**
+ * The native histograms among the samples of a write. Each is encoded once, by its decoder, and then moves as bytes through
+ * batches, WAL records and replicas into the head. docs/formats/histograms.md draws the bytes.
+ */
+import { ByteFormatError, ByteReader, ByteWriter, copyBytes, sameBytes } from '../../base/index.ts';
+import { type DataFormat, writeWholeHistograms } from '../compat/histograms_0_5.ts';
+import type { HistogramColumn } from './column.ts';
+import type { HistogramFields, Span } from './fields.ts';
+import { FloatHistogram } from './float_histogram.ts';
+import { readLayout, writeLayout } from './layout_codec.ts';
+import { HistogramFlag, HistogramRow } from './row.ts';
+import { checkRow, readRow, writeRow } from './row_codec.ts';
+import { sideOf, spanned } from './spans.ts';
+
+/** Where the bytes of a sample are. All are 0 for a float. */
+const Place = { LayoutAt: 0, LayoutBytes: 1, RowAt: 2, RowBytes: 3 } as const;
+const placeFields = 4;
+
+const row = new HistogramRow();
+const viewed = new HistogramRow();
+
+/** Immutable. Slices and picks share the bytes. */
+export class PackedHistograms {
+  readonly #bytes: Uint8Array;
+  readonly #places: readonly number[];
+
+  constructor(bytes: Uint8Array, places: readonly number[]) {
+    this.#bytes = bytes;
+    this.#places = places;
+  }
+
+  /** Null stands for a float. */
+  static of(histograms: readonly (HistogramFields | null)[]): PackedHistograms {
+    const packer = new HistogramPacker();
+    for (const [i, histogram] of histograms.entries()) if (histogram !== null) packer.add(i, histogram);
+    return packer.finish(histograms.length);
+  }
+
+  static ofColumn(column: HistogramColumn): PackedHistograms {
+    const packer = new HistogramPacker();
+    for (let i = 0; i < column.length; i++) if (column.has(i)) packer.add(i, column.row(i, viewed).view());
+    return packer.finish(column.length);
+  }
+
+  /** Reads a copy of what `write` wrote for `count` samples. Throws ByteFormatError. */
+  static read(source: ByteReader, count: number): PackedHistograms {
+    const reader = new ByteReader(source.raw(source.u32()).slice());
+    const places: number[] = [];
+    let [layoutAt, layoutBytes, width] = [0, 0, 0];
+    while (reader.remaining > 0) {
+      const index = places.length / placeFields + reader.varint();
+      if (index >= count) throw new ByteFormatError(`a histogram at sample ${index} of ${count}`);
+      const length = reader.varint();
+      if (length > 0 || width === 0) {
+        layoutAt = reader.offset;
+        layoutBytes = length;
+        width = readLayout(reader, length).width;
+      }
+      const rowBytes = reader.varint();
+      const rowAt = reader.skip(rowBytes);
+      checkRow(reader.bytes, rowAt, rowAt + rowBytes, width);
+      padded(places, index).push(layoutAt, layoutBytes, rowAt, rowBytes);
+    }
+    return new PackedHistograms(reader.bytes, padded(places, count));
+  }
+
+  write(out: ByteWriter, format: DataFormat): void {
+    if (format === '0.5') {
+      writeWholeHistograms(out, this.toArray());
+      return;
+    }
+    const lengthAt = out.reserve(4);
+    for (let i = 0, next = 0, layoutAt = -1; i < this.length; i++) {
+      if (!this.has(i)) continue;
+      out.varint(i - next);
+      const start = out.length;
+      if (this.writeSample(i, out, out.bytes, layoutAt)) layoutAt = start;
+      next = i + 1;
+    }
+    out.view.setUint32(lengthAt, out.length - lengthAt - 4, true);
+  }
+
+  /**
+   * Writes the layout and the row of a sample, and returns whether the layout is new. It is left out if it is that of the
+   * sample which was written at `earlier[earlierAt]`; -1 for none.
+   */
+  writeSample(i: number, out: ByteWriter, earlier: Uint8Array, earlierAt: number): boolean {
+    const start = out.length;
+    this.#writeBlock(this.#place(i, Place.LayoutAt), this.#place(i, Place.LayoutBytes), out);
+    const isNew = earlierAt < 0 || !sameBytes(out.bytes, start, earlier, earlierAt, out.length - start);
+    if (!isNew) {
+      out.truncate(start);
+      out.varint(0);
+    }
+    this.#writeBlock(this.#place(i, Place.RowAt), this.#place(i, Place.RowBytes), out);
+    return isNew;
+  }
+
+  /** Of all samples, including floats. */
+  get length(): number {
+    return this.#places.length / placeFields;
+  }
+
+  get histogramCount(): number {
+    let count = 0;
+    for (let i = 0; i < this.length; i++) if (this.has(i)) count++;
+    return count;
+  }
+
+  has(i: number): boolean {
+    return this.#place(i, Place.RowBytes) > 0;
+  }
+
+  isStale(i: number): boolean {
+    return this.has(i) && ((this.#bytes[this.#place(i, Place.RowAt)] as number) & HistogramFlag.Stale) !== 0;
+  }
+
+  /** A new object, or null for a float. */
+  at(i: number): FloatHistogram | null {
+    if (!this.has(i)) return null;
+    const reader = new ByteReader(this.#bytes);
+    reader.seek(this.#place(i, Place.LayoutAt));
+    row.layout = readLayout(reader, this.#place(i, Place.LayoutBytes));
+    if (row.cells.length < row.layout.width) row.cells = new Float64Array(row.layout.width);
+    reader.seek(this.#place(i, Place.RowAt));
+    row.flags = readRow(reader, row.layout.width, row.cells, 0);
+    return row.toHistogram();
+  }
+
+  toArray(): (FloatHistogram | null)[] {
+    return Array.from({ length: this.length }, (_, i) => this.at(i));
+  }
+
+  slice(from: number, to: number): PackedHistograms {
+    return new PackedHistograms(this.#bytes, this.#places.slice(from * placeFields, to * placeFields));
+  }
+
+  /** The samples at these positions. Undefined if all of them are floats. */
+  pick(indexes: ArrayLike<number>): PackedHistograms | undefined {
+    const places = new Array<number>(indexes.length * placeFields);
+    for (let k = 0; k < indexes.length; k++) {
+      for (let field = 0; field < placeFields; field++)
+        places[k * placeFields + field] = this.#place(indexes[k] as number, field);
+    }
+    const picked = new PackedHistograms(this.#bytes, places);
+    return picked.histogramCount === 0 ? undefined : picked;
+  }
+
+  #place(i: number, field: number): number {
+    return this.#places[i * placeFields + field] as number;
+  }
+
+  #writeBlock(at: number, length: number, out: ByteWriter): void {
+    out.varint(length);
+    const to = out.reserve(length);
+    copyBytes(this.#bytes, at, out.bytes, to, length);
+  }
+}
+
+export class HistogramPacker {
+  readonly #out: ByteWriter;
+  readonly #places: number[] = [];
+
+  constructor(expectedBytes = 1024) {
+    this.#out = new ByteWriter(expectedBytes);
+  }
+
+  get byteLength(): number {
+    return this.#out.length;
+  }
+
+  /** Copies the histogram of the sample at `index`, which follows those added before. */
+  add(index: number, given: HistogramFields): void {
+    const histogram = withMatchingSpans(given);
+    const out = this.#out;
+    const layoutAt = out.length;
+    writeLayout(out, histogram);
+    const rowAt = out.length;
+    writeRow(out, histogram);
+    padded(this.#places, index).push(layoutAt, rowAt - layoutAt, rowAt, out.length - rowAt);
+  }
+
+  /** Forgets the samples from `index` on. */
+  truncate(index: number): void {
+    this.#places.length = Math.min(this.#places.length, index * placeFields);
+  }
+
+  finish(count: number): PackedHistograms {
+    return new PackedHistograms(this.#out.bytes, padded(this.#places.slice(), count));
+  }
+}
+
+/** Adds floats up to `count` samples. */
+function padded(places: number[], count: number): number[] {
+  while (places.length < count * placeFields) places.push(0);
+  return places;
+}
+
+/** A row that contradicts its layout would make its WAL record unreadable, so only the buckets that both have are kept. */
+function withMatchingSpans(histogram: HistogramFields): HistogramFields {
+  const { positiveSpans, positiveBuckets, negativeSpans, negativeBuckets } = histogram;
+  if (covers(positiveSpans, positiveBuckets) && covers(negativeSpans, negativeBuckets)) return histogram;
+  const positive = spanned(sideOf(positiveSpans, positiveBuckets));
+  const negative = spanned(sideOf(negativeSpans, negativeBuckets));
+  return new FloatHistogram({
+    ...histogram,
+    positiveSpans: positive.spans,
+    positiveBuckets: positive.buckets,
+    negativeSpans: negative.spans,
+    negativeBuckets: negative.buckets,
+  });
+}
+
+function covers(spans: readonly Span[], buckets: Float64Array): boolean {
+  let count = 0;
+  for (const { length } of spans) count += length;
+  return count === buckets.length;
+}

@@ -1,0 +1,105 @@
+/** A store with native histograms, before and after its cluster reaches version 0.6. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { until } from '../../../../lib/base/testing/until.ts';
+import { type DataFormat, Labels, WriteBatchBuilder } from '../../../../lib/model/index.ts';
+import { storeOptions } from '../../testing/fixtures.ts';
+import { assertSamples, histogramSeries } from '../../testing/histogram_series.ts';
+import { MemoryDisk } from '../../testing/memory_engine.ts';
+import { storeKey } from '../../wal/keys.ts';
+import { RecordFlag } from '../../wal/record.ts';
+import type { ShardStore } from '../shard_store.ts';
+import { openStoreDirectory, type StoreDirectory } from './store_directory.ts';
+
+const steps = 200;
+/** The first 50 steps are in a block range of their own. */
+const timeOf = (step: number): number => 7_200_000 + (step - 50) * 1000;
+const nowMs = timeOf(steps);
+const series = [1, 2, 3, 4].map((seed) => ({
+  labels: Labels.fromRecord({ __name__: `latency_${seed}` }),
+  samples: histogramSeries(seed, steps),
+}));
+
+async function open(
+  disk: MemoryDisk,
+  format: DataFormat,
+): Promise<{ store: StoreDirectory; shard: ShardStore }> {
+  const store = await openStoreDirectory(
+    '',
+    storeOptions({ openEngine: disk.openEngine, format, snapshotSamplesMin: 1 }),
+  );
+  return { store, shard: await store.openShard(0) };
+}
+
+/** Returns the histogram flags of the record that the replicas get. */
+async function append(shard: ShardStore, from: number, to: number): Promise<number> {
+  const batch = new WriteBatchBuilder();
+  for (let step = from; step < to; step++) {
+    for (const { labels, samples } of series) {
+      const histogram = samples[step];
+      if (histogram) batch.addHistogram(labels, timeOf(step), histogram);
+      else batch.add(labels, timeOf(step), step);
+    }
+  }
+  let flags = 0;
+  shard.setReplicator(async (record) => {
+    flags |= record[1] as number;
+  });
+  await shard.append(batch.finish(), { epoch: 1, nowMs });
+  await shard.maintain(nowMs);
+  return flags & (RecordFlag.Histograms | RecordFlag.WholeHistograms);
+}
+
+async function assertComplete(shard: ShardStore): Promise<void> {
+  for (const skipsBuckets of [false, true]) {
+    const found = await shard.select([], 0, nowMs, { skipsBuckets });
+    for (const [i, { samples }] of series.entries())
+      assertSamples(found[i]?.histograms, samples, skipsBuckets);
+    const hasTotals = found.some(({ histograms }) =>
+      histograms?.matrices.some((one) => one?.whole !== undefined),
+    );
+    assert.equal(hasTotals, skipsBuckets);
+  }
+}
+
+const versionOn = (disk: MemoryDisk): number =>
+  disk.value(Buffer.from(storeKey('V')).toString('hex'))?.[0] ?? 0;
+
+test('a store writes the formats of 0.5.0 until the cluster is upgraded, and then reads both', async () => {
+  const disk = new MemoryDisk();
+  const { store, shard } = await open(disk, '0.5');
+  assert.equal(await append(shard, 0, 50), RecordFlag.WholeHistograms);
+  await shard.flushHead();
+  await append(shard, 50, 100);
+  assert.ok([...shard.syncSource.head()].every((part) => !(part instanceof Uint8Array)));
+  assert.ok(versionOn(disk) < 5);
+  store.follow({ rules: undefined, hasQuorum: true, allowsLongBlocks: true, format: '0.6' });
+  await until('the store is upgraded', () => shard.syncSource.format === '0.6');
+  assert.equal(versionOn(disk), 5);
+  assert.equal(await append(shard, 100, steps), RecordFlag.Histograms);
+  await store.close();
+
+  // A node starts before it knows the cluster version.
+  const again = await open(disk, '0.5');
+  await assertComplete(again.shard);
+  await again.shard.syncTarget.merge(new Map([[1, 1]]));
+  await again.store.close();
+  assert.equal(versionOn(disk), 5);
+});
+
+test('a new replica takes the histograms of a head as chunks, and keeps them across a restart and a flush', async () => {
+  const disk = new MemoryDisk();
+  const [owner, replica] = [await open(new MemoryDisk(), '0.6'), await open(disk, '0.6')];
+  await append(owner.shard, 0, 150);
+  for (const part of owner.shard.syncSource.head()) {
+    assert.ok(part instanceof Uint8Array);
+    await (replica.shard.syncTarget.appendHeadPart(part, {}, nowMs) ?? assert.fail());
+  }
+  await Promise.all([owner.store.close(), replica.store.close()]);
+  const { store, shard } = await open(disk, '0.6');
+  await append(shard, 150, steps);
+  await assertComplete(shard);
+  await shard.flushHead();
+  await assertComplete(shard);
+  await store.close();
+});
