@@ -1,6 +1,5 @@
 export { AlertService } from './alerts/alert_service.ts';
-export { controlProps, type Peers, type SyncChange } from './control/control_actor.ts';
-export { diskName, diskProps } from './control/disk_actor.ts';
+export { controlProps } from './control/control_actor.ts';
 export { LocalWorkers } from './control/local_workers.ts';
 export { type CreateDiscovery, DiscoveryManager } from './discovery/discovery_manager.ts';
 export { withLastTargets } from './discovery/last_targets.ts';

@@ -4,11 +4,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import test from 'node:test';
 import { MessageChannel } from 'node:worker_threads';
+import { fakeControl, type Peers } from '../../src/actors/control/testing/fake_control.ts';
 import {
   controlName,
-  controlProps,
   LocalWorkers,
-  type Peers,
   type WorkerMessage,
   workerName,
   writeCall,
@@ -114,7 +113,6 @@ class Cluster {
 }
 
 class Member implements Peers {
-  storedSplits = (): void => undefined;
   readonly self: string;
   readonly #cluster: Cluster;
   readonly workers = new LocalWorkers(layout);
@@ -135,7 +133,7 @@ class Member implements Peers {
     });
     this.worker = connectThread(this.#system, this.#channel.port1).remoteRef(`/${workerName}`);
     this.workers.set(0, this.worker);
-    this.#system.spawn(controlProps(this.workers, this), controlName);
+    this.#system.spawn(fakeControl(this.workers, this), controlName);
   }
 
   static async start(self: string, path: string, cluster: Cluster): Promise<void> {
@@ -187,18 +185,8 @@ class Member implements Peers {
     return this.#peer(nodeId).workers.pipeTo(shard);
   }
 
-  async ping(): Promise<void> {}
-
-  async noteUnlisted(): Promise<void> {}
-
-  async changeInSync(): Promise<void> {}
-
   async foundData(found: readonly number[]): Promise<void> {
     this.#cluster.foundData(this.self, found);
-  }
-
-  listenerOpened(): Promise<void> {
-    return Promise.resolve();
   }
 
   async handedOver(done: readonly number[], epochs: readonly number[]): Promise<void> {

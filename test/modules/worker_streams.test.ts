@@ -4,12 +4,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { MessageChannel } from 'node:worker_threads';
+import { fakeControl, type Peers } from '../../src/actors/control/testing/fake_control.ts';
 import {
   controlName,
-  controlProps,
   LocalWorkers,
   metricsCall,
-  type Peers,
   type WorkerMessage,
   workerName,
   writeCall,
@@ -33,7 +32,6 @@ const nowMs = Math.floor(systemClock.nowMs() / 1000) * 1000;
 
 /** Two workers with real stores and listeners. Their control thread counts the packets that it relays. */
 class Node implements Peers {
-  storedSplits = (): void => undefined;
   readonly self: string;
   readonly workers = new LocalWorkers(layout);
   readonly ports = [0, 0];
@@ -49,7 +47,7 @@ class Node implements Peers {
     const node = new Node(nodeId);
     const deps = { clock: systemClock, log: silentLogger };
     const system = new ActorSystem({ ...deps, random: seededRandom(1), name: 'control' });
-    system.spawn(controlProps(node.workers, node), controlName);
+    system.spawn(fakeControl(node.workers, node), controlName);
     const identity = { clusterName: 'c', secret: 's', nodeId, protocolMin: 1, protocolMax: 1 };
     const storage = { retentionMs: 86_400_000, retentionBytes: 0, outOfOrderWindowMs: 0, exemplarsMax: 100 };
     const settings = {
@@ -97,12 +95,6 @@ class Node implements Peers {
       0,
     );
   }
-
-  async ping(): Promise<void> {}
-  async noteUnlisted(): Promise<void> {}
-  async handedOver(): Promise<void> {}
-  async changeInSync(): Promise<void> {}
-  async foundData(): Promise<void> {}
 
   remoteWrite(timeMs: number): Promise<RemoteWriteOutcome> {
     const builder = new WriteBatchBuilder();

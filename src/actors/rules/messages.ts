@@ -5,8 +5,13 @@ import type { IdentifiedGroup, PostedAlert, RuleGroupOptions, ViewPart } from '.
 import type { RuleAuthority } from '../../alerts/state/index.ts';
 import type { EntryUpdate, KeyedEntry, ShardFence } from '../../cluster/index.ts';
 import type { Relabeler } from '../../collect/scrape/settings.ts';
-import { type LocalCall, localCall, type WorkerCall, workerCall } from '../../lib/calls/index.ts';
-import type { ReplyTo } from '../../lib/runtime/index.ts';
+import {
+  type CallMessage,
+  type LocalCall,
+  localCall,
+  type WorkerCall,
+  workerCall,
+} from '../../lib/calls/index.ts';
 import type { ResponseMessage } from '../../query/serving/index.ts';
 import type { RefusedSeries } from '../../storage/ingest/index.ts';
 import type { QueryRecord } from '../query/query_accounting.ts';
@@ -42,18 +47,16 @@ export interface RuleAssignment {
   readonly resends: number;
 }
 
+/** Longer than the handlers' own deadlines. */
+const slow = { deadlineMs: 10_000 };
 /** Returns once the groups that belong elsewhere have stopped. */
-export const assignRulesCall: LocalCall<RuleAssignment, void> = localCall('assignRules', {
-  deadlineMs: 10_000,
-});
+export const assignRulesCall: LocalCall<RuleAssignment, void> = localCall('assignRules', slow);
 /** The groups for the rules API, with IDs for `withLocalPaths`. */
-export const rulesCall: WorkerCall<{ alerts: 'none' | 'parts' }, ViewPart> = workerCall('rules', {
-  deadlineMs: 10_000,
-});
+export const rulesCall: WorkerCall<{ alerts: 'none' | 'parts' }, ViewPart> = workerCall('rules', slow);
 /** A preview of rules, or a part of a backfill. */
 export const replayCall: LocalCall<ReplaySpec, ResponseMessage> = localCall('replay');
 
-export interface ConfirmedTable {
+interface ConfirmedTable {
   readonly version: number;
   /** Time since the table was last confirmed to be current. */
   readonly ageMs: number;
@@ -61,30 +64,16 @@ export interface ConfirmedTable {
 
 export const ruleSupportName = 'rule-support';
 
-export type RuleSupportMessage =
-  | {
-      readonly type: 'load';
-      readonly namespaces: readonly string[];
-      readonly replyTo: ReplyTo<readonly KeyedEntry[]>;
-    }
-  | {
-      readonly type: 'commit';
-      readonly updates: readonly EntryUpdate[];
-      readonly fence: ShardFence;
-      readonly replyTo: ReplyTo<void>;
-    }
-  | {
-      readonly type: 'post';
-      readonly alerts: readonly PostedAlert[];
-      readonly consumer: string | undefined;
-      readonly fence: ShardFence;
-      readonly replyTo: ReplyTo<void>;
-    }
-  /** The reply is undefined if the shard table may be out of date. */
-  | { readonly type: 'confirmTable'; readonly replyTo: ReplyTo<ConfirmedTable | undefined> }
-  | {
-      readonly type: 'refusedSeries';
-      readonly metrics: readonly string[] | undefined;
-      readonly replyTo: ReplyTo<readonly RefusedSeries[]>;
-    }
-  | { readonly type: 'logQuery'; readonly record: QueryRecord };
+export type RuleSupportMessage = CallMessage | { readonly type: 'logQuery'; readonly record: QueryRecord };
+
+type Updates = { updates: readonly EntryUpdate[]; fence: ShardFence };
+type Alerts = { alerts: readonly PostedAlert[]; fence: ShardFence; consumer: string | undefined };
+
+/** Takes namespaces. */
+export const loadStateCall: LocalCall<readonly string[], KeyedEntry[]> = localCall('loadRuleState', slow);
+export const commitStateCall: LocalCall<Updates, void> = localCall('commitRuleState', slow);
+export const postAlertsCall: LocalCall<Alerts, void> = localCall('postAlerts', slow);
+/** Returns undefined if the shard table may be out of date. */
+export const confirmTableCall: LocalCall<void, ConfirmedTable | undefined> = localCall('confirmTable', slow);
+/** The series of these metrics that any node refuses. */
+export const refusalsCall: LocalCall<readonly string[] | undefined, RefusedSeries[]> = localCall('refusals');

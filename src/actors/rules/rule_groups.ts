@@ -33,32 +33,32 @@ import {
   type WriterLease,
 } from '../../collect/staleness/index.ts';
 import { type Clock, CodedError, type Logger, Problems, type Registry } from '../../lib/base/index.ts';
-import type { CallHandlers } from '../../lib/calls/index.ts';
+import { type CallHandlers, callThread, type Thread } from '../../lib/calls/index.ts';
 import { Labels } from '../../lib/model/index.ts';
 import type { ActorRef, ActorSystem } from '../../lib/runtime/index.ts';
 import { activityCall } from '../query/calls.ts';
 import { groupOptions } from './group_options.ts';
 import {
   assignRulesCall,
+  commitStateCall,
+  loadStateCall,
   type PlacedGroup,
+  postAlertsCall,
   type RuleAssignment,
   type RuleOptions,
   type RuleSettings,
-  type RuleSupportMessage,
   rulesCall,
 } from './messages.ts';
 import { type RuleGroupActorDeps, type RuleGroupMessage, ruleGroupProps } from './rule_group_actor.ts';
 import type { RuleSources } from './rule_sources.ts';
 
 const viewDeadlineMs = 4_000;
-/** The control thread has shorter deadlines of its own. */
-const supportDeadlineMs = 10_000;
 
 export interface RuleGroupsDeps {
   readonly nodeId: string;
   readonly calls: CallHandlers;
   readonly system: ActorSystem;
-  readonly support: ActorRef<RuleSupportMessage>;
+  readonly support: Thread;
   readonly sources: Pick<RuleSources, 'within' | 'configure' | 'activity' | 'plannedReads'>;
   readonly staleness: Pick<Staleness, 'open' | 'setRules'>;
   readonly reportGap?: RuleGroupDeps['reportGap'];
@@ -227,20 +227,15 @@ export class RuleGroups {
     const { support, clock, log } = this.#deps;
     return {
       authority: () => this.#authority,
-      load: (namespaces) =>
-        support.ask((replyTo) => ({ type: 'load', namespaces, replyTo }), supportDeadlineMs),
-      commit: (updates, fence) =>
-        support.ask((replyTo) => ({ type: 'commit', updates, fence, replyTo }), supportDeadlineMs),
+      load: (namespaces) => callThread(support, loadStateCall, namespaces),
+      commit: (updates, fence) => callThread(support, commitStateCall, { updates, fence }),
       clock,
       log,
     };
   }
 
   #post(alerts: readonly PostedAlert[], fence: ShardFence, consumer: string | undefined): Promise<void> {
-    return this.#deps.support.ask(
-      (replyTo) => ({ type: 'post', alerts, fence, consumer, replyTo }),
-      supportDeadlineMs,
-    );
+    return callThread(this.#deps.support, postAlertsCall, { alerts, fence, consumer });
   }
 
   async #views(hasAlerts: boolean): Promise<Iterable<ViewPart>> {

@@ -10,6 +10,7 @@ import {
   type RuleGroupDeps,
 } from '../../alerts/rules/index.ts';
 import { type Clock, CodedError, errorText, Gate, type Logger, type Registry } from '../../lib/base/index.ts';
+import { callThread } from '../../lib/calls/index.ts';
 import { fromFlat, isSubscope, scopeTest, type WriteBatch } from '../../lib/model/index.ts';
 import type { ActorRef } from '../../lib/runtime/index.ts';
 import type { Tracer } from '../../lib/tracing/index.ts';
@@ -21,12 +22,12 @@ import {
   type QuerySpec,
   type VectorResult,
 } from '../../query/serving/index.ts';
-import type { RefusedSeries, Router } from '../../storage/ingest/index.ts';
+import type { Router } from '../../storage/ingest/index.ts';
 import type { ClusterView } from '../../storage/shards/index.ts';
 import { QueryAccounting, type Turn } from '../query/query_accounting.ts';
 import type { QueryActivity } from '../query/query_activity.ts';
 import { FullDisks } from './full_disks.ts';
-import type { RuleOptions, RuleSupportMessage } from './messages.ts';
+import { type RuleOptions, type RuleSupportMessage, refusalsCall } from './messages.ts';
 import type { TableCheck } from './table_check.ts';
 
 const readDeadlineMs = 30_000;
@@ -127,10 +128,9 @@ export class RuleSources {
       ...(confinement === undefined && { queryBatch: this.#queryBatch }),
       holdReason: (type) => this.#disks.holdReason(type),
       refusedSamples: async (metrics) => {
-        const refused = await this.#deps.support.ask<readonly RefusedSeries[]>(
-          (replyTo) => ({ type: 'refusedSeries', metrics, replyTo }),
-          readDeadlineMs,
-        );
+        const refused = await callThread(this.#deps.support, refusalsCall, metrics, {
+          deadlineMs: readDeadlineMs,
+        });
         const isReadable = reads && scopeTest(reads);
         return refused
           .map((one) => ({ ...one, labels: fromFlat(one.labels) }))

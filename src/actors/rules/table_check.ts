@@ -1,11 +1,9 @@
 /** Confirms that a worker's shard table is current before rules read or deltas are added. See PresentTable. */
 import type { Clock } from '../../lib/base/index.ts';
-import type { ActorRef } from '../../lib/runtime/index.ts';
+import { callThread, type Thread } from '../../lib/calls/index.ts';
 import { type ClusterView, tableValidMs } from '../../storage/shards/index.ts';
-import type { ConfirmedTable, RuleSupportMessage } from './messages.ts';
+import { confirmTableCall } from './messages.ts';
 
-/** Longer than PresentTable's own timeout. */
-const confirmDeadlineMs = 10_000;
 /** Time for the control thread to deliver the table. It is later only while the node applies missed deletions. */
 const arrivalMsMax = 1_000;
 
@@ -14,7 +12,7 @@ interface Deps {
     ClusterView,
     'table' | 'changed' | 'isOnlyMember' | 'hasQuorum' | 'isSplitting' | 'awaitSplits'
   >;
-  readonly support: ActorRef<RuleSupportMessage>;
+  readonly support: Thread;
   readonly clock: Clock;
 }
 
@@ -33,9 +31,7 @@ export class TableCheck {
     const startMs = clock.monotonicMs();
     // No other node can change the table of a cluster of one, which saves a Raft commit per evaluation.
     if ((view.isOnlyMember && view.hasQuorum) || startMs - this.#knownMs <= tableValidMs) return true;
-    const confirmed = await support
-      .ask<ConfirmedTable | undefined>((replyTo) => ({ type: 'confirmTable', replyTo }), confirmDeadlineMs)
-      .catch(() => undefined);
+    const confirmed = await callThread(support, confirmTableCall, undefined).catch(() => undefined);
     if (confirmed === undefined) return false;
     const endMs = clock.monotonicMs() + arrivalMsMax;
     while (view.table.version < confirmed.version) {

@@ -2,10 +2,11 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import { systemClock } from '../../lib/base/index.ts';
+import { isCall } from '../../lib/calls/testing/index.ts';
 import { type ChannelRequest, encodeShardBatch, requestKinds } from '../../lib/rpc/index.ts';
 import { TestInbox } from '../../lib/runtime/testing/index.ts';
 import { noTracer } from '../../lib/tracing/index.ts';
-import type { ControlMessage } from '../../storage/shards/index.ts';
+import { type ControlMessage, noteUnlistedCall } from '../../storage/shards/index.ts';
 import { emptyOutcome } from '../../storage/tsdb/index.ts';
 import { PeerRequests } from './peer_requests.ts';
 
@@ -60,8 +61,8 @@ test('frames of an owner without a quorum are acknowledged only after the node h
   const acknowledged = send(ok, true);
   assert.equal(await Promise.race([acknowledged, setImmediate('waits')]), 'waits');
   const note = control.take();
-  assert.ok(note.type === 'noteUnlisted');
-  note.replyTo.ok();
+  assert.ok(isCall(noteUnlistedCall, note));
+  note.replyTo.ok(undefined);
   assert.deepEqual(await acknowledged, [ok]);
 });
 

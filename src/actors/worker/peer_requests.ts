@@ -1,5 +1,6 @@
 /** Serves the requests that reach a worker over the channel, behind the quorum fence. */
 import { type Clock, CodedError, Pace } from '../../lib/base/index.ts';
+import { callThread, type Thread } from '../../lib/calls/index.ts';
 import {
   type ChannelRequest,
   decodeShardBatch,
@@ -7,7 +8,6 @@ import {
   type RequestContext,
   requestKinds,
 } from '../../lib/rpc/index.ts';
-import type { ActorRef } from '../../lib/runtime/index.ts';
 import { type Tracer, traced } from '../../lib/tracing/index.ts';
 import { combineResponses, ExecuteKind } from '../../query/distributed/index.ts';
 import type { Executions } from '../../query/serving/index.ts';
@@ -16,9 +16,9 @@ import { compareKind, hasStored } from '../../storage/replication/index.ts';
 import {
   actorErrorCodes,
   type ClusterView,
-  type ControlMessage,
   type DeletionFence,
   type HostedShards,
+  noteUnlistedCall,
   type PeerChannel,
 } from '../../storage/shards/index.ts';
 import { splitError } from '../../storage/tsdb/index.ts';
@@ -39,7 +39,7 @@ interface Parts {
   readonly probe: (request: Uint8Array, splits: number) => Promise<Uint8Array>;
   /** Responds to an anti-entropy request. */
   readonly compare: (request: Uint8Array) => Promise<Uint8Array>;
-  readonly control: ActorRef<ControlMessage>;
+  readonly control: Thread;
   readonly tracer: Tracer;
   readonly clock: Clock;
 }
@@ -114,7 +114,7 @@ export class PeerRequests {
     const { replicate, control } = this.#parts;
     const statuses = await replicate(payload);
     if (isProvisional && hasStored(statuses))
-      await control.ask((replyTo) => ({ type: 'noteUnlisted', replyTo }), deadlineMs);
+      await callThread(control, noteUnlistedCall, undefined, { deadlineMs });
     return statuses;
   }
 }

@@ -23,7 +23,6 @@ import {
   UnsentAlerts,
 } from '../../services/external_alertmanagers/index.ts';
 import { policyInForce } from '../../services/limits/index.ts';
-import { refusedSeriesCall } from '../../storage/ingest/index.ts';
 import type { PresentTable } from '../../storage/shards/index.ts';
 import { ruleFileChecks } from '../config/config_files.ts';
 import { largestOfOthers } from '../config/settings_agreement.ts';
@@ -143,11 +142,7 @@ function wireRules(
 ): RuleManager {
   const { cluster, calls, system, queryLog } = context;
   const logQuery = queryLog.write.bind(queryLog);
-  const refusedSeries = async (metrics: readonly string[] | undefined) => {
-    const nodes = cluster.members().flatMap(({ state, meta }) => (state === 'alive' ? meta.id : []));
-    return (await calls.all(refusedSeriesCall, { metrics }, { nodes })).results;
-  };
-  system.spawn(ruleSupportProps({ cluster, table, sendAlerts, refusedSeries, logQuery }), ruleSupportName);
+  system.spawn(ruleSupportProps({ cluster, table, sendAlerts, calls, logQuery }), ruleSupportName);
   const rules = new RuleManager({ ...context, quorum });
   const follow = (): void => rules.followCluster();
   quorum.onChange(follow);

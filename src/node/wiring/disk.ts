@@ -1,8 +1,10 @@
 /** Wires the workers' reports about their disks to the cluster, and stores and sends the samples in flight at shutdown. */
-import { diskName, diskProps, drainScrapesCall, flushRemoteWriteCall } from '../../actors/index.ts';
+import { drainScrapesCall, flushRemoteWriteCall } from '../../actors/index.ts';
 import { type ClusterNode, diskMarkKey, markDisk } from '../../cluster/index.ts';
-import { type Clock, repeat } from '../../lib/base/index.ts';
+import { type Clock, CodedError, repeat } from '../../lib/base/index.ts';
+import { gapId, withGap } from '../../lib/model/index.ts';
 import type { GapKeeper } from '../../services/gaps/index.ts';
+import { acceptGapCall, commitGapCall, dataLostCall, writableCall } from '../../storage/shards/index.ts';
 import type { ClusterContext } from './context.ts';
 
 /** The limit for all nodes together, so each node of a large cluster writes its mark less often. */
@@ -12,8 +14,23 @@ const clusterFlushMs = 2_000;
 
 /** Wired last: storing a scrape needs the other services, so the drain is the first step of a shutdown. */
 export function wireDisk(context: ClusterContext, gaps: GapKeeper): void {
-  const { system, cluster, workers, flags, clock, onStop } = context;
-  system.spawn(diskProps(cluster, gaps), diskName);
+  const { calls, cluster, workers, flags, clock, onStop } = context;
+  // The cluster treats disk damage like a power loss: the node's samples are valid, but may be incomplete.
+  calls.handle(dataLostCall, async (lost) => {
+    await cluster.propose({ kind: 'shardsDamaged', nodeId: cluster.nodeId, ...lost });
+    const table = cluster.table();
+    if (table === undefined || cluster.isProvisional)
+      throw new CodedError('unavailable', 'there is no committed shard table');
+    return table.version;
+  });
+  calls.handle(commitGapCall, (gap) => gaps.change((known) => withGap(known, gap)));
+  calls.handle(acceptGapCall, (id) => gaps.change((known) => known.filter((gap) => gapId(gap) !== id)));
+  const refusingWorkers = new Set<number>();
+  calls.handle(writableCall, ({ worker, isWritable }) => {
+    if (isWritable) refusingWorkers.delete(worker);
+    else refusingWorkers.add(worker);
+    cluster.diskState.setStoresWritable(refusingWorkers.size === 0);
+  });
   onStop(keepDiskMarked(cluster, clock));
   onStop(async () => {
     await Promise.allSettled(workers.each(drainScrapesCall, undefined));

@@ -2,13 +2,13 @@
 
 import { controlName, controlProps } from '../../actors/index.ts';
 import { GapKeeper } from '../../services/gaps/index.ts';
-import { bucketActorName, bucketProps, bucketState, storeActionCall } from '../../storage/bucket/index.ts';
+import { bucketState, handleBucketSync, storeActionCall } from '../../storage/bucket/index.ts';
 import { Deletions03 } from '../../storage/replication/index.ts';
 import type { BucketState, DeletionList } from '../../storage/shards/index.ts';
 import { Admin } from '../backends/admin.ts';
 import { SeriesDeletion } from '../backends/series_deletion.ts';
 import { declareOnce, keepDeclared } from '../peers/declaration.ts';
-import { ClusterPeers } from '../peers/peer_calls.ts';
+import { announceStreamPorts, handlePeerCalls } from '../peers/peer_calls.ts';
 import { longestKeptMs } from '../storage/storage_settings.ts';
 import type { ClusterContext } from './context.ts';
 
@@ -21,19 +21,17 @@ export interface StorageServices {
   readonly deletions: () => DeletionList;
   readonly bucketState: () => BucketState;
   readonly awaitsDeletions: () => boolean;
-  readonly seriesDeletion: SeriesDeletion;
   readonly gaps: GapKeeper;
   readonly admin: Admin;
 }
 
 /** Calls `onChange` when the workers need a new cluster state. */
 export function wireStorage(context: ClusterContext, onChange: () => void): StorageServices {
-  const { cluster, system, workers, moves, clock, log } = context;
-  const { dataPath, layout, storage } = context.settings;
-  const peers = new ClusterPeers(cluster, layout);
-  context.onStop(cluster.subscribe({ onTable: () => peers.announcePorts() }));
-  system.spawn(controlProps(workers, peers, moves), controlName);
-  system.spawn(bucketProps(cluster), bucketActorName);
+  const { cluster, system, workers, calls, clock, log } = context;
+  const { dataPath, storage } = context.settings;
+  handlePeerCalls(context);
+  announceStreamPorts(context);
+  handleBucketSync(calls, cluster);
   // On a node without cluster flags, the cluster port must not bypass --web.enable-admin-api.
   const isAdminAllowed = context.flags.webEnableAdminApi || context.flags.hasClusterFlags;
   const deletions03 = new Deletions03({
@@ -56,6 +54,8 @@ export function wireStorage(context: ClusterContext, onChange: () => void): Stor
   context.onStop(keepDeclared({ cluster, workers, clock, log }));
   const gaps = new GapKeeper({ ...context, keptMs, onChange, declare: () => declareOnce(context) });
   context.onStop(gaps.start());
+  const onSplits = cluster.splits.learn.bind(cluster.splits);
+  system.spawn(controlProps({ calls, onSplits, onGap: (gap) => gaps.add(gap) }), controlName);
   const admin = new Admin({ ...context, dataPath, isAdminAllowed, seriesDeletion });
   let ignored = 0;
   const deletions = (): DeletionList => {
@@ -69,5 +69,5 @@ export function wireStorage(context: ClusterContext, onChange: () => void): Stor
     return { ...list, entries: [] };
   };
   const awaitsDeletions = (): boolean => deletions03.isBehind || seriesDeletion.log.isRestoring;
-  return { deletions, bucketState: () => bucketState(cluster), awaitsDeletions, seriesDeletion, gaps, admin };
+  return { deletions, bucketState: () => bucketState(cluster), awaitsDeletions, gaps, admin };
 }

@@ -2,7 +2,6 @@
 
 import {
   controlName,
-  diskName,
   handleRemoteCalls,
   handleScrapeCalls,
   handleWorkerCalls,
@@ -21,7 +20,7 @@ import {
 } from '../../actors/index.ts';
 import type { createHttpClient } from '../../collect/scrape/index.ts';
 import { type Clock, type Logger, NodeClock, type Random, Registry } from '../../lib/base/index.ts';
-import { CallHandlers } from '../../lib/calls/index.ts';
+import { CallHandlers, callThread } from '../../lib/calls/index.ts';
 import type { KnownGap } from '../../lib/model/index.ts';
 import type { ListenerOptions, openListener as OpenListener, OpenPorts } from '../../lib/rpc/index.ts';
 import {
@@ -61,7 +60,6 @@ import {
 } from '../../storage/ingest/index.ts';
 import {
   AntiEntropy,
-  type DiskMessage,
   FollowedShards,
   Handoff,
   handleReplicationCalls,
@@ -72,6 +70,7 @@ import {
 import {
   ClusterView,
   type ControlMessage,
+  commitGapCall,
   DeletionFence,
   HostedShards,
   handleShardCalls,
@@ -155,7 +154,6 @@ const callHandlers = [
 ];
 
 const shutdownDeadlineMs = 5_000;
-const commitGapDeadlineMs = 15_000;
 /** How long a stop waits for the trace collector. */
 const lastSpansMs = 2_000;
 
@@ -173,7 +171,6 @@ export async function startWorker(
   const system = new ActorSystem({ clock, random, registry, log, name: `worker-${index}`, onEscalated });
   const thread = connectThread(system, link, 'control');
   const control = thread.remoteRef<ControlMessage>(`/${controlName}`);
-  const disk = thread.remoteRef<DiskMessage>(`/${diskName}`);
   const { layout, nodeId, version, limits, features, minInSync } = settings;
   const { timeoutMs: queryTimeoutMs, memoryMax = 0 } = limits;
   const { hasRoom, reserve, quotas } = guardMemory(index, settings, { clock, log, registry });
@@ -183,9 +180,12 @@ export async function startWorker(
   );
   const tracer = new Tracing({ nodeId, version, log, registry });
   const calls = new CallHandlers(clock);
-  const shared = { calls, control, clock, random, log, registry, tracer, ...gapReporters(disk) };
+  const reportGap = (gap: KnownGap) =>
+    void control.tellWhenRoom({ type: 'gapFound', gap }).catch(() => undefined);
+  const commitGap = (gap: KnownGap) => callThread(control, commitGapCall, gap);
+  const shared = { calls, control, clock, random, log, registry, tracer, reportGap, commitGap };
   const view = new ClusterView(nodeId, layout.shards, clock);
-  const bucket = await WorkerBucket.open(index, settings, { ...deps, ...shared, view, hosted, thread });
+  const bucket = await WorkerBucket.open(index, settings, { ...deps, ...shared, view, hosted });
   const connections = new WorkerConnections(view, {
     ...deps,
     ...shared,
@@ -214,7 +214,7 @@ export async function startWorker(
     moves,
     bucket,
     splitter: new ShardSplitter({ ...shared, view, hosted, replication }),
-    repair: startRepair(index, settings, { ...deps, ...sharding, antiEntropy, disk, bucket }),
+    repair: startRepair(index, settings, { ...deps, ...sharding, antiEntropy, bucket }),
     view,
     hosted,
     router,
@@ -241,16 +241,6 @@ export async function startWorker(
     for (const part of [...stoppable, upkeep, bucket, parts.splitter]) part.stop();
     await system.shutdown(shutdownDeadlineMs);
     await Promise.all([hosted.close(), sendLastSpans(tracer, clock)]);
-  };
-}
-
-function gapReporters(disk: ActorRef<DiskMessage>): {
-  reportGap: (gap: KnownGap) => void;
-  commitGap: (gap: KnownGap) => Promise<void>;
-} {
-  return {
-    reportGap: (gap) => void disk.tellWhenRoom({ type: 'gapFound', gap }).catch(() => undefined),
-    commitGap: (gap) => disk.ask((replyTo) => ({ type: 'commitGap', gap, replyTo }), commitGapDeadlineMs),
   };
 }
 

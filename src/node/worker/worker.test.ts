@@ -4,12 +4,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import test from 'node:test';
 import { MessageChannel } from 'node:worker_threads';
+import { fakeControl, type Peers } from '../../actors/control/testing/fake_control.ts';
 import {
   controlName,
-  controlProps,
   LocalWorkers,
   metricsCall,
-  type Peers,
   type WorkerMessage,
   workerName,
   writeCall,
@@ -47,7 +46,6 @@ const limits = { samplesMax: 1000, timeoutMs: 5_000, lookbackMs: 300_000 };
 
 /** One worker over real stores in this thread, with a real link and a control thread's actors beside it. */
 class Node implements Peers {
-  storedSplits = (): void => undefined;
   readonly self = 'a';
   readonly workers = new LocalWorkers(layout);
   readonly #system: ActorSystem;
@@ -67,7 +65,7 @@ class Node implements Peers {
     });
     this.worker = connectThread(this.#system, this.#channel.port1).remoteRef(`/${workerName}`);
     this.workers.set(0, this.worker);
-    this.#system.spawn(controlProps(this.workers, this), controlName);
+    this.#system.spawn(fakeControl(this.workers, this), controlName);
   }
 
   static async start(dataPath: string): Promise<Node> {
@@ -136,24 +134,6 @@ class Node implements Peers {
   request(request: Omit<ChannelRequest, 'deadlineMs'>, signal?: AbortSignal): Promise<Uint8Array[]> {
     const client = new ChannelClient(this.workers.pipeTo(0), { peer: 'a', clock: systemClock });
     return client.request({ ...request, deadlineMs: 60_000 }, signal).finally(() => client.retire());
-  }
-
-  async ping(): Promise<void> {}
-
-  async noteUnlisted(): Promise<void> {}
-
-  listenerOpened(): Promise<void> {
-    return Promise.resolve();
-  }
-
-  handedOver(): Promise<void> {
-    return Promise.resolve();
-  }
-
-  async changeInSync(): Promise<void> {}
-
-  foundData(): Promise<void> {
-    return Promise.resolve();
   }
 
   remoteWrite(body: Uint8Array): Promise<RemoteWriteOutcome> {

@@ -1,4 +1,4 @@
-/** What the Raft group knows of the bucket: the control thread's actor that serves it, and what workers derive from it. */
+/** What the Raft group knows of the bucket: the control thread's call that serves it, and what workers derive from it. */
 import {
   type BucketChange,
   bucketEntries,
@@ -8,18 +8,19 @@ import {
   lastDeletionNumber,
 } from '../../cluster/index.ts';
 import { CodedError } from '../../lib/base/index.ts';
-import { type ActorProps, type ActorRef, type ReplyTo, settle } from '../../lib/runtime/index.ts';
+import {
+  type CallHandlers,
+  callThread,
+  type LocalCall,
+  localCall,
+  type Thread,
+} from '../../lib/calls/index.ts';
 import type { BucketState } from '../shards/index.ts';
 
-export const bucketActorName = 'bucket';
 const raftDeadlineMs = 10_000;
 
-/** Responds with a state that reflects the command, and all that was committed before the message. */
-export interface BucketMessage {
-  readonly type: 'sync';
-  readonly command: ControlCommand | undefined;
-  readonly replyTo: ReplyTo<BucketState>;
-}
+/** Returns a state that reflects the command, and all that was committed before the call. */
+const syncCall: LocalCall<ControlCommand | undefined, BucketState> = localCall('syncBucket');
 
 export function bucketState(cluster: Pick<ClusterNode, 'keyed' | 'controlMembers' | 'term'>): BucketState {
   const members = cluster
@@ -34,29 +35,25 @@ export function bucketState(cluster: Pick<ClusterNode, 'keyed' | 'controlMembers
   };
 }
 
-export function bucketProps(cluster: ClusterNode): ActorProps<BucketMessage> {
-  const sync = async (command: ControlCommand | undefined): Promise<BucketState> => {
+export function handleBucketSync(calls: CallHandlers, cluster: ClusterNode): void {
+  calls.handle(syncCall, async (command) => {
     if (command !== undefined) await cluster.propose(command, raftDeadlineMs);
     else if (!(await cluster.catchUp(raftDeadlineMs)))
       throw new CodedError('unavailable', 'the cluster has no quorum');
     return bucketState(cluster);
-  };
-  return {
-    kind: bucketActorName,
-    create: () => ({ receive: ({ command, replyTo }) => settle(sync(command), replyTo) }),
-  };
+  });
 }
 
 /** A worker's side. A change may have had no effect: the returned state tells. */
 export class BucketRaft {
-  readonly #actor: ActorRef<BucketMessage>;
+  readonly #control: Thread;
 
-  constructor(actor: ActorRef<BucketMessage>) {
-    this.#actor = actor;
+  constructor(control: Thread) {
+    this.#control = control;
   }
 
   sync(command?: ControlCommand): Promise<BucketState> {
-    return this.#actor.ask((replyTo) => ({ type: 'sync', command, replyTo }), 2 * raftDeadlineMs);
+    return callThread(this.#control, syncCall, command, { deadlineMs: 2 * raftDeadlineMs });
   }
 
   change(change: BucketChange): Promise<BucketState> {

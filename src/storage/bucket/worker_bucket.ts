@@ -2,22 +2,15 @@
 
 import { join } from 'node:path';
 import { Counter, Gauge, type Problem, Problems, type Registry } from '../../lib/base/index.ts';
+import type { Thread } from '../../lib/calls/index.ts';
 import { DiskFileTree, type FileTree } from '../../lib/disk/index.ts';
 import type { BucketAction, BucketOutcome, BucketReport } from '../../lib/model/index.ts';
-import type { ThreadLink } from '../../lib/runtime/index.ts';
 import { type Bucket, DirectoryStore, openBucket } from '../objects/index.ts';
 import { type BucketState, diskReserveBytes, type StoreAction, type StoreLayout } from '../shards/index.ts';
 import type { ShardReader } from '../tsdb/index.ts';
 import { actOnBucket } from './actions.ts';
 import { BucketObjects, conflictText } from './bucket_objects.ts';
-import {
-  type BucketMessage,
-  BucketRaft,
-  bucketActorName,
-  hasBlocks,
-  isClaimed,
-  isUnanimous,
-} from './bucket_state.ts';
+import { BucketRaft, hasBlocks, isClaimed, isUnanimous } from './bucket_state.ts';
 import { BucketClient } from './client.ts';
 import { assertSoleWriter } from './conflict.ts';
 import { recordDeletion } from './deletion_records.ts';
@@ -59,7 +52,7 @@ export interface BucketAccess {
 }
 
 interface Deps extends Omit<BucketParts, 'settings' | 'objects' | 'raft'> {
-  readonly thread: Pick<ThreadLink, 'remoteRef'>;
+  readonly control: Thread;
   readonly registry: Registry;
   readonly bucketAccess?: BucketAccess;
 }
@@ -106,7 +99,7 @@ export class WorkerBucket {
       ...deps,
       settings,
       objects,
-      raft: new BucketRaft(deps.thread.remoteRef<BucketMessage>(`/${bucketActorName}`)),
+      raft: new BucketRaft(deps.control),
     };
     this.#manifests = new ShardManifests(this.#parts, this.#files, this.#cache);
     this.#readAhead = readingAhead(this.#parts, this.#cache);

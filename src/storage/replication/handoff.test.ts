@@ -4,10 +4,16 @@ import test from 'node:test';
 import { Registry } from 'prom-client';
 import { singleEntry } from '../../cluster/index.ts';
 import { CodedError, seededRandom, silentLogger } from '../../lib/base/index.ts';
+import { isCall } from '../../lib/calls/testing/index.ts';
 import { decodeWriteBatch, Labels, WriteBatchBuilder } from '../../lib/model/index.ts';
 import { DeterministicScheduler, TestInbox } from '../../lib/runtime/testing/index.ts';
-import type { ControlMessage } from '../shards/index.ts';
-import { ClusterView, decompressSamples } from '../shards/index.ts';
+import {
+  ClusterView,
+  type ControlMessage,
+  decompressSamples,
+  foundDataCall,
+  handedOverCall,
+} from '../shards/index.ts';
 import { inboxPeers, type PeerCall } from '../shards/testing/inbox_peers.ts';
 import type { BlockCopy, ExportedBatch, ShardStore } from '../tsdb/index.ts';
 import { blockKinds, decodeFrames, encodeStatuses, type FrameStatus, type ReplicaFrame } from './frames.ts';
@@ -128,8 +134,7 @@ class World {
     await this.scheduler.runFor(0);
     const messages = this.control.takeAll();
     for (const message of messages) {
-      assert.equal(message.type, 'handedOver');
-      if (message.type !== 'handedOver') continue;
+      assert.ok(isCall(handedOverCall, message));
       if (error === undefined) message.replyTo.ok(undefined);
       else message.replyTo.fail(error);
     }
@@ -277,13 +282,13 @@ test('local data that the shard table does not list is declared and then handed 
   world.table('b', 4, ['b']);
   await world.scheduler.runFor(0);
   const [found] = world.control.takeAll();
-  assert.ok(found?.type === 'foundData');
-  assert.deepEqual(found.shards, [0]);
+  assert.ok(isCall(foundDataCall, found));
+  assert.deepEqual(found.request.shards, [0]);
   assert.deepEqual(world.written, [], 'no query finds it here yet');
   found.replyTo.fail(new CodedError('no_leader', 'nobody leads'));
   await world.scheduler.runFor(2_000);
   const [again] = world.control.takeAll();
-  assert.ok(again?.type === 'foundData');
+  assert.ok(isCall(foundDataCall, again));
   again.replyTo.ok(undefined);
   world.table('b', 4, ['b', 'a']);
   // Once more for the table that came meanwhile.
@@ -310,7 +315,7 @@ test('nothing counts as declared under an old or provisional table', async () =>
   const declared = world.handOver.declareAll(8, 1);
   await world.scheduler.runFor(0);
   const [found] = world.control.takeAll();
-  assert.ok(found?.type === 'foundData');
+  assert.ok(isCall(foundDataCall, found));
   found.replyTo.ok(undefined);
   await declared;
   assert.deepEqual(world.events, ['settled'], 'what was under way is counted, too');
@@ -369,7 +374,7 @@ test('records stored for an owner without a quorum are handed off, whatever was 
   table(['a'], 7);
   await world.scheduler.runFor(0);
   const [report] = world.control.takeAll();
-  assert.ok(report?.type === 'handedOver');
+  assert.ok(isCall(handedOverCall, report));
   world.data.push(batch(3, 4));
   await assert.rejects(
     world.handOver.declareAll(7, 1),
@@ -383,7 +388,7 @@ test('records stored for an owner without a quorum are handed off, whatever was 
   world.data.push(batch(3, 5));
   const declared = world.handOver.declareAll(8, 2);
   await world.scheduler.runFor(0);
-  for (const found of world.control.takeAll()) if (found.type === 'foundData') found.replyTo.ok(undefined);
+  for (const found of world.control.takeAll()) if (isCall(foundDataCall, found)) found.replyTo.ok(undefined);
   await declared;
   table(['a'], 9);
   assert.equal(await world.reports(), 1);

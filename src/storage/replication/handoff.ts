@@ -14,11 +14,17 @@ import {
   type Registry,
   type Timer,
 } from '../../lib/base/index.ts';
+import { callThread, type Thread } from '../../lib/calls/index.ts';
 import { type BatchMetadata, WriteBatchBuilder } from '../../lib/model/index.ts';
-import type { ActorRef, ReplyTo } from '../../lib/runtime/index.ts';
 import type { Router } from '../ingest/index.ts';
-import type { ClusterView, ControlMessage, HostedShards } from '../shards/index.ts';
-import { actorErrorCodes, isListed } from '../shards/index.ts';
+import {
+  actorErrorCodes,
+  type ClusterView,
+  foundDataCall,
+  type HostedShards,
+  handedOverCall,
+  isListed,
+} from '../shards/index.ts';
 import type { BlockCopy, ShardReader } from '../tsdb/index.ts';
 import { assertDeletable } from './invariants.ts';
 import type { Moves } from './moves.ts';
@@ -31,15 +37,13 @@ const shardsAtOnce = 4;
 const queryMarginMs = 30_000;
 /** Pause after a failed attempt. */
 const retryAfterMs = 2_000;
-/** Each shard is one Raft proposal. */
-const reportDeadlineMs = 60_000;
 
 type Shards = Pick<HostedShards, 'hosted' | 'isMine' | 'store' | 'change'>;
 
 interface Deps extends BlockDeps {
   readonly log: Logger;
   readonly registry: Registry;
-  readonly control: ActorRef<ControlMessage>;
+  readonly control: Thread;
   readonly moves: Pick<Moves, 'expect' | 'awaitBudget'>;
   /** How long a query may run, and so still read handed-off data. */
   readonly queryTimeoutMs: number;
@@ -205,12 +209,8 @@ export class Handoff {
     });
     const shards = unlisted.filter((shard) => this.#hasLiveOwner(shard));
     if (shards.length === 0) return unlisted.length === 0;
-    const isTold = await this.#tell('Found local data that the shard table does not list', (replyTo) => ({
-      type: 'foundData',
-      splits,
-      shards,
-      replyTo,
-    }));
+    const found = callThread(this.#deps.control, foundDataCall, { shards, splits });
+    const isTold = await this.#isCommitted('Found local data that the shard table does not list', found);
     return isTold && shards.length === unlisted.length;
   }
 
@@ -321,20 +321,16 @@ export class Handoff {
     if (shards.length === 0) return;
     const epochs = shards.map((shard) => this.#epochOf(shard));
     this.#isReporting = true;
-    const isTold = await this.#tell('the hand-over', (replyTo) => ({
-      type: 'handedOver',
-      shards,
-      epochs,
-      replyTo,
-    }));
+    const report = callThread(this.#deps.control, handedOverCall, { shards, epochs });
+    const isTold = await this.#isCommitted('the hand-over', report);
     this.#isReporting = false;
     if (isTold) this.#deps.log.info({ shards: shards.length }, 'Handoff completed');
   }
 
   /** Whether the Raft group accepted the message; if not, it is retried later. */
-  async #tell(what: string, make: (replyTo: ReplyTo<void>) => ControlMessage): Promise<boolean> {
+  async #isCommitted(what: string, report: Promise<void>): Promise<boolean> {
     try {
-      await this.#deps.control.ask<void>(make, reportDeadlineMs);
+      await report;
       return true;
     } catch (error) {
       if (this.#isStopped) return false;

@@ -8,7 +8,6 @@ export { MoveBudget } from './move_budget.ts';
 export { type MoveReport, Moves } from './moves.ts';
 export { AntiEntropy } from './reconciliation/anti_entropy.ts';
 export { compareKind } from './reconciliation/protocol.ts';
-export type { DiskMessage } from './repair/messages.ts';
 export type { ScrubStatus } from './repair/scrubber.ts';
 export { type Repair, startRepair } from './repair/start_repair.ts';
 export { Replication } from './replication.ts';

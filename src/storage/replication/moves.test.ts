@@ -1,13 +1,11 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { Registry } from '../../lib/base/index.ts';
+import { isCall } from '../../lib/calls/testing/index.ts';
 import { DeterministicScheduler, TestInbox } from '../../lib/runtime/testing/index.ts';
-import type { ControlMessage } from '../shards/index.ts';
-import { ClusterView } from '../shards/index.ts';
+import { ClusterView, type ControlMessage, mayMoveCall } from '../shards/index.ts';
 import type { ShardStore } from '../tsdb/index.ts';
 import { Moves } from './moves.ts';
-
-type Asked = Extract<ControlMessage, { type: 'mayMove' }>;
 
 test('a transfer waits for its budget and reports its progress', async () => {
   const scheduler = new DeterministicScheduler(1);
@@ -37,8 +35,8 @@ test('a transfer waits for its budget and reports its progress', async () => {
   });
   await scheduler.runFor(2_000);
   assert.equal(isSent, false);
-  const [asked] = control.takeAll() as Asked[];
-  assert.deepEqual([asked?.bytes, asked?.copies], [5_000, 1]);
+  const [asked] = control.takeAll().filter((message) => isCall(mayMoveCall, message));
+  assert.deepEqual(asked?.request, { bytes: 5_000, copies: 1 });
   asked?.replyTo.ok(undefined);
   await scheduler.runFor(2_000);
   assert.equal(isSent, true);

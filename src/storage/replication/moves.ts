@@ -3,8 +3,8 @@
  * the progress report.
  */
 import { type Clock, Counter, type Registry } from '../../lib/base/index.ts';
-import type { ActorRef } from '../../lib/runtime/index.ts';
-import type { ClusterView, ControlMessage, HostedShards } from '../shards/index.ts';
+import { callThread, type Thread } from '../../lib/calls/index.ts';
+import { type ClusterView, type HostedShards, mayMoveCall } from '../shards/index.ts';
 import { type Cargo, headBytesPerSample } from './sync/sync.ts';
 
 /** Longer than any message should wait; the transfer restarts then. */
@@ -49,7 +49,7 @@ interface Progress {
 }
 
 interface Deps {
-  readonly control: ActorRef<ControlMessage>;
+  readonly control: Thread;
   readonly clock: Clock;
   readonly registry: Registry;
 }
@@ -96,7 +96,7 @@ export class Moves {
     const { control, clock } = this.#deps;
     const copies = this.#view.table.shards[shard]?.inSync.length ?? 0;
     if (isUrgent !== true)
-      await control.ask<void>((replyTo) => ({ type: 'mayMove', bytes, copies, replyTo }), budgetDeadlineMs);
+      await callThread(control, mayMoveCall, { bytes, copies }, { deadlineMs: budgetDeadlineMs });
     this.#sent.inc({ kind: cargo }, bytes);
     const progress = this.#progress.get(keyOf(shard, to));
     if (progress !== undefined) progress.bytes += bytes;

@@ -5,8 +5,8 @@
 
 import { proposalErrorCodes } from '../../cluster/index.ts';
 import { type Clock, CodedError, type Counter, delay, errorText, type Logger } from '../../lib/base/index.ts';
-import type { ActorRef } from '../../lib/runtime/index.ts';
-import type { ClusterView, ControlMessage } from '../shards/index.ts';
+import { callThread, type Thread } from '../../lib/calls/index.ts';
+import { type ClusterView, changeInSyncCall } from '../shards/index.ts';
 import type { BlockCopy } from '../tsdb/index.ts';
 import { encodeFrames, type ReplicaFrame } from './frames.ts';
 import { isCaughtUp, needsSync } from './machine/progress.ts';
@@ -24,7 +24,6 @@ const timeoutMs = { first: 2_000, max: 8_000, resetAfter: 5 * 60_000 } as const;
  * stores.
  */
 const afterSplitMs = 30_000;
-const proposalDeadlineMs = 10_000;
 /** Most shards are small, and each takes several round trips. */
 const catchUpsAtOnce = 8;
 /** While catch-ups go on, joins are collected for this long, because each sends all nodes a new table. */
@@ -34,7 +33,7 @@ const nothingCopied = { resumedShards: 0, wholeShards: 0, bytes: 0 };
 
 export interface PeerDeps extends BlockDeps {
   readonly view: ClusterView;
-  readonly control: ActorRef<ControlMessage>;
+  readonly control: Thread;
   readonly moves: Pick<Moves, 'expect' | 'awaitBudget'>;
   readonly log: Logger;
   readonly catchUps: Counter;
@@ -178,7 +177,7 @@ export class ReplicaPeer {
     this.#batches.delete(key);
     const change = { nodeId: node, isInSync: joins, shards, epochs, version };
     try {
-      await control.ask((replyTo) => ({ type: 'changeInSync', ...change, replyTo }), proposalDeadlineMs);
+      await callThread(control, changeInSyncCall, change);
       const fields = { node, shards: shards.length };
       if (joins) log.info(fields, 'Replica joined the in-sync set');
       else log.info(fields, 'Removed a lagging replica from the in-sync set');

@@ -1,14 +1,15 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { CodedError } from '../../lib/base/index.ts';
+import { isCall, type Received } from '../../lib/calls/testing/index.ts';
 import { WriteBatchBuilder } from '../../lib/model/index.ts';
 import { DeterministicScheduler } from '../../lib/runtime/testing/index.ts';
-import type { ControlMessage } from '../shards/index.ts';
+import { changeInSyncCall, type SyncChange } from '../shards/index.ts';
 import { FatalStoreError, type Replicate, type ShardStore, StoreError } from '../tsdb/index.ts';
 import { encodeStatuses, type FrameStatus } from './frames.ts';
 import { ReplicaNode, syncWithoutData } from './testing/replica_node.ts';
 
-type Change = Extract<ControlMessage, { type: 'changeInSync' }>;
+type Change = SyncChange & Pick<Received<SyncChange>, 'replyTo'>;
 
 /** Node a, which owns shard 0 with b as its other replica, between a Raft group and a peer that the test plays. */
 class World {
@@ -62,7 +63,8 @@ class World {
   async pass(ms: number): Promise<void> {
     await this.scheduler.runFor(ms);
     for (const message of this.node.control.takeAll())
-      if (message.type === 'changeInSync') this.changes.push(message);
+      if (isCall(changeInSyncCall, message))
+        this.changes.push({ ...message.request, replyTo: message.replyTo });
   }
 
   /** The changes proposed to the Raft group since the last call, as `+b` and `-b`. */

@@ -10,6 +10,22 @@ export {
 } from './calls.ts';
 export { ClusterView } from './cluster_view.ts';
 export { compressSamples, decompressSamples } from './compressed_samples.ts';
+export {
+  acceptGapCall,
+  type ControlMessage,
+  changeInSyncCall,
+  commitGapCall,
+  connectCall,
+  dataLostCall,
+  foundDataCall,
+  handedOverCall,
+  listenerOpenedCall,
+  mayMoveCall,
+  noteUnlistedCall,
+  pingCall,
+  type SyncChange,
+  writableCall,
+} from './control_calls.ts';
 export { DeletionFence } from './deletion_fence.ts';
 export { diskReserveBytes, fullOwners } from './disk_reserve.ts';
 export { actorErrorCodes, missedDeletionError, noTableError, notOwnerError } from './errors.ts';
@@ -26,7 +42,6 @@ export {
 export type {
   BucketState,
   ClusterState,
-  ControlMessage,
   DeletionBounds,
   SplitStatus,
   StoreAction,

@@ -1,9 +1,7 @@
-/** What a worker is told about the cluster, and what it requests from the control thread. */
+/** What a worker is told about the cluster, and the operator's actions on its stores. */
 
-import type { MessagePort } from 'node:worker_threads';
 import type { BucketEntries, ShardTable } from '../../cluster/index.ts';
-import type { HistoryInForce, KnownGap, Split } from '../../lib/model/index.ts';
-import type { ReplyTo } from '../../lib/runtime/index.ts';
+import type { HistoryInForce, KnownGap } from '../../lib/model/index.ts';
 import type { Policy } from '../policy/index.ts';
 import type { Deletion, DeletionList } from './known_deletions.ts';
 
@@ -97,62 +95,3 @@ export type StoreAction =
   | { readonly type: 'cleanTombstones' }
   /** `path` is a new directory. Each store is copied to a folder in it. */
   | { readonly type: 'snapshot'; readonly path: string };
-
-export type ControlMessage =
-  /** Connects the port to the worker that has the shard on `nodeId`, which may be this node. */
-  | {
-      readonly type: 'connect';
-      readonly nodeId: string;
-      readonly shard: number;
-      readonly port: MessagePort;
-      readonly replyTo: ReplyTo<void>;
-    }
-  /** The worker's stores have applied these splits, of which its last table lacked some. */
-  | { readonly type: 'storedSplits'; readonly splits: readonly Split[] }
-  /** Resolves if that node's control thread responds. */
-  | { readonly type: 'ping'; readonly nodeId: string; readonly replyTo: ReplyTo<unknown> }
-  /** Resolves once the node has persisted that it stores data for an owner without a quorum. */
-  | { readonly type: 'noteUnlisted'; readonly replyTo: ReplyTo<void> }
-  /** There is data of these shards here that the table doesn't know of. */
-  | {
-      readonly type: 'foundData';
-      /** The number of splits that `shards` reflect. */
-      readonly splits: number;
-      readonly shards: readonly number[];
-      readonly replyTo: ReplyTo<void>;
-    }
-  /** A replica of these shards has caught up with their owner in these epochs, or has timed out. */
-  | {
-      readonly type: 'changeInSync';
-      readonly nodeId: string;
-      readonly isInSync: boolean;
-      readonly shards: readonly number[];
-      readonly epochs: readonly number[];
-      /** The version of the table on which the proposal is based. */
-      readonly version: number;
-      readonly replyTo: ReplyTo<void>;
-    }
-  /**
-   * Resolves when the rate limit allows sending this many bytes of a shard, which has `copies` replicas, to a new
-   * replica.
-   */
-  | {
-      readonly type: 'mayMove';
-      readonly bytes: number;
-      readonly copies: number;
-      readonly replyTo: ReplyTo<void>;
-    }
-  /** The worker with these stores listens on this port. */
-  | {
-      readonly type: 'listenerOpened';
-      readonly stores: readonly number[];
-      readonly port: number;
-      readonly replyTo: ReplyTo<void>;
-    }
-  /** The owners in these epochs, one per shard, have all data of these shards. */
-  | {
-      readonly type: 'handedOver';
-      readonly shards: readonly number[];
-      readonly epochs: readonly number[];
-      readonly replyTo: ReplyTo<void>;
-    };

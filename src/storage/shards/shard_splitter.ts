@@ -6,8 +6,9 @@ import { type Clock, delay, errorText, type Logger, Problems, type Timer } from 
 import type { Split } from '../../lib/model/index.ts';
 import type { ActorRef } from '../../lib/runtime/index.ts';
 import type { ClusterView } from './cluster_view.ts';
+import type { ControlMessage } from './control_calls.ts';
 import type { HostedShards } from './hosted_shards.ts';
-import type { ClusterState, ControlMessage, SplitStatus } from './messages.ts';
+import type { ClusterState, SplitStatus } from './messages.ts';
 
 const retryMs = 1_000;
 /** Lets the writes that have waited go first. */

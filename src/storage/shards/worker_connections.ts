@@ -13,6 +13,7 @@ import {
   type Registry,
   type Timer,
 } from '../../lib/base/index.ts';
+import { callThread, type Thread } from '../../lib/calls/index.ts';
 import {
   ChannelClient,
   ChannelServer,
@@ -27,20 +28,18 @@ import {
   type Serve,
   type WorkerListener,
 } from '../../lib/rpc/index.ts';
-import type { ActorRef } from '../../lib/runtime/index.ts';
 import type { ClusterView } from './cluster_view.ts';
-import type { ControlMessage } from './messages.ts';
+import { connectCall, listenerOpenedCall, pingCall } from './control_calls.ts';
 import { type StoreLayout, storesOfWorker, workerOfShard } from './store_layout.ts';
 
 const noListener = 'worker_port_unavailable';
-const controlDeadlineMs = 60_000;
 const retryFirstMs = 1_000;
 const retryLongestMs = 60_000;
 /** Direct streams that one worker opens. Further workers are reached through the control threads. */
 const streamsMax = 256;
 
 interface Deps {
-  readonly control: ActorRef<ControlMessage>;
+  readonly control: Thread;
   readonly clock: Clock;
   readonly log: Logger;
   readonly registry: Registry;
@@ -168,7 +167,7 @@ export class WorkerConnections {
       peer: nodeId,
       clock,
       isLocal: nodeId === this.#view.self,
-      pingNode: () => control.ask((replyTo) => ({ type: 'ping', nodeId, replyTo }), controlDeadlineMs),
+      pingNode: () => callThread(control, pingCall, nodeId),
       onClose: () => {
         this.#ends.delete(client);
         onClose();
@@ -184,9 +183,9 @@ export class WorkerConnections {
     const client: ChannelClient = this.#client(nodeId, portPipe(port1), () => {
       if (route.indirect === client) route.indirect = undefined;
     });
-    control
-      .ask((replyTo) => ({ type: 'connect', nodeId, shard, port, replyTo }), controlDeadlineMs, [port])
-      .catch((error: unknown) => client.close(codedError(error)));
+    callThread(control, connectCall, { nodeId, shard, port }, { transfer: [port] }).catch((error: unknown) =>
+      client.close(codedError(error)),
+    );
     return client;
   }
 
@@ -247,8 +246,7 @@ export class WorkerConnections {
       Problems.of(registry).clear(noListener);
       this.#listener = listener;
       if (this.#isStopped) listener.close();
-      else
-        await control.ask((replyTo) => ({ type: 'listenerOpened', ...opened, replyTo }), controlDeadlineMs);
+      else await callThread(control, listenerOpenedCall, opened);
     } catch (error) {
       listener?.close();
       this.#listener = undefined;

@@ -63,20 +63,21 @@ export class RuleNode {
 
   constructor({ id, system, transport, clock, cluster, sources }: RuleNodeDeps) {
     const raft = {
+      members: () => [],
       keyed: () => ({ entries: () => cluster.entries.values() }),
       propose: async (command: ControlCommand) => cluster.apply(command),
     } as unknown as ClusterNode;
+    const { calls, worker: handlers } = new CallNetwork(clock).add(id);
     const support = system.spawn(
       ruleSupportProps({
         cluster: raft,
         table: { ready: async () => true, ageMs: 0 },
         sendAlerts: async (alerts) => void cluster.posted.push(...alerts),
-        refusedSeries: async () => [],
+        calls,
         logQuery: () => undefined,
       }),
       'support',
     );
-    const { calls, worker: handlers } = new CallNetwork(clock).add(id);
     this.#calls = calls;
     new RuleGroups({
       calls: handlers,

@@ -1,15 +1,13 @@
 /** Stops new samples before the disk is full, and tells the control thread whether this worker's stores accept samples. */
 import { Gauge, type Logger, Problems, type Registry } from '../../../lib/base/index.ts';
-import type { ActorRef } from '../../../lib/runtime/index.ts';
-import { diskReserveBytes, type GuardedStore } from '../../shards/index.ts';
-import type { DiskMessage } from './messages.ts';
+import { callThread, type Thread } from '../../../lib/calls/index.ts';
+import { diskReserveBytes, type GuardedStore, writableCall } from '../../shards/index.ts';
 
 /** Writing resumes above this multiple of the reserve, so that ownership does not move back and forth. */
 const resumeFactor = 1.5;
-const tellDeadlineMs = 5_000;
 
 interface Deps {
-  readonly disk: ActorRef<DiskMessage>;
+  readonly control: Thread;
   readonly workerIndex: number;
   readonly view: { readonly isSplitStalled: boolean };
   /** 0 selects the default. */
@@ -50,12 +48,12 @@ export class DiskWatch {
   }
 
   async tell(): Promise<void> {
-    const { disk, workerIndex: worker } = this.#deps;
+    const { control, workerIndex: worker } = this.#deps;
     // Other replicas have to take over from a worker that cannot split its stores, whatever the cause.
     const isWritable = this.#refusal === undefined && !this.#deps.view.isSplitStalled;
     if (isWritable === this.#toldWritable) return;
     this.#toldWritable = undefined;
-    await disk.ask<void>((replyTo) => ({ type: 'writable', worker, isWritable, replyTo }), tellDeadlineMs);
+    await callThread(control, writableCall, { worker, isWritable });
     this.#toldWritable = isWritable;
   }
 

@@ -15,11 +15,14 @@ import {
   Problems,
   type Registry,
 } from '../../../lib/base/index.ts';
+import { callThread, type Thread } from '../../../lib/calls/index.ts';
 import { gapId, hasShard, type KnownGap } from '../../../lib/model/index.ts';
-import type { ActorRef } from '../../../lib/runtime/index.ts';
 import {
+  acceptGapCall,
   type ClusterState,
   type ClusterView,
+  commitGapCall,
+  dataLostCall,
   type HostedShards,
   isListed,
   type PeerChannel,
@@ -27,10 +30,8 @@ import {
   tableValidMs,
 } from '../../shards/index.ts';
 import { formatRange, type Incident, type Loss, type StoreIntegrity } from '../../tsdb/index.ts';
-import type { DiskMessage } from './messages.ts';
 import { shardsBehind, startProbes } from './start_check.ts';
 
-const reportDeadlineMs = 10_000;
 const retryMs = 500;
 const tablePollMs = 10;
 /** How long a query that this worker coordinates waits for the report. */
@@ -38,7 +39,7 @@ const queryWaitMs = 5_000;
 
 interface Deps {
   readonly view: ClusterView;
-  readonly disk: ActorRef<DiskMessage>;
+  readonly control: Thread;
   readonly peers: Pick<PeerChannel, 'replicate'>;
   readonly clock: Clock;
   readonly log: Logger;
@@ -135,18 +136,17 @@ export class LossTracker {
    * this node.
    */
   async syncGaps(): Promise<void> {
-    const { disk } = this.#deps;
+    const { control } = this.#deps;
     for (const { integrity } of this.#hosted.damage.stores)
       await integrity.forgetRemoved(async ({ gapId: id }) => {
-        if (id !== undefined)
-          await disk.ask((replyTo) => ({ type: 'acceptGap', id, replyTo }), reportDeadlineMs);
+        if (id !== undefined) await callThread(control, acceptGapCall, id);
       });
     this.#hosted.damage.refresh();
     if (this.#isReported && this.#latest !== undefined) await this.#commitGaps(this.#latest);
   }
 
   async #commitGaps({ self, table }: ClusterState): Promise<void> {
-    const { disk, clock, signal } = this.#deps;
+    const { control, clock, signal } = this.#deps;
     for (const { integrity, incident } of this.#incidents()) {
       const lost = unlistedLosses(incident);
       if (lost.length === 0) continue;
@@ -157,7 +157,7 @@ export class LossTracker {
         nodes: [self],
         shards: { numbers: [...shardsOf(lost)].sort((a, b) => a - b), of: table.shards.length },
       };
-      await disk.ask((replyTo) => ({ type: 'commitGap', gap, replyTo }), reportDeadlineMs);
+      await callThread(control, commitGapCall, gap);
       // Other nodes learn of the gap a moment later.
       await delay(clock, tableValidMs, signal);
       incident.gapId = gapId(gap);
@@ -167,7 +167,7 @@ export class LossTracker {
 
   /** Rejects only when the worker stops. */
   async #report(first: ClusterState): Promise<void> {
-    const { disk, clock, log, signal, peers } = this.#deps;
+    const { control, clock, log, signal, peers } = this.#deps;
     const [damaged, splits] = [this.#damaged, this.#hosted.splits.length];
     const behind = await shardsBehind(startProbes(first, this.#hosted), this.#hosted, peers);
     const shards = [...new Set([...damaged, ...behind])];
@@ -180,10 +180,7 @@ export class LossTracker {
     let version: number | undefined;
     while (!this.#isReported) {
       try {
-        version ??= await disk.ask<number>(
-          (replyTo) => ({ type: 'dataLost', shards, splits, replyTo }),
-          reportDeadlineMs,
-        );
+        version ??= await callThread(control, dataLostCall, { shards, splits });
         const state = this.#latest;
         if (state !== undefined && isCommitted(state) && state.table.version >= version) {
           await repeatDeletions(this.#hosted, this.#deps.view, this.#repairable(state.table, state.self));

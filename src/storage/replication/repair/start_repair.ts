@@ -1,19 +1,18 @@
 /** Starts a worker's handling of damaged data, full disks and replicas that differ. */
 import { CodedError, errorText, type Timer } from '../../../lib/base/index.ts';
-import type { ActorRef } from '../../../lib/runtime/index.ts';
+import type { Thread } from '../../../lib/calls/index.ts';
 import type { PeerChannel } from '../../shards/index.ts';
 import { watchLateDeletions } from '../late_deletions.ts';
 import type { AntiEntropy } from '../reconciliation/anti_entropy.ts';
 import { DiskWatch } from './disk_watch.ts';
 import { LossTracker } from './loss_tracker.ts';
-import type { DiskMessage } from './messages.ts';
 import { Scrubber, type ScrubberDeps } from './scrubber.ts';
 
 const tickMs = 1_000;
 
 interface Deps extends Omit<ScrubberDeps, 'signal'> {
   readonly antiEntropy: AntiEntropy;
-  readonly disk: ActorRef<DiskMessage>;
+  readonly control: Thread;
   readonly peers: Pick<PeerChannel, 'replicate'>;
 }
 

@@ -3,8 +3,10 @@ import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
 import type { ShardEntry } from '../../../cluster/index.ts';
 import { CodedError, seededRandom } from '../../../lib/base/index.ts';
+import { isCall } from '../../../lib/calls/testing/index.ts';
 import { Matcher, MatchType } from '../../../lib/model/index.ts';
 import { DeterministicScheduler } from '../../../lib/runtime/testing/index.ts';
+import { changeInSyncCall } from '../../shards/index.ts';
 import { type BlockCopy, openStoreDirectory, type ShardStore } from '../../tsdb/index.ts';
 import { batchOf, printColumns, type Row, storeOptions } from '../../tsdb/testing/fixtures.ts';
 import { MemoryDisk } from '../../tsdb/testing/memory_engine.ts';
@@ -159,7 +161,7 @@ export class Pair {
   async pass(ms: number): Promise<void> {
     await this.scheduler.runFor(ms);
     for (const message of this.a.control.takeAll()) {
-      assert.ok(message.type === 'changeInSync' && message.isInSync);
+      assert.ok(isCall(changeInSyncCall, message) && message.request.isInSync);
       this.#table({});
       message.replyTo.ok(undefined);
     }

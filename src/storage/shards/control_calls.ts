@@ -1,0 +1,47 @@
+/** A worker's calls to the control thread. Those that report to the Raft group fail unless they are committed. */
+import type { MessagePort } from 'node:worker_threads';
+import { type CallMessage, type LocalCall, localCall } from '../../lib/calls/index.ts';
+import type { KnownGap, Split } from '../../lib/model/index.ts';
+
+export type ControlMessage =
+  | CallMessage
+  /** The worker's stores have applied these splits, of which its last table lacked some. */
+  | { readonly type: 'storedSplits'; readonly splits: readonly Split[] }
+  /** To be committed when there is a quorum. */
+  | { readonly type: 'gapFound'; readonly gap: KnownGap };
+
+/** `splits` is the number of splits that `shards` reflect. */
+type Shards = { readonly shards: readonly number[]; readonly splits: number };
+type Epochs = { readonly shards: readonly number[]; readonly epochs: readonly number[] };
+type Connection = { readonly nodeId: string; readonly shard: number; readonly port: MessagePort };
+type Listener = { readonly stores: readonly number[]; readonly port: number };
+
+export interface SyncChange extends Epochs {
+  readonly nodeId: string;
+  readonly isInSync: boolean;
+  /** The version of the table on which the proposal is based. */
+  readonly version: number;
+}
+
+const [short, long] = [{ deadlineMs: 10_000 }, { deadlineMs: 60_000 }];
+/** Connects the port to the worker that has the shard on `nodeId`, which may be this node. */
+export const connectCall: LocalCall<Connection, void> = localCall('connect', long);
+/** Returns if that node's control thread responds. */
+export const pingCall: LocalCall<string, unknown> = localCall('ping', long);
+/** The worker with these stores listens on this port. */
+export const listenerOpenedCall: LocalCall<Listener, void> = localCall('listenerOpened', long);
+/** Persists that the node stores data for an owner without a quorum. */
+export const noteUnlistedCall: LocalCall<void, void> = localCall('noteUnlisted');
+/** There is data of these shards here that the table does not list. */
+export const foundDataCall: LocalCall<Shards, void> = localCall('foundData', long);
+/** The owners in these epochs have all data of these shards. Each shard is one Raft proposal. */
+export const handedOverCall: LocalCall<Epochs, void> = localCall('handedOver', long);
+/** A replica of these shards has caught up with their owner in these epochs, or has timed out. */
+export const changeInSyncCall: LocalCall<SyncChange, void> = localCall('changeInSync', short);
+/** Returns when the rate limit allows sending these bytes of a shard, which has `copies` replicas, to a new one. */
+export const mayMoveCall: LocalCall<{ bytes: number; copies: number }, void> = localCall('mayMove');
+/** Returns the version of a table that no longer relies on this node's data alone, where another replica exists. */
+export const dataLostCall: LocalCall<Shards, number> = localCall('dataLost', short);
+export const commitGapCall: LocalCall<KnownGap, void> = localCall('commitGap', { deadlineMs: 15_000 });
+export const acceptGapCall: LocalCall<string, void> = localCall('acceptGap', short);
+export const writableCall: LocalCall<{ worker: number; isWritable: boolean }, void> = localCall('writable');
