@@ -22,7 +22,6 @@ import {
 import { httpServerOptions, prometheusApi, type RulesFilter } from '../../server/api/index.ts';
 import { WebSettings } from '../../server/web/index.ts';
 import { ruleFileChecks } from '../config/config_files.ts';
-import { rulesBackend } from './rules_backend.ts';
 import { rulesPage } from './rules_page.ts';
 import { groupsIn } from './scoped_views.ts';
 
@@ -80,7 +79,7 @@ class Api {
           this.audited.push(`${user} ${action} ${subject} ${outcome}`),
       },
     } as never);
-    const rules = rulesBackend({} as never, { services: () => this } as never);
+    const rules = () => this.ruleEditor;
     const others = {
       backend: {
         remote: {},

@@ -39,6 +39,11 @@ export function started<Services>(node: { readonly services: () => Services | un
   return services;
 }
 
+/** Also throws until the rule files are loaded. */
+export function withRules({ services }: NodeApi): NodeServices {
+  return started({ services: () => (services()?.ruleCatalog.isConfigured ? services() : undefined) });
+}
+
 export function replyOf(data: unknown, warnings: readonly string[]): Reply {
   return { data: toJson(data), warnings: [...new Set(warnings)], infos: [] };
 }

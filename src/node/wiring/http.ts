@@ -22,14 +22,14 @@ import { NodeAlertmanagerBackend } from '../backends/alertmanager_backend.ts';
 import { NodeBackend } from '../backends/prometheus_backend.ts';
 import { pushgatewayBackend } from '../backends/pushgateway_backend.ts';
 import { routingTree } from '../backends/routing_tree.ts';
-import { rulesBackend } from '../backends/rules_backend.ts';
 import { transferBackend } from '../backends/transfer_backend.ts';
 import { clusterRoutes } from '../routes/cluster.ts';
 import { dashboardRoutes } from '../routes/dashboards.ts';
 import { exploreRoutes } from '../routes/explore.ts';
 import { inspectionRoutes } from '../routes/inspection.ts';
 import { countMetricUse, metricUseRoutes } from '../routes/metric_use.ts';
-import type { NodeApi } from '../routes/node_api.ts';
+import { type NodeApi, withRules } from '../routes/node_api.ts';
+import { replayRoutes } from '../routes/replay.ts';
 import { usageRoutes } from '../routes/usage.ts';
 import { reachableAddress } from './cluster_options.ts';
 import { remoteBackend } from './remote.ts';
@@ -41,6 +41,7 @@ const routes = [
   exploreRoutes,
   inspectionRoutes,
   metricUseRoutes,
+  replayRoutes,
   usageRoutes,
 ];
 /** How long a stopping node lets HTTP requests finish: well below what container runtimes wait before they kill. */
@@ -135,7 +136,7 @@ export class HttpServer {
     countMetricUse(app, node);
     await app.register(prometheusApi, {
       backend: this.#prometheus,
-      rules: rulesBackend(node.settings.limits, node),
+      rules: () => withRules(node).ruleEditor,
       isRulesApiEnabled: flags.webEnableRulesApi,
       registerRoutes(api) {
         for (const register of routes) register(api, node);

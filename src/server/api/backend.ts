@@ -367,20 +367,6 @@ export interface NotificationsQuery {
   readonly limit: number;
 }
 
-export interface RecoveryView {
-  /** The node whose Raft log is continued. */
-  readonly source: string;
-  /** Members that run with a new data directory. */
-  readonly emptied: readonly string[];
-  /** Members that are removed. */
-  readonly gone: readonly string[];
-  /** Members that are down and stay members. */
-  readonly down: readonly string[];
-  readonly shardCount: number;
-  /** Shards with samples that only emptied or gone members had. */
-  readonly lostShards: readonly number[];
-}
-
 export interface ReloadResult {
   readonly node: string;
   readonly role: string;

@@ -28,7 +28,6 @@ export type {
   NotificationsQuery,
   PrometheusBackend,
   QueryOptions,
-  RecoveryView,
   ReloadResult,
   Reply,
   RulesFilter,
@@ -58,6 +57,5 @@ export type {
 } from './remote_backend.ts';
 export { limitRequests } from './request_pool.ts';
 export { clientSignal, sendData, sendJson, sendResponse } from './respond.ts';
-export type { RulesBackend } from './rules_backend.ts';
 export { httpServerOptions } from './server_options.ts';
 export type { NodeSplitView, SplitView } from './split_view.ts';

@@ -1,7 +1,7 @@
 /** `torchring cluster recover`: forms a new Raft group after the quorum is lost for good. */
 import type { Command } from 'commander';
+import type { RecoveryPlan } from '../../../cluster/index.ts';
 import { errorText } from '../../../lib/base/index.ts';
-import type { RecoveryView } from '../../../server/api/index.ts';
 import { ApiClient, type QueriedNode } from '../../client/api_client.ts';
 import type { Cli } from '../../command.ts';
 import { addNames, httpConfigOption, type QueriedNodeValues, queriedNode, urlOption } from '../../options.ts';
@@ -14,7 +14,7 @@ export async function requestRecovery(
   node: QueriedNode,
   gone: readonly string[],
   isConfirmed: boolean,
-): Promise<RecoveryView> {
+): Promise<RecoveryPlan> {
   const client = await ApiClient.open(node);
   try {
     const params = new URLSearchParams([
@@ -22,7 +22,7 @@ export async function requestRecovery(
       ...gone.map((id): [string, string] => ['gone', id]),
     ]);
     const response = await client.ask('POST', `cluster/recover?${params}`, deadlineMs);
-    const { data } = (response.json ?? {}) as { data?: RecoveryView };
+    const { data } = (response.json ?? {}) as { data?: RecoveryPlan };
     if (data?.lostShards !== undefined) return data;
     throw refusal(response);
   } finally {
@@ -30,7 +30,7 @@ export async function requestRecovery(
   }
 }
 
-function recoveryText(plan: RecoveryView, isDone: boolean): string {
+function recoveryText(plan: RecoveryPlan, isDone: boolean): string {
   const { source, emptied, gone, down, shardCount, lostShards } = plan;
   const listed = (ids: readonly string[], text: string): string[] =>
     ids.length === 0 ? [] : [`${text}: ${ids.join(', ')}`];

@@ -55,12 +55,12 @@ const editableFields: readonly string[] = ['name', 'interval', 'rules'];
 
 /** An instance serves one request. */
 export class GrafanaRules {
-  readonly #backend: RulesBackend;
+  readonly #backend: () => RulesBackend;
   readonly #running: RunningRules;
   readonly #permit: Permit;
   readonly #signal: AbortSignal;
 
-  constructor(backend: RulesBackend, running: RunningRules, permit: Permit, signal: AbortSignal) {
+  constructor(backend: () => RulesBackend, running: RunningRules, permit: Permit, signal: AbortSignal) {
     this.#backend = backend;
     this.#running = running;
     this.#permit = permit;
@@ -107,7 +107,7 @@ export class GrafanaRules {
   }
 
   #own(path: RulePath, author: RuleAuthor = this.#permit.author ?? {}): Promise<readonly Listed[]> {
-    return this.#backend.list(author, path) as Promise<readonly Listed[]>;
+    return this.#backend().list(author, path) as Promise<readonly Listed[]>;
   }
 
   /** The other groups and rules that /api/v1/rules shows to this caller. */

@@ -20,7 +20,6 @@ import { type OtlpOptions, registerOtlpRoute } from './otlp_route.ts';
 import { registerQueryRoutes } from './query_routes.ts';
 import { registerRemoteReadRoute } from './remote_read_route.ts';
 import { type RemoteWriteOptions, registerRemoteWriteRoute } from './remote_write_route.ts';
-import { registerReplayRoutes } from './replay_routes.ts';
 import { rulerRoutes } from './ruler_routes.ts';
 import { registerStatusRoutes } from './status_routes.ts';
 import { registerTransferRoute, type TransferOptions } from './transfer_route.ts';
@@ -30,7 +29,7 @@ const formBytesMax = 10 * 1024 * 1024;
 
 export interface PrometheusApiOptions extends ManagementOptions, AdminOptions, TransferOptions {
   readonly backend: PrometheusBackend;
-  readonly rules?: RulesBackend;
+  readonly rules?: () => RulesBackend;
   readonly isRulesApiEnabled?: boolean;
   /** Adds routes under `/api/v1`. */
   readonly registerRoutes?: (api: FastifyInstance) => void;
@@ -101,7 +100,6 @@ export const prometheusApi: FastifyPluginAsync<PrometheusApiOptions> = async (ap
         registerQueryRoutes(readable, backend, clock);
         registerStatusRoutes(readable, backend);
         options.registerRoutes?.(readable);
-        if (rules !== undefined) registerReplayRoutes(readable, rules, clock);
         registerAdminRoutes(readable, backend, options);
         registerBucketRoutes(readable, backend, options);
         registerNotificationRoutes(readable, backend);

@@ -21,7 +21,8 @@ const noGroup = 'group does not exist';
 const ownStatuses: Readonly<Record<string, number>> = { forbidden: 403, precondition_failed: 412 };
 
 interface RulerOptions {
-  readonly backend: RulesBackend;
+  /** Throws while the node starts. */
+  readonly backend: () => RulesBackend;
   readonly running: RunningRules;
   readonly isEnabled: boolean;
   readonly clock: Clock;
@@ -132,7 +133,7 @@ function registerReads(app: FastifyInstance, options: RulerOptions): void {
     reply.header('content-type', 'application/yaml').send(Buffer.from(text));
   const find = (request: FastifyRequest, reply: FastifyReply): ReturnType<RulesBackend['list']> =>
     grafanaOf(request, reply, options)?.list(pathOf(request)) ??
-    backend.list(authorOf(request), pathOf(request));
+    backend().list(authorOf(request), pathOf(request));
   for (const url of ['/rules', '/rules/:namespace']) {
     app.get(url, needs.ruleViewer, async (request, reply) => {
       const pace = new Pace(clock, clientSignal(request, reply));
@@ -173,7 +174,7 @@ function registerChanges(app: FastifyInstance, options: RulerOptions): void {
     const { namespace = '' } = pathOf(request);
     const text = bodyText(request);
     const completed = await grafanaOf(request, reply, options)?.complete(namespace, text);
-    const group = await backend.save(
+    const group = await backend().save(
       authorOf(request),
       namespace,
       completed ?? text,
@@ -188,7 +189,8 @@ function registerChanges(app: FastifyInstance, options: RulerOptions): void {
       if (expected !== undefined && path.group === undefined)
         throw new CodedError('bad_data', 'If-Match applies to a group, not to a namespace');
       await grafanaOf(request, reply, options)?.assertDeletable(path);
-      if ((await backend.delete(authorOf(request), path, expected)) > 0) return accept(request, reply, path);
+      if ((await backend().delete(authorOf(request), path, expected)) > 0)
+        return accept(request, reply, path);
       throw new ApiError('not_found', path.group === undefined ? 'group namespace does not exist' : noGroup);
     });
   }

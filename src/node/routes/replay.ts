@@ -1,15 +1,15 @@
 /** Replays rules over stored history. Neither route stores or sends anything. */
-import type { FastifyInstance, FastifyRequest } from 'fastify';
-import type { Clock } from '../../../lib/base/index.ts';
-import { needs, permitOf } from '../access.ts';
-import { badParam, Params } from '../params.ts';
-import { clientSignal, sendResponse } from '../respond.ts';
-import type { ReplayRequest, RulesBackend } from '../rules_backend.ts';
+import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
+import { replayCall } from '../../actors/index.ts';
+import type { ReplaySpec } from '../../alerts/replay/index.ts';
+import type { Clock } from '../../lib/base/index.ts';
+import { badParam, clientSignal, needs, Params, permitOf, sendResponse } from '../../server/api/index.ts';
+import { type NodeApi, withRules } from './node_api.ts';
 
 const rulesBytesMax = 512 * 1024;
 const rangeMsDefault = 7 * 86_400_000;
 
-function replayRequest(task: ReplayRequest['task'], request: FastifyRequest, clock: Clock): ReplayRequest {
+function replayRequest(request: FastifyRequest, clock: Clock) {
   const params = Params.of(request);
   const rules = params.text('rules');
   if (rules === undefined) throw badParam('rules', 'the text of a rule file is required, as a form field');
@@ -22,12 +22,18 @@ function replayRequest(task: ReplayRequest['task'], request: FastifyRequest, clo
   if (startMs > endMs || startMs < 0)
     throw badParam('start', 'it must be between 1970 and the end, and not in the future');
   const [file = 'rules', namespace] = [params.text('file'), params.text('namespace')];
-  return { task, rules, file, namespace, startMs, endMs, rule: params.count('rule') };
+  return { rules, file, namespace, startMs, endMs, rule: params.count('rule') };
 }
 
-export function registerReplayRoutes(app: FastifyInstance, backend: RulesBackend, clock: Clock): void {
-  const replay = (task: ReplayRequest['task'], ...[request, reply]: Parameters<typeof clientSignal>) =>
-    backend.replay(replayRequest(task, request, clock), permitOf(request), clientSignal(request, reply));
+export function replayRoutes(app: FastifyInstance, node: NodeApi): void {
+  const replay = (task: ReplaySpec['task'], request: FastifyRequest, reply: FastifyReply) => {
+    const params = replayRequest(request, node.clock);
+    const { queries, ruleCatalog } = withRules(node);
+    const { author = {}, ...caller } = permitOf(request);
+    const [{ tenantLabel }, { alertmanager }] = [ruleCatalog, node.config()];
+    const spec = { ...params, task, author, tenantLabel, alertmanager, limits: node.settings.limits };
+    return queries.read(replayCall, spec, `${task} of ${spec.file}`, clientSignal(request, reply), caller);
+  };
   app.post('/rules/preview', needs.ruleViewer, async (request, reply) => {
     await sendResponse(reply, await replay('preview', request, reply));
   });
