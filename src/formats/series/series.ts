@@ -17,10 +17,11 @@ import {
 } from '../../lib/base/index.ts';
 import {
   HistogramColumn,
-  readHistogram,
+  HistogramRow,
+  readHistogramRow,
   type SeriesColumns,
   summaryFields,
-  writeHistogram,
+  writeHistogramRow,
 } from '../../lib/model/index.ts';
 import type { Charge } from '../../lib/promql/index.ts';
 import { boundedCount, checkVersion, readLabelTableInSteps, writeLabelTableInSteps } from './label_table.ts';
@@ -155,12 +156,12 @@ function writeHistograms(writer: ByteWriter, histograms: HistogramColumn): void 
   let count = 0;
   for (const matrix of histograms.matrices) if (matrix !== null) count++;
   writer.varint(count);
+  const row = new HistogramRow();
   let next = 0;
   for (let i = 0; i < histograms.length; i++) {
-    const histogram = histograms.at(i);
-    if (histogram === null) continue;
+    if (!histograms.has(i)) continue;
     writer.varint(i - next);
-    writeHistogram(writer, histogram);
+    writeHistogramRow(writer, histograms.row(i, row));
     next = i + 1;
   }
 }
@@ -172,7 +173,7 @@ function readHistograms(reader: ByteReader, samples: number): HistogramColumn {
   for (let i = 0; i < count; i++) {
     const index = next + reader.varint();
     if (index >= samples) throw new ByteFormatError('a histogram is beyond the last sample');
-    histograms.set(index, readHistogram(reader));
+    histograms.set(index, readHistogramRow(reader));
     next = index + 1;
   }
   return histograms;

@@ -31,6 +31,7 @@ export {
   xxHash64Words,
 } from './hashing/xxhash64.ts';
 export { type AdditionRemarks, HistogramAccumulator } from './histogram/accumulator.ts';
+export { mergeHints } from './histogram/arithmetic.ts';
 export {
   customBucketsSchema,
   exponentialBound,
@@ -38,17 +39,20 @@ export {
   exponentialSchemaMin,
   isCustomSchema,
   isExponentialSchema,
+  sameBounds,
 } from './histogram/bounds.ts';
-export { readHistogram, writeHistogram } from './histogram/codec.ts';
+export { BucketList } from './histogram/bucket_list.ts';
+export { readHistogram, readHistogramRow, writeHistogram, writeHistogramRow } from './histogram/codec.ts';
 export { HistogramColumn, type HistogramMatrix, RowMemory } from './histogram/column.ts';
 export { CountList, compactInPlace } from './histogram/count_list.ts';
 export { type Bucket, CounterResetHint, type HistogramFields, type Span } from './histogram/fields.ts';
 export { FloatHistogram, type HistogramSum, soundHistogram } from './histogram/float_histogram.ts';
+export type { FoldedHistograms, FoldKind } from './histogram/fold.ts';
 export { hashHistogram } from './histogram/hash.ts';
 export { BucketLayout, HistogramCell } from './histogram/layout.ts';
 export { readLayout, writeLayout } from './histogram/layout_codec.ts';
 export { HistogramPacker, PackedHistograms } from './histogram/packed.ts';
-export { HistogramFlag, HistogramRow, RowBuilder } from './histogram/row.ts';
+export { bucketlessSize, HistogramFlag, HistogramRow, RowBuilder } from './histogram/row.ts';
 export { checkRow, isWholeCount, readRow, sampleFlags } from './histogram/row_codec.ts';
 export { countsFromDeltas, deltasFromCounts } from './histogram/spans.ts';
 export { HistogramTotal, readSoundHistogram } from './histogram/total.ts';
@@ -119,7 +123,7 @@ export {
   seriesOfPoints,
   seriesWithin,
 } from './samples/columns.ts';
-export { Fold, type FoldKind, type FoldRequest, Folds } from './samples/folds.ts';
+export { Fold, type FoldRequest, Folds } from './samples/folds.ts';
 export { nextBlockLength, type PartColumn, PartMemory } from './samples/part_memory.ts';
 export type { PartsPlan } from './samples/parts_plan.ts';
 export {

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { type Random, seededRandom, systemClock } from '../../lib/base/index.ts';
-import { Labels, type SeriesColumns } from '../../lib/model/index.ts';
+import { HistogramColumn, Labels, type SeriesColumns } from '../../lib/model/index.ts';
+import { growingHistograms } from '../../lib/model/testing/growing_histograms.ts';
 import type { QueryResult } from '../promql/index.ts';
 import { GivenStorage } from '../promql/testing/storage.ts';
 import type { CoordinatedResult } from './coordinated_result.ts';
@@ -23,6 +24,12 @@ function seriesOf(
   return { labels: Labels.fromRecord(labels), timestamps, values: timestamps.map(() => random.below(3)) };
 }
 
+function histogramsOf(labels: Record<string, string>, random: Random): SeriesColumns {
+  const series = seriesOf(labels, random);
+  const histograms = HistogramColumn.of(Array.from(series.values, growingHistograms(random)));
+  return { ...series, values: series.values.fill(0), histograms };
+}
+
 function dataset(random: Random): SeriesColumns[] {
   const all = [0, 1, 2, 3, 4, 5].flatMap((i) => {
     const instance = `i${i}`;
@@ -30,6 +37,7 @@ function dataset(random: Random): SeriesColumns[] {
       ...['a', 'b', 'c'].map((queue) =>
         seriesOf({ __name__: 'x', job: `j${i % 2}`, instance, queue }, random),
       ),
+      histogramsOf({ __name__: 'h', instance }, random),
       // An upgrade: two series of one instance, at different times.
       seriesOf({ __name__: 'info', instance, version: `v${i % 2}` }, random, 0, 8),
       seriesOf({ __name__: 'info', instance, version: `v${(i % 2) + 1}` }, random, 14),
@@ -51,6 +59,9 @@ const pushed = [
   'sum(x * on () group_left sum(y * on (instance) group_left info))',
   'sum(x * on (instance) group_left nothing)',
   'sum(x and on () vector(time()) > 600)',
+  'sum(h * on (instance) group_left max by (instance) (info))',
+  'sum(h unless on (instance) info > 0)',
+  'sum by (queue) (x * on (instance) group_left h)',
 ];
 
 const others = [
@@ -61,6 +72,7 @@ const others = [
   'sum(y * on (instance) group_left x)',
   // The side has an annotation.
   'sum(x * on (instance) group_left sum by (instance) (rate(x[5m])))',
+  'histogram_count(sum(x * on (instance) group_left h))',
   'sum(x or on (instance) info)',
   'max_over_time(sum(x * on (instance) group_left info)[10m:1m])',
 ];
@@ -69,8 +81,12 @@ const outcomeOf = (result: Promise<QueryResult>): Promise<unknown> =>
   result.then(({ value, warnings, infos, stats }) => {
     const rows =
       value.type === 'matrix'
-        ? value.series.map(({ labels, timestamps, values }) => `${labels} ${timestamps} ${values}`)
-        : value.type === 'vector' && value.labels.map((labels, i) => `${labels} ${value.values[i]}`).sort();
+        ? value.series.map(
+            ({ labels, timestamps, values, histograms }) =>
+              `${labels} ${timestamps} ${values} ${histograms?.toArray()}`,
+          )
+        : value.type === 'vector' &&
+          value.labels.map((labels, i) => `${labels} ${value.histograms?.[i] ?? value.values[i]}`).sort();
     return { rows, warnings, infos, samples: stats.samples.totalSamples };
   }, String);
 
@@ -110,6 +126,9 @@ test('the many side of a join stays on its nodes, once all of them support that'
     assert.match(explain, /^ +broadcast$/m, expr);
     assert.doesNotMatch(explain, /not pushed down/, expr);
   }
-  cluster.takesJoins = false;
-  assert.match((await coordinate(cluster, pushed[0] ?? '', steps, true)).explain ?? '', /not pushed down/);
+  cluster.takesHistogramSides = false;
+  assert.match(
+    (await coordinate(cluster, pushed.at(-1) ?? '', steps, true)).explain ?? '',
+    /not pushed down/,
+  );
 });

@@ -89,7 +89,7 @@ export class Coordinator {
   async run(query: CoordinatedQuery, signal: AbortSignal): Promise<CoordinatedResult> {
     // Checked first, so that the engine does not wrap it as an error of the expression.
     this.#replicas.assignment();
-    const may = { setLabels: true, nest: true, broadcast: this.#replicas.takesJoins === true };
+    const may = { setLabels: true, nest: true, broadcast: true };
     for (let changes = 0; ; changes++) {
       const placement = this.#replicas.placement?.() ?? oneShardEach;
       // A query that ran while the placement rules changed may have seen some series twice.
@@ -188,7 +188,12 @@ export class Coordinator {
         fanOut.underOneTable(abort, selections, (attempt) =>
           this.#fetch(fragment, sides, attempt, query, memory.charge, abort),
         );
-      const partial = await withBroadcastSides(fragment, (side) => evaluate(side, abort), fetch);
+      const partial = await withBroadcastSides(
+        fragment,
+        this.#replicas.takesHistogramSides === true,
+        (side) => evaluate(side, abort),
+        fetch,
+      );
       return finishPartial(partial, fragment, paceOf(abort), query.expr).finally(() => memory.resize(0));
     };
     const sources: Sources = {

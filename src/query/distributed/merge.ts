@@ -35,7 +35,10 @@ const concatenated = (earlier: SeriesColumns, later: SeriesColumns): SeriesColum
 
 /** Merges two columns of one series into one, ascending in time without repeats. */
 function mergeColumns(a: SeriesColumns, b: SeriesColumns): SeriesColumns {
-  assert((a.folds ?? b.folds) === undefined, 'a series that is merged has not been folded');
+  assert(
+    (a.folds ?? b.folds ?? a.foldedHistograms ?? b.foldedHistograms) === undefined,
+    'a series that is merged has not been folded',
+  );
   if (isPlain(a) && isPlain(b)) {
     if (precedes(a, b)) return concatenated(a, b);
     if (precedes(b, a)) return concatenated(b, a);

@@ -91,7 +91,7 @@ function withExecute(replicas: Replicas, execute: Replicas['execute']): Replicas
   return {
     execute,
     near: replicas.near,
-    takesJoins: replicas.takesJoins === true,
+    takesHistogramSides: replicas.takesHistogramSides === true,
     assignment: (silent, selections) => replicas.assignment(silent, selections),
     shardOfTarget: (job, instance) => replicas.shardOfTarget?.(job, instance),
     ...(replicas.placement && { placement: replicas.placement.bind(replicas) }),

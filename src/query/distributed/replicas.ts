@@ -69,8 +69,8 @@ export interface Replicas {
   readonly unevenRetention?: readonly UnevenRetention[];
   /** Whether every node understands batches and presence requests. Default false. */
   readonly takesBatches?: boolean;
-  /** Whether every node can evaluate a join with a broadcast side. Default false. */
-  readonly takesJoins?: boolean;
+  /** Whether every node can decode a broadcast side with native histograms. Default false. */
+  readonly takesHistogramSides?: boolean;
   /** Present if the coordinating thread hosts shards. */
   readonly near?: NearReplicas | undefined;
   /**

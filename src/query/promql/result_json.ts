@@ -1,11 +1,13 @@
 /** From results to the JSON of the HTTP API, exactly as Prometheus prints it. */
 import { assert } from '../../lib/base/index.ts';
 import {
+  BucketList,
   type FloatHistogram,
   formatFloat,
-  formatFloatJson,
   formatTimestamp,
+  HistogramRow,
   type Labels,
+  RowBuilder,
 } from '../../lib/model/index.ts';
 import { JsonBytes, type PointTexts, wordSlack } from './json_bytes.ts';
 import type { MatrixSeries, QueryResult } from './types.ts';
@@ -125,7 +127,7 @@ function writeSample(out: JsonBytes, time: string, value: number, histogram: Flo
   out.raw(time);
   out.raw(',');
   if (histogram === null) out.value(value);
-  else out.raw(histogramJson(histogram));
+  else writeHistogram(out, builder.load(histogram));
   out.raw(']}');
 }
 
@@ -196,29 +198,40 @@ function writePoints(out: JsonBytes, { values, histograms }: MatrixSeries, texts
       (i) => out.value(values[i] as number),
     );
   }
-  if (hasHistogram)
-    list('histograms', isHistogram, (i) => out.raw(histogramJson(histograms.at(i) as FloatHistogram)));
+  if (hasHistogram) list('histograms', isHistogram, (i) => writeHistogram(out, histograms.row(i, row)));
   out.raw('}');
 }
 
 /** Which bounds belong to a bucket, as the HTTP API numbers it. */
-const boundaries = { upper: 0, lower: 1, neither: 2, both: 3 } as const;
+const boundaries = { upper: '0,', lower: '1,', neither: '2,', both: '3,' } as const;
+
+const builder = new RowBuilder();
+const row = new HistogramRow();
+const buckets = new BucketList();
 
 /** Empty buckets are left out, and so is the list when there are no others. */
-function histogramJson(histogram: FloatHistogram): string {
-  const buckets: string[] = [];
-  for (const { lower, upper, lowerInclusive, upperInclusive, count } of histogram.allBuckets()) {
-    if (count === 0) continue;
-    const boundary = lowerInclusive
-      ? upperInclusive
-        ? boundaries.both
-        : boundaries.lower
-      : upperInclusive
-        ? boundaries.upper
-        : boundaries.neither;
-    const texts = [lower, upper, count].map((value) => `"${formatFloatJson(value)}"`);
-    buckets.push(`[${boundary},${texts.join(',')}]`);
+function writeHistogram(out: JsonBytes, histogram: HistogramRow): void {
+  out.raw('{"count":');
+  out.value(histogram.count);
+  out.raw(',"sum":');
+  out.value(histogram.sum);
+  let isFirst = true;
+  for (let at = 0, { length } = buckets.load(histogram); at < length; at++) {
+    if (buckets.count(at) === 0) continue;
+    out.raw(isFirst ? ',"buckets":[[' : '],[');
+    isFirst = false;
+    out.raw(boundaryOf(at));
+    out.value(buckets.lower(at));
+    out.raw(',');
+    out.value(buckets.upper(at));
+    out.raw(',');
+    out.value(buckets.count(at));
   }
-  const totals = `"count":"${formatFloatJson(histogram.count)}","sum":"${formatFloatJson(histogram.sum)}"`;
-  return buckets.length === 0 ? `{${totals}}` : `{${totals},"buckets":[${buckets.join(',')}]}`;
+  out.raw(isFirst ? '}' : ']]}');
+}
+
+function boundaryOf(bucket: number): string {
+  if (buckets.includesLower(bucket))
+    return buckets.includesUpper(bucket) ? boundaries.both : boundaries.lower;
+  return buckets.includesUpper(bucket) ? boundaries.upper : boundaries.neither;
 }

@@ -1,4 +1,5 @@
 /** Queries over folded windows, compared bit for bit with the same queries over every sample. */
+
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { type Random, seededRandom, systemClock } from '../../lib/base/index.ts';
@@ -12,6 +13,7 @@ import {
   setStaleNaN,
   WriteBatchBuilder,
 } from '../../lib/model/index.ts';
+import { growingHistograms } from '../../lib/model/testing/growing_histograms.ts';
 import { ShardGroups } from '../../storage/shards/index.ts';
 import {
   dayMs,
@@ -55,7 +57,8 @@ async function openWorld(context: TestContext, { useStartTimes = false, cacheByt
         seen.peakBytes = Math.max(seen.peakBytes, seen.heldBytes);
       };
       const found = await view().select({ ...request, charge });
-      if (found.some(({ folds }) => folds !== undefined)) seen.folded++;
+      if (found.some(({ folds, foldedHistograms }) => (folds ?? foldedHistograms) !== undefined))
+        seen.folded++;
       return found;
     },
   };
@@ -64,7 +67,9 @@ async function openWorld(context: TestContext, { useStartTimes = false, cacheByt
     const range = { startMs: clock.nowMs(), endMs: clock.nowMs(), stepMs: 1, instant: true };
     const { value, warnings, infos, stats } = await engine.evaluate(expr, range, { storage }, never);
     assert.ok(value.type === 'vector');
-    const series = Object.fromEntries(value.labels.map((one, i) => [`${one}`, value.values[i]]));
+    const series = Object.fromEntries(
+      value.labels.map((one, i) => [`${one}`, value.histograms?.[i]?.toNotation() ?? value.values[i]]),
+    );
     return {
       series,
       warnings: new Set(warnings),
@@ -126,7 +131,7 @@ const oddValues: SampleValue[] = [
 ];
 const stepMs = 5 * minuteMs;
 
-/** A counter, a gauge, a series of few distinct values and a sparse one. */
+/** A counter, a gauge, a series of few distinct values, a sparse one and one of histograms. */
 function valueSources(random: Random): (() => SampleValue)[] {
   const odd = pickFrom(random, oddValues);
   let total = 0;
@@ -138,6 +143,7 @@ function valueSources(random: Random): (() => SampleValue)[] {
     () => (random.below(100) === 0 ? odd : random.below(9999) / 10 - 300),
     () => pickFrom(random, [0, -0, 0, 1]),
     () => (random.below(60) === 0 ? pickFrom(random, [odd, 1, 2]) : undefined),
+    growingHistograms(random),
   ];
   return sources.map(
     (next) => () => (random.below(12) > 0 ? next() : pickFrom(random, ['stale', undefined] as const)),
@@ -148,14 +154,20 @@ function changesOf({ store, clock, history, write }: World, random: Random, valu
   const pastMs = () =>
     (Math.floor(clock.nowMs() / stepMs) - random.below(pickFrom(random, [6, 40, 600]))) * stepMs;
   const lateSeries = (fromMs: number) =>
-    sampledSeries(labelsOf(random.below(6)), fromMs - 3 * hourMs, fromMs, stepMs / 2, () => random.below(9));
+    sampledSeries(
+      labelsOf(pickFrom(random, [0, 1, 2, 3, 5, 6])),
+      fromMs - 3 * hourMs,
+      fromMs,
+      stepMs / 2,
+      () => random.below(9),
+    );
   const common = [
     () => write(pastMs(), values(), pickFrom(random, [1, 2, 3, 4])),
     () => write(pastMs(), [7], 5),
     () => store.flushHead(),
     () => history.directory.maintain(),
     () => importSeries(store, [lateSeries(pastMs())]),
-    (fromMs = pastMs()) => store.delete(ofSeries(random.below(4)), fromMs, fromMs + random.below(hourMs)),
+    (fromMs = pastMs()) => store.delete(ofSeries(random.below(5)), fromMs, fromMs + random.below(hourMs)),
   ];
   const rare = [
     (atMs = pastMs()) => write(atMs + 1, [1e6], 2, atMs),
@@ -208,6 +220,7 @@ test('folded moving windows give the same results as their samples, however the 
       await Promise.all(
         windows.map((window) => world.compare(`${pickFrom(random, family)}(${window})`, note)),
       );
+      if (round % 4 === 0) await world.compare(`histogram_count(${family[0]}(${windows[1]}))`, note);
     }
     total.queries += world.seen.queries;
     total.folded += world.seen.folded;

@@ -99,7 +99,7 @@ export class RemoteReplicas implements Replicas {
   readonly near: NearReplicas;
   readonly unevenRetention: readonly UnevenRetention[];
   readonly takesBatches = true;
-  readonly takesJoins = true;
+  readonly takesHistogramSides: boolean;
   readonly #view: ClusterView;
   readonly #deps: Deps;
   readonly #deadlineMs: number;
@@ -115,6 +115,7 @@ export class RemoteReplicas implements Replicas {
     this.unevenRetention = deps.hosted.unevenRetention;
     this.near = new OwnShards(deps.view, deps.hosted, this.#scope);
     this.#view = deps.view;
+    this.takesHistogramSides = deps.view.hasVersion('0.6');
     this.#deps = deps;
     this.#deadlineMs = deadlineMs;
   }

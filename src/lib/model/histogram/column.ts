@@ -136,6 +136,19 @@ export class HistogramColumn {
   isReset(index: number, previous: number = index - 1): boolean {
     const known = previous === index - 1 ? (this.flags[index] as number) & comparedFlags : 0;
     if (known !== 0) return known === HistogramFlag.Resets;
+    const isReset = this.#detectReset(index, previous);
+    if (previous === index - 1)
+      this.flags[index] =
+        (this.flags[index] as number) | (isReset ? HistogramFlag.Resets : HistogramFlag.Continues);
+    return isReset;
+  }
+
+  /** Whether a histogram and the one before differ by more than growth: a reset, or another kind of buckets or of metric. */
+  isBreak(index: number): boolean {
+    return this.isReset(index) || !this.row(index, current).isOfSameKind(this.row(index - 1, before));
+  }
+
+  #detectReset(index: number, previous: number): boolean {
     if ((this.matrices[index]?.whole ?? this.matrices[previous]?.whole) !== undefined)
       return this.#whole(index).detectReset(this.#whole(previous));
     return this.row(index, current).detectReset(this.row(previous, before));

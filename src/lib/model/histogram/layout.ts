@@ -104,7 +104,7 @@ export class BucketLayout implements LayoutFields {
       Object.is(this.zeroThreshold, fields.zeroThreshold) &&
       sameSpans(this.positiveSpans, fields.positiveSpans) &&
       sameSpans(this.negativeSpans, fields.negativeSpans) &&
-      sameBounds(this.customValues, fields.customValues)
+      (this.customValues === fields.customValues || sameBits(this.customValues, fields.customValues))
     );
   }
 
@@ -195,6 +195,13 @@ function sameSpans(a: readonly Span[], b: readonly Span[]): boolean {
   if (a.length !== b.length) return false;
   for (let i = 0; i < a.length; i++)
     if (a[i]?.offset !== b[i]?.offset || a[i]?.length !== b[i]?.length) return false;
+  return true;
+}
+
+/** Unlike `sameBounds`, tells a bound of -0 from one of 0. */
+function sameBits(a: Float64Array, b: Float64Array): boolean {
+  if (a.length !== b.length) return false;
+  for (let i = 0; i < a.length; i++) if (!Object.is(a[i], b[i])) return false;
   return true;
 }
 

@@ -1,78 +1,119 @@
 /**
- * The sum of histograms that share one layout: schema and zero threshold, or custom bounds. Nothing has to be brought
+ * The sum of histograms that share one scale: schema and zero threshold, or custom bounds. Nothing has to be brought
  * to a common form, so such sums can be made of parts in any order. Everything is held times 2^-32, which loses no bit and
  * lets four thousand million histograms of the largest counts be added before a mean of them is taken.
  */
 import { ByteFormatError, type ByteReader, type ByteWriter } from '../../base/index.ts';
 import { isCustomSchema, isExponentialSchema, sameBounds } from './bounds.ts';
-import { FloatHistogram } from './float_histogram.ts';
-import { addCompensated, addSide, type CompensatedSide, emptySide, mergeSide } from './kahan.ts';
-import { sideOf, spansOf } from './spans.ts';
+import { addCompensated } from './kahan.ts';
+import { BucketLayout, type BucketScale, HistogramCell, negativeKey } from './layout.ts';
+import type { HistogramRow, RowBuilder } from './row.ts';
 
 const factor = 2 ** -32;
+const { Buckets } = HistogramCell;
 
-type Layout = Pick<FloatHistogram, 'schema' | 'zeroThreshold' | 'customValues'>;
+/** Where the cells of rows of `source` go in a sum over `target`, once that is widened to `union`. */
+interface Alignment {
+  readonly source: BucketLayout;
+  readonly target: BucketLayout;
+  readonly union: BucketLayout;
+  readonly cells: readonly number[];
+}
 
-/** Places in the column of totals: count, sum, zero count. */
-const totalsCount = 3;
+/** The sums of neighbouring steps mostly have the same buckets, so one alignment serves a series' whole run. */
+let lastAlignment: Alignment | undefined;
+
+function align(source: BucketLayout, target: BucketLayout): Alignment {
+  const last = lastAlignment;
+  if (last?.source === source && (last.target === target || last.target.fits(target))) return last;
+  const union = target.union(source);
+  lastAlignment = { source, target, union, cells: cellsIn(source, union) };
+  return lastAlignment;
+}
+
+function cellsIn({ keys, width }: BucketLayout, { keys: all }: BucketLayout): number[] {
+  const cells = new Array<number>(width);
+  for (let i = 0; i < Buckets; i++) cells[i] = i;
+  for (let i = 0, at = 0; i < keys.length; i++) {
+    while ((all[at] as number) < (keys[i] as number)) at++;
+    cells[Buckets + i] = Buckets + at;
+  }
+  return cells;
+}
+
+/** No addition here gives -0, so it marks a bucket of the layout that none of the histograms had. */
+const unused = -0;
 
 export class LayoutSum {
-  readonly layout: Layout;
-  readonly #totals: Float64Array;
-  readonly #lost: Float64Array;
-  #positive: CompensatedSide = emptySide;
-  #negative: CompensatedSide = emptySide;
+  layout: BucketLayout;
+  #sums: Float64Array;
+  /** What rounding has lost of each sum. */
+  #lost: Float64Array;
 
-  constructor({ schema, zeroThreshold, customValues }: Layout) {
-    this.layout = { schema, zeroThreshold, customValues };
-    this.#totals = new Float64Array(totalsCount);
-    this.#lost = new Float64Array(totalsCount);
+  constructor(layout: BucketLayout) {
+    this.layout = layout;
+    const cells = new Float64Array(layout.width * 2).fill(unused, Buckets, layout.width);
+    this.#sums = cells.subarray(0, layout.width);
+    this.#lost = cells.subarray(layout.width);
   }
 
-  add(histogram: FloatHistogram): void {
-    const { count, sum, zeroCount } = histogram;
-    for (const [at, value] of [count, sum, zeroCount].entries()) {
-      addCompensated(this.#totals, this.#lost, at, value * factor);
-    }
-    const scaled = (side: ReturnType<typeof sideOf>): ReturnType<typeof sideOf> => ({
-      indices: side.indices,
-      counts: side.counts.map((value) => value * factor),
-    });
-    if (histogram.positiveBuckets.length > 0) {
-      const side = sideOf(histogram.positiveSpans, histogram.positiveBuckets);
-      this.#positive = addSide(this.#positive, scaled(side));
-    }
-    if (histogram.negativeBuckets.length > 0) {
-      const side = sideOf(histogram.negativeSpans, histogram.negativeBuckets);
-      this.#negative = addSide(this.#negative, scaled(side));
+  add({ layout, cells, offset, isCompact }: HistogramRow): void {
+    const targets = this.#cellsFor(layout);
+    const sums = this.#sums;
+    const lost = this.#lost;
+    for (let i = 0; i < targets.length; i++) {
+      const value = cells[offset + i] as number;
+      if (value !== 0 || !isCompact) addCompensated(sums, lost, targets[i] as number, value * factor + 0);
     }
   }
 
-  /** Adds a sum of the same layout, which is used up. */
+  /** Adds a sum of the same scale. */
   merge(other: LayoutSum): void {
-    for (let at = 0; at < totalsCount; at++) {
-      addCompensated(this.#totals, this.#lost, at, other.#totals[at] as number);
-      this.#lost[at] = (this.#lost[at] as number) + (other.#lost[at] as number);
+    const targets = this.#cellsFor(other.layout);
+    for (let i = 0; i < targets.length; i++) {
+      const at = targets[i] as number;
+      addCompensated(this.#sums, this.#lost, at, other.#sums[i] as number);
+      this.#lost[at] = (this.#lost[at] as number) + (other.#lost[i] as number);
     }
-    this.#positive = mergeSide(this.#positive, other.#positive);
-    this.#negative = mergeSide(this.#negative, other.#negative);
   }
 
-  /** What was added, times 2^-32. */
-  scaledSum(): FloatHistogram {
-    const total = (at: number): number => (this.#totals[at] as number) + (this.#lost[at] as number);
-    const counts = (side: CompensatedSide): Float64Array =>
-      side.counts.map((count, i) => count + (side.lost[i] as number));
-    return new FloatHistogram({
-      ...this.layout,
-      count: total(0),
-      sum: total(1),
-      zeroCount: total(2),
-      positiveSpans: spansOf(this.#positive.indices),
-      positiveBuckets: counts(this.#positive),
-      negativeSpans: spansOf(this.#negative.indices),
-      negativeBuckets: counts(this.#negative),
-    });
+  /** What was added, times 2^-32. With `keepsLayout`, buckets that no histogram had may be there, empty. */
+  scaledSum(builder: RowBuilder, keepsLayout = false): HistogramRow {
+    const sum = keepsLayout ? this : this.#used();
+    const row = builder.begin(sum.layout, 0);
+    for (let i = 0; i < sum.layout.width; i++)
+      row.cells[i] = (sum.#sums[i] as number) + (sum.#lost[i] as number);
+    return row;
+  }
+
+  /** Widens the sum to the buckets of `source`. */
+  #cellsFor(source: BucketLayout): readonly number[] {
+    const { union, cells } = align(source, this.layout);
+    if (union.width > this.layout.width) {
+      const wider = new LayoutSum(union);
+      const moved = cellsIn(this.layout, union);
+      for (let i = 0; i < moved.length; i++) wider.#take(moved[i] as number, this, i);
+      this.#sums = wider.#sums;
+      this.#lost = wider.#lost;
+    }
+    this.layout = union;
+    return cells;
+  }
+
+  /** Without the buckets that no histogram had. */
+  #used(): LayoutSum {
+    const { layout } = this;
+    const keys = layout.keys.filter((_, i) => !Object.is(this.#sums[Buckets + i], unused));
+    if (keys.length === layout.keys.length) return this;
+    const used = new LayoutSum(BucketLayout.ofKeys(layout, keys));
+    const from = cellsIn(used.layout, layout);
+    for (let i = 0; i < from.length; i++) used.#take(i, this, from[i] as number);
+    return used;
+  }
+
+  #take(cell: number, from: LayoutSum, fromCell: number): void {
+    this.#sums[cell] = from.#sums[fromCell] as number;
+    this.#lost[cell] = from.#lost[fromCell] as number;
   }
 
   /**
@@ -86,41 +127,44 @@ export class LayoutSum {
       writer.varint(customValues.length);
       writer.column(customValues);
     } else writer.f64(zeroThreshold);
-    const columns = [this.#lost, this.#positive.lost, this.#negative.lost];
-    const hasLost = columns.some((column) => column.some((value) => value !== 0));
+    const sum = this.#used();
+    const { keys, positiveCount, width } = sum.layout;
+    const hasLost = sum.#lost.some((value) => value !== 0);
+    const writeCells = (from: number, to: number): void => {
+      writeScaled(writer, sum.#sums.subarray(from, to));
+      if (hasLost) writer.column(sum.#lost.subarray(from, to));
+    };
     writer.u8(hasLost ? 1 : 0);
-    writeScaled(writer, this.#totals);
-    if (hasLost) writer.column(this.#lost);
-    for (const side of [this.#positive, this.#negative]) {
-      writeIndices(writer, side.indices);
-      writeScaled(writer, side.counts);
-      if (hasLost) writer.column(side.lost);
-    }
+    writeCells(0, Buckets);
+    writeIndices(writer, keys.slice(0, positiveCount), 0);
+    writeCells(Buckets, Buckets + positiveCount);
+    writeIndices(writer, keys.slice(positiveCount), negativeKey);
+    writeCells(Buckets + positiveCount, width);
   }
 
   /** Throws ByteFormatError. */
   static read(reader: ByteReader): LayoutSum {
-    const read = new LayoutSum(readLayout(reader));
+    const scale = readLayout(reader);
     const hasLost = reader.u8() === 1;
-    read.#totals.set(readScaled(reader, totalsCount));
-    if (hasLost) read.#lost.set(reader.floats(totalsCount));
-    const side = (): CompensatedSide => {
-      const indices = readIndices(reader);
-      const counts = readScaled(reader, indices.length);
-      return {
-        indices,
-        counts,
-        lost: hasLost ? reader.floats(counts.length) : new Float64Array(counts.length),
-      };
+    const keys: number[] = [];
+    const sums: number[] = [];
+    const lost: number[] = [];
+    const readCells = (count: number): void => {
+      readScaled(reader, count, sums);
+      for (let i = 0; hasLost && i < count; i++) lost.push(reader.f64());
     };
-    read.#positive = side();
-    read.#negative = side();
+    readCells(Buckets);
+    readCells(readIndices(reader, 0, keys));
+    readCells(readIndices(reader, negativeKey, keys));
+    const read = new LayoutSum(BucketLayout.ofKeys(scale, keys));
+    read.#sums.set(sums);
+    read.#lost.set(lost);
     return read;
   }
 }
 
 /** A fixed order: exponential ones by resolution and zero bucket, custom ones by their bounds. 0 for the same layout. */
-export function compareLayouts(a: Layout, b: Layout): number {
+export function compareLayouts(a: BucketScale, b: BucketScale): number {
   if (a.schema !== b.schema) return a.schema - b.schema;
   if (!isCustomSchema(a.schema)) return a.zeroThreshold - b.zeroThreshold;
   if (sameBounds(a.customValues, b.customValues)) return 0;
@@ -132,7 +176,7 @@ export function compareLayouts(a: Layout, b: Layout): number {
   return -1;
 }
 
-function readLayout(reader: ByteReader): Layout {
+function readLayout(reader: ByteReader): BucketScale {
   const schema = reader.varsint();
   if (isCustomSchema(schema)) {
     const customValues = reader.floats(reader.varint());
@@ -156,28 +200,27 @@ export function checkBounds(bounds: Float64Array): void {
   }
 }
 
-function writeIndices(writer: ByteWriter, indices: Int32Array): void {
+function writeIndices(writer: ByteWriter, indices: readonly number[], base: number): void {
   writer.varint(indices.length);
   for (const [i, index] of indices.entries()) {
-    if (i === 0) writer.varsint(index);
+    if (i === 0) writer.varsint(index - base);
     else writer.varint(index - (indices[i - 1] as number) - 1);
   }
 }
 
 const indexMax = 2 ** 31 - 1;
 
-/** Ascending, since each is told by how many were left out before it. */
-function readIndices(reader: ByteReader): Int32Array {
+/** Returns how many keys it added. They ascend, since each is told by how many were left out before it. */
+function readIndices(reader: ByteReader, base: number, keys: number[]): number {
   const count = reader.varint();
   if (count > reader.remaining) throw new ByteFormatError(`${count} buckets in ${reader.remaining} bytes`);
-  const indices = new Int32Array(count);
   let index = 0;
   for (let i = 0; i < count; i++) {
     index = i === 0 ? reader.varsint() : index + 1 + reader.varint();
     if (Math.abs(index) > indexMax) throw new ByteFormatError(`${index} is no index of a bucket`);
-    indices[i] = index;
+    keys.push(base + index);
   }
-  return indices;
+  return count;
 }
 
 const scaledTags = { floats: 0, integers: 1 } as const;
@@ -198,25 +241,16 @@ function writeScaled(writer: ByteWriter, values: Float64Array): void {
   writer.column(values);
 }
 
-function readScaled(reader: ByteReader, count: number): Float64Array {
+function readScaled(reader: ByteReader, count: number, values: number[]): void {
   const tag = reader.u8();
-  if (tag === scaledTags.floats) return reader.floats(count);
-  if (tag !== scaledTags.integers)
+  if (tag !== scaledTags.floats && tag !== scaledTags.integers)
     throw new ByteFormatError(`a histogram's counts have the unknown tag ${tag}`);
-  const values = new Float64Array(count);
-  for (let i = 0; i < count; i++) values[i] = reader.varint() * factor;
-  return values;
+  for (let i = 0; i < count; i++)
+    values.push(tag === scaledTags.floats ? reader.f64() : reader.varint() * factor);
 }
 
 /** Undoes the factor, after dividing, so that a mean of the largest counts does not overflow. */
-export function unscaled(histogram: FloatHistogram, divisor: number): FloatHistogram {
-  const value = (scaled: number): number => scaled / divisor / factor;
-  return new FloatHistogram({
-    ...histogram,
-    count: value(histogram.count),
-    sum: value(histogram.sum),
-    zeroCount: value(histogram.zeroCount),
-    positiveBuckets: histogram.positiveBuckets.map(value),
-    negativeBuckets: histogram.negativeBuckets.map(value),
-  });
+export function unscale(builder: RowBuilder, divisor: number): HistogramRow {
+  if (divisor !== 1) builder.divide(divisor);
+  return builder.scale(1 / factor);
 }

@@ -1,4 +1,5 @@
 /** One histogram as a row of cells. A loop points one `HistogramRow` at each sample in turn, and so allocates nothing. */
+import { mergeHints } from './arithmetic.ts';
 import { CounterResetHint, type HistogramFields } from './fields.ts';
 import { FloatHistogram } from './float_histogram.ts';
 import { BucketLayout, HistogramCell } from './layout.ts';
@@ -20,6 +21,8 @@ const noCells = new Float64Array(0);
 const noLayout = BucketLayout.totals(0);
 /** The fields of fixed size that Prometheus has for a histogram, and its time. */
 const headerBytes = 176;
+/** The `size` of a histogram without buckets. */
+export const bucketlessSize: number = headerBytes / 16;
 
 export class HistogramRow {
   layout: BucketLayout = noLayout;
@@ -64,7 +67,36 @@ export class HistogramRow {
     return (headerBytes + words * 8) >> 4;
   }
 
-  /** A copy that shares no cells. */
+  get isGauge(): boolean {
+    return this.hint === CounterResetHint.Gauge;
+  }
+
+  /** Whether only counts and the set of buckets may differ. */
+  isOfSameKind(other: HistogramRow): boolean {
+    const { layout } = this;
+    return (
+      this.isGauge === other.isGauge &&
+      layout.schema === other.layout.schema &&
+      layout.alignsWith(other.layout)
+    );
+  }
+
+  /** As `FloatHistogram.equals`. */
+  equals(other: HistogramRow): boolean {
+    if (!Object.is(this.count, other.count) || !Object.is(this.sum, other.sum)) return false;
+    if (this.layout !== other.layout || this.flags !== other.flags || this.isCompact)
+      return this.toHistogram().equals(other.toHistogram());
+    for (let i: number = Zero; i < this.layout.width; i++)
+      if (!Object.is(this.cells[this.offset + i], other.cells[other.offset + i])) return false;
+    return true;
+  }
+
+  /** A copy with cells of its own. */
+  owned(): HistogramRow {
+    return new RowBuilder().copy(this);
+  }
+
+  /** An object that shares no cells. */
   toHistogram(): FloatHistogram {
     return this.#withBuckets(this.cells.slice(this.offset + Buckets, this.offset + this.layout.width));
   }
@@ -149,10 +181,14 @@ export class RowBuilder {
 
   /** Starts a histogram whose cells are all 0. */
   begin(layout: BucketLayout, flags: number): HistogramRow {
+    const { cells } = this.#start(layout, flags);
+    for (let i = 0, { width } = layout; i < width; i++) cells[i] = 0;
+    return this.row;
+  }
+
+  #start(layout: BucketLayout, flags: number): HistogramRow {
     const { row } = this;
-    const { width } = layout;
-    if (row.cells.length < width) row.cells = new Float64Array(width);
-    else for (let i = 0, { cells } = row; i < width; i++) cells[i] = 0;
+    if (row.cells.length < layout.width) row.cells = new Float64Array(layout.width);
     row.layout = layout;
     row.flags = flags;
     return row;
@@ -160,7 +196,7 @@ export class RowBuilder {
 
   /** Starts with a copy of another row. */
   copy({ layout, flags, cells, offset }: HistogramRow): HistogramRow {
-    const row = this.begin(layout, flags);
+    const row = this.#start(layout, flags);
     copyCells(cells, offset, row.cells, 0, layout.width);
     return row;
   }
@@ -171,7 +207,7 @@ export class RowBuilder {
       histogram.counterResetHint |
       (histogram.isInteger ? HistogramFlag.Integer : 0) |
       (histogram.isStale ? HistogramFlag.Stale : 0);
-    const { cells, layout } = this.begin(BucketLayout.of(histogram, this.row.layout), flags);
+    const { cells, layout } = this.#start(BucketLayout.of(histogram, this.row.layout), flags);
     cells[Count] = histogram.count;
     cells[Sum] = histogram.sum;
     cells[Zero] = histogram.zeroCount;
@@ -182,9 +218,10 @@ export class RowBuilder {
 
   /** Starts with the counts of `first`, in a layout that is a union with its own. */
   widen(first: HistogramRow, layout: BucketLayout, flags: number): HistogramRow {
-    const { cells } = this.begin(layout, flags);
-    copyCells(first.cells, first.offset, cells, 0, Buckets);
-    this.#addBuckets(first, 1);
+    const isSame = layout === first.layout;
+    const { cells } = isSame ? this.#start(layout, flags) : this.begin(layout, flags);
+    copyCells(first.cells, first.offset, cells, 0, isSame ? layout.width : Buckets);
+    if (!isSame) this.#addBuckets(first, 1);
     return this.row;
   }
 
@@ -214,6 +251,19 @@ export class RowBuilder {
     for (let i = 0, { width } = layout; i < width; i++)
       if (!isCompact || i < Buckets || cells[i] !== 0) cells[i] = (cells[i] as number) / divisor;
     return this.#scaled(divisor);
+  }
+
+  /** Drops the empty buckets. */
+  compact(hint: CounterResetHint = this.row.hint): HistogramRow {
+    this.row.flags = (this.row.flags & ~HistogramFlag.Hint) | hint | HistogramFlag.Compact;
+    return this.row;
+  }
+
+  /** Starts with `a + sign * b` without empty buckets, for layouts that align. Its hint is that of `FloatHistogram.add`. */
+  combine(a: HistogramRow, b: HistogramRow, sign: 1 | -1): HistogramRow {
+    this.widen(a, a.layout.union(b.layout), mergeHints(a.hint, b.hint).hint);
+    this.add(b, sign);
+    return this.compact();
   }
 
   #scaled(by: number): HistogramRow {

@@ -4,6 +4,7 @@ import fc from 'fast-check';
 import { ByteFormatError, ByteReader, ByteWriter } from '../../base/index.ts';
 import { CounterResetHint } from './fields.ts';
 import { FloatHistogram } from './float_histogram.ts';
+import { RowBuilder } from './row.ts';
 import { HistogramTotal } from './total.ts';
 
 function exponential(
@@ -36,7 +37,7 @@ function custom(bounds: readonly number[], counts: readonly number[]): FloatHist
 
 function totalOf(histograms: readonly FloatHistogram[]): HistogramTotal {
   const total = new HistogramTotal();
-  for (const histogram of histograms) total.add(histogram);
+  for (const histogram of histograms) total.add(new RowBuilder().load(histogram));
   return total;
 }
 
@@ -66,8 +67,8 @@ test('the sum does not depend on how it was made of parts', () => {
         const parts = [all.slice(0, cut), all.slice(cut)].map((part) => travelled(totalOf(part)));
         const [first, second] = (swap ? parts.toReversed() : parts) as [HistogramTotal, HistogramTotal];
         first.merge(second);
-        const merged = travelled(first).sum();
-        const whole = totalOf(all).sum();
+        const merged = travelled(first).result('sum', 'keep')?.toHistogram();
+        const whole = totalOf(all).result('sum', 'keep')?.toHistogram();
         assert.equal(merged?.zeroThreshold, whole?.zeroThreshold);
         assert.deepEqual(merged?.positiveSpans, whole?.positiveSpans);
         for (const [i, count] of (whole?.positiveBuckets ?? []).entries()) {
@@ -80,11 +81,11 @@ test('the sum does not depend on how it was made of parts', () => {
 
 test('one alone stays as it came; the mean of the largest counts does not overflow', () => {
   const tiny = new FloatHistogram({ count: 1, sum: 5e-324 });
-  assert.equal(totalOf([tiny]).sum()?.sum, 5e-324);
+  assert.equal(totalOf([tiny]).result('sum', 'keep')?.toHistogram().sum, 5e-324);
   const huge = new FloatHistogram({ count: 1.7e308, sum: -1.7e308 });
   const total = totalOf([huge, huge]);
-  assert.equal(total.mean()?.count, 1.7e308);
-  assert.equal(total.sum()?.count, Number.POSITIVE_INFINITY);
+  assert.equal(total.result('avg', 'keep')?.toHistogram().count, 1.7e308);
+  assert.equal(total.result('sum', 'keep')?.toHistogram().count, Number.POSITIVE_INFINITY);
 });
 
 test('the two kinds have no sum, whatever the order', () => {
@@ -92,7 +93,7 @@ test('the two kinds have no sum, whatever the order', () => {
   for (const all of [mixed, mixed.toReversed()]) {
     const total = travelled(totalOf(all));
     assert.equal(total.isIncompatible, true);
-    assert.equal(total.sum(), undefined);
+    assert.equal(total.result('sum', 'keep')?.toHistogram(), undefined);
   }
 });
 
@@ -101,7 +102,7 @@ test('custom bounds that differ meet at those in common, and it is said', () => 
   assert.equal(same.boundsReconciled, false);
   const different = travelled(totalOf([custom([1, 2], [1, 2]), custom([2, 3], [1, 2, 3])]));
   assert.equal(different.boundsReconciled, true);
-  assert.deepEqual(different.sum()?.customValues, Float64Array.of(2));
+  assert.deepEqual(different.result('sum', 'keep')?.toHistogram().customValues, Float64Array.of(2));
 });
 
 test('hints meet as often as they like: opposite ones collide, a gauge makes a gauge', () => {
@@ -110,9 +111,9 @@ test('hints meet as often as they like: opposite ones collide, a gauge makes a g
     travelled(totalOf(hints.map((counterResetHint) => new FloatHistogram({ counterResetHint }))));
   assert.equal(hinted(Reset, Unknown, NotReset).counterResetCollision, true);
   assert.equal(hinted(Reset, Reset, Unknown).counterResetCollision, false);
-  assert.equal(hinted(Reset, NotReset, Reset).sum()?.counterResetHint, Unknown);
-  assert.equal(hinted(Reset, Gauge, Reset).sum()?.counterResetHint, Gauge);
-  assert.equal(hinted(NotReset, NotReset).sum()?.counterResetHint, NotReset);
+  assert.equal(hinted(Reset, NotReset, Reset).result('sum', 'keep')?.toHistogram().counterResetHint, Unknown);
+  assert.equal(hinted(Reset, Gauge, Reset).result('sum', 'keep')?.toHistogram().counterResetHint, Gauge);
+  assert.equal(hinted(NotReset, NotReset).result('sum', 'keep')?.toHistogram().counterResetHint, NotReset);
 });
 
 test('bytes that are no total are refused, or give one that can be added to', () => {
@@ -128,7 +129,7 @@ test('bytes that are no total are refused, or give one that can be added to', ()
         try {
           const total = totalOf([exponential(0, 0.001, 0, [4, 0, 5])]);
           total.merge(HistogramTotal.read(new ByteReader(bytes)));
-          total.sum();
+          total.result('sum', 'keep')?.toHistogram();
         } catch (error) {
           assert.ok(error instanceof ByteFormatError, String(error));
         }

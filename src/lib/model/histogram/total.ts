@@ -4,15 +4,16 @@
  * differ; here each layout is added up for itself, and the sums meet at the end in a fixed order. So every partition
  * of the histograms gives the same buckets.
  */
+
 import { ByteFormatError, type ByteReader, type ByteWriter } from '../../base/index.ts';
 import { HistogramAccumulator } from './accumulator.ts';
 import { mergeHints } from './arithmetic.ts';
 import { isCustomSchema } from './bounds.ts';
-import { readHistogram, writeHistogram } from './codec.ts';
-import { CounterResetHint } from './fields.ts';
-import type { FloatHistogram } from './float_histogram.ts';
-import { checkBounds, compareLayouts, LayoutSum, unscaled } from './layout_sum.ts';
-import { indicesOf } from './spans.ts';
+import { readHistogramRow, writeHistogramRow } from './codec.ts';
+import { CounterResetHint, type Span } from './fields.ts';
+import type { BucketLayout } from './layout.ts';
+import { checkBounds, compareLayouts, LayoutSum, unscale } from './layout_sum.ts';
+import { type HistogramRow, RowBuilder } from './row.ts';
 
 /** Bits of `#seen`. */
 const seen = { exponential: 1, custom: 2, reset: 4, notReset: 8 } as const;
@@ -25,12 +26,15 @@ const layoutsMax = 10_000;
 const hints = Object.values(CounterResetHint);
 const forms = { nothing: 0, single: 1, sums: 2 } as const;
 
+const objectBytes = 500;
+const builder = new RowBuilder();
+
 export class HistogramTotal {
   #count = 0;
   #seen = 0;
   #hint: CounterResetHint = CounterResetHint.Unknown;
   /** While there is one alone it stays as it came. */
-  #only: FloatHistogram | undefined;
+  #only: HistogramRow | undefined;
   /** Ascending by compareLayouts; empty once the kinds were mixed. */
   #sums: LayoutSum[] = [];
 
@@ -53,19 +57,24 @@ export class HistogramTotal {
     return (this.#seen & seen.reset) !== 0 && (this.#seen & seen.notReset) !== 0;
   }
 
-  add(histogram: FloatHistogram): void {
-    const { counterResetHint, schema } = histogram;
-    this.#note(1, counterResetHint, seenIn(counterResetHint, schema));
+  get bytes(): number {
+    const own = objectBytes + (this.#only?.cells.byteLength ?? 0);
+    return this.#sums.reduce((bytes, { layout }) => bytes + objectBytes + layout.width * 24, own);
+  }
+
+  /** The row is not kept. */
+  add(row: HistogramRow): void {
+    const { hint, layout } = row;
+    this.#note(1, hint, seenIn(hint, layout.schema));
     if (this.isIncompatible) return;
     if (this.#count === 1) {
-      this.#only = histogram;
+      this.#only = row.owned();
       return;
     }
     this.#spread();
-    this.#sumOf(histogram).add(histogram);
+    this.#sumOf(layout).add(row);
   }
 
-  /** Adds another total, which is used up. */
   merge(other: HistogramTotal): void {
     if (other.#count === 0) return;
     const only = other.#only;
@@ -76,39 +85,31 @@ export class HistogramTotal {
     this.#note(other.#count, other.#hint, other.#seen);
     if (this.isIncompatible) return;
     this.#spread();
-    for (const sum of other.#sums) {
-      const at = this.#place(sum.layout);
-      const own = this.#sums[at];
-      if (own !== undefined && compareLayouts(own.layout, sum.layout) === 0) own.merge(sum);
-      else this.#sums.splice(at, 0, sum);
+    for (const sum of other.#sums) this.#sumOf(sum.layout).merge(sum);
+  }
+
+  /**
+   * The sum, or the mean, which does not overflow where the sum would. Undefined when nothing was added or the kinds
+   * are incompatible. Valid until the next result of any total.
+   */
+  result(which: 'sum' | 'avg', emptyBuckets: 'keep' | 'drop'): HistogramRow | undefined {
+    const first = this.#sums[0];
+    if (this.#only !== undefined) builder.copy(this.#only);
+    else if (first === undefined) return undefined;
+    else {
+      if (this.#sums.length === 1) first.scaledSum(builder, emptyBuckets === 'drop');
+      else {
+        const accumulator = new HistogramAccumulator(first.scaledSum(builder).toHistogram());
+        for (const other of this.#sums.slice(1)) accumulator.add(other.scaledSum(builder).toHistogram());
+        builder.load(accumulator.result());
+      }
+      unscale(builder, which === 'avg' ? this.#count : 1).flags = this.#hint;
     }
-  }
-
-  /** Undefined when nothing was added or the kinds are incompatible; otherwise with all buckets, empty ones, too. */
-  sum(): FloatHistogram | undefined {
-    return this.#result(1);
-  }
-
-  /** The sum divided by the number of histograms, which does not overflow where the sum would. */
-  mean(): FloatHistogram | undefined {
-    return this.#result(this.#count);
-  }
-
-  #result(divisor: number): FloatHistogram | undefined {
-    if (this.#only !== undefined) return this.#only;
-    const [first, ...others] = this.#sums;
-    if (first === undefined) return undefined;
-    let total = first.scaledSum();
-    if (others.length > 0) {
-      const accumulator = new HistogramAccumulator(total);
-      for (const other of others) accumulator.add(other.scaledSum());
-      total = accumulator.result();
-    }
-    return unscaled(total, divisor).withHint(this.#hint);
+    return emptyBuckets === 'drop' ? builder.compact() : builder.row;
   }
 
   #note(count: number, hint: CounterResetHint, seenThere: number): void {
-    this.#hint = this.#count === 0 ? hint : mergeHints(this.#hint, hint).hint;
+    this.#hint = this.#count === 0 || hint === this.#hint ? hint : mergeHints(this.#hint, hint).hint;
     this.#count += count;
     this.#seen |= seenThere;
     if (!this.isIncompatible) return;
@@ -121,20 +122,20 @@ export class HistogramTotal {
     const only = this.#only;
     if (only === undefined) return;
     this.#only = undefined;
-    this.#sumOf(only).add(only);
+    this.#sumOf(only.layout).add(only);
   }
 
-  #sumOf(histogram: FloatHistogram): LayoutSum {
-    const at = this.#place(histogram);
+  #sumOf(layout: BucketLayout): LayoutSum {
+    const at = this.#place(layout);
     const there = this.#sums[at];
-    if (there !== undefined && compareLayouts(there.layout, histogram) === 0) return there;
-    const sum = new LayoutSum(histogram);
+    if (there !== undefined && compareLayouts(there.layout, layout) === 0) return there;
+    const sum = new LayoutSum(layout);
     this.#sums.splice(at, 0, sum);
     return sum;
   }
 
   /** Where the layout is or belongs. */
-  #place(layout: LayoutSum['layout']): number {
+  #place(layout: BucketLayout): number {
     let at = 0;
     while (at < this.#sums.length && compareLayouts((this.#sums[at] as LayoutSum).layout, layout) < 0) at++;
     return at;
@@ -147,7 +148,7 @@ export class HistogramTotal {
     writer.u8(this.#hint);
     if (this.#only !== undefined) {
       writer.u8(forms.single);
-      writeHistogram(writer, this.#only);
+      writeHistogramRow(writer, this.#only);
     } else if (this.#sums.length === 0) writer.u8(forms.nothing);
     else {
       writer.u8(forms.sums);
@@ -166,7 +167,7 @@ export class HistogramTotal {
       throw new ByteFormatError('a total of histograms is unsound');
     total.#hint = hint;
     const form = reader.u8();
-    if (form === forms.single) total.#only = readSoundHistogram(reader);
+    if (form === forms.single) total.#only = readSoundHistogram(reader).owned();
     else if (form === forms.sums) total.#sums = readSums(reader);
     else if (form !== forms.nothing)
       throw new ByteFormatError(`a total of histograms has the unknown form ${form}`);
@@ -176,7 +177,7 @@ export class HistogramTotal {
 
   #check(): void {
     const kinds = this.#sums.map(({ layout }) => layout);
-    if (this.#only !== undefined) kinds.push(this.#only);
+    if (this.#only !== undefined) kinds.push(this.#only.layout);
     const custom = this.isIncompatible ? undefined : (this.#seen & seen.custom) !== 0;
     const isSound =
       kinds.every(({ schema }) => isCustomSchema(schema) === custom) &&
@@ -209,26 +210,27 @@ function readSums(reader: ByteReader): LayoutSum[] {
 
 const indexMax = 2 ** 31 - 1;
 
-/** As readHistogram, but also refuses what arithmetic can not work with: buckets and bounds that do not ascend. */
-export function readSoundHistogram(reader: ByteReader): FloatHistogram {
-  const histogram = readHistogram(reader);
-  const { positiveSpans, positiveBuckets, negativeSpans, negativeBuckets } = histogram;
-  checkBounds(histogram.customValues);
-  for (const [spans, buckets] of [
-    [positiveSpans, positiveBuckets],
-    [negativeSpans, negativeBuckets],
-  ] as const) {
-    let index = 0;
-    for (const [i, { offset, length }] of spans.entries()) {
-      if (i > 0 && offset < 0) throw new ByteFormatError('the buckets of a histogram are not ascending');
-      index += offset + length;
-      if (Math.abs(index) > indexMax) throw new ByteFormatError(`${index} is no index of a bucket`);
-    }
-    if (indicesOf(spans, buckets.length).length !== buckets.length) {
-      throw new ByteFormatError('the buckets of a histogram are not all in a span');
-    }
-  }
-  if (!(histogram.zeroThreshold >= 0))
+/** As readHistogramRow, but also refuses what arithmetic can not work with: buckets and bounds that do not ascend. */
+export function readSoundHistogram(reader: ByteReader): HistogramRow {
+  const row = readHistogramRow(reader);
+  const { layout } = row;
+  checkBounds(layout.customValues);
+  checkSpans(layout.positiveSpans, layout.positiveCount);
+  checkSpans(layout.negativeSpans, layout.negativeCount);
+  if (!(layout.zeroThreshold >= 0))
     throw new ByteFormatError('the zero threshold of a histogram is no number');
-  return histogram;
+  return row;
+}
+
+function checkSpans(spans: readonly Span[], buckets: number): void {
+  let spanned = 0;
+  let index = 0;
+  for (let i = 0; i < spans.length; i++) {
+    const { offset, length } = spans[i] as Span;
+    spanned += length;
+    if (i > 0 && offset < 0) throw new ByteFormatError('the buckets of a histogram are not ascending');
+    index += offset + length;
+    if (Math.abs(index) > indexMax) throw new ByteFormatError(`${index} is no index of a bucket`);
+  }
+  if (spanned < buckets) throw new ByteFormatError('the buckets of a histogram are not all in a span');
 }

@@ -1,4 +1,5 @@
 import type { HistogramColumn } from '../histogram/column.ts';
+import { type FoldedHistograms, keptHistograms } from '../histogram/fold.ts';
 import type { Labels } from '../labels/labels.ts';
 import { Fold, type Folds } from './folds.ts';
 import { type Points, sliceSummaries } from './summaries.ts';
@@ -23,17 +24,27 @@ export interface SeriesColumns {
   /** Set only if the reader requested a fold. Row `foldRow` then replaces the samples, and the columns are empty. */
   readonly folds?: Folds;
   readonly foldRow?: number;
+  /** The same for a series of histograms. Its columns keep the few samples that the kind of fold needs. */
+  readonly foldedHistograms?: FoldedHistograms;
 }
 
 const noSamples = new Float64Array(0);
 
 export function foldedSeries(labels: Labels, folds: Folds, foldRow: number): SeriesColumns {
-  return { labels, timestamps: noSamples, values: noSamples, folds, foldRow };
+  const fold = folds.histograms(foldRow);
+  if (fold === undefined) return { labels, timestamps: noSamples, values: noSamples, folds, foldRow };
+  return {
+    labels,
+    timestamps: new Float64Array(fold.kept.map(({ timeMs }) => timeMs)),
+    values: new Float64Array(fold.kept.length),
+    histograms: keptHistograms(fold),
+    foldedHistograms: fold,
+  };
 }
 
 /** Includes the samples that a fold summarizes. */
-export function sampleCountOf({ timestamps, folds, foldRow = 0 }: SeriesColumns): number {
-  return folds?.get(foldRow, Fold.Count) ?? timestamps.length;
+export function sampleCountOf({ timestamps, folds, foldRow = 0, foldedHistograms }: SeriesColumns): number {
+  return folds?.get(foldRow, Fold.Count) ?? foldedHistograms?.count ?? timestamps.length;
 }
 
 /** The steps at which a reader looks up the newest sample at or before the step. It needs no other samples. */

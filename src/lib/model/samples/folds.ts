@@ -1,11 +1,16 @@
 /**
- * A fold is what a family of range functions needs to know about consecutive float samples of a series. The folds of
+ * A fold is what a family of range functions needs to know about consecutive samples of a series. The folds of
  * adjacent time ranges combine without loss, so a long window can be evaluated without reading most of its samples again.
  */
+import type { HistogramColumn } from '../histogram/column.ts';
+import {
+  type FoldKind,
+  foldHistograms,
+  type HistogramFold,
+  histogramFoldBytes,
+  joinHistogramFolds,
+} from '../histogram/fold.ts';
 import { isStaleNaN } from './stale.ts';
-
-/** Every kind has the number of samples, the first and the last. `ends` has nothing else. */
-export type FoldKind = 'ends' | 'counter' | 'steps' | 'sum' | 'extremes';
 
 export interface FoldRequest {
   readonly kind: FoldKind;
@@ -56,6 +61,9 @@ export class Folds {
   /** Lists are shared between tables, and never changed. */
   readonly #resets = new Map<number, readonly number[]>();
   #resetCount = 0;
+  /** The fields of a row describe only its floats. */
+  readonly #histograms = new Map<number, HistogramFold>();
+  #histogramBytes = 0;
 
   constructor(kind: FoldKind, rows: number) {
     this.kind = kind;
@@ -65,11 +73,28 @@ export class Folds {
   }
 
   get bytes(): number {
-    return this.#fields.byteLength + this.#resets.size * resetListBytes + this.#resetCount * 8;
+    return (
+      this.#fields.byteLength +
+      this.#resets.size * resetListBytes +
+      this.#resetCount * 8 +
+      this.#histogramBytes
+    );
   }
 
   get(row: number, field: Fold): number {
     return this.#fields[row * this.#width + field] as number;
+  }
+
+  histograms(row: number): HistogramFold | undefined {
+    return this.#histogramBytes === 0 ? undefined : this.#histograms.get(row);
+  }
+
+  isEmpty(row: number): boolean {
+    return this.get(row, Fold.Count) === 0 && this.histograms(row) === undefined;
+  }
+
+  firstMs(row: number): number {
+    return this.histograms(row)?.kept[0]?.timeMs ?? this.get(row, Fold.FirstMs);
   }
 
   /** A counter's value before each reset. Their sum would round differently from adding them to the increase one by one. */
@@ -78,10 +103,12 @@ export class Folds {
   }
 
   /**
-   * False for a sum that may depend on the order of addition. A pair of floats adds without loss while the values span at
+   * False for a mix of floats and histograms, and for a sum that may depend on the order of addition.
+   * A pair of floats adds without loss while the values span at
    * most 103 bits. The other bounds are those within which the query engine sums samples in such pairs too.
    */
   isExact(row: number): boolean {
+    if (this.histograms(row) !== undefined) return this.get(row, Fold.Count) === 0;
     if (this.kind !== 'sum') return true;
     const magnitude = this.get(row, Fold.Magnitude);
     const fraction = this.get(row, Fold.LeastFraction);
@@ -94,7 +121,18 @@ export class Folds {
   }
 
   /** Adds the samples from index `from` on, except staleness markers. The value at `times[i]` is `values[offset + i]`. */
-  addSamples(row: number, times: Float64Array, values: Float64Array, from = 0, offset = 0): void {
+  addSamples(
+    row: number,
+    times: Float64Array,
+    values: Float64Array,
+    histograms: HistogramColumn | undefined,
+    from = 0,
+    offset = 0,
+  ): void {
+    if (histograms !== undefined) {
+      this.#addMixed(row, times, values, histograms, from, offset);
+      return;
+    }
     const { length } = times;
     for (let begin = from; begin < length; ) {
       const end = nextStale(values, offset + begin, offset + length) - offset;
@@ -105,6 +143,8 @@ export class Folds {
 
   /** Adds the samples that a row of another table stands for. */
   addFold(row: number, other: Folds, otherRow: number): void {
+    const histograms = other.histograms(otherRow);
+    if (histograms !== undefined) this.#addHistograms(row, histograms);
     const own = this.#fields;
     const next = other.#fields;
     const at = row * this.#width;
@@ -126,6 +166,31 @@ export class Folds {
       own[at + Fold.Last] = next[from + Fold.Last] as number;
     }
     this.#addResets(row, other.valuesBeforeResets(otherRow));
+  }
+
+  #addMixed(
+    row: number,
+    times: Float64Array,
+    values: Float64Array,
+    histograms: HistogramColumn,
+    from: number,
+    offset: number,
+  ): void {
+    for (let begin = from; begin < times.length; ) {
+      let end = begin;
+      while (end < times.length && histograms.has(end) && !histograms.isStale(end)) end++;
+      if (end > begin) this.#addHistograms(row, foldHistograms(this.kind, times, histograms, begin, end));
+      if (end < times.length && !histograms.has(end) && !isStaleNaN(values, offset + end))
+        this.#addRun(row, times, values, offset + end, offset + end + 1, offset);
+      begin = end + 1;
+    }
+  }
+
+  #addHistograms(row: number, next: HistogramFold): void {
+    const own = this.#histograms.get(row);
+    const joined = own === undefined ? next : joinHistogramFolds(this.kind, own, next);
+    this.#histograms.set(row, joined);
+    this.#histogramBytes += histogramFoldBytes(joined) - (own === undefined ? 0 : histogramFoldBytes(own));
   }
 
   /** Adds `values[from, to)`, none of which is a staleness marker. */

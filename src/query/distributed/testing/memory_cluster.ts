@@ -91,9 +91,9 @@ class SeriesShards extends GivenStorage implements LocalShards {
 }
 
 function folded(series: SeriesColumns, kind: FoldKind): SeriesColumns {
-  if ((series.histograms ?? series.startTimes ?? series.summaries) !== undefined) return series;
+  if ((series.startTimes ?? series.summaries) !== undefined) return series;
   const folds = new Folds(kind, 1);
-  folds.addSamples(0, series.timestamps, series.values);
+  folds.addSamples(0, series.timestamps, series.values, series.histograms);
   return folds.isExact(0) ? foldedSeries(series.labels, folds, 0) : series;
 }
 
@@ -119,7 +119,7 @@ export class MemoryCluster implements Replicas {
   /** Runs before a node answers. */
   onExecute: (nodeId: string) => void = () => undefined;
 
-  takesJoins = true;
+  takesHistogramSides = true;
 
   /** Whether a node merges its workers' partial aggregates into one. */
   combines = false;
@@ -297,6 +297,15 @@ function split(series: SeriesColumns, random: Random): [SeriesColumns, SeriesCol
   return [part(series, 0, Math.min(count, cut + overlap)), part(series, Math.max(0, cut - overlap), count)];
 }
 
-function part({ labels, timestamps, values }: SeriesColumns, from: number, to: number): SeriesColumns {
-  return { labels, timestamps: timestamps.slice(from, to), values: values.slice(from, to) };
+function part(
+  { labels, timestamps, values, histograms }: SeriesColumns,
+  from: number,
+  to: number,
+): SeriesColumns {
+  return {
+    labels,
+    timestamps: timestamps.slice(from, to),
+    values: values.slice(from, to),
+    ...(histograms && { histograms: histograms.slice(from, to) }),
+  };
 }

@@ -4,6 +4,8 @@
  *
  *     version, varint steps, label table, then per series: varint runs, then per run:
  *     varint steps without a value before it, varint length, the value as a 64-bit float
+ *
+ * A side with native histograms has version 2. Each series then ends with the steps that have histograms, and these.
  */
 
 import {
@@ -13,31 +15,43 @@ import {
   writeLabelTable,
 } from '../../../formats/series/index.ts';
 import { ByteFormatError, ByteReader, ByteWriter } from '../../../lib/base/index.ts';
-import { PartMemory } from '../../../lib/model/index.ts';
+import { HistogramColumn, PartMemory } from '../../../lib/model/index.ts';
+import { readStepHistograms, writeStepHistograms } from '../eval/aggregate/members.ts';
 import { gridOf } from '../eval/grid.ts';
 import type { MatrixSeries, QueryRange, QueryValue, StepMatrix } from '../types.ts';
 
-const sideVersion = 1;
+const versions = { floats: 1, histograms: 2 } as const;
 /** Every worker that holds data decodes the side, without a pause. */
 const seriesMax = 50_000;
 /** A step takes one byte for each series, and eight for each column of values. */
 const decodedBytesMax = 18_000_000;
+/** Histograms take longer to decode, and are sent at their full size. */
+const histogramBytesMax = 2_000_000;
 
 function seriesOf(value: QueryValue): readonly MatrixSeries[] | undefined {
   if (value.type === 'matrix') return value.series;
-  if (value.type !== 'vector' || value.histograms?.some((histogram) => histogram !== null)) return undefined;
+  if (value.type !== 'vector') return undefined;
   const timestamps = Float64Array.of(value.timestampMs);
-  return value.labels.map((labels, i) => ({ labels, timestamps, values: value.values.subarray(i, i + 1) }));
+  return value.labels.map((labels, i) => {
+    const series = { labels, timestamps, values: value.values.subarray(i, i + 1) };
+    const histogram = value.histograms?.[i];
+    return histogram ? { ...series, histograms: HistogramColumn.of([histogram]) } : series;
+  });
 }
 
-/** `value` is a result over `range`. Undefined if it has native histograms or is too large to broadcast. */
-export function encodeSide(value: QueryValue, range: QueryRange): Uint8Array<ArrayBuffer> | undefined {
+/** `value` is a result over `range`. Undefined if it is too large to broadcast, or has histograms and may not. */
+export function encodeSide(
+  value: QueryValue,
+  range: QueryRange,
+  takesHistograms = false,
+): Uint8Array<ArrayBuffer> | undefined {
   const { startMs, stepMs, steps } = gridOf(range.startMs, range.endMs, range.stepMs);
   const series = seriesOf(value);
   if (series === undefined || series.length > seriesMax) return undefined;
-  if (series.some(({ histograms }) => histograms?.isEmpty === false)) return undefined;
+  const hasHistograms = series.some(({ histograms }) => histograms?.isEmpty === false);
+  if (hasHistograms && !takesHistograms) return undefined;
   const writer = new ByteWriter(64 + series.length * 64);
-  writer.u8(sideVersion);
+  writer.u8(hasHistograms ? versions.histograms : versions.floats);
   writer.varint(steps);
   writeLabelTable(
     writer,
@@ -45,7 +59,8 @@ export function encodeSide(value: QueryValue, range: QueryRange): Uint8Array<Arr
   );
   let valueColumns = 0;
   let constant: number | undefined;
-  for (const { timestamps, values } of series) {
+  let histogramBytes = 0;
+  for (const { timestamps, values, histograms } of series) {
     const stepOf = (i: number): number => (steps === 1 ? 0 : ((timestamps[i] as number) - startMs) / stepMs);
     const starts = runStarts(timestamps, values, stepMs);
     if (starts.length !== 1 || !Object.is(values[0], constant)) valueColumns++;
@@ -57,6 +72,12 @@ export function encodeSide(value: QueryValue, range: QueryRange): Uint8Array<Arr
       writer.varint((starts[run + 1] ?? values.length) - i);
       writer.f64(values[i] as number);
     }
+    if (!hasHistograms) continue;
+    const bySteps = new HistogramColumn(steps);
+    for (let i = 0; i < values.length; i++) bySteps.copy(stepOf(i), histograms, i);
+    histogramBytes += bySteps.bytes;
+    if (histogramBytes > histogramBytesMax) return undefined;
+    writeStepHistograms(writer, bySteps);
   }
   return writer.finish();
 }
@@ -78,7 +99,8 @@ function runStarts(timestamps: Float64Array, values: Float64Array, stepMs: numbe
 export function decodeSide(bytes: Uint8Array, range: QueryRange): StepMatrix {
   const { startMs, stepMs, steps } = gridOf(range.startMs, range.endMs, range.stepMs);
   const reader = new ByteReader(bytes);
-  checkVersion(reader, sideVersion, 'the side of a join');
+  const hasHistograms = bytes[0] === versions.histograms;
+  checkVersion(reader, hasHistograms ? versions.histograms : versions.floats, 'the side of a join');
   if (reader.varint() !== steps)
     throw new ByteFormatError('the side of a join has other steps than its fragment');
   const sets = readLabelTable(reader);
@@ -110,7 +132,9 @@ export function decodeSide(bytes: Uint8Array, range: QueryRange): StepMatrix {
       if (own !== undefined) own.fill(value, from, to);
       else if (!Object.is(constant?.[0], value)) constant = valueColumn().fill(value);
     }
-    return { labels, values: own ?? (constant as Float64Array), present };
+    const floats = { labels, values: own ?? (constant as Float64Array), present };
+    const histograms = hasHistograms ? readStepHistograms(reader, present) : undefined;
+    return histograms?.isEmpty === false ? { ...floats, histograms } : floats;
   });
   return { startMs, stepMs, steps, series };
 }

@@ -2,31 +2,65 @@
  * Windows over series that have native histograms, or whose start times matter: floats and histograms are told apart
  * once per series, and a kernel sees the window of either. Series of plain floats never come here (see windows.ts).
  */
+
+import { floatColumn } from '../../../formats/series/index.ts';
 import type { Steps } from '../../../lib/base/index.ts';
-import { type FloatHistogram, HistogramColumn, RowBuilder } from '../../../lib/model/index.ts';
+import {
+  type FloatHistogram,
+  type FoldedHistograms,
+  HistogramColumn,
+  type HistogramRow,
+} from '../../../lib/model/index.ts';
+import { startsAnew } from '../functions/start_times.ts';
 import type { Grid } from './grid.ts';
 import type { SeriesNotes } from './notes.ts';
 import type { SampleCounts } from './sample_counts.ts';
+import type { ColumnSource } from './step_columns.ts';
 import { moveWindow, type RangeSeries, type RangeShape, samplesBetweenPauses, Window } from './windows.ts';
+
+const noSamples = new Float64Array(0);
 
 /** The histograms of a window; `values` of the base are not used. */
 export class HistogramWindow extends Window {
-  samples: readonly FloatHistogram[] = [];
-  #isReset: (boolean | undefined)[] = [];
+  /** Has no floats. */
+  readonly column: HistogramColumn;
+  /** Set if the column has only those samples of the window that the function needs. */
+  readonly folded: FoldedHistograms | undefined;
+  /** The last sample up to which `nextBreak` has looked, and the breaks that it found. */
+  #scanned = 0;
+  readonly #breaks: number[] = [];
+  #lastFound = 0;
 
+  constructor(column: HistogramColumn, folded: FoldedHistograms | undefined) {
+    super();
+    this.column = column;
+    this.folded = folded;
+  }
+
+  /** Includes the samples that a fold has left out. */
+  get sampleCount(): number {
+    return this.folded?.count ?? this.count;
+  }
+
+  /** Builds an object, which is slow. */
   at(index: number): FloatHistogram {
-    const sample = this.samples[index];
-    if (sample === undefined) throw new RangeError(`a window has no histogram ${index}`);
+    const sample = this.column.at(index);
+    if (sample === null) throw new RangeError(`a window has no histogram ${index}`);
     return sample;
   }
 
-  /** Whether the hint or the values of the histogram at `index` show a counter reset since the previous one. */
-  isReset(index: number): boolean {
-    const known = this.#isReset[index];
-    if (known !== undefined) return known;
-    const found = this.at(index).detectReset(this.at(index - 1));
-    this.#isReset[index] = found;
-    return found;
+  /** The first sample after `index` that is a `HistogramColumn.isBreak` or starts anew; `to` if the window has none. */
+  nextBreak(index: number, starts: Float64Array | undefined): number {
+    const breaks = this.#breaks;
+    const { from, to } = this;
+    for (let i = Math.max(this.#scanned, from) + 1; i < to; i++)
+      if (this.column.isBreak(i) || startsAnew(starts, this.timestamps, i)) breaks.push(i);
+    this.#scanned = to - 1;
+    let at = this.#lastFound;
+    while (at > 0 && (breaks[at - 1] as number) > index) at--;
+    while (at < breaks.length && (breaks[at] as number) <= index) at++;
+    this.#lastFound = at;
+    return at < breaks.length ? (breaks[at] as number) : to;
   }
 }
 
@@ -39,12 +73,12 @@ export interface MixedWindow {
   readonly histogramStarts: Float64Array | undefined;
 }
 
-/** Undefined when there is no result. `args` are the other arguments at this step. */
+/** Undefined when there is no result. `args` are the other arguments at this step. A row is valid until the next call. */
 export type MixedKernel = (
   window: MixedWindow,
   args: Float64Array,
   notes: SeriesNotes,
-) => number | FloatHistogram | undefined;
+) => number | HistogramRow | undefined;
 
 export interface MixedColumns {
   readonly values: Float64Array;
@@ -62,14 +96,17 @@ export function* runMixedWindows(
   grid: Grid,
   kernel: MixedKernel,
   args: readonly Float64Array[],
-  { notes, counts }: { readonly notes: SeriesNotes; readonly counts: SampleCounts },
+  {
+    notes,
+    counts,
+    cells,
+  }: { readonly notes: SeriesNotes; readonly counts: SampleCounts; readonly cells: ColumnSource },
 ): Steps<MixedColumns> {
-  const values = new Float64Array(grid.steps);
-  const present = new Uint8Array(grid.steps);
+  const { values, present } = cells.nextMixed();
   let results: HistogramColumn | undefined;
   const window = split(columns);
   const { floats, histograms } = window;
-  const sizes = cumulativeSizes(histograms.samples);
+  const sizes = cumulativeSizes(histograms);
   const stepArgs = new Float64Array(args.length);
   let windowMax = 0;
   let size = 0;
@@ -97,7 +134,8 @@ export function* runMixedWindows(
     present[step] = 1;
     if (typeof result === 'number') values[step] = result;
     else {
-      results ??= new HistogramColumn(grid.steps);
+      values[step] = 0;
+      results ??= cells.nextHistograms();
       results.set(step, result);
     }
   }
@@ -118,37 +156,39 @@ export function wholeWindow(series: RangeSeries, { startMs, endMs, stepMs }: Win
   return window;
 }
 
-function split({ timestamps, values, histograms, startTimes }: RangeSeries): MixedWindow {
+function split({ timestamps, values, histograms, startTimes, foldedHistograms }: RangeSeries): MixedWindow {
+  const floats = new Window();
+  if (histograms !== undefined && !histograms.matrices.includes(null)) {
+    const all = new HistogramWindow(histograms, foldedHistograms);
+    all.timestamps = timestamps;
+    return { floats, histograms: all, floatStarts: startTimes && noSamples, histogramStarts: startTimes };
+  }
   const floatIndexes: number[] = [];
   const histogramIndexes: number[] = [];
-  const samples: FloatHistogram[] = [];
-  for (let i = 0; i < timestamps.length; i++) {
-    const histogram = histograms?.at(i);
-    if (histogram) {
-      samples.push(histogram);
-      histogramIndexes.push(i);
-    } else floatIndexes.push(i);
-  }
-  const pick = (column: Float64Array, indexes: readonly number[]): Float64Array =>
-    Float64Array.from(indexes, (i) => column[i] as number);
-  const floatWindow = new Window();
-  floatWindow.timestamps = pick(timestamps, floatIndexes);
-  floatWindow.values = pick(values, floatIndexes);
-  const histogramWindow = new HistogramWindow();
-  histogramWindow.timestamps = pick(timestamps, histogramIndexes);
-  histogramWindow.samples = samples;
+  for (let i = 0; i < timestamps.length; i++) (histograms?.has(i) ? histogramIndexes : floatIndexes).push(i);
+  floats.timestamps = pick(timestamps, floatIndexes);
+  floats.values = pick(values, floatIndexes);
+  const picked = new HistogramWindow(HistogramColumn.pick(histograms, histogramIndexes), undefined);
+  picked.timestamps = pick(timestamps, histogramIndexes);
   return {
-    floats: floatWindow,
-    histograms: histogramWindow,
-    floatStarts: startTimes === undefined ? undefined : pick(startTimes, floatIndexes),
-    histogramStarts: startTimes === undefined ? undefined : pick(startTimes, histogramIndexes),
+    floats,
+    histograms: picked,
+    floatStarts: startTimes && pick(startTimes, floatIndexes),
+    histogramStarts: startTimes && pick(startTimes, histogramIndexes),
   };
 }
 
+function pick(column: Float64Array, indexes: readonly number[]): Float64Array {
+  const picked = floatColumn(indexes.length);
+  for (let i = 0; i < indexes.length; i++) picked[i] = column[indexes[i] as number] as number;
+  return picked;
+}
+
 /** Element i is how many samples the first i histograms count as. */
-function cumulativeSizes(samples: readonly FloatHistogram[]): Float64Array {
-  const sums = new Float64Array(samples.length + 1);
-  for (const [i, sample] of samples.entries())
-    sums[i + 1] = (sums[i] as number) + new RowBuilder().load(sample).size;
+function cumulativeSizes({ column, folded }: HistogramWindow): number[] {
+  const sums = new Array<number>(column.length + 1);
+  sums[0] = 0;
+  for (let i = 0; i < column.length; i++) sums[i + 1] = (sums[i] as number) + column.sizeAt(i);
+  if (folded !== undefined) sums[column.length] = folded.size;
   return sums;
 }

@@ -1,5 +1,5 @@
 /** Annotations about native histograms that an expression cannot use, worded as in Prometheus. */
-import { HistogramError, quoteGo } from '../../../lib/model/index.ts';
+import { quoteGo } from '../../../lib/model/index.ts';
 import type { Span } from '../../../lib/promql/index.ts';
 import type { Annotations } from './annotations.ts';
 
@@ -70,15 +70,5 @@ export class SeriesNotes {
   infoFor(text: string): void {
     const name = this.#metricName === '' ? '' : ` for metric name ${this.#quoted}`;
     this.#annotations.info(`${text}${name}`, this.#span);
-  }
-}
-
-/** Undefined if the histograms are incompatible. Rethrows other errors. */
-export function unlessIncompatible<T>(compute: () => T): T | undefined {
-  try {
-    return compute();
-  } catch (error) {
-    if (error instanceof HistogramError && error.code === 'histogram_incompatible_schema') return undefined;
-    throw error;
   }
 }

@@ -11,6 +11,10 @@ import type { StepSeries } from '../types.ts';
 import type { StepCells } from './step_columns.ts';
 import { hasSameMetadata, sameLabelsetMessage, withoutMetadata } from './values.ts';
 
+export interface PassingCells extends StepCells {
+  readonly histograms?: HistogramColumn | undefined;
+}
+
 /** A series whose metric name was dropped. Its remaining labels are built on first use. */
 class NamelessSeries implements StepSeries {
   readonly values: Float64Array;
@@ -49,14 +53,16 @@ export interface LabelJoin {
 export class JoinedSeries implements StepSeries {
   readonly values: Float64Array;
   readonly present: Uint8Array;
+  readonly histograms?: HistogramColumn;
   readonly #join: LabelJoin;
   readonly #first: Labels;
   readonly #second: Labels;
   #labels: Labels | undefined;
 
-  constructor({ values, present }: StepCells, join: LabelJoin, first: Labels, second: Labels) {
+  constructor({ values, present, histograms }: PassingCells, join: LabelJoin, first: Labels, second: Labels) {
     this.values = values;
     this.present = present;
+    if (histograms !== undefined) this.histograms = histograms;
     this.#join = join;
     this.#first = first;
     this.#second = second;
@@ -100,10 +106,12 @@ export function sourceLabels(series: StepSeries): Labels {
  */
 export function withColumns(
   series: StepSeries,
-  { values, present }: StepCells,
+  { values, present, histograms }: PassingCells,
   isNameless: boolean,
 ): StepSeries {
-  const columns = { labels: sourceLabels(series), values, present };
+  const labels = sourceLabels(series);
+  const columns =
+    histograms === undefined ? { labels, values, present } : { labels, values, present, histograms };
   return isNameless || series instanceof NamelessSeries ? new NamelessSeries(columns, true) : columns;
 }
 

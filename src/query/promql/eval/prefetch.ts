@@ -51,6 +51,9 @@ const readsNoValues: ReadonlySet<string> = new Set([
   'group',
 ]);
 
+/** Their folds are made from whole histograms, and differ from those of counts and sums alone. */
+const foldsBuckets: ReadonlySet<string> = new Set(['sum_over_time', 'avg_over_time', 'changes']);
+
 /** A window of this length is in the head, where reading its samples costs about as much as folding them. */
 const unfoldedRangeMsMax = 3_600_000;
 
@@ -170,7 +173,8 @@ export class ReadPlan {
       const reach = rangeReach(expr, grid, times, options.lookbackMs);
       const { matchers, extension } = expr.selector;
       const isOneLongWindow = grid.steps === 1 && extension === undefined && rangeMs > unfoldedRangeMsMax;
-      const kernel = isOneLongWindow ? foldKernels.get(hints.func ?? '') : undefined;
+      const isFoldable = !(this.bucketless.has(expr.selector) && foldsBuckets.has(hints.func ?? ''));
+      const kernel = isOneLongWindow && isFoldable ? foldKernels.get(hints.func ?? '') : undefined;
       const needed = kernel && { fold: { kind: kernel.kind, usesStartTimes: options.useStartTimes } };
       const sampled = extension === undefined && sampledOf(reach, grid, rangeMs);
       this.#add(expr.selector, {

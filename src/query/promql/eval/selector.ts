@@ -1,10 +1,4 @@
-/**
- * Instant selectors: at each step the newest sample inside the lookback window, nothing when that is a staleness
- * marker.
- */
-import { byteColumn, floatColumn } from '../../../formats/series/index.ts';
 import {
-  HistogramColumn,
   HistogramRow,
   isStaleAt,
   isStaleNaN,
@@ -229,11 +223,8 @@ function eachStep(
 
 /** Evaluates a series that is downsampled or has histograms, possibly mixed with floats. */
 function stepMixed(columns: SeriesColumns, lookup: Lookup, cells: ColumnSource, take: TakeStepped): void {
-  const { steps } = lookup.grid;
-  const { values, present } = cells.takesShared
-    ? cells.next()
-    : { values: floatColumn(steps), present: byteColumn(steps) };
-  const histograms = columns.histograms && new HistogramColumn(steps);
+  const { values, present } = cells.nextMixed();
+  const histograms = columns.histograms && cells.nextHistograms();
   let count = 0;
   eachStep(columns, lookup, (step, index) => {
     const isHistogram = columns.histograms?.has(index) === true;

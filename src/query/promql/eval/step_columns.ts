@@ -3,7 +3,8 @@
  * more than filling it. Streamed series reuse one set of columns.
  */
 
-import { seriesObjectBytes } from '../../../formats/series/index.ts';
+import { byteColumn, floatColumn, seriesObjectBytes } from '../../../formats/series/index.ts';
+import { HistogramColumn, RowMemory } from '../../../lib/model/index.ts';
 import { TooManySamplesError } from '../../../lib/promql/index.ts';
 import type { StepSeries } from '../types.ts';
 import { cellBytes, columnBytes } from './column_bytes.ts';
@@ -20,6 +21,10 @@ export interface ColumnSource {
   next(): StepCells;
   /** Returns columns with the covered steps present. `present` is read-only; the caller fills `values`. */
   nextCovering(coverage: Coverage): StepCells;
+  /** Like `next`, for a series that may turn out to have no value. Its memory counts only once it is kept. */
+  nextMixed(): StepCells;
+  /** An empty column for the histograms of the current series. */
+  nextHistograms(): HistogramColumn;
   /** Whether a result may be a view of existing columns instead of a copy. */
   readonly takesShared: boolean;
 }
@@ -87,6 +92,14 @@ export class StepColumns implements ColumnSource {
     return { values, present };
   }
 
+  nextMixed(): StepCells {
+    return { values: floatColumn(this.#steps), present: byteColumn(this.#steps) };
+  }
+
+  nextHistograms(): HistogramColumn {
+    return new HistogramColumn(this.#steps);
+  }
+
   /** Counts the memory of a series that is kept, unless its columns were counted by `next`. */
   counted(series: StepSeries): StepSeries {
     if (!this.#isLastFromBlock || series.histograms !== undefined)
@@ -101,6 +114,7 @@ export class PassingColumns implements ColumnSource {
   readonly takesShared = true;
   readonly #cells: StepCells;
   #covering: StepCells;
+  #rows: RowMemory | undefined;
 
   constructor(steps: number) {
     this.#cells = { values: new Float64Array(steps), present: new Uint8Array(steps) };
@@ -118,5 +132,14 @@ export class PassingColumns implements ColumnSource {
     if (present.length === 1) present[0] = 0;
     else present.fill(0);
     return this.#cells;
+  }
+
+  nextMixed(): StepCells {
+    return this.next();
+  }
+
+  nextHistograms(): HistogramColumn {
+    this.#rows ??= new RowMemory();
+    return new HistogramColumn(this.#cells.values.length, this.#rows.reuse());
   }
 }

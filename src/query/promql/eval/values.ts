@@ -6,7 +6,6 @@
 import { byteColumn, floatColumn } from '../../../formats/series/index.ts';
 import { endsStep, type Pace, type Steps } from '../../../lib/base/index.ts';
 import {
-  type FloatHistogram,
   HistogramColumn,
   type LabelFunction,
   type Labels,
@@ -184,10 +183,11 @@ function mergeInto(target: StepSeries, source: StepSeries): StepSeries {
   return histograms === target.histograms || histograms === undefined ? target : { ...target, histograms };
 }
 
-/** The histogram of a step, if that is its value. */
-export function histogramAt({ histograms, present }: StepSeries, step: number): FloatHistogram | undefined {
-  if (histograms === undefined || present[step] !== 1) return undefined;
-  return histograms.at(step) ?? undefined;
+/** False if all values of the series are histograms. */
+export function hasFloat({ histograms, present }: StepSeries): boolean {
+  if (histograms === undefined) return true;
+  for (let i = 0; i < histograms.length; i++) if (present[i] === 1 && !histograms.has(i)) return true;
+  return false;
 }
 
 /** Keeps only the float steps, for functions of floats. Modifies `present` and returns the non-empty series. */

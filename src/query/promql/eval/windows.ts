@@ -55,10 +55,12 @@ export interface RangeSource {
   each(take: (series: RangeSeries) => Taken): Promise<void>;
 }
 
+const noSamples = new Float64Array(0);
+
 /** What a kernel sees of a series at one step; reused between steps. */
 export class Window {
-  timestamps: Float64Array = new Float64Array(0);
-  values: Float64Array = new Float64Array(0);
+  timestamps: Float64Array = noSamples;
+  values: Float64Array = noSamples;
   /** Samples from <= i < to. */
   from = 0;
   to = 0;

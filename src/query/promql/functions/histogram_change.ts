@@ -2,13 +2,81 @@
  * How far the histograms of a window went up from its first to its last: the difference of the two, and for counters
  * what they had reached before each reset.
  */
-import { CounterResetHint, FloatHistogram } from '../../../lib/model/index.ts';
+import { CounterResetHint, FloatHistogram, HistogramRow, type RowBuilder } from '../../../lib/model/index.ts';
 import type { HistogramWindow } from '../eval/mixed_windows.ts';
 import type { HistogramOperation, SeriesNotes } from '../eval/notes.ts';
 import { noteOverlap, startsAnew } from './start_times.ts';
 
-/** Undefined, with a note, when the window mixes exponential and custom buckets. It must have two histograms at least. */
+const firstRow = new HistogramRow();
+const lastRow = new HistogramRow();
+const otherRow = new HistogramRow();
+
+/**
+ * Builds the change in `builder`. Undefined, with a note, when the window mixes exponential and custom buckets. It must
+ * have two histograms at least.
+ */
 export function histogramChange(
+  window: HistogramWindow,
+  starts: Float64Array | undefined,
+  isCounter: boolean,
+  notes: SeriesNotes,
+  builder: RowBuilder,
+): HistogramRow | undefined {
+  const first = window.column.row(window.from, firstRow);
+  const last = window.column.row(window.to - 1, lastRow);
+  if (first.layout.alignsWith(last.layout)) {
+    if (!isCounter) {
+      if (!first.isGauge || !last.isGauge) notes.notGauge();
+      builder.combine(last, first, -1);
+    }
+    if (!isCounter || alignedIncrease(window, starts, notes, builder))
+      return builder.compact(CounterResetHint.Gauge);
+  }
+  const change = reconciledChange(window, starts, isCounter, notes);
+  return change && builder.load(change);
+}
+
+function restartsAt(
+  { column, timestamps }: HistogramWindow,
+  starts: Float64Array | undefined,
+  index: number,
+): boolean {
+  return column.isReset(index) || startsAnew(starts, timestamps, index);
+}
+
+/** Reads only the ends of the window and the samples around its breaks. False unless their layouts align. */
+function alignedIncrease(
+  window: HistogramWindow,
+  starts: Float64Array | undefined,
+  notes: SeriesNotes,
+  builder: RowBuilder,
+): boolean {
+  const { column, from, to } = window;
+  const first = column.row(from, firstRow);
+  const last = column.row(to - 1, lastRow);
+  const firstBreak = window.nextBreak(from, starts);
+  const countsFirst = firstBreak > from + 1 || !restartsAt(window, starts, firstBreak);
+  let layout = countsFirst ? last.layout.union(first.layout) : last.layout;
+  let hasGauge = first.isGauge;
+  for (let i = firstBreak; i < to; i = window.nextBreak(i, starts)) {
+    const after = column.row(i, otherRow);
+    if (!after.layout.alignsWith(last.layout)) return false;
+    hasGauge ||= after.isGauge;
+    layout = layout.atSchema(Math.min(layout.schema, after.layout.schema));
+    if (i > from + 1 && restartsAt(window, starts, i))
+      layout = layout.union(column.row(i - 1, otherRow).layout);
+  }
+  if (hasGauge) notes.notCounter();
+  noteOverlap(starts, window.timestamps, from, to, notes);
+  builder.widen(last, layout, 0);
+  if (countsFirst) builder.add(first, -1);
+  for (let i = firstBreak; i < to; i = window.nextBreak(i, starts))
+    if (i > from + 1 && restartsAt(window, starts, i)) builder.add(column.row(i - 1, otherRow), 1);
+  return true;
+}
+
+/** The change for any layouts, also where zero buckets or custom bounds differ. */
+export function reconciledChange(
   window: HistogramWindow,
   starts: Float64Array | undefined,
   isCounter: boolean,
@@ -26,12 +94,9 @@ export function histogramChange(
   let change = combined(atLowest(window, first, last, isCounter).sub(first), 'subtraction', notes);
   if (isCounter) {
     noteOverlap(starts, window.timestamps, from, to, notes);
-    let previous = first;
     for (let i = from + 1; i < to; i++) {
-      if (window.isReset(i) || startsAnew(starts, window.timestamps, i)) {
-        change = combined(change.add(previous), 'addition', notes);
-      }
-      previous = window.at(i);
+      if (restartsAt(window, starts, i))
+        change = combined(change.add(i === from + 1 ? first : window.at(i - 1)), 'addition', notes);
     }
   } else if (!isGauge(window.at(from)) || !isGauge(last)) notes.notGauge();
   return change.withHint(CounterResetHint.Gauge).compact();
@@ -45,7 +110,7 @@ function baseline(
 ): FloatHistogram {
   const { from } = window;
   if (!isCounter) return window.at(from);
-  if (!startsAnew(starts, window.timestamps, from + 1) && !window.isReset(from + 1)) return window.at(from);
+  if (!restartsAt(window, starts, from + 1)) return window.at(from);
   const { schema, customValues } = window.at(from + 1);
   return new FloatHistogram({ schema, customValues });
 }
@@ -54,7 +119,7 @@ function baseline(
 function mixesSchemas(window: HistogramWindow, first: FloatHistogram, last: FloatHistogram): boolean {
   if (last.usesCustomBuckets !== first.usesCustomBuckets) return false;
   for (let i = window.from + 1; i < window.to - 1; i++) {
-    if (window.at(i).usesCustomBuckets !== first.usesCustomBuckets) return true;
+    if (window.column.row(i, otherRow).layout.usesCustomBuckets !== first.usesCustomBuckets) return true;
   }
   return false;
 }
@@ -72,13 +137,14 @@ function atLowest(
   if (last.usesCustomBuckets) return last;
   let schema = Math.min(first.schema, last.schema);
   for (let i = window.from + 1; isCounter && i < window.to - 1; i++) {
-    schema = Math.min(schema, window.at(i).schema);
+    schema = Math.min(schema, window.column.row(i, otherRow).layout.schema);
   }
   return schema < last.schema ? last.reduceResolution(schema) : last;
 }
 
 function noteGauges(window: HistogramWindow, notes: SeriesNotes): void {
-  for (let i = window.from; i < window.to; i++) if (isGauge(window.at(i))) notes.notCounter();
+  for (let i = window.from; i < window.to; i++)
+    if (window.column.row(i, otherRow).isGauge) notes.notCounter();
 }
 
 export function isGauge(histogram: FloatHistogram): boolean {

@@ -97,7 +97,7 @@ function resetCorrection(
   let at = first + 1;
   let previous = left;
   const interpolated = extension === 'smoothed' && (window.timestamps[first] as number) < window.startMs;
-  if (interpolated && window.isReset(first + 1)) {
+  if (interpolated && window.column.isReset(first + 1)) {
     // The left edge lies behind that reset already.
     previous = window.at(first + 1);
     at++;

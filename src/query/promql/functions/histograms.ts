@@ -2,10 +2,11 @@
  * Functions of histograms: classic ones, which are floats with their bound as label `le`, and native ones.
  */
 
+import { byteColumn, floatColumn } from '../../../formats/series/index.ts';
 import { inSlices } from '../../../lib/base/index.ts';
 import {
-  type FloatHistogram,
   formatFloatG,
+  HistogramRow,
   isValidLabelName,
   type Labels,
   LabelsMap,
@@ -13,14 +14,13 @@ import {
   quoteGo,
 } from '../../../lib/model/index.ts';
 import { type CallExpr, ExecutionError, isStepInvariant, type Span } from '../../../lib/promql/index.ts';
-import { vectorBytes } from '../eval/column_bytes.ts';
+import { columnBytes, vectorBytes } from '../eval/column_bytes.ts';
 import type { Evaluator } from '../eval/context.ts';
 import { SeriesNotes } from '../eval/notes.ts';
 import {
   anyPresent,
   dropNames,
   floatsOnly,
-  histogramAt,
   isEmptyColumn,
   mergeSameLabels,
   withoutEmpty,
@@ -164,16 +164,20 @@ function dropConflicts(
 function ofNative(
   native: StepSeries,
   labels: Labels,
-  apply: (histogram: FloatHistogram, step: number) => number,
+  apply: (histogram: HistogramRow, step: number) => number,
 ): StepSeries | undefined {
-  const { present, dropName } = native;
-  if (isEmptyColumn(present)) return undefined;
-  const values = new Float64Array(present.length);
-  for (let step = 0; step < values.length; step++) {
-    const histogram = histogramAt(native, step);
-    if (histogram !== undefined) values[step] = apply(histogram, step);
+  const { histograms, dropName } = native;
+  if (histograms === undefined) return undefined;
+  const values = floatColumn(histograms.length);
+  const present = byteColumn(histograms.length);
+  const row = new HistogramRow();
+  for (let step = 0; step < histograms.length; step++) {
+    if (native.present[step] !== 1 || !histograms.has(step)) continue;
+    values[step] = apply(histograms.row(step, row), step);
+    present[step] = 1;
   }
-  return { labels, values, present: present.slice(), ...(dropName === true ? { dropName } : {}) };
+  if (isEmptyColumn(present)) return undefined;
+  return { labels, values, present, ...(dropName === true ? { dropName } : {}) };
 }
 
 /** Quantiles of all histograms; `labelsOf` says what becomes of their labels. */
@@ -307,19 +311,17 @@ const histogramFraction: FunctionSpec = {
 const nameOnly: ReadonlySet<string> = new Set([metricNameLabel]);
 
 /** A float of each native histogram; floats have no result. */
-function ofHistogram(apply: (histogram: FloatHistogram) => number): FunctionSpec {
+function ofHistogram(apply: (histogram: HistogramRow) => number): FunctionSpec {
   return {
     perSeries: true,
     evaluate: async (call, evaluator) => {
-      const { series } = await evaluator.vector(argument(call, 0));
       const results: StepSeries[] = [];
-      for (const one of series) {
-        const { histograms } = one;
-        if (histograms === undefined) continue;
-        const present = one.present.map((bit, i) => (bit === 1 && histograms.has(i) ? 1 : 0));
-        const result = ofNative({ ...one, present }, one.labels, apply);
-        if (result !== undefined) results.push(result);
-      }
+      await evaluator.each(argument(call, 0), (one) => {
+        const result = ofNative(one, one.labels, apply);
+        if (result === undefined) return;
+        evaluator.context.columnMemory.charge(columnBytes(result));
+        results.push(result);
+      });
       if (evaluator.context.options.delayedNameRemoval) return named(results, evaluator);
       // Unlike other functions, these keep the type and unit labels until the end of the query.
       const unnamed = results.map((one) => ({ ...one, labels: one.labels.without(nameOnly) }));

@@ -1,12 +1,14 @@
 /**
  * Aggregations over time of windows that have histograms, alone or beside floats.
  */
-import { type FloatHistogram, HistogramTotal } from '../../../lib/model/index.ts';
+import { HistogramRow, HistogramTotal } from '../../../lib/model/index.ts';
 import type { HistogramWindow, MixedKernel, MixedWindow } from '../eval/mixed_windows.ts';
 import type { SeriesNotes } from '../eval/notes.ts';
 import type { WindowKernel } from '../eval/windows.ts';
 
-type HistogramsKernel = (window: HistogramWindow, notes: SeriesNotes) => FloatHistogram | undefined;
+type HistogramsKernel = (window: HistogramWindow, notes: SeriesNotes) => HistogramRow | undefined;
+
+const row = new HistogramRow();
 
 /** For functions that take floats or histograms, but not both in one window. */
 export function combinedOverTime(ofFloats: WindowKernel, ofHistograms: HistogramsKernel): MixedKernel {
@@ -18,14 +20,17 @@ export function combinedOverTime(ofFloats: WindowKernel, ofHistograms: Histogram
 }
 
 /** Empty buckets stay, other than in aggregations: `==` tells them from none, and a side with them holds half of the zero bucket. */
-export const sumOfHistograms: HistogramsKernel = (window, notes) => totalOf(window, notes).sum();
+export const sumOfHistograms: HistogramsKernel = (window, notes) =>
+  totalOf(window, notes).result('sum', 'keep');
 
-export const meanOfHistograms: HistogramsKernel = (window, notes) => totalOf(window, notes).mean();
+export const meanOfHistograms: HistogramsKernel = (window, notes) =>
+  totalOf(window, notes).result('avg', 'keep');
 
 /** Without a sum or mean, with a note, when the window mixes exponential and custom buckets. */
 function totalOf(window: HistogramWindow, notes: SeriesNotes): HistogramTotal {
-  const total = new HistogramTotal();
-  for (let i = window.from; i < window.to; i++) total.add(window.at(i));
+  const total = window.folded?.total ?? new HistogramTotal();
+  if (window.folded === undefined)
+    for (let i = window.from; i < window.to; i++) total.add(window.column.row(i, row));
   if (total.isIncompatible) notes.mixedSchemas();
   else {
     if (total.counterResetCollision) notes.resetCollision('aggregation');
@@ -34,7 +39,7 @@ function totalOf(window: HistogramWindow, notes: SeriesNotes): HistogramTotal {
   return total;
 }
 
-export const countOfAll: MixedKernel = ({ floats, histograms }) => floats.count + histograms.count;
+export const countOfAll: MixedKernel = ({ floats, histograms }) => floats.count + histograms.sampleCount;
 
 function firstTimes({ floats, histograms }: MixedWindow): { floatMs: number; histogramMs: number } {
   const none = Number.POSITIVE_INFINITY;
@@ -55,13 +60,17 @@ function lastTimes({ floats, histograms }: MixedWindow): { floatMs: number; hist
 export const firstOfAll: MixedKernel = (window) => {
   const { floatMs, histogramMs } = firstTimes(window);
   const { floats, histograms } = window;
-  return floatMs < histogramMs ? (floats.values[floats.from] as number) : histograms.at(histograms.from);
+  return floatMs < histogramMs
+    ? (floats.values[floats.from] as number)
+    : histograms.column.row(histograms.from, row);
 };
 
 export const lastOfAll: MixedKernel = (window) => {
   const { floatMs, histogramMs } = lastTimes(window);
   const { floats, histograms } = window;
-  return floatMs > histogramMs ? (floats.values[floats.to - 1] as number) : histograms.at(histograms.to - 1);
+  return floatMs > histogramMs
+    ? (floats.values[floats.to - 1] as number)
+    : histograms.column.row(histograms.to - 1, row);
 };
 
 export const timeOfFirstOfAll: MixedKernel = (window) => {

@@ -2,14 +2,24 @@
  * rate, increase, delta, irate and idelta of windows with histograms, or with start times, which show resets that values
  * hide and since when the first sample counts.
  */
-import { CounterResetHint, type FloatHistogram } from '../../../lib/model/index.ts';
+import { CounterResetHint, HistogramRow, RowBuilder } from '../../../lib/model/index.ts';
 import type { HistogramWindow, MixedKernel, MixedWindow } from '../eval/mixed_windows.ts';
 import type { SeriesNotes } from '../eval/notes.ts';
 import type { Window } from '../eval/windows.ts';
-import { betweenEdges, extrapolation, extrapolationFromStart, ofLastTwo } from './extrapolation.ts';
-import { combined, histogramChange, isGauge } from './histogram_change.ts';
+import {
+  betweenEdges,
+  extrapolation,
+  extrapolationBetween,
+  extrapolationFromStart,
+  ofLastTwo,
+} from './extrapolation.ts';
+import { combined, histogramChange } from './histogram_change.ts';
 import { histogramEdgeDifference } from './histogram_edges.ts';
 import { noteOverlap, startsAnew } from './start_times.ts';
+
+const builder = new RowBuilder();
+const earlier = new HistogramRow();
+const later = new HistogramRow();
 
 /** Windows of histograms, or of floats with start times. */
 export function extrapolatedMixed(isCounter: boolean, isRate: boolean): MixedKernel {
@@ -55,36 +65,36 @@ function histogramRate(
   isCounter: boolean,
   isRate: boolean,
   notes: SeriesNotes,
-): FloatHistogram | undefined {
+): HistogramRow | undefined {
   const { timestamps, from, to, extension } = window;
   if (extension !== undefined) {
     const difference = histogramEdgeDifference(window, extension, isCounter, notes);
-    return isRate ? difference?.divide((window.endMs - window.startMs) / 1000) : difference;
+    if (difference === undefined) return undefined;
+    builder.load(difference);
+    return isRate ? builder.divide((window.endMs - window.startMs) / 1000) : builder.row;
   }
   const starts = isCounter ? histogramStarts : undefined;
-  const first = window.at(from);
-  let change: FloatHistogram | undefined;
+  const first = window.column.row(from, earlier);
+  let change: HistogramRow | undefined;
   if (to - from > 1) {
-    change = histogramChange(window, starts, isCounter, notes);
+    change = histogramChange(window, starts, isCounter, notes, builder);
     if (change === undefined) return undefined;
   }
   const startTimeMs = startInside(window, starts);
   if (startTimeMs !== undefined) {
-    const whole = change === undefined ? first : withFirst(change, first, notes);
-    return whole?.scale(extrapolationFromStart(window, timestamps, from, to, startTimeMs, isRate));
+    const whole = change === undefined ? builder.copy(first) : withFirst(change, first, notes);
+    return whole && builder.scale(extrapolationFromStart(window, timestamps, from, to, startTimeMs, isRate));
   }
   if (change === undefined) return undefined;
   const share = isCounter && change.count > 0 && first.count >= 0 ? first.count / change.count : undefined;
-  return change.scale(extrapolation(window, timestamps, from, to, share, isRate));
+  const firstMs = timestamps[from] as number;
+  const lastMs = timestamps[to - 1] as number;
+  return builder.scale(extrapolationBetween(window, firstMs, lastMs, window.sampleCount, share, isRate));
 }
 
-function withFirst(
-  change: FloatHistogram,
-  first: FloatHistogram,
-  notes: SeriesNotes,
-): FloatHistogram | undefined {
-  if (change.usesCustomBuckets !== first.usesCustomBuckets) return void notes.mixedSchemas();
-  return combined(change.add(first), 'addition', notes);
+function withFirst(change: HistogramRow, first: HistogramRow, notes: SeriesNotes): HistogramRow | undefined {
+  if (change.layout.usesCustomBuckets !== first.layout.usesCustomBuckets) return void notes.mixedSchemas();
+  return builder.load(combined(change.toHistogram().add(first.toHistogram()), 'addition', notes));
 }
 
 /** When the first sample started to count, if that is known and inside the window. */
@@ -123,18 +133,20 @@ function lastTwoHistograms(
   starts: Float64Array | undefined,
   isRate: boolean,
   notes: SeriesNotes,
-): FloatHistogram | undefined {
+): HistogramRow | undefined {
+  const { column, timestamps } = window;
   const at = window.to - 1;
-  const last = window.at(at);
-  const previous = window.at(at - 1);
-  if (isRate && (isGauge(last) || isGauge(previous))) notes.notCounter();
-  if (!isRate && !(isGauge(last) && isGauge(previous))) notes.notGauge();
-  let change = last;
-  if (!isRate || !(startsAnew(starts, window.timestamps, at) || window.isReset(at))) {
-    if (last.usesCustomBuckets !== previous.usesCustomBuckets) return void notes.mixedSchemas();
-    change = combined(last.sub(previous), 'subtraction', notes);
-  }
-  const result = change.withHint(CounterResetHint.Gauge).compact();
-  const seconds = ((window.timestamps[at] as number) - (window.timestamps[at - 1] as number)) / 1000;
-  return isRate ? result.divide(seconds) : result;
+  const last = column.row(at, later);
+  const previous = column.row(at - 1, earlier);
+  if (isRate && (last.isGauge || previous.isGauge)) notes.notCounter();
+  if (!isRate && !(last.isGauge && previous.isGauge)) notes.notGauge();
+  if (isRate && (startsAnew(starts, timestamps, at) || column.isReset(at))) builder.copy(last);
+  else if (last.layout.alignsWith(previous.layout)) builder.combine(last, previous, -1);
+  else if (last.layout.usesCustomBuckets !== previous.layout.usesCustomBuckets)
+    return void notes.mixedSchemas();
+  else builder.load(combined(last.toHistogram().sub(previous.toHistogram()), 'subtraction', notes));
+  const change = builder.compact(CounterResetHint.Gauge);
+  return isRate
+    ? builder.divide(((timestamps[at] as number) - (timestamps[at - 1] as number)) / 1000)
+    : change;
 }

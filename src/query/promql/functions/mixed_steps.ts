@@ -1,58 +1,42 @@
 /**
  * resets and changes over windows with histograms: steps from one sample to the next, whatever kind either is.
  */
-import type { FloatHistogram } from '../../../lib/model/index.ts';
+import { HistogramRow } from '../../../lib/model/index.ts';
 import type { MixedKernel, MixedWindow } from '../eval/mixed_windows.ts';
 import type { Window } from '../eval/windows.ts';
-import { startsAfter } from './start_times.ts';
+import { startsAnew } from './start_times.ts';
 
-/** A sample of a window, of either kind. */
-interface AnySample {
-  readonly value: number;
-  readonly histogram: FloatHistogram | undefined;
-  readonly atMs: number;
-  /** 0 where unknown. */
-  readonly startTimeMs: number;
-}
+/** Whether the step to the sample at `index` from the one before counts, if both are floats or both are histograms. */
+type Counts = (window: MixedWindow, index: number) => boolean;
 
-/** Counts the pairs of neighbours, floats and histograms mixed, for which `counts` says so. */
-function countPairs(counts: (previous: AnySample, sample: AnySample) => boolean): MixedKernel {
+const earlier = new HistogramRow();
+const later = new HistogramRow();
+
+/** Counts pairs of neighbours. A float beside a histogram always counts. */
+function countPairs(what: 'resets' | 'changes', ofFloats: Counts, ofHistograms: Counts): MixedKernel {
   return (window) => {
     const { floats, histograms } = window;
+    if (histograms.folded !== undefined) return histograms.folded[what];
     let [float, histogram] = [floats.from, histograms.from];
     if (floats.extension !== undefined) {
       const first = anchor(window);
       if (first === undefined) return undefined;
       [float, histogram] = first;
     }
-    let previous: AnySample | undefined;
+    let wasFloat: boolean | undefined;
     let count = 0;
     while (float < floats.to || histogram < histograms.to) {
       const floatMs = float < floats.to ? (floats.timestamps[float] as number) : Number.POSITIVE_INFINITY;
       const isFloat = histogram >= histograms.to || floatMs < (histograms.timestamps[histogram] as number);
-      const sample = isFloat ? floatSample(window, float++) : histogramSample(window, histogram++);
-      if (previous !== undefined && counts(previous, sample)) count++;
-      previous = sample;
+      const index = isFloat ? float++ : histogram++;
+      if (
+        wasFloat !== undefined &&
+        (isFloat !== wasFloat || (isFloat ? ofFloats : ofHistograms)(window, index))
+      )
+        count++;
+      wasFloat = isFloat;
     }
     return count;
-  };
-}
-
-function floatSample({ floats, floatStarts }: MixedWindow, index: number): AnySample {
-  return {
-    value: floats.values[index] as number,
-    histogram: undefined,
-    atMs: floats.timestamps[index] as number,
-    startTimeMs: floatStarts?.[index] ?? 0,
-  };
-}
-
-function histogramSample({ histograms, histogramStarts }: MixedWindow, index: number): AnySample {
-  return {
-    value: 0,
-    histogram: histograms.at(index),
-    atMs: histograms.timestamps[index] as number,
-    startTimeMs: histogramStarts?.[index] ?? 0,
   };
 }
 
@@ -74,20 +58,16 @@ function firstAfterStart({ timestamps, from, to, startMs }: Window): number {
   return after;
 }
 
-/** A change of kind is a reset too. */
-export const resetsMixed: MixedKernel = countPairs((previous, sample) => {
-  if ((previous.histogram === undefined) !== (sample.histogram === undefined)) return true;
-  if (startsAfter(previous.startTimeMs, previous.atMs, sample.startTimeMs, sample.atMs)) return true;
-  if (sample.histogram === undefined || previous.histogram === undefined)
-    return sample.value < previous.value;
-  return sample.histogram.detectReset(previous.histogram);
-});
+export const resetsMixed: MixedKernel = countPairs(
+  'resets',
+  ({ floats: { timestamps, values }, floatStarts }, i) =>
+    startsAnew(floatStarts, timestamps, i) || (values[i] as number) < (values[i - 1] as number),
+  ({ histograms: { timestamps, column }, histogramStarts }, i) =>
+    startsAnew(histogramStarts, timestamps, i) || column.isReset(i),
+);
 
-export const changesMixed: MixedKernel = countPairs((previous, sample) => {
-  if (previous.histogram !== undefined && sample.histogram !== undefined) {
-    return !sample.histogram.equals(previous.histogram);
-  }
-  if (previous.histogram !== undefined || sample.histogram !== undefined) return true;
-  if (Number.isNaN(sample.value) && Number.isNaN(previous.value)) return false;
-  return sample.value !== previous.value;
-});
+export const changesMixed: MixedKernel = countPairs(
+  'changes',
+  ({ floats: { values } }, i) => values[i] !== values[i - 1] && !Object.is(values[i], values[i - 1]),
+  ({ histograms: { column } }, i) => !column.row(i, later).equals(column.row(i - 1, earlier)),
+);

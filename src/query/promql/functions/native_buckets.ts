@@ -2,40 +2,41 @@
  * Quantiles, fractions and spread of native histograms. Inside a bucket observations are taken to be spread evenly: on a
  * logarithmic scale in exponential buckets, on a linear one in custom buckets and in the zero bucket.
  */
-import type { Bucket, FloatHistogram } from '../../../lib/model/index.ts';
+import { type Bucket, BucketList, type HistogramRow } from '../../../lib/model/index.ts';
 import { KahanSum } from '../eval/kahan.ts';
 import type { SeriesNotes } from '../eval/notes.ts';
 
-const noBucket: Bucket = {
-  lower: 0,
-  upper: 0,
-  lowerInclusive: false,
-  upperInclusive: false,
-  count: 0,
-  index: 0,
-};
+type Bounds = Pick<Bucket, 'lower' | 'upper'>;
+
+const buckets = new BucketList();
+
+function boundsAt(at: number): Bounds {
+  return { lower: buckets.lower(at), upper: buckets.upper(at) };
+}
 
 /** The q-quantile. NaN observations give an annotation. */
-export function histogramQuantile(q: number, histogram: FloatHistogram, notes: SeriesNotes): number {
+export function histogramQuantile(q: number, histogram: HistogramRow, notes: SeriesNotes): number {
   if (q < 0) return Number.NEGATIVE_INFINITY;
   if (q > 1) return Number.POSITIVE_INFINITY;
   if (histogram.count === 0 || Number.isNaN(q)) return Number.NaN;
+  const isCustom = histogram.layout.usesCustomBuckets;
   const mayHoldNaN = Number.isNaN(histogram.sum);
   // Observations of NaN are in no bucket: counted from below, they are above everything.
   const forwards = mayHoldNaN || q < 0.5;
-  const buckets = histogram.allBuckets();
-  if (!forwards) buckets.reverse();
+  const { length } = buckets.load(histogram);
   const rank = (forwards ? q : 1 - q) * histogram.count;
-  let at = 0;
+  let at = -1;
   let reached = 0;
-  let found = noBucket;
-  while (at < buckets.length) {
-    found = buckets[at++] ?? noBucket;
-    reached += found.count;
-    if (found.count !== 0 && reached >= rank) break;
+  let inBucket = 0;
+  for (let passed = 0; passed < length; passed++) {
+    at = forwards ? passed : length - 1 - passed;
+    inBucket = buckets.count(at);
+    reached += inBucket;
+    if (inBucket !== 0 && reached >= rank) break;
   }
-  const bucket = withNaturalEnd(found, histogram);
-  if (histogram.usesCustomBuckets) {
+  const found = at < 0 ? { lower: 0, upper: 0 } : boundsAt(at);
+  const bucket = withNaturalEnd(found, isCustom);
+  if (isCustom) {
     if (found.lower === Number.NEGATIVE_INFINITY && found.upper <= 0) return found.upper;
     if (found.lower !== Number.NEGATIVE_INFINITY && found.upper === Number.POSITIVE_INFINITY)
       return found.lower;
@@ -46,39 +47,36 @@ export function histogramQuantile(q: number, histogram: FloatHistogram, notes: S
     notes.infoFor('input to histogram_quantile has NaN observations, result is NaN');
     return Number.NaN;
   }
-  const inside = forwards ? rank - (count - bucket.count) : count - rank;
-  if (!mayHoldNaN) return interpolate(bucket, inside / bucket.count, histogram);
-  // As in Prometheus, the bucket that is read at last is the one that is interpolated in.
-  let last = bucket;
-  let all = count;
-  for (; at < buckets.length; at++) {
-    last = buckets[at] ?? noBucket;
-    all += last.count;
-  }
-  if (all < histogram.count) {
+  const inside = forwards ? rank - (count - inBucket) : count - rank;
+  if (mayHoldNaN && countFrom(at + 1, count) < histogram.count)
     notes.infoFor('input to histogram_quantile has NaN observations, result is skewed higher');
-  }
-  return interpolate(last, inside / last.count, histogram);
+  if (!mayHoldNaN || at === length - 1) return interpolate(bucket, inside / inBucket, isCustom);
+  // As in Prometheus, the bucket that is read at last is the one that is interpolated in.
+  return interpolate(boundsAt(length - 1), inside / buckets.count(length - 1), isCustom);
+}
+
+/** Adds the counts of the buckets from `first` on to `count`. */
+function countFrom(first: number, count: number): number {
+  let all = count;
+  for (let at = first; at < buckets.length; at++) all += buckets.count(at);
+  return all;
 }
 
 /** A zero bucket ends at zero where there are no buckets beyond; the lowest custom bucket begins there. */
-function withNaturalEnd(bucket: Bucket, histogram: FloatHistogram): Bucket {
-  if (histogram.usesCustomBuckets) {
-    return bucket.lower === Number.NEGATIVE_INFINITY && bucket.upper > 0 ? { ...bucket, lower: 0 } : bucket;
-  }
-  if (!(bucket.lower < 0 && bucket.upper > 0)) return bucket;
-  return endingAtZero(bucket, histogram);
+function withNaturalEnd(bucket: Bounds, isCustom: boolean): Bounds {
+  const { lower, upper } = bucket;
+  if (isCustom) return lower === Number.NEGATIVE_INFINITY && upper > 0 ? { lower: 0, upper } : bucket;
+  return lower < 0 && upper > 0 ? endingAtZero(bucket) : bucket;
 }
 
-function endingAtZero(bucket: Bucket, { negativeBuckets, positiveBuckets }: FloatHistogram): Bucket {
-  if (negativeBuckets.length === 0 && positiveBuckets.length > 0) return { ...bucket, lower: 0 };
-  if (positiveBuckets.length === 0 && negativeBuckets.length > 0) return { ...bucket, upper: 0 };
-  return bucket;
+function endingAtZero(bucket: Bounds): Bounds {
+  if (buckets.hasNegative === buckets.hasPositive) return bucket;
+  return buckets.hasPositive ? { lower: 0, upper: bucket.upper } : { lower: bucket.lower, upper: 0 };
 }
 
 /** The value below which `fraction` of a bucket's observations are. */
-function interpolate({ lower, upper }: Bucket, fraction: number, histogram: FloatHistogram): number {
-  if (histogram.usesCustomBuckets || (lower <= 0 && upper >= 0)) return lower + (upper - lower) * fraction;
+function interpolate({ lower, upper }: Bounds, fraction: number, isCustom: boolean): number {
+  if (isCustom || (lower <= 0 && upper >= 0)) return lower + (upper - lower) * fraction;
   const logLower = Math.log2(Math.abs(lower));
   const logUpper = Math.log2(Math.abs(upper));
   if (lower > 0) return 2 ** (logLower + (logUpper - logLower) * fraction);
@@ -89,43 +87,38 @@ function interpolate({ lower, upper }: Bucket, fraction: number, histogram: Floa
 export function histogramFraction(
   lower: number,
   upper: number,
-  histogram: FloatHistogram,
+  histogram: HistogramRow,
   notes: SeriesNotes,
 ): number {
   if (histogram.count === 0 || Number.isNaN(lower) || Number.isNaN(upper)) return Number.NaN;
   if (lower >= upper) return 0;
-  const buckets = histogram.allBuckets();
-  let all = histogram.count;
-  if (Number.isNaN(histogram.sum)) {
-    all = buckets.reduce((sum, bucket) => sum + bucket.count, 0);
-    if (all < histogram.count) {
-      const text = 'input to histogram_fraction has NaN observations, which are excluded from all fractions';
-      notes.infoFor(text);
-    }
-  }
-  const below = (bound: number): number => Math.min(rankOf(bound, buckets, histogram) ?? all, all);
-  return (below(upper) - below(lower)) / histogram.count;
+  buckets.load(histogram);
+  const all = Number.isNaN(histogram.sum) ? countFrom(0, 0) : histogram.count;
+  if (all < histogram.count)
+    notes.infoFor('input to histogram_fraction has NaN observations, which are excluded from all fractions');
+  return (Math.min(rankOf(upper) ?? all, all) - Math.min(rankOf(lower) ?? all, all)) / histogram.count;
 }
 
 /** How many observations lie below `bound`; undefined when it is above all buckets. */
-function rankOf(bound: number, buckets: readonly Bucket[], histogram: FloatHistogram): number | undefined {
-  let rank = 0;
-  for (const each of buckets) {
-    const reachesZero = each.lower <= 0 && each.upper >= 0;
-    const bucket = reachesZero ? endingAtZero(each, histogram) : each;
+function rankOf(bound: number): number | undefined {
+  for (let at = 0, rank = 0; at < buckets.length; rank += buckets.count(at++)) {
+    const lower = buckets.lower(at);
+    const upper = buckets.upper(at);
+    if (lower < bound && upper < bound) continue;
+    const reachesZero = lower <= 0 && upper >= 0;
+    const bucket = reachesZero ? endingAtZero({ lower, upper }) : { lower, upper };
     if (bucket.lower >= bound) return rank;
     if (bucket.upper > bound) {
-      const isLinear = histogram.usesCustomBuckets || reachesZero;
-      if (isLinear && bucket.lower === Number.NEGATIVE_INFINITY) return bucket.count;
-      return rank + bucket.count * fractionBelow(bucket, bound, isLinear);
+      const isLinear = buckets.row.layout.usesCustomBuckets || reachesZero;
+      if (isLinear && bucket.lower === Number.NEGATIVE_INFINITY) return buckets.count(at);
+      return rank + buckets.count(at) * fractionBelow(bucket, bound, isLinear);
     }
-    rank += bucket.count;
   }
   return undefined;
 }
 
 /** The part of a bucket that lies below a value inside of it. */
-export function fractionBelow({ lower, upper }: Bucket, value: number, isLinear: boolean): number {
+export function fractionBelow({ lower, upper }: Bounds, value: number, isLinear: boolean): number {
   if (isLinear) return (value - lower) / (upper - lower);
   const logLower = Math.log2(Math.abs(lower));
   const logUpper = Math.log2(Math.abs(upper));
@@ -135,18 +128,19 @@ export function fractionBelow({ lower, upper }: Bucket, value: number, isLinear:
 }
 
 /** The variance, with all observations of a bucket in its middle. */
-export function histogramVariance(histogram: FloatHistogram): number {
+export function histogramVariance(histogram: HistogramRow): number {
   const mean = histogram.sum / histogram.count;
   const squares = new KahanSum();
-  for (const bucket of histogram.allBuckets()) {
-    if (bucket.count === 0) continue;
-    const delta = middleOf(bucket, histogram.usesCustomBuckets) - mean;
-    squares.add(bucket.count * delta * delta);
+  for (let at = 0, { length } = buckets.load(histogram); at < length; at++) {
+    const count = buckets.count(at);
+    if (count === 0) continue;
+    const delta = middleOf(buckets.lower(at), buckets.upper(at), histogram.layout.usesCustomBuckets) - mean;
+    squares.add(count * delta * delta);
   }
   return squares.total / histogram.count;
 }
 
-function middleOf({ lower, upper }: Bucket, isCustom: boolean): number {
+function middleOf(lower: number, upper: number, isCustom: boolean): number {
   if (isCustom) return (lower + upper) / 2;
   if (lower <= 0 && upper >= 0) return 0;
   const middle = Math.sqrt(upper * lower);

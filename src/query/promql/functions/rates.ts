@@ -2,9 +2,11 @@
  * Change of a series over a window: rate, increase and delta with extrapolation to the window's edges, irate and
  * idelta of the last two samples, resets and changes.
  */
+
 import { quoteGo } from '../../../lib/model/index.ts';
 import type { CallExpr } from '../../../lib/promql/index.ts';
 import type { Evaluator } from '../eval/context.ts';
+import { hasFloat } from '../eval/values.ts';
 import type { Extension, Window, WindowKernel } from '../eval/windows.ts';
 import type { StepSeries } from '../types.ts';
 import { extrapolatedColumn, lastTwoColumn } from './column_kernels.ts';
@@ -63,10 +65,6 @@ function inspectCounter(call: CallExpr, evaluator: Evaluator, series: StepSeries
     : 'name does not end in _total/_sum/_count/_bucket';
   const text = `metric might not be a counter, ${reason}: ${quoteGo(name)}`;
   annotations.info(text, argumentSpan(call, 0));
-}
-
-function hasFloat({ histograms, present }: StepSeries): boolean {
-  return histograms === undefined || present.some((bit, i) => bit === 1 && !histograms.has(i));
 }
 
 const both: readonly Extension[] = ['anchored', 'smoothed'];

@@ -202,7 +202,8 @@ export class SummarizedWindows {
     const hidesResets = points.values.some((_, i) => summaryAt(points.summaries, i, Summary.Resets) !== 0);
     const isPlain = points.histograms?.isEmpty !== false && (points.startTimes === undefined || hidesResets);
     if (isPlain) return floats(window, this.#args) ? window.result : undefined;
-    return mixed.kernel(wholeWindow(points, window), this.#args, mixed.notes);
+    const result = mixed.kernel(wholeWindow(points, window), this.#args, mixed.notes);
+    return typeof result === 'object' ? result.toHistogram() : result;
   }
 
   /** The samples of a point that count for the range: of an interval that it only touches, the share that it covers. */

@@ -179,21 +179,19 @@ class SeriesRunner {
 
   *#mixed(columns: RangeSeries): Steps<StepSeries | undefined> {
     const { context, grid, counts } = this.#evaluator;
-    const { kernels, args, span } = this.#run;
+    const { kernels, args, span, cells } = this.#run;
     const notes = new SeriesNotes(context.annotations, span, columns.labels.metricName);
-    // Hide start times from the kernel unless both the function and the query use them.
-    const { startTimes, ...rest } = columns;
-    const { windowMax, lastCount, ...result } = yield* runMixedWindows(
-      this.#usesStartTimes && startTimes !== undefined ? columns : rest,
+    const { windowMax, lastCount, values, present, histograms } = yield* runMixedWindows(
+      this.#visible(columns),
       this.#range,
       grid,
       kernels.mixed,
       args,
-      { notes, counts },
+      { notes, counts, cells },
     );
     context.holdBriefly(windowMax);
-    if (!result.present.includes(1)) return undefined;
-    const series = { labels: columns.labels, ...result };
+    if (!present.includes(1)) return undefined;
+    const series = { labels: columns.labels, values, present, ...(histograms && { histograms }) };
     context.hold(samplesOf(series));
     context.holdBriefly(lastCount);
     return series;
@@ -202,13 +200,12 @@ class SeriesRunner {
   *#summarized(all: RangeSeries, isMixed: boolean): Steps<StepSeries | undefined> {
     const { context, grid, counts } = this.#evaluator;
     const { func, kernels, args, span, cells } = this.#run;
-    const { startTimes, ...rest } = all;
-    const columns = this.#usesStartTimes && startTimes !== undefined ? all : rest;
+    const columns = this.#visible(all);
     const range = this.#range;
     const notes = new SeriesNotes(context.annotations, span, columns.labels.metricName);
     let results: Results;
     if (isMixed) {
-      const steps = runMixedWindows(columns, range, grid, kernels.mixed, args, { notes, counts });
+      const steps = runMixedWindows(columns, range, grid, kernels.mixed, args, { notes, counts, cells });
       const { values, present, histograms } = yield* steps;
       results = { values, present, ...(histograms && { histograms }) };
     } else {
@@ -233,6 +230,13 @@ class SeriesRunner {
     const series = { labels: columns.labels, ...results };
     context.hold(samplesOf(series));
     return series;
+  }
+
+  /** Hides start times from the kernel unless both the function and the query use them. */
+  #visible(columns: RangeSeries): RangeSeries {
+    if (this.#usesStartTimes || columns.startTimes === undefined) return columns;
+    const { startTimes: _, ...rest } = columns;
+    return rest;
   }
 
   #give(series: StepSeries | undefined, dropName: boolean | undefined): Taken {

@@ -4,7 +4,6 @@
  */
 import { type Clock, endsStep, inSlices, type Steps } from '../../../lib/base/index.ts';
 import {
-  Fold,
   Folds,
   foldedSeries,
   type Labels,
@@ -152,7 +151,7 @@ export class ShardWindows {
     const { labels } = rows;
     const expiries = this.#deps.rules.expiries(fromMs);
     const keptMs = expiries.length === 0 ? undefined : labels.map((one) => keptFromMs(expiries, one));
-    if (keptMs && body.rows.some((row, i) => (keptMs[row] as number) > body.folds.get(i, Fold.FirstMs)))
+    if (keptMs && body.rows.some((row, i) => (keptMs[row] as number) > body.folds.firstMs(i)))
       return undefined;
     const folds = new Folds(body.folds.kind, labels.length);
     for (const edge of edges) yield* addEdge(folds, edge, fromMs, keptMs);
@@ -161,7 +160,7 @@ export class ShardWindows {
     const series: SeriesColumns[] = [];
     for (let row = 0; row < folds.rows; row++) {
       if (!folds.isExact(row)) return undefined;
-      if (folds.get(row, Fold.Count) > 0)
+      if (!folds.isEmpty(row))
         series.push(foldedSeries(isReused ? rows.interned(row) : (labels[row] as Labels), folds, row));
       if (endsStep(row)) yield;
     }

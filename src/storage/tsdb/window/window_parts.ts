@@ -1,6 +1,12 @@
 /** The immutable parts of a cached window, and how they are made from samples. Rows are those of a `SeriesRows`. */
 import { endsStep, type Steps } from '../../../lib/base/index.ts';
-import { Fold, type FoldKind, Folds, lowerBound, type SeriesColumns } from '../../../lib/model/index.ts';
+import {
+  type FoldKind,
+  Folds,
+  type HistogramColumn,
+  lowerBound,
+  type SeriesColumns,
+} from '../../../lib/model/index.ts';
 import { ColumnArena } from '../block/read/column_arena.ts';
 
 /** Series as they were read, and the row of each. */
@@ -22,6 +28,8 @@ export interface Edge {
   readonly times: readonly Float64Array[];
   /** Of one series after the other. */
   readonly values: Float64Array;
+  /** By series, up to the last one that has any. */
+  readonly histograms: readonly (HistogramColumn | undefined)[];
   readonly bytes: number;
 }
 
@@ -37,9 +45,14 @@ export function* edgeOf({ series, rows }: NumberedSeries, endMs: number): Steps<
   const values = new Float64Array(series.reduce((sum, one) => sum + countBefore(one.timestamps, endMs), 0));
   const arena = ColumnArena.ofSmallBuffers();
   const times: Float64Array[] = [];
+  const histograms: (HistogramColumn | undefined)[] = [];
   let at = 0;
   for (const one of series) {
     const count = countBefore(one.timestamps, endMs);
+    if (one.histograms !== undefined) {
+      histograms[times.length] = one.histograms.slice(0, count).owned();
+      yield;
+    }
     times.push(arena.shared(one.timestamps, 0, count));
     values.set(one.values.subarray(0, count), at);
     at += count;
@@ -47,7 +60,8 @@ export function* edgeOf({ series, rows }: NumberedSeries, endMs: number): Steps<
   }
   let bytes = values.byteLength + times.length * 8;
   for (const column of new Set(times)) bytes += column.byteLength + viewBytes;
-  return { rows, times, values, bytes };
+  for (const column of histograms) bytes += column?.bytes ?? 0;
+  return { rows, times, values, histograms, bytes };
 }
 
 /** Folds the samples from `fromMs` on. */
@@ -58,10 +72,10 @@ export function* foldsOf(
 ): Steps<NumberedFolds> {
   const folds = new Folds(kind, series.length);
   for (let i = 0, samples = 0; i < series.length; i++) {
-    const { timestamps, values } = series[i] as SeriesColumns;
-    folds.addSamples(i, timestamps, values, countBefore(timestamps, fromMs));
+    const { timestamps, values, histograms } = series[i] as SeriesColumns;
+    folds.addSamples(i, timestamps, values, histograms, countBefore(timestamps, fromMs));
     samples += timestamps.length;
-    if (samples < samplesBetweenPauses) continue;
+    if (samples < samplesBetweenPauses && histograms === undefined) continue;
     samples = 0;
     yield;
   }
@@ -76,7 +90,7 @@ export function* joinFolds(
 ): Steps<NumberedFolds> {
   const all = new Folds(kind, rowCount);
   for (const part of parts) yield* addFolds(all, part);
-  const rows = new Uint32Array(rowCount).map((_, row) => row).filter((row) => all.get(row, Fold.Count) > 0);
+  const rows = new Uint32Array(rowCount).map((_, row) => row).filter((row) => !all.isEmpty(row));
   if (rows.length === rowCount) return { folds: all, rows };
   const folds = new Folds(kind, rows.length);
   for (let i = 0; i < rows.length; i++) folds.addFold(i, all, rows[i] as number);
@@ -92,9 +106,9 @@ export function* addFolds(target: Folds, { folds, rows }: NumberedFolds): Steps<
 
 export function* addSeries(target: Folds, { series, rows }: NumberedSeries): Steps<void> {
   for (let i = 0; i < rows.length; i++) {
-    const { timestamps, values } = series[i] as SeriesColumns;
-    target.addSamples(rows[i] as number, timestamps, values);
-    if (endsStep(i)) yield;
+    const { timestamps, values, histograms } = series[i] as SeriesColumns;
+    target.addSamples(rows[i] as number, timestamps, values, histograms);
+    if (endsStep(i) || histograms !== undefined) yield;
   }
 }
 
@@ -109,8 +123,9 @@ export function* addEdge(
     const row = edge.rows[i] as number;
     const times = edge.times[i] as Float64Array;
     const from = countBefore(times, keptFromMs ? Math.max(fromMs, keptFromMs[row] as number) : fromMs);
-    target.addSamples(row, times, edge.values, from, offset);
+    const histograms = i < edge.histograms.length ? edge.histograms[i] : undefined;
+    target.addSamples(row, times, edge.values, histograms, from, offset);
     offset += times.length;
-    if (endsStep(i)) yield;
+    if (endsStep(i) || histograms !== undefined) yield;
   }
 }

@@ -135,11 +135,14 @@ export class WindowReader {
 
   async #read(fromMs: number, endMs: number, own: SelectOptions): Promise<NumberedSeries | undefined> {
     const { select, options, fold, pace } = this.#query;
-    const series = await select(fromMs, endMs - 1, { ...options, ...own, takesNeighbours: true });
-    const isFoldable = ({ histograms, summaries, startTimes }: SeriesColumns): boolean =>
-      histograms === undefined &&
-      summaries === undefined &&
-      (startTimes === undefined || !fold.usesStartTimes);
+    const series = await select(fromMs, endMs - 1, {
+      ...options,
+      ...own,
+      takesNeighbours: true,
+      skipsBuckets: false,
+    });
+    const isFoldable = ({ summaries, startTimes }: SeriesColumns): boolean =>
+      summaries === undefined && (startTimes === undefined || !fold.usesStartTimes);
     if (!series.every(isFoldable)) return undefined;
     const { bytes } = this.#cached.rows;
     const rows = await inSlices(this.#cached.rows.of(series), pace);

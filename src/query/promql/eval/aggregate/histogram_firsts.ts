@@ -2,7 +2,7 @@
  * Prometheus' annotations for the histograms of a group depend on label order. Keeping the first series of each kind
  * per step is enough to reproduce them from parts merged in any order.
  */
-import { type FloatHistogram, type Labels, metricNameLabel } from '../../../../lib/model/index.ts';
+import { type BucketLayout, type Labels, metricNameLabel, sameBounds } from '../../../../lib/model/index.ts';
 import type { Finish } from './group_state.ts';
 
 /** The first series with custom buckets, and its bounds. */
@@ -17,9 +17,17 @@ export class HistogramFirsts {
   /** The first one whose bounds are not those of `custom`. */
   other: Labels | undefined;
 
-  add(labels: Labels, { usesCustomBuckets, customValues }: FloatHistogram): void {
-    if (usesCustomBuckets) this.#addCustom({ labels, bounds: customValues }, undefined);
-    else this.exponential = first(this.exponential, labels);
+  /** `precedes` tells whether `labels` sort before others. */
+  add(
+    labels: Labels,
+    { usesCustomBuckets, customValues }: BucketLayout,
+    precedes: (other: Labels) => boolean,
+  ): void {
+    const { exponential, custom } = this;
+    if (!usesCustomBuckets) {
+      if (exponential === undefined || precedes(exponential)) this.exponential = labels;
+    } else if (custom === undefined || precedes(custom.labels) || !sameBounds(custom.bounds, customValues))
+      this.#addCustom({ labels, bounds: customValues }, undefined);
   }
 
   merge({ exponential, custom, other }: HistogramFirsts): void {
@@ -83,8 +91,4 @@ function last(a: Labels, b: Labels): Labels {
 
 function isBeforeOrAlone(a: Labels, b: Labels | undefined): boolean {
   return b === undefined || a.compare(b) < 0;
-}
-
-function sameBounds(a: Float64Array, b: Float64Array): boolean {
-  return a.length === b.length && a.every((bound, i) => bound === b[i]);
 }

@@ -2,7 +2,12 @@
 
 import { readSteps, writeSteps } from '../../../../formats/series/index.ts';
 import { ByteFormatError, type ByteReader, type ByteWriter } from '../../../../lib/base/index.ts';
-import { type HistogramColumn, HistogramTotal, type Labels } from '../../../../lib/model/index.ts';
+import {
+  type HistogramColumn,
+  HistogramRow,
+  HistogramTotal,
+  type Labels,
+} from '../../../../lib/model/index.ts';
 import type { Charge } from '../../../../lib/promql/index.ts';
 import type { StepSeries } from '../../types.ts';
 import type { ReadContext } from './group_state.ts';
@@ -15,6 +20,7 @@ export interface StepTotal {
 
 /** The objects of a step's total, without its buckets. */
 const totalOverheadBytes = 2_000;
+const row = new HistogramRow();
 
 export class HistogramTotals {
   readonly at: (StepTotal | undefined)[];
@@ -24,16 +30,24 @@ export class HistogramTotals {
   }
 
   add({ labels, present }: StepSeries, histograms: HistogramColumn, charge?: Charge): void {
-    for (const [i, histogram] of histograms.toArray().entries()) {
-      if (histogram === null || present[i] !== 1) continue;
+    // Neighbouring steps mostly have the same first series, so one comparison serves many.
+    let rival: Labels | undefined;
+    let wins = false;
+    const precedes = (other: Labels): boolean => {
+      if (other !== rival) wins = labels.compare(other) < 0;
+      rival = other;
+      return wins;
+    };
+    for (let i = 0; i < histograms.length; i++) {
+      if (present[i] !== 1 || !histograms.has(i)) continue;
       let step = this.at[i];
       if (step === undefined) {
         charge?.(totalOverheadBytes + histograms.sizeAt(i) * 48);
         step = { total: new HistogramTotal(), firsts: new HistogramFirsts() };
         this.at[i] = step;
       }
-      step.total.add(histogram);
-      step.firsts.add(labels, histogram);
+      step.total.add(histograms.row(i, row));
+      step.firsts.add(labels, row.layout, precedes);
     }
   }
 

@@ -2,7 +2,12 @@
 
 import { readNumbers, readSteps, writeNumbers, writeSteps } from '../../../../formats/series/index.ts';
 import { ByteFormatError, type ByteReader, type ByteWriter, type Steps } from '../../../../lib/base/index.ts';
-import { HistogramColumn, readSoundHistogram, writeHistogram } from '../../../../lib/model/index.ts';
+import {
+  HistogramColumn,
+  HistogramRow,
+  readSoundHistogram,
+  writeHistogramRow,
+} from '../../../../lib/model/index.ts';
 import type { StepSeries } from '../../types.ts';
 import { endsSeriesStep } from '../values.ts';
 import type { ReadContext } from './group_state.ts';
@@ -26,7 +31,7 @@ export function* writeMembers(
     writer.u8((dropName === true ? flags.dropName : 0) | (histograms === undefined ? 0 : flags.histograms));
     writeSteps(writer, present);
     writeNumbers(writer, values, present);
-    if (histograms !== undefined) writeHistograms(writer, histograms);
+    if (histograms !== undefined) writeStepHistograms(writer, histograms);
   }
 }
 
@@ -42,22 +47,25 @@ export function* readMembers(context: ReadContext): Steps<{ members: StepSeries[
     claim((set & flags.histograms) === 0 ? 1 : 2);
     const present = readSteps(reader, steps);
     let member: StepSeries = { labels: nextLabels(), values: readNumbers(reader, present), present };
-    if ((set & flags.histograms) !== 0) member = { ...member, histograms: readHistograms(reader, present) };
+    if ((set & flags.histograms) !== 0)
+      member = { ...member, histograms: readStepHistograms(reader, present) };
     members.push((set & flags.dropName) === 0 ? member : { ...member, dropName: true });
     if (endsSeriesStep(i, steps)) yield;
   }
   return { members, ignored };
 }
 
-function writeHistograms(writer: ByteWriter, histograms: HistogramColumn): void {
+export function writeStepHistograms(writer: ByteWriter, histograms: HistogramColumn): void {
   writeSteps(
     writer,
     Uint8Array.from(histograms.matrices, (matrix) => (matrix === null ? 0 : 1)),
   );
-  for (const histogram of histograms.toArray()) if (histogram !== null) writeHistogram(writer, histogram);
+  const row = new HistogramRow();
+  for (let i = 0; i < histograms.length; i++)
+    if (histograms.has(i)) writeHistogramRow(writer, histograms.row(i, row));
 }
 
-function readHistograms(reader: ByteReader, present: Uint8Array): HistogramColumn {
+export function readStepHistograms(reader: ByteReader, present: Uint8Array): HistogramColumn {
   const histograms = new HistogramColumn(present.length);
   for (const [i, isThere] of readSteps(reader, present.length).entries()) {
     if (isThere !== 1) continue;

@@ -7,6 +7,7 @@ import { byteColumn, floatColumn } from '../../../../formats/series/index.ts';
 import type { ByteWriter } from '../../../../lib/base/index.ts';
 import { HistogramColumn, type Labels } from '../../../../lib/model/index.ts';
 import type { StepSeries } from '../../types.ts';
+import { hasFloat } from '../values.ts';
 import { FloatFirsts } from './float_firsts.ts';
 import { FloatSums } from './float_sums.ts';
 import { type Finish, type GroupState, groupSeries, type ReadContext, type Setup } from './group_state.ts';
@@ -29,8 +30,10 @@ export class SumState implements GroupState {
   }
 
   add(series: StepSeries): void {
-    this.#floats.add(series);
-    this.#firsts.add(series);
+    if (hasFloat(series)) {
+      this.#floats.add(series);
+      this.#firsts.add(series);
+    }
     if (series.histograms === undefined) return;
     this.#histograms ??= new HistogramTotals(this.#steps);
     this.#histograms.add(series, series.histograms, this.#charge);
@@ -68,8 +71,7 @@ export class SumState implements GroupState {
         const text = 'conflicting counter resets during histogram aggregation';
         context.annotations.warn(text, context.expr.expr.span);
       }
-      const result = this.#isMean ? step.total.mean() : step.total.sum();
-      results.set(i, result?.compact() ?? null);
+      results.set(i, step.total.result(this.#isMean ? 'avg' : 'sum', 'drop') ?? null);
       if (results.has(i)) present[i] = 1;
     }
     return results.isEmpty ? undefined : results;

@@ -102,7 +102,7 @@ function mixed(
   const { values, present, histograms } = series;
   for (let i = 0; i < values.length; i++) {
     if (present[i] !== 1) continue;
-    const element = elementAt(series, i);
+    const element = elementAt(series, i, 'left');
     const [left, right] = swapped ? [scalar[i] as number, element] : [element, scalar[i] as number];
     if (operator.kind !== 'trim' && typeof left === 'number' && typeof right === 'number') {
       if (operator.kind === 'arithmetic') values[i] = operator.apply(left, right);

@@ -1,15 +1,22 @@
 /**
  * Binary operators on elements of which at least one is a native histogram, and the operators that only histograms have.
  */
-import { CounterResetHint, type FloatHistogram } from '../../../../lib/model/index.ts';
+import {
+  CounterResetHint,
+  HistogramRow,
+  mergeHints,
+  RowBuilder,
+  sameBounds,
+} from '../../../../lib/model/index.ts';
 import type { BinaryOperator } from '../../../../lib/promql/index.ts';
 import type { StepSeries } from '../../types.ts';
-import { unlessIncompatible } from '../notes.ts';
 import type { Note } from '../pair_notes.ts';
-import { histogramAt } from '../values.ts';
 import { trimHistogram } from './trim.ts';
 
-export type Element = number | FloatHistogram;
+export type Element = number | HistogramRow;
+
+const builder = new RowBuilder();
+const rows = { left: new HistogramRow(), right: new HistogramRow() };
 
 export interface Outcome {
   /** Undefined if the operands are incompatible; the pair then counts as unmatched. */
@@ -19,8 +26,17 @@ export interface Outcome {
   readonly note?: Note;
 }
 
-export function elementAt(series: StepSeries, step: number): Element {
-  return histogramAt(series, step) ?? (series.values[step] as number);
+/** A row is valid until the next call for the same side. */
+export function elementAt({ histograms, values }: StepSeries, step: number, side: 'left' | 'right'): Element {
+  return histograms?.has(step) ? histograms.row(step, rows[side]) : (values[step] as number);
+}
+
+/** The result is valid until the next operation. */
+export function scaled(op: BinaryOperator, histogram: HistogramRow, by: number): HistogramRow {
+  builder.copy(histogram);
+  if (op === '/') builder.divide(by);
+  else builder.scale(by);
+  return builder.compact();
 }
 
 /** Only the trim operators get here with two floats, which they report as incompatible. */
@@ -28,12 +44,12 @@ export function combineMixed(op: BinaryOperator, left: Element, right: Element):
   if (typeof left !== 'number') {
     return typeof right === 'number' ? histogramWithFloat(op, left, right) : twoHistograms(op, left, right);
   }
-  if (typeof right !== 'number' && op === '*') return computed(right.scale(left).compact());
+  if (typeof right !== 'number' && op === '*') return computed(scaled(op, right, left));
   return incompatibleTypes(op, left, right);
 }
 
 function computed(value: Element, note?: Note): Outcome {
-  return { value, held: true, ...(note === undefined ? {} : { note }) };
+  return note === undefined ? { value, held: true } : { value, held: true, note };
 }
 
 function failed(note: Note): Outcome {
@@ -48,33 +64,24 @@ function incompatibleTypes(op: BinaryOperator, left: Element, right: Element): O
   return failed({ severity: 'info', text });
 }
 
-function histogramWithFloat(op: BinaryOperator, left: FloatHistogram, right: number): Outcome {
+function histogramWithFloat(op: BinaryOperator, left: HistogramRow, right: number): Outcome {
   switch (op) {
     case '*':
-      return computed(left.scale(right).compact());
     case '/':
-      return computed(left.divide(right).compact());
+      return computed(scaled(op, left, right));
     case '</':
-      return computed(trimHistogram(left, right, true));
     case '>/':
-      return computed(trimHistogram(left, right, false));
+      return computed(builder.load(trimHistogram(left.toHistogram(), right, op === '</')));
     default:
       return incompatibleTypes(op, left, right);
   }
 }
 
-function twoHistograms(op: BinaryOperator, left: FloatHistogram, right: FloatHistogram): Outcome {
+function twoHistograms(op: BinaryOperator, left: HistogramRow, right: HistogramRow): Outcome {
   switch (op) {
     case '+':
-      return added(
-        op,
-        unlessIncompatible(() => left.add(right)),
-      );
     case '-':
-      return added(
-        op,
-        unlessIncompatible(() => left.sub(right)),
-      );
+      return added(op, left, right);
     case '==':
       return { value: left, held: left.equals(right) };
     case '!=':
@@ -84,20 +91,25 @@ function twoHistograms(op: BinaryOperator, left: FloatHistogram, right: FloatHis
   }
 }
 
-function added(op: '+' | '-', sum: ReturnType<FloatHistogram['add']> | undefined): Outcome {
-  if (sum === undefined) {
+function added(op: '+' | '-', left: HistogramRow, right: HistogramRow): Outcome {
+  if (left.layout.usesCustomBuckets !== right.layout.usesCustomBuckets) {
     return failed({
       severity: 'warning',
       text: `incompatible bucket layout encountered for binary operator ${op}`,
     });
   }
   const during = op === '+' ? 'addition' : 'subtraction';
-  if (sum.counterResetCollision) {
+  const { hint, collision } = mergeHints(left.hint, right.hint);
+  if (collision) {
     return failed({ severity: 'warning', text: `conflicting counter resets during histogram ${during}` });
   }
+  if (left.layout.alignsWith(right.layout)) builder.combine(left, right, op === '+' ? 1 : -1);
+  else builder.load(left.toHistogram()[op === '+' ? 'add' : 'sub'](right.toHistogram()).histogram);
   // The result of a subtraction is not a counter.
-  const histogram = op === '+' ? sum.histogram : sum.histogram.withHint(CounterResetHint.Gauge);
-  if (!sum.boundsReconciled) return computed(histogram.compact());
-  const text = `mismatched custom buckets were reconciled during ${during}`;
-  return computed(histogram.compact(), { severity: 'info', text });
+  const sum = builder.compact(op === '+' ? hint : CounterResetHint.Gauge);
+  if (sameBounds(left.layout.customValues, right.layout.customValues)) return computed(sum);
+  return computed(sum, {
+    severity: 'info',
+    text: `mismatched custom buckets were reconciled during ${during}`,
+  });
 }

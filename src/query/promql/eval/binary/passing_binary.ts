@@ -7,6 +7,7 @@
 
 import { assert, endsStep, inSlices, type Steps } from '../../../../lib/base/index.ts';
 import {
+  HistogramRow,
   type LabelFunction,
   type Labels,
   LabelsIndex,
@@ -29,13 +30,14 @@ import {
 import { functionTable } from '../../functions/table.ts';
 import type { StepSeries } from '../../types.ts';
 import type { Evaluator, QueryContext } from '../context.ts';
-import { JoinedSeries, sourceLabels, withColumns } from '../passing.ts';
+import { JoinedSeries, type PassingCells, sourceLabels, withColumns } from '../passing.ts';
 import { seriesOf } from '../raw.ts';
-import { PassingColumns } from '../step_columns.ts';
+import { type ColumnSource, PassingColumns, type StepCells } from '../step_columns.ts';
 import { hasSameMetadata, type TakeSeries, takeAll, type Value } from '../values.ts';
 import { combineValues } from './binary.ts';
 import { type ColumnOperation, combineColumns } from './columns.ts';
 import { defaultMatching, matchLabels } from './matching.ts';
+import { scaled } from './mixed_operators.ts';
 import { elementOperator } from './operators.ts';
 import { filterSteps, presenceByMatch } from './sets.ts';
 import { resultJoin } from './vectors.ts';
@@ -86,7 +88,7 @@ export async function passBinary(expr: BinaryExpr, evaluator: Evaluator, take: T
   const source = sourceOf(many);
   const known = await knownSide(expr, many, other, evaluator);
   const found = source === undefined ? [] : seriesOf(source.selector, evaluator);
-  if (source !== undefined && arePlain(found)) {
+  if (source !== undefined && areStreamable(expr, found)) {
     const withSeries = isSetOperator(expr.op) ? withSet : withVector;
     const pair =
       known.type === 'scalar'
@@ -119,12 +121,20 @@ async function knownSide({ lhs }: BinaryExpr, many: Expr, other: Expr, evaluator
   }
 }
 
-/** Whether all series have only floats and equal metadata, so that dropping it keeps them distinct. */
-function arePlain(found: readonly SeriesColumns[]): boolean {
+/**
+ * Whether all series have equal metadata, so that dropping it keeps them distinct, and have histograms only if the
+ * operator takes them without an annotation.
+ */
+function areStreamable(expr: BinaryExpr, found: readonly SeriesColumns[]): boolean {
+  const takesHistograms =
+    isSetOperator(expr.op) || expr.op === '*' || (expr.op === '/' && manySide(expr) === expr.lhs);
   const first = found[0]?.labels;
   return (
     first === undefined ||
-    found.every(({ labels, histograms }) => histograms === undefined && hasSameMetadata(labels, first))
+    found.every(
+      ({ labels, histograms }) =>
+        (histograms === undefined || takesHistograms) && hasSameMetadata(labels, first),
+    )
   );
 }
 
@@ -140,8 +150,30 @@ function withScalar(expr: BinaryExpr, scalars: Float64Array): Pairing {
   return (series) => {
     const [left, right] = isSwapped ? [scalar, series] : [series, scalar];
     const combined = combineColumns(operation, left, right, series.values, cells);
-    return combined === undefined ? undefined : withColumns(series, combined, isNameless);
+    return combined === undefined
+      ? undefined
+      : withColumns(series, withScaled(expr, combined, series, scalars, cells), isNameless);
   };
+}
+
+/** Adds the histograms of the streamed series to its float results, multiplied or divided by `factors`. */
+function withScaled(
+  { op }: BinaryExpr,
+  floats: StepCells,
+  series: StepSeries,
+  factors: Float64Array,
+  cells: ColumnSource,
+): PassingCells {
+  if (series.histograms === undefined) return floats;
+  const { values, present } = floats;
+  const histograms = cells.nextHistograms();
+  const row = new HistogramRow();
+  for (let step = 0; step < values.length; step++) {
+    if (present[step] !== 1 || !series.histograms.has(step)) continue;
+    values[step] = 0;
+    histograms.set(step, scaled(op, series.histograms.row(step, row), factors[step] as number));
+  }
+  return { values, present, histograms };
 }
 
 function* withSet(
@@ -159,7 +191,9 @@ function* withSet(
     present ??= new Uint8Array(series.present.length);
     present.set(series.present);
     const isKept = filterSteps(op, present, presence.get(reduce(sourceLabels(series))));
-    return isKept ? withColumns(series, { values: series.values, present }, false) : undefined;
+    return isKept
+      ? withColumns(series, { values: series.values, present, histograms: series.histograms }, false)
+      : undefined;
   };
 }
 
@@ -170,7 +204,7 @@ function sourceMatchLabels(matching: VectorMatching, isNameless: boolean): Label
     : matchLabels(matching);
 }
 
-/** Returns undefined if there are histograms, a match is ambiguous, or results may have equal labels. */
+/** Returns undefined if the known side has histograms, a match is ambiguous, or results may have equal labels. */
 function* withVector(
   expr: BinaryExpr,
   found: readonly SeriesColumns[],
@@ -196,7 +230,13 @@ function* withVector(
     if (partner === undefined) return undefined;
     const [left, right] = isSwapped ? [partner, series] : [series, partner];
     const combined = combineColumns(operation, left, right, left.values, cells);
-    return combined === undefined ? undefined : new JoinedSeries(combined, join, labels, partner.labels);
+    if (combined === undefined) return undefined;
+    return new JoinedSeries(
+      withScaled(expr, combined, series, partner.values, cells),
+      join,
+      labels,
+      partner.labels,
+    );
   };
 }
 

@@ -320,7 +320,7 @@ class Pairer {
     const { notes, placeOf } = this.#pairNotes;
     for (let i = 0; i < steps; i++) {
       if (left.present[i] !== 1 || right.present[i] !== 1) continue;
-      const { value, held, note } = this.#combine(elementAt(left, i), elementAt(right, i));
+      const { value, held, note } = this.#combine(elementAt(left, i, 'left'), elementAt(right, i, 'right'));
       if (note !== undefined) notes.add(i, placeOf(many) ?? placeOf(one) ?? 0, many.labels, note);
       if (value === undefined) continue;
       matched[i] = 1;
