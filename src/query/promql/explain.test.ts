@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { systemClock } from '../../lib/base/index.ts';
+import { VirtualClock } from '../../lib/base/testing/virtual_clock.ts';
 import { Labels } from '../../lib/model/index.ts';
 import { distribute } from './distribute/distribute.ts';
 import { Engine } from './engine.ts';
@@ -55,4 +56,36 @@ test('a plan that is very deep is cut', () => {
   const lines = explain(distribute(engine.parse(text), range), text).split('\n');
   assert.equal(lines.length, 102);
   assert.match(lines.at(-1) ?? '', /\.\.\.$/);
+});
+
+test('the time of a read stands at its selector or pushed-down operator, and counts for those above', async () => {
+  let nowMs = 0;
+  const clock = Object.assign(new VirtualClock(), { monotonicMs: () => nowMs });
+  const storage = {
+    async select() {
+      nowMs += 1_400;
+      return [];
+    },
+  };
+  const remote = {
+    async fetch() {
+      nowMs += 1_400;
+      return { matrix: { startMs: 0, stepMs: range.stepMs, steps: 3, series: [] }, warnings: [], infos: [] };
+    },
+  };
+  const text = '(sum(rate(a[5m]))) * 2';
+  const timed = async (plan: Parameters<typeof explain>[0]): Promise<string[]> => {
+    const profile = new QueryProfile(clock);
+    await engine.evaluate(plan.expr, range, { storage, remote }, new AbortController().signal, { profile });
+    const lines = explain(plan, text, profile).matchAll(/(\w+) .* ms=1400\.0 \((\d+)/g);
+    return Array.from(lines, ([, kind, ownMs]) => `${kind} ${ownMs}`);
+  };
+  const expr = engine.parse(text);
+  assert.deepEqual(await timed(distribute(expr, range)), ['binary 0', 'aggregate 1400']);
+  assert.deepEqual(await timed({ expr, notPushed: [] }), [
+    'binary 0',
+    'aggregate 0',
+    'call 0',
+    'vector 1400',
+  ]);
 });

@@ -3,7 +3,7 @@
  * duration.
  */
 
-import { childrenOf, type Expr, type RemoteExpr } from '../../lib/promql/index.ts';
+import { childrenOf, type Expr, type RemoteExpr, walk } from '../../lib/promql/index.ts';
 import type { DistributedPlan } from './distribute/distribute.ts';
 import { seriesOfEvery } from './distribute/every_series.ts';
 import type { QueryProfile } from './eval/profile.ts';
@@ -65,11 +65,17 @@ function shortened(text: string): string {
 }
 
 function told(node: Expr, profile: QueryProfile): string[] {
-  const { runs, series, samples, totalMs } = profile.of(node);
+  const [run, read] = [profile.of(node), profile.readOf(node)];
+  const { runs, series, samples } = run.runs > 0 ? run : read;
   if (runs === 0) return [];
   const operandsMs = childrenOf(node).reduce((sum, child) => sum + timeOf(child, profile), 0);
-  const own = Math.max(0, totalMs - operandsMs).toFixed(1);
-  const local = `series=${series} samples=${samples} ms=${totalMs.toFixed(1)} (${own})`;
+  const ownMs = Math.max(0, run.totalMs - operandsMs) + read.totalMs;
+  // All reads run at the same time, so an operator waits for the slowest below it.
+  let readMs = 0;
+  walk(node, (below) => {
+    readMs = Math.max(readMs, profile.readOf(below).totalMs);
+  });
+  const local = `series=${series} samples=${samples} ms=${(run.totalMs + readMs).toFixed(1)} (${ownMs.toFixed(1)})`;
   const there = node.kind === 'remote' ? profile.elsewhere(node.fragment.id) : undefined;
   if (there === undefined) return [local];
   return [

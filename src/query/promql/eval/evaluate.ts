@@ -101,6 +101,7 @@ export class TreeEvaluator implements Evaluator {
     if (context.due) await context.pause();
     const mark = context.begin();
     const tell = context.profile?.begin(expr);
+    const consume = context.profile?.consumer(expr, take) ?? take;
     let count = 0;
     let samples = 0;
     let last = 0;
@@ -109,7 +110,7 @@ export class TreeEvaluator implements Evaluator {
       count++;
       samples += samplesOf(series);
       last += series.present[steps - 1] ?? 0;
-      return take(series);
+      return consume(series);
     });
     context.settle(mark, { samples, isShared: false, atLastStep: last }, isStepwise(expr));
     context.columnMemory.resize(heldBytes);

@@ -88,11 +88,16 @@ export async function prefetch(
   const memory = new MemoryScope(batch.charge);
   const select = async ({ request, nodes, unneeded }: Read) => {
     const reading = new MemoryScope(memory.charge);
+    const tell = context.profile?.beginRead(nodes);
     const series = await sources.storage.select(
       { ...request, unneeded, ...batch, charge: reading.charge, pace: context },
       signal,
     );
     reading.resize(bytesOfSeries(series));
+    tell?.(
+      series.length,
+      series.reduce((sum, { timestamps }) => sum + timestamps.length, 0),
+    );
     return { nodes, series };
   };
   const reads: ReturnType<typeof select>[] = [];
@@ -107,8 +112,10 @@ export async function prefetch(
   }
   const remotes = [...plan.fragments.values()].map(async (fragment) => {
     if (sources.remote === undefined) throw new ExecutionError(`there is no source for ${fragment.text}`);
+    const tell = context.profile?.beginRead([fragment.id]);
     const result = await sources.remote.fetch(fragment, signal).catch(failureOfExpression);
     if (!(result instanceof QueryError)) context.dataMemory.charge(vectorBytes(result.matrix.series));
+    tell?.(0, 0);
     context.remote.set(fragment.id, result);
   });
   const [found] = await Promise.all([Promise.all(reads), ...remotes]);

@@ -42,7 +42,7 @@ export function Explain({ data }: { data: QueryData }) {
 function PlanTree({ nodes }: { nodes: PlanNode[] }) {
   return (
     <ul className="tree">
-      {nodes.map(({ kind, expr, isPushedDown, notPushedReason, output, children }, position) => (
+      {nodes.map(({ kind, expr, isPushedDown, notPushedReason, output, ownMs, children }, position) => (
         <li key={position}>
           <div className="box">
             <div className="toolbar">
@@ -53,6 +53,7 @@ function PlanTree({ nodes }: { nodes: PlanNode[] }) {
                 <span className="muted">
                   {formatCount(output.series)} series · {plural(output.samples, 'sample')} ·{' '}
                   {formatSeconds(output.ms / 1000)}
+                  {ownMs !== undefined && ownMs < output.ms && `, ${formatSeconds(ownMs / 1000)} of it here`}
                 </span>
               )}
             </div>

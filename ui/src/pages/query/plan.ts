@@ -4,6 +4,8 @@ export interface PlanNode {
   isPushedDown: boolean;
   notPushedReason?: string;
   output?: { series: number; samples: number; ms: number };
+  /** Without its operands. */
+  ownMs?: number;
   children: PlanNode[];
 }
 
@@ -17,7 +19,7 @@ export function parsePlan(text: string): PlanNode[] {
     const [operator = '', ...fields] = line.trim().split(/ {2,}/);
     const [kind = '', ...words] = operator.split(' ');
     const notes = fields.join('\n');
-    const output = /^series=(\d+) samples=(\d+) ms=([\d.]+)/m.exec(notes);
+    const output = /^series=(\d+) samples=(\d+) ms=([\d.]+) \(([\d.]+)\)/m.exec(notes);
     const node: PlanNode = {
       kind,
       expr: words.join(' '),
@@ -26,6 +28,7 @@ export function parsePlan(text: string): PlanNode[] {
       output: output
         ? { series: Number(output[1]), samples: Number(output[2]), ms: Number(output[3]) }
         : undefined,
+      ownMs: output ? Number(output[4]) : undefined,
       children: [],
     };
     levels[depth]?.push(node);
