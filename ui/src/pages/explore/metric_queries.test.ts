@@ -25,3 +25,11 @@ test('each metric is listed once, with the query and unit of its type', () => {
     'avg by (pod) (thread_count{j="x"})',
   ]);
 });
+
+test('a summary with quantiles has one card, from which they can be drawn', () => {
+  const metrics = listMetrics(['gc_seconds', 'gc_seconds_count', 'gc_seconds_sum'], {});
+  assert.deepEqual(
+    metrics.map((metric) => [metric.measures, drawingOf(metric, 'percentiles', []).queries]),
+    [[['mean', 'percentiles', 'rate', 'series'], { '': 'max by (quantile) (gc_seconds)' }]],
+  );
+});

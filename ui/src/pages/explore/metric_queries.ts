@@ -40,6 +40,7 @@ export function metricOf(name: string, names: ReadonlySet<string>, metadata: Met
     return isSummed
       ? metric('classic', stem, 'percentiles', 'mean', 'rate')
       : metric('classic', stem, 'percentiles');
+  if (suffix && isSummed && names.has(stem)) return metric('summary', stem, 'mean', 'percentiles', 'rate');
   if (suffix && isSummed) return metric('summary', stem, 'mean', 'rate');
   if (declared === 'histogram') return metric('native', name, 'percentiles', 'mean', 'rate');
   if (name.endsWith('_info')) return { ...metric('plain', name, 'value'), measures: ['series', 'value'] };
@@ -55,8 +56,9 @@ export function listMetrics(names: string[], metadata: Metadata | undefined): Me
     name.endsWith('_created') &&
     ['total', 'count'].some((suffix) => all.has(name.replace(/created$/, suffix)));
   const metrics = names.filter((name) => !isCreation(name)).map((name) => metricOf(name, all, metadata));
-  const families = Map.groupBy(metrics, (metric) => (metric.type === 'plain' ? metric : metric.family));
-  return [...families.values()].flatMap(([first]) => first ?? []);
+  // A summary's quantiles have the name of its family, and look like a plain metric.
+  const families = Map.groupBy(metrics, (metric) => metric.family);
+  return [...families.values()].flatMap((same) => same.find(({ type }) => type !== 'plain') ?? same);
 }
 
 export function selectorFor(name: string, matchers: Matcher[]): string {
@@ -94,6 +96,9 @@ export function drawingOf(metric: Metric, measure: Measure, matchers: Matcher[],
     case 'mean':
       return single(type === 'native' ? `histogram_avg(${rate('')})` : `${rate('_sum')} / ${rate('_count')}`);
     case 'percentiles': {
+      // The quantiles of several summaries cannot be merged, so the highest is drawn.
+      if (type === 'summary')
+        return single(grouped('max', selectorFor(family, matchers), ...(by ? [] : ['quantile'])));
       const buckets = type === 'native' ? rate('') : rate('_bucket', 'le');
       const percentile = (rank: number) => `histogram_quantile(${rank / 100}, ${buckets})`;
       if (by) return single(percentile(95));
