@@ -22,6 +22,13 @@ const series = [
     seriesOf(`probe_success{job="probe", instance="${host}:9100"}`, () => 1, timing),
   ]),
   ...['1', '+Inf'].map((le) => seriesOf(`latency_bucket{le="${le}"}`, counter(1), timing)),
+  ...['latency_sum', 'latency_count', 'pause_sum', 'pause_count'].map((name) =>
+    seriesOf(name, counter(1), timing),
+  ),
+  ...['200', '500'].map((code) =>
+    seriesOf(`http_requests_total{code="${code}", from="a", to="a"}`, counter(1), timing),
+  ),
+  ...[1, 2, 3, 4].map((port) => seriesOf(`up{instance="127.0.0.1:900${port}"}`, () => 1, timing)),
   seriesOf('stopped', () => 1, { ...timing, endMs: endMs - 26 * 3_600_000 }),
   seriesOf('future', () => 1, { ...timing, endMs: endMs + 3_600_000 }),
   seriesOf('young_total', () => 1, { ...timing, minutes: 0 }),
@@ -34,7 +41,9 @@ const explain = async (expr: string, range: Range = instant, options = {}) =>
   (await exploreIn<EmptyReason | null>(series, { kind: 'empty', expr, ...range }, options)).data;
 
 /** The query, the part that is named, the cause, the message, and the suggestion. */
-const cases: [string, string, EmptyReason['cause'], RegExp, string?][] = [
+type Case = [string, string, EmptyReason['cause'], RegExp, string?];
+
+const cases: Case[] = [
   [
     '2 * sum(node_laod1{job="node"})  # load',
     'node_laod1{job="node"}',
@@ -128,6 +137,38 @@ const cases: [string, string, EmptyReason['cause'], RegExp, string?][] = [
     /sum must keep le/,
     'histogram_quantile(0.9, sum by (le) (rate(latency_bucket[5m])))',
   ],
+  ['http_requests_total{status="500"}', '', 'matcher', /occurs in code/, 'http_requests_total{code="500"}'],
+  ['http_requests_total{status="5.."}', '', 'matcher', /occurs in code/, 'http_requests_total{code=~"5.."}'],
+  ['http_requests_total{status="404"}', '', 'matcher', /no label status/],
+  ['http_requests_total{zone="a"}', '', 'matcher', /occurs in from, to/],
+  ['http_requests_total{code="400"}', '', 'matcher', /are "200", "500"/],
+  ['{code="5.."}', '', 'matcher', /needs =~/, '{code=~"5.."}'],
+  ['up{instance=~"127.0.0.1"}', '', 'matcher', /anchored/, 'up{instance=~"127.0.0.1.*"}'],
+  ['up{instance=~"9001|9002"}', '', 'matcher', /anchored/, 'up{instance=~".*(9001|9002)"}'],
+  ['up{instance="127.0.0.1"}', '', 'matcher', /4 values/, String.raw`up{instance=~"127\\.0\\.0\\.1:.*"}`],
+  ['{__name__=~"probe"}', '', 'metric', /anchored/, '{__name__=~"probe.*"}'],
+  ...[
+    ['rate(latency[5m])', 'histogram_quantile(0.95, rate(latency_bucket[5m]))'],
+    [
+      'sum by (job) (rate(latency[5m])) > 0',
+      'histogram_quantile(0.95, sum by (job, le) (rate(latency_bucket[5m]))) > 0',
+    ],
+    [
+      'histogram_quantile(0.5, sum(rate(latency[5m])))',
+      'histogram_quantile(0.5, sum by (le) (rate(latency_bucket[5m])))',
+    ],
+    ['histogram_count(rate(latency[5m]))', 'rate(latency_count[5m])'],
+  ].map(
+    ([query = '', suggestion = '']): Case => [
+      query,
+      'latency[5m]',
+      'metric',
+      /classic histogram/,
+      suggestion,
+    ],
+  ),
+  ['max_over_time(latency[5m])', 'latency[5m]', 'metric', /end in _bucket, _count, _sum\.$/],
+  ['rate(pause[5m])', 'pause[5m]', 'metric', /summary/, '(rate(pause_sum[5m]) / rate(pause_count[5m]))'],
   ['topk(0, node_load1)', '', 'function', /Check its parameter/],
 ];
 

@@ -13,6 +13,7 @@ import {
 } from '../../promql/index.ts';
 import type { Reader } from '../reader.ts';
 import type { EmptyReason, EmptyTask, Range } from '../types.ts';
+import { keepingLe, readsBuckets, withFamily } from './families.ts';
 import { type Finding, hasSeries, ifWorking, stepsWithSeries } from './finding.ts';
 import { explainMatching } from './matching.ts';
 import { explainSelector, periodOf } from './selectors.ts';
@@ -124,7 +125,7 @@ class EmptySearch {
       if (!(await this.#has(`count_over_time(${printExpr(input)}) >= ${needed}`, range)))
         return this.#shortRange(node, input, needed, range);
     } else if (!(await this.#has(input, range))) return this.explain(input, range);
-    if (/^histogram_(quantiles?|fraction)$/.test(func)) return this.#withoutBuckets(node, input, range);
+    if (readsBuckets.test(func)) return this.#withoutBuckets(node, input, range);
     if (func.startsWith('histogram_'))
       return found(`${func}() needs native histograms, and its input has none.`);
     return found(
@@ -173,9 +174,7 @@ class EmptySearch {
   async #withoutBuckets(call: CallExpr, input: Expr, range: Range): Promise<Finding> {
     const message = `${call.func}() needs native histograms or the label le, and its input has neither.`;
     if (input.kind === 'aggregate') {
-      const others = input.grouping.filter((name) => name !== 'le');
-      const kept = { ...input, grouping: input.without ? others : [...others, 'le'] };
-      const args = call.args.map((one) => (unwrapParens(one) === input ? kept : one));
+      const args = call.args.map((one) => (unwrapParens(one) === input ? keepingLe(input) : one));
       const replacement = await ifWorking(printExpr({ ...call, args }), range, this.#reader);
       if (replacement !== undefined)
         return {
@@ -202,10 +201,17 @@ export async function explainEmpty(task: EmptyTask, reader: Reader): Promise<Emp
     const message = 'Some data could not be read, and the series may be among it.';
     return { expr: task.expr, cause: 'incomplete', message };
   }
-  const { node, cause, message, replacement } = await new EmptySearch(reader).explain(root, task);
-  const { start, end } = node.span;
+  const found = await new EmptySearch(reader).explain(root, task);
+  const {
+    node,
+    cause,
+    message,
+    replacement,
+    replaced = node,
+  } = found.family === undefined ? found : await withFamily(found, found.family, root, task, reader);
+  const { start, end } = replaced.span;
   return {
-    expr: task.expr.slice(start, end),
+    expr: task.expr.slice(node.span.start, node.span.end),
     cause,
     message: incomplete.length > 0 ? `${message} The cluster also has a known gap in this time.` : message,
     ...(replacement !== undefined && {

@@ -7,6 +7,15 @@ export interface Finding extends Pick<EmptyReason, 'cause' | 'message'> {
   readonly node: Expr;
   /** A replacement expression for the node that returns series. */
   readonly replacement?: string | undefined;
+  /** What the replacement stands for, if that is more than the node. */
+  readonly replaced?: Expr;
+  /** The node names a metric that has only series with suffixes. */
+  readonly family?: Family;
+}
+
+export interface Family {
+  readonly name: string;
+  readonly hasBuckets: boolean;
 }
 
 const listedMax = 8;

@@ -23,7 +23,13 @@ function editDistance(a: string, b: string): number {
   return previous[b.length] as number;
 }
 
-/** Undefined if none is close. A missing suffix, such as `_total` or a port, counts as less than two mistakes. */
+const digitsOf = (text: string): string => text.replace(/\D/g, '');
+
+/** Whether the candidate is the text with a suffix, such as `_total` or a port. */
+export const extendsText = (candidate: string, text: string): boolean =>
+  candidate.startsWith(text) && /^[_:.-]/.test(candidate.slice(text.length));
+
+/** Undefined if none is close. A missing suffix counts as less than two mistakes. Another number is not a misspelling: 200 is not 500. */
 export function* nearest(text: string, candidates: readonly string[]): Steps<string | undefined> {
   if (text === '' || text.length > lengthMax) return undefined;
   const wanted = text.toLowerCase();
@@ -31,8 +37,9 @@ export function* nearest(text: string, candidates: readonly string[]): Steps<str
   let limit = Math.max(1, Math.floor(text.length / 4)) + 0.9;
   for (const candidate of candidates) {
     const known = candidate.toLowerCase();
-    const isPrefix = known.startsWith(wanted) && /^[_:.-]/.test(known.slice(wanted.length));
+    const isPrefix = extendsText(known, wanted);
     if (candidate === text || (!isPrefix && Math.abs(known.length - wanted.length) >= limit)) continue;
+    if (!isPrefix && /\d/.test(wanted) && digitsOf(known) !== digitsOf(wanted)) continue;
     const distance = isPrefix ? 1.5 + Math.min(0.3, known.length / 1000) : editDistance(wanted, known);
     if (distance < limit) [best, limit] = [candidate, distance];
     yield;

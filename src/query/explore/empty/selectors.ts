@@ -6,10 +6,12 @@ import { instantAt, type Period, type Reader, selectorText } from '../reader.ts'
 import type { Range } from '../types.ts';
 import { type Finding, hasSeries, listText } from './finding.ts';
 import { nearest } from './nearest.ts';
+import { asPattern, withPattern } from './patterns.ts';
 
 /** How far the search goes beyond what the query reads. A name that never existed would otherwise open every block. */
 const horizonMs = 30 * 86_400_000;
 const candidatesMax = 50_000;
+const labelsTriedMax = 50;
 const precisionMs = 1_000;
 
 type Selector = VectorSelector | MatrixSelector;
@@ -74,18 +76,30 @@ class SelectorSearch {
   #replaced(old: Matcher, next: Matcher | undefined): string {
     const [node, vector] = [this.#node, vectorOf(this.#node)];
     const matchers = vector.matchers.flatMap((one) => (one === old ? (next ?? []) : one));
-    const newName = next !== undefined && /^[a-zA-Z_:][\w:]*$/.test(next.value) ? next.value : '';
+    const newName = next?.type === MatchType.Equal && /^[a-zA-Z_:][\w:]*$/.test(next.value) ? next.value : '';
     const selector = { ...vector, matchers, name: old.name === metricNameLabel ? newName : vector.name };
     return printExpr(node.kind === 'matrix' ? { ...node, selector } : selector);
   }
 
   async #byName(matcher: Matcher): Promise<Finding> {
     const found = { node: this.#node, cause: 'metric' } as const;
-    if (matcher.type !== MatchType.Equal)
-      return { ...found, message: `No metric name matches ${quoteGo(matcher.value)}.` };
     const names = await this.#values(metricNameLabel, []);
-    const name = await this.#nearest(matcher.value, names);
+    if (matcher.type !== MatchType.Equal) {
+      const pattern = withPattern(matcher, names);
+      const message = `No metric name matches ${quoteGo(matcher.value)}. ${pattern?.hint ?? ''}`.trim();
+      return { ...found, message, replacement: pattern && this.#replaced(matcher, pattern.matcher) };
+    }
     const message = `No metric is named ${matcher.value}`;
+    const has = (suffix: string): boolean => names.includes(matcher.value + suffix);
+    if (has('_bucket') || (has('_sum') && has('_count'))) {
+      const kind = has('_bucket') ? 'classic histogram' : 'summary';
+      return {
+        ...found,
+        message: `${message}. It is a ${kind}, whose series end in ${listText(['_bucket', '_count', '_sum'].filter(has))}.`,
+        family: { name: matcher.value, hasBuckets: has('_bucket') },
+      };
+    }
+    const name = await this.#nearest(matcher.value, names);
     if (name !== undefined) {
       const replacement = this.#replaced(matcher, Matcher.create(MatchType.Equal, metricNameLabel, name));
       return { ...found, message: `${message}. The nearest name is ${name}.`, replacement };
@@ -114,25 +128,47 @@ class SelectorSearch {
       const names = (
         await this.#known((period) => this.#reader.labelNames(others, period, candidatesMax))
       ).filter((one) => one !== metricNameLabel);
+      const known = `They have no label ${name}${names.length > 0 ? `, only ${listText(names)}` : ''}.`;
       const label = await this.#nearest(name, names);
-      const known = names.length > 0 ? `, only ${listText(names)}` : '';
-      const next = label === undefined ? undefined : Matcher.create(type, label, value);
-      return found(`They have no label ${name}${known}.`, (next ?? first) && this.#replaced(matcher, next));
+      const moved = await this.#onOtherLabels(matcher, names, others);
+      const [only, second] = moved.some((one) => one.name === label)
+        ? moved.filter((one) => one.name === label)
+        : moved;
+      // Without the matcher, the query would return series that it was written to exclude.
+      if (only === undefined)
+        return found(known, label && this.#replaced(matcher, Matcher.create(type, label, value)));
+      const hint = `${known} The value occurs in ${listText(moved.map((one) => one.name))}.`;
+      return found(hint, second === undefined ? this.#replaced(matcher, only) : undefined);
     }
     const known = `The values of ${name} are ${listText(values.map(quoteGo))}.`;
     if (/\$\{?[a-zA-Z_]/.test(value))
       return found(
-        `${value} looks like a dashboard variable, which has no value here. ${known}`,
+        `${value} looks like a dashboard variable, which has no value here. ${known} Without the matcher, all of them are selected.`,
         first && this.#replaced(matcher, undefined),
       );
-    const asPattern = type === MatchType.Equal ? patternFor(matcher, values) : undefined;
-    if (asPattern !== undefined)
-      return found(
-        `A regular expression needs =~ instead of =. ${known}`,
-        this.#replaced(matcher, asPattern),
-      );
-    const close = matcher.matches('') ? undefined : await this.#nearest(value, values);
+    const pattern = withPattern(matcher, values);
+    if (pattern !== undefined)
+      return found(`${pattern.hint} ${known}`, this.#replaced(matcher, pattern.matcher));
+    const isOneValue = type === MatchType.Equal || (type === MatchType.Regexp && !/[|*+?[]/.test(value));
+    const close = isOneValue ? await this.#nearest(value, values) : undefined;
     return found(known, close && this.#replaced(matcher, Matcher.create(MatchType.Equal, name, close)));
+  }
+
+  /** The matcher for each label that has its value. */
+  async #onOtherLabels(
+    { type, value }: Matcher,
+    labels: readonly string[],
+    others: readonly Matcher[],
+  ): Promise<Matcher[]> {
+    if (type !== MatchType.Equal && type !== MatchType.Regexp) return [];
+    const moved: Matcher[] = [];
+    for (const label of labels.slice(0, labelsTriedMax)) {
+      const [matcher, values] = [Matcher.create(type, label, value), await this.#values(label, others)];
+      const working = values.some((one) => matcher.matches(one)) ? matcher : asPattern(label, value, values);
+      // A bucket's bound equals a status code or a port only by accident.
+      if (working !== undefined && label !== 'le') moved.push(working);
+    }
+    return moved;
   }
 
   /** The distance from `edgeMs` to the nearest sample before it (-1) or after it (1). */
@@ -176,16 +212,6 @@ class SelectorSearch {
         ? `${last} The series were then marked stale, as happens when a target is down or stops exposing them.`
         : `${last} No step of the query falls on the samples; use a shorter step.`,
     );
-  }
-}
-
-/** The matcher with `=~`, if that matches one of the values. */
-function patternFor({ name, value }: Matcher, values: readonly string[]): Matcher | undefined {
-  try {
-    const pattern = Matcher.create(MatchType.Regexp, name, value);
-    return /[|*+[]/.test(value) && values.some((one) => pattern.matches(one)) ? pattern : undefined;
-  } catch {
-    return undefined;
   }
 }
 
