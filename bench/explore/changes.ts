@@ -24,6 +24,7 @@ export default async function* changes(): AsyncGenerator<Figure> {
       }
     const form = new URLSearchParams({
       'match[]': '{job="app"}',
+      limit: '100',
       start: `${startMs / 1000}`,
       end: `${endMs / 1000}`,
     });
@@ -34,7 +35,8 @@ export default async function* changes(): AsyncGenerator<Figure> {
       const { data } = (await response.json()) as { data: ChangesView };
       const [ms, usedMs] = [performance.now() - beganMs, cpuMsOf(node.pid) - cpuMs];
       const rank =
-        1 + data.changes.findIndex(({ metric }) => metric.replace(/_(total|count|sum)$/, '') === family);
+        1 +
+        data.changes.findIndex(({ metric }) => metric.replace(/_(total|count|sum|bucket)$/, '') === family);
       if (rank === 0) throw new Error(`the cause ${family} is not listed`);
       const figure = `${run}: ${series.length} series, ${data.metrics} metrics, cause at rank ${rank}`;
       yield { figure, unit: 'ms', value: ms, max: 3_000 };

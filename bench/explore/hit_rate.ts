@@ -18,12 +18,12 @@ export interface Outcome {
   readonly view: ChangesView;
 }
 
-export async function rankOfCause(seed: number, kind: IncidentKind): Promise<Outcome> {
+export async function rankOfCause(seed: number, kind: IncidentKind | 'none'): Promise<Outcome> {
   const incident = generateIncident(seed, kind, series, endMs);
   const task = { selector: '{job="app"}', startMs: incident.startMs, endMs, limit: 20, types: new Map() };
   const { data: view } = await exploreIn<ChangesView>(incident.series, { kind: 'changes', ...task });
   const at = view.changes.findIndex(
-    ({ metric }) => metric.replace(/_(total|count|sum)$/, '') === incident.family,
+    ({ metric }) => metric.replace(/_(total|count|sum|bucket)$/, '') === incident.family,
   );
   const text = (labels: object = {}): string => String(Object.entries(labels).sort());
   return {
@@ -33,6 +33,11 @@ export async function rankOfCause(seed: number, kind: IncidentKind): Promise<Out
     view,
   };
 }
+
+const topScore = (outcomes: readonly Outcome[]): number =>
+  Float64Array.from(outcomes, ({ view }) => view.changes[0]?.score ?? 0).sort()[
+    outcomes.length >> 1
+  ] as number;
 
 export default async function* hitRate(): AsyncGenerator<Figure> {
   for (const [index, kind] of incidentKinds.entries()) {
@@ -47,5 +52,9 @@ export default async function* hitRate(): AsyncGenerator<Figure> {
     yield share('among the first five', ({ rank }) => rank <= 5);
     yield share('first', ({ rank }) => rank === 1);
     yield share('with exactly its label values', ({ isExact }) => isExact);
+    yield { figure: `${kind}: median of the top scores`, unit: '', value: topScore(outcomes) };
   }
+  const quiet: Outcome[] = [];
+  for (let at = 0; at < seedsPerKind; at++) quiet.push(await rankOfCause(firstSeed + at, 'none'));
+  yield { figure: 'no incident: median of the top scores', unit: '', value: topScore(quiet) };
 }

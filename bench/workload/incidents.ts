@@ -2,7 +2,20 @@
 import { type Random, seededRandom } from '../../src/lib/base/index.ts';
 import { Labels, type SeriesColumns } from '../../src/lib/model/index.ts';
 
-export const incidentKinds = ['step', 'spike', 'stop', 'bad pod'] as const;
+/**
+ * In a relapse, the pod was just as bad shortly before the range. A small drop takes 2 to 5% from an availability of 100. A slow tail
+ * leaves the mean unchanged. A young job is five to ten minutes old.
+ */
+export const incidentKinds = [
+  'step',
+  'spike',
+  'stop',
+  'bad pod',
+  'relapse',
+  'small drop',
+  'slow tail',
+  'young job',
+] as const;
 export type IncidentKind = (typeof incidentKinds)[number];
 
 export interface Incident {
@@ -18,7 +31,7 @@ export interface Incident {
 const [pods, intervalMs, rangeMs, samples] = [50, 15_000, 900_000, 360];
 const buckets = [0.05, 0.1, 0.25, 1, Number.POSITIVE_INFINITY];
 
-/** The last four only distract: a change by a small factor cannot be told from their usual behavior. */
+/** The last seven only distract, except that an availability has the small drop. */
 const shapes = [
   'gauge',
   'counter',
@@ -29,11 +42,14 @@ const shapes = [
   'gauge',
   'counter',
   'constant',
+  'availability',
+  'sporadic',
+  'blip',
   'rare',
   'bursty',
   'cron',
 ] as const;
-const affectedShapes: readonly Shape[] = shapes.slice(0, -4);
+const affectedShapes: readonly Shape[] = shapes.slice(0, -7);
 type Shape = (typeof shapes)[number];
 
 interface Family {
@@ -92,6 +108,9 @@ function levelsOf(family: Family, random: Random): Float64Array {
     slow = 0.8 * slow + 0.6 * noise * normal(random);
     const cycle = ((at + offset) % periodSamples) / periodSamples;
     if (shape === 'constant') return Math.round(level);
+    if (shape === 'availability') return 100;
+    if (shape === 'sporadic') return level * (random.next() < 0.005 ? logBetween(random, 5, 100) : 1);
+    if (shape === 'blip') return random.next() < 0.0002 ? 0.5 : 0;
     if (shape === 'rare') return 0.005;
     if (shape === 'cron') return at % periodSamples < 3 ? level : 0;
     if (shape === 'bursty') return level * Math.exp(normal(random));
@@ -110,17 +129,36 @@ function accumulated(values: Float64Array): Float64Array {
   });
 }
 
+/** Of exponential latencies, of which `slowShare` take 25 times the mean and the others make up for it. */
+function shareBelow(le: number, mean: number, slowShare: number): number {
+  const fastMean = (mean * (1 - 25 * slowShare)) / (1 - slowShare);
+  return (1 - slowShare) * (1 - Math.exp(-le / fastMean)) + (le >= 25 * mean ? slowShare : 0);
+}
+
+function canCause(shape: Shape, kind: IncidentKind | 'none'): boolean {
+  if (kind === 'small drop') return shape === 'availability';
+  return kind === 'slow tail' ? shape === 'histogram' : affectedShapes.includes(shape);
+}
+
+function factorOf(kind: IncidentKind | 'none', random: Random): number {
+  if (kind === 'stop' || kind === 'slow tail' || kind === 'none') return 1;
+  if (kind === 'small drop') return between(random, 0.95, 0.98);
+  const size = kind === 'spike' ? between(random, 3, 10) : between(random, 2, 5);
+  return kind === 'step' && random.next() < 0.3 ? 1 / size : size;
+}
+
 /** The columns of one pod and kind, by the rest of their labels. The incident of a histogram is in its latency. */
 function columnsOf(
   family: Family,
   factorAt: (at: number) => number,
+  slowShareAt: (at: number) => number,
   random: Random,
 ): [Record<string, string>, Float64Array][] {
   const { name, shape } = family;
   const affected = levelsOf(family, random).map((level, at) => level * factorAt(at));
   if (shape === 'histogram') {
     const counts = levelsOf(family, random).map((mean) => poisson(random, mean));
-    const means = affected.map((level) => (0.1 * level) / family.level);
+    const means = affected.map((level) => (0.03 * level) / family.level);
     const sums = counts.map(
       (count, at) => (means[at] as number) * Math.max(0, count + Math.sqrt(count) * normal(random)),
     );
@@ -130,7 +168,7 @@ function columnsOf(
       ...buckets.map((le): [Record<string, string>, Float64Array] => [
         { __name__: `${name}_bucket`, le: String(le).replace('Infinity', '+Inf') },
         accumulated(
-          counts.map((count, at) => Math.round(count * (1 - Math.exp(-le / (means[at] as number))))),
+          counts.map((count, at) => Math.round(count * shareBelow(le, means[at] as number, slowShareAt(at)))),
         ),
       ]),
     ];
@@ -143,7 +181,7 @@ function columnsOf(
 /** The job has at least `seriesMin` series. In a third of the seeds, a pod is also replaced at some time. */
 export function generateIncident(
   seed: number,
-  kind: IncidentKind,
+  kind: IncidentKind | 'none',
   seriesMin: number,
   endMs: number,
 ): Incident {
@@ -154,22 +192,27 @@ export function generateIncident(
     families.push(family);
     count += pods * family.kinds.length * (family.shape === 'histogram' ? 2 + buckets.length : 1);
   }
-  const candidates = families.filter(({ shape }) => affectedShapes.includes(shape));
+  const candidates = families.filter(({ shape }) => canCause(shape, kind));
   const cause = candidates[random.below(candidates.length)] as Family;
   const oneKind = cause.kinds[random.below(cause.kinds.length)] as string;
   const labels: Record<string, string> = {
-    ...((kind === 'bad pod' || kind === 'stop') && { instance: `pod-${random.below(pods - 1)}` }),
+    ...(!['step', 'spike', 'slow tail'].includes(kind) && { instance: `pod-${random.below(pods - 1)}` }),
     ...(oneKind !== '' && (kind === 'stop' || random.next() < 0.5) && { kind: oneKind }),
   };
-  // It begins in the first two thirds of the range. A spike lasts 30 seconds to 2 minutes.
-  const from = samples - 1 - Math.round((between(random, 1 / 3, 1) * rangeMs) / intervalMs);
+  const born = kind === 'young job' ? samples - 20 - random.below(21) : 0;
+  // It begins in the first two thirds of the range, or of the later half of a young job. A spike lasts 30 seconds to 2 minutes.
+  const span = Math.min(rangeMs / intervalMs, (samples - born) / 2);
+  const from = samples - 1 - Math.round(between(random, 1 / 3, 1) * span);
   const to = kind === 'spike' ? from + 2 + random.below(7) : samples;
-  const size = kind === 'spike' ? between(random, 3, 10) : between(random, 2, 5);
-  const factor = kind === 'stop' ? 1 : kind === 'step' && random.next() < 0.3 ? 1 / size : size;
+  const factor = factorOf(kind, random);
+  const mended = samples - span - 8;
+  const broken = kind === 'relapse' ? mended - 8 - random.below(33) : mended;
+  const isDuring = (at: number): boolean => (at >= from && at < to) || (at >= broken && at < mended);
   const replacedAt = random.next() < 1 / 3 ? 20 + random.below(samples - 40) : samples;
   const series: SeriesColumns[] = [];
   for (let pod = 0; pod <= pods; pod++) {
-    const [first, last] = pod === pods ? [replacedAt, samples] : [0, pod === pods - 1 ? replacedAt : samples];
+    const [first, last] =
+      pod === pods ? [Math.max(born, replacedAt), samples] : [born, pod === pods - 1 ? replacedAt : samples];
     const offsetMs = random.below(intervalMs);
     const times = Float64Array.from(
       { length: samples },
@@ -187,7 +230,8 @@ export function generateIncident(
         const end = isHit && kind === 'stop' ? from : last;
         for (const [more, values] of columnsOf(
           family,
-          (at) => (isHit && at >= from && at < to ? factor : 1),
+          (at) => (isHit && isDuring(at) ? factor : 1),
+          (at) => (isHit && isDuring(at) && kind === 'slow tail' ? 0.03 : 0),
           random,
         ))
           series.push({

@@ -23,12 +23,14 @@ export interface ExploreSpec
   readonly task: ChangesTask | EmptyTask;
 }
 
-/** What is compared: a counter's rate, a gauge's value, a histogram's mean, or the number of series. */
-export type Measure = 'rate' | 'value' | 'mean' | 'series';
+/** What is compared: a counter's rate, a gauge's value, a histogram's mean or percentile, or the number of series. */
+export type Measure = 'rate' | 'value' | 'mean' | 'percentile' | 'series';
 
 export interface Change {
   readonly metric: string;
   readonly measure: Measure;
+  /** Of a percentile, such as 0.99. */
+  readonly quantile?: number;
   readonly score: number;
   /** The label values that account for the change. Empty if the whole metric changed. */
   readonly labels: Readonly<Record<string, readonly string[]>>;
@@ -39,6 +41,16 @@ export interface Change {
   readonly query: string;
   /** The number of further metrics whose series stopped or started in the same way. */
   readonly similar: number;
+  /** When the same change began earlier, in Unix seconds. */
+  readonly alsoAt: readonly number[];
+}
+
+/** Several metrics that changed for one label value, such as a service or pod. */
+export interface ChangeGroup {
+  readonly label: string;
+  readonly value: string;
+  readonly score: number;
+  readonly metrics: readonly string[];
 }
 
 /** Times are Unix seconds. */
@@ -50,6 +62,7 @@ export interface ChangesView {
   /** How many were compared. */
   readonly metrics: number;
   readonly series: number;
+  readonly groups: readonly ChangeGroup[];
   readonly changes: readonly Change[];
 }
 

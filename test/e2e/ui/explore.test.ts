@@ -149,6 +149,7 @@ describe('finding a cause', { skip: withoutBrowser }, () => {
       const first = await seeCause();
       await see(/Rate rose from 0\.2\d*\/s to [5-7]/, first);
       await see(/Mean rose from 1\d\d ms to 2\d\d ms/, region('2. shop_latency_seconds'));
+      await see(/2 metrics changed together in\s*instance=web-4/, region('Changed together'));
       await settle(`${user}-changes`);
       assert.deepEqual(await accessibilityFindings(page), []);
       await press('shop_requests_total', first);

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { seededRandom } from '../../../lib/base/index.ts';
 import { FloatHistogram, HistogramColumn, type SeriesColumns } from '../../../lib/model/index.ts';
 import { QueryTimeoutError } from '../../promql/index.ts';
 import { exploreIn } from '../testing/in_memory.ts';
@@ -38,15 +39,21 @@ function find(
   return exploreIn<ChangesView>([...quiet, ...series], { kind: 'changes', ...task }, options);
 }
 
+/** The changes that stand out. */
 const lines = ({ data }: { data: ChangesView }): string[] =>
-  data.changes.map(
-    ({ metric, measure, labels, before, after, similar }) =>
-      `${measure} of ${metric}${JSON.stringify(labels)}: ${+before.toFixed(2)} to ${+after.toFixed(2)}${similar ? ` and ${similar} more` : ''}`,
-  );
+  data.changes
+    .filter(({ score }) => score >= 2)
+    .map(
+      ({ metric, measure, labels, before, after, similar }) =>
+        `${measure} of ${metric}${JSON.stringify(labels)}: ${+before.toFixed(2)} to ${+after.toFixed(2)}${similar ? ` and ${similar} more` : ''}`,
+    );
 
 test('oscillation, steady growth and a single event are not reported as changes', async () => {
   const found = await find([]);
-  assert.deepEqual([lines(found), found.data.metrics, found.data.series, found.warnings], [[], 3, 18, []]);
+  assert.deepEqual(
+    [found.data.changes, found.data.metrics, found.data.series, found.warnings],
+    [[], 3, 18, []],
+  );
 });
 
 test('errors that replace successes are found although the total stays, with a query that draws them', async () => {
@@ -150,4 +157,148 @@ test('no query starts after a cancellation', async () => {
   };
   await assert.rejects(find([], { signal: abort.signal, onQuery }), /cancel/);
   assert.equal(later, 0);
+});
+
+/** Without the quiet metrics. */
+function findIn(series: SeriesColumns[], minutes: number) {
+  const task = {
+    selector: '{job="shop"}',
+    startMs: endMs - minutes * 60_000,
+    endMs,
+    limit: 20,
+    types: new Map(),
+  };
+  return exploreIn<ChangesView>(series, { kind: 'changes', ...task });
+}
+
+test('errors that return two minutes after a repair rank first, with the time of the first incident', async () => {
+  const errors = (ago: number): number =>
+    counter(0, 3, 6)(ago) - counter(0, 3, 3)(ago) + counter(0, 3, 1)(ago);
+  for (const isCreatedLate of [false, true]) {
+    const series = [
+      ...perPod('up', () => 1),
+      ...perPod('scrape_duration_seconds', (ago) => (ago === 0.5 ? 0.2 : 0.01)),
+      ...perPod('errors_total', (ago, pod) =>
+        pod !== 'c' ? 0 : isCreatedLate && ago >= 6 ? undefined : errors(ago),
+      ),
+    ];
+    for (const minutes of [1.5, 3, 5, 15]) {
+      const found = await findIn(series, minutes);
+      const { changes, step } = found.data;
+      assert.deepEqual([changes[0]?.metric, changes[0]?.labels], ['errors_total', { instance: ['c'] }]);
+      // Steps of 75 seconds are too long to tell the two apart.
+      if (minutes < 15)
+        assert.deepEqual(
+          changes[0]?.alsoAt.map((time) => Math.abs(time - (endMs / 1000 - 360)) <= 2 * step),
+          [true],
+        );
+    }
+  }
+});
+
+test('a job that runs every quarter of an hour is not a change', async () => {
+  assert.deepEqual(lines(await find(perPod('busy', (ago) => Number((ago + 10) % 15 < 5)))), []);
+});
+
+test('an availability that falls from a constant 100 to 97 or 99.5 is listed', async () => {
+  for (const low of [97, 99.5]) {
+    const found = await find(perPod('availability', (ago, pod) => (pod === 'b' && ago < 5 ? low : 100)));
+    assert.deepEqual(lines(found), [`value of availability{"instance":["b"]}: 100 to ${low}`]);
+  }
+});
+
+test('a latency that stays at ten times its value ranks above a gauge that leaves 0 once', async () => {
+  const random = seededRandom(1);
+  const series = [
+    ...perPod('blip', (ago, pod) => (pod === 'a' && ago === 2 ? 0.5 : 0), '', 60_000),
+    ...perPod('latency', (ago, pod) => (pod === 'b' && ago < 3 ? 10 : 1) * (0.5 + random.next()), '', 60_000),
+  ];
+  const { changes } = (await findIn(series, 4)).data;
+  assert.deepEqual(
+    changes.slice(0, 2).map(({ metric }) => metric),
+    ['latency', 'blip'],
+  );
+});
+
+test('sporadic spikes score far below a fault among them', async () => {
+  const topScore = async (seed: number, factor: number): Promise<number> => {
+    const random = seededRandom(seed);
+    const series = Array.from({ length: 20 }, (_, path) => {
+      const valueAt = (ago: number, pod: string): number =>
+        random.next() < 0.02 ? 50 : path === 0 && pod === 'a' && ago < 4 ? factor : 1;
+      return perPod('spiky', valueAt, `, path="${path}"`, 60_000);
+    });
+    return (await findIn(series.flat(), 4)).data.changes[0]?.score ?? 0;
+  };
+  for (const seed of [1, 2, 3, 4, 5]) {
+    const [calm, broken] = [await topScore(seed, 1), await topScore(seed, 50)];
+    assert.ok(calm < 3 && broken > 6, `seed ${seed}: ${calm} and ${broken}`);
+  }
+});
+
+test('a target that is five minutes old is compared with its first half, and a warning says so', async () => {
+  const aged = (minutes: number) => [
+    ...perPod('up', (ago) => (ago > minutes ? undefined : 1)),
+    ...perPod('errors_total', (ago) => (ago > minutes ? undefined : counter(1, 10, 2)(ago))),
+  ];
+  const agesOf = ({ baselineStart, start, end }: ChangesView): number[] => [end - baselineStart, end - start];
+  for (const minutes of [15, 1_440]) {
+    const found = await findIn(aged(5), minutes);
+    assert.deepEqual([lines(found), agesOf(found.data)], [['rate of errors_total{}: 6 to 60'], [300, 150]]);
+    assert.match(String(found.warnings), /its last 2m30s are compared with the time since they began/);
+  }
+  const older = await findIn(aged(20), 15);
+  assert.deepEqual([lines(older).length, agesOf(older.data), older.warnings], [1, [1_200, 900], []]);
+  const newborn = await findIn(aged(0.5), 15);
+  assert.deepEqual(newborn.data.changes, []);
+  assert.match(String(newborn.warnings), /too few samples to compare/);
+});
+
+test('metrics of one pod that change together form a group, and a lesser change of another pod is listed too', async () => {
+  const rising = (factors: Record<string, number>) => (ago: number, pod: string) =>
+    ago < 8 ? (factors[pod] ?? 1) : 1;
+  const found = await find([
+    ...perPod('latency', rising({ a: 20, e: 3 })),
+    ...perPod('cpu', rising({ e: 10 })),
+    seriesOf('only_here{job="shop", instance="e"}', (ago) => (ago < 8 ? 2 : 1), { endMs }),
+  ]);
+  assert.equal(lines(found)[0], 'value of latency{"instance":["a"]}: 1 to 20');
+  assert.deepEqual(
+    found.data.groups.map(({ label, value, metrics }) => `${label}=${value}: ${metrics}`),
+    ['instance=e: cpu,latency,only_here'],
+  );
+});
+
+test('a slow tail that leaves the mean unchanged is found in classic and native histograms', async () => {
+  const [all, sum] = [counter(100), counter(9)];
+  const fast = (ago: number, pod: string): number => counter(100, pod === 'd' ? 95 : 100)(ago);
+  const native = perPod('native', (ago) => ago).map(({ labels, timestamps, values }) => {
+    const histograms = Array.from(values, (ago) => {
+      const below = fast(ago, labels.get('instance'));
+      return new FloatHistogram({
+        schema: -53,
+        count: all(ago),
+        sum: sum(ago),
+        customValues: Float64Array.of(0.1, 2),
+        positiveSpans: [{ offset: 0, length: 2 }],
+        positiveBuckets: Float64Array.of(below, all(ago) - below),
+      });
+    });
+    return { labels, timestamps, histograms: HistogramColumn.of(histograms), values: values.map(() => 0) };
+  });
+  const found = await find([
+    ...native,
+    ...perPod('classic_count', all),
+    ...perPod('classic_sum', sum),
+    ...perPod('classic_bucket', fast, ', le="0.1"'),
+    ...['2', '+Inf'].flatMap((le) => perPod('classic_bucket', all, `, le="${le}"`)),
+  ]);
+  assert.deepEqual(lines(found), [
+    'percentile of classic_bucket{"instance":["d"]}: 0.1 to 1.62',
+    'percentile of native{"instance":["d"]}: 0.1 to 1.62',
+  ]);
+  assert.equal(
+    found.data.changes[0]?.query,
+    'histogram_quantile(0.99, sum by (le) (rate(classic_bucket{job="shop", instance="d"}[1m30s])))',
+  );
 });

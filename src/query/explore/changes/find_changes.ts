@@ -1,10 +1,19 @@
 /** "What changed?": ranks the metrics of a selector by how much a range differs from the time before. See docs/design/queries.md. */
-import { Matcher, MatchType, metricNameLabel } from '../../../lib/model/index.ts';
+import { formatDuration, Matcher, MatchType, metricNameLabel } from '../../../lib/model/index.ts';
 import { isMemoryError, parseSelector, QueryError } from '../../promql/index.ts';
-import type { Period, Reader } from '../reader.ts';
-import type { Change, ChangesTask, ChangesView, Range } from '../types.ts';
-import { type Comparison, type Metric, type MetricChanges, metricChanges } from './metric_changes.ts';
-import { baselineSteps, baselineValuesMin, firstRangeStep, rangeSteps } from './score.ts';
+import { type Period, type Reader, selectorText } from '../reader.ts';
+import type { ChangesTask, ChangesView, Range } from '../types.ts';
+import { baselineSteps, baselineValuesMin } from './baseline.ts';
+import { gridOf, timeOf } from './grid.ts';
+import {
+  type Comparison,
+  type Metric,
+  type MetricChanges,
+  metricChanges,
+  targetOf,
+} from './metric_changes.ts';
+import { familyOf, groupsOf, ranked, sourceLabels } from './ranking.ts';
+import { rangeSteps } from './score.ts';
 
 const namesMax = 10_000;
 const queriesAtOnce = 4;
@@ -12,6 +21,7 @@ const intervalMsDefault = 15_000;
 /** The time before the range in which the sample interval is measured. */
 const probedMs = 3_600_000;
 const namesShownMax = 5;
+const fineSteps = 240;
 
 /** Skips metrics that another metric of their family represents, and the ALERTS series. */
 function metricsOf(names: readonly string[], types: ChangesTask['types']): Metric[] {
@@ -23,17 +33,11 @@ function metricsOf(names: readonly string[], types: ChangesTask['types']): Metri
     if (/^ALERTS(_FOR_STATE)?$/.test(name)) return [];
     if (type === 'gauge') return [{ name, type }];
     if (isSummed && suffix !== undefined && suffix !== 'total')
-      return suffix === 'count' ? [{ name, type: 'summed' }] : [];
+      return suffix === 'count' ? [{ name, type: all.has(`${family}_bucket`) ? 'classic' : 'summary' }] : [];
     if (suffix === 'created' && all.has(`${family}_total`)) return [];
     if (type === 'histogram') return [{ name, type: 'native' }];
     return [{ name, type: type === 'counter' || suffix === 'total' ? 'counter' : 'unknown' }];
   });
-}
-
-function gridOf({ startMs, endMs }: ChangesTask, intervalMs: number): Range {
-  const stepMs = Math.max(intervalMs, 1000 * Math.ceil((endMs - startMs) / rangeSteps / 1000));
-  const steps = firstRangeStep + Math.ceil((endMs - startMs) / stepMs);
-  return { startMs: endMs - (steps - 1) * stepMs, endMs, stepMs, instant: false };
 }
 
 const named = (name: string, matchers: readonly Matcher[]): Matcher[] => [
@@ -45,6 +49,9 @@ const periodOf = ({ startMs, endMs }: Range): Period => ({ fromMs: startMs, toMs
 
 const isTooLarge = (error: unknown): boolean =>
   isMemoryError(error) || (error instanceof QueryError && error.message.includes('too many samples'));
+
+const isOfOneQuery = (error: unknown): error is QueryError =>
+  error instanceof QueryError && ['execution', 'timeout'].includes(error.errorType);
 
 async function compare(metric: Metric, comparison: Comparison): Promise<MetricChanges> {
   const { reader, matchers, grid } = comparison;
@@ -71,7 +78,7 @@ async function compareAll(metrics: readonly Metric[], comparison: Comparison): P
       try {
         results.push(await compare(metric, comparison));
       } catch (error) {
-        if (!(error instanceof QueryError && ['execution', 'timeout'].includes(error.errorType))) {
+        if (!isOfOneQuery(error)) {
           waiting.length = 0;
           throw error;
         }
@@ -92,26 +99,53 @@ async function compareAll(metrics: readonly Metric[], comparison: Comparison): P
   return results;
 }
 
-const isTargetDown = ({ metric, measure, before, after }: Change): boolean =>
-  metric === 'up' && measure === 'value' && after < before;
+/** The first step at which each target of the selected series is present. */
+async function firstSteps(
+  selector: Matcher[],
+  windowMs: number,
+  grid: Range,
+  reader: Reader,
+): Promise<Map<string, number>> {
+  const present = `present_over_time(${selectorText(selector)}[${formatDuration(windowMs)}])`;
+  const series = await reader
+    .query(`group by (${sourceLabels}) (${present})`, grid)
+    .catch((error: unknown) => {
+      // The comparison works without them, and warns about these limits itself.
+      if (isOfOneQuery(error)) return [];
+      throw error;
+    });
+  return new Map(
+    series.map(({ labels, timestamps }) => [
+      targetOf(labels),
+      ((timestamps[0] as number) - grid.startMs) / grid.stepMs,
+    ]),
+  );
+}
 
-/** Series that stop or start together, such as a target's, share one entry. Each metric gets at most one. */
-function ranked(changes: readonly Change[]): Change[] {
-  const sorted = changes.toSorted(
-    (a, b) =>
-      Number(isTargetDown(b)) - Number(isTargetDown(a)) ||
-      b.score - a.score ||
-      (a.metric < b.metric ? -1 : 1),
+/** When a metric began, more exactly than the grid shows. */
+async function firstTimeMs(
+  { name, firstStep }: MetricChanges,
+  matchers: readonly Matcher[],
+  grid: Range,
+  reader: Reader,
+): Promise<number> {
+  const stepMs = 1000 * Math.ceil(grid.stepMs / fineSteps / 1000);
+  const endMs = timeOf(grid, firstStep);
+  const fine = { startMs: endMs - fineSteps * stepMs, endMs, stepMs, instant: false };
+  const firsts = await firstSteps(named(name, matchers), stepMs, fine, reader);
+  return timeOf(
+    fine,
+    [...firsts.values()].reduce((min, first) => Math.min(min, first), fineSteps),
   );
-  const alike = Map.groupBy(sorted, (change) =>
-    change.measure === 'series' ? JSON.stringify([change.labels, change.after > change.before]) : change,
+}
+
+/** By metric, the source labels that its series share, unless the whole selection does. */
+function sourcesOf(found: readonly MetricChanges[]): (metric: string) => [string, string][] {
+  const telling = sourceLabels.filter(
+    (name) => new Set(found.map(({ source }) => source.get(name))).size > 1,
   );
-  const folded = Array.from(alike.values(), (group) => ({
-    ...(group[0] as Change),
-    similar: group.length - 1,
-  }));
-  const byMetric = Map.groupBy(folded, (change) => (change.similar > 0 ? change : change.metric));
-  return Array.from(byMetric.values(), ([first]) => first as Change);
+  const sources = new Map(found.map(({ name, source }) => [familyOf(name), source]));
+  return (metric) => [...(sources.get(familyOf(metric)) ?? [])].filter(([name]) => telling.includes(name));
 }
 
 /** Rejects with QueryError `bad_data` for an invalid selector, or as a query does. */
@@ -123,26 +157,42 @@ export async function findChanges(task: ChangesTask, reader: Reader): Promise<Ch
     (await reader.sampleIntervalMs(named('up', matchers), probed)) ??
     (await reader.sampleIntervalMs(selector, probed)) ??
     intervalMsDefault;
-  const grid = gridOf(task, intervalMs);
+  let grid = gridOf(task, intervalMs);
   const names = await reader.labelValues(metricNameLabel, selector, periodOf(grid), namesMax + 1);
   if (names.length > namesMax)
     reader.warnings.add(`only the first ${namesMax} metric names were compared; add a label matcher`);
   const metrics = metricsOf(names.slice(0, namesMax), task.types);
-  const results = await compareAll(metrics, { reader, matchers, grid, intervalMs });
-  const found = results.filter(({ series }) => series > 0);
+  const compareOn = async (on: Range): Promise<MetricChanges[]> => {
+    const targets = await firstSteps(named('up', matchers), on.stepMs, on, reader);
+    const results = await compareAll(metrics, { reader, matchers, grid: on, intervalMs, targets });
+    return results.filter(({ series }) => series > 0).sort((a, b) => a.firstStep - b.firstStep);
+  };
+  let found = await compareOn(grid);
+  if (found[0] !== undefined && found[0].firstStep > baselineSteps - rangeSteps) {
+    const fitted = gridOf(task, intervalMs, await firstTimeMs(found[0], matchers, grid, reader));
+    const isSame = fitted.startMs === grid.startMs && fitted.stepMs === grid.stepMs;
+    const again = isSame ? found : await compareOn(fitted);
+    // It finds nothing if the first pass has used up the time.
+    if (again.length > 0) [grid, found] = [fitted, again];
+  }
+  const firstStep = found[0]?.firstStep ?? 0;
   // Without a baseline, every metric would count as new.
-  const hasBaseline = found.some(({ firstStep }) => firstStep < baselineSteps - baselineValuesMin);
-  if (found.length > 0 && !hasBaseline)
+  const hasBaseline = firstStep <= baselineSteps - baselineValuesMin;
+  if (!hasBaseline)
+    reader.warnings.add('these series have too few samples to compare; try again after a few more scrapes');
+  else if (grid.rangeStartMs > task.startMs)
     reader.warnings.add(
-      'these series have too few samples before the range to compare it with; start it later',
+      `these series have too few samples before the range, so its last ${formatDuration(task.endMs - grid.rangeStartMs)} are compared with the time since they began`,
     );
+  const changes = hasBaseline ? ranked(found.flatMap((one) => one.changes)) : [];
   return {
-    baselineStart: grid.startMs / 1000,
-    start: task.startMs / 1000,
+    baselineStart: (hasBaseline ? timeOf(grid, firstStep) : grid.rangeStartMs) / 1000,
+    start: grid.rangeStartMs / 1000,
     end: task.endMs / 1000,
     step: grid.stepMs / 1000,
     metrics: found.length,
     series: found.reduce((sum, { series }) => sum + series, 0),
-    changes: hasBaseline ? ranked(found.flatMap(({ changes }) => changes)).slice(0, task.limit) : [],
+    groups: groupsOf(changes, sourcesOf(found)),
+    changes: changes.slice(0, task.limit),
   };
 }

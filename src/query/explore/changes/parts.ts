@@ -1,15 +1,8 @@
-/** Finds the part of a metric that changed most: all its series, those with one label value, or a single series. */
+/** Finds the parts of a metric that changed most: all its series, those with one label value, or a single series. */
 import { endsStep, type Steps } from '../../../lib/base/index.ts';
 import { type Labels, metadataLabels } from '../../../lib/model/index.ts';
-import {
-  baselineSteps,
-  baselineValuesMin,
-  type Deviation,
-  deviationOf,
-  firstRangeStep,
-  leavesBaseline,
-  type Noise,
-} from './score.ts';
+import { type Baseline, baselineOf, baselineSteps, baselineValuesMin } from './baseline.ts';
+import { Chance, type Deviation, deviationOf, type Noise, scoreMin } from './score.ts';
 
 /** One series on the grid. */
 export interface Row {
@@ -23,13 +16,12 @@ export interface ChangedPart extends Deviation {
   readonly labels: ReadonlyMap<string, readonly string[]>;
 }
 
-/** Lower scores are common in noise. */
-const scoreMin = 2;
-/** Among thousands of single series, some always stand out by chance. */
-const singleSeriesWeight = 0.6;
 /** How much higher a smaller part must score than a larger one to be named in its place. */
 const narrowingGain = 1.25;
 const valuesMax = 5;
+const partsMax = 5;
+/** Label values share an entry if they reach this share of its score. */
+const alikeShare = 0.8;
 /** Label values account for a change if they have this share of it. */
 const causeShare = 0.8;
 
@@ -53,33 +45,67 @@ function combine(rows: readonly Row[], column: Float64Array, weightSums: Float64
   }
 }
 
-/** Scores parts. Its columns hold the part that was scored last. */
+interface Scored<Key> extends Deviation {
+  readonly key: Key;
+  readonly rows: readonly Row[];
+}
+
+/** Scores parts. Its columns hold the part that was looked at last. */
 class Scorer {
   readonly column: Float64Array;
   readonly weightSums: Float64Array;
   readonly #noise: Noise;
-
-  /** A part that is much younger than its metric, such as a new pod, has not shown its usual variation yet. */
-  readonly #valuesMin: number;
+  readonly #knownSteps: number;
 
   constructor(all: readonly Row[], steps: number, noise: Noise) {
     this.column = new Float64Array(steps);
     this.weightSums = new Float64Array(steps);
     this.#noise = noise;
     combine(all, this.column, this.weightSums);
-    const known = this.column.subarray(0, baselineSteps).filter((value) => !Number.isNaN(value)).length;
-    this.#valuesMin = Math.max(baselineValuesMin, known / 2);
+    this.#knownSteps = Math.max(0, baselineSteps - this.#firstStep());
   }
 
-  /** 0 for a series that stays within the values of its baseline. */
-  ofSingle(row: Row): number {
-    combine([row], this.column, this.weightSums);
-    return leavesBaseline(this.column) ? deviationOf(this.column, this.#noise, this.#valuesMin).score : 0;
+  #firstStep(): number {
+    let at = 0;
+    while (Number.isNaN(this.column[at])) at++;
+    return at;
   }
 
-  of(rows: readonly Row[]): Deviation {
+  baseline(rows: readonly Row[]): Baseline | undefined {
     combine(rows, this.column, this.weightSums);
-    return deviationOf(this.column, this.#noise, this.#valuesMin);
+    // A part that is much younger than its metric, such as a new pod, has not shown its usual variation yet.
+    if (baselineSteps - this.#firstStep() < this.#knownSteps / 2) return undefined;
+    return baselineOf(this.column, Math.max(baselineValuesMin, this.#knownSteps / 4));
+  }
+
+  /** Without `chance`, the part is compared with its own past only. */
+  of(rows: readonly Row[], chance?: readonly number[]): Deviation | undefined {
+    const baseline = this.baseline(rows);
+    return baseline && deviationOf(this.column, baseline, this.#noise, chance);
+  }
+
+  /** The parts that changed more than any of them ordinarily does, highest first. */
+  *among<Key>(parts: Iterable<[Key, readonly Row[]]>): Steps<Scored<Key>[]> {
+    const chance = new Chance(this.column.length, this.#knownSteps, this.#noise);
+    const changed: [Key, readonly Row[]][] = [];
+    for (const [key, rows] of parts) {
+      yield;
+      const baseline = this.baseline(rows);
+      if (baseline === undefined) continue;
+      const deviation = deviationOf(this.column, baseline, this.#noise);
+      if (deviation !== undefined) changed.push([key, rows]);
+      // The score of a relapse allows for the earlier incident already.
+      const isRelapse = deviation !== undefined && deviation.score >= scoreMin && deviation.alsoAt.length > 0;
+      if (!isRelapse) chance.add(this.column, baseline);
+    }
+    const ordinary = changed.length > 0 ? chance.scores() : [];
+    const scored: Scored<Key>[] = [];
+    for (const [key, rows] of changed) {
+      const deviation = this.of(rows, ordinary);
+      if (deviation !== undefined) scored.push({ ...deviation, key, rows });
+      yield;
+    }
+    return scored.sort((a, b) => b.score - a.score);
   }
 }
 
@@ -102,31 +128,30 @@ export function* groupings<T extends Pick<Row, 'labels'>>(
   return byName;
 }
 
-interface Candidate {
-  readonly score: number;
+interface Candidate extends ChangedPart {
   readonly rows: readonly Row[];
-  readonly labels: Map<string, readonly string[]>;
 }
 
-/** The value of the label that changed most, with up to four that changed alike. */
-function* bestValues(name: string, groups: Map<string, Row[]>, scorer: Scorer): Steps<Candidate> {
-  const scored: (Deviation & { value: string; rows: Row[] })[] = [];
-  for (const [value, rows] of groups) {
-    const deviation = scorer.of(rows);
-    if (deviation.score >= scoreMin) scored.push({ ...deviation, value, rows });
-    yield;
-  }
-  const [top] = scored.sort((a, b) => b.score - a.score);
-  if (top === undefined) return { score: 0, rows: [], labels: new Map() };
+/** The value of the label that changed most, with up to four that changed alike. No value is named if most changed. */
+function bestValues(
+  name: string,
+  scored: readonly Scored<string>[],
+  groups: Map<string, Row[]>,
+  scorer: Scorer,
+): Candidate | undefined {
+  const [top] = scored;
+  if (top === undefined) return undefined;
   const rises = ({ before, after }: Deviation): boolean => after > before;
-  const alike = scored.filter((one) => one.score >= top.score / 2 && rises(one) === rises(top));
-  const chosen = alike.length === groups.size ? alike : alike.slice(0, valuesMax);
-  const values = chosen.map(({ value }) => value).sort();
-  return {
-    score: top.score,
-    rows: chosen.flatMap(({ rows }) => rows),
-    labels: new Map(chosen.length === groups.size ? [] : [[name, values]]),
-  };
+  const reaching = (share: number): Scored<string>[] =>
+    scored.filter((one) => one.score >= share * top.score && rises(one) === rises(top));
+  const isWhole =
+    reaching(0.5).length === groups.size || reaching(0.25).length > Math.max(partsMax, groups.size / 2);
+  const chosen = reaching(alikeShare).slice(0, valuesMax);
+  const rows = isWhole ? [...groups.values()].flat() : chosen.flatMap((one) => one.rows);
+  const together = scorer.of(rows);
+  if (together === undefined) return { ...top, labels: new Map([[name, [top.key]]]) };
+  const labels = new Map(isWhole ? [] : [[name, chosen.map(({ key }) => key)]]);
+  return { ...together, score: top.score, rows, labels };
 }
 
 /** The few values of a label that account for most of the change in `rows`, if any. */
@@ -135,14 +160,14 @@ function* causingValues(
   groups: Map<string, Row[]>,
   scorer: Scorer,
 ): Steps<string[] | undefined> {
-  const { before } = scorer.of(rows);
+  const before = scorer.baseline(rows)?.median ?? Number.NaN;
   const [whole, wholeWeights] = [scorer.column.slice(), scorer.weightSums.slice()];
   const isMean = rows[0]?.weights !== undefined;
   const shares: [string, number][] = [];
   for (const [value, own] of groups) {
-    const usual = scorer.of(own).before;
+    const usual = scorer.baseline(own)?.median ?? Number.NaN;
     let share = 0;
-    for (let at = firstRangeStep; at < whole.length; at++) {
+    for (let at = baselineSteps; at < whole.length; at++) {
       const weight = isMean ? (scorer.weightSums[at] as number) / (wholeWeights[at] as number) : 1;
       // A sum gains all of a series that starts, and loses all of one that stops.
       const [now, then] = [scorer.column[at] as number, usual];
@@ -162,40 +187,49 @@ function* causingValues(
 }
 
 /** Adds the values of further labels that account for the candidate's change. */
-function* narrowed({ score, rows: all, labels }: Candidate, scorer: Scorer): Steps<ChangedPart> {
-  let rows = all;
-  for (const name of (yield* groupings(all)).keys()) {
-    const groups = Map.groupBy(rows, (row) => row.labels.get(name));
-    if (labels.has(name) || groups.size < 2) continue;
-    const values = yield* causingValues(rows, groups, scorer);
-    const part = values?.flatMap((value) => groups.get(value) ?? []) ?? [];
+function* narrowed(candidate: Candidate, scorer: Scorer): Steps<Candidate> {
+  let part = candidate;
+  for (const name of (yield* groupings(candidate.rows)).keys()) {
+    const groups = Map.groupBy(part.rows, (row) => row.labels.get(name));
+    if (part.labels.has(name) || groups.size < 2) continue;
+    const values = yield* causingValues(part.rows, groups, scorer);
+    if (values === undefined) continue;
+    const rows = values.flatMap((value) => groups.get(value) ?? []);
+    const deviation = scorer.of(rows);
     // The largest part dominates any change, so it is named only if it scores about as high as the whole.
-    if (values === undefined || scorer.of(part).score < 0.9 * scorer.of(rows).score) continue;
-    labels.set(name, values.sort());
-    rows = part;
+    if (deviation === undefined || deviation.score < 0.9 * (scorer.of(part.rows)?.score ?? 0)) continue;
+    part = { ...deviation, score: part.score, rows, labels: new Map([...part.labels, [name, values]]) };
   }
-  return { ...scorer.of(rows), score, labels };
+  return part;
 }
 
-/** Undefined if no part reaches `scoreMin`. */
-export function* changedPart(rows: readonly Row[], noise: Noise): Steps<ChangedPart | undefined> {
-  if (rows[0] === undefined) return undefined;
+/** The part that changed most, and then other values of its label: the service that suffers most need not be the cause. */
+export function* changedParts(rows: readonly Row[], noise: Noise): Steps<ChangedPart[]> {
+  if (rows[0] === undefined) return [];
   const scorer = new Scorer(rows, rows[0].values.length, noise);
   const byName = yield* groupings(rows);
-  let best: Candidate = { score: scorer.of(rows).score, rows, labels: new Map() };
-  let needed = best.score * narrowingGain;
+  const [whole] = yield* scorer.among([['', rows]]);
+  let best: Candidate | undefined = whole && { ...whole, labels: new Map() };
+  let needed = (best?.score ?? 0) * narrowingGain;
+  const scored = new Map<string, Scored<string>[]>();
   for (const [name, groups] of byName) {
-    const candidate = yield* bestValues(name, groups, scorer);
-    if (candidate.score > needed) [best, needed] = [candidate, candidate.score];
+    const values = yield* scorer.among(groups);
+    scored.set(name, values);
+    const candidate = bestValues(name, values, groups, scorer);
+    if (candidate !== undefined && candidate.score > needed) [best, needed] = [candidate, candidate.score];
   }
-  needed = best.score * narrowingGain;
-  for (const row of byName.size > 1 ? rows : []) {
-    const score = singleSeriesWeight * scorer.ofSingle(row);
-    if (score > needed) {
-      const labels = new Map([...byName.keys()].map((name) => [name, [row.labels.get(name)]]));
-      [best, needed] = [{ score, rows: [row], labels }, score];
-    }
-    yield;
+  if (byName.size > 1 && [...byName.values()].every(({ size }) => size < rows.length)) {
+    const [single] = yield* scorer.among(rows.map((row): [Labels, Row[]] => [row.labels, [row]]));
+    if (single !== undefined && single.score > (best?.score ?? 0) * narrowingGain)
+      best = { ...single, labels: new Map([...byName.keys()].map((name) => [name, [single.key.get(name)]])) };
   }
-  return best.score < scoreMin ? undefined : yield* narrowed(best, scorer);
+  if (best === undefined) return [];
+  const first = yield* narrowed(best, scorer);
+  const sizeOf = (name: string): number => byName.get(name)?.size ?? 0;
+  const [name = ''] = [...first.labels.keys()].sort((a, b) => sizeOf(b) - sizeOf(a));
+  const others = scored.get(name)?.filter(({ key }) => !first.labels.get(name)?.includes(key)) ?? [];
+  const parts = [first];
+  for (const other of others.slice(0, partsMax - 1))
+    parts.push(yield* narrowed({ ...other, labels: new Map([[name, [other.key]]]) }, scorer));
+  return parts;
 }

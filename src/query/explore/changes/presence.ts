@@ -1,8 +1,9 @@
 /** Finds series that stopped or started. */
 import type { Steps } from '../../../lib/base/index.ts';
 import type { Labels } from '../../../lib/model/index.ts';
-import { type ChangedPart, changedPart, groupings, type Row } from './parts.ts';
-import { baselineSteps } from './score.ts';
+import { baselineSteps } from './baseline.ts';
+import { type ChangedPart, changedParts, groupings, type Row } from './parts.ts';
+import { leadSteps } from './score.ts';
 
 /** The first and last step at which a series has a value. */
 export interface Lifetime {
@@ -12,7 +13,8 @@ export interface Lifetime {
 }
 
 /** Less than any one series, so that a single one that stops is listed. */
-const noise = { floor: 0.03, isTimestamp: false };
+const noise = { floor: 0.03, error: 0, isTimestamp: false, echoSteps: 0 };
+const firstChangedStep = baselineSteps - leadSteps;
 /** A rollout is listed, but ranks below what it may have broken. */
 const replacedScoreMax = 3;
 /** Many programs create a series at its first event. */
@@ -39,7 +41,7 @@ export function* changedPresence(
   // Targets are scraped at different moments, so their first samples are up to a step apart.
   const start = earliest < baselineSteps ? earliest + 1 : 0;
   const isChanged = ({ first, last }: Lifetime): boolean =>
-    first >= baselineSteps || (last >= baselineSteps && last < steps - 1);
+    first >= Math.max(firstChangedStep, start + 1) || (last >= firstChangedStep && last < steps - 1);
   if (!lifetimes.some(isChanged)) return undefined;
   const replaced = yield* replacedSeries(lifetimes, start, steps - 1);
   const columns = new Map<number, Float64Array>();
@@ -50,10 +52,10 @@ export function* changedPresence(
     columns.set(key, values);
     return { labels, values };
   };
-  const part = yield* changedPart(lifetimes.filter((one) => !replaced.has(one)).map(rowOf), noise);
+  const [part] = yield* changedParts(lifetimes.filter((one) => !replaced.has(one)).map(rowOf), noise);
   if (part !== undefined)
     return part.after > part.before ? { ...part, score: startedWeight * part.score } : part;
   const remaining = lifetimes.filter((one) => !replaced.has(one) || (one.first <= start && isChanged(one)));
-  const rollout = replaced.size === 0 ? undefined : yield* changedPart(remaining.map(rowOf), noise);
+  const [rollout] = replaced.size === 0 ? [] : yield* changedParts(remaining.map(rowOf), noise);
   return rollout && { ...rollout, score: Math.min(replacedScoreMax, rollout.score) };
 }

@@ -9,7 +9,8 @@ import { Empty, RequestNotices } from '../../components/feedback.tsx';
 import { Card, ShowMore } from '../../components/layout.tsx';
 import { formatInUnit, formatSeconds, plural } from '../../lib/format.ts';
 import { withMatcher } from '../../lib/matchers.ts';
-import { formatDuration } from '../../lib/time.ts';
+import { formatDuration, formatTime } from '../../lib/time.ts';
+import { useTimeZone } from '../../lib/url_state.ts';
 import { EmptyReason } from '../query/empty_reason.tsx';
 import { unitOfMetric } from '../query/expression.ts';
 import { MetricGraph } from './metric_graph.tsx';
@@ -26,13 +27,21 @@ import {
 
 interface Change {
   metric: string;
-  measure: 'rate' | 'value' | 'mean' | 'series';
+  measure: 'rate' | 'value' | 'mean' | 'percentile' | 'series';
+  quantile?: number;
   score: number;
   labels: Record<string, string[]>;
   before: number;
   after: number;
   query: string;
   similar: number;
+  alsoAt?: number[];
+}
+
+interface Group {
+  label: string;
+  value: string;
+  metrics: string[];
 }
 
 /** Times are in seconds. */
@@ -43,10 +52,15 @@ interface Result {
   step: number;
   metrics: number;
   series: number;
+  groups?: Group[];
   changes: Change[];
 }
 
 const jobsMax = 200;
+const namesShownMax = 5;
+const cardsShownMax = 6;
+/** Changes below the first score are slight. A single spike stays below the second. */
+const [scoreMin, clearScoreMin] = [2, 3];
 
 export function Changes({ selection }: { selection: Selection }) {
   const selector = selectorOfMatchers(selection.matchers);
@@ -122,7 +136,9 @@ function Comparison({
           <EmptyReason expr={selector} times={grid} />
         </Card>
       )}
-      {result && result.series > 0 && <Ranking result={result} seconds={result.seconds} words={words} />}
+      {result && result.series > 0 && result.baselineStart < result.start && (
+        <Ranking result={result} seconds={result.seconds} words={words} />
+      )}
     </>
   );
 }
@@ -142,18 +158,24 @@ function Progress({ onCancel }: { onCancel: () => void }) {
 }
 
 function Ranking({ result, seconds, words }: { result: Result; seconds: number; words: string[] }) {
-  const { baselineStart, start, end, metrics, series } = result;
+  const { baselineStart, start, end, metrics, series, groups = [] } = result;
   const changes = result.changes.filter(({ metric }) =>
     words.every((word) => metric.toLowerCase().includes(word)),
   );
+  const standingOut = changes.filter(({ score }) => score >= scoreMin).length;
+  const isQuiet = changes.every(({ metric, score }) => score < clearScoreMin && metric !== 'up');
   const duration = (from: number, to: number) => formatDuration(1000 * Math.round(to - from), 2);
   return (
     <>
       <p className="muted" role="status">
         Compared the shaded {duration(start, end)} with the {duration(baselineStart, start)} before:{' '}
         {plural(metrics, 'metric')}, {plural(series, 'series', 'series')}, {formatSeconds(seconds)}. The score
-        says how many times farther a metric is from its usual value than it was at any time before.
+        says how many times farther a metric stays from its usual value than it ordinarily does.
       </p>
+      {changes.length > 0 && isQuiet && (
+        <p className="card padded">There are only brief or small changes, as in any quiet time.</p>
+      )}
+      {groups.length > 0 && !isQuiet && words.length === 0 && <Groups groups={groups} />}
       {changes.length === 0 && (
         <Card>
           <Empty icon={ScanSearch} title="Nothing stands out">
@@ -164,7 +186,7 @@ function Ranking({ result, seconds, words }: { result: Result; seconds: number; 
         </Card>
       )}
       <div className="graph-grid" data-wide>
-        <ShowMore items={changes} first={6}>
+        <ShowMore key={standingOut} items={changes} first={Math.min(cardsShownMax, standingOut)}>
           {(change, at) => <ChangeCard key={change.query} change={change} rank={at + 1} result={result} />}
         </ShowMore>
       </div>
@@ -172,30 +194,76 @@ function Ranking({ result, seconds, words }: { result: Result; seconds: number; 
   );
 }
 
-function unitOfChange({ metric, measure }: Change): string {
-  const unit = unitOfMetric(metric, undefined);
+function LabelChip({ label, value }: { label: string; value: string }) {
+  return (
+    <button
+      type="button"
+      className="chip"
+      title="Compare only these series"
+      onClick={() => go({ filter: filterWith(label, value) })}
+    >
+      <span className="muted">{label}=</span>
+      {value}
+    </button>
+  );
+}
+
+function Groups({ groups }: { groups: Group[] }) {
+  return (
+    <section className="card padded change-groups" aria-label="Changed together">
+      {groups.map(({ label, value, metrics }) => (
+        <p key={`${label}=${value}`} className="toolbar">
+          <b>{plural(metrics.length, 'metric')} changed together in</b>
+          <LabelChip label={label} value={value} />
+          <span className="muted">
+            {metrics
+              .slice(0, namesShownMax)
+              .map((name) => name.replace(/_(sum|bucket)$/, ''))
+              .join(', ')}
+            {metrics.length > namesShownMax && ', …'}
+          </span>
+        </p>
+      ))}
+    </section>
+  );
+}
+
+function AlsoAt({ times, result: { baselineStart, end } }: { times: number[]; result: Result }) {
+  const [zone] = useTimeZone();
+  const needsDate = end - baselineStart > 86_400;
+  const texts = times.map((time) => formatTime(1000 * time, zone).slice(needsDate ? 0 : -8, -3));
+  return <span className="muted">also at {[...new Set(texts)].join(', ')}</span>;
+}
+
+const nameOf = ({ metric, measure }: Change) =>
+  measure === 'mean' || measure === 'percentile' ? metric.replace(/_(sum|bucket)$/, '') : metric;
+
+function unitOfChange(change: Change): string {
+  const { measure } = change;
+  const unit = unitOfMetric(nameOf(change), undefined);
   if (measure === 'rate') return unit === 'bytes' ? 'bytes/s' : '/s';
   return measure === 'series' ? '' : unit;
 }
 
 function summaryOf(change: Change): string {
-  const { metric, measure, before, after, similar } = change;
+  const { metric, measure, before, after, similar, quantile = 0 } = change;
   if (measure === 'series') {
     const others = similar > 0 ? `, as in ${plural(similar, 'other metric')}` : '';
     return `${plural(Math.abs(after - before), 'series', 'series')} ${after < before ? 'stopped' : 'started'}${others}`;
   }
   if (metric.endsWith('start_time_seconds')) return 'Restarted';
   const [from, to] = [before, after].map((value) => formatInUnit(value, unitOfChange(change), 3));
-  return `${measure === 'value' ? 'Value' : measureNames[measure]} ${after < before ? 'fell' : 'rose'} from ${from} to ${to}`;
+  const names = { ...measureNames, value: 'Value', percentile: `${Math.round(100 * quantile)}th percentile` };
+  return `${names[measure]} ${after < before ? 'fell' : 'rose'} from ${from} to ${to}`;
 }
 
 function ChangeCard({ change, rank, result }: { change: Change; rank: number; result: Result }) {
-  const { metric, measure, score, labels, query } = change;
+  const { metric, measure, score, labels, query, alsoAt = [] } = change;
   const { grid, band } = useMemo(() => {
     const { baselineStart, start, end, step } = result;
     return { grid: { start: baselineStart, end, step }, band: { start, end, color: '#3b82f6' } };
   }, [result]);
-  const name = measure === 'mean' ? metric.replace(/_sum$/, '') : metric;
+  const name = nameOf(change);
   const open = () => {
     const time = timeParams({ rangeMs: 1000 * Math.round(grid.end - grid.start), endMs: 1000 * grid.end });
     // The other labels stay fixed, or the change might vanish in the sum.
@@ -205,7 +273,7 @@ function ChangeCard({ change, rank, result }: { change: Change; rank: number; re
       (text, [label, [value = '']]) => withMatcher(text, label, value),
       currentFilter(),
     );
-    go({ view: '', metric, as: measure, by, filter, ...time });
+    go({ view: '', metric, as: measure === 'percentile' ? 'percentiles' : measure, by, filter, ...time });
     scrollTo(0, 0);
   };
   return (
@@ -219,19 +287,9 @@ function ChangeCard({ change, rank, result }: { change: Change; rank: number; re
       <p className="toolbar">
         <b>{summaryOf(change)}</b>
         {Object.entries(labels).flatMap(([label, values]) =>
-          values.map((value) => (
-            <button
-              key={`${label}=${value}`}
-              type="button"
-              className="chip"
-              title="Compare only these series"
-              onClick={() => go({ filter: filterWith(label, value) })}
-            >
-              <span className="muted">{label}=</span>
-              {value}
-            </button>
-          )),
+          values.map((value) => <LabelChip key={`${label}=${value}`} label={label} value={value} />),
         )}
+        {alsoAt.length > 0 && <AlsoAt times={alsoAt} result={result} />}
       </p>
       <MetricGraph drawing={{ queries: { '': query }, unit: unitOfChange(change) }} grid={grid} band={band} />
     </section>
