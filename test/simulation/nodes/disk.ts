@@ -24,6 +24,8 @@ export class VirtualDisk {
   readonly #notes = new Map<Note, string>();
   /** No write to a store completes before this time, on the monotonic clock. */
   stalledUntilMs = 0;
+  /** How much longer a synced write takes. Other writes take a fifth of that. */
+  readonly syncMs: Record<'stores' | 'raftLog', number> = { stores: 0, raftLog: 0 };
   /** The value that src/node/storage/power_mark.ts would find. */
   lostPowerSinceMs: number | undefined;
 
@@ -164,7 +166,8 @@ export class VirtualDisk {
           store.writes.length = 0;
           for (const one of operations)
             if (one.type === 'put' && parseRecordKey(one.key)) this.#world.bytes.written += one.value.length;
-          return this.#write(process, () => write(operations, sync), this.stalledUntilMs);
+          const slowMs = (): number => this.syncMs.stores / (sync ? 1 : 5);
+          return this.#write(process, () => write(operations, sync), this.stalledUntilMs, slowMs);
         },
         clear: (range) => (process.hasEnded ? never() : clear(range)),
       };
@@ -183,19 +186,23 @@ export class VirtualDisk {
   /** The Raft store, all of whose writes are synced. */
   controlOf(process: VirtualProcess): ClusterStorage {
     const [disk, notes] = [this.#control, this.#notes];
+    const write = (run: () => unknown): Promise<void> => this.#write(process, run, 0, () => this.syncMs.raftLog);
     return {
       load: async () => disk.load(),
-      persist: (persist) => this.#write(process, () => disk.persist(persist)),
+      persist: (persist) => write(() => disk.persist(persist)),
       loadBootstrap: async () => disk.bootstrap,
-      saveBootstrap: (record) => this.#write(process, () => disk.saveBootstrap(record)),
+      saveBootstrap: (record) => write(() => disk.saveBootstrap(record)),
       readNote: async (note) => notes.get(note),
       setNote: (note, holds, text = '') =>
-        this.#write(process, () => (holds ? notes.set(note, text) : notes.delete(note))),
+        write(() => (holds ? notes.set(note, text) : notes.delete(note))),
       close: async () => undefined,
     };
   }
 
-  async #write(process: VirtualProcess, write: () => unknown, notBeforeMs = 0): Promise<void> {
+  async #write(process: VirtualProcess, write: () => unknown, notBeforeMs = 0, slowMs = (): number => 0): Promise<void> {
+    // In steps, so that a hanging write ends when the disk recovers.
+    for (let waitedMs = 0; waitedMs < slowMs(); waitedMs += 1_000)
+      await delay(process, Math.min(1_000, slowMs() - waitedMs));
     const ms = Math.max(this.#world.between(0, this.#world.pace.diskMs), notBeforeMs - process.monotonicMs());
     if (ms > 0 || process.hasEnded) await delay(process, ms);
     await write();

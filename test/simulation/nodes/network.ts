@@ -2,6 +2,7 @@
  * Messages between nodes are delayed, sometimes for long. As with TCP, nothing is lost while both ends live: a
  * message held up by a partition arrives when it heals.
  */
+import { LinkFaults } from './link_faults.ts';
 import type { Traffic } from './traffic.ts';
 import type { VirtualProcess, World } from './world.ts';
 
@@ -12,6 +13,7 @@ export interface Host {
 }
 
 export class VirtualNetwork {
+  readonly faults: LinkFaults;
   readonly #world: World;
   /** By node that is cut off: those that it still reaches. */
   readonly #cut = new Map<string, readonly string[]>();
@@ -22,10 +24,11 @@ export class VirtualNetwork {
 
   constructor(world: World) {
     this.#world = world;
+    this.faults = new LinkFaults(world);
   }
 
   get isWhole(): boolean {
-    return this.#cut.size + this.#deaf.size === 0;
+    return this.#cut.size + this.#deaf.size === 0 && this.faults.isEmpty;
   }
 
   /** From now on the node reaches nobody but these. */

@@ -110,6 +110,8 @@ export class VirtualNode {
   disk: VirtualDisk;
   /** How far the machine's wall clock is ahead. */
   clockOffsetMs = 0;
+  /** The workers of the latest start. */
+  readonly threads: VirtualProcess[] = [];
   #life: Life | undefined;
   /** When it last regained a quorum, on the monotonic clock. */
   #thawedMs = Number.NEGATIVE_INFINITY;
@@ -125,6 +127,15 @@ export class VirtualNode {
 
   get isWitness(): boolean {
     return this.#options.role === 'witness';
+  }
+
+  get process(): VirtualProcess | undefined {
+    return this.#life?.process;
+  }
+
+  /** As `/-/ready`. */
+  get isReady(): boolean {
+    return this.cluster?.readyForService === true;
   }
 
   get isPaused(): boolean {
@@ -225,9 +236,10 @@ export class VirtualNode {
     deps: Deps,
   ): Promise<() => Promise<void>> {
     const { world, lines, targets } = this.#parts;
-    const host = { id: this.id, process: deps.clock };
+    const host = { id: this.id, process: deps.clock.startThread() };
+    this.threads[index] = host.process;
     const openPorts: OpenPorts = () => virtualPorts(world, host.process);
-    const { port1: here, port2: there } = openPorts();
+    const { port1: here, port2: there } = virtualPorts(world, deps.clock, host.process);
     workers.set(
       index,
       connectThread(system, here, `worker-${index}`).remoteRef<WorkerMessage>(`/${workerName}`),
@@ -236,6 +248,7 @@ export class VirtualNode {
     const ofFlags = { bucket: bucketSettings(flags), minInSync: flags.clusterMinInSync };
     return startWorker(index, { ...this.#settings, ...ofFlags }, there, {
       ...deps,
+      clock: host.process,
       openEngine: this.disk.engineOf(host.process),
       bucketAccess: {
         objects: this.#parts.bucket.clientOf(this.id, host.process),

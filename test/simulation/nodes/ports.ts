@@ -8,7 +8,8 @@ class VirtualPort {
   /** All that a structured clone keeps of the port. */
   readonly virtualPort = ++lastId;
   readonly #world: World;
-  readonly #process: VirtualProcess;
+  /** The thread that has the port. */
+  #process: VirtualProcess;
   readonly #listeners = new Map<string, (value?: unknown) => void>();
   /** Events wait until the port has a message listener. */
   readonly #events: (readonly [event: string, value?: unknown])[] = [];
@@ -26,8 +27,9 @@ class VirtualPort {
     const buffers = transfer.filter((item) => item instanceof ArrayBuffer);
     const clone = structuredClone(value, { transfer: buffers });
     if (Array.isArray(clone)) this.#world.onActorFrames?.(clone);
-    if (this.#other !== undefined)
-      this.#other.#emit('message', ports.length > 0 ? withPorts(clone, ports) : clone);
+    if (this.#other === undefined) return;
+    for (const port of ports) port.#process = this.#other.#process;
+    this.#other.#emit('message', ports.length > 0 ? withPorts(clone, ports) : clone);
   }
 
   on(event: string, listener: (value?: unknown) => void): void {
@@ -71,8 +73,9 @@ function withPorts(value: unknown, ports: readonly VirtualPort[]): unknown {
 export function virtualPorts(
   world: World,
   process: VirtualProcess,
+  other: VirtualProcess = process,
 ): { port1: MessagePort; port2: MessagePort } {
   const port1 = new VirtualPort(world, process);
-  const port2 = new VirtualPort(world, process, port1);
+  const port2 = new VirtualPort(world, other, port1);
   return { port1, port2 } as unknown as { port1: MessagePort; port2: MessagePort };
 }

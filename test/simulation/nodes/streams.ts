@@ -18,7 +18,14 @@ interface Listening extends Host {
   readonly onCaller: ListenerDeps['onCaller'];
 }
 
+type Way = (arrive: () => void, bytes?: number) => void;
+
 const connectMs = 3_000;
+
+function wayOf(network: VirtualNetwork, from: Host, to: Host): Way {
+  const [connection, send] = [network.faults.connect(from.id, to.id), network.inOrder(from, to)];
+  return (arrive, bytes = 0) => connection(bytes, () => send(arrive));
+}
 
 /**
  * Returns the caller's end at once. `accept` gets the other when the stream arrives, and may throw to refuse it.
@@ -32,7 +39,7 @@ export function openStream(
   isReplaced: () => boolean = () => false,
 ): TransportPipe {
   const onClosed = network.traffic?.opened(from.id, to.id, kind);
-  const end = (host: Host, send: (arrive: () => void) => void, other: () => TransportPipe): TransportPipe => {
+  const end = (host: Host, send: Way, other: () => TransportPipe): TransportPipe => {
     const close = (error: CodedError = closedError('the peer closed the stream')): void => {
       forget();
       onClosed?.();
@@ -44,14 +51,14 @@ export function openStream(
         if (host.process.hasEnded) return;
         network.traffic?.sent(host.id, kind, packet.length);
         if (isReplaced()) network.inOrder(to, from)(() => ours.lost(closedError('read ECONNRESET')));
-        else send(() => other().received(packet));
+        else send(() => other().received(packet), packet.length);
       },
       close: (error) => host.process.hasEnded || close(error),
     });
   };
-  const there = network.inOrder(from, to);
+  const there = wayOf(network, from, to);
   const ours: TransportPipe = end(from, there, () => theirs);
-  const theirs: TransportPipe = end(to, network.inOrder(to, from), () => ours);
+  const theirs: TransportPipe = end(to, wayOf(network, to, from), () => ours);
   there(() => {
     try {
       accept(theirs);
@@ -95,8 +102,8 @@ export class VirtualStreams {
       if (this.isBlocked) return;
       const opened = openStream(this.#network, [host, listener], 'worker stream', (theirs) => {
         listener.onCaller(host.id, theirs);
-        this.#network.inOrder(
-          listener,
+        wayOf(
+ this.#network, listener,
           host,
         )(() => {
           timer.cancel();

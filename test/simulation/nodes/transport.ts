@@ -24,6 +24,7 @@ import {
   TransportError,
   transportErrorCodes,
 } from '../../../src/lib/rpc/index.ts';
+import type { Connection } from './link_faults.ts';
 import type { Host, VirtualNetwork } from './network.ts';
 import { openStream } from './streams.ts';
 
@@ -33,14 +34,14 @@ interface Listener extends Host {
   /** Breaks each call that is being served. */
   readonly serving: Set<() => void>;
   /** Tells each caller that its connection is closed. */
-  readonly connections: Map<Host, () => void>;
+  readonly connections: Map<Calls, () => void>;
 }
 
-type Serve<T> = (handlers: NodeHandlers, context: CallContext) => Promise<T>;
+type Serve<T> = (handlers: NodeHandlers, context: CallContext) => Promise<{ value: T; bytes: number }>;
 
 const { cancelled, deadline, failed, unavailable } = transportErrorCodes;
 const neverAborted = new AbortController().signal;
-const sizeOf = (schema: DescMessage, message: Message): number => toBinary(schema, message).length;
+const keepaliveMs = 15_000;
 
 export class VirtualTransports {
   readonly #network: VirtualNetwork;
@@ -81,6 +82,7 @@ class VirtualCalls implements Calls {
   readonly #listeners: ReadonlyMap<string, Listener>;
   /** What cancels each call that waits, with its address. */
   readonly #underWay = new Map<() => void, string>();
+  readonly #connections = new Map<string, { there: Connection; back: Connection }>();
   readonly #controlChannels: ChannelClients;
   #onDisconnect: (address: string) => void = () => undefined;
 
@@ -97,20 +99,32 @@ class VirtualCalls implements Calls {
     request: UnaryCalls[N][0],
     options: CallOptions,
   ): Promise<UnaryCalls[N][1]> {
-    const { traffic } = this.#network;
+    const { traffic, faults } = this.#network;
     const peer = this.#listeners.get(address);
-    if (traffic === undefined || peer === undefined)
-      return this.#call(address, options, (handlers: UnaryHandlers, context) =>
-        handlers[name](request, context),
-      );
     const { input, output } = NodeService.method[name as UnaryName];
-    traffic.called(this.#host.id, peer.id);
-    traffic.sent(this.#host.id, name, sizeOf(input, request));
-    return this.#call(address, options, async (handlers: UnaryHandlers, context) => {
-      const response = await handlers[name](request, context);
-      traffic.sent(peer.id, name, sizeOf(output, response));
-      return response;
+    const sent = (from: Host | undefined, schema: DescMessage, message: Message): number => {
+      if (peer === undefined || (traffic === undefined && faults.isEmpty)) return 0;
+      const bytes = toBinary(schema, message).length;
+      traffic?.sent(from?.id ?? '', name, bytes);
+      return bytes;
+    };
+    if (peer !== undefined) traffic?.called(this.#host.id, peer.id);
+    const requestBytes = sent(this.#host, input, request);
+    return this.#call(address, options, requestBytes, async (handlers: UnaryHandlers, context) => {
+      const value = await handlers[name](request, context);
+      return { value, bytes: sent(peer, output, value) };
     });
+  }
+
+  /** All calls to an address share a connection, so a message that a link does not carry holds up the others. */
+  #connectionTo(address: string, { id }: Host): { there: Connection; back: Connection } {
+    const { faults } = this.#network;
+    const connection = this.#connections.get(address) ?? {
+      there: faults.connect(this.#host.id, id, keepaliveMs),
+      back: faults.connect(id, this.#host.id, keepaliveMs),
+    };
+    this.#connections.set(address, connection);
+    return connection;
   }
 
   controlChannel(address: string): ChannelClient {
@@ -170,6 +184,7 @@ class VirtualCalls implements Calls {
   }
 
   abandon(address: string): void {
+    this.#connections.delete(address);
     for (const [cancel, to] of this.#underWay) if (to === address) cancel();
   }
 
@@ -186,7 +201,7 @@ class VirtualCalls implements Calls {
   }
 
   /** What was given up is served all the same. */
-  #call<T>(address: string, { deadlineMs, signal }: CallOptions, serve: Serve<T>): Promise<T> {
+  #call<T>(address: string, { deadlineMs, signal }: CallOptions, requestBytes: number, serve: Serve<T>): Promise<T> {
     const { promise, resolve, reject } = Promise.withResolvers<T>();
     const host = this.#host;
     if (host.process.hasEnded) return promise;
@@ -206,29 +221,31 @@ class VirtualCalls implements Calls {
     this.#underWay.set(cancel, address);
     if (peer === undefined) return promise;
     const way = this.#network.inOrder(peer, host);
-    const back = (run: () => void): void => {
-      if (!peer.process.hasLostPower) way(() => this.#underWay.has(cancel) && run());
+    const connection = this.#connectionTo(address, peer);
+    const back = (run: () => void, bytes = 0): void => {
+      if (!peer.process.hasLostPower) connection.back(bytes, () => way(() => this.#underWay.has(cancel) && run()));
     };
     const refuse = (): void => back(() => fail(unavailable));
     const response = async (): Promise<void> => {
       try {
-        const value = await serve(peer.handlers, { from: host.id, signal: neverAborted });
+        const { value, bytes } = await serve(peer.handlers, { from: host.id, signal: neverAborted });
         back(() => {
           end();
           resolve(value);
-        });
+        }, bytes);
       } catch (error) {
         back(() => fail(error instanceof CodedError ? error.code : failed, errorText(error)));
       }
       peer.serving.delete(refuse);
     };
-    this.#network.send(host, peer, () => {
+    const arrive = (): void => {
       if (!peer.isOpen && peer.process.hasLostAddress) return;
       if (!peer.isOpen) return back(() => fail(unavailable, 'connect ECONNREFUSED'));
       peer.serving.add(refuse);
-      peer.connections.set(host, () => peer.process.hasLostPower || way(() => this.#onDisconnect(address)));
+      peer.connections.set(this, () => peer.process.hasLostPower || way(() => this.#onDisconnect(address)));
       peer.process.enter(() => void response());
-    });
+    };
+    connection.there(requestBytes, () => this.#network.send(host, peer, arrive));
     return promise;
   }
 }

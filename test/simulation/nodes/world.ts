@@ -87,10 +87,24 @@ export class VirtualProcess implements Clock {
   hasLostAddress = false;
   readonly #ends = new Set<() => void>();
   readonly #clockOffsetMs: () => number;
+  /** Set for a thread. */
+  #process: VirtualProcess | undefined;
 
   constructor(world: World, clockOffsetMs: () => number = () => 0) {
     this.#clockOffsetMs = clockOffsetMs;
     this.#world = world;
+  }
+
+  /** A thread pauses and ends with its process, and can also be paused alone. */
+  startThread(): VirtualProcess {
+    const thread = new VirtualProcess(this.#world, this.#clockOffsetMs);
+    thread.#process = this;
+    this.onEnd(() => {
+      thread.hasLostPower = this.hasLostPower;
+      thread.hasLostAddress = this.hasLostAddress;
+      thread.end();
+    });
+    return thread;
   }
 
   get hasEnded(): boolean {
@@ -127,7 +141,8 @@ export class VirtualProcess implements Clock {
   /** Something reaches the process: at once, when it goes on, or never. */
   enter(run: () => void): void {
     if (this.#hasEnded) return;
-    if (this.#held === undefined) run();
+    if (this.#process?.isPaused === true) this.#process.enter(() => this.enter(run));
+    else if (this.#held === undefined) run();
     else this.#held.push(run);
   }
 
