@@ -13,8 +13,19 @@ groups:
           description: &remedy >-
             {{ with printf "torchring_problem_info{code=%q}" $labels.code | query }}{{ . | first | label "remedy" }}{{ end }}
           runbook: docs/troubleshoot/nodes.md#a-node-is-down
+      - alert: TorchringNodeSlow
+        # The evidence is no label of the alert, because a change would page again.
+        expr: max by (job, member) (torchring_slow_node_info)
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: Torchring node {{ $labels.member }} has a slow disk, worker or network.
+          description: >-
+            {{ with printf "torchring_slow_node_info{member=%q}" $labels.member | query }}{{ . | first | label "evidence" }}.
+            {{ . | first | label "remedy" }}{{ end }}
+          runbook: docs/troubleshoot/nodes.md#a-node-is-slow
       - alert: TorchringNoLeader
-        expr: count by (job) (torchring_raft_has_leader == 0)
+        expr: count by (job) (torchring_raft_has_leader == 0 unless on (job, instance) torchring_cluster_problem{code="node_demoted"})
         for: 1m
         labels: { severity: critical }
         annotations:
@@ -38,7 +49,7 @@ groups:
         # Codes that have an alert of their own are left out, here and in TorchringWarning.
         expr: |
           max by (job, instance, code) (torchring_node_problem{severity="error", code!~"notifications_failing|bucket_unavailable"})
-          or max by (job, member, code) (torchring_cluster_problem{severity="error", code!~"node_down|no_leader|no_quorum"})
+          or max by (job, member, code) (torchring_cluster_problem{severity="error", code!~"node_down|no_leader|no_quorum|node_demoted|disk_slow|node_slow|network_slow"})
         for: 2m
         labels: { severity: critical }
         annotations:

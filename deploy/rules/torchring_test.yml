@@ -24,6 +24,28 @@ tests:
               description: "Start it."
               runbook: docs/troubleshoot/nodes.md#a-node-is-down
 
+  - name: one alert for a slow node, with the evidence and the remedy
+    input_series:
+      - series: torchring_slow_node_info{job="torchring", instance="a", member="c", evidence="Writes take 1.2 s", remedy="Check it."}
+        values: 1x5
+      - series: torchring_cluster_problem{job="torchring", instance="a", code="disk_slow", severity="error", member="c"}
+        values: 1x5
+      - series: torchring_cluster_problem{job="torchring", instance="c", code="node_demoted", severity="error"}
+        values: 1x5
+      - series: torchring_raft_has_leader{job="torchring", instance="c"}
+        values: 0x5
+    alert_rule_test:
+      - { eval_time: 4m, alertname: TorchringError }
+      - { eval_time: 4m, alertname: TorchringNoLeader }
+      - eval_time: 2m
+        alertname: TorchringNodeSlow
+        exp_alerts:
+          - exp_labels: { job: torchring, member: c, severity: critical }
+            exp_annotations:
+              summary: "Torchring node c has a slow disk, worker or network."
+              description: "Writes take 1.2 s. Check it."
+              runbook: docs/troubleshoot/nodes.md#a-node-is-slow
+
   - name: a lasting loss of the leader, but not an election
     input_series:
       - series: torchring_raft_has_leader{job="torchring", instance="a"}

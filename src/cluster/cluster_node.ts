@@ -16,6 +16,7 @@ import { defaultGossipOptions } from './gossip/options.ts';
 import { startingMembers } from './gossip/starting.ts';
 import { isLiving, type Member, type MemberMeta } from './gossip/types.ts';
 import { nodeHandlers, type UpperHandlers } from './handlers.ts';
+import { NodeHealth } from './health/node_health.ts';
 import type { ClusterHooks, KeyedEntries } from './hooks.ts';
 import { KnownSplits } from './known_splits.ts';
 import { startListener } from './listener.ts';
@@ -55,6 +56,7 @@ interface Parts extends Transport {
   readonly group: RaftGroup;
   readonly proposer: Proposer;
   readonly recovery: QuorumRecovery;
+  readonly health: NodeHealth;
 }
 
 /** Starts the listener and joins the cluster. Rejects on an unusable option, disk or address, or if `ready` rejects. */
@@ -114,6 +116,7 @@ export class ClusterNode {
       members: () => this.members(),
       voters: () => this.group()?.voters ?? [],
       isFrozen: () => this.isFrozen,
+      awaitsQuorum: () => this.health.awaitsQuorum,
       prepare: () => this.#announceUnlisted(),
       loggedState: () => {
         const { group, disk } = this.#started();
@@ -246,6 +249,10 @@ export class ClusterNode {
   /** Detects and repairs the permanent loss of the quorum. */
   get recovery(): QuorumRecovery {
     return this.#started().recovery;
+  }
+  /** Sick nodes. Changes come with `onMembers`. */
+  get health(): NodeHealth {
+    return this.#started().health;
   }
   get pendingGaps(): PendingGaps {
     return this.#started().gaps;
@@ -403,6 +410,7 @@ export class ClusterNode {
     parts.server.stop();
     await parts.group.stop();
     parts.pool.close();
+    parts.healthPool.close();
     await parts.storage.close();
   }
 
@@ -417,7 +425,7 @@ export class ClusterNode {
       clusterVersion: () => this.version,
       member: (id) => this.member(id),
     });
-    const { pool, server } = await openTransport(this.#options, handlers, this.#deps, admission);
+    const { pool, healthPool, server } = await openTransport(this.#options, handlers, this.#deps, admission);
     let { storage } = this.#deps;
     try {
       storage ??= await openClusterStorage(this.#options.dataPath, this.#deps);
@@ -454,17 +462,54 @@ export class ClusterNode {
         meta(),
         this.#options.join,
         { ...defaultGossipOptions, ...this.#options.gossip },
-        { ...this.#deps, pool, admission, metrics: this.#metrics, onChange: () => this.#membersChanged() },
+        {
+          ...this.#deps,
+          pool,
+          admission,
+          metrics: this.#metrics,
+          isDemoted: (id) => this.health.demoted.includes(id),
+          onChange: () => this.#membersChanged(),
+        },
       );
       const calls = { pool, addressOf: (id: string) => this.#addressOf(id) };
       const proposer = new Proposer(this.nodeId, group, calls, { clock, metrics: this.#metrics });
       const recovery = new QuorumRecovery({ ...this.#deps, nodeId: this.nodeId, group, disk, membership });
+      const { nodeId, isDemotionOn = true, minInSync = 1 } = this.#options;
+      const health = new NodeHealth(
+        { nodeId, isDemotionOn, minInSync },
+        {
+          clock,
+          log,
+          group,
+          pool: healthPool,
+          member: (id) => this.member(id),
+          proposeAsLeader: (command) => proposer.proposeAsLeader(command),
+          onChange: () => {
+            this.#provisional.plan();
+            this.#subscribers.notify((hooks) => hooks.onMembers?.(this.members()));
+          },
+        },
+      );
       this.problems.watch(() => [...recovery.problems(), ...disk.problems(group.node)]);
       this.#generation = group.node.generation;
-      this.#parts = { storage, disk, unlisted, gaps, pool, server, membership, group, proposer, recovery };
+      this.#parts = {
+        storage,
+        disk,
+        unlisted,
+        gaps,
+        pool,
+        healthPool,
+        server,
+        membership,
+        group,
+        proposer,
+        recovery,
+        health,
+      };
     } catch (error) {
       server.stop();
       pool.close();
+      healthPool.close();
       await storage?.close();
       throw error;
     }
@@ -515,6 +560,7 @@ export class ClusterNode {
           this.#parts.disk.check(this.#parts.group.node);
         }
         this.#stateChanged(this.#withCommittedTable(changes));
+        this.#parts?.health.announce();
         this.#setLeads(this.isLeader());
       },
     };
@@ -526,6 +572,7 @@ export class ClusterNode {
     const members = membership.members();
     const living = members.filter(({ state }) => state === 'alive' || state === 'suspect');
     group.step({ kind: 'peers', peers: living.map(({ meta }) => meta), starting: startingMembers(members) });
+    this.health.observeMembers();
     this.#provisional.updateSide();
     this.#subscribers.notify((hooks) => hooks.onMembers?.(members));
   }

@@ -3,6 +3,7 @@ import { create } from '@bufbuild/protobuf';
 import { BootstrapResponseSchema } from '../../proto/gen/torchring/v1/raft_pb.ts';
 import type { NodeHandlers } from '../lib/rpc/index.ts';
 import { TransportError, transportErrorCodes } from '../lib/rpc/index.ts';
+import type { NodeHealth } from './health/node_health.ts';
 import type { Membership } from './membership.ts';
 import type { RaftGroup } from './raft_group.ts';
 import type { StartAnnouncer } from './start_announcer.ts';
@@ -17,6 +18,7 @@ export type UpperHandlers = Partial<Pick<NodeHandlers, 'deliver' | 'channel'>>;
 interface Parts {
   readonly membership: Membership;
   readonly group: RaftGroup;
+  readonly health: NodeHealth;
   readonly unlisted: UnlistedData;
 }
 
@@ -53,6 +55,7 @@ export function nodeHandlers(targets: HandlerTargets): NodeHandlers {
       return create(BootstrapResponseSchema);
     },
     propose: async (request) => parts().group.respondToProposal(request.command),
+    health: async (request, { from }) => parts().health.receive(request, from),
     deliver: async (request, context) => upper('deliver')(request, context),
     channel: (pipe, context) => upper('channel')(pipe, context),
   };

@@ -43,6 +43,7 @@ export interface MembershipDeps {
   readonly pool: Calls;
   readonly admission: Pick<PeerAdmission, 'filterGossip' | 'assertUnique' | 'refusedByPeer'>;
   readonly metrics: ClusterMetrics;
+  readonly isDemoted: (id: string) => boolean;
   /** Called after a step that changed members. */
   readonly onChange: () => void;
 }
@@ -130,7 +131,7 @@ export class Membership {
   /** Takes a packet from a peer. Returns the reply for the same call. Throws TransportError. */
   receive(received: GossipPacket): GossipPacket | undefined {
     this.#deps.admission.assertUnique(received);
-    const packet = this.#deps.admission.filterGossip(received);
+    const packet = this.#admit(received);
     if (this.#stopped || packet === undefined) return undefined;
     const effects = this.#run({ kind: 'packet', packet });
     const result = effects.findIndex(
@@ -139,6 +140,14 @@ export class Membership {
     const [reply] = result === -1 ? [] : effects.splice(result, 1);
     this.#carryOut(effects);
     return reply?.kind === 'send' ? reply.packet : undefined;
+  }
+
+  /** A demoted node takes healthy ones for dead. Only the accused hears that, so that it can refute it. */
+  #admit(received: GossipPacket): GossipPacket | undefined {
+    const packet = this.#deps.admission.filterGossip(received);
+    if (packet === undefined || !this.#deps.isDemoted(packet.from)) return packet;
+    const updates = packet.updates.filter(({ state, meta }) => state !== 'dead' || meta.id === this.#selfId);
+    return { ...packet, updates };
   }
 
   #run(event: GossipEvent): GossipEffect[] {
@@ -217,7 +226,7 @@ export class Membership {
       });
       this.#deps.metrics.gossipCalls.inc({ outcome: 'ok' });
       if (response.packet !== undefined && !this.#stopped) {
-        const reply = this.#deps.admission.filterGossip(packetFromWire(response.packet));
+        const reply = this.#admit(packetFromWire(response.packet));
         if (reply !== undefined) this.#step({ kind: 'packet', packet: reply });
       }
     } catch (error) {

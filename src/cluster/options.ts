@@ -39,6 +39,10 @@ export interface ClusterOptions {
   readonly copies?: number | undefined;
   /** How long a node may be down before its replicas are rebuilt on others. The leader's value applies. */
   readonly replaceAfterMs?: number;
+  /** Whether sick nodes are demoted; true by default. The leader's value applies. */
+  readonly isDemotionOn?: boolean;
+  /** The replicas that an acknowledged write needs; 1 by default. */
+  readonly minInSync?: number;
   /** Directory of the Raft store. */
   readonly dataPath: string;
   /** Set if the stores may lack what this node has acknowledged between then and this start. */

@@ -74,6 +74,7 @@ export class PeerAdmission {
       birth: async (request, caller) => handlers.birth(request, this.#notForeign(caller)),
       raft: async (request, caller) => handlers.raft(request, this.#notOutdated(this.#notForeign(caller))),
       propose: async (request, caller) => handlers.propose(request, this.#member(caller)),
+      health: async (request, caller) => handlers.health(request, this.#member(caller)),
       deliver: async (request, caller) => handlers.deliver(request, this.#member(caller)),
       channel: (pipe, caller) => {
         this.#member(caller);

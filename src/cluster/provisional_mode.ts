@@ -36,6 +36,8 @@ interface Deps {
   readonly members: () => readonly Member[];
   readonly voters: () => readonly string[];
   readonly isFrozen: () => boolean;
+  /** The other nodes have a quorum, and can tell this one so. */
+  readonly awaitsQuorum: () => boolean;
   /** Persists and announces that this node will have data that the table does not list. */
   readonly prepare: () => Promise<void>;
   /** The state by this node's log, committed or not. Undefined if it must not be used. */
@@ -49,6 +51,7 @@ export class ProvisionalMode {
   readonly #deps: Deps;
   readonly #timer: TakeOverTimer;
   readonly #reachable: PartitionSide;
+  #isDue = false;
   #isActive = false;
   #isStopped = false;
   /** The nodes that share the work, sorted by ID. */
@@ -59,7 +62,10 @@ export class ProvisionalMode {
 
   constructor(deps: Deps) {
     this.#deps = deps;
-    this.#timer = new TakeOverTimer(deps.clock, () => void this.#begin());
+    this.#timer = new TakeOverTimer(deps.clock, () => {
+      this.#isDue = true;
+      this.plan();
+    });
     this.#reachable = new PartitionSide({ ...deps, onChange: () => this.updateSide() });
   }
 
@@ -118,6 +124,10 @@ export class ProvisionalMode {
     this.#reachable.update(isFrozen());
     const unreachable = members().flatMap((one) => (this.#reachable.has(one) ? [] : one.meta.id));
     this.#timer.update(isFrozen(), voters(), unreachable);
+    this.#isDue &&= isFrozen();
+    if (!this.#isDue || this.#deps.awaitsQuorum()) return;
+    this.#isDue = false;
+    void this.#begin();
   }
 
   /** The committed table applies again. */

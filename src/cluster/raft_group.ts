@@ -8,7 +8,15 @@ import {
   ProposeResponseSchema,
   ProposeResponse_Status as Status,
 } from '../../proto/gen/torchring/v1/raft_pb.ts';
-import { type Clock, type Logger, type Random, repeat, type Timer } from '../lib/base/index.ts';
+import {
+  type Clock,
+  type Logger,
+  type Random,
+  repeat,
+  type TimedWrites,
+  type Timer,
+  WaitGauge,
+} from '../lib/base/index.ts';
 import { ClusterFormatError } from '../lib/rpc/index.ts';
 import { decodeCommand } from './control/commands.ts';
 import type { ControlChange } from './control/control_state.ts';
@@ -54,8 +62,9 @@ export interface RaftGroupDeps {
   readonly hooks: RaftGroupHooks;
 }
 
-export class RaftGroup {
+export class RaftGroup implements TimedWrites {
   readonly node: GroupNode;
+  readonly waits: WaitGauge;
   readonly #deps: RaftGroupDeps;
   readonly #waiters = new Set<Waiter>();
   readonly #appliedWaiters = new Set<{ index: number; done: () => void }>();
@@ -63,12 +72,15 @@ export class RaftGroup {
   readonly #reads = new Map<ReadPoint, (outcome: Outcome) => void>();
   #timer: Timer | undefined;
   #running = false;
+  #isWriting = false;
+  #probing: Promise<void> | undefined;
   #isFrozen = false;
   #stopped = false;
   #pumpDone: Promise<void> = Promise.resolve();
 
   private constructor(node: GroupNode, deps: RaftGroupDeps) {
     this.node = node;
+    this.waits = new WaitGauge(deps.clock);
     this.#deps = deps;
   }
 
@@ -90,7 +102,23 @@ export class RaftGroup {
     this.#timer?.cancel();
     for (const waiter of this.#waiters) waiter.done('uncertain');
     this.#confirmReads();
-    await this.#pumpDone;
+    await Promise.all([this.#pumpDone, this.#probing]);
+  }
+
+  /** Runs beside the effects, so that it delays no heartbeat. */
+  probe(): void {
+    if (this.#stopped || this.#isWriting) return;
+    this.#probing = this.#timed(this.#deps.storage.setNote('probe', false)).catch(() => undefined);
+  }
+
+  async #timed(write: Promise<void>): Promise<void> {
+    if (this.#isWriting) return write;
+    this.#isWriting = true;
+    this.waits.begin();
+    await write.finally(() => {
+      this.#isWriting = false;
+      this.waits.end();
+    });
   }
 
   step(event: GroupEvent): void {
@@ -208,7 +236,7 @@ export class RaftGroup {
     try {
       for (let effects = this.node.takeEffects(); effects.length > 0; effects = this.node.takeEffects()) {
         for (const effect of effects) {
-          if (effect.kind === 'persist') await this.#deps.storage.persist(effect.persist);
+          if (effect.kind === 'persist') await this.#timed(this.#deps.storage.persist(effect.persist));
           else if (effect.kind === 'persistBirth') await this.#deps.storage.saveBootstrap(effect.record);
           else this.#carryOut(effect);
         }

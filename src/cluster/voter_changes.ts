@@ -14,6 +14,7 @@ const stepDownDeadlineMs = 500;
 interface Voter {
   readonly nodeId: string;
   readonly isFrozen: boolean;
+  readonly health: { readonly demoted: readonly string[] };
   group(): Group | undefined;
   leader(): string | undefined;
   member(id: string): Member | undefined;
@@ -65,7 +66,9 @@ export class VoterChanges {
     const heirs = (this.#node.group()?.voters ?? [])
       .flatMap((id) => this.#node.member(id) ?? [])
       .filter(({ state, meta }) => state === 'alive' && meta.id !== nodeId && meta.isStopping !== true);
-    const heir = heirs.find(({ meta }) => meta.role === 'node');
+    const heir = heirs.find(
+      ({ meta }) => meta.role === 'node' && !this.#node.health.demoted.includes(meta.id),
+    );
     if (heir === undefined) return;
     await this.transferLeadership(heir.meta.id, stepDownDeadlineMs).catch((error: unknown) =>
       this.#log.debug({ err: errorText(error) }, 'Failed to transfer the leadership before stopping'),

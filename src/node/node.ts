@@ -9,6 +9,7 @@ import { type Clock, type Logger, Problems, type Random, repeat, type Timer } fr
 import { DiskFileTree } from '../lib/disk/index.ts';
 import type { ThreadGroup } from '../lib/runtime/index.ts';
 import { DashboardCatalog, WebSettings } from '../server/web/index.ts';
+import { systemUse } from '../services/health/index.ts';
 import { nodeZone, type StatefulSetFollower } from '../services/kubernetes/index.ts';
 import { TargetSpreader } from '../services/limits/index.ts';
 import { InSyncProbe, StallWatch, UsageHistory, usageCall } from '../services/status/index.ts';
@@ -160,7 +161,10 @@ export class TorchringNode {
 
   get isReady(): boolean {
     return (
-      this.#stopping === undefined && this.#services !== undefined && this.#cluster?.readyForService === true
+      this.#stopping === undefined &&
+      this.#services !== undefined &&
+      this.#cluster?.readyForService === true &&
+      !this.#cluster.health.isDemoted
     );
   }
 
@@ -199,6 +203,7 @@ export class TorchringNode {
       externalUrl: this.#http.externalUrl,
       web: this.#web,
       files: new DiskFileTree(settings.dataPath),
+      use: systemUse,
       moves: new MoveBudget({ bytesPerSecond: flags.clusterMaxMoveRate, clock, registry }),
     });
     this.#stores.watch(this.#services);

@@ -35,6 +35,12 @@ export const longSuites: Readonly<Record<string, LongSuite>> = {
     program: ['test/simulation/nodes/alerting_run.ts'],
     seedOption: '--first',
   },
+  sick: {
+    description:
+      'Progress in the simulator while a node or a link is sick (--seeds, --first, --seed, --traces)',
+    program: ['test/simulation/nodes/sick_run.ts'],
+    seedOption: '--first',
+  },
   mutations: {
     description: 'That the simulators detect broken protocol rules (--only)',
     program: ['test/simulation/mutations/run.ts'],

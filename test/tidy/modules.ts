@@ -107,6 +107,7 @@ export const moduleImports: Readonly<Record<string, readonly string[]>> = {
     'src/server/web',
   ],
   'src/services/gaps': ['src/cluster'],
+  'src/services/health': ['src/actors'],
   'src/services/limits': ['src/actors'],
   'src/services/usage': ['src/actors', 'src/server/api'],
   'src/services/external_alertmanagers': ['src/actors'],
@@ -120,6 +121,7 @@ export const moduleImports: Readonly<Record<string, readonly string[]>> = {
     'src/services/status',
     'src/services/limits',
     'src/services/gaps',
+    'src/services/health',
   ],
   'src/cli': [
     'src/bulk/migrate',
@@ -198,6 +200,7 @@ export const injectedTimeFolders: readonly string[] = [
   'src/services/kubernetes',
   'src/services/limits',
   'src/services/gaps',
+  'src/services/health',
   'src/services/usage',
   'src/services/external_alertmanagers',
   'src/services/status',

@@ -113,6 +113,7 @@ export class ScrapeManager {
   #logs: ReadonlyMap<string, FailureLog> = new Map();
   readonly #drain = new ScrapeDrain();
   readonly #gaps: ScrapeGaps;
+  readonly #isDemoted = (): boolean => this.#view.isDemoted(this.#view.self);
   #isConfigured = false;
   #configuring: Promise<void> = Promise.resolve();
   #actorsStarted = 0;
@@ -359,6 +360,7 @@ export class ScrapeManager {
     };
     const props = targetProps({
       drain: this.#drain,
+      isDemoted: isLocal ? undefined : this.#isDemoted,
       intervalMs: target.intervalMs,
       loop,
       offsetMs,

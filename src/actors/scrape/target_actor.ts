@@ -52,6 +52,8 @@ export interface TargetDeps {
   /** How late a scrape may be and still get its scheduled timestamp. */
   readonly timestampToleranceMs: number;
   readonly drain?: { readonly isDraining: boolean };
+  /** The node is demoted, so another one scrapes the target, even if no shard table gets here to say so. */
+  readonly isDemoted?: (() => boolean) | undefined;
   readonly ingest: (batch: WriteBatch) => Promise<IngestOutcome>;
   /** Called when all samples of a scrape have reached their shards. */
   readonly onStored: (timestampMs: number) => void;
@@ -143,7 +145,7 @@ class TargetBehavior implements Behavior<TargetMessage> {
 
   #scrape(scheduledMs: number, context: ActorContext<TargetMessage>): void {
     const { loop, intervalMs, refusal, timestampToleranceMs, drain } = this.#deps;
-    if (drain?.isDraining === true || this.#life.hasMoved) return;
+    if (drain?.isDraining === true || this.#life.hasMoved || this.#deps.isDemoted?.()) return;
     if (this.#unstoredSamples > unstoredSamplesMax && this.#unstoredScrapes > unstoredScrapesMax) return;
     const nowMs = context.clock.nowMs();
     const timestampMs = scrapeTimestampMs(nowMs, scheduledMs, intervalMs, timestampToleranceMs);

@@ -53,6 +53,7 @@ export class PeerRequests {
 
   serve(request: ChannelRequest, context: RequestContext): Promise<readonly Uint8Array[]> {
     const { kind, shards, traceparent } = request;
+    if (kind === requestKinds.echo) return Promise.resolve([request.payload]);
     if (traceparent === undefined) return this.#route(request, context);
     const attributes = { 'torchring.part': kind, 'torchring.shards': shards.length };
     const span = this.#parts.tracer.beginPart('execute', 'server', traceparent, attributes);

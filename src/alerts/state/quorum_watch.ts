@@ -9,7 +9,9 @@ import { formatDuration } from '../../lib/model/index.ts';
 
 const probeIntervalMs = 1_000;
 
-type Cluster = Pick<ClusterNode, 'isFrozen' | 'leader' | 'subscribe' | 'proposer'>;
+type Cluster = Pick<ClusterNode, 'isFrozen' | 'leader' | 'subscribe' | 'proposer'> & {
+  readonly health: { readonly awaitsQuorum: boolean };
+};
 
 export class QuorumWatch {
   readonly #cluster: Cluster;
@@ -56,7 +58,8 @@ export class QuorumWatch {
   async #probe(): Promise<void> {
     const period = this.#period;
     if (period === undefined) return;
-    const verdict = await this.#cluster.proposer.probeQuorum();
+    const probed = await this.#cluster.proposer.probeQuorum();
+    const verdict = this.#cluster.health.awaitsQuorum ? 'elsewhere' : probed;
     if (period !== this.#period) return;
     const nowMs = this.#clock.monotonicMs();
     if (verdict === 'elsewhere') period.sinceMs = nowMs;

@@ -4,7 +4,9 @@
  * in order, with persists awaited, before the next is taken. Production and the simulator drive the same class.
  */
 import { assert, type Random } from '../../lib/base/index.ts';
+import { SilentPeers } from '../compat/silent_peers_0_5.ts';
 import type { NodeRole } from '../gossip/types.ts';
+import { demotedIn, healthRecords, unfitToLead } from '../health/health_records.ts';
 import { Bootstrap } from '../raft/bootstrap.ts';
 import type {
   BootstrapEffect,
@@ -27,14 +29,13 @@ import type {
   Snapshot,
   StoredRaft,
 } from '../raft/types.ts';
-import { AnnouncedVersions, newestVersion, oldestVersion } from './cluster_version.ts';
+import { AnnouncedVersions, clusterVersions, newestVersion, oldestVersion } from './cluster_version.ts';
 import { decodeCommand, encodeCommand, entrySpaces } from './commands.ts';
 import { type ControlChange, ControlState } from './control_state.ts';
 import { LogGuard } from './log_guard.ts';
 import { maintenanceKey } from './maintenance.ts';
 import { Replacements } from './replacements.ts';
 import { committedSettings, largestSetting } from './settings.ts';
-import { SilentPeers } from './silent_peers.ts';
 import { TableKeeper } from './table_keeper.ts';
 import { VoterKeeper } from './voter_keeper.ts';
 
@@ -388,6 +389,7 @@ export class GroupNode {
       return changes;
     }
     for (const entry of effect.entries) this.#applyEntry(entry, changes);
+    if (changes.has('feature')) this.#tellKeeper(this.#aliveInGroup());
     if (this.isCurrent) this.guard.caughtUp(this.state);
     const { index } = this.#applied;
     if (
@@ -476,7 +478,9 @@ export class GroupNode {
   #observePeers(raft: RaftCore): void {
     const alive = this.#aliveInGroup();
     this.#voterKeeper.observe(votersEveryTicks, raft.voters, alive);
-    const led = this.leadsFully ? alive.filter(({ id }) => id !== this.#settings.nodeId) : [];
+    raft.isReluctant = unfitToLead(healthRecords(this.state)).includes(this.#settings.nodeId);
+    const watchesSilence = this.leadsFully && this.version < clusterVersions['0.6'];
+    const led = watchesSilence ? alive.filter(({ id }) => id !== this.#settings.nodeId) : [];
     this.#silent.advance(
       votersEveryTicks,
       led.map(({ id }) => id),
@@ -486,8 +490,12 @@ export class GroupNode {
 
   /** A silent member is treated like a stopping one: it gives up its ownerships and keeps its replicas. */
   #tellKeeper(alive: readonly GroupPeer[]): void {
+    const demoted = demotedIn(healthRecords(this.state));
     this.#keeper.setAlive(
-      alive.map((peer) => (this.#silent.has(peer.id) ? { ...peer, isStopping: true } : peer)),
+      alive.map((peer) => {
+        if (demoted.includes(peer.id)) return { ...peer, isDemoted: true };
+        return this.#silent.has(peer.id) ? { ...peer, isStopping: true } : peer;
+      }),
     );
   }
 
@@ -532,11 +540,15 @@ export class GroupNode {
     // With three or more voters the others keep a quorum, so a stopping node keeps its vote.
     if (raft.voters.length <= 2) for (const id of this.#resigning.keys()) leaving.add(id);
     const staying = alive.filter(({ id }) => !leaving.has(id));
+    const unfit = unfitToLead(healthRecords(this.state));
     const hasCaughtUp = (raftId: string): boolean => raft.hasCaughtUp(raftId);
-    // A witness leads only when no other node can, and a departing node transfers leadership first.
-    if (!staying.some(({ id, role }) => id === this.#settings.nodeId && role === 'node')) {
-      const heir = staying.find(({ raftId, role }) => role === 'node' && raft.voters.includes(raftId));
-      if (heir !== undefined && hasCaughtUp(heir.raftId) && raft.transfer(heir.raftId)) return;
+    // A witness leads only when no other node can, and a departing or sick node transfers leadership first.
+    const able = staying.filter(({ raftId, role }) => role === 'node' && raft.voters.includes(raftId));
+    const fit = able.filter(({ id }) => !unfit.includes(id));
+    const heirs = fit.length > 0 ? fit : able;
+    if (!heirs.some(({ id }) => id === this.#settings.nodeId)) {
+      const heir = heirs.find(({ raftId }) => hasCaughtUp(raftId));
+      if (heir !== undefined && raft.transfer(heir.raftId)) return;
     }
     const voters = this.#voterKeeper.next({
       selfId: this.selfId,

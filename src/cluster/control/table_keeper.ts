@@ -26,6 +26,8 @@ export interface KeeperOptions {
 type LiveMember = MemberFacts & {
   readonly isDiskFull?: boolean;
   readonly isStopping?: boolean;
+  /** It counts as down. */
+  readonly isDemoted?: boolean;
   readonly lacksState?: boolean;
   readonly storedShards?: number;
 };
@@ -78,7 +80,7 @@ export class TableKeeper {
   setAlive(alive: readonly LiveMember[]): void {
     const isSame =
       alive.length === this.#alive.length &&
-      alive.every(({ id, zone, role, isDiskFull, isStopping, lacksState, storedShards }, i) => {
+      alive.every(({ id, zone, role, isDiskFull, isStopping, isDemoted, lacksState, storedShards }, i) => {
         const before = this.#alive[i];
         return (
           id === before?.id &&
@@ -86,6 +88,7 @@ export class TableKeeper {
           role === before.role &&
           isDiskFull === before.isDiskFull &&
           isStopping === before.isStopping &&
+          isDemoted === before.isDemoted &&
           lacksState === before.lacksState &&
           storedShards === before.storedShards
         );
@@ -187,10 +190,14 @@ export class TableKeeper {
    * hand the whole shard off to that owner.
    */
   #hasReturnedWithData(table: ShardTable | undefined): boolean {
-    const isAlive = (id: string): boolean => this.#alive.some((alive) => alive.id === id);
     return (table?.shards ?? []).some(
-      (entry) => hasTemporaryOwner(entry, this.#copies) && entry.replicas.slice(1).some(isAlive),
+      (entry) =>
+        hasTemporaryOwner(entry, this.#copies) && entry.replicas.slice(1).some((id) => this.#works(id)),
     );
+  }
+
+  #works(id: string): boolean {
+    return this.#alive.some((alive) => alive.id === id && alive.isDemoted !== true);
   }
 
   #lacksState(id: string): boolean {
@@ -227,12 +234,12 @@ export class TableKeeper {
 
   /** Where every disk is full, nothing is gained by moving shards. */
   #isShortOfSpace(id: string): boolean {
-    const nodes = this.#alive.filter(({ role }) => role === 'node');
+    const nodes = this.#alive.filter(({ role, isDemoted }) => role === 'node' && !isDemoted);
     return nodes.some((node) => node.id === id && node.isDiskFull) && nodes.some((node) => !node.isDiskFull);
   }
 
   #standing({ id, status }: ControlMember): Standing {
-    if (this.#alive.some((alive) => alive.id === id)) {
+    if (this.#works(id)) {
       this.#downSince.delete(id);
       // A node with a full disk keeps its replicas: moving them would fill the other disks too.
       if (this.#isShortOfSpace(id)) return status === 'active' ? 'expected' : 'lost';

@@ -24,6 +24,8 @@ import type {
 } from './types.ts';
 
 export class RaftCore {
+  /** This node campaigns only after the others have had their chance. */
+  isReluctant = false;
   readonly #settings: RaftSettings;
   readonly #random: Random;
   readonly #log: RaftLog;
@@ -281,7 +283,8 @@ export class RaftCore {
       this.#tickLeader();
     } else if (this.#canCampaign) {
       const alone = this.voters.length === 1;
-      if (alone || this.#elapsedTicks >= this.#timeoutTicks) this.#becomePreCandidate();
+      const extraTicks = this.isReluctant ? this.#settings.options.electionTicks : 0;
+      if (alone || this.#elapsedTicks >= this.#timeoutTicks + extraTicks) this.#becomePreCandidate();
     } else if (this.#elapsedTicks >= this.#settings.options.electionTicks * 2) {
       this.#leader = undefined;
     }

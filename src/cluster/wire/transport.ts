@@ -9,6 +9,7 @@ import { identityOf } from '../protocol.ts';
 
 export interface Transport {
   readonly pool: Calls;
+  readonly healthPool: Calls;
   readonly server: Pick<NodeServer, 'start' | 'stop'>;
 }
 
@@ -22,11 +23,10 @@ export async function openGrpcTransport(
   const identity = identityOf(options);
   const credentials = await loadCredentials(options.tls, deps);
   const { client, serverName } = credentials;
+  const poolOptions = { identity, clusterId: () => admission.clusterId, credentials: client, serverName };
   return {
-    pool: new ClientPool(
-      { identity, clusterId: () => admission.clusterId, credentials: client, serverName },
-      deps,
-    ),
+    pool: new ClientPool(poolOptions, deps),
+    healthPool: new ClientPool(poolOptions, deps),
     server: new NodeServer({ identity, credentials, handlers: admission.guard(handlers) }, deps),
   };
 }

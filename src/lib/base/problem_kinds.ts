@@ -40,6 +40,23 @@ export const problemKinds = {
     title: 'Node not responding',
     remedy: "If this lasts, check the node's CPU, memory and network.",
   },
+  disk_slow: {
+    title: 'Slow disk',
+    remedy: "Check the node's disk for errors, and its volume for exhausted IOPS or burst credits.",
+  },
+  node_slow: {
+    title: 'Slow node',
+    remedy: "Check the node's CPU limit, memory, disk and network. Restart it if a worker is stuck.",
+  },
+  network_slow: {
+    title: 'Slow or broken link',
+    remedy:
+      'Check the firewall rules, the MTU and the packet loss between these nodes, for the cluster port and the worker ports.',
+  },
+  node_demoted: {
+    title: 'Node demoted and cut off',
+    remedy: 'Run "torchring cluster status" against another node for the cause.',
+  },
   node_drained: {
     title: 'Node drained',
     remedy:

@@ -36,6 +36,7 @@ class World {
         nodeId: 'a',
         table: () => this.table,
         isFrozen: false,
+        health: { records: [], demoted: [] },
         version: 2,
         diskOf: () => 0,
         keyed: () => ({ get: () => undefined, entries: () => [] }),

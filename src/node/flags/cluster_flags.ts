@@ -33,6 +33,7 @@ export interface ClusterFlags {
   /** Nodes that the first election waits for. */
   readonly clusterExpect: number;
   readonly clusterHoldVersion: boolean;
+  readonly clusterDemotion: boolean;
   readonly clusterRole: NodeRole;
   readonly clusterShards: number;
   readonly clusterReplicationFactor: number;
@@ -131,6 +132,13 @@ export const clusterFlags: FlagsOf<ClusterFlags> = {
     group: 'Cluster',
     help: 'Keep the cluster and its data compatible with the previous release, so that an upgrade can be undone.',
     initial: false,
+    parse: parseSwitch,
+  },
+  clusterDemotion: {
+    name: 'cluster.demotion',
+    group: 'Cluster',
+    help: 'Move the work of a node with a slow disk, worker or network to the others. Without it, the status only names the node.',
+    initial: true,
     parse: parseSwitch,
   },
   clusterRole: {

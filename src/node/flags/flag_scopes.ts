@@ -87,6 +87,7 @@ export const flagScopes: Readonly<Record<keyof NodeFlags, FlagScope>> = {
   clusterWorkerPorts: 'node',
   clusterJoin: 'node',
   clusterExpect: 'checked',
+  clusterDemotion: 'cluster',
   clusterHoldVersion: 'node',
   clusterRole: 'node',
   clusterShards: 'checked',

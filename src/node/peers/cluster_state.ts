@@ -1,6 +1,6 @@
 /** The cluster state that is sent to the shard workers. */
 
-import type { ClusterNode, MemberMeta, ShardTable } from '../../cluster/index.ts';
+import { type ClusterNode, type MemberMeta, type ShardTable, unreachableFrom } from '../../cluster/index.ts';
 import { policyInForce } from '../../services/limits/index.ts';
 import { historyOf } from '../../storage/policy/index.ts';
 import type { ClusterState, StreamListeners } from '../../storage/shards/index.ts';
@@ -17,7 +17,7 @@ export type KnownCluster = Pick<
   | 'isFrozen'
   | 'isProvisional'
   | 'version'
->;
+> & { readonly health: Pick<ClusterNode['health'], 'records' | 'demoted'> };
 
 /** The live members and their shards, with the `table` that the workers must use. */
 export function clusterState(cluster: KnownCluster, table: ShardTable): ClusterState {
@@ -37,6 +37,8 @@ export function clusterState(cluster: KnownCluster, table: ShardTable): ClusterS
     isProvisional,
     clusterId: members.find(({ meta }) => meta.id === self)?.meta.groupId ?? '',
     live: live.map(({ meta }) => meta.id),
+    demoted: cluster.health.demoted,
+    unreachable: unreachableFrom(self, cluster.health.records),
     full: live.filter(({ meta }) => meta.isDiskFull).map(({ meta }) => meta.id),
     unlisted: unlisted.map(({ meta }) => meta.id),
     version: cluster.version,

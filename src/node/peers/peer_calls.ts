@@ -1,5 +1,6 @@
 /** Handles the workers' calls about other nodes: connecting the channel, and reporting replicas to the Raft group. */
 
+import { ProposalError, proposalErrorCodes } from '../../cluster/index.ts';
 import { portPipe, requestKinds, splice } from '../../lib/rpc/index.ts';
 import {
   changeInSyncCall,
@@ -29,9 +30,11 @@ export function handlePeerCalls({ calls, cluster, workers, moves }: ClusterConte
   calls.handle(noteUnlistedCall, () => cluster.noteShared());
   calls.handle(mayMoveCall, ({ bytes, copies }) => moves.take(bytes, copies));
   calls.handle(foundDataCall, (found) => cluster.propose({ kind: 'holderFound', nodeId: self, ...found }));
-  calls.handle(changeInSyncCall, ({ nodeId, isInSync, shards, epochs, version }) =>
-    cluster.changeInSync(nodeId, isInSync, shards, epochs, version),
-  );
+  calls.handle(changeInSyncCall, async ({ nodeId, isInSync, reachesOthers, shards, epochs, version }) => {
+    if (reachesOthers !== undefined && !(await cluster.health.mayRemove(nodeId, reachesOthers)))
+      throw new ProposalError(proposalErrorCodes.refused, `this node may be the slow one, not ${nodeId}`);
+    await cluster.changeInSync(nodeId, isInSync, shards, epochs, version);
+  });
   calls.handle(handedOverCall, async ({ shards, epochs }) => {
     for (const [i, shard] of shards.entries()) await cluster.holderDone(shard, epochs[i] ?? 0, self);
   });

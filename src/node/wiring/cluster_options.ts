@@ -39,6 +39,8 @@ export function clusterOptions({ flags, settings }: NodeContext, state: StartSta
     role: flags.clusterRole,
     copies: flags.clusterReplicationFactor,
     replaceAfterMs: flags.clusterReplaceAfterMs,
+    isDemotionOn: flags.clusterDemotion,
+    minInSync: flags.clusterMinInSync,
     version,
     configHash: state.configHash,
     join: isOnlyPod ? [] : seedAddresses(flags),

@@ -12,6 +12,7 @@ import { ActorSystem, type NodeLink } from '../../lib/runtime/index.ts';
 import { Tracing } from '../../lib/tracing/index.ts';
 import { QueryMetrics } from '../../query/serving/index.ts';
 import type { WebSettings } from '../../server/web/index.ts';
+import type { ResourceUse } from '../../services/health/index.ts';
 import { QueryLog } from '../../services/usage/index.ts';
 import type { MoveBudget } from '../../storage/replication/index.ts';
 import type { ParsedNodeFlags } from '../flags/flags.ts';
@@ -52,6 +53,7 @@ export interface ClusterContext extends NodeContext {
   readonly files: FileTree;
   /** Limits the rate of outbound shard transfers. */
   readonly moves: Pick<MoveBudget, 'take'>;
+  readonly use: ResourceUse;
   /** In place of the configured integrations. */
   readonly notify?: Notifiers['notify'] | undefined;
   /** Registers a shutdown step. Steps run in reverse order, before the node leaves the cluster. */

@@ -7,6 +7,7 @@ import { handleActivityCalls, type QueryService } from '../../actors/index.ts';
 import type { ClusterNode } from '../../cluster/index.ts';
 import type { Calls } from '../../lib/calls/index.ts';
 import { NodeLink } from '../../lib/runtime/index.ts';
+import { HealthMonitor } from '../../services/health/index.ts';
 import type { ClusterStatus } from '../../services/status/index.ts';
 import { PresentTable } from '../../storage/shards/index.ts';
 import { ConfigApplier } from '../config/config_applier.ts';
@@ -64,6 +65,8 @@ export function startServices(node: Omit<ClusterContext, 'link' | 'calls' | 'onS
   const services = { ...discovery, ...alerting, ...storage, cluster, externalUrl, queries };
 
   watchClusterWarnings(context);
+  const health = new HealthMonitor(context);
+  context.onStop(() => health.stop());
   context.onStop(cluster.subscribe({ onMembers: onMemberDeath((nodeId) => link.nodeLost(nodeId)) }));
   cluster.handle(peerHandlers({ ...context, ...services }));
   wireMonitors(context);

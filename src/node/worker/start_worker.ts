@@ -45,6 +45,7 @@ import {
   RemoteReplicas,
   ShardsView,
 } from '../../query/serving/index.ts';
+import { type ResourceUse, serveWorkerHealth, systemUse } from '../../services/health/index.ts';
 import {
   type BucketAccess,
   type BucketSettings,
@@ -136,6 +137,8 @@ export interface WorkerDeps {
   readonly bucketAccess?: BucketAccess;
   /** In place of MessagePorts. */
   readonly openPorts?: OpenPorts;
+  /** In place of the thread's real use. */
+  readonly use?: ResourceUse;
   /** In place of connections to targets. */
   readonly createClient?: typeof createHttpClient;
 }
@@ -195,6 +198,7 @@ export async function startWorker(
     serve: (request, context) => requests.serve(request, context),
   });
   const peers = new PeerChannel(view, connections, tracer);
+  serveWorkerHealth(index, deps.use ?? systemUse, { ...shared, view, hosted, connections, peers });
   const replicasFor = (deadlineMs: number, query?: AskingQuery): RemoteReplicas =>
     new RemoteReplicas({ view, hosted, clock, peers }, deadlineMs, query);
   const engine = new Engine({ limits, features, clock, hasRoom });

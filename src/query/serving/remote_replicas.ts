@@ -23,7 +23,6 @@ import {
 } from '../../storage/shards/index.ts';
 import { isSplitError } from '../../storage/tsdb/index.ts';
 import {
-  ExecuteKind,
   type NearReplicas,
   type OpenShards,
   pinnedShards,
@@ -103,8 +102,6 @@ export class RemoteReplicas implements Replicas {
   readonly #view: ClusterView;
   readonly #deps: Deps;
   readonly #deadlineMs: number;
-  /** Set by the latest call of `assignment`. */
-  #isNear = false;
   readonly #query: AskingQuery;
   readonly #scope: Selectors | undefined;
 
@@ -131,7 +128,6 @@ export class RemoteReplicas implements Replicas {
   ): Assignment {
     if (this.#view.table.version === 0) throw noTableError();
     const assignment = this.#assignment(silent, selections);
-    this.#isNear = assignment.isNear === true || this.#query.isSmall === true;
     return this.#query.isTableOld === true ? { ...assignment, isFrozen: true } : assignment;
   }
 
@@ -192,9 +188,8 @@ export class RemoteReplicas implements Replicas {
     payload: Uint8Array,
     signal: AbortSignal,
   ): Promise<readonly Uint8Array[]> {
-    const { clock, peers } = this.#deps;
+    const { peers } = this.#deps;
     const { nodeId, shards } = at;
-    const startMs = clock.monotonicMs();
     const execution = {
       nodeId,
       shards,
@@ -204,13 +199,9 @@ export class RemoteReplicas implements Replicas {
       isReplaceable: this.#view.hasReplicas(nodeId, shards, noNodes),
       traceparent: this.#query.traceparent,
     };
-    const responses = await peers.execute(execution, { signal }).catch((error: unknown) => {
+    return peers.execute(execution, { signal }).catch((error: unknown) => {
       throw isSplitError(error) ? new StaleTableError(0, 0) : error;
     });
-    const isLittle = (this.#isNear && kind !== ExecuteKind.Batch) || kind === ExecuteKind.PastChanges;
-    if (isLittle && at.nodeId !== this.#view.self)
-      this.#view.notePace(at.nodeId, clock.monotonicMs() - startMs);
-    return responses;
   }
 
   avoid({ nodeId, shards }: ShardsAt, silent: NodeSet): boolean {

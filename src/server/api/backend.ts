@@ -133,6 +133,8 @@ export interface ClusterMemberView {
   readonly maintenanceUntil?: string;
   /** Present while it replays its WAL. Its state is `left` then. */
   readonly isStarting?: true;
+  /** Present while it is too slow to get work. */
+  readonly isDemoted?: true;
   /** Present until it has reported the samples that it stored without a quorum. */
   readonly hasUnlistedData?: true;
 }

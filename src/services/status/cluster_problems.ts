@@ -1,13 +1,15 @@
 /** The problems that follow from the member list and the shard table. Every node derives them for itself. Pure. */
 
-import { shardsMax } from '../../cluster/index.ts';
+import { type HealthRecord, shardsMax } from '../../cluster/index.ts';
 import type { Problem } from '../../lib/base/index.ts';
 import { formatDuration } from '../../lib/model/index.ts';
 import type { ClusterLayout, ClusterMemberView } from '../../server/api/index.ts';
+import { healthProblem } from './health_problems.ts';
 
 export interface ClusterFacts {
   readonly view: ClusterLayout;
   readonly nowMs: number;
+  readonly sick?: readonly HealthRecord[];
   /** Active members that gossip does not know: down for over a day, or since all nodes restarted. */
   readonly unseen?: readonly string[];
   /** For members that gossip does not know. */
@@ -38,6 +40,7 @@ export function clusterProblems(facts: ClusterFacts): ClusterProblem[] {
   const up = new Set(view.members.filter(isUp).map(({ id }) => id));
   return [
     ...leadership(facts, up),
+    ...(facts.sick ?? []).flatMap((record) => healthProblem(record) ?? []),
     ...unavailableData(facts, up),
     ...view.members.flatMap((member) => memberProblem(member, facts) ?? []),
     ...unseen.map((member): ClusterProblem => {
@@ -56,6 +59,12 @@ function leadership(facts: ClusterFacts, up: ReadonlySet<string>): Problem[] {
   const error = (code: Problem['code'], message: string): Problem[] => [{ code, severity: 'error', message }];
   if (view.controlGroup === null)
     return error('awaiting_bootstrap', 'The cluster is waiting for more nodes to bootstrap');
+  const isDemoted = view.members.some((one) => one.id === view.self && one.isDemoted);
+  if (isDemoted && facts.sick?.some(({ node }) => node === view.self) !== true)
+    return error(
+      'node_demoted',
+      `${view.self} is demoted, and cannot follow the leader. The other nodes have a quorum, and do its work`,
+    );
   if (view.frozen) return error('no_quorum', noQuorum(facts, view.controlGroup.voters, up));
   if (view.leader === null) return error('no_leader', 'The cluster has no leader');
   return view.version === 0 ? error('awaiting_bootstrap', 'There is no shard table yet') : [];

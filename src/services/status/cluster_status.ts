@@ -67,6 +67,7 @@ export class ClusterStatus {
     const verdict = verdictOf({
       view,
       nowMs: clock.nowMs(),
+      sick: cluster.health.records,
       unseen: expected.filter(({ id, status }) => status !== 'drained' && !known.has(id)).map(({ id }) => id),
       unlisted: unlisted.map(({ meta }) => meta.id).filter((id) => expected.some((one) => one.id === id)),
       maintenanceUntil: (id) => maintenanceUntil(cluster, id, clock),

@@ -24,7 +24,7 @@ export type KnownCluster = Pick<
   | 'term'
   | 'keyed'
   | 'hasUnlistedData'
->;
+> & { readonly health: Pick<ClusterNode['health'], 'records' | 'demoted'> };
 
 export function clusterView(
   name: string,
@@ -38,6 +38,7 @@ export function clusterView(
   for (const { owner } of shards) owned.set(owner, (owned.get(owner) ?? 0) + 1);
   const known = cluster.members().filter(({ state }) => state !== 'forgotten');
   const statuses = new Map(cluster.controlMembers().map(({ id, status }) => [id, status]));
+  const { demoted } = cluster.health;
   const starting = startingMembers(known);
   const members = known.map((member): ClusterMemberView => {
     const { id, startedAtMs } = member.meta;
@@ -51,6 +52,7 @@ export function clusterView(
       // stopped.
       ...(starting.has(id) && !isStarting && { state: 'dead' }),
       ...(isStarting && { isStarting, since: new Date(startedAtMs).toISOString() }),
+      ...(demoted.includes(id) && { isDemoted: true }),
       ...(until !== undefined && { maintenanceUntil: until }),
       ...(cluster.hasUnlistedData(member) && { hasUnlistedData: true }),
     };
@@ -70,7 +72,9 @@ export function clusterView(
     }),
     movements: movementsOf(
       shards,
-      known.filter(({ meta }) => !cluster.isFrozen || meta.lacksState !== true),
+      known.filter(
+        ({ meta }) => !demoted.includes(meta.id) && (!cluster.isFrozen || meta.lacksState !== true),
+      ),
     ),
     placement: (table?.placement?.jobs ?? []).map(({ job, labels, mixedUntilMs }) => {
       const isSettled = mixedUntilMs !== unsettledMs;

@@ -9,6 +9,7 @@ test('a node is in sync once its own transfers have ended, and then stays in syn
     nowMs += 5_000;
     return probe.pending({
       nodeId: 'b',
+      health: { demoted: [] },
       catchUp: async () => hasLeader,
       members: () => ['a', 'b', 'c'].map((id) => ({ state: 'alive', meta: { id } })),
       table: () => ({

@@ -2,6 +2,7 @@
 
 import { Gauge, type Registry } from '../../lib/base/index.ts';
 import type { Verdict } from '../../server/api/index.ts';
+import { isHealthCode } from './health_problems.ts';
 
 const levels = { ok: 0, warning: 1, error: 2 } as const;
 
@@ -45,6 +46,15 @@ export function registerStatusMetrics(registry: Registry, derive: () => Promise<
     (series, { problems }) => {
       for (const { code, severity, scope, nodes } of problems)
         if (scope === 'cluster') series.set({ code, severity, member: nodes[0] ?? '' }, 1);
+    },
+  );
+  gauge(
+    'torchring_slow_node_info',
+    'A constant 1 with the evidence for each node that the leader has found slow.',
+    ['member', 'evidence', 'remedy'],
+    (series, { problems }) => {
+      for (const { code, nodes, reason, remedy } of problems)
+        if (isHealthCode(code)) series.set({ member: nodes[0] ?? '', evidence: reason, remedy }, 1);
     },
   );
   gauge(

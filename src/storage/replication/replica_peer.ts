@@ -6,7 +6,7 @@
 import { proposalErrorCodes } from '../../cluster/index.ts';
 import { type Clock, CodedError, type Counter, delay, errorText, type Logger } from '../../lib/base/index.ts';
 import { callThread, type Thread } from '../../lib/calls/index.ts';
-import { type ClusterView, changeInSyncCall } from '../shards/index.ts';
+import { type ClusterView, changeInSyncCall, type PeerChannel } from '../shards/index.ts';
 import type { BlockCopy } from '../tsdb/index.ts';
 import { encodeFrames, type ReplicaFrame } from './frames.ts';
 import { isCaughtUp, needsSync } from './machine/progress.ts';
@@ -34,6 +34,7 @@ const nothingCopied = { resumedShards: 0, wholeShards: 0, bytes: 0 };
 export interface PeerDeps extends BlockDeps {
   readonly view: ClusterView;
   readonly control: Thread;
+  readonly peers: BlockDeps['peers'] & Pick<PeerChannel, 'reachesOtherThan'>;
   readonly moves: Pick<Moves, 'expect' | 'awaitBudget'>;
   readonly log: Logger;
   readonly catchUps: Counter;
@@ -51,6 +52,8 @@ export class ReplicaPeer {
   readonly #node: string;
   readonly #deps: PeerDeps;
   #timeout: { readonly ms: number; readonly setAtMs: number } = { ms: timeoutMs.first, setAtMs: 0 };
+  /** Applies once the replica has been removed. */
+  #nextTimeout = this.#timeout;
   /** Proposals that are being collected, by kind and table version. */
   readonly #batches = new Map<string, { shards: number[]; epochs: number[]; done: Promise<void> }>();
   #dividingUntilMs: number;
@@ -150,7 +153,7 @@ export class ReplicaPeer {
       const limitMs = sinceMs < this.#dividingUntilMs ? timeoutMs.max : usualMs;
       return nowMs - sinceMs > limitMs && (isInSync(state, follower) || follower.joining !== undefined);
     });
-    if (isLate) this.#timeout = { ms: Math.min(timeoutMs.max, usualMs * 2), setAtMs: nowMs };
+    this.#nextTimeout = isLate ? { ms: Math.min(timeoutMs.max, usualMs * 2), setAtMs: nowMs } : this.#timeout;
     return isLate;
   }
 
@@ -168,22 +171,26 @@ export class ReplicaPeer {
   }
 
   async #commit(key: string, { joins, version }: Proposal): Promise<void> {
-    const { control, log } = this.#deps;
+    const { control, log, view, peers } = this.#deps;
     const node = this.#node;
     this.#proposing++;
     if (joins) this.#joinedMs = this.clock.monotonicMs();
     await delay(this.clock, 1);
     const { shards = [], epochs = [] } = this.#batches.get(key) ?? {};
     this.#batches.delete(key);
-    const change = { nodeId: node, isInSync: joins, shards, epochs, version };
+    const isRemoval = !joins && shards.some((shard) => view.table.shards[shard]?.inSync.includes(node));
+    const reachesOthers = isRemoval ? await peers.reachesOtherThan(node) : undefined;
+    const change = { nodeId: node, isInSync: joins, reachesOthers, shards, epochs, version };
     try {
       await callThread(control, changeInSyncCall, change);
+      this.#timeout = this.#nextTimeout;
       const fields = { node, shards: shards.length };
       if (joins) log.info(fields, 'Replica joined the in-sync set');
       else log.info(fields, 'Removed a lagging replica from the in-sync set');
     } catch (error) {
-      const hasStopped = error instanceof CodedError && error.code === proposalErrorCodes.stopped;
-      if (!hasStopped && !this.link.isClosed)
+      const { stopped, refused } = proposalErrorCodes;
+      const isExpected = error instanceof CodedError && (error.code === stopped || error.code === refused);
+      if (!isExpected && !this.link.isClosed)
         log.warn({ node, err: errorText(error) }, 'Failed to update the in-sync replica set; retrying');
     }
     this.#proposing--;

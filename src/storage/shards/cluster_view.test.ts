@@ -163,10 +163,7 @@ test('a slow node is read only without another replica, and a small query is rea
   const shown = ({ whole }: Assignment): string[] => whole.map((at) => `${at.nodeId} ${at.shards}`);
   assert.deepEqual(shown(view.assignment), ['b 0,1,3', 'c 2']);
   assert.deepEqual(shown(view.nearAssignment), ['b 0,1,3', 'a 2']);
-  for (let call = 0; call < 20; call++) {
-    view.notePace('c', 2);
-    view.notePace('b', 202);
-  }
+  view.avoid('b', [0], new Set());
   assert.deepEqual(shown(view.assignment), ['c 0,2,3', 'b 1']);
   assert.deepEqual(shown(view.nearAssignment), ['c 0,3', 'b 1', 'a 2']);
   clock.advance(10_000);

@@ -23,7 +23,6 @@ import { emptyPolicy, type Policy } from '../policy/index.ts';
 import { actorErrorCodes } from './errors.ts';
 import { KnownDeletions } from './known_deletions.ts';
 import type { ClusterState, StreamListeners } from './messages.ts';
-import { NodePaces } from './node_paces.ts';
 import { assignmentOf, isListed, isSameOwnership, shardsMoved } from './table_view.ts';
 
 /** How many past tables are kept to tell whether the shards of a request have moved since. */
@@ -44,9 +43,8 @@ export class ClusterView {
   readonly #clock: Clock;
   readonly #past = new Map<number, ShardTable>();
   readonly #waiting = new Set<() => void>();
-  /** Nodes that just failed to respond, or are repeatedly slow. */
+  /** Nodes that just failed to respond. */
   readonly #avoided = new Map<string, Timer>();
-  readonly #paces = new NodePaces();
   #state: ClusterState;
   #deletions = new KnownDeletions();
   #assignment: Assignment;
@@ -162,26 +160,16 @@ export class ClusterView {
    */
   avoid(nodeId: string, shards: readonly number[], silent: NodeSet): boolean {
     if (!this.hasReplicas(nodeId, shards, silent)) return false;
-    this.#leaveAlone(nodeId, avoidMs);
-    return true;
-  }
-
-  /** Records a node's latency for a trivial request. A slow node is read only if no other replica will do. */
-  notePace(nodeId: string, tookMs: number): void {
-    const pauseMs = this.#paces.note(nodeId, tookMs, this.#clock.monotonicMs());
-    if (pauseMs > 0) this.#leaveAlone(nodeId, pauseMs);
-  }
-
-  #leaveAlone(nodeId: string, forMs: number): void {
     this.#avoided.get(nodeId)?.cancel();
     this.#avoided.set(
       nodeId,
-      this.#clock.after(forMs, () => {
+      this.#clock.after(avoidMs, () => {
         this.#avoided.delete(nodeId);
         this.#assign();
       }),
     );
     this.#assign();
+    return true;
   }
 
   #assign(): void {
@@ -194,8 +182,8 @@ export class ClusterView {
    */
   assignmentWithout(avoided: NodeSet, isNear = false): Assignment {
     const nowMs = this.#clock.monotonicMs();
-    const { table, live, unlisted } = this.#state;
-    const living = new Set(live);
+    const { table, live, unlisted, unreachable = [] } = this.#state;
+    const living = new Set(live.filter((node) => !unreachable.includes(node)));
     const isSettled = (shard: number): boolean =>
       living.has(table.shards[shard]?.owner ?? '') &&
       nowMs - (this.#ownedSinceMs[shard] ?? nowMs) >= this.#settleMs;
@@ -215,9 +203,13 @@ export class ClusterView {
     return this.#state.live.includes(nodeId);
   }
 
-  /** Whether the node is up and its disk is not full. */
+  isDemoted(nodeId: string): boolean {
+    return this.#state.demoted?.includes(nodeId) === true;
+  }
+
+  /** Whether the node is up, is not demoted, and has room on its disk. */
   acceptsSamples(nodeId: string): boolean {
-    return this.isLive(nodeId) && this.#state.full?.includes(nodeId) !== true;
+    return this.isLive(nodeId) && !this.isDemoted(nodeId) && this.#state.full?.includes(nodeId) !== true;
   }
 
   get live(): readonly string[] {

@@ -19,6 +19,8 @@ type Listener = { readonly stores: readonly number[]; readonly port: number };
 export interface SyncChange extends Epochs {
   readonly nodeId: string;
   readonly isInSync: boolean;
+  /** Set for the removal of an in-sync replica, which the leader may refuse: whether a third node responds in time. */
+  readonly reachesOthers?: boolean | undefined;
   /** The version of the table on which the proposal is based. */
   readonly version: number;
 }

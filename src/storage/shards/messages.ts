@@ -28,6 +28,10 @@ export interface ClusterState {
   readonly clusterId?: string;
   readonly table: ShardTable;
   readonly live: readonly string[];
+  /** Members that own nothing, and get no samples. */
+  readonly demoted?: readonly string[];
+  /** Demoted members that reads treat as down. */
+  readonly unreachable?: readonly string[];
   /** Members whose disk is full. */
   readonly full?: readonly string[];
   /** Members, dead ones included, that may have data of any shard without the table saying so. */

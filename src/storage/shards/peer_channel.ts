@@ -14,6 +14,9 @@ import { actorErrorCodes } from './errors.ts';
 import type { WorkerConnections } from './worker_connections.ts';
 
 const storeDeadlineMs = 5_000;
+/** As large as a small write, and larger than any network packet. */
+const echoPayload = new Uint8Array(10_000);
+const thirdNodeDeadlineMs = 500;
 
 type Responses = readonly Uint8Array[];
 
@@ -87,6 +90,26 @@ export class PeerChannel {
         signal,
       );
     });
+  }
+
+  /** A round trip to the worker with the shard, in the stream that writes take. */
+  async echo(nodeId: string, shard: number, deadlineMs: number): Promise<void> {
+    await this.#connections
+      .to(nodeId, shard)
+      .request({ kind: requestKinds.echo, shards: [], payload: echoPayload, deadlineMs, isUrgent: true });
+  }
+
+  /** False if other nodes are as slow to respond as this one, so that the fault is probably here. */
+  async reachesOtherThan(nodeId: string): Promise<boolean> {
+    const view = this.#view;
+    const others = view.live.filter(
+      (id) => id !== nodeId && id !== view.self && !view.isDemoted(id) && view.listenersOf(id)?.ports.length,
+    );
+    if (others.length === 0 || !view.hasVersion('0.6')) return true;
+    return Promise.any(others.slice(0, 3).map((id) => this.echo(id, 0, thirdNodeDeadlineMs))).then(
+      () => true,
+      () => false,
+    );
   }
 
   /** Sends the payload to each worker of this node that has any of the shards. */

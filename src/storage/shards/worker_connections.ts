@@ -113,6 +113,12 @@ export class WorkerConnections {
     return this.to(nodeId, counterpart ?? shards[index % shards.length] ?? 0);
   }
 
+  /** Undefined while there is no pipe to the worker with that port. */
+  trafficTo(nodeId: string, port: number): ChannelClient['traffic'] | undefined {
+    const route = this.#routes.get(nodeId)?.get(port);
+    return (route?.direct ?? route?.indirect)?.traffic;
+  }
+
   /** Serves a port that the control thread has passed on. */
   accept(port: MessagePort): void {
     this.#serve(portPipe(port));

@@ -7,7 +7,14 @@
  * what was acknowledged and not yet synced, since a failed fsync may have lost it ("Can applications recover from fsync
  * failures?", Rebello et al., 2020). Memory and disk agree when that is on disk, and only then anything new is taken.
  */
-import { type Clock, errorText, type Logger, type Timer } from '../../lib/base/index.ts';
+import {
+  type Clock,
+  errorText,
+  type Logger,
+  type TimedWrites,
+  type Timer,
+  WaitGauge,
+} from '../../lib/base/index.ts';
 import type { KeyOperation, KeyRange } from './engine.ts';
 import { FatalStoreError, StoreError, storeErrorCodes } from './errors.ts';
 import { FramePool } from './frame_pool.ts';
@@ -67,7 +74,8 @@ export interface GroupCommitDeps {
   readonly probeWrite?: () => Promise<void> | undefined;
 }
 
-export class GroupCommit {
+export class GroupCommit implements TimedWrites {
+  readonly waits: WaitGauge;
   /** For the values of operations: what is taken here comes back when it is written for good. */
   readonly frames: FramePool = new FramePool();
   /** While set, new samples are refused for this reason. Deletions and maintenance go on, because they free space. */
@@ -92,6 +100,7 @@ export class GroupCommit {
 
   constructor(deps: GroupCommitDeps) {
     this.#deps = deps;
+    this.waits = new WaitGauge(deps.clock);
     this.#lastSyncMs = deps.clock.monotonicMs();
     deps.engine.beforeSync = () => this.#beforeSync();
   }
@@ -133,6 +142,11 @@ export class GroupCommit {
     { sync = false, mayWait = false, isKept = false }: WriteOptions = {},
   ): Promise<void> {
     return this.#enqueue({ kind: 'operations', operations, sync }, mayWait, isKept);
+  }
+
+  probe(): void {
+    // A failure is handled and logged by the recovery path.
+    if (this.#queue.length === 0) this.write([syncMarker], { sync: this.#deps.fsync !== 'os' }).catch(noop);
   }
 
   /**
@@ -213,12 +227,15 @@ export class GroupCommit {
     const { clock, metrics } = this.#deps;
     const startedMs = clock.monotonicMs();
     let isKept: boolean;
+    this.waits.begin(startedMs);
     try {
       const works = group.map(({ work }) => work);
       isKept = await this.#perform(works, this.#syncDue(works));
     } catch (cause) {
       if (this.#refusal?.code !== storeErrorCodes.failed) this.#beginTrouble(cause);
       return;
+    } finally {
+      this.waits.end();
     }
     metrics.commitSeconds.observe((clock.monotonicMs() - startedMs) / 1000);
     this.#finish(group.length, isKept);

@@ -24,6 +24,8 @@ export class VirtualDisk {
   readonly #notes = new Map<Note, string>();
   /** No write to a store completes before this time, on the monotonic clock. */
   stalledUntilMs = 0;
+  /** What a scenario's flushes and moves would have written. */
+  bulkBytes = 0;
   /** How much longer a synced write takes. Other writes take a fifth of that. */
   readonly syncMs: Record<'stores' | 'raftLog', number> = { stores: 0, raftLog: 0 };
   /** The value that src/node/storage/power_mark.ts would find. */
@@ -186,20 +188,25 @@ export class VirtualDisk {
   /** The Raft store, all of whose writes are synced. */
   controlOf(process: VirtualProcess): ClusterStorage {
     const [disk, notes] = [this.#control, this.#notes];
-    const write = (run: () => unknown): Promise<void> => this.#write(process, run, 0, () => this.syncMs.raftLog);
+    const write = (run: () => unknown): Promise<void> =>
+      this.#write(process, run, 0, () => this.syncMs.raftLog);
     return {
       load: async () => disk.load(),
       persist: (persist) => write(() => disk.persist(persist)),
       loadBootstrap: async () => disk.bootstrap,
       saveBootstrap: (record) => write(() => disk.saveBootstrap(record)),
       readNote: async (note) => notes.get(note),
-      setNote: (note, holds, text = '') =>
-        write(() => (holds ? notes.set(note, text) : notes.delete(note))),
+      setNote: (note, holds, text = '') => write(() => (holds ? notes.set(note, text) : notes.delete(note))),
       close: async () => undefined,
     };
   }
 
-  async #write(process: VirtualProcess, write: () => unknown, notBeforeMs = 0, slowMs = (): number => 0): Promise<void> {
+  async #write(
+    process: VirtualProcess,
+    write: () => unknown,
+    notBeforeMs = 0,
+    slowMs = (): number => 0,
+  ): Promise<void> {
     // In steps, so that a hanging write ends when the disk recovers.
     for (let waitedMs = 0; waitedMs < slowMs(); waitedMs += 1_000)
       await delay(process, Math.min(1_000, slowMs() - waitedMs));

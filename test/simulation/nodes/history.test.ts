@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { SilentPeers } from '../../../src/cluster/control/silent_peers.ts';
 import { drawHistory, type HistoryOptions, type HistoryResult, runHistory } from './history.ts';
 import type { Injury } from './injuries.ts';
 import { allFeatures } from './workload/features.ts';
@@ -69,8 +68,8 @@ test('nodes lose their disks again and again', async () => {
   await passed(ofThree(4, 2, 'loseDisk'));
 });
 
-test('samples that an owner without a quorum replicated are found after that owner loses its disk', async (context) => {
+test('samples that an owner without a quorum replicated are found after that owner loses its disk', async () => {
   // The leader would usually move the shards away before their owner goes on without it.
-  context.mock.method(SilentPeers.prototype, 'has', () => false);
-  for (const seed of [2, 19]) await passed(ofThree(seed, 3, 'loseAlone'));
+  const flags = { 'cluster.demotion': 'false' };
+  for (const seed of [2, 19]) await passed({ ...ofThree(seed, 3, 'loseAlone'), flags });
 });

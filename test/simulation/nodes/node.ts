@@ -44,6 +44,7 @@ import { ExecuteKind, encodeSelect } from '../../../src/query/distributed/payloa
 import { openResponse } from '../../../src/query/distributed/response.ts';
 import type { EvaluationRange } from '../../../src/query/promql/index.ts';
 import type { RemoteBackend } from '../../../src/server/api/index.ts';
+import type { ResourceUse } from '../../../src/services/health/index.ts';
 import { ingestCall } from '../../../src/storage/ingest/index.ts';
 import type { IngestOutcome } from '../../../src/storage/ingest/ingest_outcome.ts';
 import type { ApiResponse } from '../../compatibility/peers/compare.ts';
@@ -135,7 +136,7 @@ export class VirtualNode {
 
   /** As `/-/ready`. */
   get isReady(): boolean {
-    return this.cluster?.readyForService === true;
+    return this.cluster?.readyForService === true && !this.cluster.health.isDemoted;
   }
 
   get isPaused(): boolean {
@@ -181,6 +182,8 @@ export class VirtualNode {
       ...this.#options,
       copies: flags.clusterReplicationFactor,
       zone: flags.nodeZone,
+      isDemotionOn: flags.clusterDemotion,
+      minInSync: flags.clusterMinInSync,
       ...(this.#config.flags?.['cluster.replace-after'] && { replaceAfterMs: flags.clusterReplaceAfterMs }),
       lostPowerSinceMs: this.disk.lostPowerSinceMs,
     };
@@ -201,6 +204,7 @@ export class VirtualNode {
       ...context,
       cluster,
       moves: { take },
+      use: this.#useOf(clock),
       files: this.disk.controlFilesOf(clock),
       externalUrl: `http://${this.id}:9090`,
       notify: async (request, signal) => {
@@ -249,6 +253,7 @@ export class VirtualNode {
     return startWorker(index, { ...this.#settings, ...ofFlags }, there, {
       ...deps,
       clock: host.process,
+      use: this.#useOf(host.process),
       openEngine: this.disk.engineOf(host.process),
       bucketAccess: {
         objects: this.#parts.bucket.clientOf(this.id, host.process),
@@ -265,6 +270,10 @@ export class VirtualNode {
       openListener: async (_, listener) => lines.open(host, listener),
       createClient: async () => targets.clientOf(host),
     });
+  }
+
+  #useOf(thread: VirtualProcess): ResourceUse {
+    return { cpuMs: () => thread.cpuMs, writtenBytes: () => this.disk.bulkBytes };
   }
 
   #observe(cluster: ClusterNode): () => void {

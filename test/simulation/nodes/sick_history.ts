@@ -71,7 +71,8 @@ export class SickHistory {
       pace: { lateMs: 20, diskMs: 5, copyMs: 0 },
       rules,
       alertmanager,
-      onNotification: (_, { alerts }) => this.#pages.push(...alerts.map(({ labels }) => `${labels['alertname']}`)),
+      onNotification: (_, { alerts }) =>
+        this.#pages.push(...alerts.map(({ labels }) => `${labels['alertname']}`)),
       ...options,
     });
     // A node that stalls scrapes late.
@@ -155,7 +156,9 @@ export class SickHistory {
 
   #checkScrapes(fromMs: number): void {
     const { targets } = this.cluster;
-    const served = targets.served.filter(({ startMs }) => startMs >= fromMs && startMs < fromMs + checkedForMs);
+    const served = targets.served.filter(
+      ({ startMs }) => startMs >= fromMs && startMs < fromMs + checkedForMs,
+    );
     for (const address of targets.addresses) {
       const own = served.filter(({ instance }) => `${instance}:80` === address);
       // A scrape may fall on either side of the period's ends.
@@ -169,8 +172,12 @@ export class SickHistory {
     const { cluster } = this;
     while (this.#isWriting) {
       const checked = this.#checked;
-      const done = node.isReady ? this.#write(node, node.id).then(() => this.#query(node, node.id, 1)) : undefined;
-      const judged = done?.catch((error: unknown) => checked && cluster.fault(`${node.id}: ${errorText(error)}`));
+      const done = node.isReady
+        ? this.#write(node, node.id).then(() => this.#query(node, node.id, 1))
+        : undefined;
+      const judged = done?.catch(
+        (error: unknown) => checked && cluster.fault(`${node.id}: ${errorText(error)}`),
+      );
       if (judged !== undefined) checked?.push(judged);
       await judged;
       await cluster.pause(cluster.world.between(500, 3_000));
@@ -190,7 +197,10 @@ export class SickHistory {
     const times = this.#acknowledged.get(prefix) ?? [];
     const atMs = times.at(-1) ?? 0;
     const range = { startMs: atMs, endMs: atMs, stepMs: 1, instant: true };
-    const { data, warnings = [] } = await node.answer(`ledger{instance=~"${prefix}-.*"}[${rangeMs}ms]`, range);
+    const { data, warnings = [] } = await node.answer(
+      `ledger{instance=~"${prefix}-.*"}[${rangeMs}ms]`,
+      range,
+    );
     // Scrapes and rule steps that were missed before the cure leave a gap, which no node can fill.
     const unexpected = warnings.filter((text) => rangeMs === 1 || !/not scraped|rule results/.test(text));
     if (unexpected.length > 0) throw new Error(`a query warned: ${unexpected}`);

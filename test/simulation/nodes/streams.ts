@@ -103,7 +103,8 @@ export class VirtualStreams {
       const opened = openStream(this.#network, [host, listener], 'worker stream', (theirs) => {
         listener.onCaller(host.id, theirs);
         wayOf(
- this.#network, listener,
+          this.#network,
+          listener,
           host,
         )(() => {
           timer.cancel();

@@ -72,7 +72,8 @@ export class VirtualTransports {
       this.#listeners.set(address, listener);
       return Number(address.split(':')[1]);
     };
-    return { pool: new VirtualCalls(host, this.#network, this.#listeners), server: { start, stop } };
+    const newPool = (): Calls => new VirtualCalls(host, this.#network, this.#listeners);
+    return { pool: newPool(), healthPool: newPool(), server: { start, stop } };
   }
 }
 
@@ -201,7 +202,12 @@ class VirtualCalls implements Calls {
   }
 
   /** What was given up is served all the same. */
-  #call<T>(address: string, { deadlineMs, signal }: CallOptions, requestBytes: number, serve: Serve<T>): Promise<T> {
+  #call<T>(
+    address: string,
+    { deadlineMs, signal }: CallOptions,
+    requestBytes: number,
+    serve: Serve<T>,
+  ): Promise<T> {
     const { promise, resolve, reject } = Promise.withResolvers<T>();
     const host = this.#host;
     if (host.process.hasEnded) return promise;
@@ -223,7 +229,8 @@ class VirtualCalls implements Calls {
     const way = this.#network.inOrder(peer, host);
     const connection = this.#connectionTo(address, peer);
     const back = (run: () => void, bytes = 0): void => {
-      if (!peer.process.hasLostPower) connection.back(bytes, () => way(() => this.#underWay.has(cancel) && run()));
+      if (!peer.process.hasLostPower)
+        connection.back(bytes, () => way(() => this.#underWay.has(cancel) && run()));
     };
     const refuse = (): void => back(() => fail(unavailable));
     const response = async (): Promise<void> => {
@@ -238,7 +245,7 @@ class VirtualCalls implements Calls {
       }
       peer.serving.delete(refuse);
     };
-    const arrive = (): void => {
+    const arrive = () => {
       if (!peer.isOpen && peer.process.hasLostAddress) return;
       if (!peer.isOpen) return back(() => fail(unavailable, 'connect ECONNREFUSED'));
       peer.serving.add(refuse);

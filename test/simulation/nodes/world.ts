@@ -85,6 +85,8 @@ export class VirtualProcess implements Clock {
   hasLostPower = false;
   /** As with a killed container: its connections are closed, and new ones get no response. */
   hasLostAddress = false;
+  /** Virtual work takes no time, so a scenario adds the CPU time of its load. */
+  cpuMs = 0;
   readonly #ends = new Set<() => void>();
   readonly #clockOffsetMs: () => number;
   /** Set for a thread. */

@@ -156,6 +156,7 @@ export interface Member {
   version: string;
   configHash: string;
   maintenanceUntil?: string;
+  isDemoted?: true;
   isStarting?: true;
 }
 

@@ -9,6 +9,8 @@ import type { GenFile, GenMessage, GenService } from "@bufbuild/protobuf/codegen
 import { fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";
 import type { GossipPacketSchema, GossipResponseSchema } from "./gossip_pb.ts";
 import { file_torchring_v1_gossip } from "./gossip_pb.ts";
+import type { HealthRequestSchema, HealthResponseSchema } from "./health_pb.ts";
+import { file_torchring_v1_health } from "./health_pb.ts";
 import type { BootstrapMessageSchema, BootstrapResponseSchema, ProposeRequestSchema, ProposeResponseSchema, RaftBatchResponseSchema, RaftBatchSchema } from "./raft_pb.ts";
 import { file_torchring_v1_raft } from "./raft_pb.ts";
 import type { Message } from "@bufbuild/protobuf";
@@ -17,7 +19,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file torchring/v1/node.proto.
  */
 export const file_torchring_v1_node: GenFile = /*@__PURE__*/
-  fileDesc("Chd0b3JjaHJpbmcvdjEvbm9kZS5wcm90bxIMdG9yY2hyaW5nLnYxIoMBCghFbnZlbG9wZRIMCgRmcm9tGAEgASgJEhIKCmFjdG9yX3BhdGgYAiABKAkSDAoEa2luZBgDIAEoCRIPCgdwYXlsb2FkGAQgASgMEhMKC2RlYWRsaW5lX21zGAUgASgNEg0KBWVycm9yGAYgASgJEhIKCmVycm9yX2NvZGUYByABKAky4AIKC05vZGVTZXJ2aWNlEkIKBkdvc3NpcBIaLnRvcmNocmluZy52MS5Hb3NzaXBQYWNrZXQaHC50b3JjaHJpbmcudjEuR29zc2lwUmVzcG9uc2USQAoEUmFmdBIXLnRvcmNocmluZy52MS5SYWZ0QmF0Y2gaHy50b3JjaHJpbmcudjEuUmFmdEJhdGNoUmVzcG9uc2USSAoFQmlydGgSHi50b3JjaHJpbmcudjEuQm9vdHN0cmFwTWVzc2FnZRofLnRvcmNocmluZy52MS5Cb290c3RyYXBSZXNwb25zZRJGCgdQcm9wb3NlEhwudG9yY2hyaW5nLnYxLlByb3Bvc2VSZXF1ZXN0Gh0udG9yY2hyaW5nLnYxLlByb3Bvc2VSZXNwb25zZRI5CgdEZWxpdmVyEhYudG9yY2hyaW5nLnYxLkVudmVsb3BlGhYudG9yY2hyaW5nLnYxLkVudmVsb3BlYgZwcm90bzM", [file_torchring_v1_gossip, file_torchring_v1_raft]);
+  fileDesc("Chd0b3JjaHJpbmcvdjEvbm9kZS5wcm90bxIMdG9yY2hyaW5nLnYxIoMBCghFbnZlbG9wZRIMCgRmcm9tGAEgASgJEhIKCmFjdG9yX3BhdGgYAiABKAkSDAoEa2luZBgDIAEoCRIPCgdwYXlsb2FkGAQgASgMEhMKC2RlYWRsaW5lX21zGAUgASgNEg0KBWVycm9yGAYgASgJEhIKCmVycm9yX2NvZGUYByABKAkypQMKC05vZGVTZXJ2aWNlEkIKBkdvc3NpcBIaLnRvcmNocmluZy52MS5Hb3NzaXBQYWNrZXQaHC50b3JjaHJpbmcudjEuR29zc2lwUmVzcG9uc2USQAoEUmFmdBIXLnRvcmNocmluZy52MS5SYWZ0QmF0Y2gaHy50b3JjaHJpbmcudjEuUmFmdEJhdGNoUmVzcG9uc2USSAoFQmlydGgSHi50b3JjaHJpbmcudjEuQm9vdHN0cmFwTWVzc2FnZRofLnRvcmNocmluZy52MS5Cb290c3RyYXBSZXNwb25zZRJGCgdQcm9wb3NlEhwudG9yY2hyaW5nLnYxLlByb3Bvc2VSZXF1ZXN0Gh0udG9yY2hyaW5nLnYxLlByb3Bvc2VSZXNwb25zZRJDCgZIZWFsdGgSGy50b3JjaHJpbmcudjEuSGVhbHRoUmVxdWVzdBocLnRvcmNocmluZy52MS5IZWFsdGhSZXNwb25zZRI5CgdEZWxpdmVyEhYudG9yY2hyaW5nLnYxLkVudmVsb3BlGhYudG9yY2hyaW5nLnYxLkVudmVsb3BlYgZwcm90bzM", [file_torchring_v1_gossip, file_torchring_v1_health, file_torchring_v1_raft]);
 
 /**
  * A message to an actor on another node, and the actor's answer.
@@ -107,6 +109,14 @@ export const NodeService: GenService<{
     methodKind: "unary";
     input: typeof ProposeRequestSchema;
     output: typeof ProposeResponseSchema;
+  },
+  /**
+   * @generated from rpc torchring.v1.NodeService.Health
+   */
+  health: {
+    methodKind: "unary";
+    input: typeof HealthRequestSchema;
+    output: typeof HealthResponseSchema;
   },
   /**
    * @generated from rpc torchring.v1.NodeService.Deliver

@@ -67,6 +67,7 @@ test('the view shows owners, voters, transfers, and transfers that wait for a no
   };
   const cluster: KnownCluster = {
     nodeId: 'b',
+    health: { records: [], demoted: [] },
     leader: () => undefined,
     isFrozen: true,
     term: () => 4,

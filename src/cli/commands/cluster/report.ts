@@ -63,10 +63,11 @@ export function membersText({ members, leader, controlGroup }: ClusterOverview, 
   return table(['NODE', 'STATE', 'SINCE', 'RAFT', 'SHARDS', 'ZONE', 'HTTP', 'VERSION'], rows);
 }
 
-function stateText({ state, status, isStarting, maintenanceUntil }: ClusterMemberView): string {
+function stateText({ state, status, isStarting, isDemoted, maintenanceUntil }: ClusterMemberView): string {
   return [
     isStarting === true ? 'starting' : (stateWords[state] ?? state),
     ...(status === 'active' ? [] : [status]),
+    ...(isDemoted === true ? ['demoted'] : []),
     ...(maintenanceUntil === undefined ? [] : [`maintenance until ${maintenanceUntil.replace(/\.\d+/, '')}`]),
   ].join(', ');
 }

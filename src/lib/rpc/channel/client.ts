@@ -96,6 +96,13 @@ export class ChannelClient {
     });
   }
 
+  /** The age of the oldest pending request, and the bytes that the pipe has carried. */
+  get traffic(): { readonly waitingMs: number; readonly bytes: number } {
+    const nowMs = this.#options.clock.monotonicMs();
+    const [oldest] = this.#pending.values();
+    return { waitingMs: nowMs - (oldest?.startMs ?? nowMs), bytes: this.#framer.carriedBytes };
+  }
+
   /** Closes the pipe once no request is pending. */
   retire(): void {
     this.#idleMs = 0;

@@ -62,6 +62,8 @@ export const sizeOf = (parts: readonly Uint8Array[]): number =>
   parts.reduce((sum, { length }) => sum + length, 0);
 
 export class Framer {
+  /** Received, or acknowledged by the other end. */
+  carriedBytes = 0;
   readonly #pipe: Pipe;
   readonly #events: FramerEvents;
   /** By message ID, in the order of their next turn. */
@@ -159,6 +161,7 @@ export class Framer {
 
   #receive(packet: Uint8Array): void {
     this.#events.onPacket();
+    this.carriedBytes += packet.length;
     this.#receivedBytes += packet.length;
     if (this.#receivedBytes >= chunkBytes) {
       this.#frame(frameTypes.ack, this.#receivedBytes);
@@ -186,6 +189,7 @@ export class Framer {
     } else if (frameType === frameTypes.chunk) this.#readChunk(id, reader.block());
     else if (frameType === frameTypes.discard) this.#incoming.delete(id);
     else if (frameType === frameTypes.ack) {
+      this.carriedBytes += id;
       this.#unacknowledgedBytes -= id;
       if (this.#outgoing.size > 0) this.#scheduleFlush();
     } else throw new Error(`unknown frame type ${frameType}`);

@@ -22,6 +22,8 @@ export const requestKinds = {
   probe: 'probe',
   /** To a control thread: a call, as JSON. */
   call: 'call',
+  /** To a worker: returns the payload. Requires cluster version 0.6. */
+  echo: 'echo',
   /** To a control thread: does nothing. */
   ping: 'ping',
   /** To a control thread: the sender is about to acknowledge writes without a quorum. */

@@ -12,6 +12,7 @@ import {
 } from '@bufbuild/protobuf';
 import type { MethodDefinition, ServiceDefinition, UntypedServiceImplementation } from '@grpc/grpc-js';
 import type { GossipPacket, GossipResponse } from '../../../../proto/gen/torchring/v1/gossip_pb.ts';
+import type { HealthRequest, HealthResponse } from '../../../../proto/gen/torchring/v1/health_pb.ts';
 import type { Envelope } from '../../../../proto/gen/torchring/v1/node_pb.ts';
 import type {
   BootstrapMessage,
@@ -39,12 +40,13 @@ export interface UnaryCalls {
   raft: [RaftBatch, RaftBatchResponse];
   birth: [BootstrapMessage, BootstrapResponse];
   propose: [ProposeRequest, ProposeResponse];
+  health: [HealthRequest, HealthResponse];
   deliver: [Envelope, Envelope];
 }
 
 export type UnaryName = keyof UnaryCalls;
 
-export const unaryNames: readonly UnaryName[] = ['gossip', 'raft', 'birth', 'propose', 'deliver'];
+export const unaryNames: readonly UnaryName[] = ['gossip', 'raft', 'birth', 'propose', 'health', 'deliver'];
 
 export type UnaryHandlers = {
   [N in UnaryName]: (request: UnaryCalls[N][0], context: CallContext) => Promise<UnaryCalls[N][1]>;

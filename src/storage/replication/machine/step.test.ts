@@ -30,11 +30,11 @@ class Owner {
     }
   }
 
-  table(entry: Partial<ShardEntry>): void {
+  table(entry: Partial<ShardEntry>, demoted: string[] = []): void {
     const shards = [
       { owner: 'a', epoch: 1, replicas: ['a', 'b'], inSync: ['a', 'b'], holders: [], ...entry },
     ];
-    const cluster = { self: 'a', table: { version: ++this.#version, shards }, live: ['a', 'b'] };
+    const cluster = { self: 'a', table: { version: ++this.#version, shards }, live: ['a', 'b'], demoted };
     this.step({ type: 'cluster', cluster, inheritedEpoch: undefined });
   }
 
@@ -218,4 +218,19 @@ test('an in-sync follower has every acknowledged write, in any order of events',
   const results = Array.from({ length: 40 }, (_, seed) => runHistory(seed + 1));
   assert.ok(results.every(({ acknowledged }) => acknowledged > 50));
   assert.ok(results.reduce((sum, { joins }) => sum + joins, 0) > 100);
+});
+
+test('writes wait for a demoted follower only while it may serve queries by the old table', () => {
+  const owner = new Owner();
+  owner.sync(0);
+  owner.write();
+  owner.table({ inSync: ['a'] }, ['b']);
+  owner.now.monotonicMs += 999;
+  owner.tick();
+  owner.runTimers();
+  assert.deepEqual([owner.settled, owner.take('sync')], [[], []]);
+  owner.now.monotonicMs += 1;
+  owner.tick();
+  owner.write();
+  assert.deepEqual(owner.settled, ['1', '2']);
 });

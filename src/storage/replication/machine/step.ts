@@ -73,6 +73,7 @@ function applyToStream(state: ReplicaState, event: Extract<Event, { stream: numb
 }
 
 function syncIfAwaited(state: ReplicaState, follower: Follower): void {
+  if (state.cluster.demoted?.includes(follower.node) === true && !isInSync(state, follower)) return;
   if (follower.progress.name === 'idle' && isAwaited(state, follower)) becomeSyncing(state, follower);
 }
 
@@ -106,7 +107,7 @@ function onCluster(state: ReplicaState, { cluster, inheritedEpoch }: EventOf<'cl
     for (const follower of state.followers?.values() ?? []) close(state, follower);
     state.followers = undefined;
   }
-  if (isOwner) updateFollowers(state, !state.hasOwned && inheritedEpoch === entry.epoch);
+  if (isOwner) updateFollowers(state, before, !state.hasOwned && inheritedEpoch === entry.epoch);
   for (const node of isOwner ? entry.inSync : [])
     check(
       state,
@@ -116,7 +117,7 @@ function onCluster(state: ReplicaState, { cluster, inheritedEpoch }: EventOf<'cl
 }
 
 /** `isInherited`: joins may have been proposed before a restart. */
-function updateFollowers(state: ReplicaState, isInherited: boolean): void {
+function updateFollowers(state: ReplicaState, before: ShardEntry, isInherited: boolean): void {
   const { entry, cluster } = state;
   const nodes = new Set([...entry.replicas, ...entry.inSync].filter((node) => node !== cluster.self));
   const followers = state.followers ?? new Map<string, Follower>();
@@ -143,6 +144,11 @@ function updateFollowers(state: ReplicaState, isInherited: boolean): void {
       becomeIdle(state, follower);
     }
     follower.disk = diskOf(state, node);
+    if (cluster.demoted?.includes(node) === true && !isInSync(state, follower)) {
+      // It is running, so it may still serve queries by the old table.
+      if (before.inSync.includes(node)) follower.leaving = { untilMs: state.now.monotonicMs + tableValidMs };
+      becomeIdle(state, follower);
+    }
     if (!isAwaited(state, follower)) release(state, follower);
     else if (follower.joining?.isUnsure !== true) syncIfAwaited(state, follower);
   }

@@ -48,7 +48,7 @@ export class ReplicaNode {
     respondToProbes(request, async () => emptyReplica);
   /** How often the node has found that its owner lacks samples. */
   timesAhead = 0;
-  readonly peers: Pick<PeerChannel, 'replicate'>;
+  readonly peers: Pick<PeerChannel, 'replicate' | 'reachesOtherThan'>;
   #version = 0;
 
   constructor(self: string, scheduler: DeterministicScheduler, store: ShardStore, peer: Peer) {
@@ -68,6 +68,7 @@ export class ReplicaNode {
       },
     };
     this.peers = {
+      reachesOtherThan: async () => true,
       replicate: async (_, frames, encode, options) => {
         const payload = encode(frames).slice();
         return [

@@ -45,6 +45,7 @@ export function NodeCard({
           <h2 style={{ flex: 1 }}>{id}</h2>
           {cluster.leader === id && <Status tone="info">leader</Status>}
           {status !== 'active' && <Status tone="warn">{status}</Status>}
+          {member.isDemoted && <Status tone="warn">demoted</Status>}
           <Status tone={tone}>{state}</Status>
         </Group>
         <p className="muted">{details.filter(Boolean).join(' · ')}</p>

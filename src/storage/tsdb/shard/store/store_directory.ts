@@ -4,6 +4,7 @@
  * costs nothing and dropping one is deleting a key range.
  */
 
+import type { TimedWrites } from '../../../../lib/base/index.ts';
 import {
   AssertionError,
   assert,
@@ -115,6 +116,7 @@ export interface StoreDirectory {
   check(scope: CheckScope): Promise<RepairRequest | undefined>;
   /** Refuses new samples for this reason; undefined accepts them again. */
   setLowSpace(reason: string | undefined): void;
+  readonly writes: TimedWrites;
   /** Why the store does not accept samples, if it does not. */
   readonly refusal: string | undefined;
   /** Writes what is pending and lets go of the folder. */
@@ -461,6 +463,10 @@ class EngineStoreDirectory implements StoreDirectory {
     const { integrity } = this.#options;
     assert(integrity !== undefined, 'a store that is checked has access to its files');
     return checkStore(integrity, this.#blocks, this.#blockDeps, scope);
+  }
+
+  get writes(): TimedWrites {
+    return this.#commit;
   }
 
   setLowSpace(reason: string | undefined): void {

@@ -1,6 +1,6 @@
 /**
  * The live members that do not respond to the leader. Gossip reaches them through other nodes, but shard tables do not, so
- * they would never learn of a shard that they were given.
+ * they would never learn of a shard that they were given. From cluster version 0.6 on, such a member is demoted instead.
  */
 
 /** By then the member has found that it has no quorum, and a crashed one has been declared dead. */

@@ -1,0 +1,31 @@
+/** What nodes measure about their work, and from which wait on it counts as slow. See docs/design/health.md. */
+
+export type WaitKind = 'wal' | 'raftLog' | 'worker' | 'link';
+
+/** Nodes take one sample of each wait in a round. */
+export const roundMs = 1_000;
+export const slowMs: Readonly<Record<WaitKind, number>> = { wal: 300, raftLog: 300, worker: 200, link: 200 };
+/** Work that has waited this long is failing rather than slow. */
+export const stalledMs = 4_000;
+
+export interface Wait {
+  readonly kind: WaitKind;
+  /** The other end of a link; otherwise empty. */
+  readonly peer: string;
+  readonly latestMs: number;
+  /** A wait that persists, and that the node's own load does not explain. */
+  readonly lastingMs: number;
+}
+
+export interface HealthReport {
+  readonly node: string;
+  /** Of the links, only the fastest and the slowest few. */
+  readonly waits: readonly Wait[];
+  /** How much the node's own load may add to the waits on its links. */
+  readonly loadMs: number;
+  /** The node hears from no leader. */
+  readonly isFrozen: boolean;
+}
+
+/** From half of the limit on, a wait is probed and reported in every round, and keeps a sick node from returning. */
+export const isNotable = (kind: WaitKind, waitMs: number): boolean => waitMs >= slowMs[kind] / 2;

@@ -1,0 +1,197 @@
+/** Decides, on the leader, which sick nodes are demoted and when they return. Pure. Each term has a new one. */
+import { assert } from '../../lib/base/index.ts';
+import { isLiving, type Member } from '../gossip/types.ts';
+import type { ShardTable } from '../ring/shard_table.ts';
+import { type Dated, diagnose, type Finding, isFailing, isOneLink, type Symptom } from './diagnosis.ts';
+import type { HealthReport } from './evidence.ts';
+import { demotedIn, type HealthRecord } from './health_records.ts';
+import type { Presence } from './presence.ts';
+
+/** A finding counts once a report that is this much newer repeats it. By then all nodes have reported a common cause. */
+const confirmMs = 2_000;
+const reportAgeMs = { fresh: 5_000, max: 30_000 } as const;
+const probationMs = { first: 30_000, max: 32 * 60_000, forgottenAfter: 60 * 60_000 } as const;
+/** A symptom that one node loses, and another gets within this time, has moved with the work. */
+const movedWithinMs = 20_000;
+/** From causes to their effects. */
+const symptoms: readonly Symptom[] = ['wal', 'raftLog', 'worker', 'link', 'flapping'];
+
+export interface KeeperSettings {
+  readonly nodeId: string;
+  readonly isDemotionOn: boolean;
+  readonly minInSync: number;
+}
+
+export interface HealthFacts {
+  readonly nowMs: number;
+  readonly records: readonly HealthRecord[];
+  /** Up or down, but neither drained nor forgotten. */
+  readonly members: readonly Member[];
+  readonly presence: Pick<Presence, 'isRunning' | 'isSettled' | 'isFlapping'>;
+  readonly table: ShardTable;
+}
+
+export class HealthKeeper {
+  readonly reports: Map<string, Dated<HealthReport>> = new Map();
+  readonly #settings: KeeperSettings;
+  readonly #startMs: number;
+  #sickSinceMs = new Map<string, number>();
+  /** By node: when it was last sick or silent, and when it last had the symptom that its record names. */
+  readonly #unwellMs = new Map<string, number>();
+  readonly #symptomMs = new Map<string, number>();
+
+  constructor(settings: KeeperSettings, nowMs: number) {
+    this.#settings = settings;
+    this.#startMs = nowMs;
+  }
+
+  /** Returns the records to commit, if they change. */
+  tick(facts: HealthFacts): readonly HealthRecord[] | undefined {
+    const { nowMs, members } = facts;
+    for (const [node, { atMs }] of this.reports)
+      if (nowMs - atMs > reportAgeMs.max) this.reports.delete(node);
+    const findings = this.#findings(facts);
+    this.#sickSinceMs = new Map(
+      findings.map(({ node, atMs }) => [node, this.#sickSinceMs.get(node) ?? atMs]),
+    );
+    let records = facts.records.filter(({ node }) => members.some(({ meta }) => meta.id === node));
+    for (const member of members) {
+      const { id } = member.meta;
+      const before = records.find(({ node }) => node === id);
+      const finding = findings.find(({ node }) => node === id);
+      const next = this.#next(member, before, finding, { ...facts, records });
+      if (next !== before) records = [...records.filter((one) => one !== before), ...(next ? [next] : [])];
+    }
+    assert(demotedIn(records).length <= demotedMax(facts), 'demoted nodes are a minority');
+    const isSame =
+      records.length === facts.records.length && records.every((one) => facts.records.includes(one));
+    return isSame ? undefined : records;
+  }
+
+  #findings({ nowMs, records, members, presence, table }: HealthFacts): Dated<Finding>[] {
+    const { nodeId: leader } = this.#settings;
+    const ids = members.map(({ meta }) => meta.id);
+    const watched = new Set(records.filter(({ state }) => state !== 'recovered').map(({ node }) => node));
+    const isJudged = (id: string): boolean =>
+      watched.has(id) ? presence.isRunning(id) : presence.isSettled(id, nowMs);
+    const costOf = (id: string): number => {
+      if (watched.has(id)) return 0;
+      const inSync = table.shards.filter((shard) => shard.inSync.includes(id));
+      const alone = inSync.filter((shard) => shard.inSync.length === 1);
+      return 1 + alone.length * table.shards.length + inSync.length;
+    };
+    const found = diagnose({
+      leader,
+      nodes: new Set(ids.filter(isJudged)),
+      reports: [...this.reports.values()].filter(({ node }) => presence.isRunning(node)),
+      freshSinceMs: nowMs - reportAgeMs.fresh,
+      watched,
+      costOf,
+    });
+    for (const node of ids)
+      if (presence.isFlapping(node) && !found.some((one) => one.node === node))
+        found.push({ node, symptom: 'flapping', peers: [], waitMs: 0, usualMs: 0, atMs: nowMs });
+    return found;
+  }
+
+  #next(
+    member: Member,
+    before: HealthRecord | undefined,
+    found: Dated<Finding> | undefined,
+    facts: HealthFacts,
+  ): HealthRecord | undefined {
+    if (found === undefined) return before && this.#withoutSymptom(member, before, facts);
+    const { atMs, ...finding } = found;
+    const { id, startedAtMs } = member.meta;
+    const { nowMs } = facts;
+    let record = before;
+    if (record === undefined || record.state === 'recovered') {
+      const isConfirmed =
+        finding.symptom === 'flapping' || atMs - (this.#sickSinceMs.get(id) ?? atMs) >= confirmMs;
+      // A suspect that does not report is about to be declared dead, which costs it no probation.
+      if (!isConfirmed || (member.state === 'suspect' && !this.#hasFreshReport(id, nowMs))) return before;
+      const doubledMs = Math.min(2 * (before?.probationMs ?? probationMs.first / 2), probationMs.max);
+      const state = this.#hasMovedHere(finding, facts) ? 'load' : 'demoted';
+      record = { ...finding, state, probationMs: doubledMs, startedAtMs };
+    } else if (saysMore(finding, record) || this.#msSince(this.#symptomMs, id, nowMs) > probationMs.first)
+      record = { ...record, ...finding };
+    this.#unwellMs.set(id, nowMs);
+    if (finding.symptom === record.symptom) this.#symptomMs.set(id, nowMs);
+    const state = this.#stateOf(record, isFailing(record) && !isOneLink(record), facts);
+    return state === record.state ? record : { ...record, state };
+  }
+
+  #withoutSymptom(
+    { meta, state }: Member,
+    record: HealthRecord,
+    facts: HealthFacts,
+  ): HealthRecord | undefined {
+    const { nowMs, records } = facts;
+    const healthyMs = (): number => this.#msSince(this.#unwellMs, meta.id, nowMs);
+    if (record.state === 'recovered')
+      return healthyMs() > record.probationMs + probationMs.forgottenAfter ? undefined : record;
+    if (!isLiving(state) || !this.#hasFreshReport(meta.id, nowMs)) this.#unwellMs.set(meta.id, nowMs);
+    const seemsWell = healthyMs() > reportAgeMs.fresh;
+    const mustReturn =
+      record.state === 'demoted' &&
+      (this.#stateOf(record, !seemsWell, facts) !== 'demoted' ||
+        (seemsWell &&
+          records.some((other) => other.state === 'outnumbered' && this.#sickSinceMs.has(other.node))));
+    // A restart is the usual remedy.
+    const hasRestarted = meta.startedAtMs !== record.startedAtMs;
+    const hasPassed = healthyMs() >= (record.state === 'demoted' ? record.probationMs : probationMs.first);
+    return mustReturn || hasRestarted || hasPassed ? { ...record, state: 'recovered' } : record;
+  }
+
+  /** The replicas of a node that `isUseless` are no reason to keep it. */
+  #stateOf({ node, state }: HealthRecord, isUseless: boolean, facts: HealthFacts): HealthRecord['state'] {
+    const { isDemotionOn, minInSync } = this.#settings;
+    if (!isDemotionOn) return 'disabled';
+    if (state === 'load' && !isUseless) return 'load';
+    const demoted = demotedIn(facts.records).filter((id) => id !== node);
+    const sick = new Set([...this.#sickSinceMs.keys(), node]);
+    const isNew = !demotedIn(facts.records).includes(node);
+    if (demoted.length >= demotedMax(facts) || (isNew && sick.size > demotedMax(facts))) return 'outnumbered';
+    const usable = facts.members
+      .filter((one) => isLiving(one.state) && one.meta.role === 'node' && one.meta.isDiskFull !== true)
+      .map(({ meta }) => meta.id)
+      .filter((id) => id !== node && !demoted.includes(id));
+    const isNeeded = facts.table.shards.some(
+      ({ replicas }) =>
+        replicas.includes(node) && replicas.filter((id) => usable.includes(id)).length < minInSync,
+    );
+    return usable.length === 0 || (isNeeded && !isUseless) ? 'needed' : 'demoted';
+  }
+
+  /** A huge target slows whichever node owns it, and demoting each in turn would not help. */
+  #hasMovedHere({ node, symptom }: Finding, { records, nowMs }: HealthFacts): boolean {
+    return records.some(
+      (other) =>
+        other.node !== node &&
+        other.symptom === symptom &&
+        other.state !== 'recovered' &&
+        !isOneLink(other) &&
+        !this.#sickSinceMs.has(other.node) &&
+        this.#msSince(this.#symptomMs, other.node, nowMs) < movedWithinMs,
+    );
+  }
+
+  #hasFreshReport(node: string, nowMs: number): boolean {
+    return nowMs - (this.reports.get(node)?.atMs ?? -Infinity) <= reportAgeMs.fresh;
+  }
+
+  /** A new leader assumes the worst about the time before its term. */
+  #msSince(times: ReadonlyMap<string, number>, node: string, nowMs: number): number {
+    return nowMs - (times.get(node) ?? this.#startMs);
+  }
+}
+
+const demotedMax = ({ members }: HealthFacts): number => Math.max(0, Math.floor((members.length - 1) / 2));
+
+/** Whether the finding is nearer to the cause than the record, or more severe. */
+function saysMore(finding: Finding, record: Finding): boolean {
+  if (finding.symptom !== record.symptom)
+    return symptoms.indexOf(finding.symptom) < symptoms.indexOf(record.symptom);
+  if (finding.peers.length !== record.peers.length) return finding.peers.length > record.peers.length;
+  return isFailing(finding) && !isFailing(record);
+}

@@ -1,0 +1,46 @@
+/**
+ * Decides, on the leader, whether an owner may remove a late follower from its in-sync sets. To a sick owner all
+ * followers look late, and without them it would be the only replica that could own its shards. Pure.
+ */
+import { waitOf } from './diagnosis.ts';
+import { type HealthReport, slowMs } from './evidence.ts';
+
+/** A sick owner has been demoted by then, and the writes that wait have not failed yet. */
+const refusedMsMax = 10_000;
+/** A longer pause between two requests means that the follower had caught up. */
+const repeatedWithinMs = 3_000;
+/** For so long, a follower that was removed cannot remove its owner in turn. */
+const grantedMs = 30_000;
+
+export interface Removal {
+  readonly owner: HealthReport;
+  readonly follower: string;
+  readonly followerReport: HealthReport | undefined;
+  /** A third node has just responded to the owner in time. */
+  readonly reachesOthers: boolean;
+  readonly demoted: readonly string[];
+}
+
+export class Removals {
+  /** By owner and follower. */
+  readonly #requests = new Map<string, { firstMs: number; lastMs: number; isGranted: boolean }>();
+
+  allows({ owner, follower, followerReport, reachesOthers, demoted }: Removal, nowMs: number): boolean {
+    if (demoted.includes(follower)) return true;
+    if (demoted.includes(owner.node)) return false;
+    for (const [key, { lastMs, isGranted }] of this.#requests)
+      if (nowMs - lastMs > (isGranted ? grantedMs : repeatedWithinMs)) this.#requests.delete(key);
+    const earlier = this.#requests.get(`${owner.node} ${follower}`);
+    const firstMs = earlier?.isGranted === false ? earlier.firstMs : nowMs;
+    const isSlower = (['wal', 'worker'] as const).some(
+      (kind) =>
+        (waitOf(owner, kind) ?? 0) >
+        Math.max(slowMs[kind], (followerReport && waitOf(followerReport, kind)) ?? 0),
+    );
+    // Over a broken link both ends find the other late. One of them must stay free to be demoted.
+    const isMutual = this.#requests.get(`${follower} ${owner.node}`)?.isGranted === true;
+    const isGranted = (reachesOthers && !isSlower && !isMutual) || nowMs - firstMs >= refusedMsMax;
+    this.#requests.set(`${owner.node} ${follower}`, { firstMs, lastMs: nowMs, isGranted });
+    return isGranted;
+  }
+}

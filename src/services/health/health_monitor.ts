@@ -1,0 +1,190 @@
+/** Measures this node's disks, workers and links in rounds, and hands each round's summary to the cluster. */
+import type { LocalWorkers } from '../../actors/index.ts';
+import {
+  type ClusterNode,
+  isLiving,
+  isNotable,
+  roundMs,
+  stalledMs,
+  type Wait,
+  type WaitKind,
+} from '../../cluster/index.ts';
+import { type Clock, type Random, repeat, type Timer, WaitGauge } from '../../lib/base/index.ts';
+import { callThread } from '../../lib/calls/index.ts';
+import { requestKinds } from '../../lib/rpc/index.ts';
+import { DiskProbe, LinkProbes, type Path, probeDeadlineMs } from './probes.ts';
+import { RecentWaits } from './recent_waits.ts';
+import { RecentRate, type ResourceUse } from './resource_use.ts';
+import { measureCall, type Round } from './worker_health.ts';
+
+/** A thread that gets this share of a core is late because of its work. */
+const busyShare = 0.25;
+/** A write or a probe takes several turns of a busy thread's event loop. */
+const turnsPerWait = 3;
+/** A disk that takes this much, as in a flush or a move, may be slow as long as it does not stall. */
+const busyDiskBytesPerMs = 8_000;
+/** Keeps a report within one network packet. */
+const slowLinksMax = 5;
+/** A round's summary waits this long for the workers. A later reading counts for the next round. */
+const readingsMs = 300;
+
+interface Deps {
+  readonly cluster: Pick<ClusterNode, 'nodeId' | 'health' | 'members' | 'client'>;
+  readonly workers: Pick<LocalWorkers, 'at' | 'layout'>;
+  readonly use: ResourceUse;
+  readonly clock: Clock;
+  readonly random: Random;
+}
+
+interface WatchedWorker {
+  readonly waits: WaitGauge;
+  readonly cpu: RecentRate;
+  cpuMs: number;
+  isAsked: boolean;
+}
+
+interface Measured extends Pick<Wait, 'kind' | 'peer'> {
+  readonly recent: RecentWaits;
+  /** The longest wait in the current round. */
+  sampleMs: number | undefined;
+}
+
+export class HealthMonitor {
+  readonly #deps: Deps;
+  readonly #workers: readonly WatchedWorker[];
+  readonly #raftLog: DiskProbe;
+  readonly #links: LinkProbes;
+  readonly #cpu = new RecentRate();
+  readonly #written = new RecentRate();
+  readonly #measured = new Map<string, Measured>();
+  readonly #timer: Timer;
+  #busyLagsMs: readonly number[] = [];
+  #rounds = 0;
+  #dueMs = 0;
+  #hasSlowLink = false;
+
+  constructor(deps: Deps) {
+    const { cluster, workers, clock, random } = deps;
+    this.#deps = deps;
+    this.#workers = Array.from({ length: workers.layout.workers }, () => ({
+      waits: new WaitGauge(clock),
+      cpu: new RecentRate(),
+      cpuMs: 0,
+      isAsked: false,
+    }));
+    this.#raftLog = new DiskProbe(cluster.health.raftLog);
+    this.#links = new LinkProbes(clock);
+    // Irregular, so that rounds do not fall into step with a process that stalls periodically.
+    const pauseMs = (): number => {
+      const ms = Math.round(roundMs * (0.7 + 0.6 * random.next()));
+      this.#dueMs = clock.monotonicMs() + ms;
+      return ms;
+    };
+    this.#timer = repeat(clock, pauseMs, async (signal) => {
+      const { isMeasured } = cluster.health;
+      if (isMeasured) await this.#measure();
+      if (!signal.aborted) cluster.health.round(isMeasured ? this.#summarize() : undefined);
+    });
+  }
+
+  stop(): void {
+    this.#timer.cancel();
+  }
+
+  /** While all is well, the node probes one link in a round: by turns from the control thread and from a worker. */
+  async #measure(): Promise<void> {
+    const { cluster, clock } = this.#deps;
+    const { isDemoted: isWatched } = cluster.health;
+    const round = this.#rounds++;
+    const isEager = isWatched || this.#hasSlowLink;
+    this.#note('raftLog', '', this.#raftLog.round(isWatched));
+    for (const [peer, ms] of this.#links.round(this.#paths(), isEager || round % 2 === 1))
+      this.#note('link', peer, ms);
+    const readings = this.#workers.map((worker, index, { length }) =>
+      this.#read(worker, index, { isWatched, takesTurn: isEager || round % (2 * length) === 2 * index }),
+    );
+    const { promise: late, resolve } = Promise.withResolvers<void>();
+    const timer = clock.after(readingsMs, resolve);
+    await Promise.race([Promise.all(readings), late]);
+    timer.cancel();
+  }
+
+  #paths(): Path[] {
+    const { cluster } = this.#deps;
+    const peers = cluster
+      .members()
+      .filter(({ state, meta }) => isLiving(state) && meta.id !== cluster.nodeId);
+    return peers.map(({ meta: { id } }) => ({
+      node: id,
+      key: id,
+      isInTurn: true,
+      probe: () => cluster.client(id).request({ kind: requestKinds.ping, deadlineMs: probeDeadlineMs }),
+    }));
+  }
+
+  /** The wait counts from when the round was due, so it includes a stall of the whole process. */
+  async #read(worker: WatchedWorker, index: number, round: Round): Promise<void> {
+    const thread = this.#deps.workers.at(index);
+    worker.waits.begin(this.#dueMs);
+    if (worker.isAsked || thread === undefined) return;
+    worker.isAsked = true;
+    const reading = await callThread(thread, measureCall, round).catch(() => undefined);
+    worker.isAsked = false;
+    if (reading === undefined) return;
+    worker.waits.end();
+    worker.cpuMs = reading.cpuMs;
+    for (const ms of reading.walMs) this.#note('wal', '', ms);
+    for (const [peer, ms] of reading.links) this.#note('link', peer, ms);
+  }
+
+  #note(kind: WaitKind, peer: string, waitMs: number | undefined): void {
+    if (waitMs === undefined) return;
+    const key = `${kind} ${peer}`;
+    const measured = this.#measured.get(key) ?? {
+      kind,
+      peer,
+      recent: new RecentWaits(),
+      sampleMs: undefined,
+    };
+    measured.sampleMs = Math.max(measured.sampleMs ?? 0, waitMs);
+    this.#measured.set(key, measured);
+  }
+
+  #summarize(): { waits: Wait[]; loadMs: number } {
+    const { use, clock } = this.#deps;
+    const nowMs = clock.monotonicMs();
+    const busyLagMs = this.#noteWorkers(nowMs);
+    const isDiskBusy = this.#written.next(use.writtenBytes(), nowMs) >= busyDiskBytesPerMs;
+    const loadMs = Math.ceil(turnsPerWait * busyLagMs + (isDiskBusy ? stalledMs : 0));
+    // The leader weighs a link against the load at both of its ends.
+    const explainedMs = { wal: loadMs, raftLog: loadMs, worker: busyLagMs, link: 0 };
+    const waits: Wait[] = [];
+    for (const [key, measured] of this.#measured) {
+      const { kind, peer, recent, sampleMs } = measured;
+      if (sampleMs !== undefined) recent.add(sampleMs, explainedMs[kind], nowMs);
+      measured.sampleMs = undefined;
+      const summary = recent.summary(nowMs);
+      if (summary === undefined) this.#measured.delete(key);
+      else waits.push({ kind, peer, ...summary });
+    }
+    const links = waits
+      .filter(({ kind }) => kind === 'link')
+      .sort((a, b) => b.lastingMs - a.lastingMs || b.latestMs - a.latestMs);
+    const omitted = new Set(links.slice(slowLinksMax, -1));
+    this.#hasSlowLink = links.some(({ latestMs }) => isNotable('link', latestMs));
+    return { waits: waits.filter((wait) => !omitted.has(wait)), loadMs };
+  }
+
+  /** Returns the longest recent wait for a thread that was busy. A stuck worker reports no CPU time, so it is not. */
+  #noteWorkers(nowMs: number): number {
+    const isControlBusy = this.#cpu.next(this.#deps.use.cpuMs(), nowMs) >= busyShare;
+    let busyLagMs = isControlBusy ? nowMs - this.#dueMs : 0;
+    for (const { waits, cpu, cpuMs } of this.#workers) {
+      const lagMs = waits.take();
+      this.#note('worker', '', lagMs);
+      if (cpu.next(cpuMs, nowMs) >= busyShare) busyLagMs = Math.max(busyLagMs, lagMs ?? 0);
+    }
+    this.#busyLagsMs = [...this.#busyLagsMs.slice(-4), busyLagMs];
+    return Math.max(0, ...this.#busyLagsMs);
+  }
+}

@@ -1,0 +1,60 @@
+/** A worker's part in each round of measurements: its WAL writes, its streams and its CPU time. */
+import type { Clock } from '../../lib/base/index.ts';
+import { type CallHandlers, type LocalCall, localCall } from '../../lib/calls/index.ts';
+import type {
+  ClusterView,
+  HostedShards,
+  PeerChannel,
+  WorkerConnections,
+} from '../../storage/shards/index.ts';
+import { DiskProbe, LinkProbes, type Path, probeDeadlineMs } from './probes.ts';
+import type { ResourceUse } from './resource_use.ts';
+
+export interface Round {
+  /** Whether to probe a link although nothing waits on it. */
+  readonly takesTurn: boolean;
+  /** The node is known to be sick. */
+  readonly isWatched: boolean;
+}
+
+export interface WorkerReading {
+  readonly cpuMs: number;
+  /** One for each store that has written. */
+  readonly walMs: readonly number[];
+  readonly links: readonly (readonly [node: string, waitMs: number])[];
+}
+
+export const measureCall: LocalCall<Round, WorkerReading> = localCall('measureHealth', {
+  deadlineMs: 60_000,
+});
+
+interface Deps {
+  readonly calls: CallHandlers;
+  readonly view: ClusterView;
+  readonly hosted: HostedShards;
+  readonly connections: WorkerConnections;
+  readonly peers: PeerChannel;
+  readonly clock: Clock;
+}
+
+export function serveWorkerHealth(index: number, use: ResourceUse, deps: Deps): void {
+  const { calls, view, hosted, connections, peers, clock } = deps;
+  const disks = hosted.damage.stores.map(({ directory }) => new DiskProbe(directory.writes));
+  const links = new LinkProbes(clock);
+  const pathsTo = (node: string): Path[] => {
+    const ports = node === view.self ? [] : (view.listenersOf(node)?.ports ?? []);
+    return [...new Set(ports)].map((port, worker, { length }) => ({
+      node,
+      key: `${node} ${port}`,
+      // The worker that queries use too, so that probes open no further streams.
+      isInTurn: worker === index % length,
+      traffic: connections.trafficTo(node, port),
+      probe: () => peers.echo(node, ports.indexOf(port), probeDeadlineMs),
+    }));
+  };
+  calls.handle(measureCall, ({ takesTurn, isWatched }) => ({
+    cpuMs: use.cpuMs(),
+    walMs: disks.flatMap((disk) => disk.round(isWatched) ?? []),
+    links: links.round(view.live.flatMap(pathsTo), takesTurn),
+  }));
+}
