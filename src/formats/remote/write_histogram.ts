@@ -1,55 +1,63 @@
 /** A model's histogram as `prometheus.Histogram`, which remote write 2.0 has alike. Counts that are integers stay integers. */
-import { deltasFromCounts, type FloatHistogram, type Span, staleNaNWords } from '../../lib/model/index.ts';
+import {
+  type FloatHistogram,
+  HistogramCell,
+  HistogramFlag,
+  type HistogramRow,
+  RowBuilder,
+  staleNaNWords,
+} from '../../lib/model/index.ts';
 import { histogramTags, writeSpans } from './histogram_fields.ts';
 import type { ProtoWriter } from './proto_writer.ts';
 
-/** Whether all counts fit the integer fields of the message. */
-export function hasIntegerCounts(histogram: FloatHistogram): boolean {
-  const { isInteger, count, zeroCount, positiveBuckets, negativeBuckets } = histogram;
-  const isWhole = (value: number): boolean => Number.isSafeInteger(value) && value >= 0;
-  return (
-    isInteger &&
-    isWhole(count) &&
-    isWhole(zeroCount) &&
-    positiveBuckets.every(isWhole) &&
-    negativeBuckets.every(isWhole)
-  );
+const { Sum, Buckets } = HistogramCell;
+const builder = new RowBuilder();
+
+/** Whether all counts fit the integer fields of the message. A staleness marker has such fields. */
+export function hasIntegerCounts({ flags, cells, offset, layout }: HistogramRow): boolean {
+  if (flags & HistogramFlag.Stale) return true;
+  if (!(flags & HistogramFlag.Integer)) return false;
+  for (let i = 0, { width } = layout; i < width; i++) {
+    const count = cells[offset + i] as number;
+    if (i !== Sum && !(count >= 0 && Number.isSafeInteger(count))) return false;
+  }
+  return true;
+}
+
+export function writeHistogram(writer: ProtoWriter, timestampMs: number, histogram: FloatHistogram): void {
+  writeHistogramRow(writer, timestampMs, builder.load(histogram));
 }
 
 /** Writes the fields of the message; the caller has opened it. */
-export function writeHistogram(writer: ProtoWriter, timestampMs: number, histogram: FloatHistogram): void {
-  const isInteger = histogram.isStale || hasIntegerCounts(histogram);
+export function writeHistogramRow(writer: ProtoWriter, timestampMs: number, row: HistogramRow): void {
+  const { layout, cells } = row;
+  const isStale = (row.flags & HistogramFlag.Stale) !== 0;
+  const isInteger = hasIntegerCounts(row);
   writer.varint(isInteger ? histogramTags.countInt : histogramTags.countFloat);
-  writeCount(writer, histogram.isStale ? 0 : histogram.count, isInteger);
+  writeCount(writer, isStale ? 0 : row.count, isInteger);
   writer.varint(histogramTags.sum);
-  if (histogram.isStale) writer.words(...staleNaNWords);
-  else writer.double(histogram.sum);
+  if (isStale) writer.words(...staleNaNWords);
+  else writer.double(row.sum);
   writer.varint(histogramTags.schema);
-  writer.sint64(histogram.schema);
+  writer.sint64(layout.schema);
   writer.varint(histogramTags.zeroThreshold);
-  writer.double(histogram.zeroThreshold);
+  writer.double(layout.zeroThreshold);
   writer.varint(isInteger ? histogramTags.zeroCountInt : histogramTags.zeroCountFloat);
-  writeCount(writer, histogram.zeroCount, isInteger);
-  writeSide(
-    writer,
-    histogramTags.negativeSpans,
-    histogram.negativeSpans,
-    histogram.negativeBuckets,
-    isInteger,
-  );
-  writeSide(
-    writer,
-    histogramTags.positiveSpans,
-    histogram.positiveSpans,
-    histogram.positiveBuckets,
-    isInteger,
-  );
+  writeCount(writer, row.zeroCount, isInteger);
+  // The tags of deltas and of counts follow that of the spans.
+  const writeCounts = isInteger ? writeDeltas : writeDoubles;
+  const afterSpans = isInteger ? 8 : 16;
+  const positiveAt = row.offset + Buckets;
+  const negativeAt = positiveAt + layout.positiveCount;
+  writeSpans(writer, histogramTags.negativeSpans, layout.negativeSpans);
+  writeCounts(writer, histogramTags.negativeSpans + afterSpans, cells, negativeAt, row.offset + layout.width);
+  writeSpans(writer, histogramTags.positiveSpans, layout.positiveSpans);
+  writeCounts(writer, histogramTags.positiveSpans + afterSpans, cells, positiveAt, negativeAt);
   writer.varint(histogramTags.resetHint);
-  writer.varint(histogram.counterResetHint);
+  writer.varint(row.hint);
   writer.varint(histogramTags.timestamp);
   writer.int64(timestampMs);
-  if (histogram.customValues.length > 0)
-    writeDoubles(writer, histogramTags.customValues, histogram.customValues);
+  writeDoubles(writer, histogramTags.customValues, layout.customValues, 0, layout.customValues.length);
 }
 
 function writeCount(writer: ProtoWriter, count: number, isInteger: boolean): void {
@@ -57,27 +65,23 @@ function writeCount(writer: ProtoWriter, count: number, isInteger: boolean): voi
   else writer.double(count);
 }
 
-/** The tags of deltas and of counts follow that of the spans. */
-function writeSide(
-  writer: ProtoWriter,
-  spansTag: number,
-  spans: readonly Span[],
-  buckets: Float64Array,
-  isInteger: boolean,
-): void {
-  writeSpans(writer, spansTag, spans);
-  if (buckets.length === 0) return;
-  if (!isInteger) {
-    writeDoubles(writer, spansTag + 0x10, buckets);
-    return;
-  }
-  const start = writer.open(spansTag + 8);
-  for (const delta of deltasFromCounts(buckets)) writer.sint64(delta);
+function writeDeltas(writer: ProtoWriter, tag: number, counts: Float64Array, from: number, to: number): void {
+  if (from === to) return;
+  const start = writer.open(tag);
+  for (let i = from, previous = 0; i < to; previous = counts[i++] as number)
+    writer.sint64((counts[i] as number) - previous);
   writer.close(start);
 }
 
-function writeDoubles(writer: ProtoWriter, tag: number, values: Float64Array): void {
+function writeDoubles(
+  writer: ProtoWriter,
+  tag: number,
+  values: Float64Array,
+  from: number,
+  to: number,
+): void {
+  if (from === to) return;
   const start = writer.open(tag);
-  for (const value of values) writer.double(value);
+  for (let i = from; i < to; i++) writer.double(values[i] as number);
   writer.close(start);
 }

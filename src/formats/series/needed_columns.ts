@@ -1,5 +1,5 @@
 /** The parts of a series that a reader may do without. */
-import { bucketlessSize, type SeriesColumns } from '../../lib/model/index.ts';
+import { BucketLayout, type SeriesColumns } from '../../lib/model/index.ts';
 
 /**
  * Bit flags for the columns of a series other than its timestamps. Staleness markers are kept even without
@@ -13,5 +13,9 @@ export function withoutBuckets(series: SeriesColumns): SeriesColumns {
   const histograms = series.histograms.withoutBuckets();
   const folded = series.foldedHistograms;
   if (folded === undefined) return { ...series, histograms };
-  return { ...series, histograms, foldedHistograms: { ...folded, size: folded.count * bucketlessSize } };
+  return {
+    ...series,
+    histograms,
+    foldedHistograms: { ...folded, size: folded.count * BucketLayout.totals(0).size },
+  };
 }

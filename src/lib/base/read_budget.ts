@@ -76,8 +76,13 @@ export class SortedPage<T> {
   /** Whether `add` could keep the item that `key` stands for. This lets a source skip items without building them. */
   admits<K>(key: K, compare: (key: K, item: T) => number): boolean {
     const { after } = this.#options;
-    if (this.#last !== undefined && compare(key, this.#last) >= 0) return false;
+    if (this.isPast(key, compare)) return false;
     return after === undefined || compare(key, after) > 0;
+  }
+
+  /** Whether the page admits neither that item nor any later one. */
+  isPast<K>(key: K, compare: (key: K, item: T) => number): boolean {
+    return this.#last !== undefined && compare(key, this.#last) >= 0;
   }
 
   /** Whether the page is full, and has no room for this item or any later one. */
@@ -87,13 +92,15 @@ export class SortedPage<T> {
 
   /** Calls must not overlap. */
   *add(items: readonly T[]): Steps<void> {
-    const { charge } = this.#options;
+    const { charge, limit } = this.#options;
+    // A small page fills early, and then lets its sources skip most items.
+    const unsortedMax = Math.min(unsortedMin, limit || unsortedMin);
     for (let i = 0; i < items.length; i++) {
       if (endsStep(i)) yield;
       const item = items[i] as T;
       if (!this.admits(item, this.#compare)) continue;
       charge?.(this.#bytesOf(item));
-      if (this.#unsorted.push(item) > Math.max(unsortedMin, this.#sorted.length)) yield* this.sorted();
+      if (this.#unsorted.push(item) > Math.max(unsortedMax, this.#sorted.length)) yield* this.sorted();
     }
     yield;
   }

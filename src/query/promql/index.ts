@@ -24,7 +24,7 @@ export { bytesOfSeries, type Sources } from './eval/prefetch.ts';
 export { type OperatorRun, QueryProfile } from './eval/profile.ts';
 export { copySeries } from './eval/values.ts';
 export { explain } from './explain.ts';
-export { resultBlocks } from './result_json.ts';
+export { labelSetsJson, resultBlocks } from './result_json.ts';
 export type {
   EngineLimits,
   EvaluationTimings,

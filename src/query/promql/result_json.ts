@@ -1,5 +1,6 @@
 /** From results to the JSON of the HTTP API, exactly as Prometheus prints it. */
-import { assert } from '../../lib/base/index.ts';
+
+import { assert, ChargedBytes, type Steps } from '../../lib/base/index.ts';
 import {
   BucketList,
   type FloatHistogram,
@@ -9,6 +10,7 @@ import {
   type Labels,
   RowBuilder,
 } from '../../lib/model/index.ts';
+import type { Charge } from '../../lib/promql/index.ts';
 import { JsonBytes, type PointTexts, wordSlack } from './json_bytes.ts';
 import type { MatrixSeries, QueryResult } from './types.ts';
 
@@ -63,6 +65,23 @@ export function* resultBlocks(
   yield out.take();
 }
 
+/** A JSON list of label sets. */
+export function* labelSetsJson(sets: readonly Labels[], charge: Charge): Steps<Uint8Array<ArrayBuffer>> {
+  const bytes = new ChargedBytes(charge);
+  const out = new JsonBytes(firstBytes);
+  const metrics = new MetricWriter(out);
+  out.raw('[');
+  for (let i = 0; i < sets.length; i++) {
+    metrics.write(sets[i] as Labels, i > 0, '{');
+    if (out.length < blockBytes) continue;
+    bytes.add(metrics.take());
+    yield;
+  }
+  out.raw(']');
+  bytes.add(out.take());
+  return yield* bytes.join();
+}
+
 /** Enough for most; V8 has arrays up to this size in its heap, where they cost next to nothing. */
 const placesMin = 16;
 
@@ -85,10 +104,11 @@ class MetricWriter {
     return this.#out.take();
   }
 
-  /** The beginning of a series. */
-  write({ flat }: Labels, isBehind: boolean): void {
+  /** `opening` ends with the label set's left brace. */
+  write({ flat }: Labels, isBehind: boolean, opening = '{"metric":{'): void {
     const out = this.#out;
-    out.raw(isBehind ? ',{"metric":{' : '{"metric":{');
+    if (isBehind) out.raw(',');
+    out.raw(opening);
     const before = this.#flat;
     const from = this.#places;
     const places = this.#nextPlaces.length > flat.length / 2 ? this.#nextPlaces : new Int32Array(flat.length);

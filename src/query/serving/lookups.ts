@@ -3,7 +3,6 @@
  * encoded here, in time slices, so that they block neither scrapes nor the control thread.
  */
 import { endsStep, inSlices, type ReadBudget } from '../../lib/base/index.ts';
-import type { Labels } from '../../lib/model/index.ts';
 import { collectingAfter, MemoryScope } from '../../lib/promql/index.ts';
 import {
   type ClusterRead,
@@ -18,7 +17,7 @@ import {
   seriesPages,
   withExternalLabels,
 } from '../distributed/index.ts';
-import { exprToJson, parseSelector, prettyExpr, selectorsOf } from '../promql/index.ts';
+import { exprToJson, labelSetsJson, parseSelector, prettyExpr, selectorsOf } from '../promql/index.ts';
 import { beginRead, type ReadDeps } from './cluster_reads.ts';
 import type { LookupSpec, ResponseMessage } from './messages.ts';
 import { SeriesCounter } from './series_counts.ts';
@@ -120,7 +119,7 @@ export class Lookups {
         request,
         budget,
       );
-      const data = await listOf(found.values, labelsJson, budget);
+      const data = await inSlices(labelSetsJson(found.values, budget.charge), budget.pace);
       const warnings = [...warningsOf(found, spec), ...past, ...(found.externalWarnings ?? [])];
       return { data, warnings, infos: [] };
     }
@@ -147,12 +146,6 @@ function listOf<T>(
 function textListOf(texts: readonly string[], budget: ReadBudget): Promise<Uint8Array<ArrayBuffer>> {
   const starts = Array.from({ length: Math.ceil(texts.length / textsAtOnce) }, (_, i) => i * textsAtOnce);
   return listOf(starts, (from) => JSON.stringify(texts.slice(from, from + textsAtOnce)).slice(1, -1), budget);
-}
-
-function labelsJson(labels: Labels): string {
-  let text = '';
-  for (const [name, value] of labels) text += `,${JSON.stringify(name)}:${JSON.stringify(value)}`;
-  return `{${text.slice(1)}}`;
 }
 
 /** Throws IncompleteResultError if partial responses are not allowed. */

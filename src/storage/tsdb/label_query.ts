@@ -11,7 +11,7 @@ export interface SeriesQuery {
   /** Of series: also those with a downsampled point next to the range, which a selection returns too. */
   readonly takesNeighbours?: boolean | undefined;
   /** A result in label order. Series that it does not admit may be left out. */
-  readonly page?: Pick<SortedPage<Labels>, 'admits'> | undefined;
+  readonly page?: Pick<SortedPage<Labels>, 'admits' | 'isPast'> | undefined;
 }
 
 export interface LabelQuery extends SeriesQuery {

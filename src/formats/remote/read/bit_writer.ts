@@ -3,35 +3,36 @@ const bytesMin = 128;
 
 export class BitWriter {
   #bytes = new Uint8Array(bytesMin);
-  /** Bits written. */
-  #count = 0;
+  #view = new DataView(this.#bytes.buffer);
+  /** The bytes of the whole words that were written. */
+  #length = 0;
+  /** The next word, filled from its top, and its number of bits: less than 32. */
+  #word = 0;
+  #filled = 0;
 
   reset(): void {
-    this.#bytes.fill(0, 0, (this.#count + 7) >>> 3);
-    this.#count = 0;
+    this.#length = 0;
+    this.#word = 0;
+    this.#filled = 0;
   }
 
   finish(): Uint8Array<ArrayBuffer> {
-    return this.#bytes.slice(0, (this.#count + 7) >>> 3);
+    this.#view.setInt32(this.#length, this.#word);
+    return this.#bytes.slice(0, this.#length + ((this.#filled + 7) >>> 3));
   }
 
   /** The lowest `count` bits of `value`, at most 32. */
   bits(value: number, count: number): void {
-    const at = this.#count;
-    if (((at + count + 7) >>> 3) + 1 > this.#bytes.length) this.#grow();
-    this.#count = at + count;
-    const bytes = this.#bytes;
-    let index = at >>> 3;
-    let room = 8 - (at & 7);
-    let left = count;
-    while (left > 0) {
-      const taken = Math.min(left, room);
-      const part = (value >>> (left - taken)) & ((1 << taken) - 1);
-      bytes[index] = (bytes[index] as number) | (part << (room - taken));
-      left -= taken;
-      index++;
-      room = 8;
-    }
+    if (count === 0) return;
+    const filled = this.#filled;
+    const atTop = value << (32 - count);
+    this.#word |= atTop >>> filled;
+    this.#filled = (filled + count) & 31;
+    if (filled + count < 32) return;
+    this.#view.setInt32(this.#length, this.#word);
+    this.#word = filled === 0 ? 0 : atTop << (32 - filled);
+    this.#length += 4;
+    if (this.#length === this.#bytes.length) this.#grow();
   }
 
   /** The lowest `count` bits of 64. */
@@ -51,5 +52,6 @@ export class BitWriter {
     const grown = new Uint8Array(this.#bytes.length * 2);
     grown.set(this.#bytes);
     this.#bytes = grown;
+    this.#view = new DataView(grown.buffer);
   }
 }

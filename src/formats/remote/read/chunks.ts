@@ -5,9 +5,9 @@
  */
 
 import { crc32c } from '../../../lib/disk/index.ts';
-import type { FloatHistogram, SeriesColumns } from '../../../lib/model/index.ts';
+import type { SeriesColumns } from '../../../lib/model/index.ts';
 import { ProtoWriter } from '../proto_writer.ts';
-import { encodeHistogramChunk, isIntegerChunk, mayFollow } from './histogram_chunk.ts';
+import { encodeHistogramChunk } from './histogram_chunk.ts';
 import { withExternalLabels } from './request.ts';
 import { writeLabels } from './samples.ts';
 import { encodeXorChunk } from './xor_chunk.ts';
@@ -70,21 +70,14 @@ export function* frames(
 /** The chunk that starts at sample `at`. `words` are the values as pairs of low and high words. */
 export function chunkAt(series: SeriesColumns, words: Uint32Array, at: number): Chunk {
   const { timestamps, histograms } = series;
-  const first = histograms?.at(at) ?? null;
   const endMax = Math.min(timestamps.length, at + chunkSamplesMax);
-  let end = at + 1;
-  if (first === null) {
-    while (end < endMax && (histograms?.at(end) ?? null) === null) end++;
-    return { type: encodings.xor, data: encodeXorChunk(timestamps, words, at, end), end };
+  if (histograms?.has(at)) {
+    const { isInteger, data, end } = encodeHistogramChunk(timestamps, histograms, at, endMax);
+    return { type: isInteger ? encodings.histogram : encodings.floatHistogram, data, end };
   }
-  const run: FloatHistogram[] = [first];
-  for (; end < endMax; end++) {
-    const next = histograms?.at(end) ?? null;
-    if (next === null || !mayFollow(run.at(-1) as FloatHistogram, next)) break;
-    run.push(next);
-  }
-  const type = isIntegerChunk(first) ? encodings.histogram : encodings.floatHistogram;
-  return { type, data: encodeHistogramChunk(timestamps.subarray(at, end), run), end };
+  let end = histograms === undefined ? endMax : at + 1;
+  while (end < endMax && !histograms?.has(end)) end++;
+  return { type: encodings.xor, data: encodeXorChunk(timestamps, words, at, end), end };
 }
 
 function writeChunk(writer: ProtoWriter, { type, data }: Chunk, fromMs: number, toMs: number): void {
@@ -99,8 +92,10 @@ function writeChunk(writer: ProtoWriter, { type, data }: Chunk, fromMs: number, 
   writer.close(start);
 }
 
+const head = new ProtoWriter();
+
 function framed(message: Uint8Array): Uint8Array<ArrayBuffer> {
-  const head = new ProtoWriter();
+  head.reset();
   head.varint(message.length);
   const frame = new Uint8Array(head.length + 4 + message.length);
   frame.set(head.written);

@@ -4,10 +4,11 @@
  * starts a new chunk.
  */
 import {
-  CounterResetHint,
+  type BucketLayout,
   customBucketsSchema,
-  deltasFromCounts,
-  type FloatHistogram,
+  HistogramCell,
+  type HistogramColumn,
+  HistogramRow,
   type Span,
   staleNaNWords,
 } from '../../../lib/model/index.ts';
@@ -25,57 +26,43 @@ const writer = new BitWriter();
 const float = new Float64Array(1);
 const floatWords = new Uint32Array(float.buffer);
 
-/** Whether `next` may follow `previous` in a chunk. */
-export function mayFollow(previous: FloatHistogram, next: FloatHistogram): boolean {
-  if (previous.isStale || next.isStale || hasIntegerCounts(previous) !== hasIntegerCounts(next)) return false;
-  const isGauge = next.counterResetHint === CounterResetHint.Gauge;
-  if (isGauge !== (previous.counterResetHint === CounterResetHint.Gauge)) return false;
-  if (!isGauge && next.counterResetHint === CounterResetHint.Reset) return false;
-  const sameLayout =
-    previous.schema === next.schema &&
-    previous.zeroThreshold === next.zeroThreshold &&
-    sameSpans(previous.positiveSpans, next.positiveSpans) &&
-    sameSpans(previous.negativeSpans, next.negativeSpans) &&
-    previous.customValues.length === next.customValues.length &&
-    previous.customValues.every((bound, i) => bound === next.customValues[i]);
-  return sameLayout && (isGauge || !next.detectReset(previous));
-}
+const { Count, Sum, Zero, Buckets } = HistogramCell;
+const first = new HistogramRow();
+const row = new HistogramRow();
 
-function sameSpans(a: readonly Span[], b: readonly Span[]): boolean {
-  return (
-    a.length === b.length &&
-    a.every(({ offset, length }, i) => offset === b[i]?.offset && length === b[i]?.length)
-  );
-}
-
-/** The encoding of chunks that hold this one: whether its counts are integers. */
-export function isIntegerChunk(histogram: FloatHistogram): boolean {
-  return histogram.isStale || hasIntegerCounts(histogram);
-}
-
-/** Encodes at least one histogram; `mayFollow` holds for each pair of neighbours. */
+/** Encodes the histogram at `from`, and those before `endMax` that may follow it in a chunk. */
 export function encodeHistogramChunk(
   timestamps: Float64Array,
-  histograms: readonly FloatHistogram[],
-): Uint8Array<ArrayBuffer> {
-  const first = histograms[0] as FloatHistogram;
+  column: HistogramColumn,
+  from: number,
+  endMax: number,
+): { readonly isInteger: boolean; readonly data: Uint8Array<ArrayBuffer>; readonly end: number } {
+  const isInteger = hasIntegerCounts(column.row(from, first));
+  let end = from + 1;
+  while (end < endMax && continuesChunk(column, end, isInteger)) end++;
   writer.reset();
-  writer.bits(histograms.length, 16);
-  writer.bits(headers[first.counterResetHint] as number, 8);
-  writeLayout(first);
-  if (isIntegerChunk(first)) writeIntegers(timestamps, histograms);
-  else writeFloats(timestamps, histograms);
-  return writer.finish();
+  writer.bits(end - from, 16);
+  writer.bits(headers[first.hint] as number, 8);
+  writeLayout(first.layout);
+  (isInteger ? writeIntegers : writeFloats)(timestamps, column, from, end);
+  return { isInteger, data: writer.finish(), end };
 }
 
-function writeLayout(histogram: FloatHistogram): void {
-  writeZeroThreshold(histogram.zeroThreshold);
-  putVarbitInt(writer, histogram.schema);
-  writeSpans(histogram.positiveSpans);
-  writeSpans(histogram.negativeSpans);
-  if (histogram.schema !== customBucketsSchema) return;
-  putVarbitUint(writer, histogram.customValues.length);
-  for (const bound of histogram.customValues) writeBound(bound);
+function continuesChunk(column: HistogramColumn, at: number, isInteger: boolean): boolean {
+  if (!column.has(at) || column.isStale(at) || column.isStale(at - 1)) return false;
+  const { layout, isGauge } = column.row(at, row);
+  if (isGauge !== first.isGauge || !(layout === first.layout || layout.fits(first.layout))) return false;
+  return hasIntegerCounts(row) === isInteger && (isGauge || !column.isReset(at));
+}
+
+function writeLayout(layout: BucketLayout): void {
+  writeZeroThreshold(layout.zeroThreshold);
+  putVarbitInt(writer, layout.schema);
+  writeSpans(layout.positiveSpans);
+  writeSpans(layout.negativeSpans);
+  if (layout.schema !== customBucketsSchema) return;
+  putVarbitUint(writer, layout.customValues.length);
+  for (const bound of layout.customValues) writeBound(bound);
 }
 
 /** One byte for 0 and for powers of two from 2^-243 to 2^10, else a marker and all bits. */
@@ -111,63 +98,38 @@ function writeFloat(value: number): void {
   writer.wide(floatWords[0] as number, floatWords[1] as number, 64);
 }
 
-/** The bits of the sum. A JavaScript number does not preserve those of the staleness marker. */
-function sumWords({ sum, isStale }: FloatHistogram): readonly [number, number] {
-  if (isStale) return staleNaNWords;
-  float[0] = sum;
-  return [floatWords[0] as number, floatWords[1] as number];
+/** For each series of whole numbers in a chunk, its last value and its last difference. The time has the place of the sum. */
+let slopes = new Float64Array(256);
+const Time = Sum;
+
+/** Writes the first value, or the difference of differences. */
+function putSloped(cell: number, value: number, isFirst: boolean): void {
+  const state = slopes;
+  const delta = isFirst ? 0 : value - (state[cell * 2] as number);
+  if (isFirst && (cell === Count || cell === Zero)) putVarbitUint(writer, value);
+  else putVarbitInt(writer, isFirst ? value : delta - (state[cell * 2 + 1] as number));
+  state[cell * 2] = value;
+  state[cell * 2 + 1] = delta;
 }
 
-/** Whole numbers whose differences of differences are written. */
-class Sloped {
-  #value = 0;
-  #delta = 0;
-
-  start(value: number): void {
-    this.#value = value;
-  }
-
-  next(value: number): void {
-    const delta = value - this.#value;
-    putVarbitInt(writer, delta - this.#delta);
-    this.#value = value;
-    this.#delta = delta;
-  }
-}
-
-function writeIntegers(timestamps: Float64Array, histograms: readonly FloatHistogram[]): void {
-  const [time, count, zeroCount] = [new Sloped(), new Sloped(), new Sloped()];
-  const sum = new XorWindow();
-  let buckets: Sloped[] = [];
-  let previous: readonly [number, number] = [0, 0];
-  for (const [i, histogram] of histograms.entries()) {
-    const words = sumWords(histogram);
-    const deltas = [
-      ...deltasFromCounts(histogram.positiveBuckets),
-      ...deltasFromCounts(histogram.negativeBuckets),
-    ];
-    if (i === 0) {
-      putVarbitInt(writer, timestamps[0] as number);
-      putVarbitUint(writer, histogram.count);
-      putVarbitUint(writer, histogram.zeroCount);
-      writer.wide(words[0], words[1], 64);
-      for (const delta of deltas) putVarbitInt(writer, delta);
-      time.start(timestamps[0] as number);
-      count.start(histogram.count);
-      zeroCount.start(histogram.zeroCount);
-      buckets = deltas.map((delta) => {
-        const sloped = new Sloped();
-        sloped.start(delta);
-        return sloped;
-      });
-    } else {
-      time.next(timestamps[i] as number);
-      count.next(histogram.count);
-      zeroCount.next(histogram.zeroCount);
-      sum.write(writer, words[0] ^ previous[0], words[1] ^ previous[1]);
-      for (const [j, delta] of deltas.entries()) buckets[j]?.next(delta);
+function writeIntegers(timestamps: Float64Array, column: HistogramColumn, from: number, to: number): void {
+  const { width, positiveCount } = first.layout;
+  if (slopes.length < width * 2) slopes = new Float64Array(width * 2);
+  const sum = new Xored();
+  for (let i = from; i < to; i++) {
+    const { cells, offset } = column.row(i, row);
+    const isFirst = i === from;
+    putSloped(Time, timestamps[i] as number, isFirst);
+    putSloped(Count, row.count, isFirst);
+    putSloped(Zero, row.zeroCount, isFirst);
+    // A JavaScript number does not preserve the bits of the staleness marker, which is alone in its chunk.
+    if (column.isStale(i)) writer.wide(...staleNaNWords, 64);
+    else sum.next(row.sum, isFirst);
+    for (let cell: number = Buckets, previous = 0; cell < width; cell++) {
+      const count = cells[offset + cell] as number;
+      putSloped(cell, cell === Buckets + positiveCount ? count : count - previous, isFirst);
+      previous = count;
     }
-    previous = words;
   }
 }
 
@@ -188,17 +150,12 @@ class Xored {
   }
 }
 
-function writeFloats(timestamps: Float64Array, histograms: readonly FloatHistogram[]): void {
-  const time = new Sloped();
-  let columns: Xored[] = [];
-  for (const [i, histogram] of histograms.entries()) {
-    const { count, zeroCount, sum, positiveBuckets, negativeBuckets } = histogram;
-    const values = [count, zeroCount, sum, ...positiveBuckets, ...negativeBuckets];
-    if (i === 0) {
-      putVarbitInt(writer, timestamps[0] as number);
-      time.start(timestamps[0] as number);
-      columns = values.map(() => new Xored());
-    } else time.next(timestamps[i] as number);
-    for (const [j, value] of values.entries()) columns[j]?.next(value, i === 0);
+function writeFloats(timestamps: Float64Array, column: HistogramColumn, from: number, to: number): void {
+  const order = [Count, Zero, Sum, ...first.layout.keys.map((_, i) => Buckets + i)];
+  const columns = order.map((cell) => ({ cell, values: new Xored() }));
+  for (let i = from; i < to; i++) {
+    const { cells, offset } = column.row(i, row);
+    putSloped(Time, timestamps[i] as number, i === from);
+    for (const { cell, values } of columns) values.next(cells[offset + cell] as number, i === from);
   }
 }

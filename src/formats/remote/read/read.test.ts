@@ -9,9 +9,15 @@ import {
 } from '../../../../proto/gen/prometheus/remote_pb.ts';
 import { atOnce, CodedError, snappyCompress, snappyUncompress } from '../../../lib/base/index.ts';
 import { crc32c } from '../../../lib/disk/index.ts';
-import { CounterResetHint, FloatHistogram, Labels, type SeriesColumns } from '../../../lib/model/index.ts';
+import {
+  CounterResetHint,
+  FloatHistogram,
+  HistogramColumn,
+  Labels,
+  type SeriesColumns,
+} from '../../../lib/model/index.ts';
 import { frames } from './chunks.ts';
-import { encodeHistogramChunk, mayFollow } from './histogram_chunk.ts';
+import { encodeHistogramChunk } from './histogram_chunk.ts';
 import { decodeReadRequest } from './request.ts';
 import { SampledResponse } from './samples.ts';
 import { readXorChunk } from './testing/read_xor_chunk.ts';
@@ -30,6 +36,12 @@ function series(labels: Record<string, string>, count: number): SeriesColumns {
     values: Float64Array.from({ length: count }, (_, i) => i * 1.5),
   };
 }
+
+const chunkOf = (times: Float64Array, histograms: FloatHistogram[]): Uint8Array =>
+  encodeHistogramChunk(times, HistogramColumn.of(histograms), 0, times.length).data;
+
+const mayFollow = (...pair: FloatHistogram[]): boolean =>
+  encodeHistogramChunk(Float64Array.of(1, 2), HistogramColumn.of(pair), 0, 2).end === 2;
 
 test('a chunk has every time and every bit of every value', () => {
   const bits = fc.oneof(
@@ -82,7 +94,7 @@ test('chunks are the very bytes that a real Prometheus 3.5.3 streams of the same
       positiveBuckets: Float64Array.of(count - 2, 2),
     });
   assert.equal(
-    hex(encodeHistogramChunk(Float64Array.from(times.slice(0, 2)), [integer(3), integer(4)])),
+    hex(chunkOf(Float64Array.from(times.slice(0, 2)), [integer(3), integer(4)])),
     '000200ff3f50624dd2f1a9fc9c6577f0000d10772b511d22801c00000000000118fc1d4c45ac4d8dc0',
   );
   const custom = (count: number): FloatHistogram =>
@@ -95,7 +107,7 @@ test('chunks are the very bytes that a real Prometheus 3.5.3 streams of the same
       positiveBuckets: Float64Array.of(count - 0.5, 0.5),
     });
   assert.equal(
-    hex(encodeHistogramChunk(Float64Array.from(times.slice(0, 3)), [custom(1.5), custom(2.5), custom(7)])),
+    hex(chunkOf(Float64Array.from(times.slice(0, 3)), [custom(1.5), custom(2.5), custom(7)])),
     '00030000ee5c64538cbcfb1ff800346dc5d6389038e200000000003f80006883b95a88cffe00000000000000000000000000000fff8000000000000ffc0000000000000ff80000000000003e0ea6309bfff613fffbe12fffa30019a87a3ac4d0',
   );
 });
@@ -158,9 +170,9 @@ test('a chunk of histograms holds only what grows and has the same buckets', () 
   assert.equal(mayFollow(first, FloatHistogram.stale), false);
   const gauge = { counterResetHint: CounterResetHint.Gauge };
   assert.equal(mayFollow(histogram(3, gauge), histogram(2, gauge)), true);
-  const chunk = encodeHistogramChunk(Float64Array.of(1, 2), [first, histogram(5)]);
+  const chunk = chunkOf(Float64Array.of(1, 2), [first, histogram(5)]);
   assert.deepEqual([...chunk.subarray(0, 3)], [0, 2, 0]);
-  assert.equal(encodeHistogramChunk(Float64Array.of(1), [histogram(3, gauge)])[2], 0xc0);
+  assert.equal(chunkOf(Float64Array.of(1), [histogram(3, gauge)])[2], 0xc0);
 });
 
 test('a matcher on an external label is not applied to the data, and the label is in the response', () => {

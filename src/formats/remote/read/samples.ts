@@ -1,10 +1,10 @@
 /** The non-streamed remote read response: a snappy block of `prometheus.ReadResponse`. */
 
 import { ChargedBytes, type ReadBudget, type Steps, snappyCompress } from '../../../lib/base/index.ts';
-import type { SeriesColumns } from '../../../lib/model/index.ts';
+import { HistogramRow, type SeriesColumns } from '../../../lib/model/index.ts';
 import { RemoteRequestError, remoteErrorCodes } from '../errors.ts';
 import { ProtoWriter } from '../proto_writer.ts';
-import { writeHistogram } from '../write_histogram.ts';
+import { writeHistogramRow } from '../write_histogram.ts';
 import { withExternalLabels } from './request.ts';
 
 /** Limit of an uncompressed response, which its client holds in memory. Streamed responses have no limit. */
@@ -119,8 +119,7 @@ export class SampledResponse {
 function writeSamples(writer: ProtoWriter, { timestamps, values, histograms }: SeriesColumns): void {
   const words = new Uint32Array(values.buffer, values.byteOffset, values.length * 2);
   for (let i = 0; i < timestamps.length; i++) {
-    const histogram = histograms?.at(i) ?? null;
-    if (histogram !== null) continue;
+    if (histograms?.has(i)) continue;
     const start = writer.open(seriesSample);
     writer.varint(sampleValue);
     writer.words(words[i * 2] as number, words[i * 2 + 1] as number);
@@ -128,10 +127,12 @@ function writeSamples(writer: ProtoWriter, { timestamps, values, histograms }: S
     writer.int64(timestamps[i] as number);
     writer.close(start);
   }
-  for (const [i, histogram] of (histograms?.toArray() ?? []).entries()) {
-    if (histogram === null) continue;
+  if (histograms === undefined) return;
+  const row = new HistogramRow();
+  for (let i = 0; i < timestamps.length; i++) {
+    if (!histograms.has(i)) continue;
     const start = writer.open(seriesHistogram);
-    writeHistogram(writer, timestamps[i] as number, histogram);
+    writeHistogramRow(writer, timestamps[i] as number, histograms.row(i, row));
     writer.close(start);
   }
 }

@@ -62,5 +62,5 @@ function prefixed(prefix: number, prefixBits: number, value: number, count: numb
 }
 
 function fits(value: number, count: number): boolean {
-  return value >= -(2 ** (count - 1) - 1) && value <= 2 ** (count - 1);
+  return value > -(1 << (count - 1)) && value <= 1 << (count - 1);
 }

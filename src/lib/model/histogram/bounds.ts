@@ -52,10 +52,11 @@ function mantissaTable(): Float64Array {
 }
 
 const mantissas = mantissaTable();
+const powers = Float64Array.from({ length: 2001 }, (_, i) => 2 ** (i - 1000));
 
 /** fraction × 2^exponent, rounded once, also where the result is subnormal. */
 function scaleByPowerOfTwo(fraction: number, exponent: number): number {
-  if (exponent >= -1000 && exponent <= 1000) return fraction * 2 ** exponent;
+  if (exponent >= -1000 && exponent <= 1000) return fraction * (powers[exponent + 1000] as number);
   const step = exponent < 0 ? -1000 : 1000;
   const rest = Math.max(-1022, Math.min(1023, exponent - step));
   return fraction * 2 ** step * 2 ** rest;
@@ -67,11 +68,11 @@ export function exponentialBound(index: number, schema: number): number {
     const exponent = index * 2 ** -schema;
     return exponent === 1024 ? Number.MAX_VALUE : scaleByPowerOfTwo(1, exponent);
   }
-  const perPower = 2 ** schema;
+  const perPower = powers[schema + 1000] as number;
   const exponent = Math.floor(index / perPower) + 1;
   const within = index - (exponent - 1) * perPower;
   if (within === 0 && exponent === 1025) return Number.MAX_VALUE;
-  return scaleByPowerOfTwo(mantissas[within * 2 ** (exponentialSchemaMax - schema)] as number, exponent);
+  return scaleByPowerOfTwo(mantissas[within * (mantissas.length / perPower)] as number, exponent);
 }
 
 /** The upper bound of a bucket of either kind; for custom buckets -1 is the lower end of the first. */

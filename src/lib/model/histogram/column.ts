@@ -16,6 +16,8 @@ export interface HistogramMatrix {
 }
 
 const comparedFlags = HistogramFlag.Continues | HistogramFlag.Resets;
+const sizeShift = 7;
+const rowFlags = ((1 << sizeShift) - 1) & ~comparedFlags;
 /** A sample's entries in the three lists, and the objects of a run and of a column. */
 const overheadBytes = { sample: 24, run: 200, column: 200 } as const;
 const bufferCells = 1 << 13;
@@ -63,7 +65,7 @@ export class HistogramColumn {
   readonly matrices: (HistogramMatrix | null)[];
   /** Where each sample's row begins in the cells of its matrix. */
   readonly offsets: number[];
-  /** Of `HistogramFlag`. */
+  /** Of `HistogramFlag`. From `sizeShift` on, the size of a compact row, once it has been counted. */
   readonly flags: number[];
   readonly #memory: RowMemory;
   #lastWritten: HistogramMatrix | undefined;
@@ -92,7 +94,8 @@ export class HistogramColumn {
   get bytes(): number {
     let bytes = overheadBytes.column + this.length * overheadBytes.sample;
     let previous: HistogramMatrix | undefined;
-    for (const matrix of this.matrices) {
+    for (let i = 0; i < this.length; i++) {
+      const matrix = this.matrices[i] ?? null;
       if (matrix === null) continue;
       bytes += matrix.layout.width * 8 + (matrix === previous ? 0 : overheadBytes.run);
       previous = matrix;
@@ -114,13 +117,19 @@ export class HistogramColumn {
     into.layout = layout;
     into.cells = cells;
     into.offset = this.offsets[index] as number;
-    into.flags = (this.flags[index] as number) & ~comparedFlags;
+    into.flags = (this.flags[index] as number) & rowFlags;
     return into;
   }
 
   /** See `HistogramRow.size`. A float counts as 1. */
   sizeAt(index: number): number {
-    return this.has(index) ? this.row(index, current).size : 1;
+    const matrix = this.matrices[index] ?? null;
+    if (matrix === null) return 1;
+    const flags = this.flags[index] as number;
+    if ((flags & HistogramFlag.Compact) === 0) return matrix.layout.size;
+    const size = flags >> sizeShift || this.row(index, current).size;
+    this.flags[index] = flags | (size << sizeShift);
+    return size;
   }
 
   /** The sample as an object of its own, which is slow. Null for a float. */
@@ -145,7 +154,12 @@ export class HistogramColumn {
 
   /** Whether a histogram and the one before differ by more than growth: a reset, or another kind of buckets or of metric. */
   isBreak(index: number): boolean {
-    return this.isReset(index) || !this.row(index, current).isOfSameKind(this.row(index - 1, before));
+    if (this.isReset(index)) return true;
+    const { matrices, flags } = this;
+    const hasSameHint =
+      (((flags[index] as number) ^ (flags[index - 1] as number)) & HistogramFlag.Hint) === 0;
+    if (hasSameHint && matrices[index] === matrices[index - 1]) return false;
+    return !this.row(index, current).isOfSameKind(this.row(index - 1, before));
   }
 
   #detectReset(index: number, previous: number): boolean {

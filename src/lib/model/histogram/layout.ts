@@ -13,6 +13,12 @@ export type LayoutFields = BucketScale & Pick<HistogramFields, 'positiveSpans' |
 /** Added to the index of a negative bucket, so that the keys of a row ascend. */
 export const negativeKey: number = 2 ** 40;
 
+/**
+ * The number of samples that a histogram counts as: its size in Prometheus' memory, in units of 16 bytes. Its fixed fields and
+ * its time take 22 words, and each span, bucket and custom bound one more.
+ */
+export const sizeOfWords = (words: number): number => (22 + words) >> 1;
+
 const noBounds = new Float64Array(0);
 const totalsBySchema = new Map<number, BucketLayout>();
 
@@ -26,6 +32,8 @@ export class BucketLayout implements LayoutFields {
   readonly negativeCount: number;
   /** The cells of a row. */
   readonly width: number;
+  /** Of a histogram with all these buckets; see `sizeOfWords`. */
+  readonly size: number;
   #keys: readonly number[] | undefined;
   #isRegular: boolean | undefined;
   #reduced: { readonly keys: readonly number[]; readonly layout: BucketLayout } | undefined;
@@ -43,6 +51,8 @@ export class BucketLayout implements LayoutFields {
     this.positiveCount = positiveCount;
     this.negativeCount = negativeCount;
     this.width = HistogramCell.Buckets + positiveCount + negativeCount;
+    const spans = this.positiveSpans.length + this.negativeSpans.length;
+    this.size = sizeOfWords(spans + positiveCount + negativeCount + this.customValues.length);
   }
 
   /** Returns `likely` if it fits. */

@@ -61,9 +61,18 @@ export class LayoutSum {
     const targets = this.#cellsFor(layout);
     const sums = this.#sums;
     const lost = this.#lost;
-    for (let i = 0; i < targets.length; i++) {
-      const value = cells[offset + i] as number;
-      if (value !== 0 || !isCompact) addCompensated(sums, lost, targets[i] as number, value * factor + 0);
+    for (let i = 0, { width } = layout; i < width; i++) {
+      const count = cells[offset + i] as number;
+      if (count === 0 && isCompact) continue;
+      // Knuth's TwoSum, which has no branch on the larger operand.
+      const at = targets[i] as number;
+      const value = count * factor + 0;
+      const before = sums[at] as number;
+      const after = before + value;
+      const moved = after - before;
+      const error = before - (after - moved) + (value - moved);
+      sums[at] = after;
+      lost[at] = Number.isNaN(error) ? 0 : (lost[at] as number) + error;
     }
   }
 

@@ -1,8 +1,8 @@
 /** One histogram as a row of cells. A loop points one `HistogramRow` at each sample in turn, and so allocates nothing. */
 import { mergeHints } from './arithmetic.ts';
-import { CounterResetHint, type HistogramFields } from './fields.ts';
+import { CounterResetHint, type HistogramFields, type Span } from './fields.ts';
 import { FloatHistogram } from './float_histogram.ts';
-import { BucketLayout, HistogramCell } from './layout.ts';
+import { BucketLayout, HistogramCell, sizeOfWords } from './layout.ts';
 
 export const HistogramFlag = {
   /** The mask of the `CounterResetHint`. */
@@ -19,10 +19,6 @@ export const HistogramFlag = {
 const { Count, Sum, Zero, Buckets } = HistogramCell;
 const noCells = new Float64Array(0);
 const noLayout = BucketLayout.totals(0);
-/** The fields of fixed size that Prometheus has for a histogram, and its time. */
-const headerBytes = 176;
-/** The `size` of a histogram without buckets. */
-export const bucketlessSize: number = headerBytes / 16;
 
 export class HistogramRow {
   layout: BucketLayout = noLayout;
@@ -50,21 +46,30 @@ export class HistogramRow {
     return (this.flags & HistogramFlag.Compact) !== 0;
   }
 
-  /** The number of samples that it counts as: its size in Prometheus' memory, in units of 16 bytes. */
+  /** See `sizeOfWords`. */
   get size(): number {
-    const { layout, cells } = this;
-    let words = layout.customValues.length;
-    if (this.isCompact) {
-      const { keys } = layout;
-      let next = Number.NaN;
-      for (let i = 0, at = this.offset + Buckets; i < keys.length; i++) {
-        if (cells[at + i] === 0) continue;
-        const key = keys[i] as number;
-        words += key === next ? 1 : 2;
-        next = key + 1;
+    const { positiveSpans, negativeSpans, customValues, positiveCount, width } = this.layout;
+    if (!this.isCompact) return this.layout.size;
+    const positive = this.#populatedWords(positiveSpans, Buckets, Buckets + positiveCount);
+    const negative = this.#populatedWords(negativeSpans, Buckets + positiveCount, width);
+    return sizeOfWords(positive + negative + customValues.length);
+  }
+
+  /** The number of populated buckets of one side, and of the spans that they form. */
+  #populatedWords(spans: readonly Span[], from: number, to: number): number {
+    const { cells } = this;
+    let words = 0;
+    let at = this.offset + from;
+    for (let span = 0, previous = 0; span < spans.length; span++) {
+      const { offset, length } = spans[span] as Span;
+      if (offset !== 0) previous = 0;
+      for (const end = Math.min(at + length, this.offset + to); at < end; at++) {
+        const populated = cells[at] === 0 ? 0 : 1;
+        words += populated + (populated & ~previous);
+        previous = populated;
       }
-    } else words += layout.positiveSpans.length + layout.negativeSpans.length + layout.width - Buckets;
-    return (headerBytes + words * 8) >> 4;
+    }
+    return words;
   }
 
   get isGauge(): boolean {
@@ -77,7 +82,7 @@ export class HistogramRow {
     return (
       this.isGauge === other.isGauge &&
       layout.schema === other.layout.schema &&
-      layout.alignsWith(other.layout)
+      (layout.alignsWith(other.layout) || layout.fits(other.layout))
     );
   }
 
@@ -237,9 +242,12 @@ export class RowBuilder {
   /** As `FloatHistogram.scale`. */
   scale(factor: number): HistogramRow {
     const { cells, layout, isCompact } = this.row;
-    const keepsEmpty = isCompact && !Number.isFinite(factor);
-    for (let i = 0, { width } = layout; i < width; i++)
-      if (!keepsEmpty || i < Buckets || cells[i] !== 0) cells[i] = (cells[i] as number) * factor;
+    const { width } = layout;
+    if (Number.isFinite(factor) || !isCompact)
+      for (let i = 0; i < width; i++) cells[i] = (cells[i] as number) * factor;
+    else
+      for (let i = 0; i < width; i++)
+        if (i < Buckets || cells[i] !== 0) cells[i] = (cells[i] as number) * factor;
     return this.#scaled(factor);
   }
 
@@ -260,10 +268,25 @@ export class RowBuilder {
   }
 
   /** Starts with `a + sign * b` without empty buckets, for layouts that align. Its hint is that of `FloatHistogram.add`. */
-  combine(a: HistogramRow, b: HistogramRow, sign: 1 | -1): HistogramRow {
-    this.widen(a, a.layout.union(b.layout), mergeHints(a.hint, b.hint).hint);
-    this.add(b, sign);
-    return this.compact();
+  combine(
+    a: HistogramRow,
+    b: HistogramRow,
+    sign: 1 | -1,
+    layout: BucketLayout = a.layout.union(b.layout),
+  ): HistogramRow {
+    const flags = HistogramFlag.Compact | (a.hint === b.hint ? a.hint : mergeHints(a.hint, b.hint).hint);
+    if (a.layout !== layout || b.layout !== layout) {
+      this.widen(a, layout, flags);
+      this.add(b, sign);
+      return this.row;
+    }
+    const { cells } = this.#start(layout, flags);
+    const { cells: left, offset: leftAt } = a;
+    const { cells: right, offset: rightAt } = b;
+    for (let i = 0, { width } = layout; i < width; i++)
+      cells[i] = (left[leftAt + i] as number) + sign * (right[rightAt + i] as number);
+    if (layout.usesCustomBuckets) cells[Zero] = a.zeroCount;
+    return this.row;
   }
 
   #scaled(by: number): HistogramRow {
@@ -274,11 +297,6 @@ export class RowBuilder {
 
   #addBuckets({ layout: from, cells: source, offset }: HistogramRow, sign: 1 | -1): void {
     const { cells, layout } = this.row;
-    if (from === layout) {
-      for (let i = Buckets, { width } = layout; i < width; i++)
-        cells[i] = (cells[i] as number) + sign * (source[offset + i] as number);
-      return;
-    }
     const { keys } = layout;
     const added = from.keysAt(layout.schema);
     for (let i = 0, at = 0; i < added.length; ) {

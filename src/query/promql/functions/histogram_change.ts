@@ -68,8 +68,8 @@ function alignedIncrease(
   }
   if (hasGauge) notes.notCounter();
   noteOverlap(starts, window.timestamps, from, to, notes);
-  builder.widen(last, layout, 0);
-  if (countsFirst) builder.add(first, -1);
+  if (countsFirst) builder.combine(last, first, -1, layout);
+  else builder.widen(last, layout, 0);
   for (let i = firstBreak; i < to; i = window.nextBreak(i, starts))
     if (i > from + 1 && restartsAt(window, starts, i)) builder.add(column.row(i - 1, otherRow), 1);
   return true;

@@ -57,6 +57,9 @@ export interface HeadSelectOptions {
   readonly bytesMax?: number | undefined;
 }
 
+/** A lookup of up to so many series of a shard takes them from the match cache, in label order and without a pause. */
+const sortedLookupMax = 2048;
+
 export class HeadReader {
   readonly matches: MatchCache;
   readonly #index: HeadIndex;
@@ -177,7 +180,7 @@ export class HeadReader {
 
   /**
    * Yields the label sets that have a sample in the range, even one older than the shard's floor. They come
-   * unsorted, a few thousand at a time.
+   * in any order, a few thousand at a time.
    */
   *series(
     shard: number,
@@ -187,9 +190,14 @@ export class HeadReader {
     const hasSample = (slot: number, firstMs: number): boolean =>
       firstMs <= toMs && this.#samples.hasSampleIn(slot, firstMs, toMs);
     const compare = (slot: number, labels: Labels): number => compareWithLabels(this.#index, slot, labels);
-    for (const slots of this.#index.matchInSteps(shard, matchers).steps) {
+    const isSorted = !this.hasMoreCandidates(shard, matchers, sortedLookupMax);
+    const steps = isSorted
+      ? [this.matches.find(shard, matchers)]
+      : this.#index.matchInSteps(shard, matchers).steps;
+    for (const slots of steps) {
       const found: Labels[] = [];
       for (const slot of slots) {
+        if (isSorted && page?.isPast(slot, compare) === true) break;
         if (page?.admits(slot, compare) === false || !hasSample(slot, fromMs)) continue;
         const labels = this.#index.labels(slot);
         const keptMs = keptFromMs?.(labels) ?? fromMs;
