@@ -72,7 +72,7 @@ export class LayoutSum {
       const moved = after - before;
       const error = before - (after - moved) + (value - moved);
       sums[at] = after;
-      lost[at] = Number.isNaN(error) ? 0 : (lost[at] as number) + error;
+      lost[at] = Math.abs(after) === Number.POSITIVE_INFINITY ? 0 : (lost[at] as number) + error;
     }
   }
 

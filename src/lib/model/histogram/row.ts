@@ -222,7 +222,7 @@ export class RowBuilder {
   }
 
   /** Starts with the counts of `first`, in a layout that is a union with its own. */
-  widen(first: HistogramRow, layout: BucketLayout, flags: number): HistogramRow {
+  #widen(first: HistogramRow, layout: BucketLayout, flags: number): HistogramRow {
     const isSame = layout === first.layout;
     const { cells } = isSame ? this.#start(layout, flags) : this.begin(layout, flags);
     copyCells(first.cells, first.offset, cells, 0, isSame ? layout.width : Buckets);
@@ -276,7 +276,7 @@ export class RowBuilder {
   ): HistogramRow {
     const flags = HistogramFlag.Compact | (a.hint === b.hint ? a.hint : mergeHints(a.hint, b.hint).hint);
     if (a.layout !== layout || b.layout !== layout) {
-      this.widen(a, layout, flags);
+      this.#widen(a, layout, flags);
       this.add(b, sign);
       return this.row;
     }

@@ -2,7 +2,13 @@
  * How far the histograms of a window went up from its first to its last: the difference of the two, and for counters
  * what they had reached before each reset.
  */
-import { CounterResetHint, FloatHistogram, HistogramRow, type RowBuilder } from '../../../lib/model/index.ts';
+import {
+  BucketLayout,
+  CounterResetHint,
+  FloatHistogram,
+  HistogramRow,
+  RowBuilder,
+} from '../../../lib/model/index.ts';
 import type { HistogramWindow } from '../eval/mixed_windows.ts';
 import type { HistogramOperation, SeriesNotes } from '../eval/notes.ts';
 import { noteOverlap, startsAnew } from './start_times.ts';
@@ -10,6 +16,7 @@ import { noteOverlap, startsAnew } from './start_times.ts';
 const firstRow = new HistogramRow();
 const lastRow = new HistogramRow();
 const otherRow = new HistogramRow();
+const nothing = new RowBuilder().begin(BucketLayout.totals(0), 0);
 
 /**
  * Builds the change in `builder`. Undefined, with a note, when the window mixes exponential and custom buckets. It must
@@ -69,7 +76,7 @@ function alignedIncrease(
   if (hasGauge) notes.notCounter();
   noteOverlap(starts, window.timestamps, from, to, notes);
   if (countsFirst) builder.combine(last, first, -1, layout);
-  else builder.widen(last, layout, 0);
+  else builder.combine(last, nothing, 1, layout);
   for (let i = firstBreak; i < to; i = window.nextBreak(i, starts))
     if (i > from + 1 && restartsAt(window, starts, i)) builder.add(column.row(i - 1, otherRow), 1);
   return true;
