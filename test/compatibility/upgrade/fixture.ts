@@ -1,12 +1,15 @@
 /** The contents of the data directories in `fixtures/`: what is written to a release, and what must be read back. */
 import assert from 'node:assert/strict';
 import { execFile, execFileSync } from 'node:child_process';
-import { globSync, readdirSync } from 'node:fs';
-import { join } from 'node:path';
+import { cpSync, globSync, readdirSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { promisify } from 'node:util';
+import { ClassicLevel } from 'classic-level';
 import { waitMs } from '../../../src/lib/base/testing/until.ts';
 import { FloatHistogram, Labels, type WriteBatch, WriteBatchBuilder } from '../../../src/lib/model/index.ts';
+import type { GapView } from '../../../src/server/api/index.ts';
+import { snapshotKey } from '../../../src/storage/tsdb/wal/keys.ts';
 import { query } from '../../harness/api.ts';
 import type { TestNode } from '../../harness/node.ts';
 import { TestNodes } from '../../harness/nodes.ts';
@@ -27,6 +30,9 @@ export const fixtureFlags: readonly string[] = [
 export const fixturePushNode = 'pushed';
 /** Since 0.4.0: a node with the same samples that ran with `--cluster.hold-version`, and so has the formats of the release before. */
 export const fixtureHeldNode = 'held';
+/** Since 0.5.0: a node that has lost a block, and the file with the gaps that it listed. */
+export const fixtureGapNode = 'gap';
+export const gapsFile = 'gaps.json';
 /** Since 0.2.0: a backup of each node, in a directory with this suffix. */
 export const backupOf = (node: string): string => `${node}-backup`;
 
@@ -132,4 +138,19 @@ export async function runCommand(program: string, { url }: TestNode, ...words: s
   return (
     await promisify(execFile)(process.execPath, [program, ...words, `--url=${url}`], { timeout: waitMs })
   ).stdout;
+}
+
+export async function gapsOf(node: TestNode): Promise<GapView[]> {
+  return ((await (await node.get('/api/v1/cluster/gaps')).json()) as { data: GapView[] }).data;
+}
+
+/** Of shard 0 on a stopped node. It reads a copy, because opening a store changes its files. */
+export async function hasHeadSnapshot({ data }: TestNode): Promise<boolean> {
+  const copy = `${data}-inspected`;
+  cpSync(join(data, 'store-0'), copy, { recursive: true });
+  for (const marker of globSync(join(copy, '**/CURRENT'))) {
+    const database = new ClassicLevel<Uint8Array>(dirname(marker), { keyEncoding: 'view' });
+    if (await database.has(snapshotKey(0)).finally(() => database.close())) return true;
+  }
+  return false;
 }

@@ -2,6 +2,8 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import type { GapView } from '../../../src/server/api/index.ts';
+import { query } from '../../harness/api.ts';
 import { currentProgram } from '../../harness/node.ts';
 import { write } from '../../stress/replication/client.ts';
 import { assertSilenceExists, fireAlert, startReceiver } from './alerting.ts';
@@ -21,8 +23,11 @@ import {
   backupOf,
   batchOf,
   fixtureFlags,
+  fixtureGapNode,
   fixtureNode,
   fixturePushNode,
+  gapsFile,
+  gapsOf,
   metricsOfTenant,
   runCommand,
   steps,
@@ -113,5 +118,20 @@ for (const archive of archivesSince('0.1.0')) {
     // Only the replicas that missed the deletion remain.
     assert.equal(await first.stop(), 0);
     await assertHistory(second);
+  });
+}
+
+for (const archive of archivesSince('0.5.0')) {
+  test(`the gap in ${archive} keeps its ID, and warns until it is accepted`, async (context) => {
+    const nodes = unpack(context, archive);
+    const released: [GapView] = JSON.parse(readFileSync(join(nodes.directory, gapsFile), 'utf8'));
+    const [{ id, maxTime }] = released;
+    const node = await nodes.start({ name: fixtureGapNode, flags: fixtureFlags });
+    await node.ready();
+    const warnings = async () => (await query(node.url, 'archived[1d]', maxTime / 1000)).warnings;
+    await node.waitFor('the warning', async () => String(await warnings()).includes(`see gap ${id}`));
+    assert.partialDeepStrictEqual(await gapsOf(node), released);
+    await runCommand(currentProgram, node, 'cluster', 'gaps', '--accept', id);
+    await node.waitFor('the warning ends', async () => (await warnings()) === undefined);
   });
 }

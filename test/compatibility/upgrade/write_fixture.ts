@@ -4,7 +4,7 @@
 
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { mkdirSync } from 'node:fs';
+import { globSync, mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { waitMs } from '../../../src/lib/base/testing/until.ts';
@@ -30,14 +30,18 @@ import {
   batchOf,
   deletion,
   fixtureFlags,
+  fixtureGapNode,
   fixtureHeldNode,
   fixtureNode,
   fixturePushNode,
   fixturesDirectory,
+  gapsFile,
+  gapsOf,
   pushGroup,
   runCommand,
   steps,
 } from './fixture.ts';
+import { histogramBucket, histogramNames, resultsFile } from './histogram_fixture.ts';
 import { installRelease, release } from './release.ts';
 import {
   acknowledge,
@@ -50,6 +54,7 @@ import {
   splitNames,
   startSplitCluster,
 } from './split_fixture.ts';
+import { writeHistogramCluster } from './write_histograms.ts';
 
 const stepsPerBatch = 20;
 
@@ -139,6 +144,18 @@ async function writeHeldNode(nodes: TestNodes): Promise<void> {
   assert.equal(await node.stop(), 0);
 }
 
+async function writeGapNode(nodes: TestNodes): Promise<void> {
+  const node = await nodes.start({ name: fixtureGapNode, flags: fixtureFlags, program });
+  await node.ready();
+  await runCommand(program, node, 'import', 'openmetrics', nodes.file('lost.txt', archivedText()));
+  assert.equal(await node.stop(), 0);
+  rmSync(globSync(join(node.data, 'store-*/blocks/*/*.block'))[0] as string);
+  node.start();
+  await node.waitFor('the gap', async () => (await gapsOf(node)).length === 1);
+  nodes.file(gapsFile, JSON.stringify(await gapsOf(node)));
+  assert.equal(await node.stop(), 0);
+}
+
 async function writeSplitCluster(nodes: TestNodes, { flag }: Receiver): Promise<void> {
   mkdirSync(join(nodes.directory, bucketFolder));
   const members = await startSplitCluster(nodes, { nowMs: writtenAtMs, program, flag });
@@ -168,6 +185,7 @@ async function writeSplitCluster(nodes: TestNodes, { flag }: Receiver): Promise<
 test(`release ${release.version} writes its fixture`, async (context) => {
   const nodes = new TestNodes(context);
   const receiver = await startReceiver(context, nodes);
+  await Promise.all([writeHistogramCluster(nodes, program), writeGapNode(nodes)]);
   await Promise.all([
     writeSingleNodes(nodes, receiver),
     writeCluster(nodes),
@@ -178,5 +196,13 @@ test(`release ${release.version} writes its fixture`, async (context) => {
   const contents = [fixtureNode, fixturePushNode].flatMap((name) => [name, backupOf(name)]);
   contents.push(...clusterNames, backupOf(clusterNames[0]), cookiesFile);
   contents.push(fixtureHeldNode, ...splitNames, backupOf(splitNames[0]), bucketFolder);
+  contents.push(
+    fixtureGapNode,
+    gapsFile,
+    ...histogramNames,
+    backupOf(histogramNames[0]),
+    histogramBucket,
+    resultsFile,
+  );
   execFileSync('tar', ['-czf', archive, '--exclude=LOG*', '-C', nodes.directory, ...contents]);
 });
