@@ -1,9 +1,9 @@
 /** Puts together a directory that runs without Node.js or npm. The archive, the .deb and the image are made from it. */
 import { cpSync, existsSync, globSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { licensesOf } from './licenses.mjs';
 import { installedPackages } from './packages.mjs';
-import { root, shipServer } from './ship.mjs';
+import { sbomOf, sbomPath } from './sbom.mjs';
+import { root, shippedLicenses, shipServer, vendor } from './ship.mjs';
 
 const platform = `linux-${process.arch}`;
 const read = (path) => readFileSync(join(root, path), 'utf8');
@@ -13,8 +13,8 @@ export const manifest = JSON.parse(read('package.json'));
 const ownNode = `#!/bin/sh
 ':' //; here=$(dirname "$(readlink -f "$0")"); [ -f "$here/launcher.mjs" ] && exec "$here/node" "$0" "$@"; echo "torchring: this file needs the rest of its directory; link to it instead of copying it" >&2; exit 2`;
 
-/** The UI must have been built. */
-export async function assemble(directory) {
+/** The UI must have been built. `libraries` are added for other programs than the server. */
+export async function assemble(directory, libraries = []) {
   const node = `node_modules/node-${platform}`;
   if (process.platform !== 'linux' || !existsSync(join(root, node)))
     throw new Error(
@@ -39,13 +39,10 @@ export async function assemble(directory) {
     read('bin/torchring').replace(/.*/, () => ownNode),
   );
   symlinkSync('bin/torchring', join(directory, 'torchring'));
-  // The UI's own list covers only its scripts.
-  const others = [node, ...installed, ...globSync('node_modules/@fontsource-variable/*', { cwd: root })];
-  const licenses = [
-    '# Licences of bundled software\n',
-    licensesOf(others.map((path) => join(root, path))),
-    read('dist/server/licenses.md'),
-    read('dist/ui/licenses.md'),
-  ];
-  writeFileSync(join(directory, 'THIRD_PARTY_LICENSES.md'), licenses.join('\n'));
+  const vendored = await Promise.all(
+    libraries.map((library) => vendor(library, join(directory, 'node_modules'))),
+  );
+  const licenses = shippedLicenses([node, ...installed, ...vendored.flat()]);
+  writeFileSync(join(directory, 'THIRD_PARTY_LICENSES.md'), `# Licences of bundled software\n\n${licenses}`);
+  writeFileSync(join(directory, sbomPath), sbomOf(licenses));
 }

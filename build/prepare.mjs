@@ -1,6 +1,7 @@
-/** npm's `prepare` script: builds what the package ships, dist/server and dist/ui. */
-import { appendFileSync, existsSync } from 'node:fs';
+/** npm's `prepare` script: builds what the package ships: dist/server, dist/ui and the list of their packages. */
+import { appendFileSync, existsSync, writeFileSync } from 'node:fs';
 import { buildUi, lacksBuildTools, warn } from './checkout.mjs';
+import { sbomOf, sbomPath } from './sbom.mjs';
 
 const exists = (path) => existsSync(new URL(`../${path}`, import.meta.url));
 
@@ -15,7 +16,7 @@ if (!exists('node_modules/esbuild')) {
 /** For a git URL, npm runs this script twice in a clone in its cache, and hides the output. */
 const isGitClone = import.meta.url.includes('/_cacache/tmp/');
 const isPacking = isGitClone || ['pack', 'publish'].includes(process.env.npm_command);
-if (isGitClone && exists('dist/server/licenses.md') && exists('dist/ui/index.html')) process.exit(0);
+if (isGitClone && exists(sbomPath)) process.exit(0);
 
 function tellTerminal(text) {
   try {
@@ -33,11 +34,13 @@ const attempt = (what, building) =>
   );
 
 tellTerminal('building the server and the UI, which takes about a minute');
-const { shipServer } = await import('./ship.mjs');
+const { shippedLicenses, shipServer } = await import('./ship.mjs');
 // The UI first: it is built by another process, while this one waits for the bundle.
 const ui = attempt('the UI', buildUi());
-for (const failure of [await attempt('the server bundle', shipServer()), await ui]) {
-  if (failure === undefined) continue;
+const failures = [await attempt('the server bundle', shipServer()), await ui].filter(Boolean);
+if (failures.length === 0)
+  writeFileSync(new URL(`../${sbomPath}`, import.meta.url), sbomOf(shippedLicenses()));
+for (const failure of failures) {
   warn(`${failure.what} was not built`, failure.error);
   // A checkout runs without the bundle and without the UI. A package must have both.
   if (isPacking || !lacksBuildTools(failure.error)) process.exitCode = 1;

@@ -1,12 +1,12 @@
 /** Writes dist/server: the bundle, with all else that it needs to run without this checkout's node_modules. */
-import { cpSync, existsSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { basename, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { build } from 'esbuild';
 import { ensureBundle } from './checkout.mjs';
 import { licensesOf } from './licenses.mjs';
-import { nativePackages, packagesOf, requiredPackages } from './packages.mjs';
+import { installedPackages, nativePackages, packagesOf, requiredPackages } from './packages.mjs';
 
 export const root = fileURLToPath(new URL('../', import.meta.url));
 
@@ -49,4 +49,19 @@ export async function shipServer() {
   const vendored = await Promise.all(names.map((name) => vendor(name, join(shipped, 'node_modules'))));
   const packages = [...JSON.parse(readFileSync(join(bundle, 'packages.json'), 'utf8')), ...vendored.flat()];
   writeFileSync(join(shipped, 'licenses.md'), licensesOf(packages.map((path) => join(root, path))));
+}
+
+/** The licences of all that the npm package bundles or installs, and of the packages in the directories `more`. */
+export function shippedLicenses(more = []) {
+  // The UI's own list covers only its scripts.
+  const fonts = readdirSync(join(root, 'node_modules/@fontsource-variable')).map(
+    (name) => `@fontsource-variable/${name}`,
+  );
+  const others = [...installedPackages, ...fonts]
+    .map((name) => join(root, 'node_modules', name))
+    .filter(existsSync);
+  return [
+    licensesOf([...more.map((path) => join(root, path)), ...others]),
+    ...['server', 'ui'].map((part) => readFileSync(join(root, 'dist', part, 'licenses.md'), 'utf8')),
+  ].join('\n');
 }

@@ -123,10 +123,11 @@ after(() => rmSync(root, { recursive: true, force: true }));
 test('the package holds only runtime files, with source maps and no absolute paths', () => {
   const files = shippedFiles();
   assert.ok(files.includes('dist/server/main.mjs.map'));
+  assert.ok(files.includes('dist/torchring.cdx.json'));
   for (const path of files) {
     assert.match(
       path,
-      /^(bin\/|deploy\/(grafana\/dashboards|rules)\/|dist\/(server|ui)\/|package\.json$|README\.md$|LICENSE$)/,
+      /^(bin\/|deploy\/(grafana\/dashboards|rules)\/|dist\/(server|ui)\/|dist\/torchring\.cdx\.json$|package\.json$|README\.md$|LICENSE$)/,
     );
     const text = readFileSync(join(installed, path), 'utf8').replaceAll('\\\n', '');
     assert.ok(!text.includes(root) && !text.includes(`"${checkout}`), path);
