@@ -19,7 +19,6 @@ const sliceMaxMs = 20;
 const seriesGoal = 200_000;
 const intervalMs = 240_000;
 const blocks = 2;
-const exportedAtOnce = 10_000;
 
 export default async function* slices(): AsyncGenerator<Figure> {
   const series = chosenSeries(seriesGoal);
@@ -91,9 +90,12 @@ async function* measure(path: string, series: number, shards: number): AsyncGene
   }
   yield* watch.measure(`maintenance, ${of}`, () => store.directory.maintain());
   yield* watch.measure(`export, ${of}`, async () => {
-    for (const shard of store.shards)
-      for await (const part of shard.copy(exportedAtOnce))
-        if ('head' in part) for await (const _ of part.pieces());
+    for (const { syncSource } of store.shards) {
+      for await (const copy of syncSource.blocks([{ fromMs: 0, toMs: Infinity }], new Set()))
+        for await (const _ of copy.pieces());
+      // A sync waits for the receiver between its messages.
+      for (const _ of syncSource.head()) await new Promise(setImmediate);
+    }
   });
   await store.close();
 }

@@ -5,6 +5,7 @@ import { seededRandom } from '../../lib/base/index.ts';
 import { until } from '../../lib/base/testing/until.ts';
 import { Labels, WriteBatchBuilder } from '../../lib/model/index.ts';
 import { batchOf, type Row } from '../../storage/tsdb/testing/fixtures.ts';
+import { copyShard } from '../../storage/tsdb/testing/shard_copy.ts';
 import { TestReceiver } from '../testing/receiver.ts';
 import { TestNode, writeConfig } from '../testing/world.ts';
 import { TimeRanges } from './position.ts';
@@ -162,7 +163,7 @@ test('a handoff forwards the blocks that the former owner had not sent, and only
   former.crash();
   const owner = (await TestNode.start(context, config)).own();
   receiver.intercept = undefined;
-  for await (const part of former.store.copy(1000)) {
+  for await (const part of copyShard(former.store)) {
     assert.ok('head' in part);
     const intake = await owner.store.receiveBlock(part.head);
     for await (const piece of part.pieces()) await intake?.put(piece);

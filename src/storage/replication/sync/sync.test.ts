@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { CodedError } from '../../../lib/base/index.ts';
 import { FloatHistogram, Labels, Matcher, MatchType, WriteBatchBuilder } from '../../../lib/model/index.ts';
 import { batchOf } from '../../tsdb/testing/fixtures.ts';
+import { copyShard } from '../../tsdb/testing/shard_copy.ts';
 import { beginMs, Pair } from '../testing/pair.ts';
 
 const named = (name: string): Matcher[] => [Matcher.create(MatchType.Equal, '__name__', name)];
@@ -276,7 +277,7 @@ test('a handed-off batch is subject to later deletions, and is refused until the
 test('a stalled copy delays neither a deletion nor a flush, and includes the flushed samples', async (context) => {
   const [store] = (await Pair.open(context)).stores;
   const blocks: number[] = [];
-  for await (const part of store.copy(1)) {
+  for await (const part of copyShard(store)) {
     if ('head' in part) blocks.push(part.samples);
     if (store.stats().blocks > 0) continue;
     await store.delete(named('b'), 0, Infinity);

@@ -18,6 +18,7 @@ import {
   sampledSeries,
 } from '../testing/history_store.ts';
 import type { MemoryDisk } from '../testing/memory_engine.ts';
+import { copyShard } from '../testing/shard_copy.ts';
 
 const named = (name: string) => compileScope([matching(name)]).flat();
 const noise = (timeMs: number): number => Math.round(Math.sin(timeMs) * 1000);
@@ -119,7 +120,7 @@ test('late samples and small deletions leave a long block alone, and change only
   const visible = printColumns(await store.select([], 0, Infinity));
 
   const other = await HistoryStore.open(world.clock.nowMs());
-  for await (const copy of store.copy(1000)) {
+  for await (const copy of copyShard(store)) {
     assert.ok('head' in copy, 'everything moves as blocks');
     const intake = await other.store.receiveBlock(copy.head);
     for await (const piece of copy.pieces()) await intake?.put(piece);

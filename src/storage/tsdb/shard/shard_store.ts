@@ -19,7 +19,6 @@ import type { SeriesReads } from './read/series_reads.ts';
 import type { LabelSource } from './read/shard_labels.ts';
 import type { SelectOptions } from './read/shard_queries.ts';
 import type { ShardSlicer } from './read/shard_slices.ts';
-import type { ExportedBatch } from './replica/export.ts';
 import type { Replicate } from './replica/replicate.ts';
 import type { ShardScan } from './replica/shard_scan.ts';
 import type { SyncSource } from './replica/sync_source.ts';
@@ -199,16 +198,10 @@ export interface ShardStore {
   readonly lastDeletion: number;
   /** Throws BlockError (`window_tombstones_full`). */
   assertRoomForDeletion(): void;
-  /**
-   * All data for another replica: blocks come first, for `receiveBlock`, each to be read before the
-   * next is asked for; the head in batches of at most `samplesMax` samples, each of one epoch. Blocks that were flushed
-   * meanwhile come last. Nothing waits for the reader.
-   */
-  copy(samplesMax: number): AsyncIterable<ExportedBatch | BlockCopy>;
-  /** As `copy`, but only the blocks that lie within the range. A part of a long block is encoded again. */
+  /** Copies of the blocks that lie within the range. A part of a long block is encoded again. */
   copyBlocks(fromMs: number, toMs: number): AsyncIterable<BlockCopy>;
   /**
-   * Starts receiving a block from another replica's `copy`, given its header; undefined if the same block is here.
+   * Starts receiving a block from another replica, given its header; undefined if the same block is here.
    * Rejects with BlockError (`window_damaged`) if the header can't be read.
    */
   receiveBlock(head: Uint8Array, options?: BlockOptions): Promise<BlockIntake | undefined>;

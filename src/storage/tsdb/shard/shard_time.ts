@@ -108,6 +108,10 @@ export class ShardTime {
     return this.#retainedFrom(this.#deps.time?.deletionMs ?? nowMs);
   }
 
+  noteExpired(beforeMs: number): void {
+    this.#deps.time?.noteExpired(beforeMs);
+  }
+
   #retainedFrom(presentMs: number): number {
     const { retentionMs } = this.#deps.rules;
     return retentionMs > 0 ? presentMs - retentionMs : Number.NEGATIVE_INFINITY;

@@ -5,6 +5,7 @@ import type { ShardStore } from '../shard/shard_store.ts';
 import type { NaiveSample } from './naive_store.ts';
 import { Sender } from './sample_sender.ts';
 import { labelSets, type SampleSpec } from './shard_commands.ts';
+import { copyShard } from './shard_copy.ts';
 
 export interface OwnSamples {
   readonly epoch: number;
@@ -30,7 +31,7 @@ export async function giveBlocks(
   }
   await giver.flushHead();
   await giver.maintain(nowMs);
-  for await (const part of giver.copy(1)) {
+  for await (const part of copyShard(giver)) {
     assert.ok('head' in part, 'all is sealed');
     await copyBlock(part, taker);
   }

@@ -151,7 +151,7 @@ export type Command =
       readonly work: Work | (OfShard & { readonly kind: 'snapshot' });
       readonly steps: readonly Step[];
     }
-  | (OfShard & { readonly kind: 'handOver'; readonly samplesMax: number })
+  | (OfShard & { readonly kind: 'handOver' })
   /** Another replica hands over blocks of samples that it stored under epochs of its own, each behind one of these. */
   | (OfShard & {
       readonly kind: 'receive';
@@ -265,7 +265,6 @@ const command: fc.Arbitrary<Command> = fc.oneof(
     arbitrary: fc.record({
       kind: fc.constant('handOver' as const),
       shard,
-      samplesMax: fc.constantFrom(1, 7, 1000),
     }),
   },
   {

@@ -28,6 +28,7 @@ import {
   tickMs,
   type Work,
 } from './shard_commands.ts';
+import { copyShard } from './shard_copy.ts';
 import { TroubledDisk } from './troubled_engine.ts';
 import { assertDiskTrouble, checkCounts, heard, know } from './world_support.ts';
 
@@ -123,7 +124,7 @@ export class ShardWorld {
       case 'meanwhile':
         return this.#meanwhile(command);
       case 'handOver':
-        return this.#handOver(command.shard, command.samplesMax);
+        return this.#handOver(command.shard);
       case 'receive':
         return this.#receive(command);
       case 'copy':
@@ -482,17 +483,16 @@ export class ShardWorld {
 
   // --- other stores ---
 
-  async #handOver(shard: number, samplesMax: number): Promise<void> {
+  async #handOver(shard: number): Promise<void> {
     const receiver = await this.#emptyStore(new MemoryDisk(), Number.MAX_SAFE_INTEGER / 4);
     const taker = await receiver.openShard(1);
     const store = await this.#shard(shard);
     const before = this.#track(shard).states.all.map((state) => state.clone());
-    for await (const batch of store.copy(samplesMax)) {
+    for await (const batch of copyShard(store)) {
       if ('head' in batch) {
         await copyBlock(batch, taker);
         continue;
       }
-      assert.ok(batch.refs.length <= samplesMax, `${batch.refs.length} samples in a batch of ${samplesMax}`);
       const options = { epoch: batch.epoch, nowMs: this.#clock.nowMs(), bypassOutOfOrder: true };
       const { tooOld, tooFarInFuture, outOfOrder, limited } = await taker.append(batch, options);
       assert.equal(tooOld + tooFarInFuture + outOfOrder + limited, 0);

@@ -15,6 +15,7 @@ import {
 import type { AppendOutcome } from '../shard/write/verdicts.ts';
 import { batchOf, batchOfBits, printColumns, storeOptions } from './fixtures.ts';
 import { labelsOf } from './labels_of.ts';
+import { copyShard } from './shard_copy.ts';
 
 export interface StoreFactory {
   readonly name: string;
@@ -38,9 +39,9 @@ function counts(outcome: AppendOutcome): string {
 }
 
 /** Counts unflushed samples. */
-async function copiedBatches(shard: ShardStore, samplesMax: number): Promise<ExportedBatch[]> {
+async function copiedBatches(shard: ShardStore): Promise<ExportedBatch[]> {
   const batches: ExportedBatch[] = [];
-  for await (const part of shard.copy(samplesMax)) {
+  for await (const part of copyShard(shard)) {
     assert.ok('refs' in part);
     batches.push(part);
   }
@@ -95,7 +96,7 @@ export function storeSuite(factory: StoreFactory): void {
       assert.deepEqual(printColumns(await shard.select([], ...everything)), expected);
       const again = await reopen();
       assert.deepEqual(printColumns(await again.select([], ...everything)), expected);
-      const [exported] = await copiedBatches(again, 10);
+      const [exported] = await copiedBatches(again);
       const bits = new BigUint64Array(exported?.values.slice().buffer ?? new ArrayBuffer(0));
       assert.deepEqual([...bits], [staleBits, 0xfff8000000abcdefn]);
     }),
@@ -172,26 +173,34 @@ export function storeSuite(factory: StoreFactory): void {
       assert.deepEqual(printColumns(await shard.select([], ...everything)), expected);
       const again = await reopen();
       assert.deepEqual(printColumns(await again.select([], ...everything)), expected);
-      const exported = await copiedBatches(again, 100);
+      const exported = await copiedBatches(again);
       assert.deepEqual(
         exported.map(({ epoch, timestamps }) => [epoch, ...timestamps]),
         [
+          // Chunks travel as they are stored, with the sample that has lost.
+          [5, 5000, 6000],
           [4, 1000],
-          [5, 5000],
           [6, 6000],
         ],
       );
+      await again.deleteAll();
+      for (const batch of exported)
+        await again.append(batch, { ...now, epoch: batch.epoch, bypassOutOfOrder: true });
+      assert.deepEqual(printColumns(await again.select([], ...everything)), expected);
     }),
   );
 
-  test(title('a copy gives everything in batches of the size asked for'), () =>
+  test(title('a copy gives everything in batches of a bounded size'), () =>
     withShard(async (shard) => {
-      for (let i = 0; i < 7; i++)
-        await shard.append(batchOf([up, 1000 + i, i], [{ a: 'b' }, 1000 + i, i]), now);
-      const batches = await copiedBatches(shard, 4);
+      for (const labels of [up, { a: 'b' }])
+        await shard.append(
+          batchOf(...Array.from({ length: 10_001 }, (_, i) => [labels, 1000 + i, i] as const)),
+          now,
+        );
+      const batches = await copiedBatches(shard);
       assert.deepEqual(
         batches.map((batch) => batch.refs.length),
-        [4, 4, 4, 2],
+        [20_000, 2],
       );
     }),
   );

@@ -15,9 +15,9 @@ import { tombstonesMax } from '../../block/limits.ts';
 import type { GroupCommit } from '../../group_commit.ts';
 import type { HeadStore } from '../../memory/head_store.ts';
 import { encodeDeletion } from '../../wal/record.ts';
-import type { RecordOptions } from '../../wal/shard_wal.ts';
 import { lastDeletionOperation } from '../../wal/state.ts';
 import type { SeriesReads } from '../read/series_reads.ts';
+import type { ShardWriter } from '../write/shard_writer.ts';
 
 /** The samples of the matching series in a time range, both ends included. */
 export interface DeletedRange {
@@ -35,13 +35,7 @@ interface Parts {
   readonly payload: ByteWriter;
   readonly pastChanges: Pick<PastChanges, 'note'>;
   readonly clock: Clock;
-  /** Appends the record that `encode` leaves in `payload` to the WAL. */
-  readonly write: (
-    epoch: number,
-    newestMs: number,
-    encode: () => void,
-    options: RecordOptions,
-  ) => Promise<void>;
+  readonly writer: ShardWriter;
 }
 
 const durable = { sync: true, isKept: true } as const;
@@ -78,7 +72,7 @@ function deleteRange(parts: Parts, range: DeletedRange): Promise<void> {
     parts.bySeries.noteDeletion(matchers, fromMs, toMs);
     if (head.delete(shard, matchers, fromMs, toMs) === 0) return commit.write(alongside, durable);
     const onDeletion = blocks.storage.deletions.noteRecord;
-    return parts.write(0, newestMs, () => encodeDeletion(parts.payload, range), {
+    return parts.writer.write(0, newestMs, () => encodeDeletion(parts.payload, range), {
       ...durable,
       alongside,
       onDeletion,

@@ -1,31 +1,12 @@
 /** Exports a shard's head as write batches. Each holds one epoch, because the epoch decides conflicts at the receiver. */
 
-import { assert } from '../../../../lib/base/index.ts';
 import { type WriteBatch, WriteBatchBuilder } from '../../../../lib/model/index.ts';
-import type { BlockSet } from '../../block/block_set.ts';
-import type { BlockCopy } from '../../block/copy/block_copy.ts';
-import type { BlockHeader } from '../../block/format/block_header.ts';
 import type { HeadExport } from '../../memory/head_export.ts';
 import type { HeadStore } from '../../memory/head_store.ts';
 
 export interface ExportedBatch extends WriteBatch {
   /** To be given to `append` with `bypassOutOfOrder`. */
   readonly epoch: number;
-}
-
-/** See `ShardStore.copy`. */
-export async function* copyShard(
-  shard: number,
-  { head, blocks }: { readonly head: HeadStore; readonly blocks: BlockSet },
-  samplesMax: number,
-): AsyncGenerator<ExportedBatch | BlockCopy> {
-  assert(samplesMax >= 1, `batches of at most ${samplesMax} samples`);
-  const copied = new Set<BlockHeader>();
-  // The second pass has the blocks that were written during the first.
-  for (let pass = 0; pass < 2; pass++) yield* blocks.copies.except(copied);
-  yield* exportHead(shard, head, samplesMax);
-  // Samples leave the head only after their block has appeared.
-  yield* blocks.copies.except(copied);
 }
 
 /** Batches of at most `samplesMax` samples. Samples that are flushed meanwhile may be left out. */

@@ -1,7 +1,6 @@
 /** Takes in what a sync brings besides records and blocks, and keeps the shard's stamps. */
 import type { ByteWriter } from '../../../../lib/base/index.ts';
 import type { PastChanges } from '../../../../lib/model/index.ts';
-import type { BlockSet } from '../../block/block_set.ts';
 import type { BlockHeader } from '../../block/format/block_header.ts';
 import { StoreError } from '../../errors.ts';
 import type { GroupCommit } from '../../group_commit.ts';
@@ -9,38 +8,30 @@ import type { TimeRange } from '../../integrity/incident.ts';
 import type { HeadStore } from '../../memory/head_store.ts';
 import { decodeHeadPart } from '../../wal/head_part.ts';
 import { encodeHeadPartRecord, encodeSamples, noSamples, type SampleParts } from '../../wal/record.ts';
-import type { RecordOptions, ShardWal } from '../../wal/shard_wal.ts';
+import type { ShardWal } from '../../wal/shard_wal.ts';
 import type { ForeignOrigin, RecordOrigin } from '../../wal/stamp_log.ts';
 import { hasStamp, type Stamp, type StampVector } from '../../wal/stamps.ts';
+import type { ShardWriter } from '../write/shard_writer.ts';
 import type { AppendOutcome } from '../write/verdicts.ts';
 import type { ExportedBatch } from './export.ts';
 import { batchesOfPart, takeChunks } from './head_parts.ts';
 import { copyOf } from './replica_records.ts';
-import type { Replicate } from './replicate.ts';
 
 interface Deps {
   readonly head: HeadStore;
   readonly log: ShardWal;
-  readonly blocks: BlockSet;
   readonly commit: GroupCommit;
   readonly payload: ByteWriter;
   readonly pastChanges: Pick<PastChanges, 'note'>;
-}
-
-export interface TargetShard {
-  readonly shard: number;
-  /** Throws StoreError unless the shard takes changes now. */
-  assertWritable(): void;
-  /** Appends the record that `encode` leaves in `payload` to the WAL. */
-  write(newestMs: number, encode: () => void, options: RecordOptions): Promise<void>;
-  onHeadPart(nowMs: number): void;
+  readonly writer: ShardWriter;
+  readonly shardTime: { noteAppend(nowMs: number): void };
 }
 
 export class SyncTarget {
-  readonly #shard: TargetShard;
+  readonly #shard: number;
   readonly #deps: Deps;
 
-  constructor(shard: TargetShard, deps: Deps) {
+  constructor(shard: number, deps: Deps) {
     this.#shard = shard;
     this.#deps = deps;
   }
@@ -75,7 +66,7 @@ export class SyncTarget {
   /** This replica has been sent everything that these stamps stand for. Resolves when all of that is in the WAL. */
   merge(stamps: StampVector): Promise<void> {
     const { log } = this.#deps;
-    this.#shard.assertWritable();
+    this.#deps.writer.assertWritable();
     log.stamps.merge(stamps);
     if (stamps.size > 0) log.stamps.save();
     return log.settled();
@@ -99,9 +90,9 @@ export class SyncTarget {
   }
 
   /** To be called after the replay. */
-  accountForBlocks(): void {
-    const { log, blocks } = this.#deps;
-    if (log.stamps.isEmpty && blocks.blocks().length > 0) log.forgetStamps();
+  accountForBlocks(hasBlocks: boolean): void {
+    const { log } = this.#deps;
+    if (log.stamps.isEmpty && hasBlocks) log.forgetStamps();
     const { arriving } = log.stamps;
     if (arriving !== undefined) this.#mark(arriving, {}).catch(() => undefined);
   }
@@ -128,19 +119,19 @@ export class SyncTarget {
   }
 
   /** To be called in the step in which the block is added. Failures show at the next barrier. */
-  logBlock(header: BlockHeader, origin: RecordOrigin | 'later', replicate: Replicate | undefined): void {
+  logBlock(header: BlockHeader, origin: RecordOrigin | 'later'): void {
     const { log, payload } = this.#deps;
     if (origin === 'later' && log.stamps.arriving !== undefined) return;
     const blockRange = rangeOf(header);
     this.#mark(blockRange, origin === 'later' ? {} : origin).catch(() => undefined);
-    replicate?.(copyOf(payload), { isLogged: true, stamp: log.stamps.lastOwn, blockRange })?.catch(
-      () => undefined,
-    );
+    this.#deps.writer
+      .replicate?.(copyOf(payload), { isLogged: true, stamp: log.stamps.lastOwn, blockRange })
+      ?.catch(() => undefined);
   }
 
   /** Logs a record that stands for the blocks received in that range. */
   markBlocks(range: TimeRange, origin: ForeignOrigin): Promise<void> {
-    this.#shard.assertWritable();
+    this.#deps.writer.assertWritable();
     return this.#mark(range, origin);
   }
 
@@ -148,7 +139,7 @@ export class SyncTarget {
     const { log, payload } = this.#deps;
     log.stamps.markBlocks(range, true);
     const encode = (): void => encodeSamples(payload, noSamples);
-    return this.#shard.write(Number.NEGATIVE_INFINITY, encode, { origin, isKept: true });
+    return this.#deps.writer.write(0, Number.NEGATIVE_INFINITY, encode, { origin, isKept: true });
   }
 
   /**
@@ -157,8 +148,8 @@ export class SyncTarget {
    */
   appendHeadPart(bytes: Uint8Array, origin: ForeignOrigin, nowMs: number): Promise<void> | undefined {
     const { head, log, commit, payload, pastChanges } = this.#deps;
-    const { shard } = this.#shard;
-    this.#shard.assertWritable();
+    const shard = this.#shard;
+    this.#deps.writer.assertWritable();
     commit.assertHasRoom();
     const part = decodeHeadPart(bytes);
     if (part.oldestMs < head.floorMs(shard)) return undefined;
@@ -172,8 +163,8 @@ export class SyncTarget {
       takeChunks(head, part, { shard, fromMs: Number.NEGATIVE_INFINITY, refs });
       encodeHeadPartRecord(payload, firstId, bytes);
     };
-    const written = this.#shard.write(part.newestMs, encode, { origin });
-    this.#shard.onHeadPart(nowMs);
+    const written = this.#deps.writer.write(0, part.newestMs, encode, { origin });
+    this.#deps.shardTime.noteAppend(nowMs);
     return written;
   }
 
