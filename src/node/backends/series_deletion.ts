@@ -143,11 +143,14 @@ export class SeriesDeletion {
   }
 
   async #prepare(deletion: Deletion): Promise<DeletionBounds & { readonly reached: ReadonlySet<string> }> {
-    const { cluster, calls, clock } = this.#parts;
+    const { cluster, clock } = this.#parts;
     const [nowMs, nodes] = [Math.floor(clock.nowMs()), liveNodes(cluster)];
-    const { results, failures } = await calls.all(prepareCall, { deletion, nowMs }, { nodes });
+    const failures = new Map<string, unknown>();
+    const all = [{ newestMs: nowMs, lastDeletion: 0 }];
+    const prepare = async (id: string) =>
+      all.push(...(await this.#call(id, prepareCall, { deletion, nowMs })));
+    await Promise.all(nodes.map((id) => prepare(id).catch((error) => failures.set(id, error))));
     throwFailed([...failures].filter(([, error]) => !isUnreachable(error)));
-    const all = [{ newestMs: nowMs, lastDeletion: 0 }, ...results.flat()];
     return {
       reached: new Set(nodes.filter((id) => !failures.has(id))),
       newestMs: Math.max(...all.map((one) => one.newestMs)),
@@ -157,11 +160,10 @@ export class SeriesDeletion {
 
   /** An unreachable node matters only while it runs and owns a shard: it would order new writes before the deletion. */
   async #awaitApplied(id: string, number: number, endMs: number): Promise<void> {
-    const { cluster, calls, clock } = this.#parts;
-    const deadlineMs = id === cluster.nodeId ? adminDeadlineMs : undefined;
+    const { clock } = this.#parts;
     for (;;) {
       try {
-        return await calls.node(id, awaitCall, { number }, { deadlineMs });
+        return await this.#call(id, awaitCall, { number });
       } catch (error) {
         if (!isUnreachable(error)) throw error;
         if (isConnectionRefused(error) || !this.#owners().includes(id)) return;
@@ -169,6 +171,12 @@ export class SeriesDeletion {
       }
       await delay(clock, retryMs);
     }
+  }
+
+  /** The calls' deadlines detect an unreachable node, so this node has longer. */
+  #call<Request, Result>(id: string, call: ControlCall<Request, Result>, request: Request): Promise<Result> {
+    const { calls, cluster } = this.#parts;
+    return calls.node(id, call, request, id === cluster.nodeId ? { deadlineMs: adminDeadlineMs } : {});
   }
 
   #owners(): string[] {
