@@ -155,10 +155,11 @@ function readList(reader: ProtoReader, tag: number, end: number, draft: Draft): 
   const listEnd = type === packedType ? reader.window(end) : reader.at + 1;
   const within = type === packedType ? listEnd : end;
   while (reader.at < listEnd) {
-    const value = isFloat ? reader.float(within) : reader.signed(within);
-    if (list.length === bucketsMax) draft.isTooLarge = true;
-    else if (isFloat) list.push(value);
-    else list.pushDelta(value);
+    if (isFloat) list.readFloats(reader, listEnd, within, bucketsMax);
+    else list.readDeltas(reader, listEnd, within, bucketsMax);
+    if (list.length <= bucketsMax) continue;
+    draft.isTooLarge = true;
+    list.length = 0;
   }
 }
 

@@ -55,7 +55,7 @@ export class ByteWriter {
 
   /** Takes back what was written behind the first `length` bytes. */
   truncate(length: number): void {
-    assert(length >= 0 && length <= this.#length, `${this.#length} written bytes have no first ${length}`);
+    assert(length >= 0 && length <= this.#length, 'only written bytes are taken back');
     this.#length = length;
   }
 
@@ -172,7 +172,7 @@ export class ByteReader {
   readonly #view: DataView;
   #at = 0;
 
-  constructor(bytes: Uint8Array) {
+  constructor(bytes: ArrayBufferView) {
     // A plain Uint8Array even for a Buffer, whose `slice` shares memory where that of a Uint8Array copies.
     this.#bytes = new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength);
     this.#view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
@@ -180,6 +180,11 @@ export class ByteReader {
 
   get remaining(): number {
     return this.#bytes.length - this.#at;
+  }
+
+  /** Of `bytes`. */
+  get view(): DataView {
+    return this.#view;
   }
 
   get offset(): number {
@@ -292,20 +297,17 @@ export function concatBytes(parts: readonly Uint8Array[]): Uint8Array<ArrayBuffe
   return whole;
 }
 
-/** For short ranges, where a view of each would cost more than the comparison. */
-export function sameBytes(a: Uint8Array, aAt: number, b: Uint8Array, bAt: number, length: number): boolean {
-  for (let i = 0; i < length; i++) if (a[aAt + i] !== b[bAt + i]) return false;
+/** For short ranges, where a `subarray` of each would cost more than the comparison. Both must be within their views. */
+export function sameBytes(a: DataView, aAt: number, b: DataView, bAt: number, length: number): boolean {
+  let i = 0;
+  for (; i + 4 <= length; i += 4) if (a.getInt32(aAt + i, true) !== b.getInt32(bAt + i, true)) return false;
+  for (; i < length; i++) if (a.getInt8(aAt + i) !== b.getInt8(bAt + i)) return false;
   return true;
 }
 
-/** A short range is copied in a loop, because `set` needs a view of it. */
-export function copyBytes(
-  from: Uint8Array,
-  fromAt: number,
-  to: Uint8Array,
-  toAt: number,
-  length: number,
-): void {
-  if (length > 48) to.set(from.subarray(fromAt, fromAt + length), toAt);
-  else for (let i = 0; i < length; i++) to[toAt + i] = from[fromAt + i] as number;
+/** For short ranges, where the `subarray` for `set` would cost more than the copy. */
+export function copyBytes(from: DataView, fromAt: number, to: DataView, toAt: number, length: number): void {
+  let i = 0;
+  for (; i + 4 <= length; i += 4) to.setInt32(toAt + i, from.getInt32(fromAt + i, true), true);
+  for (; i < length; i++) to.setInt8(toAt + i, from.getInt8(fromAt + i));
 }

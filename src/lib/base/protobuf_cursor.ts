@@ -35,19 +35,29 @@ export abstract class ProtobufCursor {
 
   /** The next field's tag: number * 8 + wire type. `message` names the enclosing message in errors. */
   tag(end: number, message = 'message'): number {
+    const first = this.at < end ? (this.bytes[this.at] as number) : 0;
+    if (first < 8 || first >= 0x80 || (first & 7) === endGroup) return this.#anyTag(end, message);
+    this.at++;
+    return first;
+  }
+
+  #anyTag(end: number, message: string): number {
     const tag = this.unsigned(end);
     if (tag % 8 === endGroup) throw this.malformed(`proto: ${message}: wiretype end group for non-group`);
     if (tag < 8 || tag > 0x7fff_ffff) {
       throw this.malformed(`proto: ${message}: illegal tag ${Math.floor(tag / 8)} (wire type ${tag})`);
     }
-    return tag;
+    return tag | 0;
   }
 
   /** Reads a length and returns where those bytes end. */
   window(end: number): number {
+    const first = this.at < end ? (this.bytes[this.at] as number) : 0x80;
+    if (first < 0x80 && this.at + first < end) return ++this.at + first;
     const length = this.unsigned(end);
     if (this.at + length > end) throw this.malformed('unexpected EOF');
-    return this.at + length;
+    // A small integer, or V8 would hold every offset as a double.
+    return (this.at + length) >>> 0;
   }
 
   /** Reads up to 64 bits into `low` and `high`. */
@@ -109,14 +119,6 @@ export abstract class ProtobufCursor {
 
   /** sint32 and sint64 (zigzag); beyond 2^53 it is rounded. */
   signed(end: number): number {
-    // The differences between a histogram's buckets mostly have up to three bytes, and stay small integers here.
-    for (let at = this.at, small = 0, shift = 0; at < end && shift <= 14; shift += 7) {
-      const byte = this.bytes[at++] as number;
-      small |= (byte & 0x7f) << shift;
-      if (byte >= 0x80) continue;
-      this.at = at;
-      return (small >> 1) ^ -(small & 1);
-    }
     const coded = this.unsigned(end);
     return (this.low & 1) === 0 ? coded / 2 : -(coded + 1) / 2;
   }

@@ -53,7 +53,7 @@ export { BucketLayout, HistogramCell } from './histogram/layout.ts';
 export { readLayout, writeLayout } from './histogram/layout_codec.ts';
 export { HistogramPacker, PackedHistograms } from './histogram/packed.ts';
 export { HistogramFlag, HistogramRow, RowBuilder } from './histogram/row.ts';
-export { checkRow, isWholeCount, readRow, sampleFlags } from './histogram/row_codec.ts';
+export { readRow, sampleFlags, skipRow } from './histogram/row_codec.ts';
 export { countsFromDeltas, deltasFromCounts } from './histogram/spans.ts';
 export { HistogramTotal, readSoundHistogram } from './histogram/total.ts';
 export { exemplarLabels } from './labels/exemplar_labels.ts';

@@ -70,11 +70,13 @@ export class ChunkBuilder {
     this.#known.set(shard, known);
     this.#define(known, parts.newSeries);
     const { count, ids, times, histograms, startTimes } = parts;
+    const sendsHistograms = this.#isVersion2 || this.#config.sendNativeHistograms;
     const exemplars = this.#config.sendExemplars ? (parts.exemplars ?? []) : [];
     const chunk = new Chunk(this.#table, count + exemplars.length, range, nowMs);
     const words = wordsOf(parts.values);
     for (let i = 0; i < count; i++) {
       const one = this.#seriesOf(known, ids[i] as number, series);
+      if (!sendsHistograms && histograms?.has(i) === true) continue;
       const histogram = histograms?.at(i) ?? null;
       if (!this.#isSent(one, histogram)) continue;
       const at = chunk.count++;

@@ -181,12 +181,9 @@ export class ProtoHistogram implements HistogramSource {
     // Packed or not: both are allowed for either list.
     const listEnd = type === Wire.bytes ? cursor.window(end) : cursor.at + 1;
     const within = type === Wire.bytes ? listEnd : end;
-    while (cursor.at < listEnd) {
-      const value = isDelta ? cursor.signed(within) : cursor.float(within);
-      if (list.length >= bucketsMax) throw tooLarge();
-      if (isDelta) list.pushDelta(value);
-      else list.push(value);
-    }
+    if (isDelta) list.readDeltas(cursor, listEnd, within, bucketsMax);
+    else list.readFloats(cursor, listEnd, within, bucketsMax);
+    if (list.length > bucketsMax) throw tooLarge();
     return true;
   }
 

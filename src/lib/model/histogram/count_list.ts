@@ -1,4 +1,6 @@
 /** A decoder's list of bucket counts or bounds, whose memory serves one histogram after another. */
+
+import type { ProtobufCursor } from '../../base/index.ts';
 import type { Span } from './fields.ts';
 import { FloatHistogram } from './float_histogram.ts';
 import type { SpannedBuckets } from './spans.ts';
@@ -6,21 +8,51 @@ import type { SpannedBuckets } from './spans.ts';
 const none = new Float64Array(0);
 
 export class CountList {
-  #values = new Float64Array(64);
+  #values = none;
   length = 0;
 
-  push(value: number): void {
-    if (this.length === this.#values.length) {
-      const grown = new Float64Array(this.length * 2);
+  /**
+   * Reads zigzag varints while the cursor is before `listEnd`: the differences between neighbouring buckets. None may
+   * reach beyond `end`. Stops after the first that exceeds `lengthMax`.
+   */
+  readDeltas(cursor: ProtobufCursor, listEnd: number, end: number, lengthMax: number): void {
+    const { bytes } = cursor;
+    let { at } = cursor;
+    let { length } = this;
+    const values = this.#reserve(Math.min(lengthMax + 1, length + listEnd - at));
+    let count = length === 0 ? 0 : (values[length - 1] as number);
+    while (at < listEnd && length <= lengthMax) {
+      const pair = at + 1 < end ? (bytes[at] as number) | ((bytes[at + 1] as number) << 8) : 0x8080;
+      if ((pair & 0x8080) === 0x8080) {
+        cursor.at = at;
+        count += cursor.signed(end);
+        at = cursor.at;
+      } else {
+        // One or two bytes, without a branch that would be unpredictable.
+        const more = (pair >> 7) & 1;
+        const coded = (pair & 0x7f) | ((pair >> 1) & 0x3f80 & -more);
+        count += (coded >> 1) ^ -(coded & 1);
+        at += 1 + more;
+      }
+      values[length++] = count;
+    }
+    cursor.at = at;
+    this.length = length;
+  }
+
+  /** As `readDeltas`, for doubles. */
+  readFloats(cursor: ProtobufCursor, listEnd: number, end: number, lengthMax: number): void {
+    while (cursor.at < listEnd && this.length <= lengthMax)
+      this.#reserve(this.length + 1)[this.length++] = cursor.float(end);
+  }
+
+  #reserve(length: number): Float64Array {
+    if (length > this.#values.length) {
+      const grown = new Float64Array(Math.max(length, this.#values.length * 2));
       grown.set(this.#values);
       this.#values = grown;
     }
-    this.#values[this.length++] = value;
-  }
-
-  /** Integer histograms are sent as differences between neighbouring buckets. */
-  pushDelta(delta: number): void {
-    this.push(delta + (this.length === 0 ? 0 : (this.#values[this.length - 1] as number)));
+    return this.#values;
   }
 
   /** Valid until the list changes. */

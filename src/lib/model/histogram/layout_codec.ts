@@ -1,17 +1,24 @@
 /** The bucket layout of histograms as bytes, in write batches, WAL records and chunks. docs/formats/histograms.md draws it. */
-import { ByteFormatError, type ByteReader, type ByteWriter, sameBytes } from '../../base/index.ts';
+import { ByteFormatError, type ByteReader, ByteWriter, copyBytes, sameBytes } from '../../base/index.ts';
 import type { Span } from './fields.ts';
 import { BucketLayout, type LayoutFields } from './layout.ts';
 
 const noBounds = new Float64Array(0);
 
+const body = new ByteWriter();
+
+/** Appends the layout after its length. */
 export function writeLayout(out: ByteWriter, fields: LayoutFields): void {
-  out.varsint(fields.schema);
-  out.f64(fields.zeroThreshold);
-  writeSpans(out, fields.positiveSpans);
-  writeSpans(out, fields.negativeSpans);
-  out.varint(fields.customValues.length);
-  if (fields.customValues.length > 0) out.column(fields.customValues);
+  body.reset();
+  body.varsint(fields.schema);
+  body.f64(fields.zeroThreshold);
+  writeSpans(body, fields.positiveSpans);
+  writeSpans(body, fields.negativeSpans);
+  body.varint(fields.customValues.length);
+  if (fields.customValues.length > 0) body.column(fields.customValues);
+  out.varint(body.length);
+  const at = out.reserve(body.length);
+  copyBytes(body.view, 0, out.view, at, body.length);
 }
 
 function writeSpans(out: ByteWriter, spans: readonly Span[]): void {
@@ -23,13 +30,17 @@ function writeSpans(out: ByteWriter, spans: readonly Span[]): void {
 }
 
 /** Neighbouring chunks and series mostly have one layout, and then share its object. */
-const last = { bytes: new Uint8Array(1024), length: 0, layout: undefined as BucketLayout | undefined };
+const last = {
+  view: new DataView(new ArrayBuffer(1024)),
+  length: 0,
+  layout: undefined as BucketLayout | undefined,
+};
 
 /** Reads a layout of `length` bytes. Throws ByteFormatError. */
 export function readLayout(reader: ByteReader, length: number): BucketLayout {
-  const { bytes } = reader;
+  const { view } = reader;
   const at = reader.skip(length);
-  if (last.layout !== undefined && length === last.length && sameBytes(bytes, at, last.bytes, 0, length))
+  if (last.layout !== undefined && length === last.length && sameBytes(view, at, last.view, 0, length))
     return last.layout;
   reader.seek(at);
   const layout = new BucketLayout({
@@ -41,8 +52,8 @@ export function readLayout(reader: ByteReader, length: number): BucketLayout {
   });
   if (reader.offset !== at + length)
     throw new ByteFormatError(`a bucket layout does not have ${length} bytes`);
-  if (length <= last.bytes.length) {
-    for (let i = 0; i < length; i++) last.bytes[i] = bytes[at + i] as number;
+  if (length <= last.view.byteLength) {
+    copyBytes(view, at, last.view, 0, length);
     last.length = length;
     last.layout = layout;
   }

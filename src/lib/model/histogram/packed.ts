@@ -9,10 +9,10 @@ import type { HistogramFields, Span } from './fields.ts';
 import { FloatHistogram } from './float_histogram.ts';
 import { readLayout, writeLayout } from './layout_codec.ts';
 import { HistogramFlag, HistogramRow } from './row.ts';
-import { checkRow, readRow, writeRow } from './row_codec.ts';
+import { readRow, skipRow, writeRow } from './row_codec.ts';
 import { sideOf, spanned } from './spans.ts';
 
-/** Where the bytes of a sample are. All are 0 for a float. */
+/** Where the layout and the row of a sample are, each with its length in front. All are 0 for a float. */
 const Place = { LayoutAt: 0, LayoutBytes: 1, RowAt: 2, RowBytes: 3 } as const;
 const placeFields = 4;
 
@@ -21,11 +21,11 @@ const viewed = new HistogramRow();
 
 /** Immutable. Slices and picks share the bytes. */
 export class PackedHistograms {
-  readonly #bytes: Uint8Array;
+  readonly #view: DataView;
   readonly #places: readonly number[];
 
-  constructor(bytes: Uint8Array, places: readonly number[]) {
-    this.#bytes = bytes;
+  constructor(view: DataView, places: readonly number[]) {
+    this.#view = view;
     this.#places = places;
   }
 
@@ -50,18 +50,18 @@ export class PackedHistograms {
     while (reader.remaining > 0) {
       const index = places.length / placeFields + reader.varint();
       if (index >= count) throw new ByteFormatError(`a histogram at sample ${index} of ${count}`);
+      const at = reader.offset;
       const length = reader.varint();
       if (length > 0 || width === 0) {
-        layoutAt = reader.offset;
-        layoutBytes = length;
         width = readLayout(reader, length).width;
+        layoutAt = at;
+        layoutBytes = reader.offset - at;
       }
-      const rowBytes = reader.varint();
-      const rowAt = reader.skip(rowBytes);
-      checkRow(reader.bytes, rowAt, rowAt + rowBytes, width);
-      padded(places, index).push(layoutAt, layoutBytes, rowAt, rowBytes);
+      const rowAt = reader.offset;
+      skipRow(reader, width);
+      padded(places, index).push(layoutAt, layoutBytes, rowAt, reader.offset - rowAt);
     }
-    return new PackedHistograms(reader.bytes, padded(places, count));
+    return new PackedHistograms(reader.view, padded(places, count));
   }
 
   write(out: ByteWriter, format: DataFormat): void {
@@ -73,27 +73,34 @@ export class PackedHistograms {
     for (let i = 0, next = 0, layoutAt = -1; i < this.length; i++) {
       if (!this.has(i)) continue;
       out.varint(i - next);
-      const start = out.length;
-      if (this.writeSample(i, out, out.bytes, layoutAt)) layoutAt = start;
+      const start = out.reserve(this.sampleBytes(i));
+      const end = this.writeSample(i, out.view, start, layoutAt);
+      if (end === out.length) layoutAt = start;
+      else out.truncate(end);
       next = i + 1;
     }
     out.view.setUint32(lengthAt, out.length - lengthAt - 4, true);
   }
 
+  /** The size of a sample with its layout. */
+  sampleBytes(i: number): number {
+    return this.#place(i, Place.LayoutBytes) + this.#place(i, Place.RowBytes);
+  }
+
   /**
-   * Writes the layout and the row of a sample, and returns whether the layout is new. It is left out if it is that of the
-   * sample which was written at `earlier[earlierAt]`; -1 for none.
+   * Writes a sample at `start`, where there must be room for `sampleBytes`, and returns its end. It is shorter if it repeats
+   * the layout at `earlierAt`, which is -1 for none.
    */
-  writeSample(i: number, out: ByteWriter, earlier: Uint8Array, earlierAt: number): boolean {
-    const start = out.length;
-    this.#writeBlock(this.#place(i, Place.LayoutAt), this.#place(i, Place.LayoutBytes), out);
-    const isNew = earlierAt < 0 || !sameBytes(out.bytes, start, earlier, earlierAt, out.length - start);
-    if (!isNew) {
-      out.truncate(start);
-      out.varint(0);
-    }
-    this.#writeBlock(this.#place(i, Place.RowAt), this.#place(i, Place.RowBytes), out);
-    return isNew;
+  writeSample(i: number, to: DataView, start: number, earlierAt: number): number {
+    const layoutAt = this.#place(i, Place.LayoutAt);
+    const layoutBytes = this.#place(i, Place.LayoutBytes);
+    const rowBytes = this.#place(i, Place.RowBytes);
+    const isRepeated = earlierAt >= 0 && sameBytes(this.#view, layoutAt, to, earlierAt, layoutBytes);
+    if (isRepeated) to.setUint8(start, 0);
+    else copyBytes(this.#view, layoutAt, to, start, layoutBytes);
+    const at = start + (isRepeated ? 1 : layoutBytes);
+    copyBytes(this.#view, this.#place(i, Place.RowAt), to, at, rowBytes);
+    return at + rowBytes;
   }
 
   /** Of all samples, including floats. */
@@ -112,18 +119,17 @@ export class PackedHistograms {
   }
 
   isStale(i: number): boolean {
-    return this.has(i) && ((this.#bytes[this.#place(i, Place.RowAt)] as number) & HistogramFlag.Stale) !== 0;
+    return this.has(i) && (this.#view.getUint8(this.#rowStart(i)) & HistogramFlag.Stale) !== 0;
   }
 
   /** A new object, or null for a float. */
   at(i: number): FloatHistogram | null {
     if (!this.has(i)) return null;
-    const reader = new ByteReader(this.#bytes);
+    const reader = new ByteReader(this.#view);
     reader.seek(this.#place(i, Place.LayoutAt));
-    row.layout = readLayout(reader, this.#place(i, Place.LayoutBytes));
+    row.layout = readLayout(reader, reader.varint());
     if (row.cells.length < row.layout.width) row.cells = new Float64Array(row.layout.width);
-    reader.seek(this.#place(i, Place.RowAt));
-    row.flags = readRow(reader, row.layout.width, row.cells, 0);
+    row.flags = readRow(this.#view, this.#rowStart(i), row.layout.width, row.cells, 0);
     return row.toHistogram();
   }
 
@@ -132,7 +138,7 @@ export class PackedHistograms {
   }
 
   slice(from: number, to: number): PackedHistograms {
-    return new PackedHistograms(this.#bytes, this.#places.slice(from * placeFields, to * placeFields));
+    return new PackedHistograms(this.#view, this.#places.slice(from * placeFields, to * placeFields));
   }
 
   /** The samples at these positions. Undefined if all of them are floats. */
@@ -142,7 +148,7 @@ export class PackedHistograms {
       for (let field = 0; field < placeFields; field++)
         places[k * placeFields + field] = this.#place(indexes[k] as number, field);
     }
-    const picked = new PackedHistograms(this.#bytes, places);
+    const picked = new PackedHistograms(this.#view, places);
     return picked.histogramCount === 0 ? undefined : picked;
   }
 
@@ -150,10 +156,11 @@ export class PackedHistograms {
     return this.#places[i * placeFields + field] as number;
   }
 
-  #writeBlock(at: number, length: number, out: ByteWriter): void {
-    out.varint(length);
-    const to = out.reserve(length);
-    copyBytes(this.#bytes, at, out.bytes, to, length);
+  /** After the row's length. */
+  #rowStart(i: number): number {
+    let at = this.#place(i, Place.RowAt);
+    while (this.#view.getUint8(at) >= 0x80) at++;
+    return at + 1;
   }
 }
 
@@ -186,7 +193,7 @@ export class HistogramPacker {
   }
 
   finish(count: number): PackedHistograms {
-    return new PackedHistograms(this.#out.bytes, padded(this.#places.slice(), count));
+    return new PackedHistograms(this.#out.view, padded(this.#places.slice(), count));
   }
 }
 

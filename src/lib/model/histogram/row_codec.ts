@@ -6,85 +6,96 @@ import { HistogramFlag } from './row.ts';
 
 /** The flags that belong to the sample itself. Stored data has these bits. */
 export const sampleFlags: number = HistogramFlag.Hint | HistogramFlag.Integer | HistogramFlag.Stale;
-/** The counts are 64-bit floats instead of varints. */
-const floatsFlag = 16;
-/** The flags and the sum. */
-const headBytes = 9;
-const varintBytesMax = 7;
-const varintLimit = 2 ** (7 * varintBytesMax);
+/** The upper half of the first byte is the size of a bucket's count: 1 to 4 bytes of an integer, or those of a float. */
+const sizeShift = 4;
+const floatSize = 8;
+const sumAt = 1;
+const countAt = 9;
 
-const totals = new Float64Array(2);
+/** All buckets have one size, because the branches of varints take longer than everything else in a row. */
+function rowBytes(size: number, width: number): number {
+  return countAt + Math.max(size, 4) + (width - HistogramCell.Zero) * size;
+}
 
+/** Appends the row after its length. */
 export function writeRow(out: ByteWriter, histogram: HistogramFields): void {
-  const { counterResetHint, isInteger, isStale, positiveBuckets, negativeBuckets } = histogram;
-  const flags =
-    counterResetHint | (isInteger ? HistogramFlag.Integer : 0) | (isStale ? HistogramFlag.Stale : 0);
-  const start = out.length;
-  out.u8(flags);
+  const { count, zeroCount, positiveBuckets, negativeBuckets } = histogram;
+  const kind =
+    (histogram.isInteger ? HistogramFlag.Integer : 0) | (histogram.isStale ? HistogramFlag.Stale : 0);
+  const bits = bitsOf(zeroCount) | bitsOfAll(positiveBuckets) | bitsOfAll(negativeBuckets);
+  const size = (bits | bitsOf(count)) < 0 ? floatSize : 4 - (Math.clz32(bits | 1) >> 3);
+  const length = rowBytes(size, HistogramCell.Buckets + positiveBuckets.length + negativeBuckets.length);
+  out.varint(length);
+  out.u8(histogram.counterResetHint | kind | (size << sizeShift));
   out.f64(histogram.sum);
-  totals[0] = histogram.count;
-  totals[1] = histogram.zeroCount;
-  if (writeVarints(out, totals) && writeVarints(out, positiveBuckets) && writeVarints(out, negativeBuckets))
+  if (size === floatSize) {
+    out.f64(count);
+    out.f64(zeroCount);
+    out.column(positiveBuckets);
+    out.column(negativeBuckets);
     return;
-  out.truncate(start + headBytes);
-  out.bytes[start] = flags | floatsFlag;
-  for (const counts of [totals, positiveBuckets, negativeBuckets]) out.column(counts);
-}
-
-/** Whether a count is an integer that is not negative and that the codecs for integers can hold. */
-export function isWholeCount(count: number): boolean {
-  return count > 0 ? count < varintLimit && Math.floor(count) === count : Object.is(count, 0);
-}
-
-/** False at the first count that is not whole. */
-function writeVarints(out: ByteWriter, counts: Float64Array): boolean {
-  let at = out.reserve(counts.length * varintBytesMax);
-  const { bytes } = out;
-  for (let i = 0; i < counts.length; i++) {
-    let count = counts[i] as number;
-    if (!isWholeCount(count)) return false;
-    for (; count > 0x7fff_ffff; count = Math.floor(count / 0x80)) bytes[at++] = count | 0x80;
-    let rest = count | 0;
-    for (; rest >= 0x80; rest >>= 7) bytes[at++] = rest | 0x80;
-    bytes[at++] = rest;
   }
-  out.truncate(at);
-  return true;
+  // Each count is written as four bytes, of which the next one overwrites the excess.
+  const at = out.reserve(length - countAt + 3);
+  const { view } = out;
+  view.setInt32(at, count, true);
+  view.setInt32(at + 4, zeroCount, true);
+  out.truncate(
+    writeCounts(view, writeCounts(view, at + 4 + size, size, positiveBuckets), size, negativeBuckets),
+  );
 }
 
-/** Throws ByteFormatError unless `bytes[at, end)` are a row of `width` cells. */
-export function checkRow(bytes: Uint8Array, at: number, end: number, width: number): void {
-  const flags = bytes[at] as number;
-  let counts = (end - at - headBytes) / 8;
-  if ((flags & floatsFlag) === 0 && counts > 0) {
-    counts = end - at - headBytes;
-    for (let i = at + headBytes; i < end; i++) counts -= (bytes[i] as number) >> 7;
-  }
-  if (flags > (sampleFlags | floatsFlag) || counts !== width - 1)
-    throw new ByteFormatError(`a histogram with flags ${flags} has ${counts} of ${width - 1} counts`);
+/** Negative unless the count is an integer from 0 to 2^31 - 1. */
+function bitsOf(count: number): number {
+  const whole = count | 0;
+  return whole === count && !Object.is(count, -0) ? whole : -1;
 }
 
-/** Decodes the checked row at the reader's offset into `cells` from `offset` on, and returns its flags. */
-export function readRow(reader: ByteReader, width: number, cells: Float64Array, offset: number): number {
-  const flags = reader.u8();
-  const sum = reader.f64();
+function bitsOfAll(counts: Float64Array): number {
+  let bits = 0;
+  for (let i = 0; i < counts.length; i++) bits |= bitsOf(counts[i] as number);
+  return bits;
+}
+
+function writeCounts(view: DataView, start: number, size: number, counts: Float64Array): number {
+  let at = start;
+  for (let i = 0; i < counts.length; i++, at += size) view.setInt32(at, counts[i] as number, true);
+  return at;
+}
+
+/** Passes a row with its length, and returns where the row begins. Throws ByteFormatError unless it has `width` cells. */
+export function skipRow(reader: ByteReader, width: number): number {
+  const length = reader.varint();
+  const at = reader.skip(length);
+  const size = (reader.bytes[at] as number) >> sizeShift;
+  if (size === 0 || (size > 4 && size !== floatSize) || length !== rowBytes(size, width))
+    throw new ByteFormatError(`a histogram of ${width} cells has ${length} bytes, and counts of ${size}`);
+  return at;
+}
+
+/** Decodes a row that `skipRow` accepts into `cells` from `offset` on, and returns its flags. */
+export function readRow(
+  view: DataView,
+  start: number,
+  width: number,
+  cells: Float64Array,
+  offset: number,
+): number {
+  const head = view.getUint8(start);
+  const size = head >> sizeShift;
   const end = offset + width;
-  if ((flags & floatsFlag) !== 0) for (let i = offset + 1; i < end; i++) cells[i] = reader.f64();
-  else readVarints(reader.bytes, reader.offset, cells, offset + 1, end);
-  // The count was read into the cell of the sum, so that all counts are one loop.
-  cells[offset + HistogramCell.Count] = cells[offset + HistogramCell.Sum] as number;
-  cells[offset + HistogramCell.Sum] = sum;
-  return flags & sampleFlags;
-}
-
-function readVarints(bytes: Uint8Array, start: number, cells: Float64Array, from: number, to: number): void {
-  for (let i = from, at = start; i < to; i++) {
-    let byte = bytes[at++] as number;
-    let count = byte & 0x7f;
-    for (let scale = 0x80; byte >= 0x80; scale *= 0x80) {
-      byte = bytes[at++] as number;
-      count += (byte & 0x7f) * scale;
-    }
-    cells[i] = count;
+  let at = start + countAt;
+  cells[offset + HistogramCell.Sum] = view.getFloat64(start + sumAt, true);
+  cells[offset + HistogramCell.Count] =
+    size === floatSize ? view.getFloat64(at, true) : view.getInt32(at, true);
+  at += size;
+  if (size === floatSize) {
+    for (let i = offset + HistogramCell.Zero; i < end; i++, at += size) cells[i] = view.getFloat64(at, true);
+  } else {
+    // Reads the four bytes that end with each count.
+    const excess = 32 - 8 * size;
+    for (let i = offset + HistogramCell.Zero; i < end; i++, at += size)
+      cells[i] = view.getInt32(at, true) >>> excess;
   }
+  return head & sampleFlags;
 }

@@ -3,7 +3,7 @@
  * sum, the zero bucket and each other bucket. A bucket's column continues through changes of the layout, and has an element only
  * for the samples with that bucket, so every sample keeps its exact layout. docs/formats/histograms.md draws a chunk.
  */
-import { ByteFormatError, ByteReader, ByteWriter } from '../../../lib/base/index.ts';
+import { ByteFormatError, ByteReader, type ByteWriter } from '../../../lib/base/index.ts';
 import {
   BucketLayout,
   type FloatHistogram,
@@ -11,14 +11,13 @@ import {
   HistogramColumn,
   HistogramFlag,
   type HistogramMatrix,
-  isWholeCount,
   readLayout,
   type Span,
   sampleFlags,
   writeLayout,
 } from '../../../lib/model/index.ts';
 import { ByteCursor } from './byte_cursor.ts';
-import { decodeIntegers, encodeIntegers, planIntegers } from './integers.ts';
+import { decodeIntegers, encodeIntegers, encodeShortCounter, integerMax, planIntegers } from './integers.ts';
 import { Scratch } from './scratch.ts';
 import { decodeValues, encodeValues } from './values.ts';
 
@@ -55,7 +54,6 @@ export interface ChunkTarget {
 const columnScratch = new Scratch();
 const flags = new Float64Array(chunkSamplesMax);
 const flagBytes = new Uint8Array(chunkSamplesMax);
-const layoutBytes = new ByteWriter();
 const cursor = new ByteCursor(new Uint8Array(0), 0);
 
 /** `Continues` or `Resets` for sample `i`, or 0 if that is unknown. */
@@ -79,11 +77,18 @@ export function encodeHistogramChunk(
   const next = starts.slice();
   let [row, firstCell] = [0, 0];
   for (const { start, rows, layout } of runs) {
-    for (let i = from + start; i < from + start + rows; i++) {
+    const { width } = layout;
+    const firsts: number[] = [];
+    for (let cell = 0; cell < width; cell++) {
+      const own = columnOf[firstCell + cell] as number;
+      firsts.push(next[own] as number);
+      (next[own] as number) += rows;
+    }
+    for (let k = 0, i = from + start; k < rows; k++, i++) {
       const { cells } = column.matrices[i] as HistogramMatrix;
       const offset = column.offsets[i] as number;
-      for (let cell = 0; cell < layout.width; cell++)
-        all[(next[columnOf[firstCell + cell] as number] as number)++] = cells[offset + cell] as number;
+      for (let cell = 0; cell < width; cell++)
+        all[(firsts[cell] as number) + k] = cells[offset + cell] as number;
       flags[row++] =
         ((column.flags[i] as number) & sampleFlags) | (i === 0 ? firstReset : resetFlagOf(column, i));
     }
@@ -110,29 +115,43 @@ function writeRuns(column: HistogramColumn, from: number, to: number, out: ByteW
   for (const run of runs) {
     out.varint(run.start - (previous === undefined ? 0 : previous.start + previous.rows));
     out.varint(run.rows);
-    layoutBytes.reset();
-    if (run.layout !== previous?.layout) writeLayout(layoutBytes, run.layout);
-    out.block(layoutBytes.bytes.subarray(0, layoutBytes.length));
+    if (run.layout === previous?.layout) out.varint(0);
+    else writeLayout(out, run.layout);
     previous = run;
   }
   return runs;
 }
 
 function writeColumns(all: Float64Array, starts: readonly number[], out: ByteWriter): void {
-  const areIntegers =
-    areWhole(all, 0, starts[HistogramCell.Sum] as number) &&
-    areWhole(all, starts[HistogramCell.Zero] as number, starts.at(-1) as number);
-  out.u8(areIntegers ? Counts.Integers : Counts.Values);
-  for (let k = 0; k + 1 < starts.length; k++) {
-    const values = all.subarray(starts[k], starts[k + 1]);
-    if (areIntegers && k !== HistogramCell.Sum)
-      encodeIntegers(values, planIntegers(values, values.length), out);
-    else encodeValues(values, 0, values.length, out);
-  }
+  const start = out.length;
+  if (writeAsIntegers(all, starts, out)) return;
+  out.truncate(start);
+  out.u8(Counts.Values);
+  for (let k = 0; k + 1 < starts.length; k++)
+    encodeValues(all, starts[k] as number, starts[k + 1] as number, out);
 }
 
-function areWhole(values: Float64Array, from: number, to: number): boolean {
-  for (let i = from; i < to; i++) if (!isWholeCount(values[i] as number)) return false;
+/** False at the first count that is no integer. */
+function writeAsIntegers(all: Float64Array, starts: readonly number[], out: ByteWriter): boolean {
+  out.u8(Counts.Integers);
+  for (let k = 0; k + 1 < starts.length; k++) {
+    const from = starts[k] as number;
+    const to = starts[k + 1] as number;
+    if (k === HistogramCell.Sum) encodeValues(all, from, to, out);
+    else if (!encodeShortCounter(all, from, to, out)) {
+      const counts = all.subarray(from, to);
+      if (!areIntegers(counts)) return false;
+      encodeIntegers(counts, planIntegers(counts, counts.length), out);
+    }
+  }
+  return true;
+}
+
+function areIntegers(counts: Float64Array): boolean {
+  for (let i = 0; i < counts.length; i++) {
+    const count = counts[i] as number;
+    if (Math.floor(count) !== count || Math.abs(count) > integerMax || Object.is(count, -0)) return false;
+  }
   return true;
 }
 

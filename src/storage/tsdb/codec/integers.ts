@@ -280,6 +280,48 @@ export function encodeIntegers(integers: Float64Array, plan: Plan, out: ByteWrit
   encodeLanes(column, count, width, out);
 }
 
+/** Of `encodeShortCounter`. */
+const steps = new Int32Array(32);
+
+/**
+ * Appends `values[from, to)` in order 1 without a plan: the head compresses tens of these for each
+ * histogram series. Writes nothing and returns false unless they are few, are integers of 31 bits and never fall.
+ */
+export function encodeShortCounter(values: Float64Array, from: number, to: number, out: ByteWriter): boolean {
+  const count = to - from - 1;
+  if (count < 1 || count > steps.length) return false;
+  let previous = 0;
+  let signs = 0;
+  let base = 0x7fff_ffff;
+  for (let i = -1; i < count; i++) {
+    const value = values[from + 1 + i] as number;
+    const whole = value | 0;
+    if (whole !== value || Object.is(value, -0)) return false;
+    const step = (whole - previous) | 0;
+    signs |= step | whole;
+    previous = whole;
+    if (i < 0) continue;
+    steps[i] = step;
+    // The minimum, without a branch that noise makes unpredictable.
+    const below = (step - base) | 0;
+    base = (base + (below & (below >> 31))) | 0;
+  }
+  if (signs < 0) return false;
+  const column = lanes.column(count);
+  let bits = 0;
+  for (let i = 0; i < count; i++) {
+    const lane = (steps[i] as number) - base;
+    column[i] = lane;
+    bits |= lane;
+  }
+  const width = widthOf(bits);
+  out.u8(width | (1 << orderShift));
+  out.varsint(values[from] as number);
+  out.varsint(base);
+  encodeLanes(column, count, width, out);
+  return true;
+}
+
 function encodeExceptions(plan: Plan, exceptions: number, out: ByteWriter): void {
   const { remainders: rest, count, base } = plan;
   const limit = laneLimit(plan.width);

@@ -53,11 +53,11 @@ export function encodeLanes(lanes: Float64Array, count: number, code: number, ou
 function encodeParts(lanes: Float64Array, count: number, code: number, bytes: Uint8Array, at: number): void {
   const bits = laneBits[code] as number;
   const length = lanesBytes(code, count);
-  bytes.fill(0, at, at + length);
-  for (let from = 0, shift = 0; from < count; from += length, shift += bits) {
-    const part = Math.min(length, count - from);
-    for (let i = 0; i < part; i++)
-      bytes[at + i] = (bytes[at + i] as number) | ((lanes[from + i] as number) << shift);
+  for (let i = 0; i < length; i++) {
+    let byte = 0;
+    for (let lane = i, shift = 0; lane < count; lane += length, shift += bits)
+      byte |= (lanes[lane] as number) << shift;
+    bytes[at + i] = byte;
   }
 }
 

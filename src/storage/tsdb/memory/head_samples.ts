@@ -9,7 +9,7 @@ import { HistogramSamples } from './histogram_samples.ts';
 import { OutOfOrderSamples } from './out_of_order_samples.ts';
 import { SampleChunks } from './sample_chunks.ts';
 import { SampleColumn } from './sample_column.ts';
-import { pageMask, SeriesExtra, type SeriesPage } from './series_page.ts';
+import { pageBits, pageMask, pageSeries, SeriesExtra, type SeriesPage } from './series_page.ts';
 import type { SeriesTable } from './series_table.ts';
 import { Cell, type ShardState, type ShardTable } from './shard_table.ts';
 import { StepChunks } from './step_chunks.ts';
@@ -40,7 +40,8 @@ export class HeadSamples {
   readonly chunks: SampleChunks = new SampleChunks();
   readonly #series: SeriesTable;
   readonly #table: ShardTable;
-  readonly #histograms = new Map<number, HistogramSamples>();
+  /** By page and place in it, which costs an append fewer cache misses than a map. */
+  readonly #histograms: (HistogramSamples | undefined)[][] = [];
   readonly #epochs = new Map<number, StepChunks>();
   readonly #starts = new Map<number, StepChunks>();
   readonly #work = new SampleColumn();
@@ -184,7 +185,7 @@ export class HeadSamples {
 
   /** Keeps the histogram of a sample that was just appended in order. */
   addHistogram(slot: number, timeMs: number, packed: PackedHistograms, index: number): void {
-    let histograms = this.#histograms.get(slot);
+    let histograms = this.histogramsOf(slot);
     if (histograms === undefined) {
       histograms = new HistogramSamples(slot);
       this.setHistograms(slot, histograms);
@@ -195,12 +196,14 @@ export class HeadSamples {
   }
 
   histogramsOf(slot: number): HistogramSamples | undefined {
-    return (this.#extras(slot) & SeriesExtra.histograms) === 0 ? undefined : this.#histograms.get(slot);
+    return this.#histograms[slot >>> pageBits]?.[slot & pageMask];
   }
 
   /** For a series that has none. */
   setHistograms(slot: number, histograms: HistogramSamples): void {
-    this.#histograms.set(slot, histograms);
+    const ofPage = this.#histograms[slot >>> pageBits] ?? new Array(pageSeries);
+    this.#histograms[slot >>> pageBits] = ofPage;
+    ofPage[slot & pageMask] = histograms;
     this.#histogramBytes += histograms.heldBytes;
     this.#mark(slot, SeriesExtra.histograms);
   }
@@ -386,12 +389,13 @@ export class HeadSamples {
   }
 
   #readHistograms(slot: number, into: SampleColumn, read?: HistogramRead): void {
-    into.histograms = this.#histograms.get(slot)?.read(into.times, into.count, read);
+    into.histograms = this.histogramsOf(slot)?.read(into.times, into.count, read);
   }
 
   #forgetHistograms(slot: number): void {
-    this.#histogramBytes -= this.#histograms.get(slot)?.heldBytes ?? 0;
-    this.#histograms.delete(slot);
+    this.#histogramBytes -= this.histogramsOf(slot)?.heldBytes ?? 0;
+    const ofPage = this.#histograms[slot >>> pageBits];
+    if (ofPage !== undefined) ofPage[slot & pageMask] = undefined;
   }
 
   #extras(slot: number): number {
@@ -465,7 +469,7 @@ export class HeadSamples {
   }
 
   #dropExtras(slot: number, page: SeriesPage, i: number, floorMs: number): void {
-    const histograms = this.#histograms.get(slot);
+    const histograms = this.histogramsOf(slot);
     const before = histograms?.heldBytes ?? 0;
     const hasHistograms = histograms?.dropBefore(floorMs);
     this.#histogramBytes += (histograms?.heldBytes ?? 0) - before;

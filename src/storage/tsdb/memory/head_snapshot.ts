@@ -19,6 +19,8 @@ import { StepChunks } from './step_chunks.ts';
 
 /** A part is put together in one step, and written in one piece. */
 const partBytes: number = 32 * 1024;
+/** Histograms are copied in one piece, so a step can take this many times as much of them. */
+const histogramBytesFactor = 8;
 /** Series passed over between two steps. */
 const seriesPerStep = 1024;
 
@@ -85,7 +87,7 @@ export class HeadSnapshots {
       body.reset();
       const stepEnd = Math.min(refs.length, k + seriesPerStep);
       let previousId = 0;
-      for (; k < stepEnd && body.length < partBytes; k++) {
+      for (let work = 0; k < stepEnd && work < partBytes; k++) {
         const slot = series.slotOf(refs[k] as number);
         if (slot < 0) continue;
         const page = series.page(slot);
@@ -97,7 +99,9 @@ export class HeadSnapshots {
           continue;
         }
         if (page.tailCount[i] === 0) continue;
+        const before = body.length;
         this.#writeSeries(slot, id - previousId, chunks, body);
+        work += (body.length - before) / (this.#samples.histogramsOf(slot) ? histogramBytesFactor : 1);
         previousId = id;
       }
       if (body.length === 0) {

@@ -6,13 +6,13 @@
 import { ByteFormatError, ByteReader, ByteWriter, copyBytes } from '../../../lib/base/index.ts';
 import {
   type BucketLayout,
-  checkRow,
   HistogramColumn,
   type HistogramMatrix,
   lowerBound,
   type PackedHistograms,
   readLayout,
   readRow,
+  skipRow,
 } from '../../../lib/model/index.ts';
 import {
   type ChunkTarget,
@@ -25,9 +25,8 @@ import { Scratch } from '../codec/scratch.ts';
 import { decodeTimestamps, encodeTimestamps } from '../codec/timestamps.ts';
 
 /** A longer tail takes more memory than the headers of the columns that it saves. */
-const chunkSamples = 32;
-/** The buffer grows by at most this many samples at a time. */
-const spareSamples = 8;
+const chunkSamples = 24;
+const timeBytes = 8;
 
 const writer = new ByteWriter(4096);
 const chunkWriter = new ByteWriter(4096);
@@ -40,7 +39,7 @@ const tailLayouts: BucketLayout[] = [];
 const tailRowsAt = new Uint32Array(chunkSamples + 1);
 
 export class HistogramSamples {
-  #bytes = new Uint8Array(0);
+  #view = new DataView(new ArrayBuffer(0));
   #length = 0;
   #tailAt = 0;
   /** At least 1 after the first append. */
@@ -61,9 +60,9 @@ export class HistogramSamples {
   static read(source: ByteReader, slot: number): HistogramSamples {
     const samples = new HistogramSamples(slot);
     samples.#tailAt = source.varint();
-    samples.#bytes = source.block().slice();
-    samples.#length = samples.#bytes.length;
-    const reader = new ByteReader(samples.#bytes);
+    samples.#view = new DataView(source.block().slice().buffer);
+    samples.#length = samples.#view.byteLength;
+    const reader = new ByteReader(samples.#view);
     while (reader.offset < samples.#tailAt) {
       reader.f64();
       if (reader.u8() > chunkSamples) throw new ByteFormatError('a chunk has too many histograms');
@@ -80,18 +79,18 @@ export class HistogramSamples {
         width = readLayout(reader, length).width;
         samples.#layoutAt = at;
       }
-      checkRow(reader.bytes, reader.skip(reader.varint()), reader.offset, width);
+      skipRow(reader, width);
     }
     return samples;
   }
 
   write(out: ByteWriter): void {
     out.varint(this.#tailAt);
-    out.block(this.#bytes.subarray(0, this.#length));
+    out.block(new Uint8Array(this.#view.buffer, 0, this.#length));
   }
 
   get heldBytes(): number {
-    return this.#bytes.length;
+    return this.#view.byteLength;
   }
 
   /** Adds sample `index` of `histograms`, which is newer than all others. */
@@ -106,7 +105,7 @@ export class HistogramSamples {
   read(times: Float64Array, count: number, read: HistogramRead = {}): HistogramColumn | undefined {
     if (count === 0) return undefined;
     const column = new HistogramColumn(count);
-    const reader = new ByteReader(this.#bytes);
+    const reader = new ByteReader(this.#view);
     let endMs = Number.NEGATIVE_INFINITY;
     const isDone = (): boolean => endMs >= (times[count - 1] as number);
     while (reader.offset < this.#tailAt && !isDone()) {
@@ -114,19 +113,22 @@ export class HistogramSamples {
       const rows = reader.u8();
       const at = reader.skip(reader.varint());
       if (endMs < (times[0] as number)) continue;
-      const chunk = this.#bytes.subarray(decodeTimestamps(this.#bytes, at, rows, ownTimes, 0), reader.offset);
+      const chunk = reader.bytes.subarray(
+        decodeTimestamps(reader.bytes, at, rows, ownTimes, 0),
+        reader.offset,
+      );
       placeRows(rows, times, column, (target) => decodeHistogramChunk(chunk, target, read));
     }
     if (!isDone()) {
       this.#scanTail(reader);
-      placeRows(this.#tailCount, times, column, (target) => this.#decodeTail(reader, target, read));
+      placeRows(this.#tailCount, times, column, (target) => this.#decodeTail(target, read));
     }
     return column.isEmpty ? undefined : column;
   }
 
   /** Frees the chunks that end before `floorMs`, and returns whether any sample from then on is left. */
   dropBefore(floorMs: number): boolean {
-    const reader = new ByteReader(this.#bytes);
+    const reader = new ByteReader(this.#view);
     this.#scanTail(reader);
     if ((ownTimes[this.#tailCount - 1] as number) < floorMs) return false;
     let dropped = 0;
@@ -135,7 +137,7 @@ export class HistogramSamples {
       reader.skip(reader.varint());
     }
     if (dropped === 0) return true;
-    this.#bytes.copyWithin(0, dropped, this.#length);
+    reader.bytes.copyWithin(0, dropped, this.#length);
     this.#length -= dropped;
     this.#tailAt -= dropped;
     this.#layoutAt -= dropped;
@@ -144,35 +146,34 @@ export class HistogramSamples {
   }
 
   #appendToTail(timeMs: number, histograms: PackedHistograms, index: number): void {
-    writer.reset();
-    writer.f64(timeMs);
-    const at = this.#length + writer.length;
-    if (histograms.writeSample(index, writer, this.#bytes, this.#layoutAt)) this.#layoutAt = at;
+    const start = this.#length + timeBytes;
+    const fullEnd = start + histograms.sampleBytes(index);
+    if (fullEnd > this.#view.byteLength) this.#grow(fullEnd);
+    this.#view.setFloat64(this.#length, timeMs, true);
+    this.#length = histograms.writeSample(index, this.#view, start, this.#layoutAt);
+    if (this.#length === fullEnd) this.#layoutAt = start;
     this.#tailCount++;
-    const left = Math.max(0, this.#dueCount + 1 - this.#tailCount);
-    this.#appendWritten(writer.length * Math.min(left, this.#tailCount, spareSamples));
   }
 
-  #appendWritten(spareBytes: number): void {
-    const end = this.#length + writer.length;
-    // The share keeps the copying linear for a series with very many samples.
-    if (end > this.#bytes.length) this.#resize(end + Math.max(spareBytes, end >>> 5));
-    copyBytes(writer.bytes, 0, this.#bytes, this.#length, writer.length);
-    this.#length = end;
+  /** Also makes room for the rest of the tail, but for at most three times what it has, since many series end early. */
+  #grow(end: number): void {
+    const share = Math.min(3, (this.#dueCount - this.#tailCount) / (this.#tailCount + 1));
+    // The second term keeps the copying linear for a series with very many samples.
+    this.#resize(end + Math.max(Math.ceil((end - this.#tailAt) * share), end >>> 5));
   }
 
   /** `transfer` frees the old buffer at once, which would otherwise wait for a full garbage collection. */
   #resize(length: number): void {
-    this.#bytes = new Uint8Array(this.#bytes.buffer.transfer(length));
+    this.#view = new DataView(this.#view.buffer.transfer(length));
   }
 
   /** Replaces the tail by a chunk of all its samples but the last, of which it keeps the reset flag. */
   #compressTail(): void {
     const rows = this.#tailCount - 1;
-    const reader = new ByteReader(this.#bytes);
+    const reader = new ByteReader(this.#view);
     const column = new HistogramColumn(rows + 1);
     this.#scanTail(reader);
-    this.#decodeTail(reader, { column, index: 0, from: 0, to: rows + 1 }, scratchRead);
+    this.#decodeTail({ column, index: 0, from: 0, to: rows + 1 }, scratchRead);
     chunkWriter.reset();
     encodeTimestamps(ownTimes, 0, rows, chunkWriter);
     encodeHistogramChunk(column, 0, rows, chunkWriter, this.#firstReset);
@@ -181,8 +182,9 @@ export class HistogramSamples {
     writer.u8(rows);
     writer.block(chunkWriter.bytes.subarray(0, chunkWriter.length));
     this.#firstReset = resetFlagOf(column, rows);
-    this.#length = this.#tailAt;
-    this.#appendWritten(0);
+    this.#length = this.#tailAt + writer.length;
+    if (this.#length > this.#view.byteLength) this.#resize(this.#length);
+    copyBytes(writer.view, 0, this.#view, this.#tailAt, writer.length);
     this.#tailAt = this.#length;
     this.#tailCount = 0;
     this.#layoutAt = -1;
@@ -200,7 +202,7 @@ export class HistogramSamples {
     }
   }
 
-  #decodeTail(reader: ByteReader, { column, index, from, to }: ChunkTarget, { arena }: HistogramRead): void {
+  #decodeTail({ column, index, from, to }: ChunkTarget, { arena }: HistogramRead): void {
     let size = 0;
     for (let row = from; row < to; row++) size += (tailLayouts[row] as BucketLayout).width;
     const cells = arena?.take(size) ?? new Float64Array(size);
@@ -209,8 +211,7 @@ export class HistogramSamples {
     for (let row = from, offset = 0; row < to; row++) {
       const layout = tailLayouts[row] as BucketLayout;
       if (matrix?.layout !== layout) matrix = { layout, cells };
-      reader.seek(tailRowsAt[row] as number);
-      const flags = readRow(reader, layout.width, cells, offset);
+      const flags = readRow(this.#view, tailRowsAt[row] as number, layout.width, cells, offset);
       column.setRow(index + row - from, matrix, offset, row === 0 ? flags | firstReset : flags);
       offset += layout.width;
     }

@@ -18,7 +18,7 @@ export function histogramSeries(seed: number, length: number): Samples {
   const random = seededRandom(seed);
   const calm = [2, 10, 300][random.below(3)] as number;
   const happens = (): boolean => random.below(calm * 3) === 0;
-  const unit = [1, 1, 2 ** 33, 0.37][random.below(4)] as number;
+  const unit = [1, 1, 301, 100_003, 2 ** 33, 0.37][random.below(6)] as number;
   const hasOddCounts = random.below(4) === 0;
   const isGauge = random.below(5) === 0;
   const sides = [new Map<number, number>(), new Map<number, number>()] as const;
