@@ -62,8 +62,7 @@ class Leader {
     };
     for (let i = 0; i < seconds; i++) {
       this.#nowMs += 1_000;
-      for (const id of ids)
-        this.#keeper.reports.set(id, { ...reportOf(id, 'abc', waits[id]), atMs: this.#nowMs });
+      for (const id of ids) this.#keeper.note({ ...reportOf(id, 'abc', waits[id]), atMs: this.#nowMs });
       this.records =
         this.#keeper.tick({ ...facts, nowMs: this.#nowMs, records: this.records }) ?? this.records;
     }

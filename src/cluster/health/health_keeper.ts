@@ -45,6 +45,12 @@ export class HealthKeeper {
     this.#startMs = nowMs;
   }
 
+  /** A node that lacked the last leader needs a moment to find this one, which says nothing about their link. */
+  note(report: Dated<HealthReport>): void {
+    const isFrozen = report.isFrozen && report.atMs - this.#startMs > reportAgeMs.fresh;
+    this.reports.set(report.node, { ...report, isFrozen });
+  }
+
   /** Returns the records to commit, if they change. */
   tick(facts: HealthFacts): readonly HealthRecord[] | undefined {
     const { nowMs, members } = facts;
@@ -101,7 +107,7 @@ export class HealthKeeper {
     facts: HealthFacts,
   ): HealthRecord | undefined {
     if (found === undefined) return before && this.#withoutSymptom(member, before, facts);
-    const { atMs, ...finding } = found;
+    const { atMs, ...finding } = { ...found, peers: peersSoFar(found, before) };
     const { id, startedAtMs } = member.meta;
     const { nowMs } = facts;
     let record = before;
@@ -187,6 +193,12 @@ export class HealthKeeper {
 }
 
 const demotedMax = ({ members }: HealthFacts): number => Math.max(0, Math.floor((members.length - 1) / 2));
+
+/** A node that gossip has lost shows only its link to each leader in turn. */
+function peersSoFar({ symptom, peers }: Finding, record: HealthRecord | undefined): readonly string[] {
+  if (symptom !== 'link' || record === undefined || record.state === 'recovered') return peers;
+  return [...new Set([...record.peers, ...peers])].sort();
+}
 
 /** Whether the finding is nearer to the cause than the record, or more severe. */
 function saysMore(finding: Finding, record: Finding): boolean {

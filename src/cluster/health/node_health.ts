@@ -162,7 +162,7 @@ export class NodeHealth {
     const waits = request.waits.filter(({ kind }) => Object.hasOwn(slowMs, kind)) as readonly Wait[];
     const owner = { node, waits, loadMs, isFrozen, atMs: clock.monotonicMs() };
     const { reports } = leading.keeper;
-    if (follower === '') reports.set(node, owner);
+    if (follower === '') leading.keeper.note(owner);
     const demoted = demotedIn(healthRecords(state));
     const removal = { owner, follower, followerReport: reports.get(follower), reachesOthers, demoted };
     return create(HealthResponseSchema, {

@@ -144,7 +144,10 @@ export class SickHistory {
     // Most requests are as fast as ever at such a loss, so it need not be named. None may fail all the same.
     if (/loss/i.test(sickness) && severity < 0.5) return;
     const { problems } = await observer.use(({ status }) => status.ownVerdict());
-    const names = (reason: string): boolean => suspects.every(({ id }) => reason.includes(id));
+    // The evidence against one node may name its peers, but that against a link names no third node.
+    const judged = suspects.length === 1 ? suspects : this.cluster.nodes;
+    const names = (reason: string): boolean =>
+      judged.every((one) => reason.includes(one.id) === suspects.includes(one));
     const named = problems.find(({ code, reason }) => /_slow$/.test(code) && names(reason));
     if (named === undefined) this.cluster.fault(`the status says: ${problems.map(({ reason }) => reason)}`);
     else this.cluster.note(`status: ${named.reason}`);
