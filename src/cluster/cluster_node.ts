@@ -1,394 +1,132 @@
-/** The cluster module's facade: members, the leader, the shard table, calls to peers and Raft proposals. */
-import { Problems } from '../lib/base/index.ts';
-import type { PlacementRule } from '../lib/model/index.ts';
-import { type Calls, PeerClient } from '../lib/rpc/index.ts';
-import { type ClusterVersion, clusterVersions, oldestVersion } from './control/cluster_version.ts';
-import type { ControlCommand, EntrySpace } from './control/commands.ts';
+/** Starts and stops this node's share of the cluster, and wires its parts together. */
+import type { Problems } from '../lib/base/index.ts';
+import { Administration } from './administration.ts';
+import { Consensus } from './consensus.ts';
+import type { ControlCommand } from './control/commands.ts';
 import type { ControlChange } from './control/control_state.ts';
-import { gapsOfForgetting } from './control/lost_shards.ts';
-import { type ControlMember, refusalOf, type SettableStatus } from './control/members.ts';
 import type { ClusterDeps } from './deps.ts';
-import { DiskReporter } from './disk_reporter.ts';
 import { DiskState } from './disk_state.ts';
-import { ProposalError, proposalErrorCodes } from './errors.ts';
 import { Expiry } from './expiry.ts';
 import { defaultGossipOptions } from './gossip/options.ts';
 import { startingMembers } from './gossip/starting.ts';
-import { isLiving, type Member, type MemberMeta } from './gossip/types.ts';
-import { nodeHandlers, type UpperHandlers } from './handlers.ts';
 import { NodeHealth } from './health/node_health.ts';
-import type { ClusterHooks, KeyedEntries } from './hooks.ts';
-import { KnownSplits } from './known_splits.ts';
-import { startListener } from './listener.ts';
-import type { LogMark } from './lost_disk.ts';
+import type { ClusterHooks } from './hooks.ts';
+import { Members } from './members.ts';
 import { Membership } from './membership.ts';
-import { type ClusterMetrics, clusterMetrics } from './metrics.ts';
 import { type ClusterOptions, checkClusterOptions } from './options.ts';
-import { PeerOutbox } from './outbox.ts';
-import { ownMeta } from './own_meta.ts';
-import { PeerAdmission } from './peer_admission.ts';
-import { PendingGaps } from './pending_gaps.ts';
+import type { AllParts } from './parts.ts';
+import { Peers } from './peers.ts';
+import type { PendingGaps } from './pending_gaps.ts';
 import { PlacementReporter } from './placement_reporter.ts';
 import { Proposer } from './proposer.ts';
-import { ProvisionalMode } from './provisional_mode.ts';
 import { QuorumRecovery } from './quorum_recovery.ts';
-import type { Group } from './raft/bootstrap_types.ts';
-import { defaultRaftOptions } from './raft/options.ts';
-import { RaftGroup, type RaftGroupHooks } from './raft_group.ts';
-import type { ShardTable } from './ring/shard_table.ts';
-import { listenForCluster } from './seed_calls.ts';
-import { StartAnnouncer } from './start_announcer.ts';
-import type { ClusterStorage } from './storage/level_storage.ts';
-import { openClusterStorage } from './storage/recovery.ts';
+import type { RaftGroupHooks } from './raft_group.ts';
+import { Shards } from './shards.ts';
+import { type Resources, Startup } from './startup.ts';
 import { Subscribers } from './subscribers.ts';
-import { askToNote, UnlistedData } from './unlisted_data.ts';
-import { VoterChanges } from './voter_changes.ts';
-import { openGrpcTransport, type Transport } from './wire/transport.ts';
-
-const proposalDeadlineMs = 5_000;
-
-interface Parts extends Transport {
-  readonly storage: ClusterStorage;
-  readonly disk: DiskReporter;
-  readonly unlisted: UnlistedData;
-  readonly gaps: PendingGaps;
-  readonly membership: Membership;
-  readonly group: RaftGroup;
-  readonly proposer: Proposer;
-  readonly recovery: QuorumRecovery;
-  readonly health: NodeHealth;
-}
+import type { UnlistedData } from './unlisted_data.ts';
 
 /** Starts the listener and joins the cluster. Rejects on an unusable option, disk or address, or if `ready` rejects. */
 export async function startCluster(options: ClusterOptions, deps: ClusterDeps): Promise<ClusterNode> {
   checkClusterOptions(options, deps.log);
-  const node = new ClusterNode(options, deps);
-  await node.start();
+  const startup = new Startup(options, deps);
+  const node = await startup.open((resources) => new ClusterNode(options, deps, resources));
+  node.start(startup);
   return node;
 }
 
-export class ClusterNode {
+export class ClusterNode implements AllParts {
   readonly nodeId: string;
-  /** The control thread's problems. */
-  readonly problems: Problems;
+  readonly members: Members;
+  readonly shards: Shards;
+  readonly raft: Consensus;
+  readonly admin: Administration;
+  readonly events: Subscribers;
+  readonly peers: Peers;
+  readonly health: NodeHealth;
+  readonly recovery: QuorumRecovery;
+  readonly placement: PlacementReporter;
+  readonly unlisted: UnlistedData;
+  readonly pendingGaps: PendingGaps;
   readonly diskState: DiskState;
-  readonly splits: KnownSplits;
+  readonly problems: Problems;
   readonly #options: ClusterOptions;
   readonly #deps: ClusterDeps;
-  readonly #metrics: ClusterMetrics;
-  readonly #subscribers: Subscribers;
-  readonly #placement: PlacementReporter;
-  #upper: UpperHandlers = {};
-  #parts: Parts | undefined;
-  #advertiseAddress = '';
-  #leads = false;
-  #isCurrent = false;
+  readonly #resources: Resources;
+  readonly #membership: Membership;
   readonly #expiry: Expiry;
-  readonly #provisional: ProvisionalMode;
-  #generation = 0;
   #stopped = false;
-  readonly #voterChanges: VoterChanges;
 
-  constructor(options: ClusterOptions, deps: ClusterDeps) {
-    this.nodeId = options.nodeId;
+  constructor(options: ClusterOptions, deps: ClusterDeps, resources: Resources) {
+    const { nodeId } = options;
+    const { clock, log } = deps;
+    const { group, disk, storage, pool, metrics } = resources;
+    const { node } = group;
+    this.nodeId = nodeId;
     this.#options = options;
     this.#deps = deps;
-    const announce = (isDiskFull: boolean): void => this.#parts?.membership.setMeta({ isDiskFull });
-    this.diskState = new DiskState({ ...deps, announce });
-    this.#subscribers = new Subscribers(deps.log);
-    this.problems = Problems.of(deps.registry);
-    this.#voterChanges = new VoterChanges(this, deps);
-    this.#placement = new PlacementReporter(this.nodeId, {
-      ...deps,
-      state: () => {
-        const node = this.#parts?.group.node;
-        return node?.isCurrent === true ? node.state : undefined;
-      },
-      propose: (command) => this.propose(command),
+    this.#resources = resources;
+    this.problems = resources.problems;
+    this.unlisted = resources.unlisted;
+    this.pendingGaps = resources.gaps;
+    this.events = new Subscribers(log, (hooks) => this.#replay(hooks));
+
+    const membership = this.#newMembership();
+    this.#membership = membership;
+    this.members = new Members(membership, node, this.unlisted);
+    this.peers = new Peers(resources.meta.advertiseAddress, pool, this.members);
+    this.diskState = new DiskState({ ...deps, announce: (isDiskFull) => membership.setMeta({ isDiskFull }) });
+
+    const calls = { pool, addressOf: (id: string) => this.peers.addressOf(id) };
+    this.raft = new Consensus(node, new Proposer(nodeId, group, calls, { clock, metrics }), {
+      events: this.events,
+      loggedState: (space) => this.shards.provisional.loggedState(space),
     });
-    this.splits = new KnownSplits(this, deps, () => this.#provisional.tableChanged());
-    this.#provisional = new ProvisionalMode({
-      splits: () => this.splits.all,
-      selfId: this.nodeId,
-      clock: deps.clock,
-      log: deps.log,
-      pool: () => this.#started().pool,
-      members: () => this.members(),
-      voters: () => this.group()?.voters ?? [],
-      isFrozen: () => this.isFrozen,
-      awaitsQuorum: () => this.health.awaitsQuorum,
-      prepare: () => this.#announceUnlisted(),
-      loggedState: () => {
-        const { group, disk } = this.#started();
-        if (this.#committed !== undefined && group.node.hasAppliedLog) return undefined;
-        return disk.isFresh ? undefined : group.node.loggedState();
-      },
-      onTable: () => this.#tableChanged(),
+    const propose = (command: ControlCommand): Promise<void> => this.raft.propose(command);
+    this.placement = new PlacementReporter(nodeId, {
+      ...deps,
+      state: () => (node.isCurrent ? node.state : undefined),
+      propose,
     });
     this.#expiry = new Expiry({
       ...deps,
-      ledState: () => (this.isLeader() ? this.#parts?.group.node.state : undefined),
-      propose: (command) => this.propose(command),
+      ledState: () => (this.raft.isLeader() ? node.state : undefined),
+      propose,
     });
-    this.#metrics = clusterMetrics(deps.registry, {
-      memberCounts: () => {
-        const forgotten = this.controlMembers().filter(({ status }) => status === 'forgotten');
-        return this.#parts?.membership.counts((id) => !forgotten.some((one) => one.id === id)) ?? {};
-      },
-      term: () => this.term(),
-      isLeader: () => this.isLeader(),
-      isFrozen: () => this.isFrozen,
-      hasLeader: () => this.leader() !== undefined,
-      tableVersion: () => this.table()?.version ?? 0,
-      ownedShards: () => this.table()?.shards.filter(({ owner }) => owner === this.nodeId).length ?? 0,
-      commitIndex: () => this.#parts?.group.node.raft?.commitIndex ?? 0,
+    this.recovery = new QuorumRecovery({ ...deps, nodeId, group, disk, membership });
+    this.health = this.#newHealth();
+
+    // These two use the parts above.
+    this.shards = new Shards(options, this, { clock, log, node, disk, storage, pool });
+    this.admin = new Administration(this, { clock, log, node, membership });
+  }
+
+  start(startup: Startup): void {
+    const { group, disk, storage, meta } = this.#resources;
+    this.problems.watch(() => [...this.recovery.problems(), ...disk.problems(group.node)]);
+    startup.connect({
+      parts: this,
+      membership: this.#membership,
+      group,
+      hooks: this.#groupHooks(),
+      onDiskSettled: () => this.#stateChanged(),
     });
-  }
-
-  /** host:port that others reach this node at. */
-  get advertiseAddress(): string {
-    return this.#advertiseAddress;
-  }
-  /** All known members, including this one. Members that are dead or have left stay listed for a day. */
-  members(): readonly Member[] {
-    return this.#parts?.membership.members() ?? [];
-  }
-  member(id: string): Member | undefined {
-    return this.#parts?.membership.member(id);
-  }
-  /**
-   * The table in force: the committed one, or the provisional one of this side of a partition without a quorum.
-   * Undefined until this node has caught up with a committed table since its start, or has given up waiting for a
-   * leader.
-   */
-  table(): ShardTable | undefined {
-    return this.#provisional.table(this.#committed);
-  }
-  /** Undefined until this node has caught up for the first time since its start. */
-  get #committed(): ShardTable | undefined {
-    const { group: { node } = {}, disk } = this.#parts ?? {};
-    return node?.isCurrent === true && disk?.isSettled === true ? node.state.table : undefined;
-  }
-  /** The Raft group and its voters, by node ID; undefined before bootstrap. */
-  group(): Group | undefined {
-    return this.#parts?.group.node.group;
-  }
-  leader(): string | undefined {
-    return this.#parts?.group.node.leader;
-  }
-  /** The acting leader of this partition without a quorum, the same on all its nodes. Changes come with `onTable`. */
-  standIn(): string | undefined {
-    return this.#provisional.standIn;
-  }
-  term(): number {
-    return this.#parts?.group.node.term ?? 0;
-  }
-  /** Whether this node leads and has applied all that its predecessors committed. */
-  isLeader(): boolean {
-    return !this.#stopped && this.#parts?.group.node.leadsFully === true;
-  }
-  /** Whether this node sees no quorum, so that the table, silences and the notification log cannot change. */
-  get isFrozen(): boolean {
-    // A stopped node has no quorum either.
-    return this.#stopped || this.#parts?.group.node.isFrozen === true;
-  }
-  /** Whether `table` is a provisional table, used without a quorum. */
-  get isProvisional(): boolean {
-    return this.#provisional.isActive;
-  }
-  /** Whether the node has a shard table. */
-  get readyForService(): boolean {
-    return this.table() !== undefined;
-  }
-  /** The committed cluster version, which never goes back. Changes come with `onMembers`. */
-  get version(): number {
-    return this.#parts?.group.node.version ?? oldestVersion;
-  }
-  /** Whether every member, including those that are down, understands the formats of this release. */
-  hasVersion(version: ClusterVersion): boolean {
-    return this.version >= clusterVersions[version];
-  }
-  /** The replicated entries of one space. */
-  keyed(space: EntrySpace): KeyedEntries {
-    const { node } = this.#started().group;
-    const state = node.isLed ? node.state : (this.#provisional.loggedState(space) ?? node.state);
-    return {
-      get: (key) => state.get(space, key),
-      entries: () => state.entries(space),
-      changesSince: (mark) => state.changesSince(space, mark),
-    };
-  }
-
-  /** Calls the hooks on every change, and at once with the current state. Returns a function that unsubscribes. */
-  subscribe(hooks: ClusterHooks): () => void {
-    const unsubscribe = this.#subscribers.add(hooks);
-    const table = this.table();
-    if (this.#parts !== undefined) hooks.onMembers?.(this.members());
-    if (table !== undefined) hooks.onTable?.(table);
-    if (this.leader() !== undefined) hooks.onLeader?.(this.leader());
-    if (this.#leads) hooks.onLeading?.(true);
-    if (this.isFrozen) hooks.onFrozen?.(true);
-    return unsubscribe;
-  }
-
-  /** Registers handlers for the peers' calls; later registrations replace earlier ones of the same name. */
-  handle(handlers: UpperHandlers): void {
-    this.#upper = { ...this.#upper, ...handlers };
-  }
-
-  /** Calls to another node. They fail with TransportError while it is unknown. */
-  client(nodeId: string): PeerClient {
-    return new PeerClient(nodeId, this.#started().pool, () => this.member(nodeId)?.meta.advertiseAddress);
-  }
-
-  /** Leader-only proposals and quorum probes. */
-  get proposer(): Pick<Proposer, 'proposeAsLeader' | 'probeQuorum'> {
-    return this.#started().proposer;
-  }
-
-  /** Detects and repairs the permanent loss of the quorum. */
-  get recovery(): QuorumRecovery {
-    return this.#started().recovery;
-  }
-  /** Sick nodes. Changes come with `onMembers`. */
-  get health(): NodeHealth {
-    return this.#started().health;
-  }
-  get pendingGaps(): PendingGaps {
-    return this.#started().gaps;
-  }
-  /** This node's Raft log position on disk. Undefined if unknown, or while the committed table is not in use. */
-  get logMark(): LogMark | undefined {
-    const { group, storage } = this.#started();
-    if (this.#committed === undefined || storage.writer?.failure !== undefined) return undefined;
-    return { raftId: group.node.selfId, index: group.node.applied.index };
-  }
-
-  /** Resolves when the command is committed and applied here. Rejects with ProposalError. */
-  async propose(command: ControlCommand, deadlineMs: number = proposalDeadlineMs): Promise<void> {
-    if (this.#stopped) throw new ProposalError(proposalErrorCodes.stopped, 'this node has stopped');
-    await this.#started().proposer.propose(command, deadlineMs);
-  }
-
-  /** Resolves with whether this node applied, within the deadline, every entry that was committed before the call. */
-  async catchUp(deadlineMs: number): Promise<boolean> {
-    return !this.#stopped && (await this.#started().proposer.catchUp(deadlineMs));
-  }
-
-  /** Records that a node has completed its handoff of a shard. Rejects with ProposalError. */
-  holderDone(shard: number, epoch: number, nodeId: string): Promise<void> {
-    return this.propose({ kind: 'holderDone', shard, epoch, nodeId });
-  }
-
-  /**
-   * Adds a replica to the in-sync sets of these shards, or removes it. `epochs` and `version` are from the caller's
-   * table. Resolves when the command is applied here; the table then shows for which shards it had an effect. After a
-   * rejection it may still be committed. Rejects with ProposalError.
-   */
-  changeInSync(
-    nodeId: string,
-    isInSync: boolean,
-    shards: readonly number[],
-    epochs: readonly number[],
-    version: number,
-  ): Promise<void> {
-    return this.propose({ kind: 'changeInSync', nodeId, isInSync, shards, epochs, version });
-  }
-
-  /** The committed member list, sorted by ID; empty before the first table. */
-  controlMembers(): readonly ControlMember[] {
-    return this.#parts?.group.node.state.members ?? [];
-  }
-
-  /**
-   * Drains, reactivates or forgets a member. Resolves when that is committed, before any shard has moved. Rejects
-   * with ProposalError; with the code `refused` its message is for the operator.
-   */
-  async setMember(nodeId: string, status: SettableStatus): Promise<void> {
-    const { membership, group } = this.#started();
-    const [seen, nowMs] = [this.member(nodeId), this.#deps.clock.nowMs()];
-    const isDrained = this.controlMembers().some((each) => each.id === nodeId && each.status === 'drained');
-    if (status === 'forgotten' && !isDrained && seen !== undefined && isLiving(seen.state))
-      throw new ProposalError(proposalErrorCodes.refused, `${nodeId} is still running: drain it first`);
-    const losses = status === 'forgotten' && gapsOfForgetting(group.node.state, nodeId, seen, nowMs);
-    if (losses) await this.propose(losses);
-    await this.propose({ kind: 'setMember', nodeId, status });
-    const reason = refusalOf(group.node.state, nodeId, status);
-    if (reason !== undefined) throw new ProposalError(proposalErrorCodes.refused, reason);
-    if (status === 'forgotten') membership.forget(nodeId);
-  }
-
-  /**
-   * Transfers leadership to another voter, and resolves when this node sees it lead. Rejects with ProposalError; with
-   * the code `refused` its message is for the operator.
-   */
-  async transferLeadership(nodeId: string, deadlineMs: number = proposalDeadlineMs): Promise<void> {
-    await this.#voterChanges.transferLeadership(nodeId, deadlineMs);
-  }
-
-  /** Transfers leadership to another voter, if this node leads and there is one. Never rejects. */
-  stepDown(): Promise<void> {
-    return this.#voterChanges.stepDown();
-  }
-
-  /**
-   * Reports this node's configured placement rules, sorted by job and label. Rules apply once more than half of the
-   * members have configured them. `keptMs` is this node's retention time; Infinity for unlimited.
-   */
-  setPlacementRules(rules: readonly PlacementRule[], keptMs: number): void {
-    this.#placement.configure(rules, keptMs);
-  }
-
-  /** A number that changes when the node loses its disk, no later than `table` reflects the loss. */
-  diskOf(nodeId: string): number {
-    return this.#parts?.group.node.diskOf(nodeId) ?? 0;
-  }
-
-  /** Whether a member may have data that the table does not list. */
-  hasUnlistedData({ meta, incarnation }: Member): boolean {
-    return meta.hasUnlistedData || this.#parts?.unlisted.isNewsOf(meta.id, incarnation) === true;
-  }
-
-  /** Whether a committed table is in force again and may not list data that is stored here. */
-  get mustDeclare(): boolean {
-    return this.#parts?.unlisted.canBeSettled === true && !this.#provisional.isActive && !this.isFrozen;
-  }
-
-  /** How often owners without a quorum have started to replicate to this node since its start. */
-  get timesShared(): number {
-    return this.#parts?.unlisted.times ?? 0;
-  }
-
-  /** Announces that the table lists all data stored here, unless the quorum is lost again. */
-  async declaredAll(): Promise<void> {
-    if (this.mustDeclare) await this.#parts?.unlisted.settle();
-  }
-
-  /** Must be awaited before acknowledging a write to an owner that has no quorum. */
-  async noteShared(): Promise<void> {
-    await this.#parts?.unlisted.share();
-  }
-
-  /** Announces the port on which each store's worker accepts worker streams. */
-  setStreamPorts(streamPorts: readonly number[]): void {
-    this.#parts?.membership.setMeta({ streamPorts });
-  }
-
-  /** Announces the hash of this node's current configuration. */
-  setConfigHash(configHash: string): void {
-    this.#parts?.membership.setMeta({ configHash });
-  }
-
-  /** Asks the leader to give this node's shards to other in-sync replicas. */
-  announceStop(): void {
-    this.#parts?.membership.setMeta({ isStopping: true });
+    this.#deps.log.info(
+      { address: meta.advertiseAddress, join: this.#options.join },
+      'Listening for cluster traffic',
+    );
+    this.#membership.start();
+    group.start();
+    this.#membersChanged();
+    this.#expiry.start();
+    this.diskState.watch(storage);
   }
 
   /** Leaves gracefully, so that the others move its shards without suspecting a failure. Then stops. */
   async leave(): Promise<void> {
-    if (this.#provisional.hasOtherOwners) await this.#voterChanges.resignIfNeededForQuorum();
-    await this.stepDown();
-    await this.#parts?.membership.leave();
+    if (this.shards.provisional.hasOtherOwners) await this.admin.resignIfNeededForQuorum();
+    await this.admin.stepDown();
+    await this.#membership.leave();
     await this.stop();
   }
 
@@ -396,256 +134,113 @@ export class ClusterNode {
   async stop(): Promise<void> {
     if (this.#stopped) return;
     this.#stopped = true;
-    this.#setLeads(false);
+    this.raft.stop();
     this.#expiry.stop();
-    this.splits.stop();
+    this.shards.stop();
     this.diskState.stop();
-    this.#provisional.stop();
-    this.#placement.stop();
-    const parts = this.#parts;
-    if (parts === undefined) return;
-    parts.disk.stop();
-    parts.unlisted.stop();
-    parts.membership.stop();
-    parts.server.stop();
-    await parts.group.stop();
-    parts.pool.close();
-    parts.healthPool.close();
-    await parts.storage.close();
+    this.placement.stop();
+    const { disk, unlisted, server, group, pool, healthPool, storage } = this.#resources;
+    disk.stop();
+    unlisted.stop();
+    this.#membership.stop();
+    server.stop();
+    await group.stop();
+    pool.close();
+    healthPool.close();
+    await storage.close();
   }
 
-  async start(): Promise<void> {
-    const { clock, log, openTransport = openGrpcTransport } = this.#deps;
-    const announcer = new StartAnnouncer(clock, this.#options.join);
-    const handlers = nodeHandlers({ parts: () => this.#parts, upper: () => this.#upper, announcer });
-    const admission = new PeerAdmission({
+  #newMembership(): Membership {
+    const { meta, pool, admission, metrics } = this.#resources;
+    const gossip = { ...defaultGossipOptions, ...this.#options.gossip };
+    return new Membership(meta, this.#options.join, gossip, {
       ...this.#deps,
-      problems: this.problems,
-      clusterId: () => this.#parts?.group.node.groupId ?? '',
-      clusterVersion: () => this.version,
-      member: (id) => this.member(id),
+      pool,
+      admission,
+      metrics,
+      isDemoted: (id) => this.health.demoted.includes(id),
+      onChange: () => this.#membersChanged(),
     });
-    const { pool, healthPool, server } = await openTransport(this.#options, handlers, this.#deps, admission);
-    let { storage } = this.#deps;
-    try {
-      storage ??= await openClusterStorage(this.#options.dataPath, this.#deps);
-      const disk = await DiskReporter.open(this.#options, {
-        clock,
-        log,
-        storage,
-        propose: (command) => this.propose(command),
-        catchUp: () => this.catchUp(proposalDeadlineMs),
-        onSettled: () => this.#stateChanged(this.#withCommittedTable(new Set())),
-      });
-      const unlisted = await UnlistedData.open({
-        clock,
-        log,
-        storage,
-        tell: (hasUnlistedData) => this.#parts?.membership.setMeta({ hasUnlistedData }),
-        incarnation: () => this.member(this.nodeId)?.incarnation ?? 0,
-        onChange: () => this.#tableChanged(),
-      });
-      const gaps = await PendingGaps.open({ log, storage });
-      const group = await this.#openGroup(storage, pool, unlisted);
-      this.#advertiseAddress = await startListener(server, this.#options, group.node, log);
-      const meta = (): MemberMeta =>
-        ownMeta(this.#options, group, {
-          advertiseAddress: this.#advertiseAddress,
-          startedAtMs: clock.nowMs(),
-          hasUnlistedData: unlisted.isThere,
-          lacksState: disk.isFresh || !group.node.hadTableAtStart,
-        });
-      const isCalled = listenForCluster(this.#options, group.node, admission, this.#deps);
-      await announcer.announceUntil(this.#deps.ready, meta(), pool);
-      if (await isCalled()) group.node.awaitExistingGroup();
-      const membership = new Membership(
-        meta(),
-        this.#options.join,
-        { ...defaultGossipOptions, ...this.#options.gossip },
-        {
-          ...this.#deps,
-          pool,
-          admission,
-          metrics: this.#metrics,
-          isDemoted: (id) => this.health.demoted.includes(id),
-          onChange: () => this.#membersChanged(),
-        },
-      );
-      const calls = { pool, addressOf: (id: string) => this.#addressOf(id) };
-      const proposer = new Proposer(this.nodeId, group, calls, { clock, metrics: this.#metrics });
-      const recovery = new QuorumRecovery({ ...this.#deps, nodeId: this.nodeId, group, disk, membership });
-      const { nodeId, isDemotionOn = true, minInSync = 1 } = this.#options;
-      const health = new NodeHealth(
-        { nodeId, isDemotionOn, minInSync },
-        {
-          clock,
-          log,
-          group,
-          pool: healthPool,
-          member: (id) => this.member(id),
-          proposeAsLeader: (command) => proposer.proposeAsLeader(command),
-          onChange: () => {
-            this.#provisional.plan();
-            this.#subscribers.notify((hooks) => hooks.onMembers?.(this.members()));
-          },
-        },
-      );
-      this.problems.watch(() => [...recovery.problems(), ...disk.problems(group.node)]);
-      this.#generation = group.node.generation;
-      this.#parts = {
-        storage,
-        disk,
-        unlisted,
-        gaps,
-        pool,
-        healthPool,
-        server,
-        membership,
-        group,
-        proposer,
-        recovery,
-        health,
-      };
-    } catch (error) {
-      server.stop();
-      pool.close();
-      healthPool.close();
-      await storage?.close();
-      throw error;
-    }
-    log.info({ address: this.#advertiseAddress, join: this.#options.join }, 'Listening for cluster traffic');
-    this.#parts.membership.start();
-    this.#parts.group.start();
-    this.#membersChanged();
-    this.#expiry.start();
-    this.diskState.watch(storage);
   }
 
-  #openGroup(storage: ClusterStorage, pool: Calls, unlisted: UnlistedData): Promise<RaftGroup> {
-    const { clock, random, log } = this.#deps;
-    const { nodeId, expect, join, shards, copies, replaceAfterMs } = this.#options;
-    const outbox = new PeerOutbox(pool, (id) => this.#addressOf(id), {
-      metrics: this.#metrics,
-      log,
-      unlisted,
-    });
-    const raft = { ...defaultRaftOptions, ...this.#options.raft };
-    const settings = { nodeId, expect, hasSeeds: join.length > 0, shards, copies, replaceAfterMs, raft };
-    return RaftGroup.open(settings, { clock, random, log, storage, outbox, hooks: this.#groupHooks() });
+  #newHealth(): NodeHealth {
+    const { clock, log } = this.#deps;
+    const { group, healthPool } = this.#resources;
+    const { nodeId, isDemotionOn = true, minInSync = 1 } = this.#options;
+    return new NodeHealth(
+      { nodeId, isDemotionOn, minInSync },
+      {
+        clock,
+        log,
+        group,
+        pool: healthPool,
+        member: (id) => this.members.get(id),
+        proposeAsLeader: (command) => this.raft.proposer.proposeAsLeader(command),
+        onChange: () => {
+          this.shards.provisional.plan();
+          this.events.notify((hooks) => hooks.onMembers?.(this.members.all()));
+        },
+      },
+    );
   }
 
   #groupHooks(): RaftGroupHooks {
+    const { group, disk } = this.#resources;
     return {
-      onBootstrapped: (groupId) => this.#parts?.membership.setMeta({ groupId }),
+      onBootstrapped: (groupId) => this.#membership.setMeta({ groupId }),
       onVoters: (voters) => {
-        this.#parts?.membership.setMeta({ voter: this.#parts.group.node.isVoter });
-        this.#voterChanges.votersChanged(voters);
+        this.#membership.setMeta({ voter: group.node.isVoter });
+        this.admin.votersChanged(voters);
       },
       onLeader: (leader, term) => {
         const text = leader === undefined ? 'no leader' : 'Raft leader elected';
         this.#deps.log.info({ leader: leader ?? '', term }, text);
-        this.#subscribers.notify((hooks) => hooks.onLeader?.(leader));
-        this.#setLeads(this.isLeader());
+        this.events.notify((hooks) => hooks.onLeader?.(leader));
+        this.raft.checkLeading();
       },
       onFrozen: (frozen) => {
         if (frozen) this.#deps.log.warn('No quorum: shard placement is frozen');
         else this.#deps.log.info('Quorum restored');
-        this.#subscribers.notify((hooks) => hooks.onFrozen?.(frozen));
-        this.#provisional.plan();
-        if (!frozen) this.#stateChanged(this.#withCommittedTable(new Set()));
+        this.events.notify((hooks) => hooks.onFrozen?.(frozen));
+        this.shards.provisional.plan();
+        if (!frozen) this.#stateChanged();
       },
       onApplied: (changes) => {
-        if (this.#parts !== undefined) {
-          this.#followRecovery(this.#parts);
-          this.#parts.disk.check(this.#parts.group.node);
-        }
-        this.#stateChanged(this.#withCommittedTable(changes));
-        this.#parts?.health.announce();
-        this.#setLeads(this.isLeader());
+        this.shards.followRecovery();
+        disk.check(group.node);
+        this.#stateChanged(changes);
+        this.health.announce();
+        this.raft.checkLeading();
       },
     };
   }
 
   #membersChanged(): void {
-    const { membership, group } = this.#parts ?? {};
-    if (membership === undefined || group === undefined) return;
-    const members = membership.members();
+    const { group } = this.#resources;
+    const members = this.members.all();
     const living = members.filter(({ state }) => state === 'alive' || state === 'suspect');
     group.step({ kind: 'peers', peers: living.map(({ meta }) => meta), starting: startingMembers(members) });
     this.health.observeMembers();
-    this.#provisional.updateSide();
-    this.#subscribers.notify((hooks) => hooks.onMembers?.(members));
+    this.shards.provisional.updateSide();
+    this.events.notify((hooks) => hooks.onMembers?.(members));
   }
 
-  async #announceUnlisted(): Promise<void> {
-    const { unlisted } = this.#started();
-    const others = this.members().filter(
-      ({ state, meta }) => isLiving(state) && meta.role !== 'witness' && meta.id !== this.nodeId,
-    );
-    // A witness stores nothing.
-    if (this.#options.role !== 'witness')
-      await Promise.all([unlisted.begin(), askToNote(others.map(({ meta }) => this.client(meta.id)))]);
-  }
-
-  /** After a recovery, this node may have samples that the new Raft group never heard of. */
-  #followRecovery({ group: { node }, unlisted }: Parts): void {
-    if (node.generation === this.#generation) return;
-    this.#generation = node.generation;
-    if (this.member(this.nodeId)?.meta.lacksState === true) return;
-    this.#deps.log.warn(
-      { term: node.term },
-      'The Raft group was recovered; replacing the Raft log of this node',
-    );
-    if (this.#options.role !== 'witness') void unlisted.begin();
-  }
-
-  #stateChanged(changes: ReadonlySet<ControlChange>): void {
-    if (this.#committed !== undefined && this.member(this.nodeId)?.meta.lacksState === true)
-      this.#parts?.membership.setMeta({ lacksState: false });
+  #stateChanged(applied: ReadonlySet<ControlChange> = new Set()): void {
+    const changes = this.shards.withCommittedTable(applied);
+    if (this.shards.committed !== undefined && this.members.get(this.nodeId)?.meta.lacksState === true)
+      this.#membership.setMeta({ lacksState: false });
     for (const change of changes) {
-      if (change === 'table') this.#tableChanged();
-      else if (change === 'members') this.#subscribers.notify((hooks) => hooks.onMembers?.(this.members()));
-      else this.#subscribers.notify((hooks) => hooks.onEntries?.(change));
+      if (change === 'table') this.shards.tableChanged();
+      else if (change === 'members') this.events.notify((hooks) => hooks.onMembers?.(this.members.all()));
+      else this.events.notify((hooks) => hooks.onEntries?.(change));
     }
-    if (changes.has('policy')) this.#placement.check();
+    if (changes.has('policy')) this.placement.check();
   }
 
-  /**
-   * Switches to the committed table if there is one and a quorum. Subscribers were not told of tables that were
-   * applied before this node had caught up.
-   */
-  #withCommittedTable(changes: ReadonlySet<ControlChange>): ReadonlySet<ControlChange> {
-    if (this.#committed === undefined) return changes;
-    const isNews = !this.#isCurrent || (this.#provisional.isActive && !this.isFrozen);
-    if (!this.isFrozen) this.#provisional.end();
-    this.#isCurrent = true;
-    return isNews ? new Set([...changes, 'table']) : changes;
-  }
-
-  #tableChanged(): void {
-    const table = this.table();
-    if (table === undefined) return;
-    if (table.shards.length !== this.#options.shards) {
-      const fields = { cluster: table.shards.length, option: this.#options.shards };
-      this.#deps.log.debug(fields, 'Ignoring --cluster.shards: it counts at bootstrap only');
-    }
-    this.#subscribers.notify((hooks) => hooks.onTable?.(table));
-    this.#placement.check();
-  }
-
-  #setLeads(leads: boolean): void {
-    if (leads === this.#leads) return;
-    this.#leads = leads;
-    this.#subscribers.notify((hooks) => hooks.onLeading?.(leads));
-  }
-
-  #addressOf(id: string): string | undefined {
-    return this.member(id)?.meta.advertiseAddress;
-  }
-
-  #started(): Parts {
-    if (this.#parts === undefined)
-      throw new ProposalError(proposalErrorCodes.stopped, 'this node has not started');
-    return this.#parts;
+  #replay(hooks: ClusterHooks): void {
+    const table = this.shards.table();
+    hooks.onMembers?.(this.members.all());
+    if (table !== undefined) hooks.onTable?.(table);
+    this.raft.replay(hooks);
   }
 }

@@ -1,5 +1,6 @@
 export { ClockMonitor, type ClockReading } from './clocks/clock_monitor.ts';
 export type { ClusterNode } from './cluster_node.ts';
+export type { Consensus } from './consensus.ts';
 export { consumerOfEntry, spaceLimits } from './control/bounded_space.ts';
 export {
   type BucketChange,
@@ -52,7 +53,9 @@ export { isNotable, roundMs, stalledMs, type Wait, type WaitKind } from './healt
 export { type HealthRecord, unreachableFrom } from './health/health_records.ts';
 export type { ClusterHooks, KeyedEntries } from './hooks.ts';
 export { diskMarkKey, markDisk } from './lost_disk.ts';
+export type { Members } from './members.ts';
 export type { ClusterOptions } from './options.ts';
+export type { ClusterParts } from './parts.ts';
 export { identityOf } from './protocol.ts';
 export type { RecoveryRequest } from './quorum_recovery.ts';
 export type { Group } from './raft/bootstrap_types.ts';

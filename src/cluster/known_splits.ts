@@ -5,16 +5,15 @@
 
 import { type Clock, errorText, type Logger, type Timer } from '../lib/base/index.ts';
 import type { Split } from '../lib/model/index.ts';
-import type { ControlCommand } from './control/commands.ts';
+import type { Consensus } from './consensus.ts';
 import type { ShardTable } from './ring/shard_table.ts';
 import { unknownSplit } from './ring/split.ts';
 
 const retryMs = 1_000;
 
 interface Cluster {
-  readonly isProvisional: boolean;
-  table(): ShardTable | undefined;
-  propose(command: ControlCommand): Promise<void>;
+  readonly shards: { readonly isProvisional: boolean; table(): ShardTable | undefined };
+  readonly raft: Consensus;
 }
 
 export class KnownSplits {
@@ -53,13 +52,13 @@ export class KnownSplits {
   }
 
   #repeatMissing(): void {
-    const [cluster, { clock, log }] = [this.#cluster, this.#deps];
-    const table = cluster.table();
+    const [{ shards, raft }, { clock, log }] = [this.#cluster, this.#deps];
+    const table = shards.table();
     const missing = table && (unknownSplit(table, this.#all) ?? unknownSplit(table, this.#latest));
     this.#timer = undefined;
-    if (missing === undefined || cluster.isProvisional || this.#isStopped) return;
+    if (missing === undefined || shards.isProvisional || this.#isStopped) return;
     this.#timer = clock.after(retryMs, () => this.#repeatMissing());
-    cluster
+    raft
       .propose({ kind: 'split', ...missing })
       .catch((error: unknown) => log.debug({ err: errorText(error) }, 'Failed to repeat a split; retrying'));
   }

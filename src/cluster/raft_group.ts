@@ -59,7 +59,8 @@ export interface RaftGroupDeps {
   readonly log: Logger;
   readonly storage: ClusterStorage;
   readonly outbox: PeerOutbox;
-  readonly hooks: RaftGroupHooks;
+  /** Not called before the first step. */
+  readonly hooks: () => RaftGroupHooks;
 }
 
 export class RaftGroup implements TimedWrites {
@@ -217,7 +218,7 @@ export class RaftGroup implements TimedWrites {
     this.step({ kind: 'tick', nowMs: Math.floor(this.#deps.clock.monotonicMs()) });
     if (this.node.isFrozen !== this.#isFrozen) {
       this.#isFrozen = this.node.isFrozen;
-      this.#deps.hooks.onFrozen(this.#isFrozen);
+      this.#deps.hooks().onFrozen(this.#isFrozen);
     }
   }
 
@@ -262,7 +263,7 @@ export class RaftGroup implements TimedWrites {
         break;
       case 'born':
         log.info({ group: effect.group.groupId }, 'Joined the Raft group');
-        hooks.onBootstrapped(effect.group.groupId);
+        hooks().onBootstrapped(effect.group.groupId);
         break;
       case 'conflict':
         log.error(
@@ -272,10 +273,10 @@ export class RaftGroup implements TimedWrites {
         break;
       case 'voters':
         log.info({ voters: effect.voters }, 'Raft voters changed');
-        hooks.onVoters(effect.voters);
+        hooks().onVoters(effect.voters);
         break;
       case 'leader':
-        hooks.onLeader(effect.leader, effect.term);
+        hooks().onLeader(effect.leader, effect.term);
         break;
       case 'restore':
       case 'apply':
@@ -287,7 +288,7 @@ export class RaftGroup implements TimedWrites {
   #apply(effect: Extract<GroupEffect, { kind: 'restore' | 'apply' }>): void {
     const changes = this.node.apply(effect);
     const { applied } = this.node;
-    this.#deps.hooks.onApplied(changes);
+    this.#deps.hooks().onApplied(changes);
     const terms = new Map(
       effect.kind === 'apply' ? effect.entries.map(({ index, term }) => [index, term]) : [],
     );

@@ -5,14 +5,17 @@ import type { ClusterHooks } from './hooks.ts';
 export class Subscribers {
   readonly #hooks = new Set<ClusterHooks>();
   readonly #log: Logger;
+  readonly #replay: (hooks: ClusterHooks) => void;
 
-  constructor(log: Logger) {
+  constructor(log: Logger, replay: (hooks: ClusterHooks) => void) {
     this.#log = log;
+    this.#replay = replay;
   }
 
-  /** Returns a function that ends the subscription. */
-  add(hooks: ClusterHooks): () => void {
+  /** Calls the hooks on every change, and at once with the current state. Returns a function that unsubscribes. */
+  subscribe(hooks: ClusterHooks): () => void {
     this.#hooks.add(hooks);
+    this.#replay(hooks);
     return () => this.#hooks.delete(hooks);
   }
 

@@ -163,7 +163,7 @@ export class TorchringNode {
     return (
       this.#stopping === undefined &&
       this.#services !== undefined &&
-      this.#cluster?.readyForService === true &&
+      this.#cluster?.shards.readyForService === true &&
       !this.#cluster.health.isDemoted
     );
   }
@@ -264,7 +264,7 @@ export class TorchringNode {
 
   async #apply(config: LoadedConfig): Promise<void> {
     await this.#services?.applier.apply(config);
-    this.#cluster?.setConfigHash(config.hash);
+    this.#cluster?.members.announce({ configHash: config.hash });
   }
 
   /** Reloads the configuration. If it is invalid, this rejects and the old one stays in force. */

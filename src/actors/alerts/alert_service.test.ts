@@ -12,6 +12,7 @@ import {
   webhookConfig,
 } from '../../alerts/alertmanager/testing/config.ts';
 import { type ClusterHooks, emptyTable } from '../../cluster/index.ts';
+import { fakeCluster } from '../../cluster/testing/fake_cluster.ts';
 import { silentLogger } from '../../lib/base/index.ts';
 import { NodeLink } from '../../lib/runtime/index.ts';
 import { DeterministicScheduler, MemoryNetwork, testWorld } from '../../lib/runtime/testing/index.ts';
@@ -54,23 +55,28 @@ class World {
     const service = new AlertService({
       system,
       link: new NodeLink(system, { ...transport, send }, id),
-      cluster: {
-        table: () => undefined,
-        isFrozen: false,
-        stepDown: async () => undefined,
-        proposer: { proposeAsLeader: async () => undefined, probeQuorum: async () => 'lost' },
+      cluster: fakeCluster({
         nodeId: id,
-        leader: () => this.leader,
-        standIn: () => this.standIn,
-        subscribe: (hooks) => {
-          this.hooks.set(id, hooks);
-          return () => undefined;
+        shards: { table: () => undefined, standIn: () => this.standIn },
+        raft: {
+          isFrozen: false,
+          proposer: { proposeAsLeader: async () => undefined, probeQuorum: async () => 'lost' },
+          leader: () => this.leader,
+          keyed: () => ({ get: () => undefined, entries: () => [] }),
+          propose: async () => undefined,
+          catchUp: async () => true,
         },
-        keyed: () => ({ get: () => undefined, entries: () => [] }),
-        propose: async () => undefined,
-        catchUp: async () => true,
-        transferLeadership: async (to) => void this.transfers.push(to),
-      },
+        admin: {
+          stepDown: async () => undefined,
+          transferLeadership: async (to) => void this.transfers.push(to),
+        },
+        events: {
+          subscribe: (hooks) => {
+            this.hooks.set(id, hooks);
+            return () => undefined;
+          },
+        },
+      }),
       quorum: { mayActAlone: true, onChange: () => undefined },
       onQuorumLoss,
       silences: { all: () => [], expiredEntries: () => [] },

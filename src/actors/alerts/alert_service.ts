@@ -28,7 +28,7 @@ import {
   type SilenceStore,
   SilentLeader,
 } from '../../alerts/state/index.ts';
-import type { ClusterNode, ShardFence } from '../../cluster/index.ts';
+import type { ClusterParts, ShardFence } from '../../cluster/index.ts';
 import {
   type Clock,
   CodedError,
@@ -70,21 +70,7 @@ const leaderName = 'alert-leader';
 export interface AlertServiceDeps {
   readonly system: ActorSystem;
   readonly link: NodeLink;
-  readonly cluster: Pick<
-    ClusterNode,
-    | 'nodeId'
-    | 'leader'
-    | 'standIn'
-    | 'subscribe'
-    | 'keyed'
-    | 'propose'
-    | 'catchUp'
-    | 'proposer'
-    | 'table'
-    | 'transferLeadership'
-    | 'stepDown'
-    | 'isFrozen'
-  >;
+  readonly cluster: ClusterParts<'admin' | 'events' | 'nodeId' | 'raft' | 'shards'>;
   readonly quorum: Pick<QuorumWatch, 'mayActAlone' | 'onChange'>;
   /** Replaces the configured integrations. */
   readonly notify?: Notifiers['notify'] | undefined;
@@ -137,7 +123,7 @@ export class AlertService {
     this.silentLeader = new SilentLeader(deps);
     this.history = new NotificationHistory(deps.cluster, deps.clock, deps.retentionMs ?? entryRetentionMs);
     this.#handoff = new LeaderHandoff({
-      hasLeader: () => !this.#isStopped && deps.cluster.leader() !== undefined,
+      hasLeader: () => !this.#isStopped && deps.cluster.raft.leader() !== undefined,
       sendOutcome: (outcome) => this.#askNotifier((replyTo) => ({ type: 'told', outcome, replyTo })),
       sendAlerts: (alerts, consumer) =>
         this.#askNotifier((replyTo) => ({
@@ -152,7 +138,7 @@ export class AlertService {
     });
     deps.quorum.onChange(() => this.#follow());
     deps.link.registerCodec(alertLeaderKind, alertLeaderMessages);
-    deps.cluster.subscribe({
+    deps.cluster.events.subscribe({
       onLeading: (leads) => {
         this.#leads = leads;
         this.#reconcile();
@@ -169,7 +155,8 @@ export class AlertService {
   get notifier(): string | undefined {
     const { cluster, quorum, onQuorumLoss } = this.#deps;
     return (
-      cluster.leader() ?? (onQuorumLoss === 'notify' && quorum.mayActAlone ? cluster.standIn() : undefined)
+      cluster.raft.leader() ??
+      (onQuorumLoss === 'notify' && quorum.mayActAlone ? cluster.shards.standIn() : undefined)
     );
   }
 
@@ -190,13 +177,13 @@ export class AlertService {
   async #checkLeader(): Promise<void> {
     const { cluster, clock } = this.#deps;
     const check = ++this.#leaderChecks;
-    const leader = cluster.leader();
+    const leader = cluster.raft.leader();
     if (leader === undefined || leader === cluster.nodeId) return;
     while (
       this.isConfigured &&
       !this.#isStopping &&
       check === this.#leaderChecks &&
-      leader === cluster.leader()
+      leader === cluster.raft.leader()
     ) {
       try {
         await this.#askNotifier<Ticket>((replyTo) => ({ type: 'ticket', replyTo }));
@@ -218,7 +205,7 @@ export class AlertService {
     if (isSending()) {
       log.info({}, 'Waiting for notifications in flight before stopping');
       // The next leader sends new notifications meanwhile.
-      await cluster.stepDown();
+      await cluster.admin.stepDown();
       await this.#waitWhile(isSending, stopRequestsMs);
     }
     await this.#waitWhile(
@@ -261,7 +248,7 @@ export class AlertService {
 
   #reconcile(): void {
     const { system, log, cluster } = this.#deps;
-    const isStandIn = cluster.leader() === undefined && this.notifier === cluster.nodeId;
+    const isStandIn = cluster.raft.leader() === undefined && this.notifier === cluster.nodeId;
     const role = isStandIn ? 'standIn' : 'leader';
     const isWanted = (this.#leads || isStandIn) && this.#dispatching !== undefined;
     if (isWanted && this.#actor === undefined && !this.#isStopping) {
@@ -304,13 +291,13 @@ export class AlertService {
     this.#terms.add(term);
     const props = alertLeaderProps({
       config: () => this.#configured().config,
-      restoreLog: () => restoreLog(cluster.keyed('notification'), this.#deps.isShadow),
+      restoreLog: () => restoreLog(cluster.raft.keyed('notification'), this.#deps.isShadow),
       silences: () => this.#deps.silences.all(),
       expireSilences: (ids) => term.saveSilences(this.#deps.silences.expiredEntries(ids)),
       restoreAlerts: () => term.restoreAlerts(),
       saveAlerts: (alerts, removed) => term.saveAlerts(alerts, removed),
       isFencedOff: ({ shard, epoch }) =>
-        role === 'leader' && epoch < (cluster.table()?.shards[shard]?.epoch ?? 0),
+        role === 'leader' && epoch < (cluster.shards.table()?.shards[shard]?.epoch ?? 0),
       commit: (record, known) => term.commit(record, known),
       // The term decides when to abort: a request in flight may outlive the dispatcher.
       notify: (request, _signal, onRetry) => term.notify(request, onRetry),
@@ -389,7 +376,7 @@ export class AlertService {
   async post(alerts: unknown, fence?: ShardFence, consumer?: string): Promise<void> {
     const isConfigured = this.#dispatching !== undefined;
     if (!isConfigured && (this.notifier === undefined || this.notifier === this.#deps.cluster.nodeId)) return;
-    const leader = this.#deps.cluster.leader();
+    const leader = this.#deps.cluster.raft.leader();
     try {
       await this.#withNotifier(async (ask) => {
         const ticket = this.#needsTicket
@@ -457,12 +444,12 @@ export class AlertService {
     this.#configured();
     const { cluster, clock } = this.#deps;
     const endMs = clock.monotonicMs() + leaderDeadlineMs;
-    const leader = cluster.leader();
+    const leader = cluster.raft.leader();
     // A leader that was paused or cut off may not know yet that it has a successor.
-    if (leader !== undefined && !(await cluster.catchUp(leaderDeadlineMs)))
+    if (leader !== undefined && !(await cluster.raft.catchUp(leaderDeadlineMs)))
       throw new CodedError('no_leader', 'this node has no contact with a leader');
     try {
-      const waits = !cluster.isFrozen;
+      const waits = !cluster.raft.isFrozen;
       return await this.#askNotifier((replyTo) => ({ type: 'view', what, query, replyTo }), waits, endMs);
     } catch (error) {
       throw this.#failureAt(leader, error);

@@ -13,7 +13,7 @@ import {
   withOrigin,
 } from '../../alerts/rules/index.ts';
 import type { QuorumWatch, RuleAuthority } from '../../alerts/state/index.ts';
-import type { ClusterNode, ShardTable } from '../../cluster/index.ts';
+import type { ClusterParts, ShardTable } from '../../cluster/index.ts';
 import { type Clock, errorText, type Logger } from '../../lib/base/index.ts';
 import type { Calls } from '../../lib/calls/index.ts';
 import type { ActorSystem, Behavior, NodeLink, ReplyTo, VirtualActors } from '../../lib/runtime/index.ts';
@@ -37,7 +37,7 @@ export interface RuleManagerDeps {
   readonly link: NodeLink;
   readonly calls: Calls;
   readonly workers: Pick<LocalWorkers, 'layout' | 'get'>;
-  readonly cluster: Pick<ClusterNode, 'isFrozen' | 'isProvisional' | 'members'>;
+  readonly cluster: ClusterParts<'members' | 'raft' | 'shards'>;
   readonly quorum: Pick<QuorumWatch, 'mayActAlone'>;
   readonly clock: Clock;
   readonly log: Logger;
@@ -110,9 +110,9 @@ export class RuleManager {
       epochs: (this.#table?.shards ?? []).map(({ owner, epoch }) =>
         owner === link.selfNodeId ? epoch : null,
       ),
-      hasQuorum: !cluster.isFrozen && !cluster.isProvisional,
+      hasQuorum: !cluster.raft.isFrozen && !cluster.shards.isProvisional,
       mayActAlone: quorum.mayActAlone,
-      hasOtherMembers: cluster.members().length > 1,
+      hasOtherMembers: cluster.members.all().length > 1,
     };
   }
 

@@ -2,7 +2,7 @@
 
 import type { PostedAlert } from '../../alerts/rules/index.ts';
 import { namespaceOf } from '../../alerts/state/index.ts';
-import type { ClusterNode, KeyedEntry, ShardFence } from '../../cluster/index.ts';
+import type { ClusterParts, KeyedEntry, ShardFence } from '../../cluster/index.ts';
 import type { Calls } from '../../lib/calls/index.ts';
 import type { ActorProps } from '../../lib/runtime/index.ts';
 import { refusedSeriesCall } from '../../storage/ingest/index.ts';
@@ -23,7 +23,7 @@ const mailboxMax = 65_536;
 
 export interface RuleSupportDeps {
   readonly calls: Calls;
-  readonly cluster: Pick<ClusterNode, 'members' | 'keyed' | 'propose' | 'table'>;
+  readonly cluster: ClusterParts<'members' | 'raft' | 'shards'>;
   readonly table: Pick<PresentTable, 'ready' | 'ageMs'>;
   readonly sendAlerts: (
     alerts: readonly PostedAlert[],
@@ -39,7 +39,7 @@ export function ruleSupportProps(deps: RuleSupportDeps): ActorProps<RuleSupportM
   let byNamespace: Map<string, KeyedEntry[]> | undefined;
   calls.handle(loadStateCall, (namespaces) => {
     if (byNamespace === undefined) {
-      byNamespace = Map.groupBy(cluster.keyed('rule').entries(), ({ key }) => namespaceOf(key));
+      byNamespace = Map.groupBy(cluster.raft.keyed('rule').entries(), ({ key }) => namespaceOf(key));
       queueMicrotask(() => {
         byNamespace = undefined;
       });
@@ -47,15 +47,15 @@ export function ruleSupportProps(deps: RuleSupportDeps): ActorProps<RuleSupportM
     return namespaces.flatMap((namespace) => byNamespace?.get(namespace) ?? []);
   });
   calls.handle(commitStateCall, (state) =>
-    cluster.propose({ kind: 'updateEntries', ...state }, commitDeadlineMs),
+    cluster.raft.propose({ kind: 'updateEntries', ...state }, commitDeadlineMs),
   );
   calls.handle(postAlertsCall, ({ alerts, fence, consumer }) => sendAlerts(alerts, fence, consumer));
   calls.handle(confirmTableCall, async () => {
     if (!(await table.ready(Number.POSITIVE_INFINITY))) return undefined;
-    return { version: cluster.table()?.version ?? 0, ageMs: table.ageMs };
+    return { version: cluster.shards.table()?.version ?? 0, ageMs: table.ageMs };
   });
   calls.handle(refusalsCall, async (metrics) => {
-    const nodes = cluster.members().flatMap(({ state, meta }) => (state === 'alive' ? meta.id : []));
+    const nodes = cluster.members.all().flatMap(({ state, meta }) => (state === 'alive' ? meta.id : []));
     return (await calls.all(refusedSeriesCall, { metrics }, { nodes })).results;
   });
   const receive = (message: RuleSupportMessage): void =>

@@ -1,6 +1,6 @@
 /** Notification history: what was sent to whom and with what outcome. The sender commits it; every node serves it. */
 
-import type { ClusterNode } from '../../cluster/index.ts';
+import type { ClusterParts } from '../../cluster/index.ts';
 import type { Clock } from '../../lib/base/index.ts';
 import { AnchoredRegex } from '../../lib/model/index.ts';
 import { isShadowed, type NotifyFailure, type NotifyRequest } from '../alertmanager/index.ts';
@@ -49,7 +49,7 @@ export interface HistoryQuery {
   readonly limit: number;
 }
 
-type Cluster = Pick<ClusterNode, 'nodeId' | 'keyed' | 'propose' | 'isFrozen'>;
+type Cluster = ClusterParts<'nodeId' | 'raft'>;
 
 export class NotificationHistory {
   readonly #cluster: Cluster;
@@ -61,7 +61,10 @@ export class NotificationHistory {
     this.#cluster = cluster;
     this.#clock = clock;
     this.#retentionMs = retentionMs;
-    this.#queue = new EntryQueue((updates) => cluster.propose({ kind: 'updateEntries', updates }), clock);
+    this.#queue = new EntryQueue(
+      (updates) => cluster.raft.propose({ kind: 'updateEntries', updates }),
+      clock,
+    );
   }
 
   /** Without a quorum the record waits in memory. Never rejects: history must not hold up notifications. */
@@ -101,7 +104,7 @@ export class NotificationHistory {
   /** Newest first. */
   list({ receiver, fingerprint, outcome, sinceMs = 0, limit }: HistoryQuery): HistoryRecord[] {
     const pattern = receiver === undefined ? undefined : AnchoredRegex.compile(receiver);
-    const entries = [...this.#cluster.keyed('history').entries()]
+    const entries = [...this.#cluster.raft.keyed('history').entries()]
       .map((entry) => ({ entry, timeMs: Number.parseInt(entry.key, 10) }))
       .filter(({ timeMs }) => timeMs >= sinceMs)
       .sort((a, b) => b.timeMs - a.timeMs);
@@ -118,7 +121,7 @@ export class NotificationHistory {
 
   /** Whether records are being committed. Without a quorum they only wait. */
   get isWriting(): boolean {
-    return this.#queue.isWriting && !this.#cluster.isFrozen;
+    return this.#queue.isWriting && !this.#cluster.raft.isFrozen;
   }
 
   stop(): void {

@@ -3,7 +3,7 @@
  * dispatcher commits goes through one ordered queue, so an alert's state is committed before an intent that names it.
  */
 
-import type { ClusterNode, EntryUpdate, KeyedEntry } from '../../cluster/index.ts';
+import type { ClusterParts, EntryUpdate, KeyedEntry } from '../../cluster/index.ts';
 import { type Clock, CodedError, type Logger, pause } from '../../lib/base/index.ts';
 import {
   deliveredOutcome,
@@ -35,7 +35,7 @@ const cancelled: NotifyFailure = {
 };
 
 export interface NotifierTermDeps {
-  readonly cluster: Pick<ClusterNode, 'keyed' | 'proposer'>;
+  readonly cluster: ClusterParts<'raft'>;
   readonly history: Pick<NotificationHistory, 'record'>;
   readonly send: (
     request: NotifyRequest,
@@ -69,7 +69,7 @@ export class NotifierTerm {
     this.role = role;
     this.#deps = deps;
     this.#queue = new EntryQueue(
-      (updates) => deps.cluster.proposer.proposeAsLeader({ kind: 'updateEntries', updates }),
+      (updates) => deps.cluster.raft.proposer.proposeAsLeader({ kind: 'updateEntries', updates }),
       deps.clock,
     );
   }
@@ -83,7 +83,7 @@ export class NotifierTerm {
   }
 
   restoreAlerts(): StoredAlert[] {
-    return this.#records.restore(this.#deps.cluster.keyed('alert'), this.#deps.clock.nowMs());
+    return this.#records.restore(this.#deps.cluster.raft.keyed('alert'), this.#deps.clock.nowMs());
   }
 
   /** Resolves once a new leader would know these alerts. Rejects when the term ends first. */

@@ -3,15 +3,13 @@
  * unreachable voters may have one they are probably paging, so it waits: it cannot tell a partition from their failure.
  */
 
-import type { ClusterNode } from '../../cluster/index.ts';
+import type { ClusterParts } from '../../cluster/index.ts';
 import type { Clock, Problem, Timer } from '../../lib/base/index.ts';
 import { formatDuration } from '../../lib/model/index.ts';
 
 const probeIntervalMs = 1_000;
 
-type Cluster = Pick<ClusterNode, 'isFrozen' | 'leader' | 'subscribe' | 'proposer'> & {
-  readonly health: { readonly awaitsQuorum: boolean };
-};
+type Cluster = ClusterParts<'events' | 'raft' | 'health'>;
 
 export class QuorumWatch {
   readonly #cluster: Cluster;
@@ -26,7 +24,7 @@ export class QuorumWatch {
     this.#cluster = cluster;
     this.#clock = clock;
     this.#delayMs = delayMs;
-    this.#unsubscribe = cluster.subscribe({
+    this.#unsubscribe = cluster.events.subscribe({
       onFrozen: (isFrozen) => {
         this.#period?.timer?.cancel();
         this.#period = isFrozen ? { sinceMs: clock.monotonicMs(), mayAct: false } : undefined;
@@ -36,7 +34,7 @@ export class QuorumWatch {
   }
 
   get mayActAlone(): boolean {
-    return this.#period?.mayAct === true && this.#cluster.leader() === undefined;
+    return this.#period?.mayAct === true && this.#cluster.raft.leader() === undefined;
   }
 
   onChange(listener: () => void): void {
@@ -58,7 +56,7 @@ export class QuorumWatch {
   async #probe(): Promise<void> {
     const period = this.#period;
     if (period === undefined) return;
-    const probed = await this.#cluster.proposer.probeQuorum();
+    const probed = await this.#cluster.raft.proposer.probeQuorum();
     const verdict = this.#cluster.health.awaitsQuorum ? 'elsewhere' : probed;
     if (period !== this.#period) return;
     const nowMs = this.#clock.monotonicMs();

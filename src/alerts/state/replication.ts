@@ -1,15 +1,13 @@
 /** How the replicated alerting entries are encoded, and how full their spaces are. */
 
 import {
-  type ClusterNode,
+  type Consensus,
   type EntrySpace,
   type EntryUpdate,
   type KeyedEntry,
   spaceLimits,
 } from '../../cluster/index.ts';
 import type { Problem } from '../../lib/base/index.ts';
-
-type Entries = Pick<ClusterNode, 'keyed'>;
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
@@ -28,10 +26,10 @@ export function readJson<T>({ payload }: KeyedEntry): T {
 }
 
 /** Warns before entries are evicted. */
-export function capacityProblems(cluster: Entries): Problem[] {
+export function capacityProblems(raft: Consensus): Problem[] {
   return (['alert', 'rule'] as const).flatMap((space): Problem[] => {
     let bytes = 0;
-    for (const { key, payload } of cluster.keyed(space).entries()) bytes += key.length + payload.length;
+    for (const { key, payload } of raft.keyed(space).entries()) bytes += key.length + payload.length;
     const percent = Math.round((100 * bytes) / (spaceLimits[space].bytes ?? Number.POSITIVE_INFINITY));
     if (percent < 90) return [];
     const message = `Replicated ${space} state is ${percent}% full; beyond the limit, the oldest alerts do not survive a failover`;

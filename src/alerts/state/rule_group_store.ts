@@ -1,6 +1,6 @@
 /** The groups of the rules API in the Raft state, one entry each, and the limits on them. */
 import {
-  type ClusterNode,
+  type Consensus,
   type EntryUpdate,
   entryVersion,
   type KeyedEntry,
@@ -62,8 +62,6 @@ function overLimit(whose: string, { entries, bytes = 0 }: typeof spaceLimits.rul
   );
 }
 
-type Cluster = Pick<ClusterNode, 'keyed' | 'propose' | 'catchUp'>;
-
 const conflict = ({ namespace, group }: StoredGroup): CodedError =>
   new CodedError(
     'precondition_failed',
@@ -71,33 +69,33 @@ const conflict = ({ namespace, group }: StoredGroup): CodedError =>
   );
 
 export class RuleGroupStore {
-  readonly #cluster: Cluster;
+  readonly #raft: Consensus;
   /** Proposed by this node, and counted against the limits already. */
   readonly #pending = new Set<KeyedEntry>();
 
-  constructor(cluster: Cluster) {
-    this.#cluster = cluster;
+  constructor(raft: Consensus) {
+    this.#raft = raft;
   }
 
   /** Each group keeps its object identity until it changes. */
   all(): StoredGroup[] {
-    return Array.from(this.#cluster.keyed(space).entries(), groupOf);
+    return Array.from(this.#raft.keyed(space).entries(), groupOf);
   }
 
   /** The stored group with the same tenant, namespace and name. */
   replacedBy(stored: StoredGroup): StoredGroup | undefined {
-    const entry = this.#cluster.keyed(space).get(keyOf(stored));
+    const entry = this.#raft.keyed(space).get(keyOf(stored));
     return entry && groupOf(entry);
   }
 
   /** The version of the stored group with the same tenant, namespace and name. Empty if there is none. */
   versionOf(stored: StoredGroup): string {
-    return entryVersion(this.#cluster.keyed(space).get(keyOf(stored)));
+    return entryVersion(this.#raft.keyed(space).get(keyOf(stored)));
   }
 
   /** Resolves once this node has every acknowledged change. Rejects with CodedError `unavailable`. */
   async catchUp(): Promise<void> {
-    if (await this.#cluster.catchUp(deadlineMs)) return;
+    if (await this.#raft.catchUp(deadlineMs)) return;
     throw new CodedError(
       'unavailable',
       'the cluster has no quorum, so rule groups cannot be read or changed',
@@ -114,7 +112,7 @@ export class RuleGroupStore {
       payload: new TextEncoder().encode(JSON.stringify(stored)),
       expiresAtMs: neverMs,
     };
-    const current = (): KeyedEntry | undefined => this.#cluster.keyed(space).get(put.key);
+    const current = (): KeyedEntry | undefined => this.#raft.keyed(space).get(put.key);
     const before = current();
     // Clients send unchanged groups again and again.
     if (before !== undefined && Buffer.compare(before.payload, put.payload) === 0) return;
@@ -143,7 +141,7 @@ export class RuleGroupStore {
         `the group takes ${put.payload.length} bytes, and the limit is ${groupBytesMax}; split it`,
       );
     const consumer = consumerOfGroup(groupOf(put));
-    const held = [...this.#cluster.keyed(space).entries(), ...this.#pending].filter(
+    const held = [...this.#raft.keyed(space).entries(), ...this.#pending].filter(
       (entry) => consumerOfGroup(groupOf(entry)) === consumer,
     );
     const after = [...new Map([...held, put].map((entry) => [entry.key, entry])).values()];
@@ -155,7 +153,7 @@ export class RuleGroupStore {
 
   async #commit(updates: readonly EntryUpdate[], expected: string | undefined): Promise<void> {
     const [update] = updates;
-    await this.#cluster.propose(
+    await this.#raft.propose(
       update !== undefined && expected !== undefined
         ? { kind: 'updateEntryIf', update, expected }
         : { kind: 'updateEntries', updates },

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { version04 } from '../../cluster/index.ts';
 import { ControlState } from '../../cluster/testing/control_state.ts';
+import { fakeCluster } from '../../cluster/testing/fake_cluster.ts';
 import { VirtualClock } from '../../lib/runtime/testing/index.ts';
 import { SilenceStore } from './silence_store.ts';
 
@@ -12,14 +13,16 @@ function world(countMax: number) {
     return value;
   };
   const store = new SilenceStore(
-    {
-      keyed: (space) => ({
-        get: (key) => counted(state.get(space, key)),
-        entries: () => Array.from(state.entries(space), counted),
-        changesSince: (mark) => state.changesSince(space, mark),
-      }),
-      propose: async (command) => void state.apply(await command),
-    },
+    fakeCluster({
+      raft: {
+        keyed: (space) => ({
+          get: (key) => counted(state.get(space, key)),
+          entries: () => Array.from(state.entries(space), counted),
+          changesSince: (mark) => state.changesSince(space, mark),
+        }),
+        propose: async (command) => void state.apply(await command),
+      },
+    }).raft,
     clock,
     { countMax, sizeBytesMax: 0, retentionMs: 1_000 },
   );

@@ -1,6 +1,6 @@
 /** Silences in the Raft state: read on any node, changed by a proposal. */
 import { randomUUID } from 'node:crypto';
-import { type ClusterNode, type KeyedEntry, spaceLimits } from '../../cluster/index.ts';
+import { type Consensus, type KeyedEntry, spaceLimits } from '../../cluster/index.ts';
 import { type Clock, CodedError, FairPool, type OnRefusal } from '../../lib/base/index.ts';
 import {
   BadSilenceError,
@@ -32,7 +32,7 @@ function decode({ key, payload }: KeyedEntry): Silence {
 }
 
 export class SilenceStore {
-  readonly #cluster: Pick<ClusterNode, 'keyed' | 'propose'>;
+  readonly #raft: Consensus;
   readonly #clock: Clock;
   readonly #limits: SilenceLimits;
   readonly #onRefusal: OnRefusal | undefined;
@@ -44,14 +44,14 @@ export class SilenceStore {
   #mark: object | undefined;
 
   constructor(
-    cluster: Pick<ClusterNode, 'keyed' | 'propose'>,
+    raft: Consensus,
     clock: Clock,
     limits: SilenceLimits = defaultSilenceLimits,
     onRefusal?: OnRefusal,
   ) {
     this.#onRefusal = onRefusal;
     this.#limits = limits;
-    this.#cluster = cluster;
+    this.#raft = raft;
     this.#clock = clock;
   }
 
@@ -78,7 +78,7 @@ export class SilenceStore {
   }
 
   #catchUp(): void {
-    const space = this.#cluster.keyed('silence');
+    const space = this.#raft.keyed('silence');
     const changes = space.changesSince?.(this.#mark);
     const ids =
       changes?.keys ?? new Set([...this.#silences.keys(), ...Array.from(space.entries(), ({ key }) => key)]);
@@ -87,7 +87,7 @@ export class SilenceStore {
   }
 
   #read(id: string): void {
-    const entry = this.#cluster.keyed('silence').get(id);
+    const entry = this.#raft.keyed('silence').get(id);
     const silence = entry && decode(entry);
     if (entry === undefined || silence === undefined || !this.#isRetained(silence)) {
       for (const index of [this.#silences, this.#count, this.#bytes]) index.delete(id);
@@ -113,7 +113,7 @@ export class SilenceStore {
     const silence = backedUp as Silence;
     const nowMs = this.#clock.nowMs();
     const { id, ...request } = parsePostedSilence(silenceView(silence, nowMs));
-    if (this.#cluster.keyed('silence').get(id) !== undefined) return 'present';
+    if (this.#raft.keyed('silence').get(id) !== undefined) return 'present';
     const wasNeverActive = request.endsAtMs <= request.startsAtMs;
     if (wasNeverActive || silenceForgettable(silence, nowMs, this.#limits.retentionMs)) return 'expired';
     const { put } = putSilence(
@@ -183,7 +183,7 @@ export class SilenceStore {
 
   async #commit({ id, put }: SilenceChange): Promise<string> {
     for (const silence of put)
-      await this.#cluster.propose({ kind: 'setSilence', entry: this.#entryOf(silence) });
+      await this.#raft.propose({ kind: 'setSilence', entry: this.#entryOf(silence) });
     return id;
   }
 }

@@ -3,11 +3,11 @@
  * finds no dispatcher at the leader reports that, and asks for the leadership.
  */
 
-import type { ClusterNode } from '../../cluster/index.ts';
+import type { ClusterParts } from '../../cluster/index.ts';
 import { type Clock, CodedError, errorText, type Logger, type Problem } from '../../lib/base/index.ts';
 
 interface Deps {
-  readonly cluster: Pick<ClusterNode, 'nodeId' | 'leader' | 'transferLeadership'>;
+  readonly cluster: ClusterParts<'admin' | 'nodeId' | 'raft'>;
   readonly clock: Clock;
   readonly log: Logger;
 }
@@ -33,7 +33,7 @@ export class SilentLeader {
     if (clock.monotonicMs() >= this.#transferredMs + transferIntervalMs) {
       this.#transferredMs = clock.monotonicMs();
       log.warn({ leader }, 'The leader sends no notifications; requesting the leadership for this node');
-      cluster
+      cluster.admin
         .transferLeadership(cluster.nodeId)
         .catch((error: unknown) => log.warn({ err: errorText(error) }, 'Failed to take over the leadership'));
     }
@@ -47,7 +47,7 @@ export class SilentLeader {
 
   problems(): Problem[] {
     const leader = this.#leader;
-    if (leader === undefined || leader !== this.#deps.cluster.leader()) return [];
+    if (leader === undefined || leader !== this.#deps.cluster.raft.leader()) return [];
     return [
       { code: 'alert_leader_silent', severity: 'error', message: `Nobody is notified: ${textOf(leader)}` },
     ];

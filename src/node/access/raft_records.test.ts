@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { clusterVersions } from '../../cluster/index.ts';
 import { ControlState } from '../../cluster/testing/control_state.ts';
+import { fakeCluster } from '../../cluster/testing/fake_cluster.ts';
 import { silentLogger, systemClock } from '../../lib/base/index.ts';
 import { AuditLog, Sessions } from '../../server/access/index.ts';
 import { RaftRecords } from './raft_records.ts';
@@ -11,14 +12,17 @@ function replicated<T>(space: 'session' | 'audit', version: number) {
   state.apply({ kind: 'raiseVersion', version });
   const records = new RaftRecords<T>(
     space,
-    () => ({
-      keyed: () => ({ get: (key) => state.get(space, key), entries: () => state.entries(space) }),
-      propose: async (command) => {
-        for (const each of [state, follower]) each.apply(command);
-      },
-      catchUp: async () => true,
-      isFrozen: false,
-    }),
+    () =>
+      fakeCluster({
+        raft: {
+          keyed: () => ({ get: (key) => state.get(space, key), entries: () => state.entries(space) }),
+          propose: async (command) => {
+            for (const each of [state, follower]) each.apply(command);
+          },
+          catchUp: async () => true,
+          isFrozen: false,
+        },
+      }).raft,
     systemClock,
   );
   return { state, follower, records };

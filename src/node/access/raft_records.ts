@@ -1,30 +1,28 @@
 /** Records in a space of the Raft log. Changes that are not committed yet, as without a quorum, apply on this node. */
 
 import { EntryQueue, putJson, readJson } from '../../alerts/state/index.ts';
-import { type ClusterNode, consumerOfEntry, type EntrySpace, spaceLimits } from '../../cluster/index.ts';
+import { type Consensus, consumerOfEntry, type EntrySpace, spaceLimits } from '../../cluster/index.ts';
 import { type Clock, delay, FairPool } from '../../lib/base/index.ts';
 import type { SharedRecords } from '../../server/access/index.ts';
 
 const waitMs = 2_000;
 
-type Cluster = Pick<ClusterNode, 'keyed' | 'propose' | 'catchUp' | 'isFrozen'>;
-
 export class RaftRecords<T> implements SharedRecords<T> {
   readonly #space: EntrySpace;
-  readonly #cluster: () => Cluster | undefined;
+  readonly #raft: () => Consensus | undefined;
   readonly #clock: Clock;
   readonly #queue: EntryQueue;
   readonly #uncommitted = new Map<string, { readonly value: T | undefined }>();
   readonly #consumers = new FairPool<string>();
   #catchingUp: Promise<unknown> | undefined;
 
-  /** `cluster` is undefined while the node starts. */
-  constructor(space: EntrySpace, cluster: () => Cluster | undefined, clock: Clock) {
+  /** `raft` is undefined while the node starts. */
+  constructor(space: EntrySpace, raft: () => Consensus | undefined, clock: Clock) {
     this.#space = space;
-    this.#cluster = cluster;
+    this.#raft = raft;
     this.#clock = clock;
     this.#queue = new EntryQueue(async (updates) => {
-      const node = cluster();
+      const node = raft();
       if (node === undefined) throw new Error('this node is starting');
       await node.propose({ kind: 'updateEntries', updates });
     }, clock);
@@ -33,12 +31,12 @@ export class RaftRecords<T> implements SharedRecords<T> {
   get(key: string): T | undefined {
     const own = this.#uncommitted.get(key);
     if (own !== undefined) return own.value;
-    const entry = this.#cluster()?.keyed(this.#space).get(key);
+    const entry = this.#raft()?.keyed(this.#space).get(key);
     return entry && readJson<T>(entry);
   }
 
   list(): T[] {
-    const committed = [...(this.#cluster()?.keyed(this.#space).entries() ?? [])].map(({ key }) => key);
+    const committed = [...(this.#raft()?.keyed(this.#space).entries() ?? [])].map(({ key }) => key);
     return [...new Set([...committed, ...this.#uncommitted.keys()])].flatMap((key) => this.get(key) ?? []);
   }
 
@@ -63,9 +61,9 @@ export class RaftRecords<T> implements SharedRecords<T> {
 
   /** Concurrent callers share one request to the leader. */
   async catchUp(): Promise<void> {
-    const cluster = this.#cluster();
-    if (cluster === undefined || cluster.isFrozen) return;
-    this.#catchingUp ??= cluster.catchUp(waitMs).finally(() => {
+    const raft = this.#raft();
+    if (raft === undefined || raft.isFrozen) return;
+    this.#catchingUp ??= raft.catchUp(waitMs).finally(() => {
       this.#catchingUp = undefined;
     });
     await this.#catchingUp;

@@ -6,7 +6,7 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import type { LocalWorkers } from '../../actors/index.ts';
-import { type ClusterNode, dataNodes, shardsMax } from '../../cluster/index.ts';
+import { type ClusterParts, dataNodes, shardsMax } from '../../cluster/index.ts';
 import { type Clock, CodedError, errorText, type Random } from '../../lib/base/index.ts';
 import { type Calls, type ControlCall, callThread, controlCall } from '../../lib/calls/index.ts';
 import type { BucketAction, BucketOutcome } from '../../lib/model/index.ts';
@@ -24,7 +24,7 @@ const cleanTombstonesCall: ControlCall<void, void> = controlCall('cleanTombstone
 const snapshotCall: ControlCall<{ name: string }, void> = controlCall('snapshot', slow);
 
 interface Deps {
-  readonly cluster: Pick<ClusterNode, 'members' | 'table'>;
+  readonly cluster: ClusterParts<'members' | 'shards'>;
   readonly calls: Calls;
   readonly workers: LocalWorkers;
   readonly dataPath: string;
@@ -105,8 +105,10 @@ export class Admin {
 
   async #everywhere<Request>(call: ControlCall<Request, void>, request: Request): Promise<void> {
     const { cluster, calls } = this.#deps;
-    const live = liveNodes(cluster);
-    const down = [...new Set(cluster.table()?.shards.flatMap(dataNodes))].filter((id) => !live.includes(id));
+    const live = liveNodes(cluster.members);
+    const down = [...new Set(cluster.shards.table()?.shards.flatMap(dataNodes))].filter(
+      (id) => !live.includes(id),
+    );
     throwFailed((await calls.all(call, request)).failures, { down });
   }
 }

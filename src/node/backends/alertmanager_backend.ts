@@ -17,7 +17,7 @@ import {
   statusView,
 } from '../../alerts/alertmanager/index.ts';
 import type { AlertsViewQuery, SilenceStore } from '../../alerts/state/index.ts';
-import type { ClusterNode } from '../../cluster/index.ts';
+import type { ClusterParts } from '../../cluster/index.ts';
 import { type Clock, CodedError } from '../../lib/base/index.ts';
 import { Labels } from '../../lib/model/index.ts';
 import type { AlertmanagerBackend, AlertsQuery, NotificationsQuery } from '../../server/api/index.ts';
@@ -25,10 +25,7 @@ import { started } from '../routes/node_api.ts';
 import { alertmanagerVersion, version } from '../version.ts';
 
 export interface AlertmanagerParts {
-  readonly cluster: Pick<
-    ClusterNode,
-    'leader' | 'members' | 'catchUp' | 'isFrozen' | 'isProvisional' | 'group' | 'nodeId'
-  >;
+  readonly cluster: ClusterParts<'members' | 'nodeId' | 'raft' | 'shards'>;
   readonly alerts: Pick<AlertService, 'isConfigured' | 'post' | 'view'> & {
     readonly history: Pick<AlertService['history'], 'list'>;
   };
@@ -69,8 +66,8 @@ export class NodeAlertmanagerBackend implements AlertmanagerBackend {
     const { cluster } = this.#parts;
     return statusView({
       clusterName: this.#deps.clusterName,
-      clusterStatus: cluster.leader() === undefined ? 'settling' : 'ready',
-      peers: cluster.members().map(({ meta }) => ({ name: meta.id, address: meta.advertiseAddress })),
+      clusterStatus: cluster.raft.leader() === undefined ? 'settling' : 'ready',
+      peers: cluster.members.all().map(({ meta }) => ({ name: meta.id, address: meta.advertiseAddress })),
       configText: this.#config.shownYaml,
       startedAtMs: this.#deps.startedAtMs,
       version: alertmanagerVersion,
@@ -97,12 +94,12 @@ export class NodeAlertmanagerBackend implements AlertmanagerBackend {
 
   async catchUp(copy: 'silences' | 'notifications'): Promise<void> {
     const { cluster } = this.#parts;
-    if (!cluster.isFrozen && (await cluster.catchUp(catchUpDeadlineMs))) return;
-    const voters = cluster.group()?.voters ?? [];
+    if (!cluster.raft.isFrozen && (await cluster.raft.catchUp(catchUpDeadlineMs))) return;
+    const voters = cluster.raft.group()?.voters ?? [];
     const isInEveryQuorum = voters.length <= 2 && voters.includes(cluster.nodeId);
     // Without a quorum, the node reads its whole log, which is enough for silences. Notifications continue
     // without a quorum, so no log has all their records.
-    if (copy === 'silences' && cluster.isProvisional && isInEveryQuorum) return;
+    if (copy === 'silences' && cluster.shards.isProvisional && isInEveryQuorum) return;
     throw new CodedError(
       'unavailable',
       `this node has no contact with a leader, so its copy of the ${copy} may be out of date; query another node, or add partial_response=true to read this copy`,

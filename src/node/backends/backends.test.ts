@@ -5,6 +5,7 @@ import { LocalWorkers, targetsCall, type WorkerMessage } from '../../actors/inde
 import { alertmanagerConfig } from '../../alerts/alertmanager/testing/config.ts';
 import { SilenceStore } from '../../alerts/state/index.ts';
 import type { KeyedEntry, Member } from '../../cluster/index.ts';
+import { fakeCluster } from '../../cluster/testing/fake_cluster.ts';
 import { type Clock, CodedError } from '../../lib/base/index.ts';
 import { controlCall, toJson } from '../../lib/calls/index.ts';
 import { TestInbox, testWorld, VirtualClock } from '../../lib/runtime/testing/index.ts';
@@ -21,13 +22,15 @@ function silenceWorld(): { clock: VirtualClock; store: SilenceStore; proposals: 
   const entries = new Map<string, KeyedEntry>();
   let proposals = 0;
   const store = new SilenceStore(
-    {
-      keyed: () => ({ get: (key) => entries.get(key), entries: () => entries.values() }),
-      propose: async (command) => {
-        proposals++;
-        if (command.kind === 'setSilence') entries.set(command.entry.key, command.entry);
+    fakeCluster({
+      raft: {
+        keyed: () => ({ get: (key) => entries.get(key), entries: () => entries.values() }),
+        propose: async (command) => {
+          proposals++;
+          if (command.kind === 'setSilence') entries.set(command.entry.key, command.entry);
+        },
       },
-    },
+    }).raft,
     clock,
   );
   return { clock, store, proposals: () => proposals };
@@ -41,15 +44,12 @@ function silence(clock: Clock): object {
 
 function alertmanager(store: SilenceStore, clock: Clock): NodeAlertmanagerBackend {
   const parts: AlertmanagerParts = {
-    cluster: {
-      leader: () => 'a',
-      members: () => [],
-      catchUp: async () => true,
-      isFrozen: false,
-      isProvisional: false,
-      group: () => undefined,
+    cluster: fakeCluster({
       nodeId: 'a',
-    },
+      raft: { leader: () => 'a', catchUp: async () => true, isFrozen: false, group: () => undefined },
+      members: { all: () => [] },
+      shards: { isProvisional: false },
+    }),
     alerts: {
       isConfigured: true,
       history: { list: () => [] },
@@ -99,7 +99,7 @@ function prometheus(results: object[], warnings: string[] = []): NodeBackend {
   const parts = {
     calls: { all: async () => ({ results, warnings }) },
     targets: { droppedTargets: async () => [{ scrapePool: 'p' }, { scrapePool: 'p' }] },
-    cluster: { nodeId: 'n', member: () => undefined },
+    cluster: { nodeId: 'n', members: { get: () => undefined } },
     externalUrl: 'http://me.example:9090',
     rules: { withLocalPaths: (groups: unknown) => groups },
     ruleCatalog: { groups: new Map(['f.yml;g', 'f.yml;h'].map((key) => [key, {}])) },
@@ -159,7 +159,7 @@ test('a cluster-wide report names the node that did not respond and the worker t
   const client = (): never => {
     throw new CodedError('transport_unavailable', 'refused');
   };
-  const cluster = { nodeId: 'a', members: () => members, client } as never;
+  const cluster = { nodeId: 'a', members: { all: () => members }, peers: { client } } as never;
   const { system } = testWorld();
   const link = { registerCodec: () => undefined } as never;
   const calls = createCalls({ cluster, workers, system, link, clock: new VirtualClock() });

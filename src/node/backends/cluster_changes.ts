@@ -1,15 +1,12 @@
 /** Operator actions on the cluster. Any node accepts them, and the Raft leader carries them out. */
 
-import { type ClusterNode, ProposalError, proposalErrorCodes, setMaintenance } from '../../cluster/index.ts';
+import { type ClusterParts, ProposalError, proposalErrorCodes, setMaintenance } from '../../cluster/index.ts';
 import { CodedError, errorText } from '../../lib/base/index.ts';
 import type { ClusterAction } from '../../server/api/index.ts';
 
 const statuses = { drain: 'draining', undrain: 'active', forget: 'forgotten' } as const;
 
-export type ChangingCluster = Pick<
-  ClusterNode,
-  'setMember' | 'transferLeadership' | 'controlMembers' | 'propose'
->;
+export type ChangingCluster = ClusterParts<'admin' | 'members' | 'raft'>;
 
 /**
  * Resolves once the change is committed, before any shard has moved, or once the node is the leader. Rejects with
@@ -22,7 +19,9 @@ export async function changeCluster(
   nodeId: string,
 ): Promise<void> {
   await committed(
-    action === 'transfer' ? cluster.transferLeadership(nodeId) : cluster.setMember(nodeId, statuses[action]),
+    action === 'transfer'
+      ? cluster.admin.transferLeadership(nodeId)
+      : cluster.admin.setMember(nodeId, statuses[action]),
   );
 }
 
@@ -32,11 +31,11 @@ export async function changeMaintenance(
   nodeId: string,
   untilMs: number | undefined,
 ): Promise<void> {
-  const status = cluster.controlMembers().find(({ id }) => id === nodeId)?.status;
+  const status = cluster.members.committed().find(({ id }) => id === nodeId)?.status;
   if (status === undefined) throw new CodedError('bad_data', `the cluster has no member ${nodeId}`);
   if (untilMs !== undefined && status !== 'active')
     throw new CodedError('bad_data', `${nodeId} is ${status}, so it keeps no replicas: undrain it first`);
-  await committed(cluster.propose(setMaintenance(nodeId, untilMs)));
+  await committed(cluster.raft.propose(setMaintenance(nodeId, untilMs)));
 }
 
 export async function committed(change: Promise<void>): Promise<void> {

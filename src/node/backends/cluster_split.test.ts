@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { fakeCluster } from '../../cluster/testing/fake_cluster.ts';
 import type { ClusterOverview } from '../../server/api/index.ts';
 import type { SplitStatus } from '../../storage/shards/index.ts';
 import { planSplit, type SplitCapacity, type SplitParts, startSplit } from './cluster_split.ts';
@@ -20,11 +21,10 @@ function partsOf({ view, worker, capacity }: Changes, proposed: unknown[]): Spli
   return {
     status: { view: async () => ({ ...healthy, ...view }) as unknown as ClusterOverview },
     calls: { node: async () => ({ workers, freeBytes: 120e6, idleWorkers: 0, ...capacity }) as never },
-    cluster: {
-      members: () => [],
-      hasUnlistedData: () => false,
-      propose: async (command) => void proposed.push(command),
-    },
+    cluster: fakeCluster({
+      members: { all: () => [], hasUnlistedData: () => false },
+      raft: { propose: async (command) => void proposed.push(command) },
+    }),
   };
 }
 

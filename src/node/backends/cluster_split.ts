@@ -1,4 +1,4 @@
-import { type ClusterNode, shardsMax } from '../../cluster/index.ts';
+import { type ClusterParts, shardsMax } from '../../cluster/index.ts';
 import { CodedError, errorText } from '../../lib/base/index.ts';
 import { type Calls, type ControlCall, controlCall } from '../../lib/calls/index.ts';
 import type { ClusterOverview, NodeSplitView, SplitView } from '../../server/api/index.ts';
@@ -13,7 +13,7 @@ export interface SplitCapacity extends Pick<NodeSplitView, 'freeBytes' | 'idleWo
   readonly linkError?: string | undefined;
 }
 
-export type SplittingCluster = Pick<ClusterNode, 'propose' | 'members' | 'hasUnlistedData'>;
+export type SplittingCluster = ClusterParts<'members' | 'raft'>;
 
 export interface SplitParts {
   readonly cluster: SplittingCluster;
@@ -50,8 +50,8 @@ export async function planSplit({ cluster, status, calls }: SplitParts): Promise
   const withData = members.filter(
     (one) => one.role === 'node' && ['active', 'draining'].includes(one.status),
   );
-  for (const member of cluster.members())
-    if (cluster.hasUnlistedData(member) && withData.some(({ id }) => id === member.meta.id))
+  for (const member of cluster.members.all())
+    if (cluster.members.hasUnlistedData(member) && withData.some(({ id }) => id === member.meta.id))
       obstacles.push(`${member.meta.id} has yet to hand off samples from a time without a quorum`);
   const nodeView = async ({ id, state }: (typeof members)[number]): Promise<NodeSplitView> => {
     try {
@@ -82,7 +82,7 @@ export async function startSplit(parts: SplitParts, shards: number): Promise<voi
       `the cluster has ${from} shards, so a split gives ${2 * from}, not ${shards}`,
     );
   if (obstacles.length > 0) throw new CodedError('bad_data', `cannot split now: ${obstacles.join('; ')}`);
-  await parts.cluster.propose({ kind: 'split', from }).catch((cause: unknown) => {
+  await parts.cluster.raft.propose({ kind: 'split', from }).catch((cause: unknown) => {
     throw new CodedError('unavailable', `the split may or may not have started: ${errorText(cause)}`, {
       cause,
     });

@@ -100,7 +100,7 @@ export class NodeBackend implements PrometheusBackend {
   }
 
   async #withInfos(running: Promise<Reply>): Promise<Reply> {
-    const infos = unreachableInfos(this.#parts.cluster, this.#node.clock.monotonicMs());
+    const infos = unreachableInfos(this.#parts.cluster.members, this.#node.clock.monotonicMs());
     const response = await running;
     return infos.length === 0 ? response : { ...response, infos: [...response.infos, ...infos] };
   }
@@ -200,7 +200,7 @@ export class NodeBackend implements PrometheusBackend {
 
   #globalUrl({ scrapeUrl, node }: ActiveTarget): string {
     const { cluster, externalUrl: own } = this.#parts;
-    const address = cluster.member(node)?.meta.httpAddress ?? '';
+    const address = cluster.members.get(node)?.meta.httpAddress ?? '';
     const externalUrl = node === cluster.nodeId ? own : `http://${address}`;
     return globalUrl(scrapeUrl, { externalUrl, port: address.slice(address.lastIndexOf(':') + 1) });
   }

@@ -8,6 +8,7 @@ import { RuleCatalog, RuleEditor } from '../../actors/index.ts';
 import type { RuleGroupView } from '../../alerts/rules/index.ts';
 import { RuleGroupStore } from '../../alerts/state/index.ts';
 import { ControlState } from '../../cluster/testing/control_state.ts';
+import { fakeCluster } from '../../cluster/testing/fake_cluster.ts';
 import { atOnce, systemClock as clock, Registry, silentLogger } from '../../lib/base/index.ts';
 import { scopeText } from '../../lib/model/index.ts';
 import {
@@ -43,18 +44,22 @@ class Api {
   /** What the workers report. */
   running: RuleGroupView[] = [];
   readonly audited: string[] = [];
-  readonly #store = new RuleGroupStore({
-    keyed: (space) => ({
-      get: (key) => this.state.get(space, key),
-      entries: () => this.state.entries(space),
-      changesSince: (mark) => this.state.changesSince(space, mark),
-    }),
-    propose: async (command) => {
-      await this.#beforeProposal();
-      this.state.apply(command);
-    },
-    catchUp: async () => true,
-  });
+  readonly #store = new RuleGroupStore(
+    fakeCluster({
+      raft: {
+        keyed: (space) => ({
+          get: (key) => this.state.get(space, key),
+          entries: () => this.state.entries(space),
+          changesSince: (mark) => this.state.changesSince(space, mark),
+        }),
+        propose: async (command) => {
+          await this.#beforeProposal();
+          this.state.apply(command);
+        },
+        catchUp: async () => true,
+      },
+    }).raft,
+  );
   readonly ruleCatalog = new RuleCatalog({
     store: this.#store,
     manager: { configure: () => undefined },

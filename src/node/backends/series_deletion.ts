@@ -1,6 +1,6 @@
 /** Carries out `delete_series`: prepares the deletion on the nodes, commits it, and waits for them. See docs/design/replication.md. */
 import type { LocalWorkers } from '../../actors/index.ts';
-import type { ClusterNode } from '../../cluster/index.ts';
+import type { ClusterParts } from '../../cluster/index.ts';
 import { type Clock, CodedError, delay, errorText, type Logger, type Random } from '../../lib/base/index.ts';
 import { type Calls, type ControlCall, controlCall } from '../../lib/calls/index.ts';
 import type { FileTree } from '../../lib/disk/index.ts';
@@ -39,7 +39,7 @@ const isUnreachable = (error: unknown): boolean =>
   error instanceof CodedError && unreachableCodes.includes(error.code);
 
 interface Parts {
-  readonly cluster: ClusterNode;
+  readonly cluster: ClusterParts<'events' | 'members' | 'nodeId' | 'raft' | 'shards'>;
   readonly calls: Calls;
   readonly workers: LocalWorkers;
   readonly isAdminAllowed: boolean;
@@ -64,7 +64,7 @@ export class SeriesDeletion {
     this.log = new DeletionLog({
       ...parts,
       askPeers: (after, take) => {
-        for (const id of liveNodes(cluster).filter((one) => one !== cluster.nodeId))
+        for (const id of liveNodes(cluster.members).filter((one) => one !== cluster.nodeId))
           calls.node(id, listCall, { after }).then(take, () => undefined);
       },
     });
@@ -79,7 +79,7 @@ export class SeriesDeletion {
     });
     calls.handle(awaitCall, async ({ number }) => {
       assertAdminAllowed(isAdminAllowed);
-      if (this.log.list.last < number) await cluster.catchUp(catchUpMs);
+      if (this.log.list.last < number) await cluster.raft.catchUp(catchUpMs);
       await workers.all(storeActionCall, { type: 'awaitDeletion', number });
       await this.log.saved();
     });
@@ -115,11 +115,11 @@ export class SeriesDeletion {
    */
   #unreached(reached: ReadonlySet<string>): { unreached: string[]; withOwnSamples: string[] } {
     const { cluster } = this.#parts;
-    const own = (cluster.table()?.shards ?? []).flatMap(({ inSync, holders }) =>
+    const own = (cluster.shards.table()?.shards ?? []).flatMap(({ inSync, holders }) =>
       inSync.some((id) => reached.has(id)) ? holders : [...inSync, ...holders],
     );
-    const members = cluster
-      .controlMembers()
+    const members = cluster.members
+      .committed()
       .filter(({ role, status }) => role !== 'witness' && status !== 'forgotten');
     const missing = (ids: readonly string[]): string[] =>
       [...new Set(ids)].filter((id) => !reached.has(id)).sort();
@@ -133,7 +133,7 @@ export class SeriesDeletion {
     const number = await this.log.commit(deletion, lastDeletion, expiresAtMs).catch((error: unknown) => {
       throw new CodedError('unavailable', `failed to commit the deletion: ${errorText(error)}`);
     });
-    const nodes = [...new Set([...liveNodes(cluster), ...this.#owners()])];
+    const nodes = [...new Set([...liveNodes(cluster.members), ...this.#owners()])];
     const endMs = clock.monotonicMs() + failoverMs;
     const failures = new Map<string, unknown>();
     await Promise.all(
@@ -144,7 +144,7 @@ export class SeriesDeletion {
 
   async #prepare(deletion: Deletion): Promise<DeletionBounds & { readonly reached: ReadonlySet<string> }> {
     const { cluster, clock } = this.#parts;
-    const [nowMs, nodes] = [Math.floor(clock.nowMs()), liveNodes(cluster)];
+    const [nowMs, nodes] = [Math.floor(clock.nowMs()), liveNodes(cluster.members)];
     const failures = new Map<string, unknown>();
     const all = [{ newestMs: nowMs, lastDeletion: 0 }];
     const prepare = async (id: string) =>
@@ -180,6 +180,6 @@ export class SeriesDeletion {
   }
 
   #owners(): string[] {
-    return this.#parts.cluster.table()?.shards.flatMap(({ owner }) => owner || []) ?? [];
+    return this.#parts.cluster.shards.table()?.shards.flatMap(({ owner }) => owner || []) ?? [];
   }
 }

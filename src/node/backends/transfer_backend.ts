@@ -1,6 +1,6 @@
 /** What the bulk transfer endpoint needs from the node. */
 
-import type { ClusterNode } from '../../cluster/index.ts';
+import type { Consensus } from '../../cluster/index.ts';
 import { CodedError } from '../../lib/base/index.ts';
 import { type HistoryRules, keptMs, longestRetentionMs } from '../../lib/model/index.ts';
 import { policyInForce } from '../../services/limits/index.ts';
@@ -27,11 +27,11 @@ export function transferBackend(
 ): (request: Uint8Array, audit: (action: string) => void) => Promise<Uint8Array> {
   const { flags, clock } = node;
   const retentionOf = (
-    cluster: ClusterNode,
+    raft: Consensus,
   ): Pick<ClusterInfo, 'retentionMs' | 'nodeRetentionMs' | 'retentionBytes' | 'ruleAgesMs'> => {
     const { prometheus, policy } = node.config();
     const { retentionMs: nodeRetentionMs, retentionBytes } = storageSettings(prometheus.storage, flags);
-    const inForce: HistoryRules = policyInForce(cluster)?.policy ?? {};
+    const inForce: HistoryRules = policyInForce(raft)?.policy ?? {};
     const ruleAgesMs = [
       nodeRetentionMs,
       ...(inForce.retention ?? []).map(({ timeMs }) => timeMs),
@@ -59,7 +59,7 @@ export function transferBackend(
     return coordinateTransfer(request, {
       cluster,
       clock,
-      retention: () => retentionOf(cluster),
+      retention: () => retentionOf(cluster.raft),
       execute,
       state: stateKeeper(services, clock),
     });

@@ -1,13 +1,13 @@
 /** Reads silences, pushed groups and rule groups for a backup, and restores them. */
 import type { RuleEditor } from '../../actors/index.ts';
 import type { SilenceStore } from '../../alerts/state/index.ts';
-import { type ClusterNode, ProposalError } from '../../cluster/index.ts';
+import { type ClusterParts, ProposalError } from '../../cluster/index.ts';
 import { type Clock, CodedError, errorText } from '../../lib/base/index.ts';
 import type { Gateway } from '../../services/pushgateway/index.ts';
 import type { StateKeeper } from '../../storage/transfer/index.ts';
 
 export interface StateServices {
-  readonly cluster: ClusterNode;
+  readonly cluster: ClusterParts<'raft'>;
   readonly silences: SilenceStore;
   readonly ruleEditor: RuleEditor;
   readonly pushgateway: () => Promise<Gateway>;
@@ -20,13 +20,13 @@ export function stateKeeper(
   clock: Clock,
 ): StateKeeper {
   const catchUp = async (): Promise<void> => {
-    if (!(await cluster.catchUp(catchUpDeadlineMs)))
+    if (!(await cluster.raft.catchUp(catchUpDeadlineMs)))
       throw new CodedError('unavailable', 'the cluster has no quorum');
   };
   return {
     async read() {
       await catchUp();
-      const pushedGroups = [...cluster.keyed('push').entries()]
+      const pushedGroups = [...cluster.raft.keyed('push').entries()]
         .filter(({ expiresAtMs }) => expiresAtMs > clock.nowMs())
         .map(({ payload, expiresAtMs }) => ({ group: Buffer.from(payload).toString('base64'), expiresAtMs }));
       return { silences: silences.all(), pushedGroups, ruleGroups: ruleEditor.all() };

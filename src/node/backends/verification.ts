@@ -11,7 +11,7 @@ const states = ['running', 'failed', 'idle', 'done'] as const;
 export function verifyCluster({ cluster, calls }: NodeServices, start: boolean): Promise<NodeVerification[]> {
   const verifyNode = async (node: string): Promise<NodeVerification> => {
     const blank = { node, progress: 0, comparedShards: 0, skippedShards: 0, bucketBlocks: 0 };
-    const member = cluster.members().find(({ meta }) => meta.id === node);
+    const member = cluster.members.all().find(({ meta }) => meta.id === node);
     if (member?.state !== 'alive' && member?.state !== 'suspect')
       return { ...blank, state: 'failed', findings: ['the node is down'] };
     try {
@@ -20,8 +20,8 @@ export function verifyCluster({ cluster, calls }: NodeServices, start: boolean):
       return { ...blank, state: 'unavailable', findings: [errorText(error)] };
     }
   };
-  const withData = cluster
-    .controlMembers()
+  const withData = cluster.members
+    .committed()
     .filter(({ role, status }) => role === 'node' && (status === 'active' || status === 'draining'));
   return Promise.all(withData.map(({ id }) => verifyNode(id)));
 }

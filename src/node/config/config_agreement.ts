@@ -1,4 +1,4 @@
-import type { ClusterNode, Member } from '../../cluster/index.ts';
+import type { ClusterParts, Member } from '../../cluster/index.ts';
 import {
   type Clock,
   errorText,
@@ -34,10 +34,7 @@ const privateSummaryCall: ControlCall<void, ConfigSummary> = controlCall('privat
 const reloadCall: ControlCall<void, Hashes> = controlCall('reload', { deadlineMs: 60_000, isCommand: true });
 
 interface Deps {
-  readonly cluster: Pick<
-    ClusterNode,
-    'nodeId' | 'members' | 'controlMembers' | 'table' | 'subscribe' | 'problems'
-  >;
+  readonly cluster: ClusterParts<'events' | 'members' | 'nodeId' | 'problems' | 'shards'>;
   readonly config: () => LoadedConfig;
   readonly reload: () => Promise<void>;
   readonly calls: Calls;
@@ -80,7 +77,7 @@ export class ConfigAgreement {
     calls.handle(privateSummaryCall, deps.privateSummary);
     calls.handle(reloadCall, () => reload().then(() => hashesOf(config())));
     this.#privateChecks = repeat(deps.clock, privateCheckMs, () => this.#checkPrivate());
-    this.#unsubscribe = deps.cluster.subscribe({
+    this.#unsubscribe = deps.cluster.events.subscribe({
       onMembers: () => this.#plan(),
       onTable: () => this.#plan(),
     });
@@ -96,11 +93,11 @@ export class ConfigAgreement {
   /** Every node reads its own files again. A node that fails keeps its previous configuration. */
   reloadAll(): Promise<ReloadResult[]> {
     const { cluster } = this.#deps;
-    const retired = cluster
-      .controlMembers()
+    const retired = cluster.members
+      .committed()
       .filter(({ status }) => status === 'drained' || status === 'forgotten');
-    const members = cluster
-      .members()
+    const members = cluster.members
+      .all()
       .filter((member) => isUp(member) || !retired.some(({ id }) => id === member.meta.id));
     return Promise.all(
       members.sort((a, b) => (a.meta.id < b.meta.id ? -1 : 1)).map((member) => this.#reload(member)),
@@ -119,7 +116,9 @@ export class ConfigAgreement {
   }
 
   #compared(): Member[] {
-    return this.#deps.cluster.members().filter((member) => isUp(member) && member.meta.role !== 'witness');
+    return this.#deps.cluster.members
+      .all()
+      .filter((member) => isUp(member) && member.meta.role !== 'witness');
   }
 
   #plan(): void {
@@ -143,7 +142,7 @@ export class ConfigAgreement {
       else summaries.set(meta.id, summary);
     }
     const placement = new KeyPlacement();
-    const table = this.#deps.cluster.table();
+    const table = this.#deps.cluster.shards.table();
     if (table !== undefined) placement.setTable(table);
     // The groups of files are placed by their name alone.
     const keyOf = (id: string): string => id.slice(id.indexOf(';'));
@@ -161,7 +160,7 @@ export class ConfigAgreement {
    */
   async #checkPrivate(): Promise<void> {
     const { cluster, calls } = this.#deps;
-    const members = cluster.members().filter(isUp);
+    const members = cluster.members.all().filter(isUp);
     const isDue =
       this.#isFirst &&
       members.length > 1 &&

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { configureCall, LocalWorkers, type WorkerMessage } from '../../actors/index.ts';
 import { type ClusterHooks, emptyTable, type Member, type ShardTable } from '../../cluster/index.ts';
+import { fakeCluster } from '../../cluster/testing/fake_cluster.ts';
 import { CodedError, silentLogger } from '../../lib/base/index.ts';
 import { isCall } from '../../lib/calls/testing/index.ts';
 import { TestInbox, VirtualClock } from '../../lib/runtime/testing/index.ts';
@@ -32,31 +33,36 @@ class World {
   table: ShardTable = { ...emptyTable(4), version: 7 };
   readonly applier = new ConfigApplier(
     {
-      cluster: {
+      cluster: fakeCluster({
         nodeId: 'a',
-        table: () => this.table,
-        isFrozen: false,
         health: { records: [], demoted: [] },
-        version: 2,
-        diskOf: () => 0,
-        keyed: () => ({ get: () => undefined, entries: () => [] }),
-        controlMembers: () => [],
-        hasUnlistedData: () => false,
-        isProvisional: false,
-        setPlacementRules: (...placement) => this.placements.push(placement),
-        members: () =>
-          (['alive', 'suspect', 'dead', 'left'] as const).map(
-            (state) =>
-              ({ state, meta: { id: state, advertiseAddress: 'h:1', streamPorts: [] } }) as unknown as Member,
-          ),
-        subscribe: (hooks) => {
-          this.hooks = hooks;
-          hooks.onTable?.(this.table);
-          return () => {
-            this.hooks = undefined;
-          };
+        shards: { table: () => this.table, isProvisional: false },
+        raft: { isFrozen: false, keyed: () => ({ get: () => undefined, entries: () => [] }) },
+        members: {
+          version: 2,
+          diskOf: () => 0,
+          committed: () => [],
+          hasUnlistedData: () => false,
+          all: () =>
+            (['alive', 'suspect', 'dead', 'left'] as const).map(
+              (state) =>
+                ({
+                  state,
+                  meta: { id: state, advertiseAddress: 'h:1', streamPorts: [] },
+                }) as unknown as Member,
+            ),
         },
-      },
+        placement: { configure: (...placement) => this.placements.push(placement) },
+        events: {
+          subscribe: (hooks) => {
+            this.hooks = hooks;
+            hooks.onTable?.(this.table);
+            return () => {
+              this.hooks = undefined;
+            };
+          },
+        },
+      }),
       policy: { configure: () => undefined },
       agreement: { configure: () => undefined },
       awaitsDeletions: () => false,

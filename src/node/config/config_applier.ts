@@ -14,7 +14,7 @@ import {
   type TargetAssigner,
   type WorkerMessage,
 } from '../../actors/index.ts';
-import { type ClusterNode, emptyTable } from '../../cluster/index.ts';
+import { type ClusterParts, emptyTable } from '../../cluster/index.ts';
 import { withScrapeFeatures } from '../../collect/scrape/settings.ts';
 import { type Clock, errorText, type Logger, type Timer } from '../../lib/base/index.ts';
 import { callThread } from '../../lib/calls/index.ts';
@@ -42,7 +42,7 @@ const configureRetryMs = 10_000;
 const settleIntervals = 2;
 
 interface Parts {
-  readonly cluster: KnownCluster & Pick<ClusterNode, 'table' | 'subscribe' | 'setPlacementRules'>;
+  readonly cluster: KnownCluster & ClusterParts<'events' | 'placement' | 'shards'>;
   readonly policy: Pick<PolicyAgreement, 'configure'>;
   readonly agreement: Pick<SettingsAgreement, 'configure'>;
   readonly bucketState?: () => BucketState;
@@ -162,9 +162,12 @@ export class ConfigApplier {
       .filter(({ placementLabels }) => placementLabels.length > 0)
       .map(({ jobName, placementLabels }) => ({ job: jobName, labels: placementLabels }))
       .sort((a, b) => compareBytes(a.job, b.job));
-    const retentionMs = longestKeptMs(storageSettings(storage, this.#flags, policy), this.#parts.cluster);
+    const retentionMs = longestKeptMs(
+      storageSettings(storage, this.#flags, policy),
+      this.#parts.cluster.raft,
+    );
     // Blocks outlive the retention by up to a tenth of it.
-    this.#parts.cluster.setPlacementRules(
+    this.#parts.cluster.placement.configure(
       rules,
       retentionMs > 0 ? retentionMs + Math.ceil(retentionMs / 10) : Number.POSITIVE_INFINITY,
     );
@@ -251,7 +254,7 @@ export class ConfigApplier {
 
   #followCluster(): () => void {
     const { cluster, rules } = this.#parts;
-    return cluster.subscribe({
+    return cluster.events.subscribe({
       onEntries: (space) => {
         if (space === 'policy' || space === 'bucket') this.tellWorkers();
       },
@@ -267,13 +270,13 @@ export class ConfigApplier {
   /** Sends the shard table and the member list to the workers. */
   tellWorkers(): void {
     for (const worker of this.#parts.workers.running) this.#tellCluster(worker);
-    const table = this.#parts.cluster.table();
+    const table = this.#parts.cluster.shards.table();
     if (table !== undefined) this.#parts.targets.setTable(table);
   }
 
   #tellCluster(worker: ActorRef<WorkerMessage>): void {
     const { cluster, workers, awaitsDeletions, log } = this.#parts;
-    const known = awaitsDeletions() ? undefined : cluster.table();
+    const known = awaitsDeletions() ? undefined : cluster.shards.table();
     if (known !== undefined) workers.noteTable(known);
     const state = {
       storeOf: workers.layout.storeOf,

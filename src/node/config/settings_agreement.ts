@@ -1,6 +1,6 @@
 /** Keeps this node's values of the cluster's settings committed, and reports those in which nodes differ. */
 import {
-  type ClusterNode,
+  type ClusterParts,
   type ControlCommand,
   castsVote,
   committedSettings,
@@ -20,10 +20,10 @@ import { flagTable, flagText } from '../flags/flag_table.ts';
 import type { NodeFlags } from '../flags/flags.ts';
 import { listed } from './config_summary.ts';
 
-type Entries = Pick<ClusterNode, 'nodeId' | 'keyed' | 'controlMembers'>;
+type Entries = ClusterParts<'members' | 'nodeId' | 'raft'>;
 
 interface Deps {
-  readonly cluster: Entries & Pick<ClusterNode, 'members' | 'propose' | 'subscribe'>;
+  readonly cluster: Entries & ClusterParts<'events' | 'members' | 'raft'>;
   readonly flags: NodeFlags;
   readonly clock: Clock;
   readonly log: Logger;
@@ -47,8 +47,8 @@ const textOf = (key: keyof NodeFlags, value: NodeFlags[keyof NodeFlags]): string
 const defaultOf = (key: keyof NodeFlags): string => textOf(key, flagTable[key].initial);
 
 function settingsOf(cluster: Entries): Map<string, NodeSettings> {
-  const entries = cluster.keyed('feature');
-  return committedSettings(cluster.controlMembers(), (key) => entries.get(key));
+  const entries = cluster.raft.keyed('feature');
+  return committedSettings(cluster.members.committed(), (key) => entries.get(key));
 }
 
 /** The largest value among the other nodes; 0 if there is none. */
@@ -91,10 +91,10 @@ export class SettingsAgreement {
     this.#proposer = new VoteProposer(() => this.#next(), {
       clock,
       log,
-      propose: (command) => cluster.propose(command),
+      propose: (command) => cluster.raft.propose(command),
     });
     const check = (): void => this.#proposer.check();
-    this.#unsubscribe = cluster.subscribe({
+    this.#unsubscribe = cluster.events.subscribe({
       onEntries: (space) => (space === 'feature' ? check() : undefined),
       onMembers: check,
       onTable: check,
@@ -122,7 +122,8 @@ export class SettingsAgreement {
     const { cluster } = this.#deps;
     // Only the live node with the lowest ID reports this, because the status merges the problems of all
     // nodes.
-    if (cluster.members().some(({ state, meta }) => state === 'alive' && meta.id < cluster.nodeId)) return [];
+    if (cluster.members.all().some(({ state, meta }) => state === 'alive' && meta.id < cluster.nodeId))
+      return [];
     const found = differences(settingsOf(cluster));
     if (found.length === 0) return [];
     const message = `Nodes have different settings: ${found.join('; ')}`;
@@ -136,9 +137,9 @@ export class SettingsAgreement {
 
   #next(): ControlCommand | undefined {
     const { cluster } = this.#deps;
-    const members = cluster.controlMembers();
+    const members = cluster.members.committed();
     if (this.#own === undefined || !castsVote(members, cluster.nodeId)) return undefined;
-    const committed = settingsIn(cluster.keyed('feature').get(settingsKey(cluster.nodeId)));
+    const committed = settingsIn(cluster.raft.keyed('feature').get(settingsKey(cluster.nodeId)));
     if (JSON.stringify(committed) === JSON.stringify(this.#own)) return undefined;
     const forgotten = members.filter(({ status }) => status === 'forgotten').map(({ id }) => id);
     return putSettings(cluster.nodeId, this.#own, forgotten);

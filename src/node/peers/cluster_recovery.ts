@@ -1,5 +1,5 @@
 import {
-  type ClusterNode,
+  type ClusterParts,
   type LogReport,
   mostCompleteLog,
   proposalErrorCodes,
@@ -16,7 +16,7 @@ const recoverCall: ControlCall<{ request: RecoveryRequest }, RecoveryPlan> = con
 });
 
 interface Deps {
-  readonly cluster: Pick<ClusterNode, 'recovery'>;
+  readonly cluster: ClusterParts<'recovery'>;
   readonly calls: Calls;
 }
 

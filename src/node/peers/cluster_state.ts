@@ -1,35 +1,26 @@
 /** The cluster state that is sent to the shard workers. */
 
-import { type ClusterNode, type MemberMeta, type ShardTable, unreachableFrom } from '../../cluster/index.ts';
+import { type ClusterParts, type MemberMeta, type ShardTable, unreachableFrom } from '../../cluster/index.ts';
 import { policyInForce } from '../../services/limits/index.ts';
 import { historyOf } from '../../storage/policy/index.ts';
 import type { ClusterState, StreamListeners } from '../../storage/shards/index.ts';
 import { largestOfOthers } from '../config/settings_agreement.ts';
 
-export type KnownCluster = Pick<
-  ClusterNode,
-  | 'nodeId'
-  | 'keyed'
-  | 'members'
-  | 'controlMembers'
-  | 'diskOf'
-  | 'hasUnlistedData'
-  | 'isFrozen'
-  | 'isProvisional'
-  | 'version'
-> & { readonly health: Pick<ClusterNode['health'], 'records' | 'demoted'> };
+export type KnownCluster = ClusterParts<'members' | 'nodeId' | 'raft' | 'shards' | 'health'>;
 
 /** The live members and their shards, with the `table` that the workers must use. */
 export function clusterState(cluster: KnownCluster, table: ShardTable): ClusterState {
-  const members = cluster.members();
-  const { nodeId: self, isFrozen, isProvisional } = cluster;
+  const members = cluster.members.all();
+  const self = cluster.nodeId;
+  const { isFrozen } = cluster.raft;
+  const { isProvisional } = cluster.shards;
   // A member without state serves nothing until there is a quorum.
   const serves = ({ id, lacksState }: MemberMeta): boolean => !isFrozen || lacksState !== true || id === self;
   const live = members.filter(
     ({ state, meta }) => (state === 'alive' || state === 'suspect') && serves(meta),
   );
-  const unlisted = members.filter((one) => cluster.hasUnlistedData(one) && one.state !== 'forgotten');
-  const inForce = policyInForce(cluster);
+  const unlisted = members.filter((one) => cluster.members.hasUnlistedData(one) && one.state !== 'forgotten');
+  const inForce = policyInForce(cluster.raft);
   return {
     self,
     table,
@@ -41,11 +32,11 @@ export function clusterState(cluster: KnownCluster, table: ShardTable): ClusterS
     unreachable: unreachableFrom(self, cluster.health.records),
     full: live.filter(({ meta }) => meta.isDiskFull).map(({ meta }) => meta.id),
     unlisted: unlisted.map(({ meta }) => meta.id),
-    version: cluster.version,
+    version: cluster.members.version,
     policy: inForce?.policy,
     history: inForce && historyOf(inForce),
     othersRetentionMs: largestOfOthers(cluster, 'retentionMs'),
-    disks: new Map(members.map(({ meta: { id } }) => [id, cluster.diskOf(id)])),
+    disks: new Map(members.map(({ meta: { id } }) => [id, cluster.members.diskOf(id)])),
     listeners: new Map(members.map(({ meta }) => [meta.id, listenersOf(meta)])),
   };
 }

@@ -1,6 +1,6 @@
 /** Reports a cluster port without authentication, and members that hold back the features of this version. */
 
-import { type ClusterNode, memberHasVersion } from '../../cluster/index.ts';
+import { type ClusterParts, type Members, memberHasVersion } from '../../cluster/index.ts';
 import { type Logger, type Problem, problemKinds } from '../../lib/base/index.ts';
 import type { NodeFlags } from '../flags/flags.ts';
 
@@ -11,17 +11,17 @@ const unauthenticated: Problem = {
 };
 
 interface Deps {
-  readonly cluster: ClusterNode;
+  readonly cluster: ClusterParts<'events' | 'members' | 'problems'>;
   readonly flags: NodeFlags;
   readonly log: Logger;
 }
 
 export function watchClusterWarnings({ cluster, flags, log }: Deps): void {
-  cluster.problems.watch(() => [...pendingUpgrade(cluster), ...heldVersion(cluster)]);
+  cluster.problems.watch(() => [...pendingUpgrade(cluster.members), ...heldVersion(cluster.members)]);
   if (flags.clusterSecretFile !== '' || flags.clusterTlsCertFile !== '') return;
   const expectsPeers = flags.clusterJoin.length > 0 || flags.clusterExpect > 1;
   let isReported = false;
-  cluster.subscribe({
+  cluster.events.subscribe({
     onMembers: (members) => {
       if (isReported || (members.length < 2 && !expectsPeers)) return;
       isReported = true;
@@ -34,28 +34,28 @@ export function watchClusterWarnings({ cluster, flags, log }: Deps): void {
   });
 }
 
-function pendingUpgrade(cluster: ClusterNode): Problem[] {
-  if (cluster.hasVersion('0.6')) return [];
-  const behind = cluster
-    .controlMembers()
+function pendingUpgrade(members: Members): Problem[] {
+  if (members.hasVersion('0.6')) return [];
+  const behind = members
+    .committed()
     .filter(({ status }) => status !== 'forgotten')
     .map(({ id }) => id)
-    .filter((id) => !memberHasVersion(cluster.member(id)?.meta, '0.6'));
+    .filter((id) => !memberHasVersion(members.get(id)?.meta, '0.6'));
   if (behind.length === 0) return [];
   const message = `New cluster features stay off until these members run this version or are forgotten: ${behind.join(', ')}`;
   return [{ code: 'upgrade_pending', severity: 'warning', message }];
 }
 
-function heldVersion(cluster: ClusterNode): Problem[] {
-  const holding = cluster
-    .members()
+function heldVersion(members: Members): Problem[] {
+  const holding = members
+    .all()
     .filter(({ state, meta }) => state !== 'forgotten' && meta.holdsVersion === true);
   if (holding.length === 0) return [];
   const flag = `--cluster.hold-version on ${holding
     .map(({ meta }) => meta.id)
     .sort()
     .join(', ')}`;
-  const message = cluster.hasVersion('0.6')
+  const message = members.hasVersion('0.6')
     ? `${flag} has no effect: the upgrade is complete, and nodes cannot go back to 0.5.0`
     : `${flag} keeps new cluster features and storage formats off, so nodes can go back to 0.5.0`;
   return [{ code: 'version_held', severity: 'warning', message }];

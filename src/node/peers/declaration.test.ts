@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { LocalWorkers, type WorkerMessage } from '../../actors/index.ts';
 import { type ClusterHooks, emptyTable } from '../../cluster/index.ts';
+import { fakeCluster } from '../../cluster/testing/fake_cluster.ts';
 import { CodedError, silentLogger } from '../../lib/base/index.ts';
 import { isCall } from '../../lib/calls/testing/index.ts';
 import { DeterministicScheduler, TestInbox } from '../../lib/runtime/testing/index.ts';
@@ -21,22 +22,26 @@ test('workers are asked with the current shard table until they have declared al
     workers,
     clock: scheduler.clock,
     log: silentLogger,
-    cluster: {
-      subscribe: (given) => {
-        hooks = given;
-        return () => undefined;
+    cluster: fakeCluster({
+      events: {
+        subscribe: (given) => {
+          hooks = given;
+          return () => undefined;
+        },
       },
-      get mustDeclare() {
-        return mustDeclare;
+      shards: {
+        get mustDeclare() {
+          return mustDeclare;
+        },
+        table: () => ({ ...emptyTable(4), version }),
+        declaredAll: () => {
+          mustDeclare = false;
+          return Promise.resolve();
+        },
       },
-      timesShared: 0,
-      catchUp: () => Promise.resolve(isCaughtUp),
-      table: () => ({ ...emptyTable(4), version }),
-      declaredAll: () => {
-        mustDeclare = false;
-        return Promise.resolve();
-      },
-    },
+      unlisted: { times: 0 },
+      raft: { catchUp: () => Promise.resolve(isCaughtUp) },
+    }),
   });
   const asked = () => {
     const [message] = inbox.takeAll();

@@ -4,7 +4,7 @@
  * handoff for every shard.
  */
 import type { LocalWorkers } from '../../actors/index.ts';
-import type { ClusterNode } from '../../cluster/index.ts';
+import type { ClusterParts } from '../../cluster/index.ts';
 import { type Clock, CodedError, delay, errorText, type Logger, pause } from '../../lib/base/index.ts';
 import { declareCall } from '../../storage/replication/index.ts';
 
@@ -17,10 +17,7 @@ const retryMs = 2_000;
 const pauseMs = 2_000;
 
 interface Parts {
-  readonly cluster: Pick<
-    ClusterNode,
-    'subscribe' | 'mustDeclare' | 'timesShared' | 'declaredAll' | 'catchUp' | 'table'
-  >;
+  readonly cluster: ClusterParts<'events' | 'raft' | 'shards' | 'unlisted'>;
   readonly workers: Pick<LocalWorkers, 'all'>;
   readonly clock: Clock;
   readonly log: Logger;
@@ -32,11 +29,11 @@ export function keepDeclared(parts: Parts): () => void {
   const stopped = new AbortController();
   let isRunning = false;
   const run = async (): Promise<void> => {
-    while (cluster.mustDeclare && !stopped.signal.aborted) {
+    while (cluster.shards.mustDeclare && !stopped.signal.aborted) {
       try {
         await declareOnce(parts);
         await delay(clock, pauseMs, stopped.signal);
-        await cluster.declaredAll();
+        await cluster.shards.declaredAll();
       } catch (error) {
         log.debug(
           { err: errorText(error) },
@@ -46,7 +43,7 @@ export function keepDeclared(parts: Parts): () => void {
       }
     }
   };
-  const unsubscribe = cluster.subscribe({
+  const unsubscribe = cluster.events.subscribe({
     onTable: () => {
       if (isRunning) return;
       isRunning = true;
@@ -64,9 +61,9 @@ export function keepDeclared(parts: Parts): () => void {
 /** Resolves when the table lists all data of this node. */
 export async function declareOnce({ cluster, workers }: Parts): Promise<void> {
   // Shards that this node owned before the partition may have another owner by now.
-  if (!(await cluster.catchUp(catchUpMs)))
+  if (!(await cluster.raft.catchUp(catchUpMs)))
     throw new CodedError('unavailable', 'the shard table may be out of date');
-  const version = cluster.table()?.version ?? 0;
-  const { timesShared } = cluster;
+  const version = cluster.shards.table()?.version ?? 0;
+  const timesShared = cluster.unlisted.times;
   await workers.all(declareCall, { version, timesShared });
 }

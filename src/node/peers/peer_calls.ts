@@ -22,21 +22,24 @@ export function handlePeerCalls({ calls, cluster, workers, moves }: ClusterConte
   // A sibling gets the port itself. Packets for another node are relayed.
   calls.handle(connectCall, async ({ nodeId, shard, port }) => {
     if (nodeId === self) await workers.accept(shard, port);
-    else splice(cluster.client(nodeId).pipeTo(shard), portPipe(port));
+    else splice(cluster.peers.client(nodeId).pipeTo(shard), portPipe(port));
   });
   calls.handle(pingCall, (nodeId) =>
-    cluster.client(nodeId).request({ kind: requestKinds.ping, deadlineMs: pingDeadlineMs }),
+    cluster.peers.client(nodeId).request({ kind: requestKinds.ping, deadlineMs: pingDeadlineMs }),
   );
-  calls.handle(noteUnlistedCall, () => cluster.noteShared());
+  calls.handle(noteUnlistedCall, () => cluster.unlisted.share());
   calls.handle(mayMoveCall, ({ bytes, copies }) => moves.take(bytes, copies));
-  calls.handle(foundDataCall, (found) => cluster.propose({ kind: 'holderFound', nodeId: self, ...found }));
+  calls.handle(foundDataCall, (found) =>
+    cluster.raft.propose({ kind: 'holderFound', nodeId: self, ...found }),
+  );
   calls.handle(changeInSyncCall, async ({ nodeId, isInSync, reachesOthers, shards, epochs, version }) => {
     if (reachesOthers !== undefined && !(await cluster.health.mayRemove(nodeId, reachesOthers)))
       throw new ProposalError(proposalErrorCodes.refused, `this node may be the slow one, not ${nodeId}`);
-    await cluster.changeInSync(nodeId, isInSync, shards, epochs, version);
+    await cluster.raft.propose({ kind: 'changeInSync', nodeId, isInSync, shards, epochs, version });
   });
   calls.handle(handedOverCall, async ({ shards, epochs }) => {
-    for (const [i, shard] of shards.entries()) await cluster.holderDone(shard, epochs[i] ?? 0, self);
+    for (const [i, shard] of shards.entries())
+      await cluster.raft.propose({ kind: 'holderDone', shard, epoch: epochs[i] ?? 0, nodeId: self });
   });
 }
 
@@ -49,11 +52,11 @@ export function announceStreamPorts({ calls, cluster, settings: { layout }, onSt
     const ports = storeCycle(layout).map((store) => byStore[store] ?? 0);
     if (ports.join() === announced) return;
     announced = ports.join();
-    cluster.setStreamPorts(ports);
+    cluster.members.announce({ streamPorts: ports });
   };
   calls.handle(listenerOpenedCall, ({ stores, port }) => {
     for (const store of stores) byStore[store] = port;
     announce();
   });
-  onStop(cluster.subscribe({ onTable: announce }));
+  onStop(cluster.events.subscribe({ onTable: announce }));
 }

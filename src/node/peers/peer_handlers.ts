@@ -1,6 +1,6 @@
 /** The channel on the cluster port: streams for workers are relayed, and the control thread serves the others. */
 import type { LocalWorkers } from '../../actors/index.ts';
-import type { ClusterNode, UpperHandlers } from '../../cluster/index.ts';
+import type { ClusterParts, UpperHandlers } from '../../cluster/index.ts';
 import type { Clock } from '../../lib/base/index.ts';
 import { type Calls, fromJson } from '../../lib/calls/index.ts';
 import { type ChannelRequest, ChannelServer, requestKinds, splice } from '../../lib/rpc/index.ts';
@@ -9,7 +9,7 @@ import type { Admin } from '../backends/admin.ts';
 import { serveRequest05 } from './compat/calls_05.ts';
 
 interface Parts {
-  readonly cluster: Pick<ClusterNode, 'noteShared'>;
+  readonly cluster: ClusterParts<'unlisted'>;
   readonly workers: Pick<LocalWorkers, 'pipeTo'>;
   readonly admin: Pick<Admin, 'transfer'>;
   readonly calls: Calls;
@@ -24,7 +24,7 @@ async function serve(
   const { kind, payload } = request;
   if (kind === requestKinds.call) return calls.serve(fromJson(payload), signal);
   if (kind === transferKind) return [await admin.transfer(payload)];
-  if (kind === requestKinds.noteUnlisted) await cluster.noteShared();
+  if (kind === requestKinds.noteUnlisted) await cluster.unlisted.share();
   else if (kind !== requestKinds.ping) return serveRequest05(calls, request, signal);
   return [];
 }

@@ -3,14 +3,11 @@
  * made other in-sync replicas the owners of its shards.
  */
 
-import { type ClusterNode, isLiving } from '../../cluster/index.ts';
+import { type ClusterParts, isLiving } from '../../cluster/index.ts';
 import type { Clock, Logger } from '../../lib/base/index.ts';
 
 interface Deps {
-  readonly cluster: Pick<
-    ClusterNode,
-    'nodeId' | 'isFrozen' | 'announceStop' | 'table' | 'member' | 'subscribe'
-  >;
+  readonly cluster: ClusterParts<'events' | 'members' | 'nodeId' | 'raft' | 'shards'>;
   readonly clock: Clock;
   readonly log: Logger;
 }
@@ -22,19 +19,20 @@ const deadlineMs = 2_000;
 export async function releaseOwnership({ cluster, clock, log }: Deps): Promise<void> {
   const { nodeId } = cluster;
   const canOwn = (id: string): boolean => {
-    const member = cluster.member(id);
+    const member = cluster.members.get(id);
     return id !== nodeId && member !== undefined && isLiving(member.state) && member.meta.isStopping !== true;
   };
   const isDone = (): boolean =>
-    cluster.isFrozen ||
-    cluster.table()?.shards.some(({ owner, inSync }) => owner === nodeId && inSync.some(canOwn)) !== true;
-  cluster.announceStop();
+    cluster.raft.isFrozen ||
+    cluster.shards.table()?.shards.some(({ owner, inSync }) => owner === nodeId && inSync.some(canOwn)) !==
+      true;
+  cluster.members.announce({ isStopping: true });
   const { promise, resolve } = Promise.withResolvers<void>();
   const check = (): void => {
     if (isDone()) resolve();
   };
   const timer = clock.after(deadlineMs, resolve);
-  const unsubscribe = cluster.subscribe({ onTable: check, onMembers: check, onFrozen: check });
+  const unsubscribe = cluster.events.subscribe({ onTable: check, onMembers: check, onFrozen: check });
   await promise;
   timer.cancel();
   unsubscribe();

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ControlMember, Member } from '../../cluster/index.ts';
+import { fakeCluster } from '../../cluster/testing/fake_cluster.ts';
 import { unreachableInfos } from './unreachable_nodes.ts';
 
 test('results name the nodes that may be accepting samples on the other side of a partition', () => {
@@ -14,14 +15,16 @@ test('results name the nodes that may be accepting samples on the other side of 
     unknown: undefined,
     witness: { state: 'dead', role: 'witness' },
   };
-  const cluster = {
-    controlMembers: () =>
-      Object.entries(nodes).map(
-        ([id, node]) => ({ id, role: 'node', status: 'active', ...node }) as ControlMember,
-      ),
-    member: (id: string) => nodes[id as keyof typeof nodes] as Member | undefined,
-  };
-  assert.deepEqual(unreachableInfos(cluster, 10_000), [
+  const cluster = fakeCluster({
+    members: {
+      committed: () =>
+        Object.entries(nodes).map(
+          ([id, node]) => ({ id, role: 'node', status: 'active', ...node }) as ControlMember,
+        ),
+      get: (id: string) => nodes[id as keyof typeof nodes] as Member | undefined,
+    },
+  });
+  assert.deepEqual(unreachableInfos(cluster.members, 10_000), [
     'nodes dead, suspect, unknown are unreachable; if they are running behind a network partition, samples accepted there are missing until it heals',
   ]);
 });

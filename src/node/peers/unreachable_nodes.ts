@@ -2,23 +2,20 @@
  * A node on the other side of a network partition keeps accepting samples, and this side cannot tell it from one that
  * has crashed. Query results say so in their `infos`.
  */
-import type { ClusterNode } from '../../cluster/index.ts';
+import type { Members } from '../../cluster/index.ts';
 
 /** Longer than a healthy node needs to refute a suspicion, and shorter than a cut-off node waits before it acts alone. */
 const suspectMs = 2_000;
 const namesMax = 5;
 
 /** `nowMs` is the monotonic time. A node that stopped cleanly accepts nothing, and neither does a witness. */
-export function unreachableInfos(
-  cluster: Pick<ClusterNode, 'controlMembers' | 'member'>,
-  nowMs: number,
-): string[] {
+export function unreachableInfos(members: Members, nowMs: number): string[] {
   const isUnreachable = (id: string): boolean => {
-    const { state = 'dead', sinceMs = 0 } = cluster.member(id) ?? {};
+    const { state = 'dead', sinceMs = 0 } = members.get(id) ?? {};
     return state === 'dead' || (state === 'suspect' && nowMs - sinceMs >= suspectMs);
   };
-  const ids = cluster
-    .controlMembers()
+  const ids = members
+    .committed()
     .filter(({ id, role, status }) => role === 'node' && status !== 'forgotten' && isUnreachable(id))
     .map(({ id }) => id);
   if (ids.length === 0) return [];

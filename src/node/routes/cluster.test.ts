@@ -12,10 +12,9 @@ function fakeNode(onChange: (change: unknown) => void): never {
     onChange(args);
   };
   const cluster = {
-    setMember: change,
-    transferLeadership: change,
-    propose: change,
-    controlMembers: () => [{ id: 'a', status: 'active' }],
+    admin: { setMember: change, transferLeadership: change },
+    raft: { propose: change },
+    members: { committed: () => [{ id: 'a', status: 'active' }] },
   };
   const status = { view: async () => ({ name: 'c', leader: null }) };
   return { clock: { nowMs: () => 1_000 }, services: () => ({ cluster, status }) } as never;

@@ -125,7 +125,7 @@ export function clusterRoutes(app: FastifyInstance, node: NodeApi): void {
 function registerGapRoutes(app: FastifyInstance, node: NodeApi): void {
   app.get('/cluster/gaps', needs.viewer, async (request, reply) => {
     const { gaps, cluster } = started(node);
-    const shardCount = cluster.table()?.shards.length ?? 0;
+    const shardCount = cluster.shards.table()?.shards.length ?? 0;
     const viewOf = (gap: KnownGap): GapView => ({
       id: gapId(gap),
       cause: gap.cause,

@@ -13,7 +13,7 @@ async function serverWith(flags: object, permit: Permit = {}) {
   worker.handle(seriesGroupsCall, () => []);
   const node = {
     flags: { webAccessFile: '', ...flags },
-    services: () => ({ cluster: { keyed: () => new Map() }, calls }),
+    services: () => ({ cluster: { raft: { keyed: () => new Map() } }, calls }),
   };
   const registerRoutes = (api: FastifyInstance): void => {
     api.addHook('onRequest', async (request) => void grantPermit(request, permit));

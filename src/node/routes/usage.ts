@@ -30,7 +30,7 @@ export function usageRoutes(app: FastifyInstance, node: NodeApi): void {
       calls.all(callersCall, undefined, options),
     ]);
     const data = {
-      ...policyUsage(policyInForce(cluster)?.policy ?? {}, groups.results, options.scope),
+      ...policyUsage(policyInForce(cluster.raft)?.policy ?? {}, groups.results, options.scope),
       ...callersFor(permitOf(request), callers.results),
     };
     await sendResponse(reply, replyOf(data, [...groups.warnings, ...callers.warnings]));

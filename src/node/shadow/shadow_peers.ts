@@ -3,13 +3,13 @@
  * alerts and samples. A missed page is worse than a duplicate, so this node also passes the leadership to one of them.
  */
 
-import type { ClusterNode, Member } from '../../cluster/index.ts';
+import type { ClusterParts, Member } from '../../cluster/index.ts';
 import { type Clock, errorText, type Logger, type Problem, type Timer } from '../../lib/base/index.ts';
 
 const checkIntervalMs = 5_000;
 
 interface Deps {
-  readonly cluster: Pick<ClusterNode, 'nodeId' | 'members' | 'group' | 'isLeader' | 'transferLeadership'>;
+  readonly cluster: ClusterParts<'admin' | 'members' | 'nodeId' | 'raft'>;
   /** Rejects if the node does not respond. */
   readonly hasShadowFlag: (nodeId: string) => Promise<boolean>;
   readonly clock: Clock;
@@ -33,7 +33,7 @@ export class ShadowPeers {
 
   #peers(): Member[] {
     const { cluster } = this.#deps;
-    return cluster.members().filter(({ state, meta }) => state === 'alive' && meta.id !== cluster.nodeId);
+    return cluster.members.all().filter(({ state, meta }) => state === 'alive' && meta.id !== cluster.nodeId);
   }
 
   #sending(): string[] {
@@ -63,10 +63,10 @@ export class ShadowPeers {
 
   async #passLeadership(): Promise<void> {
     const { cluster, log } = this.#deps;
-    const to = this.#sending().find((id) => cluster.group()?.voters.includes(id));
-    if (to === undefined || !cluster.isLeader()) return;
+    const to = this.#sending().find((id) => cluster.raft.group()?.voters.includes(id));
+    if (to === undefined || !cluster.raft.isLeader()) return;
     log.warn({ to }, 'Passing the leadership to a node without --shadow, which will send notifications');
-    await cluster
+    await cluster.admin
       .transferLeadership(to)
       .catch((error: unknown) =>
         log.warn({ err: errorText(error) }, 'Failed to pass the leadership; retrying'),

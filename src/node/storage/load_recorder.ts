@@ -1,6 +1,6 @@
 /** Records the shards' load for the next start, and reports when a restart or a split would spread it better. */
 
-import { type ClusterNode, firstShardCount, shardsMax } from '../../cluster/index.ts';
+import { type ClusterParts, firstShardCount, shardsMax } from '../../cluster/index.ts';
 import { type Clock, errorText, type Logger, type Problem, type Timer } from '../../lib/base/index.ts';
 import type { Calls } from '../../lib/calls/index.ts';
 import { type ShardSize, type StoreLayout, shardSizesCall, splitCall } from '../../storage/shards/index.ts';
@@ -21,7 +21,7 @@ interface Deps {
   readonly workersWanted: number;
   /** Why the shard move at this start failed, if it did. */
   readonly failure: string | undefined;
-  readonly cluster: Pick<ClusterNode, 'table' | 'subscribe' | 'problems'>;
+  readonly cluster: ClusterParts<'events' | 'problems' | 'shards'>;
   readonly calls: Pick<Calls, 'here'>;
   readonly clock: Clock;
   readonly log: Logger;
@@ -40,11 +40,11 @@ export class LoadRecorder {
     cluster.problems.watch(() => this.#problems);
     let known: number | undefined;
     const follow = (): void => {
-      const count = cluster.table()?.shards.length;
+      const count = cluster.shards.table()?.shards.length;
       if (count !== known) this.#recordRegularly();
       known = count;
     };
-    this.#unsubscribe = cluster.subscribe({ onTable: follow });
+    this.#unsubscribe = cluster.events.subscribe({ onTable: follow });
   }
 
   /** Records once more, so call it before the workers stop. */
@@ -68,7 +68,7 @@ export class LoadRecorder {
 
   async #record(): Promise<void> {
     const { cluster, calls, dataPath } = this.#deps;
-    const table = cluster.table();
+    const table = cluster.shards.table();
     if (table === undefined) return;
     const sizes = await calls.here(shardSizesCall, undefined);
     // A node that joined may have been started with another --cluster.shards.

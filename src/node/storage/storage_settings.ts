@@ -1,6 +1,6 @@
 /** What the configuration file says of storage, over what the flags say: the file may change while the node runs. */
 import { statfsSync } from 'node:fs';
-import type { ClusterNode } from '../../cluster/index.ts';
+import type { Consensus } from '../../cluster/index.ts';
 import { formatDuration, type HistoryRules, keptMs, longestRetentionMs } from '../../lib/model/index.ts';
 import { policyInForce } from '../../services/limits/index.ts';
 import { historyOf } from '../../storage/policy/index.ts';
@@ -43,8 +43,8 @@ export function storageSettings(
 }
 
 /** The longest that this node may keep any series, under its own policy file or the cluster's; 0: no limit. */
-export function longestKeptMs(settings: StoreSettings, cluster: Pick<ClusterNode, 'keyed'>): number {
-  const history = historyOf(policyInForce(cluster) ?? { policy: {} });
+export function longestKeptMs(settings: StoreSettings, raft: Consensus): number {
+  const history = historyOf(policyInForce(raft) ?? { policy: {} });
   const { retentionMs, policyFileLongestMs = 0 } = settings;
   return keptMs(retentionMs, policyFileLongestMs, longestRetentionMs(history), history.formerLongestMs);
 }

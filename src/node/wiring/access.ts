@@ -21,14 +21,14 @@ export interface NodeAccess extends AccessControl {
 export function wireAccess({ clock, log, settings }: NodeContext, web: WebSettings, node: Node): NodeAccess {
   const stops: (() => void)[] = [];
   const records = <T>(space: 'session' | 'audit'): RaftRecords<T> => {
-    const made = new RaftRecords<T>(space, node.cluster, clock);
+    const made = new RaftRecords<T>(space, () => node.cluster()?.raft, clock);
     stops.push(() => made.stop());
     return made;
   };
   const sessions = new Sessions(records('session'), clock);
   return {
     access: () => node.config().access,
-    tenantLabel: () => agreedSection('tenants', node.cluster(), node.config().policy)?.label,
+    tenantLabel: () => agreedSection('tenants', node.cluster()?.raft, node.config().policy)?.label,
     sessions,
     authenticator: new Authenticator(web, sessions, clock),
     audit: new AuditLog({ records: records('audit'), nodeId: settings.nodeId, clock, log }),

@@ -61,12 +61,12 @@ export function wireAlerting(
     alertsPerName = agreedLimit();
   };
   context.onStop(
-    cluster.subscribe({
+    cluster.events.subscribe({
       onEntries: (space) => (space === 'feature' ? followLimit() : undefined),
       onTable: followLimit,
     }),
   );
-  const silences = new SilenceStore(cluster, clock, limits, onRefusal);
+  const silences = new SilenceStore(cluster.raft, clock, limits, onRefusal);
   const unsent = flags.isShadow ? new UnsentAlerts(clock) : undefined;
   const sender = new AlertSender(endpoints, { clock, log, registry, unsent });
   const quorum = new QuorumWatch(cluster, clock, flags.minorityAlertDelayMs);
@@ -98,7 +98,7 @@ export function wireAlerting(
   registerStateMetrics(registry, { alerts: () => alerts.counts(), silences: async () => silences.counts() });
   cluster.problems.watch(() => [
     ...quorum.problems(),
-    ...capacityProblems(cluster),
+    ...capacityProblems(cluster.raft),
     ...alerts.silentLeader.problems(),
     ...alerts.problems(),
     ...sender.problems(),
@@ -114,19 +114,19 @@ function wireCatalog(
   manager: RuleManager,
 ): Pick<AlertingServices, 'ruleCatalog' | 'ruleEditor'> {
   const { cluster, clock, flags } = context;
-  const store = new RuleGroupStore(cluster);
-  const tenantLabel = (): string | undefined => policyInForce(cluster)?.policy.tenants?.label;
+  const store = new RuleGroupStore(cluster.raft);
+  const tenantLabel = (): string | undefined => policyInForce(cluster.raft)?.policy.tenants?.label;
   const checks = ruleFileChecks(flags.enableFeatures);
   const ruleCatalog = new RuleCatalog({ store, manager, tenantLabel, checks, clock });
   const onEntries = (space: string): void => {
     if (space === 'ruleGroup' || space === 'policy') ruleCatalog.refresh();
   };
   context.onStop(() => ruleCatalog.stop());
-  context.onStop(cluster.subscribe({ onEntries }));
+  context.onStop(cluster.events.subscribe({ onEntries }));
   // Only the owner of shard 0 reports these. The leader would not do, because it may be a witness without the
   // access file.
   cluster.problems.watch(() =>
-    cluster.table()?.shards[0]?.owner === cluster.nodeId ? ruleCatalog.problems() : [],
+    cluster.shards.table()?.shards[0]?.owner === cluster.nodeId ? ruleCatalog.problems() : [],
   );
   return {
     ruleCatalog,
@@ -146,7 +146,7 @@ function wireRules(
   const rules = new RuleManager({ ...context, quorum });
   const follow = (): void => rules.followCluster();
   quorum.onChange(follow);
-  context.onStop(cluster.subscribe({ onMembers: follow, onLeader: follow, onFrozen: follow }));
+  context.onStop(cluster.events.subscribe({ onMembers: follow, onLeader: follow, onFrozen: follow }));
   context.onStop(() => rules.stop());
   return rules;
 }

@@ -20,12 +20,12 @@ export interface DiscoveryServices {
 export function wireDiscovery(context: ClusterContext): DiscoveryServices {
   const { cluster, system, link, registry, discoveryDeps: deps } = context;
   const shared = new SharedDiscoveries(system, link, deps);
-  cluster.subscribe({ onTable: (table) => shared.setTable(table) });
+  cluster.events.subscribe({ onTable: (table) => shared.setTable(table) });
   const targets = new TargetAssigner({ ...context, nodeId: cluster.nodeId });
   const onGroups = targets.setGroups.bind(targets);
   const peers = (): string[] =>
-    cluster
-      .members()
+    cluster.members
+      .all()
       .flatMap(({ state, meta }) => (state === 'alive' && meta.id !== cluster.nodeId ? meta.id : []));
   const peerLists = new PeerLists({ ...context, peers });
   const create = withLastTargets(shared.create, peerLists, 'scrape');
@@ -44,7 +44,7 @@ export function wireDiscovery(context: ClusterContext): DiscoveryServices {
 
 /** The URL at which the leader's built-in Alertmanager accepts alerts. */
 function ownAlertmanager({ cluster, web }: ClusterContext): string | undefined {
-  const leader = cluster.leader();
-  const address = leader === undefined ? undefined : cluster.member(leader)?.meta.alertmanagerAddress;
+  const leader = cluster.raft.leader();
+  const address = leader === undefined ? undefined : cluster.members.get(leader)?.meta.alertmanagerAddress;
   return address === undefined ? undefined : `${web.scheme}://${address}/api/v2/alerts`;
 }

@@ -17,9 +17,9 @@ export function wireDisk(context: ClusterContext, gaps: GapKeeper): void {
   const { calls, cluster, workers, flags, clock, onStop } = context;
   // The cluster treats disk damage like a power loss: the node's samples are valid, but may be incomplete.
   calls.handle(dataLostCall, async (lost) => {
-    await cluster.propose({ kind: 'shardsDamaged', nodeId: cluster.nodeId, ...lost });
-    const table = cluster.table();
-    if (table === undefined || cluster.isProvisional)
+    await cluster.raft.propose({ kind: 'shardsDamaged', nodeId: cluster.nodeId, ...lost });
+    const table = cluster.shards.table();
+    if (table === undefined || cluster.shards.isProvisional)
       throw new CodedError('unavailable', 'there is no committed shard table');
     return table.version;
   });
@@ -34,8 +34,8 @@ export function wireDisk(context: ClusterContext, gaps: GapKeeper): void {
   onStop(keepDiskMarked(cluster, clock));
   onStop(async () => {
     await Promise.allSettled(workers.each(drainScrapesCall, undefined));
-    const hasOthers = cluster
-      .members()
+    const hasOthers = cluster.members
+      .all()
       .some(({ meta, state }) => state === 'alive' && meta.id !== cluster.nodeId);
     const flushMs = hasOthers
       ? Math.min(clusterFlushMs, flags.remoteFlushDeadlineMs)
@@ -56,16 +56,17 @@ function keepDiskMarked(cluster: ClusterNode, clock: Clock): () => void {
   let marksDue = 2;
   let isProposing = false;
   const check = (): void => {
-    if (isProposing || marksDue === 0 || cluster.isFrozen || cluster.table() === undefined) return;
+    if (isProposing || marksDue === 0 || cluster.raft.isFrozen || cluster.shards.table() === undefined)
+      return;
     // A node that is alone has no other log to compare its own with.
-    const isAlone = cluster.controlMembers().length <= 1;
-    if (isAlone && cluster.keyed('feature').get(diskMarkKey(nodeId)) !== undefined) return;
-    const mark = cluster.logMark;
+    const isAlone = cluster.members.committed().length <= 1;
+    if (isAlone && cluster.raft.keyed('feature').get(diskMarkKey(nodeId)) !== undefined) return;
+    const mark = cluster.shards.logMark;
     if (mark === undefined) return;
     isProposing = true;
     // Hooks run while Raft applies entries, which must finish first.
     Promise.resolve(markDisk(nodeId, isAlone ? undefined : mark))
-      .then((command) => cluster.propose(command))
+      .then((command) => cluster.raft.propose(command))
       .then(
         () => {
           isProposing = false;
@@ -79,12 +80,12 @@ function keepDiskMarked(cluster: ClusterNode, clock: Clock): () => void {
   };
   let minutes = 0;
   const timer = repeat(clock, 60_000, () => {
-    if (++minutes * marksPerMinuteMax < cluster.controlMembers().length) return;
+    if (++minutes * marksPerMinuteMax < cluster.members.committed().length) return;
     minutes = 0;
     marksDue ||= 1;
     check();
   });
-  const unsubscribe = cluster.subscribe({ onTable: check, onMembers: check, onLeader: check });
+  const unsubscribe = cluster.events.subscribe({ onTable: check, onMembers: check, onLeader: check });
   return () => {
     timer.cancel();
     unsubscribe();

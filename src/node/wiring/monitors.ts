@@ -13,8 +13,8 @@ const clockPeersMax = 8;
 export function wireMonitors(context: ClusterContext): void {
   const { cluster, calls, workers, clock, onStop } = context;
   const peers = (): string[] =>
-    cluster
-      .members()
+    cluster.members
+      .all()
       .filter(({ state }) => state === 'alive')
       .map(({ meta }) => meta.id)
       .filter((id) => id !== cluster.nodeId)
@@ -42,5 +42,5 @@ export function wireMonitors(context: ClusterContext): void {
     clocks.check();
     retention.followMembers();
   };
-  onStop(cluster.subscribe({ onMembers, onTable: () => retention.publish() }));
+  onStop(cluster.events.subscribe({ onMembers, onTable: () => retention.publish() }));
 }

@@ -10,7 +10,7 @@ export function wirePolicy(context: ClusterContext): Pick<PolicyAgreement, 'conf
   const agreement = new PolicyAgreement(context);
   const rounds = new SeriesLimitRounds(context);
   onStop(Problems.of(context.registry).watch(() => agreement.problems()));
-  onStop(cluster.subscribe({ onEntries: (space) => (space === 'policy' ? rounds.run() : undefined) }));
+  onStop(cluster.events.subscribe({ onEntries: (space) => (space === 'policy' ? rounds.run() : undefined) }));
   onStop(() => agreement.stop());
   onStop(() => rounds.stop());
   return {

@@ -59,7 +59,7 @@ export function wirePushgateway(
   const timer = repeat(clock, tickMs, () => {
     sample();
     // The node that writes the samples has no timer if it runs without the flags.
-    const writer = cluster.standIn() ?? cluster.leader();
+    const writer = cluster.shards.standIn() ?? cluster.raft.leader();
     if (writer !== undefined) refOf(writer).tell({ type: 'sample' });
   });
   context.onStop(() => timer.cancel());

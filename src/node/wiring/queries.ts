@@ -8,7 +8,7 @@ export function wireQueries(context: ClusterContext, table: PresentTable): Query
   const { cluster, clock, workers, flags } = context;
   return new QueryService({
     // Without a shard table the query fails anyway.
-    ready: (withinMs) => (cluster.readyForService ? table.ready(withinMs) : Promise.resolve(true)),
+    ready: (withinMs) => (cluster.shards.readyForService ? table.ready(withinMs) : Promise.resolve(true)),
     workers,
     onRefusal: refusalReporter(context),
     concurrencyMax: flags.queryMaxConcurrency,

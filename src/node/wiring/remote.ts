@@ -24,7 +24,7 @@ export function remoteBackend(node: NodeContext & Pick<NodeApi, 'services' | 'co
     },
     config: () => node.services()?.applier.config?.prometheus,
     replicaLabel: () =>
-      agreedSection('haSenders', node.services()?.cluster, node.config().policy)?.replicaLabel,
+      agreedSection('haSenders', node.services()?.cluster.raft, node.config().policy)?.replicaLabel,
     clock,
     registry,
   });

@@ -56,7 +56,7 @@ export function startServices(node: Omit<ClusterContext, 'link' | 'calls' | 'onS
   let tellWorkers = (): void => undefined;
 
   followSplits(context);
-  const table = new PresentTable(cluster, clock);
+  const table = new PresentTable(cluster.raft, clock);
   const queries = wireQueries(context, table);
   const discovery = wireDiscovery(context);
   const alerting = wireAlerting(context, table, discovery.endpoints);
@@ -67,8 +67,8 @@ export function startServices(node: Omit<ClusterContext, 'link' | 'calls' | 'onS
   watchClusterWarnings(context);
   const health = new HealthMonitor(context);
   context.onStop(() => health.stop());
-  context.onStop(cluster.subscribe({ onMembers: onMemberDeath((nodeId) => link.nodeLost(nodeId)) }));
-  cluster.handle(peerHandlers({ ...context, ...services }));
+  context.onStop(cluster.events.subscribe({ onMembers: onMemberDeath((nodeId) => link.nodeLost(nodeId)) }));
+  cluster.peers.handle(peerHandlers({ ...context, ...services }));
   wireMonitors(context);
   exchangeSplits(context);
   const applier = new ConfigApplier(

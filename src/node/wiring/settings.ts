@@ -16,7 +16,7 @@ export function wireSettings(
     if (retentionMs !== beforeMs) onRetention();
   };
   onStop(Problems.of(context.registry).watch(() => agreement.problems()));
-  onStop(cluster.subscribe({ onEntries }));
+  onStop(cluster.events.subscribe({ onEntries }));
   onStop(() => agreement.stop());
   return agreement;
 }

@@ -29,6 +29,6 @@ export function wireShadow(
   const peers = new ShadowPeers({ cluster, hasShadowFlag, clock, log });
   cluster.problems.watch(() => peers.problems());
   const check = (): void => void peers.check();
-  onStop(cluster.subscribe({ onMembers: check, onLeading: check }));
+  onStop(cluster.events.subscribe({ onMembers: check, onLeading: check }));
   onStop(() => peers.stop());
 }

@@ -11,7 +11,7 @@ const pollMs = 2_000;
 
 /** Must subscribe first, because the other subscribers look up the workers of the table's shards. */
 export function followSplits({ cluster, workers, onStop }: ClusterContext): void {
-  onStop(cluster.subscribe({ onTable: (table) => workers.noteTable(table) }));
+  onStop(cluster.events.subscribe({ onTable: (table) => workers.noteTable(table) }));
 }
 
 /** Nodes without a quorum can only work together under the same splits, so they fetch them from each other. */
@@ -19,17 +19,17 @@ export function exchangeSplits({ cluster, calls, clock, onStop }: ClusterContext
   let timer: Timer | undefined;
   const poll = (): void => {
     timer?.cancel();
-    if (!cluster.isFrozen) return;
+    if (!cluster.raft.isFrozen) return;
     timer = clock.after(pollMs, poll);
-    for (const { state, meta } of cluster.members()) {
+    for (const { state, meta } of cluster.members.all()) {
       if (!isLiving(state) || meta.id === cluster.nodeId) continue;
       calls.node(meta.id, splitsCall, undefined).then(
-        (splits) => cluster.splits.learn(splits),
+        (splits) => cluster.shards.splits.learn(splits),
         () => undefined,
       );
     }
   };
-  calls.handle(splitsCall, () => cluster.table()?.splits ?? []);
+  calls.handle(splitsCall, () => cluster.shards.table()?.splits ?? []);
   onStop(() => timer?.cancel());
-  onStop(cluster.subscribe({ onFrozen: poll }));
+  onStop(cluster.events.subscribe({ onFrozen: poll }));
 }

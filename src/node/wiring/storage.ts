@@ -45,7 +45,7 @@ export function wireStorage(context: ClusterContext, onChange: () => void): Stor
     },
     onCaughtUp: onChange,
   });
-  const keptMs = (): number => longestKeptMs(storage, cluster) || longestMs;
+  const keptMs = (): number => longestKeptMs(storage, cluster.raft) || longestMs;
   const seriesDeletion = new SeriesDeletion({ ...context, isAdminAllowed, keptMs, onChange });
   for (const part of [deletions03, seriesDeletion.log]) {
     part.start();
@@ -54,16 +54,16 @@ export function wireStorage(context: ClusterContext, onChange: () => void): Stor
   context.onStop(keepDeclared({ cluster, workers, clock, log }));
   const gaps = new GapKeeper({ ...context, keptMs, onChange, declare: () => declareOnce(context) });
   context.onStop(gaps.start());
-  const onSplits = cluster.splits.learn.bind(cluster.splits);
+  const onSplits = cluster.shards.splits.learn.bind(cluster.shards.splits);
   system.spawn(controlProps({ calls, onSplits, onGap: (gap) => gaps.add(gap) }), controlName);
   const admin = new Admin({ ...context, dataPath, isAdminAllowed, seriesDeletion });
   let ignored = 0;
   const deletions = (): DeletionList => {
     const { list } = seriesDeletion.log;
     // Blocks in the bucket may still lack a deletion that this node made while it had the flag.
-    if (isAdminAllowed || (context.flags.bucketUrl !== '' && cluster.controlMembers().length === 1))
+    if (isAdminAllowed || (context.flags.bucketUrl !== '' && cluster.members.committed().length === 1))
       return list;
-    if (list.last > ignored && cluster.controlMembers().length > 1)
+    if (list.last > ignored && cluster.members.committed().length > 1)
       log.warn({ ...list.entries.at(-1) }, ignoredText);
     ignored = list.last;
     return { ...list, entries: [] };

@@ -80,7 +80,9 @@ export class NodeStores {
     const { bavail, blocks, bsize } = await statfs(flags.storagePath);
     const linkError = this.#hasHardLinks ? undefined : hardLinkError(flags.storagePath);
     this.#hasHardLinks = linkError === undefined;
-    const used = new Set(cluster.table()?.shards.map((_, shard) => workerOfShard(shard, settings.layout)));
+    const used = new Set(
+      cluster.shards.table()?.shards.map((_, shard) => workerOfShard(shard, settings.layout)),
+    );
     return {
       workers: await calls.here(splitCall, undefined),
       freeBytes: Math.max(

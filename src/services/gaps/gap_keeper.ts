@@ -1,5 +1,5 @@
 /** The cluster's known gaps on the control thread: commits those that this node finds, and removes those that have ended. */
-import { type ClusterNode, changeGaps, gapsIn } from '../../cluster/index.ts';
+import { type ClusterParts, changeGaps, gapsIn } from '../../cluster/index.ts';
 import {
   CodedError,
   errorText,
@@ -19,21 +19,8 @@ const catchUpMs = 5_000;
 const shownMs = 3_600_000;
 
 interface Deps {
-  readonly cluster: Pick<
-    ClusterNode,
-    | 'nodeId'
-    | 'keyed'
-    | 'pendingGaps'
-    | 'propose'
-    | 'catchUp'
-    | 'subscribe'
-    | 'problems'
-    | 'table'
-    | 'member'
-    | 'controlMembers'
-    | 'leader'
-    | 'isLeader'
-    | 'isFrozen'
+  readonly cluster: ClusterParts<
+    'events' | 'members' | 'nodeId' | 'pendingGaps' | 'problems' | 'raft' | 'shards'
   >;
   /** The longest time for which any sample is kept. */
   readonly keptMs: () => number;
@@ -72,12 +59,12 @@ export class GapKeeper {
       known = this.#committed;
       if (known.length !== before.length || known.some((gap, i) => gap !== before[i])) onChange();
     };
-    const stops = [cluster.subscribe({ onEntries }), cluster.problems.watch(() => this.#problems())];
+    const stops = [cluster.events.subscribe({ onEntries }), cluster.problems.watch(() => this.#problems())];
     const failed = (error: unknown): void =>
       log.debug({ err: errorText(error) }, 'Failed to change the list of gaps; retrying');
     // Separate, because a node that has returned may wait long for its handoffs.
     const timers = [() => this.#commit(), () => this.#endReturned()].map((task) =>
-      repeat(clock, tickMs, () => (cluster.isFrozen ? undefined : task().catch(failed))),
+      repeat(clock, tickMs, () => (cluster.raft.isFrozen ? undefined : task().catch(failed))),
     );
     return () => {
       for (const stop of stops) stop();
@@ -86,7 +73,7 @@ export class GapKeeper {
   }
 
   get #committed(): readonly KnownGap[] {
-    return gapsIn(this.#deps.cluster.keyed('feature').entries());
+    return gapsIn(this.#deps.cluster.raft.keyed('feature').entries());
   }
 
   /** Reads on this node warn of them already. */
@@ -108,17 +95,17 @@ export class GapKeeper {
   /** Resolves when the changed list is committed. Rejects with CodedError. */
   async change(change: (gaps: readonly KnownGap[]) => readonly KnownGap[]): Promise<void> {
     const { cluster } = this.#deps;
-    if (!(await cluster.catchUp(catchUpMs)))
+    if (!(await cluster.raft.catchUp(catchUpMs)))
       throw new CodedError('unavailable', 'the list of gaps cannot change without a quorum');
-    const command = changeGaps(cluster.keyed('feature').entries(), change);
-    if (command !== undefined) await cluster.propose(command);
+    const command = changeGaps(cluster.raft.keyed('feature').entries(), change);
+    if (command !== undefined) await cluster.raft.propose(command);
   }
 
   async #commit(): Promise<void> {
     const { cluster, clock, log, keptMs } = this.#deps;
     const pending = this.#pending;
     // Once this node has declared what it stored without a quorum, gossip tells which nodes ran meanwhile.
-    if (pending.length > 0 && cluster.member(cluster.nodeId)?.meta.hasUnlistedData !== true) {
+    if (pending.length > 0 && cluster.members.get(cluster.nodeId)?.meta.hasUnlistedData !== true) {
       let real = pending;
       await this.change((gaps) => {
         // Only with a quorum: just after a start, gossip knows no other node.
@@ -129,7 +116,7 @@ export class GapKeeper {
       this.#deps.onChange();
       for (const gap of real) log.warn({ cause: gap.cause, range: gapTime(gap) }, 'Recorded a gap');
     }
-    if (!cluster.isLeader() || this.#committed.length === 0) return;
+    if (!cluster.raft.isLeader() || this.#committed.length === 0) return;
     // Blocks outlive the retention time by up to a tenth of it.
     const keptFromMs = (clock.confirmedMs?.() ?? clock.nowMs()) - keptMs() * 1.1;
     const isKept = ({ toMs }: KnownGap): boolean => toMs >= keptFromMs;
@@ -137,7 +124,7 @@ export class GapKeeper {
   }
 
   #ranSince(nodeId: string, timeMs: number): boolean {
-    const member = this.#deps.cluster.member(nodeId);
+    const member = this.#deps.cluster.members.get(nodeId);
     return member?.state === 'alive' && member.meta.startedAtMs < timeMs;
   }
 
@@ -146,8 +133,8 @@ export class GapKeeper {
     const { cluster, declare } = this.#deps;
     const { nodeId } = cluster;
     const isHandedOff = (): boolean =>
-      cluster.controlMembers().some(({ id, status }) => id === nodeId && status !== 'forgotten') &&
-      cluster.table()?.shards.every(({ holders }) => !holders.includes(nodeId)) === true;
+      cluster.members.committed().some(({ id, status }) => id === nodeId && status !== 'forgotten') &&
+      cluster.shards.table()?.shards.every(({ holders }) => !holders.includes(nodeId)) === true;
     const own = this.#committed.filter(
       ({ cause, nodes }) => cause === 'node_gone' && nodes?.includes(nodeId),
     );
@@ -161,8 +148,8 @@ export class GapKeeper {
   #problems(): Problem[] {
     const { cluster, clock } = this.#deps;
     return this.list.flatMap((gap): Problem[] => {
-      const named = gap.nodes?.find((id) => cluster.member(id)?.state === 'alive');
-      if ((named ?? cluster.leader() ?? cluster.nodeId) !== cluster.nodeId) return [];
+      const named = gap.nodes?.find((id) => cluster.members.get(id)?.state === 'alive');
+      if ((named ?? cluster.raft.leader() ?? cluster.nodeId) !== cluster.nodeId) return [];
       const what = `Gap ${gapId(gap)}: ${describeGap(gap)}`;
       if (isLoss(gap)) {
         const time = `${gap.fromMs > 0 ? 'from ' : ''}${gapTime(gap)}`;

@@ -1,7 +1,7 @@
 /** Measures this node's disks, workers and links in rounds, and hands each round's summary to the cluster. */
 import type { LocalWorkers } from '../../actors/index.ts';
 import {
-  type ClusterNode,
+  type ClusterParts,
   isLiving,
   isNotable,
   roundMs,
@@ -29,7 +29,7 @@ const slowLinksMax = 5;
 const readingsMs = 300;
 
 interface Deps {
-  readonly cluster: Pick<ClusterNode, 'nodeId' | 'health' | 'members' | 'client'>;
+  readonly cluster: ClusterParts<'health' | 'members' | 'nodeId' | 'peers'>;
   readonly workers: Pick<LocalWorkers, 'at' | 'layout'>;
   readonly use: ResourceUse;
   readonly clock: Clock;
@@ -111,14 +111,14 @@ export class HealthMonitor {
 
   #paths(): Path[] {
     const { cluster } = this.#deps;
-    const peers = cluster
-      .members()
+    const peers = cluster.members
+      .all()
       .filter(({ state, meta }) => isLiving(state) && meta.id !== cluster.nodeId);
     return peers.map(({ meta: { id } }) => ({
       node: id,
       key: id,
       isInTurn: true,
-      probe: () => cluster.client(id).request({ kind: requestKinds.ping, deadlineMs: probeDeadlineMs }),
+      probe: () => cluster.peers.client(id).request({ kind: requestKinds.ping, deadlineMs: probeDeadlineMs }),
     }));
   }
 

@@ -7,12 +7,18 @@ function setUp(nodeId: string, statuses: Record<string, string>, stopped: string
   const state = { statuses, voters: Object.keys(statuses), restarts: 0 };
   const cluster = {
     nodeId,
-    catchUp: async () => true,
-    controlMembers: () => Object.entries(statuses).map(([id, status]) => ({ id, status })),
-    group: () => (state.voters.length === 0 ? undefined : { voters: state.voters }),
-    isLeader: () => nodeId === 't-0',
-    member: (id: string) => ({ state: stopped.includes(id) ? 'left' : 'alive' }),
-    setMember: async (id: string, status: string) => void Object.assign(statuses, { [id]: status }),
+    raft: {
+      catchUp: async () => true,
+      group: () => (state.voters.length === 0 ? undefined : { voters: state.voters }),
+      isLeader: () => nodeId === 't-0',
+    },
+    members: {
+      committed: () => Object.entries(statuses).map(([id, status]) => ({ id, status })),
+      get: (id: string) => ({ state: stopped.includes(id) ? 'left' : 'alive' }),
+    },
+    admin: {
+      setMember: async (id: string, status: string) => void Object.assign(statuses, { [id]: status }),
+    },
   } as unknown as ScalingCluster;
   const scaling = new Scaling({
     name: 't',

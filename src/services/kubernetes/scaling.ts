@@ -1,6 +1,6 @@
 /** Keeps the cluster's members equal to the pods of a StatefulSet. It needs no hook, so every way of scaling works. */
 
-import { type ClusterNode, isLiving } from '../../cluster/index.ts';
+import { type ClusterParts, isLiving } from '../../cluster/index.ts';
 import { errorText, type Logger } from '../../lib/base/index.ts';
 
 export interface StatefulSetSpec {
@@ -8,10 +8,7 @@ export interface StatefulSetSpec {
   readonly ordinals?: { readonly start?: number };
 }
 
-export type ScalingCluster = Pick<
-  ClusterNode,
-  'nodeId' | 'catchUp' | 'controlMembers' | 'group' | 'isLeader' | 'member' | 'setMember'
->;
+export type ScalingCluster = ClusterParts<'admin' | 'members' | 'nodeId' | 'raft'>;
 
 export interface ScalingDeps {
   readonly name: string;
@@ -44,7 +41,7 @@ export class Scaling {
   }
 
   #status(nodeId: string): string | undefined {
-    return this.#deps.cluster.controlMembers().find(({ id }) => id === nodeId)?.status;
+    return this.#deps.cluster.members.committed().find(({ id }) => id === nodeId)?.status;
   }
 
   /** Whether this node is scaled away, but the cluster still needs its shards or its vote. */
@@ -55,7 +52,7 @@ export class Scaling {
     return (
       status === 'active' ||
       status === 'draining' ||
-      cluster.group()?.voters.includes(cluster.nodeId) === true
+      cluster.raft.group()?.voters.includes(cluster.nodeId) === true
     );
   }
 
@@ -64,7 +61,7 @@ export class Scaling {
     const { cluster, log, restart } = this.#deps;
     if (!spec?.replicas) return;
     this.#firstReplicas ??= spec.replicas;
-    if (cluster.group() === undefined) {
+    if (cluster.raft.group() === undefined) {
       if (spec.replicas === this.#firstReplicas) return;
       log.info(
         { replicas: spec.replicas },
@@ -74,7 +71,7 @@ export class Scaling {
     }
     try {
       await this.#updateSelf(this.#isRemoved(cluster.nodeId, spec));
-      if (cluster.isLeader()) await this.#removeStopped(spec);
+      if (cluster.raft.isLeader()) await this.#removeStopped(spec);
       this.#lastFailure = '';
     } catch (error) {
       const err = errorText(error);
@@ -89,11 +86,11 @@ export class Scaling {
     if (isRemoved) {
       this.#needsReadmission = true;
       if (this.#status(cluster.nodeId) !== 'active') return;
-      await cluster.setMember(cluster.nodeId, 'draining');
+      await cluster.admin.setMember(cluster.nodeId, 'draining');
       log.info({}, 'The StatefulSet no longer includes this node; draining it');
-    } else if (this.#needsReadmission && (await cluster.catchUp(catchUpMs))) {
+    } else if (this.#needsReadmission && (await cluster.raft.catchUp(catchUpMs))) {
       if ((this.#status(cluster.nodeId) ?? 'active') !== 'active') {
-        await cluster.setMember(cluster.nodeId, 'active');
+        await cluster.admin.setMember(cluster.nodeId, 'active');
         log.info({}, 'The StatefulSet includes this node; readmitted it');
       }
       this.#needsReadmission = false;
@@ -103,11 +100,11 @@ export class Scaling {
   /** Running nodes decide for themselves, so that a leader with an older view never undoes their readmission. */
   async #removeStopped(spec: StatefulSetSpec): Promise<void> {
     const { cluster, log } = this.#deps;
-    for (const { id, status } of cluster.controlMembers()) {
-      const isStopped = !isLiving(cluster.member(id)?.state ?? 'dead');
+    for (const { id, status } of cluster.members.committed()) {
+      const isStopped = !isLiving(cluster.members.get(id)?.state ?? 'dead');
       if (!isStopped || !this.#isRemoved(id, spec) || (status !== 'active' && status !== 'drained')) continue;
       const next = status === 'active' ? 'draining' : 'forgotten';
-      await cluster.setMember(id, next);
+      await cluster.admin.setMember(id, next);
       log.info({ node: id, status: next }, 'Removing a stopped node that the StatefulSet no longer includes');
     }
   }

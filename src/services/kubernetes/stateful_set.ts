@@ -1,6 +1,6 @@
 /** Watches the node's StatefulSet, runs `Scaling` on it, and delays the stop of a node that is scaled away. */
 
-import type { ClusterNode } from '../../cluster/index.ts';
+import type { ClusterParts } from '../../cluster/index.ts';
 import {
   type DiscoveryDeps,
   type KubernetesObject,
@@ -26,13 +26,17 @@ interface Context {
 
 export class StatefulSetFollower {
   readonly #context: Context;
-  readonly #cluster: ClusterNode;
+  readonly #cluster: ClusterParts<'admin' | 'members' | 'nodeId' | 'raft'>;
   readonly #scaling: Scaling;
   readonly #stop = new AbortController();
   #watch: WatchedObjects<KubernetesObject & { readonly spec: StatefulSetSpec }> | undefined;
   #timer: Timer | undefined;
 
-  constructor(context: Context, cluster: ClusterNode, restart: () => void) {
+  constructor(
+    context: Context,
+    cluster: ClusterParts<'admin' | 'members' | 'nodeId' | 'raft'>,
+    restart: () => void,
+  ) {
     this.#context = context;
     this.#cluster = cluster;
     this.#scaling = new Scaling({
@@ -69,7 +73,7 @@ export class StatefulSetFollower {
     if (!this.#scaling.mustStay(this.#spec)) return;
     log.info({}, 'Waiting for the drain to finish before stopping');
     for (let ledAtMs = clock.monotonicMs(); this.#scaling.mustStay(this.#spec); await delay(clock, stepMs)) {
-      if (this.#cluster.leader() !== undefined) ledAtMs = clock.monotonicMs();
+      if (this.#cluster.raft.leader() !== undefined) ledAtMs = clock.monotonicMs();
       else if (clock.monotonicMs() - ledAtMs > leaderlessMsMax)
         return log.warn(
           {},

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ClusterHooks, ControlCommand, KeyedEntry } from '../../cluster/index.ts';
+import { fakeCluster } from '../../cluster/testing/fake_cluster.ts';
 import { silentLogger } from '../../lib/base/index.ts';
 import { VirtualClock } from '../../lib/runtime/testing/index.ts';
 import { parsePolicy } from '../../storage/policy/index.ts';
@@ -14,20 +15,24 @@ function threeNodes() {
   const hooks: ClusterHooks[] = [];
   const ids = ['a', 'b', 'c'];
   const state = { hasQuorum: true };
-  const cluster = {
-    keyed: () => ({ get: (key: string) => entries.get(key), entries: () => entries.values() }),
-    controlMembers: () => ids.map((id) => ({ id, role: 'node', status: 'active' })) as never,
-    subscribe: (one: ClusterHooks) => {
-      hooks.push(one);
-      return () => undefined;
+  const cluster = fakeCluster({
+    raft: {
+      keyed: () => ({ get: (key: string) => entries.get(key), entries: () => entries.values() }),
+      async propose(command: ControlCommand) {
+        assert.ok(command.kind === 'updateEntries');
+        if (!state.hasQuorum) throw new Error('no quorum');
+        for (const update of command.updates) if ('put' in update) entries.set(update.put.key, update.put);
+        for (const one of hooks) one.onEntries?.('policy');
+      },
     },
-    async propose(command: ControlCommand) {
-      assert.ok(command.kind === 'updateEntries');
-      if (!state.hasQuorum) throw new Error('no quorum');
-      for (const update of command.updates) if ('put' in update) entries.set(update.put.key, update.put);
-      for (const one of hooks) one.onEntries?.('policy');
+    members: { committed: () => ids.map((id) => ({ id, role: 'node', status: 'active' })) as never },
+    events: {
+      subscribe: (one: ClusterHooks) => {
+        hooks.push(one);
+        return () => undefined;
+      },
     },
-  };
+  });
   const nodes = ids.map(
     (nodeId) => new PolicyAgreement({ cluster: { ...cluster, nodeId }, clock, log: silentLogger }),
   );
@@ -38,7 +43,7 @@ function threeNodes() {
     }
   };
   for (const node of nodes) node.configure({});
-  return { nodes, state, entries, pass, label: () => policyInForce(cluster)?.policy.tenants?.label };
+  return { nodes, state, entries, pass, label: () => policyInForce(cluster.raft)?.policy.tenants?.label };
 }
 
 test('a policy is in force once most nodes have it, and a node with another file reports that', async () => {

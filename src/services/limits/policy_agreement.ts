@@ -5,7 +5,8 @@
 
 import { neverMs, putJson, readJson } from '../../alerts/state/index.ts';
 import {
-  type ClusterNode,
+  type ClusterParts,
+  type Consensus,
   type ControlCommand,
   castsVote,
   type EntryUpdate,
@@ -35,13 +36,13 @@ export interface PolicyInForce extends ChangedPolicy {
   readonly sinceMs: number;
 }
 
-type Cluster = Pick<ClusterNode, 'nodeId' | 'keyed' | 'controlMembers' | 'propose' | 'subscribe'>;
+type Cluster = ClusterParts<'events' | 'members' | 'nodeId' | 'raft'>;
 
 const parsed = new WeakMap<KeyedEntry, PolicyInForce>();
 
 /** The same object until it changes. Undefined in a cluster that has never agreed on a policy. */
-export function policyInForce(cluster: Pick<ClusterNode, 'keyed'>): PolicyInForce | undefined {
-  const entry = cluster.keyed('policy').get(inForceKey);
+export function policyInForce(raft: Consensus): PolicyInForce | undefined {
+  const entry = raft.keyed('policy').get(inForceKey);
   if (entry !== undefined && !parsed.has(entry)) parsed.set(entry, readJson<PolicyInForce>(entry));
   return entry && parsed.get(entry);
 }
@@ -52,10 +53,10 @@ export function policyInForce(cluster: Pick<ClusterNode, 'keyed'>): PolicyInForc
  */
 export function agreedSection<Name extends keyof Policy>(
   name: Name,
-  cluster: Pick<ClusterNode, 'keyed'> | undefined,
+  raft: Consensus | undefined,
   own: Policy,
 ): Policy[Name] | undefined {
-  const inForce = cluster && policyInForce(cluster);
+  const inForce = raft && policyInForce(raft);
   if (inForce === undefined && own[name] !== undefined)
     throw new CodedError('unavailable', "the cluster has not agreed on this node's policy file yet");
   return inForce?.policy[name];
@@ -79,10 +80,19 @@ export class PolicyAgreement {
       const updates = this.#updates();
       return updates.length === 0 ? undefined : { kind: 'updateEntries', updates };
     };
-    this.#proposer = new VoteProposer(next, { clock, log, propose: (command) => cluster.propose(command) });
+    this.#proposer = new VoteProposer(next, {
+      clock,
+      log,
+      propose: (command) => cluster.raft.propose(command),
+    });
     const check = (): void => this.#check();
     const onEntries = (space: string): void => (space === 'policy' ? check() : undefined);
-    this.#unsubscribe = cluster.subscribe({ onEntries, onMembers: check, onTable: check, onLeader: check });
+    this.#unsubscribe = cluster.events.subscribe({
+      onEntries,
+      onMembers: check,
+      onTable: check,
+      onLeader: check,
+    });
   }
 
   /** The policy of this node's file. */
@@ -97,7 +107,7 @@ export class PolicyAgreement {
   }
 
   #pendingChange(): Problem[] {
-    const inForce = policyInForce(this.#cluster);
+    const inForce = policyInForce(this.#cluster.raft);
     if (inForce === undefined) return [];
     const { graceEndMs } = historyOf(inForce);
     if (this.#clock.nowMs() >= graceEndMs) return [];
@@ -110,7 +120,7 @@ export class PolicyAgreement {
 
   #differingFile(): Problem[] {
     const own = this.#own;
-    const digest = policyInForce(this.#cluster)?.digest ?? digestOf(emptyPolicy);
+    const digest = policyInForce(this.#cluster.raft)?.digest ?? digestOf(emptyPolicy);
     if (own === undefined || own.digest === digest) return [];
     if (this.#clock.nowMs() - own.sinceMs < differenceToleranceMs) return [];
     const message = "This node's --policy.file is not the policy in force";
@@ -124,7 +134,7 @@ export class PolicyAgreement {
   }
 
   #check(): void {
-    const digest = policyInForce(this.#cluster)?.digest;
+    const digest = policyInForce(this.#cluster.raft)?.digest;
     if (digest !== this.#loggedDigest) this.#log.info({ digest }, 'The policy is in force');
     this.#loggedDigest = digest;
     this.#proposer.check();
@@ -134,10 +144,10 @@ export class PolicyAgreement {
     const cluster = this.#cluster;
     const own = this.#own;
     if (own === undefined) return [];
-    const space = cluster.keyed('policy');
+    const space = cluster.raft.keyed('policy');
     // A cluster in which no node has ever had a policy stores nothing.
     if (Object.keys(own.policy).length === 0 && [...space.entries()].length === 0) return [];
-    const members = cluster.controlMembers();
+    const members = cluster.members.committed();
     if (!castsVote(members, cluster.nodeId)) return [];
     const voteOf = (id: string): string | undefined => {
       const entry = space.get(votePrefix + id);
@@ -146,11 +156,11 @@ export class PolicyAgreement {
     if (voteOf(cluster.nodeId) !== own.digest)
       return [putJson('policy', votePrefix + cluster.nodeId, own.digest, neverMs)];
 
-    if (majorityVote(members, voteOf) !== own.digest || policyInForce(cluster)?.digest === own.digest)
+    if (majorityVote(members, voteOf) !== own.digest || policyInForce(cluster.raft)?.digest === own.digest)
       return [];
     const forgotten = members.filter(({ status }) => status === 'forgotten');
     const sinceMs = Math.floor(this.#clock.nowMs());
-    const historyChange = changeTo(own.policy, policyInForce(cluster), sinceMs);
+    const historyChange = changeTo(own.policy, policyInForce(cluster.raft), sinceMs);
     return [
       putJson('policy', inForceKey, { ...own, sinceMs, historyChange }, neverMs),
       ...forgotten.map(({ id }): EntryUpdate => ({ space: 'policy', remove: votePrefix + id })),

@@ -15,8 +15,8 @@ test('a change of the members polls only peers that are new, restarted or have n
   const deps = {
     cluster: {
       nodeId: 'a',
-      table: () => undefined,
-      member: (id: string) => ({ meta: { startedAtMs: started.get(id) } }),
+      shards: { table: () => undefined },
+      members: { get: (id: string) => ({ meta: { startedAtMs: started.get(id) } }) },
     },
     workers: { running: [] },
     clock,

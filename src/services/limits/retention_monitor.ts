@@ -3,12 +3,12 @@
  * differ.
  */
 import type { LocalWorkers } from '../../actors/index.ts';
-import type { ClusterNode } from '../../cluster/index.ts';
+import type { ClusterParts } from '../../cluster/index.ts';
 import { type NodeClock, repeat, type Timer } from '../../lib/base/index.ts';
 import { type RetentionReport, unevenRetention } from '../../storage/shards/index.ts';
 
 interface Deps {
-  readonly cluster: Pick<ClusterNode, 'nodeId' | 'table' | 'member'>;
+  readonly cluster: ClusterParts<'members' | 'nodeId' | 'shards'>;
   readonly workers: LocalWorkers;
   readonly clock: NodeClock;
   readonly peers: () => readonly string[];
@@ -49,7 +49,7 @@ export class RetentionMonitor {
   }
 
   #startOf(nodeId: string): number | undefined {
-    return this.#deps.cluster.member(nodeId)?.meta.startedAtMs;
+    return this.#deps.cluster.members.get(nodeId)?.meta.startedAtMs;
   }
 
   #poll(isDue: (nodeId: string) => boolean): void {
@@ -74,7 +74,7 @@ export class RetentionMonitor {
 
   publish(): void {
     const { cluster, workers, clock } = this.#deps;
-    const table = cluster.table();
+    const table = cluster.shards.table();
     const own = this.#reports.get(cluster.nodeId) ?? [];
     // A witness has no stores, so it uses the reports of its peers.
     const evidence = own.length > 0 ? own : [...this.#reports.values()].flat();

@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { type LocalWorkers, type QuotaReport, seriesQuotasCall } from '../../actors/index.ts';
 import { neverMs, putJson, readJson } from '../../alerts/state/index.ts';
-import { type ClusterNode, isLiving } from '../../cluster/index.ts';
+import { type ClusterParts, isLiving } from '../../cluster/index.ts';
 import { type Clock, errorText, type Logger, type Timer } from '../../lib/base/index.ts';
 import type { Calls } from '../../lib/calls/index.ts';
 import type { SeriesLimit } from '../../lib/model/index.ts';
@@ -14,7 +14,7 @@ const roundMs = 2_000;
 const fullGroupsKey = 'full-groups';
 
 interface Deps {
-  readonly cluster: Pick<ClusterNode, 'nodeId' | 'keyed' | 'leader' | 'members' | 'table' | 'propose'>;
+  readonly cluster: ClusterParts<'members' | 'nodeId' | 'raft' | 'shards'>;
   readonly workers: Pick<LocalWorkers, 'running'>;
   readonly calls: Pick<Calls, 'node'>;
   readonly clock: Clock;
@@ -45,7 +45,7 @@ export class SeriesLimitRounds {
   /** To be called when the policy's entries change. Only other limits start a round at once, since a round may commit one. */
   run(isDue = false): void {
     const { cluster, workers, clock } = this.#deps;
-    const inForce = policyInForce(cluster);
+    const inForce = policyInForce(cluster.raft);
     const limits = inForce === undefined ? this.#own : (inForce.policy.seriesLimits ?? []);
     if (this.#isStopped || (limits.length === 0 && this.#limits.length === 0)) return;
     const fullGroups = this.#fullGroups();
@@ -54,7 +54,7 @@ export class SeriesLimitRounds {
     this.#limits = limits;
     this.#timer?.cancel();
     this.#timer = limits.length === 0 ? undefined : clock.after(roundMs, () => this.run(true));
-    if (limits.length > 0 && cluster.leader() === cluster.nodeId) void this.#divide(limits);
+    if (limits.length > 0 && cluster.raft.leader() === cluster.nodeId) void this.#divide(limits);
     else this.#grants.clear();
   }
 
@@ -66,14 +66,15 @@ export class SeriesLimitRounds {
   async #divide(limits: readonly SeriesLimit[]): Promise<void> {
     if (this.#isDividing) return;
     this.#isDividing = true;
-    const live = this.#deps.cluster.members().filter(({ state }) => isLiving(state));
+    const live = this.#deps.cluster.members.all().filter(({ state }) => isLiving(state));
     const ofNodes = await Promise.all(
       live.map(async ({ meta: { id } }) => [id, await this.#exchange(id)] as const),
     );
     this.#isDividing = false;
     this.#grants = new Map();
     const all = ofNodes.flatMap(([, reports]) => reports);
-    if (!areComplete(all, JSON.stringify(limits), this.#deps.cluster.table()?.shards.length ?? 0)) return;
+    if (!areComplete(all, JSON.stringify(limits), this.#deps.cluster.shards.table()?.shards.length ?? 0))
+      return;
     const grants = grantsFor(all);
     for (const [node, reports] of ofNodes) {
       this.#grants.set(node, Object.fromEntries(reports.map(({ id }) => [id, grants.get(id) ?? []])));
@@ -82,7 +83,7 @@ export class SeriesLimitRounds {
   }
 
   #fullGroups(): readonly string[] {
-    const entry = this.#deps.cluster.keyed('policy').get(fullGroupsKey);
+    const entry = this.#deps.cluster.raft.keyed('policy').get(fullGroupsKey);
     return entry === undefined ? [] : readJson<string[]>(entry);
   }
 
@@ -93,7 +94,7 @@ export class SeriesLimitRounds {
     const full = fullGroupsOf(reports, before);
     if (isDeepStrictEqual(full, before)) return;
     try {
-      await cluster.propose({
+      await cluster.raft.propose({
         kind: 'updateEntries',
         updates: [putJson('policy', fullGroupsKey, full, neverMs)],
       });

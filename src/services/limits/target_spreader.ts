@@ -4,7 +4,7 @@
  */
 import { type LargeTarget, largeTargetsCall } from '../../actors/index.ts';
 import { neverMs, putJson } from '../../alerts/state/index.ts';
-import { type ClusterNode, type EntryUpdate, spreadKey, spreadRules } from '../../cluster/index.ts';
+import { type ClusterParts, type EntryUpdate, spreadKey, spreadRules } from '../../cluster/index.ts';
 import { type Clock, errorText, type Logger, repeat, type Timer } from '../../lib/base/index.ts';
 import type { Calls } from '../../lib/calls/index.ts';
 import { compileScope } from '../../lib/model/index.ts';
@@ -20,7 +20,7 @@ const seriesBytes = 1_000;
 const memoryShareMax = 0.7;
 
 interface Deps {
-  readonly cluster: Pick<ClusterNode, 'keyed' | 'table' | 'members' | 'controlMembers' | 'propose'>;
+  readonly cluster: ClusterParts<'members' | 'raft' | 'shards'>;
   readonly calls: Pick<Calls, 'here'>;
   readonly flags: { readonly clusterReplicationFactor: number };
   readonly settings: { readonly memoryLimitBytes?: number };
@@ -57,7 +57,7 @@ export class TargetSpreader {
     const { cluster, log } = this.#deps;
     try {
       const updates = await this.#updates();
-      if (updates.length > 0) await cluster.propose({ kind: 'updateEntries', updates });
+      if (updates.length > 0) await cluster.raft.propose({ kind: 'updateEntries', updates });
     } catch (error) {
       log.debug({ err: errorText(error) }, 'Failed to look for large targets; retrying');
     }
@@ -65,16 +65,16 @@ export class TargetSpreader {
 
   async #updates(): Promise<EntryUpdate[]> {
     const { cluster, calls, flags, settings, log } = this.#deps;
-    const table = cluster.table();
+    const table = cluster.shards.table();
     if (table === undefined) return [];
-    const policy = policyInForce(cluster)?.policy ?? {};
-    const made = spreadRules(cluster.keyed('policy').entries());
+    const policy = policyInForce(cluster.raft)?.policy ?? {};
+    const made = spreadRules(cluster.raft.keyed('policy').entries());
     if (policy.spreadsTargets === false)
       return made.map(({ job }) => ({ space: 'policy', remove: spreadKey(job) }));
-    const members = cluster
-      .controlMembers()
+    const members = cluster.members
+      .committed()
       .filter(({ role, status }) => role === 'node' && status === 'active');
-    const alive = cluster.members().filter(({ state }) => state === 'alive');
+    const alive = cluster.members.all().filter(({ state }) => state === 'alive');
     // Until every member has the rule, queries are not pushed down.
     if (!members.every(({ id }) => alive.some(({ meta }) => meta.id === id))) return [];
     const nodes = members.length;

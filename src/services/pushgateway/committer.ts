@@ -4,7 +4,7 @@
  */
 
 import {
-  type ClusterNode,
+  type ClusterParts,
   type EntryUpdate,
   ProposalError,
   proposalErrorCodes,
@@ -24,7 +24,7 @@ export type Outcome =
   | { readonly kind: 'retry' }
   | { readonly kind: 'refused'; readonly status: number; readonly message: string };
 
-type Cluster = Pick<ClusterNode, 'isLeader' | 'term' | 'keyed' | 'proposer'>;
+type Cluster = ClusterParts<'raft'>;
 
 interface Waiting {
   readonly change: Change;
@@ -74,7 +74,7 @@ export class Committer {
   }
 
   #leadsIn(term: number): boolean {
-    return this.#cluster.isLeader() && this.#cluster.term() === term;
+    return this.#cluster.raft.isLeader() && this.#cluster.raft.term() === term;
   }
 
   async #drain(): Promise<void> {
@@ -113,7 +113,7 @@ export class Committer {
 
   *#buildIndex(): Steps<GroupIndex> {
     const index = new GroupIndex();
-    for (const entry of [...this.#cluster.keyed('push').entries()]) {
+    for (const entry of [...this.#cluster.raft.keyed('push').entries()]) {
       yield* index.put(entry, decodeGroup(entry.payload));
       yield;
     }
@@ -155,6 +155,6 @@ export class Committer {
 
   async #propose(term: number, updates: readonly EntryUpdate[]): Promise<void> {
     if (!this.#leadsIn(term)) throw new ProposalError(proposalErrorCodes.noLeader, 'the leader has changed');
-    await this.#cluster.proposer.proposeAsLeader({ kind: 'updateEntries', updates });
+    await this.#cluster.raft.proposer.proposeAsLeader({ kind: 'updateEntries', updates });
   }
 }

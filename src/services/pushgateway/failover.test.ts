@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type EntryUpdate, type KeyedEntry, ProposalError, proposalErrorCodes } from '../../cluster/index.ts';
+import { fakeCluster } from '../../cluster/testing/fake_cluster.ts';
 import { systemClock as clock, silentLogger } from '../../lib/base/index.ts';
 import type { Change } from './changes.ts';
 import { Committer } from './committer.ts';
@@ -25,24 +26,26 @@ function leader(fault?: 'lost' | 'late'): Committer {
   return new Committer({
     clock,
     log: silentLogger,
-    cluster: {
-      isLeader: () => true,
-      term: () => 2,
-      keyed: () => ({ get: (key) => entries.get(key), entries: () => entries.values() }),
-      proposer: {
-        probeQuorum: () => assert.fail('not used'),
-        proposeAsLeader: async (command) => {
-          assert.equal(command.kind, 'updateEntries');
-          log.push(...command.updates.filter(({ space }) => space === 'push'));
-          if (isFaultDue && log.length > 0) {
-            isFaultDue = false;
-            if (fault === 'lost') log.length = 0;
-            throw new ProposalError(proposalErrorCodes.uncertain, 'timeout');
-          }
-          for (const update of log) if ('put' in update) entries.set(update.put.key, update.put);
+    cluster: fakeCluster({
+      raft: {
+        isLeader: () => true,
+        term: () => 2,
+        keyed: () => ({ get: (key) => entries.get(key), entries: () => entries.values() }),
+        proposer: {
+          probeQuorum: () => assert.fail('not used'),
+          proposeAsLeader: async (command) => {
+            assert.equal(command.kind, 'updateEntries');
+            log.push(...command.updates.filter(({ space }) => space === 'push'));
+            if (isFaultDue && log.length > 0) {
+              isFaultDue = false;
+              if (fault === 'lost') log.length = 0;
+              throw new ProposalError(proposalErrorCodes.uncertain, 'timeout');
+            }
+            for (const update of log) if ('put' in update) entries.set(update.put.key, update.put);
+          },
         },
       },
-    },
+    }),
   });
 }
 
@@ -70,6 +73,6 @@ test('a proposal that timed out counts towards the limits only if it was committ
 
 test('the record of removed groups from before cluster version 0.5 is read', () => {
   const entry = { key: 'removed', payload: Buffer.from('[[20000,["b"]],[0,["a"]]]'), expiresAtMs: 1 };
-  const cluster = { keyed: () => ({ get: () => entry, entries: () => [].values() }) };
-  assert.deepEqual(removedGroupIds(cluster), ['b', 'a']);
+  const cluster = fakeCluster({ raft: { keyed: () => ({ get: () => entry, entries: () => [].values() }) } });
+  assert.deepEqual(removedGroupIds(cluster.raft), ['b', 'a']);
 });

@@ -118,7 +118,8 @@ export class Gateway {
     const { expiresAtMs } = backedUp;
     if (!Number.isSafeInteger(expiresAtMs) || expiresAtMs <= clock.nowMs()) return 'expired';
     const group = decodeGroup(Buffer.from(backedUp.group, 'base64'));
-    if ((cluster.keyed('push').get(keyOf(group.labels))?.expiresAtMs ?? 0) > clock.nowMs()) return 'present';
+    if ((cluster.raft.keyed('push').get(keyOf(group.labels))?.expiresAtMs ?? 0) > clock.nowMs())
+      return 'present';
     // A group that cannot be rendered must not reach the Raft log.
     await this.#rendering(() => runSteps(newPace(clock), renderGroupsJson([group])));
     await this.#commit({
@@ -156,7 +157,7 @@ export class Gateway {
     const endMs = clock.monotonicMs() + commitDeadlineMs;
     let unansweredTerm = -1;
     for (let leftMs = commitDeadlineMs; leftMs > 0; leftMs = Math.floor(endMs - clock.monotonicMs())) {
-      const [leader, term] = [cluster.leader(), cluster.term()];
+      const [leader, term] = [cluster.raft.leader(), cluster.raft.term()];
       if (leader !== undefined && term > unansweredTerm) {
         const outcome = await submitTo(leader, change, term, leftMs).catch(() => undefined);
         if (outcome === undefined) unansweredTerm = term;

@@ -42,9 +42,9 @@ export class Replica {
   async #markLeftovers(times: Omit<PushTakeover, 'groupIds'>): Promise<void> {
     const { cluster, clock, markLeftovers } = this.#deps;
     const pace = newPace(clock);
-    const groupIds = removedGroupIds(cluster);
+    const groupIds = removedGroupIds(cluster.raft);
     // Also the groups that have expired and are not removed yet.
-    for (const group of decodeAll([...cluster.keyed('push').entries()])) {
+    for (const group of decodeAll([...cluster.raft.keyed('push').entries()])) {
       groupIds.push(storageId(group));
       if (pace.due) await pace.pause();
     }
@@ -54,19 +54,21 @@ export class Replica {
   /** After a restart, the replica is an old snapshot that may contain deleted groups. */
   #isUsable(): boolean {
     const { cluster } = this.#deps;
-    this.#hasCaughtUp ||= cluster.readyForService && !cluster.isProvisional;
+    this.#hasCaughtUp ||= cluster.shards.readyForService && !cluster.shards.isProvisional;
     return this.#hasCaughtUp;
   }
 
   liveEntries(): KeyedEntry[] {
     const nowMs = this.#deps.clock.nowMs();
-    return [...this.#deps.cluster.keyed('push').entries()].filter(({ expiresAtMs }) => expiresAtMs > nowMs);
+    return [...this.#deps.cluster.raft.keyed('push').entries()].filter(
+      ({ expiresAtMs }) => expiresAtMs > nowMs,
+    );
   }
 
   /** Includes every acknowledged change, or is the last known state if no leader responds. */
   async read(): Promise<Iterable<Group>> {
     const { cluster } = this.#deps;
-    if (!cluster.isFrozen) await cluster.catchUp(catchUpDeadlineMs);
+    if (!cluster.raft.isFrozen) await cluster.raft.catchUp(catchUpDeadlineMs);
     if (!this.#isUsable())
       throw new PushError(503, 'this node has not caught up with the cluster since it started');
     return decodeAll(this.liveEntries());
@@ -78,7 +80,7 @@ export class Replica {
    */
   async #leaveToOtherNode(): Promise<void> {
     const { cluster } = this.#deps;
-    if (this.#wasStandIn && !cluster.isFrozen && (await cluster.catchUp(catchUpDeadlineMs)))
+    if (this.#wasStandIn && !cluster.raft.isFrozen && (await cluster.raft.catchUp(catchUpDeadlineMs)))
       await this.#sampler.handOver(this.liveEntries());
     this.#wasStandIn = false;
     this.#sampler.reset();
@@ -89,13 +91,13 @@ export class Replica {
     const { cluster } = this.#deps;
     if (this.#isSampling || !this.#isUsable()) return;
     this.#isSampling = true;
-    if (this.#tableVersion !== cluster.table()?.version) this.#sampler.takeOverAgain();
-    this.#tableVersion = cluster.table()?.version;
+    if (this.#tableVersion !== cluster.shards.table()?.version) this.#sampler.takeOverAgain();
+    this.#tableVersion = cluster.shards.table()?.version;
     try {
       // A scrape job may label the groups differently, so none counts as continued.
       if (this.jobs.review()) await this.#sampler.handOver([]);
-      else if (cluster.isLeader() || cluster.standIn() === cluster.nodeId) {
-        this.#wasStandIn = !cluster.isLeader();
+      else if (cluster.raft.isLeader() || cluster.shards.standIn() === cluster.nodeId) {
+        this.#wasStandIn = !cluster.raft.isLeader();
         await this.#sampler.write(this.liveEntries());
       } else await this.#leaveToOtherNode();
       cluster.problems.clear(problemCode);

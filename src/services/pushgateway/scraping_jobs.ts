@@ -1,6 +1,6 @@
 /** The cluster's own jobs that scrape the Pushgateway. While there is one, the built-in writes pause. */
 import type { IncomingHttpHeaders } from 'node:http';
-import type { ClusterNode } from '../../cluster/index.ts';
+import type { ClusterParts } from '../../cluster/index.ts';
 import {
   clusterHeader,
   digestOf,
@@ -11,7 +11,7 @@ import {
 import type { Clock, Logger } from '../../lib/base/index.ts';
 
 export interface ScrapingJobsDeps {
-  readonly cluster: ClusterNode;
+  readonly cluster: ClusterParts<'nodeId' | 'problems' | 'raft' | 'shards'>;
   readonly clock: Clock;
   readonly log: Logger;
   readonly scrapeConfigs: () => readonly ScrapeConfig[];
@@ -54,7 +54,7 @@ export class ScrapingJobs {
     const { cluster, log } = this.#deps;
     const expiresAtMs = Math.max(0, ...scrapers.map(([, untilMs]) => untilMs));
     const put = { key, payload: Buffer.from(JSON.stringify(scrapers)), expiresAtMs };
-    cluster
+    cluster.raft
       .propose({ kind: 'updateEntries', updates: [{ space: 'pushState', put }] })
       .catch((error: unknown) => log.debug({ err: error }, 'Failed to record a scrape of the Pushgateway'));
   }
@@ -62,7 +62,7 @@ export class ScrapingJobs {
   #isFromThisCluster(headers: IncomingHttpHeaders): boolean {
     const { cluster } = this.#deps;
     if (headers['user-agent']?.startsWith('Torchring/') !== true) return false;
-    return headers[clusterHeader] === digestOf(cluster.group()?.groupId ?? '');
+    return headers[clusterHeader] === digestOf(cluster.raft.group()?.groupId ?? '');
   }
 
   /** Drops the targets that have left this node's list, and returns whether any remains. Every node calls it each second. */
@@ -77,7 +77,7 @@ export class ScrapingJobs {
       return isListed || !listed.has(id);
     });
     this.#listed = listed;
-    if (active.length < recorded.length && !this.#deps.cluster.isFrozen) this.#record(active);
+    if (active.length < recorded.length && !this.#deps.cluster.raft.isFrozen) this.#record(active);
     return active.length > 0;
   }
 
@@ -87,14 +87,14 @@ export class ScrapingJobs {
    */
   #recorded(): Scraper[] {
     const { cluster, clock } = this.#deps;
-    const record = cluster.keyed('pushState').get(key);
+    const record = cluster.raft.keyed('pushState').get(key);
     if (record === undefined) return [];
     const configs = this.#configs();
     const listed: unknown = JSON.parse(Buffer.from(record.payload).toString());
     // The record of release 0.3.0 names no job.
     const scrapers: Scraper[] = Array.isArray(listed) ? listed : [];
     return scrapers.filter(
-      ([job, untilMs]) => configs.has(job) && (cluster.isFrozen || untilMs > clock.nowMs()),
+      ([job, untilMs]) => configs.has(job) && (cluster.raft.isFrozen || untilMs > clock.nowMs()),
     );
   }
 

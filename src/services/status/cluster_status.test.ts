@@ -15,17 +15,21 @@ function statusOfA(asked: string[]): ClusterStatus {
   const cluster = {
     nodeId: 'a',
     health: { records: [], demoted: [] },
-    isFrozen: false,
-    leader: () => 'a',
-    term: () => 1,
-    catchUp: async () => true,
-    hasUnlistedData: () => false,
-    keyed: () => new Map(),
     recovery: { lostVoters: [] },
-    members: () => [...'abc'].map((id) => ({ meta: { id, startedAtMs: 0 }, state: 'alive' }) as Member),
-    controlMembers: () => Object.entries(statuses).map(([id, status]) => ({ id, status })),
-    table: () => ({ version: 1, shards: [singleEntry('a', 1)] }),
-    group: () => ({ groupId: 'g', voters: ['a'] }),
+    raft: {
+      isFrozen: false,
+      leader: () => 'a',
+      term: () => 1,
+      catchUp: async () => true,
+      keyed: () => new Map(),
+      group: () => ({ groupId: 'g', voters: ['a'] }),
+    },
+    members: {
+      hasUnlistedData: () => false,
+      all: () => [...'abc'].map((id) => ({ meta: { id, startedAtMs: 0 }, state: 'alive' }) as Member),
+      committed: () => Object.entries(statuses).map(([id, status]) => ({ id, status })),
+    },
+    shards: { table: () => ({ version: 1, shards: [singleEntry('a', 1)] }) },
   } as unknown as Deps['cluster'];
   const full = { code: 'disk_full', severity: 'error', message: 'No space' } as const;
   const network = new CallNetwork();

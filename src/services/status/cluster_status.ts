@@ -1,7 +1,7 @@
 /** Gathers the inputs of the verdict, for `/api/v1/cluster` and for the status metrics. */
 
 import { problemsCall } from '../../actors/index.ts';
-import type { ClusterNode } from '../../cluster/index.ts';
+import type { ClusterParts } from '../../cluster/index.ts';
 import type { Clock, Problem } from '../../lib/base/index.ts';
 import type { Calls } from '../../lib/calls/index.ts';
 import type { ClusterLayout, ClusterOverview, Verdict } from '../../server/api/index.ts';
@@ -16,7 +16,7 @@ const catchUpMs = 1_000;
 
 interface Deps {
   readonly name: string;
-  readonly cluster: KnownCluster & Pick<ClusterNode, 'catchUp' | 'recovery'>;
+  readonly cluster: KnownCluster & ClusterParts<'raft' | 'recovery'>;
   readonly calls: Pick<Calls, 'node' | 'all'>;
   readonly notifier: () => string | undefined;
   readonly layout: StoreLayout;
@@ -34,7 +34,7 @@ export class ClusterStatus {
   async view(): Promise<ClusterOverview> {
     const { cluster, calls } = this.#deps;
     // Makes a change just made through another node visible here. That needs a leader.
-    if (!cluster.isFrozen && cluster.leader() !== undefined) await cluster.catchUp(catchUpMs);
+    if (!cluster.raft.isFrozen && cluster.raft.leader() !== undefined) await cluster.raft.catchUp(catchUpMs);
     const state = this.#state();
     const senders = new Set(state.movements.filter(({ waiting }) => !waiting).map(({ from }) => from));
     const live = state.members.filter((member) => member.state === 'alive').map(({ id }) => id);
@@ -58,8 +58,8 @@ export class ClusterStatus {
   async #judge(state: ClusterLayout, nodes: readonly string[]): Promise<ClusterOverview> {
     const { cluster, layout, clock } = this.#deps;
     const known = new Set(state.members.map(({ id }) => id));
-    const expected = cluster.controlMembers().filter(({ status }) => status !== 'forgotten');
-    const unlisted = cluster.members().filter((one) => cluster.hasUnlistedData(one));
+    const expected = cluster.members.committed().filter(({ status }) => status !== 'forgotten');
+    const unlisted = cluster.members.all().filter((one) => cluster.members.hasUnlistedData(one));
     const lists = await Promise.all(nodes.map((node) => this.#problemsOf(node)));
     const problems = lists.flatMap((list) => list ?? []);
     problems.sort((a, b) => Number(b.severity === 'error') - Number(a.severity === 'error'));

@@ -1,7 +1,7 @@
 /** The cluster as one node knows it, in the shape of `/api/v1/cluster`. */
 
 import {
-  type ClusterNode,
+  type ClusterParts,
   dataNodes,
   type Member,
   maintenanceKey,
@@ -12,19 +12,7 @@ import { unsettledMs } from '../../lib/model/index.ts';
 import type { ClusterLayout, ClusterMemberView } from '../../server/api/index.ts';
 import { movementsOf } from './movements.ts';
 
-export type KnownCluster = Pick<
-  ClusterNode,
-  | 'nodeId'
-  | 'leader'
-  | 'isFrozen'
-  | 'members'
-  | 'controlMembers'
-  | 'table'
-  | 'group'
-  | 'term'
-  | 'keyed'
-  | 'hasUnlistedData'
-> & { readonly health: Pick<ClusterNode['health'], 'records' | 'demoted'> };
+export type KnownCluster = ClusterParts<'members' | 'nodeId' | 'raft' | 'shards' | 'health'>;
 
 export function clusterView(
   name: string,
@@ -32,12 +20,12 @@ export function clusterView(
   notifier: string | undefined,
   clock: Clock,
 ): ClusterLayout {
-  const table = cluster.table();
+  const table = cluster.shards.table();
   const shards = table?.shards ?? [];
   const owned = new Map<string, number>();
   for (const { owner } of shards) owned.set(owner, (owned.get(owner) ?? 0) + 1);
-  const known = cluster.members().filter(({ state }) => state !== 'forgotten');
-  const statuses = new Map(cluster.controlMembers().map(({ id, status }) => [id, status]));
+  const known = cluster.members.all().filter(({ state }) => state !== 'forgotten');
+  const statuses = new Map(cluster.members.committed().map(({ id, status }) => [id, status]));
   const { demoted } = cluster.health;
   const starting = startingMembers(known);
   const members = known.map((member): ClusterMemberView => {
@@ -54,14 +42,14 @@ export function clusterView(
       ...(isStarting && { isStarting, since: new Date(startedAtMs).toISOString() }),
       ...(demoted.includes(id) && { isDemoted: true }),
       ...(until !== undefined && { maintenanceUntil: until }),
-      ...(cluster.hasUnlistedData(member) && { hasUnlistedData: true }),
+      ...(cluster.members.hasUnlistedData(member) && { hasUnlistedData: true }),
     };
   });
   return {
     name,
     self: cluster.nodeId,
-    leader: cluster.leader() ?? null,
-    frozen: cluster.isFrozen,
+    leader: cluster.raft.leader() ?? null,
+    frozen: cluster.raft.isFrozen,
     notifier: notifier ?? null,
     version: table?.version ?? 0,
     members: members.sort((a, b) => (a.id < b.id ? -1 : 1)),
@@ -73,7 +61,7 @@ export function clusterView(
     movements: movementsOf(
       shards,
       known.filter(
-        ({ meta }) => !demoted.includes(meta.id) && (!cluster.isFrozen || meta.lacksState !== true),
+        ({ meta }) => !demoted.includes(meta.id) && (!cluster.raft.isFrozen || meta.lacksState !== true),
       ),
     ),
     placement: (table?.placement?.jobs ?? []).map(({ job, labels, mixedUntilMs }) => {
@@ -86,7 +74,7 @@ export function clusterView(
 
 /** RFC 3339; undefined unless the node is under maintenance. */
 export function maintenanceUntil(cluster: KnownCluster, nodeId: string, clock: Clock): string | undefined {
-  const untilMs = cluster.keyed('feature').get(maintenanceKey(nodeId))?.expiresAtMs ?? 0;
+  const untilMs = cluster.raft.keyed('feature').get(maintenanceKey(nodeId))?.expiresAtMs ?? 0;
   return untilMs > clock.nowMs() ? new Date(untilMs).toISOString() : undefined;
 }
 
@@ -110,7 +98,7 @@ function memberView(
 }
 
 function controlGroup(cluster: KnownCluster): ClusterLayout['controlGroup'] {
-  const group = cluster.group();
+  const group = cluster.raft.group();
   if (group === undefined) return null;
-  return { id: group.groupId, term: cluster.term(), voters: [...group.voters].sort() };
+  return { id: group.groupId, term: cluster.raft.term(), voters: [...group.voters].sort() };
 }

@@ -3,7 +3,7 @@
  * samples, rules hold their state, and the nodes' own metrics may be among the refused samples.
  */
 import { type OutgoingOptions, outgoingLabels, type PostedAlert } from '../../alerts/rules/index.ts';
-import type { ClusterNode } from '../../cluster/index.ts';
+import type { ClusterParts } from '../../cluster/index.ts';
 import { type Clock, errorText, type Logger, repeat, type Timer } from '../../lib/base/index.ts';
 import { Labels } from '../../lib/model/index.ts';
 import { fullOwners } from '../../storage/shards/index.ts';
@@ -16,7 +16,7 @@ const lifetimeMs = 4 * 60_000;
 const labels = Labels.fromRecord({ alertname: 'TorchringDiskFull', severity: 'critical' });
 
 interface Deps {
-  readonly cluster: Pick<ClusterNode, 'nodeId' | 'table' | 'members'>;
+  readonly cluster: ClusterParts<'members' | 'nodeId' | 'shards'>;
   readonly status: Pick<ClusterStatus, 'view'>;
   /** Undefined until the node is configured. */
   readonly outgoing: () => OutgoingOptions | undefined;
@@ -32,10 +32,10 @@ export function watchFullDisks(deps: Deps): Timer {
   let sinceMs: number | undefined;
   let sent: PostedAlert | undefined;
   const check = async (): Promise<void> => {
-    const table = cluster.table();
+    const table = cluster.shards.table();
     if (table === undefined) return;
-    const full = cluster
-      .members()
+    const full = cluster.members
+      .all()
       .filter(({ state, meta }) => meta.isDiskFull && ['alive', 'suspect'].includes(state));
     const owners = fullOwners(
       table,

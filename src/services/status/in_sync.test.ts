@@ -10,14 +10,16 @@ test('a node is in sync once its own transfers have ended, and then stays in syn
     return probe.pending({
       nodeId: 'b',
       health: { demoted: [] },
-      catchUp: async () => hasLeader,
-      members: () => ['a', 'b', 'c'].map((id) => ({ state: 'alive', meta: { id } })),
-      table: () => ({
-        shards: [
-          { owner: 'a', replicas: ['a', 'b', 'c'], inSync, holders },
-          { owner: 'b', replicas: ['b', 'down'], inSync: ['b'], holders: [] },
-        ],
-      }),
+      raft: { catchUp: async () => hasLeader },
+      members: { all: () => ['a', 'b', 'c'].map((id) => ({ state: 'alive', meta: { id } })) },
+      shards: {
+        table: () => ({
+          shards: [
+            { owner: 'a', replicas: ['a', 'b', 'c'], inSync, holders },
+            { owner: 'b', replicas: ['b', 'down'], inSync: ['b'], holders: [] },
+          ],
+        }),
+      },
     } as unknown as SyncingCluster);
   };
   assert.equal(await pending(['a', 'b'], [], false), 'the Raft leader');

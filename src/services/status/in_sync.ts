@@ -1,12 +1,10 @@
 /** Decides `/-/in-sync`: whether this node has caught up since it started, so that the next one may restart. */
 
-import type { ClusterNode } from '../../cluster/index.ts';
+import type { ClusterParts } from '../../cluster/index.ts';
 import type { Clock } from '../../lib/base/index.ts';
 import { movementsOf } from './movements.ts';
 
-export type SyncingCluster = Pick<ClusterNode, 'nodeId' | 'catchUp' | 'table' | 'members'> & {
-  readonly health: { readonly demoted: readonly string[] };
-};
+export type SyncingCluster = ClusterParts<'members' | 'nodeId' | 'raft' | 'shards' | 'health'>;
 
 const catchUpMs = 2_000;
 /** The leader assigns shards shortly after a node has joined or caught up, which can start further transfers. */
@@ -39,9 +37,9 @@ export class InSyncProbe {
 
 async function pendingWork(cluster: SyncingCluster): Promise<string | undefined> {
   // The table from before the restart still lists this node as in sync.
-  if (!(await cluster.catchUp(catchUpMs))) return 'the Raft leader';
-  const working = cluster.members().filter(({ meta }) => !cluster.health.demoted.includes(meta.id));
-  const { length } = movementsOf(cluster.table()?.shards ?? [], working).filter(
+  if (!(await cluster.raft.catchUp(catchUpMs))) return 'the Raft leader';
+  const working = cluster.members.all().filter(({ meta }) => !cluster.health.demoted.includes(meta.id));
+  const { length } = movementsOf(cluster.shards.table()?.shards ?? [], working).filter(
     ({ from, to, waiting }) => !waiting && (from === cluster.nodeId || to === cluster.nodeId),
   );
   return length > 0 ? `shard transfers (${length} left)` : undefined;

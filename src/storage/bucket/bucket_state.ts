@@ -2,7 +2,7 @@
 import {
   type BucketChange,
   bucketEntries,
-  type ClusterNode,
+  type ClusterParts,
   type ControlCommand,
   generationOf,
   lastDeletionNumber,
@@ -22,23 +22,23 @@ const raftDeadlineMs = 10_000;
 /** Returns a state that reflects the command, and all that was committed before the call. */
 const syncCall: LocalCall<ControlCommand | undefined, BucketState> = localCall('syncBucket');
 
-export function bucketState(cluster: Pick<ClusterNode, 'keyed' | 'controlMembers' | 'term'>): BucketState {
-  const members = cluster
-    .controlMembers()
+export function bucketState(cluster: ClusterParts<'members' | 'raft'>): BucketState {
+  const members = cluster.members
+    .committed()
     .filter(({ role, status }) => role === 'node' && (status === 'active' || status === 'draining'))
     .map(({ id }) => id);
   return {
-    ...bucketEntries(cluster.keyed('bucket'), members),
+    ...bucketEntries(cluster.raft.keyed('bucket'), members),
     members,
-    generation: generationOf(cluster.term()),
-    lastDeletion: lastDeletionNumber(cluster.keyed('deletion')),
+    generation: generationOf(cluster.raft.term()),
+    lastDeletion: lastDeletionNumber(cluster.raft.keyed('deletion')),
   };
 }
 
-export function handleBucketSync(calls: CallHandlers, cluster: ClusterNode): void {
+export function handleBucketSync(calls: CallHandlers, cluster: ClusterParts<'members' | 'raft'>): void {
   calls.handle(syncCall, async (command) => {
-    if (command !== undefined) await cluster.propose(command, raftDeadlineMs);
-    else if (!(await cluster.catchUp(raftDeadlineMs)))
+    if (command !== undefined) await cluster.raft.propose(command, raftDeadlineMs);
+    else if (!(await cluster.raft.catchUp(raftDeadlineMs)))
       throw new CodedError('unavailable', 'the cluster has no quorum');
     return bucketState(cluster);
   });

@@ -1,6 +1,6 @@
 /** The cluster's numbered deletions on the control thread: commits new ones, and lists them for the workers. */
 import {
-  type ClusterNode,
+  type ClusterParts,
   deletionKey,
   deletionNumber,
   generationOf,
@@ -38,7 +38,7 @@ const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
 interface Parts {
-  readonly cluster: Pick<ClusterNode, 'keyed' | 'propose' | 'subscribe' | 'catchUp' | 'isFrozen' | 'term'>;
+  readonly cluster: ClusterParts<'events' | 'raft'>;
   /** Calls `take` with each reachable node's deletions after that number. */
   readonly askPeers: (after: number, take: (list: DeletionList) => void) => void;
   readonly onChange: () => void;
@@ -83,7 +83,7 @@ export class DeletionLog {
    */
   get isRestoring(): boolean {
     this.#refresh();
-    return !this.#remembered.isLoaded || (this.#lost.length > 0 && !this.#parts.cluster.isFrozen);
+    return !this.#remembered.isLoaded || (this.#lost.length > 0 && !this.#parts.cluster.raft.isFrozen);
   }
 
   /** Resolves once the listed deletions are saved to disk, or saving them has failed. */
@@ -93,11 +93,11 @@ export class DeletionLog {
   }
 
   get #generation(): number {
-    return Math.min(generationOf(this.#parts.cluster.term()), generationMax);
+    return Math.min(generationOf(this.#parts.cluster.raft.term()), generationMax);
   }
 
   #refresh(): void {
-    const space = this.#parts.cluster.keyed('deletion');
+    const space = this.#parts.cluster.raft.keyed('deletion');
     const [last, generation] = [lastDeletionNumber(space), this.#generation];
     if (!this.#remembered.isLoaded || this.#seen === `${generation}/${last}`) return;
     this.#seen = `${generation}/${last}`;
@@ -134,7 +134,7 @@ export class DeletionLog {
     while (this.#lost.length > 0 && !signal.aborted) {
       try {
         // After a start, the deletion may be in a part of the log that is not applied yet.
-        if (!(await cluster.catchUp(pollMs))) throw new CodedError('unavailable', 'there is no quorum');
+        if (!(await cluster.raft.catchUp(pollMs))) throw new CodedError('unavailable', 'there is no quorum');
         this.#seen = '';
         this.#refresh();
         for (const { id, number, deletion, expiresAtMs } of this.#lost) {
@@ -157,7 +157,7 @@ export class DeletionLog {
 
   start(): void {
     void this.#remembered.load().then(() => this.#stopped.signal.aborted || this.#parts.onChange());
-    this.#unsubscribe = this.#parts.cluster.subscribe({
+    this.#unsubscribe = this.#parts.cluster.events.subscribe({
       onFrozen: () => this.#learn(),
       onEntries: (space) => {
         if (space === 'deletion') this.#parts.onChange();
@@ -185,18 +185,18 @@ export class DeletionLog {
   async #propose(payload: Uint8Array, id: number, above: number, expiresAtMs: number): Promise<number> {
     const { cluster, clock } = this.#parts;
     for (const endMs = clock.monotonicMs() + commitDeadlineMs; clock.monotonicMs() < endMs; ) {
-      const last = Math.max(above, this.list.last, lastDeletionNumber(cluster.keyed('deletion')));
+      const last = Math.max(above, this.list.last, lastDeletionNumber(cluster.raft.keyed('deletion')));
       const number = Math.max(last + 1, this.#generation * deletionsPerGeneration + Math.ceil(clock.nowMs()));
       const key = deletionKey(number);
-      await cluster.propose({ kind: 'recordDeletion', entry: { key, payload, expiresAtMs } });
-      const stored = cluster.keyed('deletion').get(key);
+      await cluster.raft.propose({ kind: 'recordDeletion', entry: { key, payload, expiresAtMs } });
+      const stored = cluster.raft.keyed('deletion').get(key);
       if (stored !== undefined && decode(stored.payload).id === id) return number;
     }
     throw new CodedError('unavailable', 'too many deletions are running at once; repeat the request');
   }
 
   #assertRoom(bytes: number): void {
-    const stored = [...this.#parts.cluster.keyed('deletion').entries()];
+    const stored = [...this.#parts.cluster.raft.keyed('deletion').entries()];
     const total = stored.reduce((sum, { payload }) => sum + payload.length, bytes);
     if (stored.length < limits.entries && total <= limits.bytes) return;
     throw new CodedError(
@@ -209,11 +209,11 @@ export class DeletionLog {
   #learn(): void {
     const { cluster, clock, askPeers, onChange } = this.#parts;
     this.#poll?.cancel();
-    if (!cluster.isFrozen && this.#learned === undefined) return;
+    if (!cluster.raft.isFrozen && this.#learned === undefined) return;
     this.#poll = clock.after(pollMs, () => this.#learn());
     const known = this.list;
     const take = ({ last, entries }: DeletionList): void => {
-      if (!cluster.isFrozen || last <= this.list.last || this.#lost.length > 0) return;
+      if (!cluster.raft.isFrozen || last <= this.list.last || this.#lost.length > 0) return;
       this.#learned = { last, entries: [...known.entries, ...entries] };
       onChange();
     };
@@ -222,8 +222,8 @@ export class DeletionLog {
       this.#learned = undefined;
       onChange();
     };
-    if (cluster.isFrozen) askPeers(known.last, take);
-    else cluster.catchUp(pollMs).then(forget, () => undefined);
+    if (cluster.raft.isFrozen) askPeers(known.last, take);
+    else cluster.raft.catchUp(pollMs).then(forget, () => undefined);
   }
 }
 

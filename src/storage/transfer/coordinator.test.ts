@@ -11,8 +11,8 @@ async function coordinate(request: object, responses: Record<string, object>) {
   const deps = {
     clock: systemClock,
     cluster: {
-      table: () => ({ version: 1, shards: [{ owner: 'a', inSync: nodes, replicas: nodes }] }),
-      member: () => ({ state: 'alive' }),
+      shards: { table: () => ({ version: 1, shards: [{ owner: 'a', inSync: nodes, replicas: nodes }] }) },
+      members: { get: () => ({ state: 'alive' }) },
     },
     execute: async (node: string, payload: Uint8Array) => {
       calls.push(`${node} ${decodeMessage<{ mode?: string }>(payload).header.mode ?? ''}`.trim());

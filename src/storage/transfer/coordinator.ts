@@ -1,6 +1,6 @@
 /** The called node's side of a transfer request: chooses the replicas that execute it. The client repeats what fails. */
 
-import type { ClusterNode, ShardEntry, ShardTable } from '../../cluster/index.ts';
+import type { ClusterParts, ShardEntry, ShardTable } from '../../cluster/index.ts';
 import { type Clock, CodedError, errorText } from '../../lib/base/index.ts';
 import type { StateKeeper } from './cluster_state.ts';
 import { placementForOlderClient, respondToOlderClient } from './older_clients.ts';
@@ -18,7 +18,7 @@ import {
 } from './protocol.ts';
 
 export interface CoordinatorDeps {
-  readonly cluster: Pick<ClusterNode, 'hasVersion' | 'table' | 'member' | 'nodeId'>;
+  readonly cluster: ClusterParts<'members' | 'nodeId' | 'shards'>;
   readonly clock: Clock;
   readonly state: StateKeeper;
   readonly retention: () => Pick<
@@ -31,7 +31,7 @@ export interface CoordinatorDeps {
 
 /** Rejects with CodedError `bad_data` or `unavailable`. */
 export async function coordinateTransfer(bytes: Uint8Array, deps: CoordinatorDeps): Promise<Uint8Array> {
-  const table = deps.cluster.table();
+  const table = deps.cluster.shards.table();
   if (table === undefined || table.version === 0) throw unavailable('the node has no shard table yet');
   return coordinate(bytes, table, deps);
 }
@@ -47,7 +47,7 @@ async function coordinate(bytes: Uint8Array, table: ShardTable, deps: Coordinato
   const { owner, inSync } = table.shards[request.shard] as ShardEntry;
   if (owner === '') throw unavailable(`shard ${request.shard} has no owner`);
   const others = inSync.filter((node) => node !== owner);
-  const living = others.filter((node) => cluster.member(node)?.state === 'alive');
+  const living = others.filter((node) => cluster.members.get(node)?.state === 'alive');
   const call = (node: string, changed?: ShardRequest): Promise<Uint8Array> =>
     deps.execute(node, changed ? encodeMessage(changed, body) : bytes).catch((cause) => {
       if (cause instanceof CodedError && cause.code === 'bad_data') throw cause;
@@ -85,12 +85,12 @@ function respondForCluster(request: ClusterRequest, table: ShardTable, deps: Coo
     (node) => node,
   ).values();
   return {
-    clusterId: cluster.member(cluster.nodeId)?.meta.groupId ?? '',
+    clusterId: cluster.members.get(cluster.nodeId)?.meta.groupId ?? '',
     shards: shards.length,
     placement,
     ...deps.retention(),
     listsGaps: true,
-    format: cluster.hasVersion('0.6') ? '0.6' : '0.5',
+    format: cluster.members.hasVersion('0.6') ? '0.6' : '0.5',
     bytesShare: Math.max(0, ...Array.from(ofNodes, ({ length }) => length)) / shards.length,
     nowMs: Math.floor(clock.nowMs()),
   } satisfies ClusterInfo;

@@ -79,7 +79,7 @@ async function runCases(cluster: VirtualCluster, batch: WriteBatch, cases: reado
     const asked = cases.map(async (one) => {
       await cluster.pause(world.between(0, withinMs));
       const reason = await differenceAt(
-        world.oneOf(nodes.filter((node) => node.cluster?.readyForService)),
+        world.oneOf(nodes.filter((node) => node.cluster?.shards.readyForService)),
         one,
       );
       if (reason !== undefined) one.verdict ??= { reason: `${when}: ${reason}` };

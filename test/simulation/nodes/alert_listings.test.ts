@@ -16,7 +16,7 @@ const states = { active: true, silenced: true, inhibited: true, muted: true, unp
 const signal = new AbortController().signal;
 
 function rolesIn({ nodes }: VirtualCluster): [leader: VirtualNode, follower: VirtualNode] {
-  const leads = (node: VirtualNode): boolean => node.cluster?.isLeader() === true;
+  const leads = (node: VirtualNode): boolean => node.cluster?.raft.isLeader() === true;
   return [nodes.find(leads) as VirtualNode, nodes.find((node) => !leads(node)) as VirtualNode];
 }
 
@@ -55,7 +55,7 @@ for (const [nodes, successor] of [
       await cluster.pause(10);
       leader.kill();
       cluster.network.mend(leader.id);
-      assert.deepEqual([...(follower.cluster?.keyed('alert').entries() ?? [])], []);
+      assert.deepEqual([...(follower.cluster?.raft.keyed('alert').entries() ?? [])], []);
       await untilListed(cluster, follower);
       await cluster.until('the page', () => sent.length > 0);
     }));

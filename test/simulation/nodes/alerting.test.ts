@@ -33,7 +33,7 @@ class Scenario {
   }
 
   get leader(): VirtualNode {
-    return this.cluster.nodes.find((node) => node.cluster?.isLeader()) as VirtualNode;
+    return this.cluster.nodes.find((node) => node.cluster?.raft.isLeader()) as VirtualNode;
   }
 
   async signal(value: number, node = this.leader): Promise<void> {
@@ -128,7 +128,7 @@ scenario(
     await it.signal(1);
     await it.expect(20, 'page');
     const written: string[] = [];
-    it.leader.cluster?.subscribe({ onEntries: (space) => written.push(space) });
+    it.leader.cluster?.events.subscribe({ onEntries: (space) => written.push(space) });
     await it.expect(200);
     assert.deepEqual(written, []);
   },

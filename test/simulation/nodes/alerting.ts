@@ -99,7 +99,7 @@ export class AlertingHistory {
     const fromMs = world.clock.nowMs();
     for (const fault of faults) {
       await cluster.pause(world.between(1_000, 12_000));
-      const leader = cluster.nodes.find((node) => node.cluster?.isLeader());
+      const leader = cluster.nodes.find((node) => node.cluster?.raft.isLeader());
       this.#victim = (world.random.below(2) === 0 ? leader : undefined) ?? world.oneOf(cluster.nodes);
       await this.#injure(this.#victim, fault);
       await cluster.whole();

@@ -147,7 +147,7 @@ test('another cluster is refused, and can adopt the bucket with its splits and d
     scene.cluster.bucket.onRequest = (_node, operation, key) => {
       if (operation === 'put' && key.startsWith('manifests')) scene.cluster.bucket.state = 'down';
     };
-    await scene.node.use(({ cluster }) => cluster.propose({ kind: 'split', from: 2 }));
+    await scene.node.use(({ cluster }) => cluster.raft.propose({ kind: 'split', from: 2 }));
     await scene.untilProblems('bucket_unavailable');
   });
   const adopt = { type: 'adopt', isConfirmed: true } as const;

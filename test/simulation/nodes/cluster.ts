@@ -151,7 +151,7 @@ export class VirtualCluster {
     const from = this.table.shards.length;
     this.note(`====== split ${from} shards`);
     await this.until('the split is committed', async () => {
-      const proposed = this.world.oneOf(this.nodes).cluster?.propose({ kind: 'split', from });
+      const proposed = this.world.oneOf(this.nodes).cluster?.raft.propose({ kind: 'split', from });
       await Promise.race([proposed?.catch(() => undefined), this.pause(1_000)]);
       return this.table.shards.length > from;
     });
@@ -195,7 +195,7 @@ export class VirtualCluster {
       const hasReplicas = ({ replicas, inSync, holders }: ShardEntry): boolean =>
         inSync.length === copies && holders.length === 0 && replicas.every((id) => inSync.includes(id));
       const { length } = this.nodes;
-      const voters = this.nodes.filter(({ id, cluster }) => cluster?.member(id)?.meta.voter === true);
+      const voters = this.nodes.filter(({ id, cluster }) => cluster?.members.get(id)?.meta.voter === true);
       return (
         voters.length >= (length >= 5 ? 5 : Math.min(length, 3)) &&
         this.nodes.every((node) => this.#isSettled(node)) &&
@@ -249,14 +249,16 @@ export class VirtualCluster {
   }
 
   #isSettled({ cluster }: VirtualNode): boolean {
-    if (cluster?.table()?.version !== this.table.version || cluster.isFrozen) return false;
-    const settled = cluster.members().filter((one) => one.state === 'alive' && !cluster.hasUnlistedData(one));
+    if (cluster?.shards.table()?.version !== this.table.version || cluster.raft.isFrozen) return false;
+    const settled = cluster.members
+      .all()
+      .filter((one) => one.state === 'alive' && !cluster.members.hasUnlistedData(one));
     return settled.length === this.nodes.length;
   }
 
   #watchConnection(): void {
     const { clock } = this.world;
-    const isApart = this.nodes.some(({ isPaused, cluster }) => isPaused || cluster?.isFrozen === true);
+    const isApart = this.nodes.some(({ isPaused, cluster }) => isPaused || cluster?.raft.isFrozen === true);
     if (isApart || !this.network.isWhole) this.#apartMs = clock.monotonicMs();
     if (this.withData.some((node) => node.wasFrozenSince(clock.monotonicMs() - lookMs)))
       this.#forkedUntilMs = Number.POSITIVE_INFINITY;

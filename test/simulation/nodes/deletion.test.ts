@@ -71,7 +71,7 @@ test('series that are deleted after a recovery do not return with a member that 
     await scene.write(a, scene.nowMs);
     await scene.write(a, scene.nowMs, 'kept');
     for (const node of [b, c]) node.kill();
-    await scene.cluster.until('there is no leader', () => a.cluster?.leader() === undefined);
+    await scene.cluster.until('there is no leader', () => a.cluster?.raft.leader() === undefined);
     await a.services?.recovery.run([b.id, c.id], true);
     assert.ok((await scene.delete(a)) < 3_000);
     await scene.cluster.pause(20_000);
@@ -90,14 +90,14 @@ test('a deletion does not wait for the catch-up of a node that has crashed', () 
   DeletionScene.run({ pace: { lateMs: 20, copyMs: 0, diskMs: 0 } }, async (scene, a, b, c) => {
     const { cluster } = scene;
     await scene.write(a, scene.nowMs);
-    const victim = c.cluster?.isLeader() === true ? b : c;
-    await a.cluster?.setMember(victim.id, 'draining');
+    const victim = c.cluster?.raft.isLeader() === true ? b : c;
+    await a.cluster?.admin.setMember(victim.id, 'draining');
     await cluster.until(
       'it is drained',
-      () => a.cluster?.controlMembers().some(({ status }) => status === 'drained') === true,
+      () => a.cluster?.members.committed().some(({ status }) => status === 'drained') === true,
     );
     victim.kill();
-    await a.cluster?.setMember(victim.id, 'active');
+    await a.cluster?.admin.setMember(victim.id, 'active');
     await cluster.pause(1_500);
     assert.ok((await scene.delete(a)) < 1_000);
     await victim.start();

@@ -98,7 +98,8 @@ async function measure(cluster: VirtualCluster, options: FailoverOptions): Promi
   await cluster.until('all targets are scraped', () => targets.areScrapedSince(0));
   const beginMs = world.clock.nowMs();
   await cluster.pause(world.between(1_500, 2_500));
-  const isVictim = (node: VirtualNode): boolean => node.cluster?.isLeader() === (options.victim === 'leader');
+  const isVictim = (node: VirtualNode): boolean =>
+    node.cluster?.raft.isLeader() === (options.victim === 'leader');
   const scrapes = ({ id }: VirtualNode): number => targets.served.filter(({ by }) => by.id === id).length;
   const victim = cluster.nodes.filter(isVictim).sort((a, b) => scrapes(b) - scrapes(a))[0] as VirtualNode;
   const keepsRunning = (node: VirtualNode): boolean =>

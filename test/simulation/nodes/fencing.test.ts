@@ -20,7 +20,7 @@ test('a write that an owner takes by an outdated table is readable once it is ac
   const run = async (): Promise<void> => {
     await cluster.start();
     const { clock } = cluster.world;
-    const isLeader = (id: string): boolean => cluster.node(id).cluster?.isLeader() === true;
+    const isLeader = (id: string): boolean => cluster.node(id).cluster?.raft.isLeader() === true;
     const shard = cluster.table.shards.findIndex((entry) => !entry.inSync.some(isLeader));
     const series = labels.find((one) => placementShard(one, shards) === shard) as Labels;
     const { owner: ownerId = '', inSync = [] } = cluster.table.shards[shard] ?? {};
@@ -36,7 +36,7 @@ test('a write that an owner takes by an outdated table is readable once it is ac
       Promise.all(readers.map((node) => node.query('count(count_over_time(m[1ms]))', timeMs))),
     );
     await cluster.pause(5_000);
-    await readers[0]?.cluster?.setMember(follower.id, 'draining');
+    await readers[0]?.cluster?.admin.setMember(follower.id, 'draining');
     await cluster.until('both have lost their shards', () =>
       cluster.table.shards.every((entry) => entry.owner !== owner.id && entry.owner !== follower.id),
     );

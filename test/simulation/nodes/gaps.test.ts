@@ -135,7 +135,7 @@ test('every read warns of a lost disk, also while its node is down, until a rest
     await scene.cluster.whole();
     assert.match(await read(own), /node node-2 lost samples with the data directory \(before /);
     assert.equal(await read(elsewhere), '');
-    await other.cluster?.setMember(lost.id, 'draining');
+    await other.cluster?.admin.setMember(lost.id, 'draining');
     await scene.cluster.pause(20_000);
     await lost.stop();
     await scene.cluster.pause(10_000);
@@ -159,7 +159,7 @@ for (const isEmpty of [false, true]) {
       if (isEmpty) gone.loseDisk();
       else gone.kill();
       await scene.cluster.pause(30_000);
-      await first.cluster.setMember(gone.id, 'forgotten');
+      await first.cluster.admin.setMember(gone.id, 'forgotten');
       await scene.cluster.pause(10_000);
       assert.match(
         await scene.warnings('stock[1h]'),
@@ -168,7 +168,7 @@ for (const isEmpty of [false, true]) {
       await gone.start();
       await scene.cluster.pause(20_000);
       assert.equal(scene.gaps.length, 1);
-      await first.cluster.setMember(gone.id, 'active');
+      await first.cluster.admin.setMember(gone.id, 'active');
       await scene.cluster.pause(30_000);
       assert.deepEqual(
         scene.gaps.map(({ cause }) => cause),
@@ -244,11 +244,11 @@ test('a long outage leaves gaps in the scrapes and in the results of rules, and 
 test('results warn when a shard goes unscraped because its new owner is cut off from the leader', () =>
   Scene.run({ targets: 12, shards: 8 }, async (scene, nodes) => {
     const { cluster } = scene;
-    const leader = nodes.find((node) => node.cluster?.isLeader());
+    const leader = nodes.find((node) => node.cluster?.raft.isLeader());
     const [apart, drained] = nodes.filter((node) => node !== leader);
     assert.ok(leader?.cluster && apart && drained);
     cluster.network.cut(apart.id, [drained.id]);
-    await leader.cluster.setMember(drained.id, 'draining');
+    await leader.cluster.admin.setMember(drained.id, 'draining');
     await cluster.pause(90_000);
     const isScraped = (): boolean => cluster.targets.areScrapedSince(scene.nowMs - 15_000);
     assert.ok(!isScraped());

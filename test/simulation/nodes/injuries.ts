@@ -74,7 +74,7 @@ async function withWrongClock(
 
 function setMember(cluster: VirtualCluster, id: string, status: SettableStatus): Promise<void> {
   return cluster.until(`${id} is ${status}`, async () => {
-    const asked = cluster.world.oneOf(cluster.nodes).cluster?.setMember(id, status);
+    const asked = cluster.world.oneOf(cluster.nodes).cluster?.admin.setMember(id, status);
     const isDone = asked?.then(
       () => true,
       () => false,
@@ -195,7 +195,7 @@ const injure: Readonly<Record<Injury, Injure>> = {
   },
   /** A node reaches only one peer, which is not the leader, continues with it, and then loses its disk. */
   loseAlone: async (cluster) => {
-    const [node, other] = cluster.nodes.filter((one) => one.cluster?.isLeader() !== true);
+    const [node, other] = cluster.nodes.filter((one) => one.cluster?.raft.isLeader() !== true);
     if (node === undefined || other === undefined) return;
     cluster.network.cut(node.id, [other.id]);
     await cluster.pause(cluster.world.between(12_000, 22_000));

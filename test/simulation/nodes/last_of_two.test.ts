@@ -26,7 +26,7 @@ test('the survivor of two nodes sends the samples that the other missed, but not
     await cluster.pause(10 * minuteMs);
     other.kill();
     await cluster.pause(minuteMs / 2);
-    assert.equal(survivor.cluster?.isProvisional, true);
+    assert.equal(survivor.cluster?.shards.isProvisional, true);
     const meanwhile = new WriteBatchBuilder();
     for (let i = 0; i < series; i++) meanwhile.add(labelsOf(i), endMs, i);
     assert.equal((await survivor.ingest(meanwhile.finish())).unavailable, 0);
@@ -72,7 +72,7 @@ test('a node that gave up its vote continues with the other after that one has l
     assert.equal((await voter.ingest(builder.finish())).unavailable, 0);
     await resigned.stop();
     await cluster.pause(10_000);
-    assert.deepEqual(voter.cluster?.group()?.voters, [voter.id]);
+    assert.deepEqual(voter.cluster?.raft.group()?.voters, [voter.id]);
     voter.loseDisk();
     // The tables that it committed alone were lost with its disk.
     cluster.table = { version: 0, shards: [] };
@@ -106,7 +106,7 @@ test('a node that gave up its vote leaves leadership to a third node that has jo
     await cluster.pause(10_000);
     await Promise.all([resigned.start(), voter.start()]);
     await cluster.pause(minuteMs);
-    assert.equal(resigned.cluster?.isLeader(), false);
+    assert.equal(resigned.cluster?.raft.isLeader(), false);
   };
   await cluster.world.runUntil(run());
 });
@@ -119,7 +119,7 @@ test('a restarted node of two regains its vote as soon as it is back', async () 
       await node.stop();
       await node.start();
       await cluster.pause(2_500);
-      assert.equal(node.cluster?.group()?.voters.length, 2);
+      assert.equal(node.cluster?.raft.group()?.voters.length, 2);
     }
   };
   await cluster.world.runUntil(run());

@@ -231,7 +231,7 @@ test('voters that are down must be named; if they return, they rejoin with their
     await assert.rejects(scene.recover(survivor, ['node-9']), /has no member node-9/);
     const planned = await survivor.services?.recovery.run(['node-2', 'node-3'], false);
     await scene.cluster.pause(5_000);
-    assert.equal(survivor.cluster?.isFrozen, true);
+    assert.equal(survivor.cluster?.raft.isFrozen, true);
     assert.deepEqual(await scene.recover(survivor, ['node-2', 'node-3']), planned);
     await scene.cluster.pause(30_000);
     const { data, warnings = [] } = await survivor.answer('count(during)', {
@@ -280,13 +280,13 @@ test('members that are named as gone are removed, even if gossip has not declare
     assert.ok(survivor?.cluster);
     const { cluster } = survivor;
     for (const node of lost) node.pause();
-    await scene.cluster.until('there is no leader', () => cluster.leader() === undefined);
-    assert.ok(cluster.members().filter(({ state }) => state !== 'dead').length > 1);
+    await scene.cluster.until('there is no leader', () => cluster.raft.leader() === undefined);
+    assert.ok(cluster.members.all().filter(({ state }) => state !== 'dead').length > 1);
     const gone = lost.map(({ id }) => id);
     await cluster.recovery.recover({ reports: [cluster.recovery.report()], gone, isConfirmed: true });
     await scene.cluster.pause(30_000);
     assert.deepEqual(
-      [cluster.controlMembers().map(({ id }) => id), cluster.members().map(({ meta }) => meta.id)],
+      [cluster.members.committed().map(({ id }) => id), cluster.members.all().map(({ meta }) => meta.id)],
       [[survivor.id], [survivor.id]],
     );
   }));
@@ -315,7 +315,7 @@ for (const downMs of [0, 20_000]) {
       assert.deepEqual(await warning(scene), all);
       const problems = JSON.stringify(await lost.services?.calls.here(problemsCall, undefined));
       assert.match(problems, /"data_lost".*lost samples with the data directory/);
-      await other.cluster.setMember(lost.id, 'draining');
+      await other.cluster.admin.setMember(lost.id, 'draining');
       await cluster.pause(20_000);
       assert.ok(cluster.table.shards.every(({ owner, holders }) => ![owner, ...holders].includes(lost.id)));
       assert.deepEqual(await warning(scene), all, 'the shards are read from other nodes');

@@ -136,7 +136,7 @@ export class VirtualNode {
 
   /** As `/-/ready`. */
   get isReady(): boolean {
-    return this.cluster?.readyForService === true && !this.cluster.health.isDemoted;
+    return this.cluster?.shards.readyForService === true && !this.cluster.health.isDemoted;
   }
 
   get isPaused(): boolean {
@@ -155,7 +155,7 @@ export class VirtualNode {
 
   /** Whether it has been without a quorum at any time since then, on the monotonic clock. */
   wasFrozenSince(sinceMs: number): boolean {
-    return this.cluster?.isFrozen === true || this.#thawedMs >= sinceMs;
+    return this.cluster?.raft.isFrozen === true || this.#thawedMs >= sinceMs;
   }
 
   // ---- Starting and stopping
@@ -278,15 +278,15 @@ export class VirtualNode {
 
   #observe(cluster: ClusterNode): () => void {
     const tell = (): void => {
-      for (const gap of gapsIn(cluster.keyed('feature').entries())) this.#parts.onGap(gap);
-      const state = clusterState(cluster, cluster.table() ?? emptyTable(this.#options.shards));
+      for (const gap of gapsIn(cluster.raft.keyed('feature').entries())) this.#parts.onGap(gap);
+      const state = clusterState(cluster, cluster.shards.table() ?? emptyTable(this.#options.shards));
       if (!state.isProvisional) this.#parts.onTable(state.table);
     };
     const onFrozen = (isFrozen: boolean): void => {
       if (!isFrozen) this.#thawedMs = this.#parts.world.clock.monotonicMs();
       tell();
     };
-    return cluster.subscribe({
+    return cluster.events.subscribe({
       onTable: tell,
       onMembers: tell,
       onFrozen,
@@ -359,7 +359,7 @@ export class VirtualNode {
     const life = this.#life;
     return new Promise((resolve, reject) => {
       const refuse = (): void => reject(new CodedError('unavailable', `${this.id} is away`));
-      if (life?.cluster.readyForService !== true) return refuse();
+      if (life?.cluster.shards.readyForService !== true) return refuse();
       const forget = life.process.onEnd(refuse);
       life.process.enter(() => void run(life).then(resolve, reject).finally(forget));
     });
@@ -427,7 +427,7 @@ export class VirtualNode {
   /** All samples up to `toMs` in this node's replica of a shard, including staleness markers. */
   copyOf(shard: number, toMs: number, waitedMs = 0): Promise<readonly SeriesColumns[]> {
     return this.#serve(async ({ workers, process }) => {
-      const splits = this.cluster?.table()?.splits?.length ?? 0;
+      const splits = this.cluster?.shards.table()?.splits?.length ?? 0;
       const envelope = { tableVersion: Number.MAX_SAFE_INTEGER, deadlineMs: askMs };
       const payload = encodeSelect(envelope, { matchers: [], fromMs: 0, toMs }, 0);
       const client = new ChannelClient(workers.pipeTo(shard), {

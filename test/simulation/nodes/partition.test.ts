@@ -29,7 +29,7 @@ const hasWritten = (side: number, at: number): boolean => at % 4 !== side + 1;
 
 function epochsOf(node: VirtualNode): ReadonlyMap<string, number> {
   const epochOf = (instance: string): number => {
-    const entry = node.cluster?.table()?.shards[shardOf(instance)];
+    const entry = node.cluster?.shards.table()?.shards[shardOf(instance)];
     assert.ok(entry !== undefined);
     return sampleEpoch(entry);
   };
@@ -37,9 +37,9 @@ function epochsOf(node: VirtualNode): ReadonlyMap<string, number> {
 }
 
 const isOnItsOwn = ({ id, cluster }: VirtualNode): boolean =>
-  cluster?.isProvisional === true &&
-  cluster
-    .members()
+  cluster?.shards.isProvisional === true &&
+  cluster.members
+    .all()
     .every(
       ({ meta, state }) =>
         state === 'dead' || sides.some((side) => side.includes(id) && side.includes(meta.id)),
@@ -151,7 +151,7 @@ test('a completed handoff of a cut-off node does not become pending again when t
     await cluster.start();
     const [first, second, , apart] = cluster.nodes as [VirtualNode, VirtualNode, VirtualNode, VirtualNode];
     cluster.network.cut(apart.id);
-    await cluster.until('it takes over', () => apart.cluster?.isProvisional === true);
+    await cluster.until('it takes over', () => apart.cluster?.shards.isProvisional === true);
     await cluster.pause(10_000);
     const timeMs = Math.floor(cluster.world.clock.nowMs());
     assert.equal((await apart.ingest(ledgerBatch(instances, timeMs))).unavailable, 0);

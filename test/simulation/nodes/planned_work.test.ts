@@ -126,7 +126,7 @@ test('a node keeps its replicas however long it replays its WAL', () =>
 test('a node under maintenance is replaced only when that ends, also under a new leader', () =>
   Scene.run({ nodes: 4, replaceAfterMs: 10_000 }, async (scene) => {
     const { cluster, replicas: before } = scene;
-    const node = cluster.node(cluster.node('node-1').cluster?.leader() ?? '');
+    const node = cluster.node(cluster.node('node-1').cluster?.raft.leader() ?? '');
     const own = node.cluster as ClusterNode;
     await assert.rejects(changeMaintenance(own, 'node-9', scene.nowMs + 1_000), /no member node-9/);
     await changeMaintenance(own, node.id, scene.nowMs + 50_000);
@@ -183,11 +183,11 @@ test('a node with an older copy elects no leader that lacks an entry which it ha
     await restore();
     await Promise.all([copied.start(), behind.start()]);
     await cluster.pause(30_000);
-    assert.equal(behind.cluster?.leader(), undefined);
+    assert.equal(behind.cluster?.raft.leader(), undefined);
     assert.deepEqual(scene.wentBack, ['node-1 error']);
     await complete.start();
     await cluster.whole();
-    assert.ok(behind.cluster?.keyed('feature').get(maintenanceKey(behind.id)));
+    assert.ok(behind.cluster?.raft.keyed('feature').get(maintenanceKey(behind.id)));
     assert.equal(
       await complete.query('ledger[1d]', scene.nowMs),
       undefined,

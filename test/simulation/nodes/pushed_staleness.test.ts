@@ -27,7 +27,7 @@ async function changeUnstored({ gateway, change }: Scene): Promise<void> {
 
 async function run(cluster: VirtualCluster, end: (scene: Scene) => Promise<VirtualNode>): Promise<void> {
   await cluster.start();
-  const leader = cluster.nodes.find((node) => node.cluster?.isLeader()) as VirtualNode;
+  const leader = cluster.nodes.find((node) => node.cluster?.raft.isLeader()) as VirtualNode;
   const gateway = await leader.services?.pushgateway();
   assert.ok(gateway);
   const push = (path: string, text: string, ttl?: string): Promise<void> =>

@@ -15,7 +15,7 @@ const jobOf = (...targets: string[]): object => ({
 });
 
 const leaderOf = ({ cluster }: RulesScene): VirtualNode =>
-  cluster.nodes.find((node) => node.cluster?.isLeader()) ?? assert.fail('no leader');
+  cluster.nodes.find((node) => node.cluster?.raft.isLeader()) ?? assert.fail('no leader');
 const gatewayOf = (node: VirtualNode): Promise<Gateway> => node.use(({ pushgateway }) => pushgateway());
 
 function push(gateway: Gateway, job: string): Promise<void> {
@@ -102,7 +102,7 @@ test('a deleted group goes stale after a partition, even if the record of its re
     cluster.network.cut(other.id);
     await cluster.pause(20_000);
     await gateway.delete('job/deleted');
-    await leader.cluster?.propose({ kind: 'expire', nowMs: scene.nowMs + 7_200_000 });
+    await leader.cluster?.raft.propose({ kind: 'expire', nowMs: scene.nowMs + 7_200_000 });
     await cluster.pause(20_000);
     cluster.network.mend(other.id);
     await cluster.whole();

@@ -33,7 +33,7 @@ for (const victim of ['node-1', 'node-2', 'node-3']) {
             ?.values[0]?.[1];
         assert.equal(await latest('job:up:sum'), '3');
         assert.equal(await latest('ALERTS{alertstate="firing"}'), '1');
-        assert.equal(node.services?.alerts.notifier, node.cluster?.leader());
+        assert.equal(node.services?.alerts.notifier, node.cluster?.raft.leader());
       }
       assert.deepEqual(cluster.faults, []);
     };

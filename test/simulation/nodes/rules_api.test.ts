@@ -34,7 +34,7 @@ test('equal groups of two tenants page once each through an edit, a reload, fail
     await cluster.reload({ rules: JSON.stringify({ groups: [group({ record: 'of_file', expr: '2' })] }) });
     await assertUndisturbed();
     assert.deepEqual(await scene.query('{__name__=~"added|of_file"}'), ['added eu 1', 'of_file 2']);
-    const leader = cluster.node(scene.node.cluster?.leader() ?? '');
+    const leader = cluster.node(scene.node.cluster?.raft.leader() ?? '');
     leader.kill();
     await assertUndisturbed();
     await leader.start();

@@ -125,7 +125,7 @@ test('the full groups are committed once in a round, however fast they change', 
     for (const one of cluster.nodes) await one.reload({ policy: policyOf(1) });
     await cluster.pause(5_000);
     const changed: string[] = [];
-    node.cluster?.subscribe({ onEntries: (space) => void changed.push(space) });
+    node.cluster?.events.subscribe({ onEntries: (space) => void changed.push(space) });
     Object.assign(cluster.world.pace, { diskMs: 20 });
     for (let team = 0; team < 1_000; team++) {
       const builder = new WriteBatchBuilder();

@@ -91,8 +91,10 @@ export class SettingsScene {
   }
 
   async makeLeader({ id }: VirtualNode): Promise<void> {
-    await this.cluster.nodes.find(({ cluster }) => cluster?.isLeader())?.cluster?.transferLeadership(id);
-    await this.cluster.until(`${id} leads`, () => this.cluster.node(id).cluster?.isLeader() === true);
+    await this.cluster.nodes
+      .find(({ cluster }) => cluster?.raft.isLeader())
+      ?.cluster?.admin.transferLeadership(id);
+    await this.cluster.until(`${id} leads`, () => this.cluster.node(id).cluster?.raft.isLeader() === true);
   }
 
   get mismatch(): string {

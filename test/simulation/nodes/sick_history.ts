@@ -95,7 +95,7 @@ export class SickHistory {
     await addBallast(cluster, [...cluster.table.shards.keys()]);
     for (const node of nodes) void this.#sendRequests(node);
     await cluster.pause(world.between(10_000, 15_000));
-    const node = world.oneOf(nodes.filter((one) => one.cluster?.isLeader() === (victim === 'leader')));
+    const node = world.oneOf(nodes.filter((one) => one.cluster?.raft.isLeader() === (victim === 'leader')));
     const peer = world.oneOf(nodes.filter((one) => one !== node));
     const suspects = sickness.startsWith('link') ? [node, peer] : [node];
     const checkMovedBytes = watchMovedBytes(cluster);

@@ -25,7 +25,7 @@ function pageDuring(change: Change, { nodes = 3, notificationMs = 12_000 } = {})
   });
   const run = async () => {
     await cluster.start();
-    const leader = cluster.nodes.find((node) => node.cluster?.isLeader()) as VirtualNode;
+    const leader = cluster.nodes.find((node) => node.cluster?.raft.isLeader()) as VirtualNode;
     const others = cluster.nodes.filter((node) => node !== leader);
     await leader.services?.alerts.post([{ labels: { alertname: 'A' } }]);
     await cluster.until('the first request', () => requests.length > 0);
@@ -41,14 +41,14 @@ const restart: Change = (leader) => leader.stop().then(() => leader.start());
 const once = { requests: ['A'], history: ['delivered'] };
 
 const planned: Readonly<Record<string, Change>> = {
-  'a transfer': async (leader, [next]) => leader.cluster?.transferLeadership(next?.id ?? ''),
+  'a transfer': async (leader, [next]) => leader.cluster?.admin.transferLeadership(next?.id ?? ''),
   'transfers that return to the sender': async (leader, others, cluster) => {
     for (const next of [...others, leader]) {
-      await next.cluster?.transferLeadership(next.id);
+      await next.cluster?.admin.transferLeadership(next.id);
       await cluster.pause(2_000);
     }
   },
-  'a drain': async (leader) => leader.cluster?.setMember(leader.id, 'draining'),
+  'a drain': async (leader) => leader.cluster?.admin.setMember(leader.id, 'draining'),
   'a clean stop': restart,
 };
 

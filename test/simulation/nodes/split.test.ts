@@ -99,9 +99,9 @@ test('a node that is cut off during two splits keeps what it acknowledges under 
     await writeAll(scene);
     cluster.network.cut(node.id);
     for (let i = 0; i < 2; i++) await cluster.splitShards();
-    await cluster.until('it works alone', () => node.cluster?.isProvisional === true);
+    await cluster.until('it works alone', () => node.cluster?.shards.isProvisional === true);
     await writeAll(scene);
-    assert.equal(node.cluster?.table()?.shards.length, 2);
+    assert.equal(node.cluster?.shards.table()?.shards.length, 2);
     cluster.network.mend(node.id);
     await assertWrites(scene, 2);
   }));
@@ -111,7 +111,7 @@ test('scrapes and writes go on when a split gives shards to a node that only the
     const { cluster } = scene;
     // The ring moves a shard from the relay, which the cut node still reaches and so does not stand in for.
     const [cut, relay] = [cluster.node('node-2'), cluster.node('node-3')];
-    await relay.cluster?.propose({ kind: 'transfer', nodeId: 'node-1' });
+    await relay.cluster?.raft.propose({ kind: 'transfer', nodeId: 'node-1' });
     await cluster.pause(5_000);
     const owners = cluster.table.shards.map(({ owner }) => owner);
     cluster.network.cut(cut.id, [relay.id]);
@@ -152,9 +152,9 @@ test('a group that is recovered from a log without the split repeats it when a s
       ),
     );
     await writeAll(scene);
-    assert.equal(node.cluster?.table()?.shards.length, 2);
+    assert.equal(node.cluster?.shards.table()?.shards.length, 2);
     await Promise.all(others.map((other) => other.start()));
-    await cluster.until('the split is repeated', () => node.cluster?.table()?.shards.length === 4);
+    await cluster.until('the split is repeated', () => node.cluster?.shards.table()?.shards.length === 4);
     await assertWrites(scene, 3);
   }));
 
@@ -165,10 +165,10 @@ test('nodes without a quorum work together although only one of them has seen th
     node.kill();
     await cluster.splitShards();
     await writeAll(scene);
-    await cluster.node('node-2').cluster?.stepDown();
+    await cluster.node('node-2').cluster?.admin.stepDown();
     for (const one of lost) one.kill();
     await node.start();
-    await cluster.until('it has the split', () => node.cluster?.table()?.shards.length === 8);
+    await cluster.until('it has the split', () => node.cluster?.shards.table()?.shards.length === 8);
     await writeAll(scene);
     await Promise.all(lost.map((one) => one.start()));
     await assertWrites(scene, 2);
@@ -232,7 +232,7 @@ test('a replica may take longer to divide its stores, and has the usual timeout 
     const entry = () =>
       cluster.table.shards[placementShard(Labels.fromRecord(labels), cluster.table.shards.length)];
     const owner = cluster.node(entry()?.owner ?? '');
-    const replica = cluster.nodes.find((one) => one !== owner && one.cluster?.isLeader() === false);
+    const replica = cluster.nodes.find((one) => one !== owner && one.cluster?.raft.isLeader() === false);
     assert.ok(replica);
     const timeWrite = async (): Promise<number> => {
       const startMs = scene.nowMs;

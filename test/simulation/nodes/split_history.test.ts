@@ -164,7 +164,7 @@ test('results stay exact when nodes return that made a forgotten split under oth
       ),
     );
     await cluster.pause(3_000);
-    await node.cluster?.propose({ kind: 'split', from: 2 });
+    await node.cluster?.raft.propose({ kind: 'split', from: 2 });
     await cluster.pause(2_000);
     await Promise.all(others.map((other) => other.start()));
     const count = async (at = node) =>

@@ -7,6 +7,7 @@ import {
   type RuleGroupView,
 } from '../../../alerts/rules/index.ts';
 import type { ClusterNode, ControlCommand, KeyedEntry } from '../../../cluster/index.ts';
+import { fakeCluster } from '../../../cluster/testing/fake_cluster.ts';
 import { type Clock, Registry, silentLogger } from '../../../lib/base/index.ts';
 import type { CallMessage, Calls } from '../../../lib/calls/index.ts';
 import { CallNetwork } from '../../../lib/calls/testing/index.ts';
@@ -63,9 +64,11 @@ export class RuleNode {
 
   constructor({ id, system, transport, clock, cluster, sources }: RuleNodeDeps) {
     const raft = {
-      members: () => [],
-      keyed: () => ({ entries: () => cluster.entries.values() }),
-      propose: async (command: ControlCommand) => cluster.apply(command),
+      members: { all: () => [] },
+      raft: {
+        keyed: () => ({ entries: () => cluster.entries.values() }),
+        propose: async (command: ControlCommand) => cluster.apply(command),
+      },
     } as unknown as ClusterNode;
     const { calls, worker: handlers } = new CallNetwork(clock).add(id);
     const support = system.spawn(
@@ -114,11 +117,11 @@ export class RuleNode {
       log: silentLogger,
       link: new NodeLink(system, transport, id),
       workers: { layout: { shards: 128, stores: 1, workers: 1 }, get: () => worker },
-      cluster: {
-        isFrozen: false,
-        isProvisional: false,
-        members: () => [],
-      },
+      cluster: fakeCluster({
+        raft: { isFrozen: false },
+        shards: { isProvisional: false },
+        members: { all: () => [] },
+      }),
       quorum: { mayActAlone: false },
     });
   }

@@ -10,6 +10,7 @@ import {
   type ShardTable,
   singleEntry,
 } from '../../../cluster/index.ts';
+import { fakeCluster } from '../../../cluster/testing/fake_cluster.ts';
 import { freePorts } from '../../../lib/base/testing/ports.ts';
 import { VirtualClock } from '../../../lib/runtime/testing/index.ts';
 import type { ClusterLayout, ClusterMemberView, ClusterOverview } from '../../../server/api/index.ts';
@@ -65,19 +66,23 @@ test('the view shows owners, voters, transfers, and transfers that wait for a no
     version: 7,
     shards: [singleEntry('a', 2, ['b']), singleEntry('a', 2, ['c'])],
   };
-  const cluster: KnownCluster = {
+  const cluster: KnownCluster = fakeCluster({
     nodeId: 'b',
     health: { records: [], demoted: [] },
-    leader: () => undefined,
-    isFrozen: true,
-    term: () => 4,
-    keyed: () => ({ get: () => undefined }) as unknown as KeyedEntries,
-    hasUnlistedData: () => false,
-    members: () => [known('c', 'dead'), known('b', 'suspect'), known('a', 'alive')],
-    controlMembers: () => [{ id: 'b', zone: '', role: 'node', status: 'draining' }],
-    table: () => table,
-    group: () => ({ groupId: 'g', voters: ['c', 'a'] }),
-  };
+    raft: {
+      leader: () => undefined,
+      isFrozen: true,
+      term: () => 4,
+      keyed: () => ({ get: () => undefined }) as unknown as KeyedEntries,
+      group: () => ({ groupId: 'g', voters: ['c', 'a'] }),
+    },
+    members: {
+      hasUnlistedData: () => false,
+      all: () => [known('c', 'dead'), known('b', 'suspect'), known('a', 'alive')],
+      committed: () => [{ id: 'b', zone: '', role: 'node', status: 'draining' }],
+    },
+    shards: { table: () => table },
+  });
   const seen = clusterView('c', cluster, undefined, clock);
   assert.deepEqual(
     seen.members.map(({ id, status, shards }) => `${id} ${status} ${shards}`),

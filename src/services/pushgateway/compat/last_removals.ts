@@ -1,10 +1,10 @@
 /** Before cluster version 0.5, the groups that were removed last were stored as one entry of the `pushState` space. */
-import type { ClusterNode } from '../../../cluster/index.ts';
+import type { Consensus } from '../../../cluster/index.ts';
 
 type Removal = readonly [timeMs: number, groupIds: readonly string[]];
 
-export function lastRemovedIds(cluster: Pick<ClusterNode, 'keyed'>): string[] {
-  const entry = cluster.keyed('pushState').get('removed');
+export function lastRemovedIds(raft: Consensus): string[] {
+  const entry = raft.keyed('pushState').get('removed');
   const removals: Removal[] = entry === undefined ? [] : JSON.parse(Buffer.from(entry.payload).toString());
   return removals.flatMap(([, ids]) => ids);
 }

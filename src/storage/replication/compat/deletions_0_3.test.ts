@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { type ClusterHooks, emptyTable, type KeyedEntry } from '../../../cluster/index.ts';
+import { fakeCluster } from '../../../cluster/testing/fake_cluster.ts';
 import { CodedError, silentLogger } from '../../../lib/base/index.ts';
 import { DeterministicScheduler } from '../../../lib/runtime/testing/index.ts';
 import type { Deletion } from '../../shards/index.ts';
@@ -28,13 +29,17 @@ class World {
   start(): Deletions03 {
     this.isCaughtUp = false;
     const deletions = new Deletions03({
-      cluster: {
-        keyed: () => ({ get: (key) => this.entries.get(key), entries: () => this.entries.values() }),
-        subscribe: (hooks) => {
-          this.hooks = hooks;
-          return () => undefined;
+      cluster: fakeCluster({
+        raft: {
+          keyed: () => ({ get: (key) => this.entries.get(key), entries: () => this.entries.values() }),
         },
-      },
+        events: {
+          subscribe: (hooks) => {
+            this.hooks = hooks;
+            return () => undefined;
+          },
+        },
+      }),
       perform: async ({ selectors }) => {
         if (this.isFull) throw new CodedError('window_tombstones_full', 'too many deletions');
         this.made.push(selectors.join());

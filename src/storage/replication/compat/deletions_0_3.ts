@@ -4,7 +4,7 @@
  */
 import { readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { ClusterNode } from '../../../cluster/index.ts';
+import type { ClusterParts } from '../../../cluster/index.ts';
 import { type Clock, errorText, type Logger, type Timer } from '../../../lib/base/index.ts';
 import type { Deletion } from '../../shards/index.ts';
 
@@ -14,7 +14,7 @@ const retryMs = 2_000;
 const decoder = new TextDecoder();
 
 interface Parts {
-  readonly cluster: Pick<ClusterNode, 'keyed' | 'subscribe'>;
+  readonly cluster: ClusterParts<'events' | 'raft'>;
   /** Deletes locally. Rejects if that failed in part. */
   readonly perform: (deletion: Deletion) => Promise<void>;
   /** Called when no missed deletion is left. */
@@ -47,7 +47,7 @@ export class Deletions03 {
 
   /** Subscribes to the Raft group; must be the first subscriber. */
   start(): void {
-    this.#unsubscribe = this.#parts.cluster.subscribe({
+    this.#unsubscribe = this.#parts.cluster.events.subscribe({
       onTable: () => this.#check(),
       onEntries: (space) => {
         if (space === 'deletion') this.#check();
@@ -80,7 +80,7 @@ export class Deletions03 {
 
   #check(): void {
     this.#retry?.cancel();
-    const missing = [...this.#parts.cluster.keyed('deletion').entries()].filter(
+    const missing = [...this.#parts.cluster.raft.keyed('deletion').entries()].filter(
       ({ key }) => !key.startsWith('#') && !this.#made.has(key),
     );
     const made = missing.map(({ key, payload }) => {

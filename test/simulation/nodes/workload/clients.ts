@@ -133,7 +133,8 @@ export class Clients {
   end(operation: Operation, outcome: Operation['outcome'], node?: VirtualNode): void {
     const { nodes } = this.cluster;
     // One of two nodes is a quorum by itself when the other has given up its vote.
-    const mayHaveQuorum = nodes.length > 2 || nodes.some((one) => one.cluster?.group()?.voters.length === 1);
+    const mayHaveQuorum =
+      nodes.length > 2 || nodes.some((one) => one.cluster?.raft.group()?.voters.length === 1);
     const isApart = mayHaveQuorum && node?.wasFrozenSince(operation.beganMs) === true;
     operation.outcome = outcome;
     if (isApart) operation.apartSinceMs = Math.min(this.#wholeTimesMs.at(-1) ?? 0, operation.beganMs);

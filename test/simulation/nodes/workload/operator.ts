@@ -120,7 +120,7 @@ export class Operator {
     const { cluster, features } = this.#clients;
     const inForce = (): string[] =>
       cluster.nodes.map((node) =>
-        JSON.stringify((node.cluster && policyInForce(node.cluster)?.policy) ?? {}),
+        JSON.stringify((node.cluster && policyInForce(node.cluster.raft)?.policy) ?? {}),
       );
     const [before] = inForce();
     await cluster.reload({ policy: policyOf(features, graceMs) });

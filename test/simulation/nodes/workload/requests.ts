@@ -84,7 +84,7 @@ export async function deliver(
   for (; ; await cluster.pause(200)) {
     const node = world.oneOf(cluster.withData);
     if (node.cluster === undefined) continue;
-    const [write, version] = [clients.begin(), node.cluster.table()?.version];
+    const [write, version] = [clients.begin(), node.cluster.shards.table()?.version];
     for (const { writes } of samples) writes.push(write);
     const attempt = async (): Promise<{ refusal: string | undefined } | undefined> => {
       const response = await node.receive(request).catch(() => undefined);

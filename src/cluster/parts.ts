@@ -1,0 +1,36 @@
+/** The parts of a running cluster node. */
+import type { Problems } from '../lib/base/index.ts';
+import type { Administration } from './administration.ts';
+import type { Consensus } from './consensus.ts';
+import type { DiskState } from './disk_state.ts';
+import type { NodeHealth } from './health/node_health.ts';
+import type { Members } from './members.ts';
+import type { Peers } from './peers.ts';
+import type { PendingGaps } from './pending_gaps.ts';
+import type { PlacementReporter } from './placement_reporter.ts';
+import type { QuorumRecovery } from './quorum_recovery.ts';
+import type { Shards } from './shards.ts';
+import type { Subscribers } from './subscribers.ts';
+import type { UnlistedData } from './unlisted_data.ts';
+
+export interface AllParts {
+  readonly nodeId: string;
+  readonly members: Members;
+  readonly shards: Shards;
+  readonly raft: Consensus;
+  readonly admin: Administration;
+  readonly events: Subscribers;
+  readonly peers: Peers;
+  /** Sick nodes. Changes come with `onMembers`. */
+  readonly health: NodeHealth;
+  readonly recovery: QuorumRecovery;
+  readonly placement: PlacementReporter;
+  readonly unlisted: UnlistedData;
+  readonly pendingGaps: PendingGaps;
+  readonly diskState: DiskState;
+  /** The control thread's problems. */
+  readonly problems: Problems;
+}
+
+/** The parts that a caller uses. */
+export type ClusterParts<Name extends keyof AllParts> = Pick<AllParts, Name>;

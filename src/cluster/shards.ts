@@ -1,0 +1,175 @@
+/** Which shard table is in force on this node, and whether it lists all data that is stored here. */
+
+import type { Clock, Logger } from '../lib/base/index.ts';
+import type { Calls } from '../lib/rpc/index.ts';
+import type { Consensus } from './consensus.ts';
+import type { ControlChange } from './control/control_state.ts';
+import type { GroupNode } from './control/group_node.ts';
+import type { DiskReporter } from './disk_reporter.ts';
+import { isLiving } from './gossip/types.ts';
+import type { NodeHealth } from './health/node_health.ts';
+import { KnownSplits } from './known_splits.ts';
+import type { LogMark } from './lost_disk.ts';
+import type { Members } from './members.ts';
+import type { ClusterOptions } from './options.ts';
+import type { Peers } from './peers.ts';
+import type { PlacementReporter } from './placement_reporter.ts';
+import { ProvisionalMode } from './provisional_mode.ts';
+import type { ShardTable } from './ring/shard_table.ts';
+import type { ClusterStorage } from './storage/level_storage.ts';
+import type { Subscribers } from './subscribers.ts';
+import { askToNote, type UnlistedData } from './unlisted_data.ts';
+
+interface Cluster {
+  readonly events: Subscribers;
+  readonly health: NodeHealth;
+  readonly members: Members;
+  readonly peers: Peers;
+  readonly placement: PlacementReporter;
+  readonly raft: Consensus;
+  readonly unlisted: UnlistedData;
+}
+
+interface Deps {
+  readonly clock: Clock;
+  readonly log: Logger;
+  readonly node: GroupNode;
+  readonly disk: DiskReporter;
+  readonly storage: ClusterStorage;
+  readonly pool: Calls;
+}
+
+export class Shards {
+  readonly splits: KnownSplits;
+  readonly provisional: ProvisionalMode;
+  readonly #options: ClusterOptions;
+  readonly #cluster: Cluster;
+  readonly #deps: Deps;
+  #isCurrent = false;
+  #generation: number;
+
+  constructor(options: ClusterOptions, cluster: Cluster, deps: Deps) {
+    const { clock, log, node, disk, pool } = deps;
+    const { members, raft, health } = cluster;
+    this.#options = options;
+    this.#cluster = cluster;
+    this.#deps = deps;
+    this.#generation = node.generation;
+    this.splits = new KnownSplits({ shards: this, raft }, deps, () => this.provisional.tableChanged());
+    this.provisional = new ProvisionalMode({
+      splits: () => this.splits.all,
+      selfId: options.nodeId,
+      clock,
+      log,
+      pool: () => pool,
+      members: () => members.all(),
+      voters: () => raft.group()?.voters ?? [],
+      isFrozen: () => raft.isFrozen,
+      awaitsQuorum: () => health.awaitsQuorum,
+      prepare: () => this.#announceUnlisted(),
+      loggedState: () => {
+        if (this.committed !== undefined && node.hasAppliedLog) return undefined;
+        return disk.isFresh ? undefined : node.loggedState();
+      },
+      onTable: () => this.tableChanged(),
+    });
+  }
+
+  /**
+   * The table in force: the committed one, or the provisional one of this side of a partition without a quorum.
+   * Undefined until this node has caught up with a committed table since its start, or has given up waiting for a
+   * leader.
+   */
+  table(): ShardTable | undefined {
+    return this.provisional.table(this.committed);
+  }
+
+  /** Undefined until this node has caught up for the first time since its start. */
+  get committed(): ShardTable | undefined {
+    const { node, disk } = this.#deps;
+    return node.isCurrent && disk.isSettled ? node.state.table : undefined;
+  }
+
+  /** The acting leader of this partition without a quorum, the same on all its nodes. Changes come with `onTable`. */
+  standIn(): string | undefined {
+    return this.provisional.standIn;
+  }
+
+  /** Whether `table` is a provisional table, used without a quorum. */
+  get isProvisional(): boolean {
+    return this.provisional.isActive;
+  }
+
+  /** Whether the node has a shard table. */
+  get readyForService(): boolean {
+    return this.table() !== undefined;
+  }
+
+  /** This node's Raft log position on disk. Undefined if unknown, or while the committed table is not in use. */
+  get logMark(): LogMark | undefined {
+    const { node, storage } = this.#deps;
+    if (this.committed === undefined || storage.writer?.failure !== undefined) return undefined;
+    return { raftId: node.selfId, index: node.applied.index };
+  }
+
+  /** Whether a committed table is in force again and may not list data that is stored here. */
+  get mustDeclare(): boolean {
+    return this.#cluster.unlisted.canBeSettled && !this.provisional.isActive && !this.#cluster.raft.isFrozen;
+  }
+
+  /** Announces that the table lists all data stored here, unless the quorum is lost again. */
+  async declaredAll(): Promise<void> {
+    if (this.mustDeclare) await this.#cluster.unlisted.settle();
+  }
+
+  /** After a recovery, this node may have samples that the new Raft group never heard of. */
+  followRecovery(): void {
+    const { node, log } = this.#deps;
+    const { members, unlisted } = this.#cluster;
+    if (node.generation === this.#generation) return;
+    this.#generation = node.generation;
+    if (members.get(this.#options.nodeId)?.meta.lacksState === true) return;
+    log.warn({ term: node.term }, 'The Raft group was recovered; replacing the Raft log of this node');
+    if (this.#options.role !== 'witness') void unlisted.begin();
+  }
+
+  /**
+   * Switches to the committed table if there is one and a quorum. Subscribers were not told of tables that were
+   * applied before this node had caught up.
+   */
+  withCommittedTable(changes: ReadonlySet<ControlChange>): ReadonlySet<ControlChange> {
+    if (this.committed === undefined) return changes;
+    const isNews = !this.#isCurrent || (this.provisional.isActive && !this.#cluster.raft.isFrozen);
+    if (!this.#cluster.raft.isFrozen) this.provisional.end();
+    this.#isCurrent = true;
+    return isNews ? new Set([...changes, 'table']) : changes;
+  }
+
+  tableChanged(): void {
+    const table = this.table();
+    if (table === undefined) return;
+    if (table.shards.length !== this.#options.shards) {
+      const fields = { cluster: table.shards.length, option: this.#options.shards };
+      this.#deps.log.debug(fields, 'Ignoring --cluster.shards: it counts at bootstrap only');
+    }
+    this.#cluster.events.notify((hooks) => hooks.onTable?.(table));
+    this.#cluster.placement.check();
+  }
+
+  stop(): void {
+    this.splits.stop();
+    this.provisional.stop();
+  }
+
+  async #announceUnlisted(): Promise<void> {
+    const { members, peers, unlisted } = this.#cluster;
+    const others = members
+      .all()
+      .filter(
+        ({ state, meta }) => isLiving(state) && meta.role !== 'witness' && meta.id !== this.#options.nodeId,
+      );
+    // A witness stores nothing.
+    if (this.#options.role !== 'witness')
+      await Promise.all([unlisted.begin(), askToNote(others.map(({ meta }) => peers.client(meta.id)))]);
+  }
+}
