@@ -17,17 +17,17 @@ const namedServices = ({ groups, changes }: ChangesView): string[] => [
   ...changes.flatMap(({ labels }) => labels['service'] ?? []),
 ];
 
-function byLargestDeviation(series: readonly SeriesColumns[], view: ChangesView): string[] {
+function byLargestDeviation(series: readonly SeriesColumns[], start: number, view: ChangesView): string[] {
   const mean = (values: Float64Array): number => values.reduce((sum, one) => sum + one, 0) / values.length;
   const scored = series.map(({ labels, timestamps, values }) => {
     const between = (from: number, to: number): Float64Array =>
       values.filter(
         (_, at) => (timestamps[at] as number) > 1000 * from && (timestamps[at] as number) <= 1000 * to,
       );
-    const before = between(view.baselineStart - view.step, view.start);
+    const before = between(view.baselineStart - view.step, start);
     const usual = mean(before);
     const deviation = Math.sqrt(mean(before.map((value) => (value - usual) ** 2)));
-    const largest = Math.max(0, ...between(view.start, view.end).map((value) => Math.abs(value - usual)));
+    const largest = Math.max(0, ...between(start, view.end).map((value) => Math.abs(value - usual)));
     return { service: labels.get('service'), score: deviation > 1e-12 ? largest / deviation : 0 };
   });
   return scored.sort((a, b) => b.score - a.score).map(({ service }) => service);
@@ -44,7 +44,11 @@ async function ranksOf({ service, kind, startMs }: Fault, series: readonly Serie
   const { data } = await exploreIn<ChangesView>(series, { kind: 'changes', ...task });
   const rankIn = (named: string[]): number =>
     [...new Set(named)].indexOf(service) + 1 || Number.POSITIVE_INFINITY;
-  return { kind, own: rankIn(namedServices(data)), simple: rankIn(byLargestDeviation(series, data)) };
+  return {
+    kind,
+    own: rankIn(namedServices(data)),
+    simple: rankIn(byLargestDeviation(series, startMs / 1000, data)),
+  };
 }
 
 export default async function* recorded(): AsyncGenerator<Figure> {

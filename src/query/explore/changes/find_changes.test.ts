@@ -196,6 +196,32 @@ test('errors that return two minutes after a repair rank first, with the time of
   }
 });
 
+test('a relapse ranks first from its first scrape on, and names the only pod that has the error code', async () => {
+  const errors = (ago: number): number =>
+    counter(0, 3, 7.25)(ago) - counter(0, 3, 2.25)(ago) + counter(0, 3, 0.25)(ago);
+  for (const intervalMs of [5_000, 15_000]) {
+    const series = [
+      ...perPod('scrape_duration_seconds', (ago) => (ago === 0.5 ? 0.2 : 0.01), '', intervalMs),
+      ...perPod(
+        'requests_total',
+        (ago, pod) => counter(10)(ago) - (pod === 'c' ? errors(ago) : 0),
+        ', code="200"',
+        intervalMs,
+      ),
+      seriesOf(
+        'requests_total{job="shop", instance="c", code="500"}',
+        (ago) => (ago < 7.25 ? errors(ago) : undefined),
+        { endMs, intervalMs },
+      ),
+    ];
+    const [first] = (await findIn(series, 1.25)).data.changes;
+    assert.deepEqual(
+      [first?.labels, first?.before, first?.alsoAt.length],
+      [{ code: ['500'], instance: ['c'] }, 0, 1],
+    );
+  }
+});
+
 test('a job that runs every quarter of an hour is not a change', async () => {
   assert.deepEqual(lines(await find(perPod('busy', (ago) => Number((ago + 10) % 15 < 5)))), []);
 });

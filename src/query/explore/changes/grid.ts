@@ -3,6 +3,8 @@ import type { Range } from '../types.ts';
 import { baselineSteps, baselineValuesMin } from './baseline.ts';
 import { rangeSteps } from './score.ts';
 
+const shortStepMs = 15_000;
+
 export interface Grid extends Range {
   readonly rangeStartMs: number;
 }
@@ -24,7 +26,10 @@ export function gridOf(
   const middleMs = endMs - 1000 * Math.max(1, Math.floor((endMs - firstMs) / 2000));
   const rangeStartMs = startMs - firstMs >= neededMs ? startMs : Math.max(startMs, middleMs);
   const shorterMs = Math.min(endMs - rangeStartMs, rangeStartMs - firstMs);
-  const stepMs = Math.max(intervalMs, 1000 * Math.ceil(shorterMs / rangeSteps / 1000));
+  const fineMs = shorterMs / rangeSteps;
+  // A short range gets fewer steps, or an earlier incident of a few minutes would fill most of the baseline.
+  const wantedMs = Number.isFinite(firstMs) ? fineMs : Math.max(fineMs, Math.min(shortStepMs, 3 * fineMs));
+  const stepMs = Math.max(intervalMs, 1000 * Math.ceil(wantedMs / 1000));
   const steps = baselineSteps + Math.ceil((endMs - rangeStartMs) / stepMs);
   return { startMs: endMs - (steps - 1) * stepMs, endMs, stepMs, instant: false, rangeStartMs };
 }

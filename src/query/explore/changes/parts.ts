@@ -203,6 +203,16 @@ function* narrowed(candidate: Candidate, scorer: Scorer): Steps<Candidate> {
   return part;
 }
 
+/** Adds those of the labels that have one value in the part, such as the only pod that has an error code. */
+function located(part: Candidate, names: readonly string[]): ChangedPart {
+  const labels = new Map(part.labels);
+  for (const name of names) {
+    const value = part.rows[0]?.labels.get(name);
+    if (value && part.rows.every((row) => row.labels.get(name) === value)) labels.set(name, [value]);
+  }
+  return { ...part, labels };
+}
+
 /** The part that changed most, and then other values of its label: the service that suffers most need not be the cause. */
 export function* changedParts(rows: readonly Row[], noise: Noise): Steps<ChangedPart[]> {
   if (rows[0] === undefined) return [];
@@ -231,5 +241,6 @@ export function* changedParts(rows: readonly Row[], noise: Noise): Steps<Changed
   const parts = [first];
   for (const other of others.slice(0, partsMax - 1))
     parts.push(yield* narrowed({ ...other, labels: new Map([[name, [other.key]]]) }, scorer));
-  return parts;
+  const places = [byName.has('pod') ? 'pod' : 'instance', 'service'].filter((label) => byName.has(label));
+  return parts.map((part) => located(part, places));
 }

@@ -3,7 +3,7 @@ import type { Change, ChangeGroup } from '../types.ts';
 import { scoreMin } from './score.ts';
 
 /** The labels that say where a series comes from, the most telling first. */
-export const sourceLabels: readonly string[] = ['service', 'pod', 'instance', 'job'];
+export const sourceLabels: readonly string[] = ['pod', 'instance', 'service', 'job'];
 const groupsMax = 3;
 
 const isTargetDown = ({ metric, measure, score, before, after }: Change): boolean =>

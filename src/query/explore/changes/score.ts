@@ -14,6 +14,7 @@ const slightScoreMin = 0.6;
 const roundingError = 1e-10;
 /** What the baseline has more often is a habit, such as a cron job. */
 const repeatsMax = 2;
+const lastingSteps = 4;
 const periodsMin = 4;
 /** An incident may have begun this long before the range. */
 export const leadSteps = 6;
@@ -48,8 +49,7 @@ function sizeLimit(median: number, change: number, { isTimestamp }: Noise): numb
   return 1 + 25 * Math.sqrt(Math.min(Math.abs(Math.log(hasFactor ? factor : 10)), Math.log(1_000)));
 }
 
-const durationLimit = (steps: number, { echoSteps }: Noise): number =>
-  2.8 * Math.max(1, steps - echoSteps) ** 2;
+const durationLimit = (steps: number): number => 2.8 * steps ** 2;
 
 /** About the smaller of the two, but scores near a limit keep their order. */
 const limited = (score: number, limit: number): number => 1 / Math.sqrt(1 / score ** 2 + 1 / limit ** 2);
@@ -154,9 +154,12 @@ export function deviationOf(
       );
       // Lasting one step longer than is ordinary may be luck.
       const ordinary = chance[Math.max(0, steps - 2)] ?? chance.at(-1) ?? 1;
-      const ifNew = limited(own / ordinary, durationLimit(steps, noise));
-      if (ifNew <= (best?.score ?? slightScoreMin)) continue;
-      const earlier = episodesOf(column, level, sign * distance).slice(0, -1);
+      if (own / ordinary <= (best?.score ?? slightScoreMin)) continue;
+      const earlier = episodesOf(column, level, sign * distance);
+      const isOngoing = earlier.pop()?.to === column.length;
+      // A lasting incident that has just come back is not a spike.
+      const isBack = isOngoing && earlier.some(({ from, to }) => to - from >= lastingSteps);
+      const ifNew = limited(own / ordinary, durationLimit(Math.max(isBack ? 2 : 1, steps - noise.echoSteps)));
       const repeats = earlier.filter(
         ({ from, to }) => from < baselineSteps && 2 * (to - from) >= steps,
       ).length;

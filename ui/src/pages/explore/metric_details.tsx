@@ -125,7 +125,8 @@ function Actions({ texts, title, selection }: { texts: string[]; title: string; 
 
 function Legend({ lines, by, unit }: { lines: Line[]; by: string; unit: string }) {
   const format = (value: number) => formatInUnit(value, unit, 3);
-  const textOf = ({ labels }: Line) => labelValue(labels, by || 'percentile');
+  const textOf = ({ labels }: Line) =>
+    labelValue(labels, by || ('quantile' in labels ? 'quantile' : 'percentile'));
   const columns: Column<Line>[] = [
     {
       title: by || 'Percentile',
