@@ -13,7 +13,13 @@ import {
   metricNameLabel,
   quoteGo,
 } from '../../../lib/model/index.ts';
-import { type CallExpr, ExecutionError, isStepInvariant, type Span } from '../../../lib/promql/index.ts';
+import {
+  type CallExpr,
+  ExecutionError,
+  isStepInvariant,
+  type Span,
+  unwrapParens,
+} from '../../../lib/promql/index.ts';
 import { columnBytes, vectorBytes } from '../eval/column_bytes.ts';
 import type { Evaluator } from '../eval/context.ts';
 import { SeriesNotes } from '../eval/notes.ts';
@@ -23,6 +29,7 @@ import {
   floatsOnly,
   isEmptyColumn,
   mergeSameLabels,
+  takeAll,
   withoutEmpty,
   withoutMetadata,
 } from '../eval/values.ts';
@@ -316,12 +323,17 @@ function ofHistogram(apply: (histogram: HistogramRow) => number): FunctionSpec {
     perSeries: true,
     evaluate: async (call, evaluator) => {
       const results: StepSeries[] = [];
-      await evaluator.each(argument(call, 0), (one) => {
+      const take = (one: StepSeries): undefined => {
         const result = ofNative(one, one.labels, apply);
         if (result === undefined) return;
         evaluator.context.columnMemory.charge(columnBytes(result));
         results.push(result);
-      });
+      };
+      const input = unwrapParens(argument(call, 0));
+      // A streamed operator evaluates its right side first, which would change the position of an annotation that both have.
+      if (input.kind === 'binary')
+        await takeAll((await evaluator.vector(input)).series, take, evaluator.context);
+      else await evaluator.each(input, take);
       if (evaluator.context.options.delayedNameRemoval) return named(results, evaluator);
       // Unlike other functions, these keep the type and unit labels until the end of the query.
       const unnamed = results.map((one) => ({ ...one, labels: one.labels.without(nameOnly) }));
