@@ -26,17 +26,19 @@ interface Read {
 }
 
 function digestOfSeries(all: Iterable<SeriesColumns>): string {
-  const hash = createHash('sha1');
+  const digests: string[] = [];
   for (const { labels, timestamps, values, histograms } of all) {
-    hash.update(`${labels}`).update(timestamps);
+    const hash = createHash('sha1').update(`${labels}`).update(timestamps);
     hash.update(
       histograms
         ?.toArray()
         .map((one) => one && hashHistogram(one))
         .join() ?? values,
     );
+    digests.push(hash.digest('hex'));
   }
-  return hash.digest('hex');
+  // Prometheus does not sort a response of samples.
+  return digests.sort().join();
 }
 
 function* streamedSeries(body: Uint8Array): Generator<SeriesColumns> {

@@ -42,8 +42,10 @@ export function latencies(random: Random): Samples {
     state.isReduced ||= random.below(1200) === 0;
     if (state.length < bucketCount && random.below(15) === 0) state.length++;
     const countBefore = state.count;
+    // A first sample has more, because Prometheus 3.5 extrapolates the rate of a histogram to below zero, unlike later releases.
+    const least = countBefore === 0 ? 2 : 0;
     for (let i = 0; i < state.length; i++) {
-      const observed = random.below(5);
+      const observed = least + random.below(5);
       counts[i] = (counts[i] as number) + observed;
       state.count += observed;
     }
