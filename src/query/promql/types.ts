@@ -163,7 +163,7 @@ export interface SampleStats {
   readonly workMs: number;
   /** One element a step; absent unless it was asked for. */
   readonly samplesPerStep?: Float64Array;
-  /** Counts a sample once although several windows have it. Absent between a node of 0.4 and a later one. */
+  /** Counts a sample once although several windows have it. */
   readonly samplesRead?: number;
   readonly readPerStep?: Float64Array;
 }

@@ -227,7 +227,7 @@ export type PartialPart = Message<"torchring.v1.PartialPart"> & {
   sides: Uint8Array[];
 
   /**
-   * The caller can decode the count of samples read. One of 0.4 cannot.
+   * Always set, because release 0.5.0 otherwise leaves out the count of samples read.
    *
    * @generated from field: bool counts_reads = 13;
    */

@@ -108,7 +108,7 @@ test('bytes grow with groups and steps, not with series', async () => {
   assert.ok(bytes <= 200 + 3 * (50 * 8 + 20), `topk: ${bytes} bytes`);
 });
 
-test('the samples read are sent only if they are present, so that 0.4 can decode the rest', async () => {
+test('the samples read are sent only if they are present', async () => {
   const partial = await partialOf('sum(x)', [columnsOf({ name: 'x', group: 'a', samples: [1, 2] }, 0)], 2);
   const old = { totalSamples: 9, peakSamples: 1, peakShared: 0, series: 1, workMs: 1 };
   const steps = { samplesPerStep: Float64Array.of(4, 5) };
