@@ -87,13 +87,14 @@ export class SeriesWriter {
     if (this.#misplaced.length > 0) await this.#addMisplaced();
   }
 
-  /** Adds a block from `TransferClient.blocks`. It is sent unchanged if all of it fits the retention and `shard`. */
+  /** Adds a block from `TransferClient.blocks`. It is sent unchanged if all of it fits the retention, `shard` and the cluster version. */
   async addBlock(bytes: Uint8Array, shard: number | undefined): Promise<void> {
     const block = new PortableBlock(bytes);
     const { startMs, lengthMs, minTimeMs, maxTimeMs } = block.header;
     const isKept = minTimeMs >= this.#oldestMs && maxTimeMs <= this.#newestMs;
     const fits = bytes.length <= blockBytesMax && lengthMs <= spanAt(startMs, this.#target.nowMs).lengthMs;
-    if (shard !== undefined && isKept && fits) await this.#send(shard, bytes);
+    const isReadable = block.format <= (this.#target.format ?? '0.5');
+    if (shard !== undefined && isKept && fits && isReadable) await this.#send(shard, bytes);
     else this.#misplaced.push(block);
     await this.#addMisplaced();
   }

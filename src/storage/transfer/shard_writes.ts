@@ -49,6 +49,7 @@ export class ShardWrites {
     const { shard, mode } = request;
     const block = openBlock(bytes, pausing.clock.nowMs());
     const { placedSince, format } = view;
+    if (block.format > format) throw unavailable(`the block needs cluster version ${block.format}`);
     if (request.placedSince > placedSince) throw unavailable('the placement rules have not arrived yet');
     const assertReady = (): void => {
       assertSameShards(request, view);
@@ -75,12 +76,7 @@ export class ShardWrites {
           : (series: SeriesColumns) => void kept.push(series);
       const counts = await compareWithStored(store, this.#verified(block, shard, pausing), range, keep);
       const isWanted = mode === 'always' || (mode === 'ifMissing' && counts.added > 0);
-      let added: PortableBlock | undefined = block;
-      if (isWanted && keep !== undefined) added = await blockOf(block, kept, pausing, format);
-      else if (isWanted && block.format === '0.6' && format === '0.5') {
-        for await (const series of block.series(pausing)) kept.push(series);
-        added = await blockOf(block, kept, pausing, format);
-      }
+      const added = isWanted && keep !== undefined ? await blockOf(block, kept, pausing, format) : block;
       assertReady();
       if (isWanted && added !== undefined) await this.#store(shard, added);
       assertReady();

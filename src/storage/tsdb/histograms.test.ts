@@ -140,6 +140,11 @@ test('a histogram whose spans contradict its buckets leaves its page readable', 
   assertSamples(openPage(pageOf(HistogramColumn.of([odd, kept]), 2, '0.6')).histograms(0), [kept, kept]);
 });
 
+test('looking for a reset ends even if the zero threshold is NaN', () => {
+  const odd = new FloatHistogram({ zeroThreshold: Number.NaN });
+  assertSamples(openPage(pageOf(HistogramColumn.of([odd, odd]), 2, '0.6')).histograms(0), [odd, odd]);
+});
+
 test('a scraped histogram loses exactly its empty buckets', () =>
   check(40, 20, (samples) => {
     for (const one of samples)

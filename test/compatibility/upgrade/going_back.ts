@@ -8,6 +8,7 @@ import { Labels, WriteBatchBuilder } from '../../../src/lib/model/index.ts';
 import { currentProgram, type TestNode } from '../../harness/node.ts';
 import { memberFlags, TestNodes } from '../../harness/nodes.ts';
 import { samplesSince, write } from '../../stress/replication/client.ts';
+import './held_histograms.ts';
 import './refused_release.ts';
 import { installRelease, release } from './release.ts';
 

@@ -30,7 +30,7 @@ export function zeroCountAt(histogram: HistogramFields, threshold: number): Zero
       zeroCount += swallowed.count;
       next = swallowed.threshold;
     }
-    if (next === reached) return { zeroCount, threshold: reached };
+    if (Object.is(next, reached)) return { zeroCount, threshold: reached };
     reached = next;
   }
 }
