@@ -13,12 +13,45 @@ export const files = process.getBuiltinModule?.('node:fs') ?? (await import('nod
 
 const nodeMajorMin = 24;
 
-/** The node validates `--memory.limit` itself. Here, a value that is not understood counts as very small. */
-function memoryBytes(words, totalBytes) {
-  const given = /--memory\.limit[= ](\S+)/.exec(words.join(' '))?.[1] ?? process.env.TORCHRING_MEMORY_LIMIT;
-  if (!given || given === '0') return Math.min(process.constrainedMemory() || totalBytes, totalBytes);
-  const [, number = 0, unit = ''] = /^([\d.]+)([KMGT]?)/i.exec(given) ?? [];
+/** The node validates its flags itself. */
+function flagValue(words, name) {
+  const given = [...words.join(' ').matchAll(new RegExp(`--${name}[= ](\\S+)`, 'g'))].at(-1)?.[1];
+  return given ?? process.env[`TORCHRING_${name.replace(/[.-]/g, '_').toUpperCase()}`];
+}
+
+/** A value that is not understood counts as 0. */
+function bytesOf(text = '') {
+  const [, number = 0, unit = ''] = /^([\d.]+)([KMGT]?)/i.exec(text) ?? [];
   return Number(number) * 1024 ** ' KMGT'.indexOf(unit.toUpperCase());
+}
+
+function memoryBytes(words) {
+  const given = flagValue(words, 'memory.limit');
+  return given && given !== '0' ? bytesOf(given) : Math.min(process.constrainedMemory() || Infinity, totalmem());
+}
+
+/** The control thread and the workers. */
+const threadCount = (words) =>
+  1 + (Number(flagValue(words, 'workers')) || Math.max(1, Math.min(8, availableParallelism() - 1)));
+
+const isNode = ([command = '']) => command === 'node' || command.startsWith('-');
+
+/**
+ * The size of libuv's pool, if it needs more than its four threads. Each thread of a node may occupy 8 with reads, and 4 with
+ * requests to a bucket in a directory; the rest are for writes. In an exporter, each hung mount or slow name lookup occupies one.
+ */
+export function poolThreads(words) {
+  if (isNode(words)) return 16 * threadCount(words);
+  return words[0] === 'exporter' ? 64 : undefined;
+}
+
+/**
+ * By default a thread's heap ends at 4 GiB at most. One worker may need most of the memory, and a query twice its limit
+ * before it is refused. A lower limit would turn a refusal into a crash.
+ */
+function oldSpaceFlags(words) {
+  const bytes = Math.max(0.75 * memoryBytes(words), 4 * bytesOf(flagValue(words, 'query.max-memory')));
+  return bytes > 2 ** 32 ? [`--max-old-space-size=${Math.ceil(bytes / 2 ** 20)}`] : [];
 }
 
 /**
@@ -26,9 +59,7 @@ function memoryBytes(words, totalBytes) {
  * semi-spaces in each thread, and all of them together get at most a twentieth of the memory.
  */
 function semiSpaceMegabytes(words) {
-  const workers = /--workers[= ](\d+)/.exec(words.join(' '))?.[1] ?? process.env.TORCHRING_WORKERS;
-  const threads = 1 + (Number(workers) || Math.max(1, Math.min(8, availableParallelism() - 1)));
-  const megabytes = memoryBytes(words, totalmem()) / 2 ** 20 / 20 / threads / 3;
+  const megabytes = memoryBytes(words) / 2 ** 20 / 20 / threadCount(words) / 3;
   return [32, 16, 8].find((size) => size <= megabytes) ?? 4;
 }
 
@@ -49,7 +80,7 @@ export const nodeFlags = heapFlags(semiSpaceMegabytes([]));
  */
 function flagsFor(words) {
   const [command = '', name] = words;
-  if (command === 'node' || command.startsWith('-')) return heapFlags(semiSpaceMegabytes(words));
+  if (isNode(words)) return [...heapFlags(semiSpaceMegabytes(words)), ...oldSpaceFlags(words)];
   if (command !== 'exporter' || name === 'kube-state') return heapFlags(4);
   const compilers = name === 'blackbox' ? [] : ['--no-turbofan', '--no-maglev'];
   return ['--max-semi-space-size=1', '--optimize-for-size', '--no-parallel-scavenge', ...compilers];

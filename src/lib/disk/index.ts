@@ -23,4 +23,5 @@ export {
   unlessMissing,
 } from './files.ts';
 export { readRange } from './open_files.ts';
+export { inReadSlot } from './read_slots.ts';
 export type { KeySpan, TableDamage, TableInfo } from './table_file.ts';

@@ -1,10 +1,9 @@
 /** Reads byte ranges of any number of files through a bounded number of descriptors. */
 import { close, open, read } from 'node:fs';
 import { promisify } from 'node:util';
+import { inReadSlot } from './read_slots.ts';
 
 export const openFilesMax = 128;
-/** Further reads wait here and not in the thread pool, where writes to the WAL and the Raft log would queue behind them. */
-const readsMax = 16;
 
 const [openFile, readFile, closeFile] = [promisify(open), promisify(read), promisify(close)];
 
@@ -17,13 +16,13 @@ interface OpenFile {
 export class OpenFiles {
   /** The least recently read comes first. */
   readonly #files = new Map<string, OpenFile>();
-  /** Running and waiting. A `Gate` would cost as much as a small read does. */
-  #reads = 0;
-  readonly #waiting: (() => void)[] = [];
 
   /** Shorter than `length` where the file ends. */
-  async read(path: string, offset: number, length: number): Promise<Uint8Array> {
-    if (this.#reads++ >= readsMax) await new Promise<void>((resolve) => this.#waiting.push(resolve));
+  read(path: string, offset: number, length: number): Promise<Uint8Array> {
+    return inReadSlot(() => this.#read(path, offset, length));
+  }
+
+  async #read(path: string, offset: number, length: number): Promise<Uint8Array> {
     const file = this.#use(path);
     try {
       return await readRange(await file.descriptor, offset, length);
@@ -32,8 +31,6 @@ export class OpenFiles {
       throw error;
     } finally {
       leave(file);
-      this.#reads--;
-      this.#waiting.shift()?.();
     }
   }
 

@@ -6,7 +6,7 @@
 import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { errorText } from '../../lib/base/index.ts';
-import { DiskFileTree, type FileTree } from '../../lib/disk/index.ts';
+import { DiskFileTree, type FileTree, inReadSlot } from '../../lib/disk/index.ts';
 import {
   blocksPath,
   type EngineCapabilities,
@@ -76,7 +76,7 @@ export class AbstractLevelEngine implements StoreEngine {
   }
 
   async getMany(keys: readonly Uint8Array[]): Promise<(Uint8Array | undefined)[]> {
-    const values = await this.#database.getMany([...keys]);
+    const values = await inReadSlot(() => this.#database.getMany([...keys]));
     return values.map((value) => (value === undefined ? undefined : plainBytes(value)));
   }
 
@@ -84,13 +84,14 @@ export class AbstractLevelEngine implements StoreEngine {
     const { limit = Number.POSITIVE_INFINITY } = options;
     const bounds = { gte: range.from, lt: range.to, highWaterMarkBytes: blockBytesMax };
     const iterator = this.#database.iterator(Number.isFinite(limit) ? { ...bounds, limit } : bounds);
-    let next = iterator.nextv(blockRowsMax);
+    const read = (): Promise<readonly Entry[]> => inReadSlot(() => iterator.nextv(blockRowsMax));
+    let next = read();
     try {
       for (;;) {
         const block = await next;
         if (block.length === 0) return;
         // Prefetch the next batch while the caller processes this one.
-        next = iterator.nextv(blockRowsMax);
+        next = read();
         yield block;
       }
     } finally {
@@ -103,7 +104,7 @@ export class AbstractLevelEngine implements StoreEngine {
   async firstKey(range: KeyRange): Promise<Uint8Array | undefined> {
     const iterator = this.#database.keys({ gte: range.from, lt: range.to, limit: 1 });
     try {
-      const [key] = await iterator.nextv(1);
+      const [key] = await inReadSlot(() => iterator.nextv(1));
       return key === undefined ? undefined : plainBytes(key);
     } finally {
       await iterator.close();
