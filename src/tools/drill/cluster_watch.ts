@@ -44,6 +44,14 @@ export class ClusterWatch {
 
 const stateTexts: Readonly<Record<string, string>> = { alive: 'is up', dead: 'is down', left: 'has left' };
 
+/** The evidence, by node. Nodes of early releases send no verdict. */
+function slowNodes({ verdict }: Partial<ClusterOverview>): Map<string | undefined, string> {
+  const problems = verdict?.problems.filter(
+    ({ scope, code }) => scope === 'cluster' && code.endsWith('_slow'),
+  );
+  return new Map(problems?.map(({ nodes, reason }) => [nodes[0], reason]));
+}
+
 function changesOf(before: ClusterOverview, now: ClusterOverview): string[] {
   const known = new Map(before.members.map((member) => [member.id, member]));
   const changes = now.members.flatMap(({ id, state, status }) => {
@@ -54,6 +62,10 @@ function changesOf(before: ClusterOverview, now: ClusterOverview): string[] {
       ...(status === old.status ? [] : [`${id} is ${status}`]),
     ];
   });
+  const [slowBefore, slow] = [slowNodes(before), slowNodes(now)];
+  for (const [id, reason] of slow) if (slowBefore.get(id) !== reason) changes.push(reason);
+  if (!now.frozen)
+    for (const id of slowBefore.keys()) if (!slow.has(id)) changes.push(`${id} is no longer slow`);
   if (now.shards.length > before.shards.length)
     changes.push(`The cluster has split into ${now.shards.length} shards`);
   if (now.leader === before.leader) return changes;

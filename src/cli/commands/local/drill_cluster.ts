@@ -1,13 +1,22 @@
 /** The node processes of `torchring local --drill`. */
-import { rmSync } from 'node:fs';
+import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { delay, systemClock } from '../../../lib/base/index.ts';
-import { type LocalNode, type LocalOptions, localNodes } from './layout.ts';
+import { type LocalNode, type LocalOptions, localNodes, peerPorts } from './layout.ts';
 import { exitOf, lastWords, type RunningNode, startNode, stopAll } from './processes.ts';
 import { clusterViewOf, isInSync, lookAtCluster } from './wait.ts';
 
-const recoveryDeadlineMs = 120_000;
+/** Longer than the probation of a node that is demoted for the third time. */
+const recoveryDeadlineMs = 240_000;
 const lookMs = 500;
+
+/** As bin/drill_faults.mjs reads it. */
+interface Impairment {
+  readonly writeMs?: number;
+  readonly cutPorts?: readonly [first: number, last: number];
+}
+
+const faultsFile = ({ dataPath }: LocalNode): string => `${dataPath}.faults`;
 
 export class DrillCluster {
   readonly #options: LocalOptions;
@@ -34,7 +43,19 @@ export class DrillCluster {
   }
 
   start(node: LocalNode): void {
-    this.#running.set(node, startNode(node, this.#first, this.#options));
+    const [clusterPort, lastPort] = peerPorts(node);
+    const extraArguments = [
+      `--cluster.worker-ports=${clusterPort + 1}-${lastPort}`,
+      ...this.#options.extraArguments,
+    ];
+    this.#running.set(
+      node,
+      startNode(node, this.#first, { ...this.#options, extraArguments }, faultsFile(node)),
+    );
+  }
+
+  impair(node: LocalNode, impairment: Impairment): void {
+    writeFileSync(faultsFile(node), JSON.stringify(impairment));
   }
 
   add(): LocalNode {

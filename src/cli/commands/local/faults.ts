@@ -1,13 +1,15 @@
 /** The faults of `torchring local --drill`. One at a time: the cluster recovers before the next. */
-import { delay, systemClock } from '../../../lib/base/index.ts';
+import { delay, repeat, systemClock } from '../../../lib/base/index.ts';
 import { ApiClient } from '../../client/api_client.ts';
 import { requestRecovery } from '../cluster/recover_command.ts';
 import type { DrillCluster } from './drill_cluster.ts';
-import type { LocalNode } from './layout.ts';
+import { type LocalNode, peerPorts } from './layout.ts';
 import { clusterViewOf } from './wait.ts';
 
 /** Long enough for the others to declare a node dead and take over its shards. */
 const downMs = 10_000;
+/** Long enough for a node to be demoted. */
+const sickMs = 30_000;
 const calmMs = 2_000;
 const splitAttempts = 60;
 
@@ -21,7 +23,18 @@ interface Scene {
   readonly signal: AbortSignal;
 }
 
-export const allFaults = ['kill', 'pause', 'split', 'add', 'restart', 'wipe', 'recover'] as const;
+export const allFaults = [
+  'kill',
+  'pause',
+  'split',
+  'add',
+  'restart',
+  'wipe',
+  'recover',
+  'slow-node',
+  'slow-disk',
+  'cut-link',
+] as const;
 export type Fault = (typeof allFaults)[number];
 
 const injectors: Readonly<Record<Fault, (scene: Scene) => Promise<void>>> = {
@@ -69,7 +82,43 @@ const injectors: Readonly<Record<Fault, (scene: Scene) => Promise<void>>> = {
     cluster.start(follower);
   },
   recover: loseQuorum,
+  'slow-node': sickness(({ cluster, follower, tell }) => {
+    tell(`> Letting ${follower.id} run for only 50 ms in every 800`);
+    let isPaused = false;
+    const toggle = (): void => {
+      isPaused = !isPaused;
+      cluster.signal(follower, isPaused ? 'SIGSTOP' : 'SIGCONT');
+    };
+    const timer = repeat(systemClock, () => (isPaused ? 750 : 50), toggle);
+    return () => {
+      timer.cancel();
+      cluster.signal(follower, 'SIGCONT');
+    };
+  }),
+  'slow-disk': sickness(({ cluster, leader, tell }) => {
+    tell(`> Delaying each disk write of the leader, ${leader.id}, by a second`);
+    cluster.impair(leader, { writeMs: 1_000 });
+    return () => cluster.impair(leader, {});
+  }),
+  'cut-link': sickness(({ cluster, leader, follower, tell }) => {
+    tell(`> Cutting the link between the leader, ${leader.id}, and ${follower.id}`);
+    cluster.impair(leader, { cutPorts: peerPorts(follower) });
+    cluster.impair(follower, { cutPorts: peerPorts(leader) });
+    return () => {
+      for (const node of [leader, follower]) cluster.impair(node, {});
+    };
+  }),
 };
+
+/** `begin` returns the function that ends the fault. */
+function sickness(begin: (scene: Scene) => () => void): (scene: Scene) => Promise<void> {
+  return async (scene) => {
+    const { cluster, tell, signal } = scene;
+    if (cluster.nodes.length < 3) return tell('> Skipping a fault that needs three nodes');
+    await delay(systemClock, sickMs, signal).finally(begin(scene));
+    tell('> The fault has ended');
+  };
+}
 
 /** A drill must lose no sample, so the voters beyond what the replicas can make up for keep their samples. */
 async function loseQuorum({ cluster, leader, tell, wait, signal }: Scene): Promise<void> {

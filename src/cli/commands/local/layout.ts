@@ -42,6 +42,12 @@ export function localNodes({ nodes, basePort, dataPath }: LocalOptions): LocalNo
   });
 }
 
+/** The first and last port of a node's cluster traffic in a drill: its cluster port, and then its workers' ports. */
+export const peerPorts = ({ grpcPort, httpPort }: LocalNode): readonly [number, number] => [
+  grpcPort,
+  httpPort + portsPerNode - 1,
+];
+
 /** A secret from the environment takes precedence over the generated one, as one among the extra arguments does. */
 const secretFile = (options: LocalOptions): string =>
   process.env['TORCHRING_CLUSTER_SECRET_FILE'] || generatedSecretFile(options.dataPath);

@@ -1,7 +1,7 @@
 /** Starts and stops the node processes of a local cluster. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdirSync, openSync, readFileSync } from 'node:fs';
-import { fileURLToPath } from 'node:url';
+import { fileURLToPath, pathToFileURL } from 'node:url';
 import { parentVariable } from '../../../../bin/launcher.mjs';
 import { systemClock } from '../../../lib/base/index.ts';
 import { type LocalNode, type LocalOptions, nodeArguments } from './layout.ts';
@@ -17,12 +17,24 @@ export interface RunningNode {
   readonly arguments_: readonly string[];
 }
 
-export function startNode(node: LocalNode, all: readonly LocalNode[], options: LocalOptions): RunningNode {
+const drillFaults = new URL('drill_faults.mjs', pathToFileURL(program));
+
+/** With `faultsFile`, the node suffers the faults that this file names. */
+export function startNode(
+  node: LocalNode,
+  all: readonly LocalNode[],
+  options: LocalOptions,
+  faultsFile?: string,
+): RunningNode {
   mkdirSync(node.dataPath, { recursive: true });
   const arguments_ = nodeArguments(node, all, options);
   const log = openSync(node.logFile, 'a');
-  const env = { ...process.env, [parentVariable]: String(process.pid) };
-  const child = spawn(process.execPath, [program, ...arguments_], { stdio: ['ignore', log, log], env });
+  const env = { ...process.env, [parentVariable]: String(process.pid), TORCHRING_DRILL_FAULTS: faultsFile };
+  const imports = faultsFile === undefined ? [] : [`--import=${drillFaults}`];
+  const child = spawn(process.execPath, [...imports, program, ...arguments_], {
+    stdio: ['ignore', log, log],
+    env,
+  });
   return { node, child, arguments_ };
 }
 
