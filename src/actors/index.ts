@@ -1,4 +1,5 @@
 export { AlertService } from './alerts/alert_service.ts';
+export { PeerAttempts } from './alerts/peer_attempts.ts';
 export { controlProps } from './control/control_actor.ts';
 export { LocalWorkers } from './control/local_workers.ts';
 export { type CreateDiscovery, DiscoveryManager } from './discovery/discovery_manager.ts';

@@ -49,7 +49,14 @@ export { startingMembers } from './gossip/starting.ts';
 export { isLiving, type Member, type MemberMeta, type MemberState, type NodeRole } from './gossip/types.ts';
 export type { UpperHandlers } from './handlers.ts';
 export { isFailing, isOneLink } from './health/diagnosis.ts';
-export { isNotable, roundMs, stalledMs, type Wait, type WaitKind } from './health/evidence.ts';
+export {
+  isNotable,
+  roundMs,
+  stalledMs,
+  type Unreached,
+  type Wait,
+  type WaitKind,
+} from './health/evidence.ts';
 export { type HealthRecord, unreachableFrom } from './health/health_records.ts';
 export type { ClusterHooks, KeyedEntries } from './hooks.ts';
 export { diskMarkKey, markDisk } from './lost_disk.ts';

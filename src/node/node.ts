@@ -164,7 +164,7 @@ export class TorchringNode {
       this.#stopping === undefined &&
       this.#services !== undefined &&
       this.#cluster?.shards.readyForService === true &&
-      !this.#cluster.health.isDemoted
+      this.#cluster.health.servesClients
     );
   }
 

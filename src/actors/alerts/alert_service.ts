@@ -54,6 +54,7 @@ import {
   alertLeaderProps,
   type Ticket,
 } from './alert_leader_actor.ts';
+import type { PeerAttempts } from './peer_attempts.ts';
 
 const leaderDeadlineMs = 5_000;
 /** Pause before a request is sent to a leader again. */
@@ -72,6 +73,7 @@ export interface AlertServiceDeps {
   readonly link: NodeLink;
   readonly cluster: ClusterParts<'admin' | 'events' | 'nodeId' | 'raft' | 'shards'>;
   readonly quorum: Pick<QuorumWatch, 'mayActAlone' | 'onChange'>;
+  readonly peers?: PeerAttempts;
   /** Replaces the configured integrations. */
   readonly notify?: Notifiers['notify'] | undefined;
   /** `--shadow`: notifications are recorded instead of sent. */
@@ -136,6 +138,7 @@ export class AlertService {
       clock: deps.clock,
       log: deps.log,
     });
+    deps.peers?.serve(() => (this.#isStopping || deps.isShadow ? undefined : this.#dispatching?.notifiers));
     deps.quorum.onChange(() => this.#follow());
     deps.link.registerCodec(alertLeaderKind, alertLeaderMessages);
     deps.cluster.events.subscribe({
@@ -201,7 +204,7 @@ export class AlertService {
     this.#isStopping = true;
     const terms = [...this.#terms];
     for (const term of terms) term.drain();
-    const isSending = (): boolean => terms.some((term) => term.isSending);
+    const isSending = (): boolean => [...terms, this.#deps.peers].some((one) => one?.isSending);
     if (isSending()) {
       log.info({}, 'Waiting for notifications in flight before stopping');
       // The next leader sends new notifications meanwhile.
@@ -229,11 +232,9 @@ export class AlertService {
   /** Undefined: this node has no alertmanager.yml, and alerts are only shown. */
   configure(config: AlertmanagerConfig | undefined): void {
     const before = this.#dispatching;
-    const { clock, random, log, externalUrl, metrics } = this.#deps;
+    const { log } = this.#deps;
     this.#dispatching =
-      config === undefined
-        ? undefined
-        : { config, notifiers: new Notifiers(config, { clock, random, log, externalUrl, metrics }) };
+      config === undefined ? undefined : { config, notifiers: new Notifiers(config, this.#deps) };
     before?.notifiers
       .close()
       .catch((error: unknown) => log.warn({ err: errorText(error) }, 'Failed to close notifiers'));
@@ -335,11 +336,15 @@ export class AlertService {
 
   /** Only the node that sends notifications reports failures, because only it sees them end. */
   problems(): Problem[] {
-    return (this.#actor === undefined ? [] : this.#failures.list()).map(({ destination, reason }) => ({
-      code: 'notifications_failing',
-      severity: 'error',
-      message: `Notifications to the receiver ${destination} fail: ${reason}`,
-    }));
+    if (this.#actor === undefined) return [];
+    const failing = this.#failures.list().map(
+      ({ destination, reason }): Problem => ({
+        code: 'notifications_failing',
+        severity: 'error',
+        message: `Notifications to the receiver ${destination} fail: ${reason}`,
+      }),
+    );
+    return [...failing, ...(this.#dispatching?.notifiers.problems(this.#deps.cluster.nodeId) ?? [])];
   }
 
   /** Retries continue across a reload. If the reload changed the integration, the group's next flush decides. */

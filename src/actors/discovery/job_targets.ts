@@ -9,6 +9,7 @@ import {
   populateTarget,
   Relabeler,
   type ScrapeConfig,
+  type Target,
 } from '../../collect/scrape/settings.ts';
 import { fromFlat, type Labels, LabelsBuilder, placementShard } from '../../lib/model/index.ts';
 import type { GroupMessage } from '../worker/messages.ts';
@@ -74,6 +75,13 @@ export class JobTargets {
 
   *targets(): Generator<PlacedTarget> {
     for (const targets of this.#groups.values()) yield* targets;
+  }
+
+  /** Undefined for an invalid target, and for one that only this machine can see. */
+  sharedTarget(placed: PlacedTarget): Target | undefined {
+    if (this.#placing === undefined || placed.group.isLocal === true) return undefined;
+    const outcome = populateTarget(discoveredLabels(placed), this.#placing.config, this.#relabeler);
+    return outcome.kind === 'target' ? outcome : undefined;
   }
 
   /** Renumbers the targets' shards after a split, also those of an update that is under way. */

@@ -145,7 +145,7 @@ class SharedDiscoveryBehavior implements Behavior<SharedDiscoveryMessage> {
 
   #release(context: ActorContext<SharedDiscoveryMessage>): void {
     const nowMs = context.clock.monotonicMs();
-    const isDue = ({ sinceMs }: Waiting): boolean => nowMs - sinceMs >= holdMs;
+    const isDue = ({ sinceMs }: Waiting): boolean => sinceMs + holdMs <= nowMs;
     for (const { replyTo } of this.#waiting.filter(isDue)) replyTo.ok(noNews);
     this.#waiting = this.#waiting.filter((waiting) => !isDue(waiting));
     const [oldest] = this.#waiting;

@@ -40,6 +40,7 @@ import { isScrapeMissed } from './missed_scrape.ts';
 import { ScrapeDrain } from './scrape_drain.ts';
 import { ScrapeGaps } from './scrape_gaps.ts';
 import { ScrapePool } from './scrape_pool.ts';
+import { ScrapeTrials } from './scrape_trials.ts';
 import { storeScrape } from './store_scrape.ts';
 import { type TargetMessage, type TargetStatus, targetProps } from './target_actor.ts';
 import { openTargetWriter } from './target_writer.ts';
@@ -87,6 +88,7 @@ interface Job {
 }
 
 export class ScrapeManager {
+  readonly outside: ScrapeTrials;
   readonly #deps: ScrapeDeps;
   readonly #view: ClusterView;
   readonly #hosted: HostedShards;
@@ -125,6 +127,7 @@ export class ScrapeManager {
     this.#view = view;
     this.#hosted = hosted;
     this.#router = router;
+    this.outside = new ScrapeTrials({ ...deps, view, jobs: () => this.#jobs });
     const shardOf = ({ publicLabels }: Target): number => router.shardOf(publicLabels);
     this.#gaps = new ScrapeGaps({ reportGap: () => undefined, ...deps, view, hosted, shardOf });
     this.#metrics = createScrapeMetrics(deps.registry);

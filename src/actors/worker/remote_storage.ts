@@ -1,5 +1,5 @@
 /** A worker's `remote_write`, `remote_read` and agent mode. Their module is loaded when a configuration first uses them. */
-import type { Clock, Logger, Registry, Timer } from '../../lib/base/index.ts';
+import type { Clock, Destination, Logger, OutsideWork, Registry, Timer } from '../../lib/base/index.ts';
 import { type BatchMetadata, sentMetadata } from '../../lib/model/index.ts';
 import type { ExternalSources } from '../../query/distributed/index.ts';
 import type { RemoteReader, RemoteStorageSettings, RemoteWriter } from '../../remote/index.ts';
@@ -22,7 +22,7 @@ interface Deps {
   readonly registry: Registry;
 }
 
-export class RemoteStorage {
+export class RemoteStorage implements OutsideWork {
   readonly #deps: Deps;
   #writer: RemoteWriter | undefined;
   #reader: RemoteReader | undefined;
@@ -64,6 +64,14 @@ export class RemoteStorage {
 
   handoffNotes(store: ShardReader): readonly BatchMetadata[] {
     return this.#writer?.handoffNotes(store) ?? [];
+  }
+
+  failing(): Destination[] {
+    return this.#writer?.failing() ?? [];
+  }
+
+  async reaches(name: string, signal: AbortSignal): Promise<boolean> {
+    return this.#writer?.reaches(name, signal) ?? false;
   }
 
   async flush(): Promise<void> {

@@ -1,4 +1,4 @@
-import { CodedError } from '../../lib/base/index.ts';
+import { CodedError, errorText } from '../../lib/base/index.ts';
 
 export class BadSilenceError extends CodedError {
   override readonly name = 'BadSilenceError';
@@ -36,17 +36,20 @@ export class NotifyError extends CodedError {
   readonly retry: boolean;
   /** The wait that the service asks for before the next attempt. */
   readonly retryAfterMs: number | undefined;
+  /** The service has not responded, so the cause may be this node's own. */
+  readonly isUnanswered: boolean;
 
   constructor(
     reason: FailureReason,
     retry: boolean,
     message: string,
-    options?: { cause?: unknown; retryAfterMs?: number },
+    options?: { cause?: unknown; retryAfterMs?: number | undefined; isUnanswered?: boolean },
   ) {
     super('notify_failed', message, options);
     this.reason = reason;
     this.retry = retry;
     this.retryAfterMs = options?.retryAfterMs;
+    this.isUnanswered = options?.isUnanswered ?? false;
   }
 }
 
@@ -57,3 +60,10 @@ export type FailureReason =
   | 'contextCanceled'
   | 'contextDeadlineExceeded'
   | 'other';
+
+/** Any other error, such as that of a missing secret file, is final on this node. */
+export function toNotifyError(error: unknown): NotifyError {
+  return error instanceof NotifyError
+    ? error
+    : new NotifyError('other', false, errorText(error), { cause: error, isUnanswered: true });
+}

@@ -47,7 +47,7 @@ export {
   notificationLogVersion,
   type Outcome,
 } from './notification_log.ts';
-export { Notifiers, type NotifiersDeps, type Retries } from './notifiers/notifiers.ts';
+export { Notifiers, type NotifiersDeps, type NotifyPeers, type Retries } from './notifiers/notifiers.ts';
 export { createPostClient, type PostClient } from './notifiers/post_client.ts';
 export { sendTestNotification } from './notifiers/test_notification.ts';
 export { idempotencyHeader } from './notifiers/webhook.ts';

@@ -1,8 +1,15 @@
 /** Finds the fewest nodes without which the others are healthy among themselves. Pure. */
-import { type HealthReport, slowMs, stalledMs, type Wait, type WaitKind } from './evidence.ts';
+import {
+  type HealthReport,
+  slowMs,
+  stalledMs,
+  type Unreached,
+  type Wait,
+  type WaitKind,
+} from './evidence.ts';
 
-/** `flapping`: gossip keeps declaring the same process dead. */
-export type Symptom = WaitKind | 'flapping';
+/** `flapping`: gossip keeps declaring the same process dead. `egress`: peers reach destinations that the node does not. */
+export type Symptom = WaitKind | 'flapping' | 'egress';
 
 export interface Finding {
   readonly node: string;
@@ -12,6 +19,8 @@ export interface Finding {
   readonly waitMs: number;
   /** The same wait on the other nodes. */
   readonly usualMs: number;
+  /** The evidence of `egress`. */
+  readonly unreached?: readonly Unreached[];
 }
 
 /** `atMs` is when the leader received the report, or the newest report behind a finding. */

@@ -17,12 +17,19 @@ export interface Wait {
   readonly lastingMs: number;
 }
 
+/** Sampled destinations outside the cluster that a node fails to reach, and that the same peers reach. */
+export interface Unreached {
+  readonly count: number;
+  readonly reachedBy: readonly string[];
+}
+
 export interface HealthReport {
   readonly node: string;
   /** Of the links, only the fastest and the slowest few. */
   readonly waits: readonly Wait[];
   /** How much the node's own load may add to the waits on its links. */
   readonly loadMs: number;
+  readonly unreached?: readonly Unreached[];
   /** The node hears from no leader. */
   readonly isFrozen: boolean;
 }

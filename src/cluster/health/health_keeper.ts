@@ -3,8 +3,9 @@ import { assert } from '../../lib/base/index.ts';
 import { isLiving, type Member } from '../gossip/types.ts';
 import type { ShardTable } from '../ring/shard_table.ts';
 import { type Dated, diagnose, type Finding, isFailing, isOneLink, type Symptom } from './diagnosis.ts';
+import { egressFinding, isDivided, isEgress, missesMore } from './egress.ts';
 import type { HealthReport } from './evidence.ts';
-import { demotedIn, type HealthRecord } from './health_records.ts';
+import { demotedIn, type Exemption, type HealthRecord } from './health_records.ts';
 import type { Presence } from './presence.ts';
 
 /** A finding counts once a report that is this much newer repeats it. By then all nodes have reported a common cause. */
@@ -14,7 +15,7 @@ const probationMs = { first: 30_000, max: 32 * 60_000, forgottenAfter: 60 * 60_0
 /** A symptom that one node loses, and another gets within this time, has moved with the work. */
 const movedWithinMs = 20_000;
 /** From causes to their effects. */
-const symptoms: readonly Symptom[] = ['wal', 'raftLog', 'worker', 'link', 'flapping'];
+const symptoms: readonly Symptom[] = ['wal', 'raftLog', 'worker', 'link', 'flapping', 'egress'];
 
 export interface KeeperSettings {
   readonly nodeId: string;
@@ -36,6 +37,8 @@ export class HealthKeeper {
   readonly #settings: KeeperSettings;
   readonly #startMs: number;
   #sickSinceMs = new Map<string, number>();
+  #egress: readonly Dated<Finding>[] = [];
+  #egressSinceMs = new Map<string, number>();
   /** By node: when it was last sick or silent, and when it last had the symptom that its record names. */
   readonly #unwellMs = new Map<string, number>();
   readonly #symptomMs = new Map<string, number>();
@@ -57,14 +60,18 @@ export class HealthKeeper {
     for (const [node, { atMs }] of this.reports)
       if (nowMs - atMs > reportAgeMs.max) this.reports.delete(node);
     const findings = this.#findings(facts);
-    this.#sickSinceMs = new Map(
-      findings.map(({ node, atMs }) => [node, this.#sickSinceMs.get(node) ?? atMs]),
-    );
+    this.#sickSinceMs = firstSeen(findings, this.#sickSinceMs);
+    this.#egress = [...this.reports.values()]
+      .filter(({ node }) => this.#hasFreshReport(node, nowMs) && facts.presence.isRunning(node))
+      .flatMap((report) => egressFinding(report) ?? []);
+    this.#egressSinceMs = firstSeen(this.#egress, this.#egressSinceMs);
     let records = facts.records.filter(({ node }) => members.some(({ meta }) => meta.id === node));
     for (const member of members) {
       const { id } = member.meta;
       const before = records.find(({ node }) => node === id);
-      const finding = findings.find(({ node }) => node === id);
+      const finding = [...findings, ...this.#egress].find(
+        (one) => one.node === id && this.#counts(one, before),
+      );
       const next = this.#next(member, before, finding, { ...facts, records });
       if (next !== before) records = [...records.filter((one) => one !== before), ...(next ? [next] : [])];
     }
@@ -74,10 +81,21 @@ export class HealthKeeper {
     return isSame ? undefined : records;
   }
 
+  /** A finding needs confirmation, unless the node's record already says as much. */
+  #counts(finding: Dated<Finding>, record: HealthRecord | undefined): boolean {
+    const { node, symptom, atMs } = finding;
+    if (record !== undefined && record.state !== 'recovered' && (isEgress(finding) || !isEgress(record)))
+      return true;
+    const sinceMs = (isEgress(finding) ? this.#egressSinceMs : this.#sickSinceMs).get(node) ?? atMs;
+    return symptom === 'flapping' || atMs - sinceMs >= confirmMs;
+  }
+
   #findings({ nowMs, records, members, presence, table }: HealthFacts): Dated<Finding>[] {
     const { nodeId: leader } = this.#settings;
     const ids = members.map(({ meta }) => meta.id);
-    const watched = new Set(records.filter(({ state }) => state !== 'recovered').map(({ node }) => node));
+    const watched = new Set(
+      records.filter((one) => one.state !== 'recovered' && !isEgress(one)).map(({ node }) => node),
+    );
     const isJudged = (id: string): boolean =>
       watched.has(id) ? presence.isRunning(id) : presence.isSettled(id, nowMs);
     const costOf = (id: string): number => {
@@ -107,17 +125,15 @@ export class HealthKeeper {
     facts: HealthFacts,
   ): HealthRecord | undefined {
     if (found === undefined) return before && this.#withoutSymptom(member, before, facts);
-    const { atMs, ...finding } = { ...found, peers: peersSoFar(found, before) };
+    const { atMs: _, ...finding } = { ...found, peers: peersSoFar(found, before) };
     const { id, startedAtMs } = member.meta;
     const { nowMs } = facts;
     let record = before;
     if (record === undefined || record.state === 'recovered') {
-      const isConfirmed =
-        finding.symptom === 'flapping' || atMs - (this.#sickSinceMs.get(id) ?? atMs) >= confirmMs;
       // A suspect that does not report is about to be declared dead, which costs it no probation.
-      if (!isConfirmed || (member.state === 'suspect' && !this.#hasFreshReport(id, nowMs))) return before;
+      if (member.state === 'suspect' && !this.#hasFreshReport(id, nowMs)) return before;
       const doubledMs = Math.min(2 * (before?.probationMs ?? probationMs.first / 2), probationMs.max);
-      const state = this.#hasMovedHere(finding, facts) ? 'load' : 'demoted';
+      const state = !isEgress(finding) && this.#hasMovedHere(finding, facts) ? 'load' : 'demoted';
       record = { ...finding, state, probationMs: doubledMs, startedAtMs };
     } else if (saysMore(finding, record) || this.#msSince(this.#symptomMs, id, nowMs) > probationMs.first)
       record = { ...record, ...finding };
@@ -140,7 +156,7 @@ export class HealthKeeper {
     const seemsWell = healthyMs() > reportAgeMs.fresh;
     const mustReturn =
       record.state === 'demoted' &&
-      (this.#stateOf(record, !seemsWell, facts) !== 'demoted' ||
+      (this.#stateOf(record, !seemsWell && !isEgress(record), facts) !== 'demoted' ||
         (seemsWell &&
           records.some((other) => other.state === 'outnumbered' && this.#sickSinceMs.has(other.node))));
     // A restart is the usual remedy.
@@ -150,10 +166,14 @@ export class HealthKeeper {
   }
 
   /** The replicas of a node that `isUseless` are no reason to keep it. */
-  #stateOf({ node, state }: HealthRecord, isUseless: boolean, facts: HealthFacts): HealthRecord['state'] {
+  #stateOf(record: HealthRecord, isUseless: boolean, facts: HealthFacts): HealthRecord['state'] {
+    const { node, state } = record;
     const { isDemotionOn, minInSync } = this.#settings;
     if (!isDemotionOn) return 'disabled';
-    if (state === 'load' && !isUseless) return 'load';
+    if (isEgress(record)) {
+      const exemption = this.#egressExemption(record, facts);
+      if (exemption !== undefined) return exemption;
+    } else if (state === 'load' && !isUseless) return 'load';
     const demoted = demotedIn(facts.records).filter((id) => id !== node);
     const sick = new Set([...this.#sickSinceMs.keys(), node]);
     const isNew = !demotedIn(facts.records).includes(node);
@@ -167,6 +187,19 @@ export class HealthKeeper {
         replicas.includes(node) && replicas.filter((id) => usable.includes(id)).length < minInSync,
     );
     return usable.length === 0 || (isNeeded && !isUseless) ? 'needed' : 'demoted';
+  }
+
+  /** Only a minority can be demoted, so the node makes room for one that is slow or misses more. */
+  #egressExemption(record: HealthRecord, facts: HealthFacts): Exemption | undefined {
+    const others = facts.records.filter(({ node, state }) => node !== record.node && state !== 'recovered');
+    if (isDivided(record, [record, ...others, ...this.#egress])) return 'divided';
+    const isOverload = this.#sickSinceMs.size > demotedMax(facts);
+    const worse = others
+      .filter(({ state }) => state !== 'divided' && state !== 'load')
+      .filter((other) =>
+        isEgress(other) ? missesMore(other, record) : !isOverload && this.#sickSinceMs.has(other.node),
+      );
+    return worse.length >= demotedMax(facts) ? 'outnumbered' : undefined;
   }
 
   /** A huge target slows whichever node owns it, and demoting each in turn would not help. */
@@ -192,6 +225,11 @@ export class HealthKeeper {
   }
 }
 
+const firstSeen = (
+  findings: readonly Dated<Finding>[],
+  before: ReadonlyMap<string, number>,
+): Map<string, number> => new Map(findings.map(({ node, atMs }) => [node, before.get(node) ?? atMs]));
+
 const demotedMax = ({ members }: HealthFacts): number => Math.max(0, Math.floor((members.length - 1) / 2));
 
 /** A node that gossip has lost shows only its link to each leader in turn. */
@@ -204,6 +242,7 @@ function peersSoFar({ symptom, peers }: Finding, record: HealthRecord | undefine
 function saysMore(finding: Finding, record: Finding): boolean {
   if (finding.symptom !== record.symptom)
     return symptoms.indexOf(finding.symptom) < symptoms.indexOf(record.symptom);
+  if (isEgress(finding)) return JSON.stringify(finding.unreached) !== JSON.stringify(record.unreached);
   if (finding.peers.length !== record.peers.length) return finding.peers.length > record.peers.length;
   return isFailing(finding) && !isFailing(record);
 }

@@ -6,9 +6,10 @@ import { type Finding, isFailing, isOneLink } from './diagnosis.ts';
 
 /**
  * Why a sick node keeps its work. `needed`: a shard has too few other replicas. `load`: the symptom came with the work
- * of another node. `outnumbered`: demoted nodes must remain a minority.
+ * of another node. `outnumbered`: demoted nodes must remain a minority. `divided`: no healthy node reaches all that it
+ * reaches, or anything that it misses.
  */
-export type Exemption = 'disabled' | 'needed' | 'load' | 'outnumbered';
+export type Exemption = 'disabled' | 'needed' | 'load' | 'outnumbered' | 'divided';
 
 export interface HealthRecord extends Finding {
   /** The record of a recovered node only makes its next probation longer. */

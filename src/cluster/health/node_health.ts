@@ -15,6 +15,7 @@ import { clusterVersions } from '../control/cluster_version.ts';
 import type { ControlCommand } from '../control/commands.ts';
 import { isLiving, type Member } from '../gossip/types.ts';
 import type { RaftGroup } from '../raft_group.ts';
+import { isEgress } from './egress.ts';
 import { type HealthReport, isNotable, slowMs, type Wait } from './evidence.ts';
 import { HealthKeeper, type KeeperSettings } from './health_keeper.ts';
 import { demotedIn, type HealthRecord, healthRecords, putHealthRecords } from './health_records.ts';
@@ -95,6 +96,15 @@ export class NodeHealth {
     return this.demoted.includes(this.#settings.nodeId);
   }
 
+  /** A node that is demoted only for what it cannot reach outside still serves clients. */
+  get servesClients(): boolean {
+    const record = this.records.find(({ node }) => node === this.#settings.nodeId);
+    if (!this.isDemoted) return true;
+    if (record !== undefined) return isEgress(record);
+    // The leader's response may arrive before its record.
+    return !this.#deps.group.node.isFrozen && (this.#report?.unreached?.length ?? 0) > 0;
+  }
+
   /** Whether a leader has responded lately, be it through another node. */
   get knowsQuorum(): boolean {
     return this.#deps.clock.monotonicMs() < this.#heard.untilMs;
@@ -111,7 +121,7 @@ export class NodeHealth {
   }
 
   /** Call in every round, with this node's measurements while `isMeasured`. */
-  round(measured: Pick<HealthReport, 'waits' | 'loadMs'> | undefined): void {
+  round(measured: Pick<HealthReport, 'waits' | 'loadMs' | 'unreached'> | undefined): void {
     const { group, clock } = this.#deps;
     if (group.node.leader !== undefined) this.#ledMs = clock.monotonicMs();
     this.#report = measured && { ...measured, node: this.#settings.nodeId, isFrozen: group.node.isFrozen };
@@ -160,7 +170,8 @@ export class NodeHealth {
     }
     const { node, loadMs, isFrozen, removes: follower, reachesOthers } = request;
     const waits = request.waits.filter(({ kind }) => Object.hasOwn(slowMs, kind)) as readonly Wait[];
-    const owner = { node, waits, loadMs, isFrozen, atMs: clock.monotonicMs() };
+    const unreached = request.unreached.map(({ count, reachedBy }) => ({ count, reachedBy }));
+    const owner = { node, waits, unreached, loadMs, isFrozen, atMs: clock.monotonicMs() };
     const { reports } = leading.keeper;
     if (follower === '') leading.keeper.note(owner);
     const demoted = demotedIn(healthRecords(state));
@@ -181,6 +192,7 @@ export class NodeHealth {
       needsRelay ||
       this.isDemoted ||
       this.records.length > 0 ||
+      (report.unreached?.length ?? 0) > 0 ||
       report.loadMs >= slowMs.link / 2 ||
       report.waits.some(({ kind, latestMs }) => isNotable(kind, latestMs));
     const last = this.#sent;
@@ -275,12 +287,20 @@ export class NodeHealth {
 }
 
 const toWire = (report: HealthReport): HealthRequest =>
-  create(HealthRequestSchema, { ...report, waits: [...report.waits] });
+  create(HealthRequestSchema, {
+    ...report,
+    waits: [...report.waits],
+    unreached: (report.unreached ?? []).map(({ count, reachedBy }) => ({ count, reachedBy: [...reachedBy] })),
+  });
 
 function logChanges(log: Logger, records: readonly HealthRecord[]): void {
   for (const { node: member, state, symptom, peers, waitMs, usualMs } of records) {
     const fields = { member, symptom, peers, waitMs, usualMs };
-    if (state === 'recovered') log.info({ member }, 'Node no longer counts as slow');
+    if (symptom === 'egress' && state === 'recovered')
+      log.info({ member }, 'Node no longer misses destinations that others reach');
+    else if (symptom === 'egress')
+      log.warn({ member, state }, 'Node cannot reach destinations that others reach');
+    else if (state === 'recovered') log.info({ member }, 'Node no longer counts as slow');
     else if (state === 'demoted') log.warn(fields, 'Demoted a slow node; the others take over its work');
     else log.warn({ ...fields, exemption: state }, 'Node is slow, but keeps its work');
   }

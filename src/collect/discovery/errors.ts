@@ -39,3 +39,9 @@ export class ApiError extends CodedError {
 
 export const hasStatus = (error: unknown, status: number): boolean =>
   error instanceof ApiError && error.status === status;
+
+/** Whether the provider has responded. An HttpDiscoveryError has a cause only if its request failed. */
+export const isRefusal = (error: unknown): boolean =>
+  error instanceof BadTargetsError ||
+  (error instanceof ApiError && error.status > 0) ||
+  (error instanceof HttpDiscoveryError && error.cause === undefined);

@@ -2,7 +2,9 @@
 import { errorText, type Logger } from '../../lib/base/index.ts';
 import type { DiscoveryMetrics } from './metrics.ts';
 
-interface HealthDeps {
+export interface HealthDeps {
+  /** Called with each outcome of a part of the mechanism. `failure` is undefined after a success and at the end. */
+  readonly onHealth?: (part: object, failure: unknown) => void;
   readonly log: Logger;
   readonly metrics: DiscoveryMetrics;
 }
@@ -21,12 +23,13 @@ export class ProviderHealth {
     const mechanism = this.#mechanism;
     const err = errorText(error);
     this.#deps.log.error({ mechanism, err }, 'Service discovery failed; keeping the previous targets');
-    this.report([err]);
+    this.report([err], error);
   }
 
   /** Replaces the reported problems, without logging. */
-  report(reasons: readonly string[]): void {
-    this.clear();
+  report(reasons: readonly string[], failure: unknown = reasons[0]): void {
+    this.#withdraw?.();
+    this.#deps.onHealth?.(this, failure);
     this.#withdraw = this.#deps.metrics.problems.watch(() =>
       reasons.map((reason) => ({
         code: 'discovery_failed',
@@ -40,5 +43,6 @@ export class ProviderHealth {
   clear(): void {
     this.#withdraw?.();
     this.#withdraw = undefined;
+    this.#deps.onHealth?.(this, undefined);
   }
 }

@@ -2,15 +2,12 @@
  * The loop of every polling mechanism: it refreshes at once, then at an interval, and earlier when woken. After a
  * failure the last good result stays.
  */
-import type { Clock, Logger, Random } from '../../lib/base/index.ts';
-import { ProviderHealth } from './health.ts';
-import type { DiscoveryMetrics } from './metrics.ts';
+import type { Clock, Random } from '../../lib/base/index.ts';
+import { type HealthDeps, ProviderHealth } from './health.ts';
 import type { Publish, TargetGroup } from './target_group.ts';
 
-export interface DiscoveryDeps {
+export interface DiscoveryDeps extends HealthDeps {
   readonly clock: Clock;
-  readonly log: Logger;
-  readonly metrics: DiscoveryMetrics;
   readonly random: Random;
   /** Torchring's version, for the User-Agent. */
   readonly version: string;

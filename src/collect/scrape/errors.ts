@@ -27,6 +27,10 @@ export type ScrapeErrorCode =
   | 'target'
   | 'timeout';
 
+/** Whether the target gave no complete response, which may be the fault of this node. */
+export const isUnanswered = (error: unknown): boolean =>
+  error instanceof ScrapeError && (error.code === 'request' || error.code === 'timeout');
+
 export class ScrapeError extends CodedError {
   override readonly name = 'ScrapeError';
 

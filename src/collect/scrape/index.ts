@@ -1,13 +1,19 @@
 export { BodyRoom } from './body.ts';
 export type { ScrapeCounts } from './collector.ts';
-export { ExpositionError, ScrapeError, type ScrapeErrorCode } from './errors.ts';
+export { ExpositionError, isUnanswered, ScrapeError, type ScrapeErrorCode } from './errors.ts';
 export { formatOpenMetricsFloat } from './exposition/number.ts';
 export { OpenMetricsReader } from './exposition/openmetrics.ts';
 export { type ExpositionSink, type MetadataKind, plainExposition, SampleNumber } from './exposition/sink.ts';
 export { FailureLog } from './failure_log.ts';
 export { createHttpClient, type HttpClient, type HttpGet, type HttpResponse } from './http_client.ts';
 export { createLateClient } from './late_client.ts';
-export { type RefusedSamples, ScrapeLoop, type ScrapeLoopDeps, type ScrapeResult } from './loop.ts';
+export {
+  headersOf,
+  type RefusedSamples,
+  ScrapeLoop,
+  type ScrapeLoopDeps,
+  type ScrapeResult,
+} from './loop.ts';
 export { MetadataStore, type MetricMetadata } from './metadata.ts';
 export {
   createScrapeMetrics,

@@ -22,7 +22,7 @@ import {
 import { ScrapeBatches } from './batches.ts';
 import { ScrapeCollector, type ScrapeCounts, type UnconfirmedSample } from './collector.ts';
 import type { ScrapeConfig } from './config_types.ts';
-import { ScrapeError } from './errors.ts';
+import { isUnanswered, ScrapeError } from './errors.ts';
 import { acceptHeader, type ExpositionFormat, expositionFormat } from './exposition/content_type.ts';
 import { CustomBucketsSink } from './exposition/custom_buckets.ts';
 import { OpenMetricsReader } from './exposition/openmetrics.ts';
@@ -65,6 +65,8 @@ export interface ScrapeLoopDeps {
   /** How much older than the scrape a sample may be for the store to accept it. A reload can change that. */
   readonly sampleAgeMsMax?: () => number;
 }
+
+type HeaderDeps = Pick<ScrapeLoopDeps, 'config' | 'target' | 'version' | 'clusterId'>;
 
 type Reader = new (body: Uint8Array, sink: ExpositionSink, options: ExpositionOptions) => ExpositionReader;
 
@@ -127,6 +129,11 @@ export class ScrapeLoop {
   readonly #customBuckets: CustomBucketsSink | undefined;
   readonly #headers: Readonly<Record<string, string>>;
   readonly #intervalLengths: Observations;
+  /** On the monotonic clock: when the request in flight began, and when the target last responded. */
+  requestedMs: number = Number.POSITIVE_INFINITY;
+  respondedMs: number = Number.NEGATIVE_INFINITY;
+  /** The last request got no response. */
+  isSilent = false;
   #isScraping = false;
   #startedAtMs: number | undefined;
   #lastBodyBytes = 0;
@@ -174,7 +181,11 @@ export class ScrapeLoop {
     const startedAtMs = this.#deps.clock.monotonicMs();
     this.#observeInterval(startedAtMs);
     try {
+      this.requestedMs = startedAtMs;
       const response = await this.#get(signal);
+      this.requestedMs = Number.POSITIVE_INFINITY;
+      this.isSilent = isUnanswered(response);
+      if (!this.isSilent) this.respondedMs = startedAtMs;
       if (!(response instanceof ScrapeError)) {
         try {
           return await this.#take(response, timestampMs, startedAtMs, signal);
@@ -421,7 +432,7 @@ export class ScrapeLoop {
 const jobHeaders = new WeakMap<ScrapeConfig, Readonly<Record<string, string>>>();
 const timeoutHeader = 'x-prometheus-scrape-timeout-seconds';
 
-function headersOf(deps: ScrapeLoopDeps): Readonly<Record<string, string>> {
+export function headersOf(deps: HeaderDeps): Readonly<Record<string, string>> {
   const common = jobHeadersOf(deps);
   return deps.config.honorLabels
     ? { ...common, [targetHeader]: deps.target.labels.hash().toString(16) }
@@ -433,7 +444,7 @@ function jobHeadersOf({
   target,
   version,
   clusterId = '',
-}: ScrapeLoopDeps): Readonly<Record<string, string>> {
+}: HeaderDeps): Readonly<Record<string, string>> {
   const [known, timeout] = [jobHeaders.get(config), String(target.timeoutMs / 1000)];
   if (known?.[timeoutHeader] === timeout) return known;
   const headers = {

@@ -19,6 +19,7 @@ export {
   Summary,
 } from './metrics.ts';
 export { clockToleranceMs, NodeClock } from './node_clock.ts';
+export type { Destination, OutsideWork } from './outside_work.ts';
 export { nextTurn, Pace } from './pace.ts';
 export { forEachPaced, runPaced } from './paced.ts';
 export { predecessors } from './pairing.ts';

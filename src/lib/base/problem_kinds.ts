@@ -53,6 +53,14 @@ export const problemKinds = {
     remedy:
       'Check the firewall rules, the MTU and the packet loss between these nodes, for the cluster port and the worker ports.',
   },
+  node_egress_failing: {
+    title: 'Node cannot reach what others reach',
+    remedy: 'Fix the causes that the node reports as destination_unreachable.',
+  },
+  destination_unreachable: {
+    title: 'Destination unreachable from one node',
+    remedy: "Check the node's routes, firewall rules and DNS, and its secret and CA files.",
+  },
   node_demoted: {
     title: 'Node demoted and cut off',
     remedy: 'Run "torchring cluster status" against another node for the cause.',

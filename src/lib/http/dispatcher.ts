@@ -20,6 +20,11 @@ export interface Connections {
   /** How long an unused connection stays open. */
   readonly idleMs: number;
   readonly connectTimeoutMs: number;
+  /**
+   * For requests without a short timeout. If one waits this long on a reused connection, another connection is opened, to
+   * tell a slow server from a route that has begun to drop packets.
+   */
+  readonly verifyAfterMs?: number;
 }
 
 /** The parts of an HTTP section that are about connections. */
@@ -31,6 +36,10 @@ export interface ConnectionConfig extends ProxyConfig {
 }
 
 const attemptsMax = 4;
+const dialTimeoutText = 'dial tcp: i/o timeout';
+
+const isRouteLost = ({ message, code }: NodeJS.ErrnoException): boolean =>
+  message === dialTimeoutText || code === 'EHOSTUNREACH' || code === 'ENETUNREACH';
 
 /** Reads the TLS files; rejects with an Error that names the first missing one. To be destroyed by the caller. */
 export async function openDispatcher(
@@ -47,6 +56,11 @@ export class HttpConnections {
   /** By origin, oldest first. The oldest is preferred, so that surplus connections go idle and close. */
   readonly #open = new Map<string, Set<Connection>>();
   readonly #dials = new Set<AbortController>();
+  /** By origin. Each resolves with the error if the route is lost, and is aborted by any response. */
+  readonly #verifying = new Map<
+    string,
+    { readonly lost: Promise<Error | undefined>; readonly abort: AbortController }
+  >();
   #dialer: Dialer;
   #closedBy: Error | undefined;
 
@@ -66,7 +80,11 @@ export class HttpConnections {
       // A server that dropped one connection has probably dropped the others too.
       const connection = attempt === 1 ? this.#available(options.origin) : undefined;
       try {
-        return await (connection?.exchange(url, options) ?? this.#exchangeOnNew(url, options));
+        const reply = await (connection === undefined
+          ? this.#exchangeOnNew(url, options)
+          : this.#exchangeOnReused(connection, url, options));
+        this.#verifying.get(options.origin)?.abort.abort();
+        return reply;
       } catch (error) {
         if (!(error instanceof RetryableError)) throw error;
         if (attempt === attemptsMax) throw error.cause;
@@ -94,6 +112,30 @@ export class HttpConnections {
   #available(origin: string): Connection | undefined {
     for (const connection of this.#open.get(origin) ?? []) if (connection.isAvailable) return connection;
     return undefined;
+  }
+
+  #exchangeOnReused(connection: Connection, url: URL, options: ExchangeOptions): Promise<Reply> {
+    const { verifyAfterMs } = this.#limits;
+    if (verifyAfterMs === undefined) return connection.exchange(url, options);
+    const timer = systemClock.after(verifyAfterMs, async () => {
+      const error = await this.#verifyRoute(url, options.origin);
+      if (error !== undefined) connection.destroy(error);
+    });
+    return connection.exchange(url, options).finally(() => timer.cancel());
+  }
+
+  #verifyRoute(url: URL, origin: string): Promise<Error | undefined> {
+    const running = this.#verifying.get(origin);
+    if (running !== undefined) return running.lost;
+    const abort = new AbortController();
+    const lost = this.#dial(url, proxyServerFor(url, this.#rules, this.#config), abort.signal)
+      .then(
+        (socket) => void socket.destroy(),
+        (error: Error) => (isRouteLost(error) ? error : undefined),
+      )
+      .finally(() => this.#verifying.delete(origin));
+    this.#verifying.set(origin, { lost, abort });
+    return lost;
   }
 
   async #exchangeOnNew(url: URL, options: ExchangeOptions): Promise<Reply> {
@@ -126,7 +168,7 @@ export class HttpConnections {
     const dial = new AbortController();
     const abort = (): void => dial.abort(signal.reason);
     const timer = systemClock.after(this.#limits.connectTimeoutMs, () =>
-      dial.abort(new Error('dial tcp: i/o timeout')),
+      dial.abort(new Error(dialTimeoutText)),
     );
     signal.addEventListener('abort', abort);
     this.#dials.add(dial);

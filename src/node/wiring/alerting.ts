@@ -2,6 +2,7 @@
 
 import {
   AlertService,
+  PeerAttempts,
   RuleCatalog,
   RuleEditor,
   RuleManager,
@@ -82,6 +83,7 @@ export function wireAlerting(
     cluster,
     quorum,
     notify: context.notify,
+    peers: new PeerAttempts(context),
     isShadow: flags.isShadow,
     onRefusal,
     perAlertnameLimit: () => alertsPerName,

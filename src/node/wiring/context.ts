@@ -3,7 +3,11 @@
 import { LocalWorkers } from '../../actors/index.ts';
 import type { Notifiers } from '../../alerts/alertmanager/index.ts';
 import type { ClusterNode } from '../../cluster/index.ts';
-import { createDiscoveryMetrics, type DiscoveryDeps } from '../../collect/discovery/index.ts';
+import {
+  type createDiscovery,
+  createDiscoveryMetrics,
+  type DiscoveryDeps,
+} from '../../collect/discovery/index.ts';
 import { type Clock, type Logger, NodeClock, type Random, type Registry } from '../../lib/base/index.ts';
 import type { Calls } from '../../lib/calls/index.ts';
 import type { FileTree } from '../../lib/disk/index.ts';
@@ -56,6 +60,8 @@ export interface ClusterContext extends NodeContext {
   readonly use: ResourceUse;
   /** In place of the configured integrations. */
   readonly notify?: Notifiers['notify'] | undefined;
+  /** In place of the discovery mechanisms. */
+  readonly createDiscovery?: typeof createDiscovery | undefined;
   /** Registers a shutdown step. Steps run in reverse order, before the node leaves the cluster. */
   readonly onStop: (step: () => void | Promise<void>) => void;
 }

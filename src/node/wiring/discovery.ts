@@ -6,12 +6,13 @@ import {
   TargetAssigner,
   withLastTargets,
 } from '../../actors/index.ts';
-import { createDiscovery } from '../../collect/discovery/index.ts';
+import { createDiscovery, ProviderTrials } from '../../collect/discovery/index.ts';
 import { AlertmanagerEndpoints } from '../../services/external_alertmanagers/index.ts';
 import type { ClusterContext } from './context.ts';
 
 export interface DiscoveryServices {
   readonly discovery: DiscoveryManager;
+  readonly providers: ProviderTrials;
   readonly peerLists: PeerLists;
   readonly targets: TargetAssigner;
   readonly endpoints: AlertmanagerEndpoints;
@@ -19,7 +20,8 @@ export interface DiscoveryServices {
 
 export function wireDiscovery(context: ClusterContext): DiscoveryServices {
   const { cluster, system, link, registry, discoveryDeps: deps } = context;
-  const shared = new SharedDiscoveries(system, link, deps);
+  const providers = new ProviderTrials(context.createDiscovery ?? createDiscovery, deps);
+  const shared = new SharedDiscoveries(system, link, deps, providers.create);
   cluster.events.subscribe({ onTable: (table) => shared.setTable(table) });
   const targets = new TargetAssigner({ ...context, nodeId: cluster.nodeId });
   const onGroups = targets.setGroups.bind(targets);
@@ -28,16 +30,17 @@ export function wireDiscovery(context: ClusterContext): DiscoveryServices {
       .all()
       .flatMap(({ state, meta }) => (state === 'alive' && meta.id !== cluster.nodeId ? meta.id : []));
   const peerLists = new PeerLists({ ...context, peers });
-  const create = withLastTargets(shared.create, peerLists, 'scrape');
+  const create = withLastTargets(providers.offering(shared.create), peerLists, 'scrape');
   return {
     peerLists,
+    providers,
     targets,
     discovery: new DiscoveryManager(system, deps, { name: 'scrape', onGroups }, create),
     endpoints: new AlertmanagerEndpoints(() => ownAlertmanager(context), {
       system,
       registry,
       discovery: deps,
-      create: withLastTargets(createDiscovery, peerLists, 'notify'),
+      create: withLastTargets(providers.offering(providers.create), peerLists, 'notify'),
     }),
   };
 }

@@ -7,7 +7,6 @@ import { handleActivityCalls, type QueryService } from '../../actors/index.ts';
 import type { ClusterNode } from '../../cluster/index.ts';
 import type { Calls } from '../../lib/calls/index.ts';
 import { NodeLink } from '../../lib/runtime/index.ts';
-import { HealthMonitor } from '../../services/health/index.ts';
 import type { ClusterStatus } from '../../services/status/index.ts';
 import { PresentTable } from '../../storage/shards/index.ts';
 import { ConfigApplier } from '../config/config_applier.ts';
@@ -22,6 +21,7 @@ import { type AlertingServices, wireAlerting } from './alerting.ts';
 import type { ClusterContext } from './context.ts';
 import { type DiscoveryServices, wireDiscovery } from './discovery.ts';
 import { wireDisk } from './disk.ts';
+import { wireHealth } from './health.ts';
 import { wireMonitors } from './monitors.ts';
 import { wirePolicy } from './policy.ts';
 import { wirePushgateway } from './pushgateway.ts';
@@ -65,8 +65,10 @@ export function startServices(node: Omit<ClusterContext, 'link' | 'calls' | 'onS
   const services = { ...discovery, ...alerting, ...storage, cluster, externalUrl, queries };
 
   watchClusterWarnings(context);
-  const health = new HealthMonitor(context);
-  context.onStop(() => health.stop());
+  wireHealth(context, discovery.targets, {
+    discovery: discovery.providers,
+    alertmanager: discovery.endpoints.outside,
+  });
   context.onStop(cluster.events.subscribe({ onMembers: onMemberDeath((nodeId) => link.nodeLost(nodeId)) }));
   cluster.peers.handle(peerHandlers({ ...context, ...services }));
   wireMonitors(context);

@@ -45,7 +45,12 @@ import {
   RemoteReplicas,
   ShardsView,
 } from '../../query/serving/index.ts';
-import { type ResourceUse, serveWorkerHealth, systemUse } from '../../services/health/index.ts';
+import {
+  type ResourceUse,
+  serveWorkerHealth,
+  systemUse,
+  type WorkByKind,
+} from '../../services/health/index.ts';
 import {
   type BucketAccess,
   type BucketSettings,
@@ -198,7 +203,6 @@ export async function startWorker(
     serve: (request, context) => requests.serve(request, context),
   });
   const peers = new PeerChannel(view, connections, tracer);
-  serveWorkerHealth(index, deps.use ?? systemUse, { ...shared, view, hosted, connections, peers });
   const replicasFor = (deadlineMs: number, query?: AskingQuery): RemoteReplicas =>
     new RemoteReplicas({ view, hosted, clock, peers }, deadlineMs, query);
   const engine = new Engine({ limits, features, clock, hasRoom });
@@ -237,6 +241,7 @@ export async function startWorker(
   const limiter = new SeriesLimiter(index, settings, { ...parts, quotas });
   const memoryBytes = (settings.memoryLimitBytes ?? 0) / layout.workers;
   const all = { ...parts, remoteStorage, rules, limiter, replicasFor, engine, memoryMax, memoryBytes };
+  serveWorkerHealth(index, deps.use ?? systemUse, { ...parts, peers, outside: outsideWork(all) });
   for (const register of callHandlers) register(all);
   system.spawn(workerProps(all), workerName);
   const stoppable = [remoteStorage, parts.repair, connections, handOver, router, replication, antiEntropy];
@@ -246,6 +251,14 @@ export async function startWorker(
     await system.shutdown(shutdownDeadlineMs);
     await Promise.all([hosted.close(), sendLastSpans(tracer, clock)]);
   };
+}
+
+function outsideWork({
+  scrapes,
+  remoteStorage,
+  bucket,
+}: Parts & { remoteStorage: RemoteStorage }): WorkByKind {
+  return { scrape: scrapes.outside, remoteWrite: remoteStorage, bucket: bucket.outside };
 }
 
 /** Rules share the table check. */

@@ -94,6 +94,10 @@ export class Queue {
     client.onFailureChange = () => this.#wake(0);
   }
 
+  get client(): Pick<WriteClient, 'isSilent' | 'reaches'> {
+    return this.#client;
+  }
+
   feedOf(shard: number): ShardFeed | undefined {
     return this.#feeds.get(shard);
   }

@@ -1,7 +1,8 @@
 /** Connects the shards that a worker owns to its `remote_write` queues, and stores their positions. */
 import { isDeepStrictEqual } from 'node:util';
 import { type RemoteWriteConfig, remoteWriteConfig } from '../../formats/remote/index.ts';
-import { Problems, type Registry, type Timer } from '../../lib/base/index.ts';
+import { type Destination, Problems, type Registry, type Timer } from '../../lib/base/index.ts';
+import { shownUrl } from '../../lib/http/index.ts';
 import type { BatchMetadata } from '../../lib/model/index.ts';
 import type { ClusterView, HostedShards } from '../../storage/shards/index.ts';
 import type { NewSeries, SampleParts, ShardReader } from '../../storage/tsdb/index.ts';
@@ -137,6 +138,19 @@ export class RemoteWriter {
       ({ config }) => positions.get(config.name)?.unsent.first?.[0] ?? Number.NEGATIVE_INFINITY,
     );
     return starts.length === 0 ? Number.NEGATIVE_INFINITY : Math.min(...starts);
+  }
+
+  failing(): Destination[] {
+    return this.#queues
+      .filter(({ client }) => client.isSilent)
+      .map(({ config }) => ({
+        name: config.name,
+        title: `the remote write receiver ${shownUrl(config.url)}`,
+      }));
+  }
+
+  async reaches(name: string, signal: AbortSignal): Promise<boolean> {
+    return this.#queues.find(({ config }) => config.name === name)?.client.reaches(signal) ?? false;
   }
 
   async flush(): Promise<void> {

@@ -1,7 +1,14 @@
 /** Posts remote write requests and retries them as the specification says. */
 import { setMaxListeners } from 'node:events';
 import type { RemoteWriteConfig } from '../../formats/remote/index.ts';
-import { backoffMs, type Clock, delay, errorText, type Logger } from '../../lib/base/index.ts';
+import {
+  backoffMs,
+  type Clock,
+  delay,
+  errorText,
+  type Logger,
+  snappyCompress,
+} from '../../lib/base/index.ts';
 import { BodyBeginning, type Reply, retryAfterMs, statusText } from '../../lib/http/index.ts';
 import { Endpoint, type EndpointDeps } from '../endpoint.ts';
 import type { Counts } from './chunk.ts';
@@ -57,6 +64,8 @@ export class WriteClient {
   #loggedMs = Number.NEGATIVE_INFINITY;
   /** Set while any request is being retried. */
   failure: { readonly sinceMs: number; readonly reason: string } | undefined;
+  /** The latest attempt got no response. */
+  isSilent = false;
   /** Called when requests begin to fail, and when none does any more. */
   onFailureChange: () => void = () => undefined;
 
@@ -107,6 +116,14 @@ export class WriteClient {
     return 'status' in outcome ? outcome : undefined;
   }
 
+  /** As `OutsideWork.reaches`, with a request without samples. Some receivers take that for malformed. */
+  async reaches(signal: AbortSignal): Promise<boolean> {
+    const body = snappyCompress(new Uint8Array());
+    const { status } = await this.#endpoint.post(body, protocolHeaders[1], () => undefined, signal);
+    this.isSilent = false;
+    return status < 300 || status === 400 || status === 415;
+  }
+
   close(): void {
     this.#closed.abort();
     this.#endpoint.close();
@@ -127,8 +144,10 @@ export class WriteClient {
       result = await this.#endpoint.post(body, headers, () => beginning.take, this.#closed.signal);
     } catch (error) {
       this.#closed.signal.throwIfAborted();
+      this.isSilent = true;
       return { reason: errorText(error) };
     }
+    this.isSilent = false;
     const { status } = result;
     const response = { status, text: beginning.bytes.toString(), written: writtenOf(result) };
     const { queueConfig, sigv4 } = this.#config;

@@ -10,6 +10,7 @@ import { Relabeler } from '../../collect/scrape/settings.ts';
 import { errorText, Gauge, predecessors, type Registry } from '../../lib/base/index.ts';
 import { fromFlat, LabelsBuilder } from '../../lib/model/index.ts';
 import type { ActorSystem } from '../../lib/runtime/index.ts';
+import { AlertmanagerTrials } from './alertmanager_trials.ts';
 import type { AlertmanagerEndpointConfig } from './endpoint_config.ts';
 import { withSigV4 } from './signed_client.ts';
 
@@ -59,6 +60,7 @@ function sectionNames(
 }
 
 export class AlertmanagerEndpoints {
+  readonly outside: AlertmanagerTrials = new AlertmanagerTrials(() => this.receivers());
   readonly #own: () => string | undefined;
   readonly #deps: DiscoveryDeps;
   readonly #discovery: DiscoveryManager;
@@ -107,7 +109,9 @@ export class AlertmanagerEndpoints {
           endpoint,
           relabeler: new Relabeler(endpoint.relabelConfigs),
           alertRelabeler: new Relabeler(endpoint.alertRelabelConfigs),
-          client: withSigV4(createPostClient(endpoint.httpClientConfig), endpoint.sigv4, this.#deps.clock),
+          client: this.outside.watch(
+            withSigV4(createPostClient(endpoint.httpClientConfig), endpoint.sigv4, this.#deps.clock),
+          ),
         },
       ]),
     );

@@ -6,6 +6,7 @@ import {
   isNotable,
   roundMs,
   stalledMs,
+  type Unreached,
   type Wait,
   type WaitKind,
 } from '../../cluster/index.ts';
@@ -15,6 +16,7 @@ import { requestKinds } from '../../lib/rpc/index.ts';
 import { DiskProbe, LinkProbes, type Path, probeDeadlineMs } from './probes.ts';
 import { RecentWaits } from './recent_waits.ts';
 import { RecentRate, type ResourceUse } from './resource_use.ts';
+import type { Suspect } from './second_opinions.ts';
 import { measureCall, type Round } from './worker_health.ts';
 
 /** A thread that gets this share of a core is late because of its work. */
@@ -31,6 +33,8 @@ const readingsMs = 300;
 interface Deps {
   readonly cluster: ClusterParts<'health' | 'members' | 'nodeId' | 'peers'>;
   readonly workers: Pick<LocalWorkers, 'at' | 'layout'>;
+  /** Called in every round, with the destinations that fail in the workers. */
+  readonly examine: (suspects: readonly Suspect[]) => readonly Unreached[];
   readonly use: ResourceUse;
   readonly clock: Clock;
   readonly random: Random;
@@ -59,6 +63,7 @@ export class HealthMonitor {
   readonly #measured = new Map<string, Measured>();
   readonly #timer: Timer;
   #busyLagsMs: readonly number[] = [];
+  readonly #suspects: Suspect[] = [];
   #rounds = 0;
   #dueMs = 0;
   #hasSlowLink = false;
@@ -83,7 +88,9 @@ export class HealthMonitor {
     this.#timer = repeat(clock, pauseMs, async (signal) => {
       const { isMeasured } = cluster.health;
       if (isMeasured) await this.#measure();
-      if (!signal.aborted) cluster.health.round(isMeasured ? this.#summarize() : undefined);
+      if (signal.aborted) return;
+      const unreached = deps.examine(this.#suspects.splice(0));
+      cluster.health.round(isMeasured ? { ...this.#summarize(), unreached } : undefined);
     });
   }
 
@@ -94,7 +101,7 @@ export class HealthMonitor {
   /** While all is well, the node probes one link in a round: by turns from the control thread and from a worker. */
   async #measure(): Promise<void> {
     const { cluster, clock } = this.#deps;
-    const { isDemoted: isWatched } = cluster.health;
+    const isWatched = !cluster.health.servesClients;
     const round = this.#rounds++;
     const isEager = isWatched || this.#hasSlowLink;
     this.#note('raftLog', '', this.#raftLog.round(isWatched));
@@ -133,6 +140,7 @@ export class HealthMonitor {
     if (reading === undefined) return;
     worker.waits.end();
     worker.cpuMs = reading.cpuMs;
+    this.#suspects.push(...reading.suspects);
     for (const ms of reading.walMs) this.#note('wal', '', ms);
     for (const [peer, ms] of reading.links) this.#note('link', peer, ms);
   }

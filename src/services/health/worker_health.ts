@@ -1,4 +1,4 @@
-/** A worker's part in each round of measurements: its WAL writes, its streams and its CPU time. */
+/** A worker's part in each round of measurements: its WAL writes, its streams, its CPU time and its failures outside. */
 import type { Clock } from '../../lib/base/index.ts';
 import { type CallHandlers, type LocalCall, localCall } from '../../lib/calls/index.ts';
 import type {
@@ -9,6 +9,8 @@ import type {
 } from '../../storage/shards/index.ts';
 import { DiskProbe, LinkProbes, type Path, probeDeadlineMs } from './probes.ts';
 import type { ResourceUse } from './resource_use.ts';
+import { type Suspect, suspectsOf, type WorkByKind } from './second_opinions.ts';
+import { type Trial, trialCall } from './trials.ts';
 
 export interface Round {
   /** Whether to probe a link although nothing waits on it. */
@@ -22,13 +24,19 @@ export interface WorkerReading {
   /** One for each store that has written. */
   readonly walMs: readonly number[];
   readonly links: readonly (readonly [node: string, waitMs: number])[];
+  readonly suspects: readonly Suspect[];
 }
 
 export const measureCall: LocalCall<Round, WorkerReading> = localCall('measureHealth', {
   deadlineMs: 60_000,
 });
 
+export const workerTrialCall: LocalCall<Trial, boolean> = localCall('tryDestinationHere', {
+  deadlineMs: trialCall.deadlineMs,
+});
+
 interface Deps {
+  readonly outside: WorkByKind;
   readonly calls: CallHandlers;
   readonly view: ClusterView;
   readonly hosted: HostedShards;
@@ -56,5 +64,10 @@ export function serveWorkerHealth(index: number, use: ResourceUse, deps: Deps): 
     cpuMs: use.cpuMs(),
     walMs: disks.flatMap((disk) => disk.round(isWatched) ?? []),
     links: links.round(view.live.flatMap(pathsTo), takesTurn),
+    suspects: suspectsOf(deps.outside),
   }));
+  calls.handle(
+    workerTrialCall,
+    ({ kind, name }, { signal }) => deps.outside[kind]?.reaches(name, signal) ?? false,
+  );
 }

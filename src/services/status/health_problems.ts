@@ -20,6 +20,7 @@ const exemptions = {
   needed: 'some of its shards have too few other replicas',
   load: 'the delay came with the work of another node, which suggests a huge target or rule',
   outnumbered: 'too many nodes are slow',
+  divided: 'no healthy node reaches all destinations either',
 } as const;
 
 const timeText = (ms: number): string => (ms < 1_000 ? `${ms} ms` : `${(ms / 1_000).toFixed(1)} s`);
@@ -30,9 +31,9 @@ export function healthProblem(record: HealthRecord): (Problem & { readonly membe
   const consequence =
     state === 'demoted'
       ? `${node} is demoted, and gets its work back after ${formatDuration(probationMs)} of good health`
-      : `${node} keeps its work, because ${exemptions[state]}`;
+      : `${node} keeps its work, because ${symptom === 'egress' && state === 'outnumbered' ? 'only a minority can be demoted' : exemptions[state]}`;
   return {
-    code: codes[symptom],
+    code: symptom === 'egress' ? 'node_egress_failing' : codes[symptom],
     severity: 'error',
     message: `${evidenceOf(record)}. ${consequence}`,
     member: node,
@@ -52,6 +53,10 @@ function evidenceOf(record: HealthRecord): string {
       return `A worker of ${node} takes ${time} to respond; ${usual} on the others`;
     case 'flapping':
       return `${node} stopped responding twice within a minute, without a restart`;
+    case 'egress': {
+      const others = new Set(record.unreached?.flatMap(({ reachedBy }) => reachedBy));
+      return `${node} cannot reach destinations that respond to ${[...others].sort().join(', ')}`;
+    }
     case 'link': {
       const ends = `${node} and ${peers.length > peersNamedMax ? `${peers.length} nodes` : peers.join(', ')}`;
       if (!isFailing(record))

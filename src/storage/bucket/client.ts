@@ -5,10 +5,12 @@ import {
   backoffMs,
   type Clock,
   Counter,
+  type Destination,
   delay,
   errorText,
   Gate,
   type Logger,
+  type OutsideWork,
   type Random,
   type Registry,
   repeat,
@@ -51,7 +53,7 @@ interface Deps {
   readonly registry: Registry;
 }
 
-export class BucketClient {
+export class BucketClient implements OutsideWork {
   readonly location: string;
   /** Why the bucket as a whole is down or too slow. Until `probe` succeeds, requests fail at once, so that queries do not pile up. */
   outage: string | undefined;
@@ -141,7 +143,18 @@ export class BucketClient {
     return this.#probing;
   }
 
-  async #probe(isRequired: boolean): Promise<void> {
+  failing(): Destination[] {
+    return this.outage === undefined ? [] : [{ name: this.location, title: `the bucket ${this.location}` }];
+  }
+
+  /** Neither begins nor ends an outage. A directory that is not mounted lacks the claim. */
+  async reaches(location: string): Promise<boolean> {
+    if (location !== this.location || this.#isClosed) return false;
+    if ((await this.#readClaim()) === undefined && this.outage !== undefined) throw new Error(this.outage);
+    return true;
+  }
+
+  #readClaim(): Promise<Uint8Array | undefined> {
     const send = (bucket: Bucket): Promise<Uint8Array | undefined> => {
       if (this.#isRemote) return bucket.get(claimKey);
       this.#directoryProbe ??= bucket.get(claimKey).finally(() => {
@@ -149,9 +162,13 @@ export class BucketClient {
       });
       return this.#directoryProbe;
     };
+    return this.#attempt('get', 'probe', send, new AbortController());
+  }
+
+  async #probe(isRequired: boolean): Promise<void> {
     for (let attempt = 1; !this.#isClosed; attempt++) {
       try {
-        const found = await this.#attempt('get', 'probe', send, new AbortController());
+        const found = await this.#readClaim();
         if (found !== undefined || !isRequired) this.outage = undefined;
         return;
       } catch (error) {

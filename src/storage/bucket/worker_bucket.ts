@@ -1,6 +1,7 @@
 /** A shard worker's use of the bucket. Nothing else in the worker waits for it, except reads of old samples. */
 
 import { join } from 'node:path';
+import type { OutsideWork } from '../../lib/base/index.ts';
 import { Counter, Gauge, type Problem, Problems, type Registry } from '../../lib/base/index.ts';
 import type { Thread } from '../../lib/calls/index.ts';
 import { DiskFileTree, type FileTree } from '../../lib/disk/index.ts';
@@ -210,6 +211,10 @@ export class WorkerBucket {
     const { freeBytes, totalBytes } = await this.#space();
     const spare = freeBytes - cacheReserveFactor * diskReserveBytes(this.#minFreeBytes, totalBytes);
     return Math.min(spare, spare / this.#workers);
+  }
+
+  get outside(): OutsideWork {
+    return this.#parts.objects.client;
   }
 
   get #isInUse(): boolean {

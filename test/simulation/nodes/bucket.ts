@@ -35,7 +35,7 @@ export class VirtualBucket {
   clientOf(nodeId: string, process: VirtualProcess): Bucket {
     const { objects } = this;
     const request = async <T>(operation: string, key: string, run: () => T): Promise<T> => {
-      await delay(process, 0);
+      await (this.#world.egress.failure(nodeId, 'bucket', process, 30_000) ?? delay(process, 0));
       await delay(this.#world.clock, this.#world.between(1, 30));
       if (operation === 'get' && key === this.archivedKey) throw new ArchivedError(`${key} is archived`);
       if (operation === 'delete' && this.undeletable?.test(key))

@@ -1,4 +1,6 @@
 /** The flags and configuration files of a simulated node, read by the product's own parsers. */
+
+import type { CreateDiscovery } from '../../../src/actors/index.ts';
 import type { NotifyRequest } from '../../../src/alerts/alertmanager/index.ts';
 import type { ClusterOptions } from '../../../src/cluster/index.ts';
 import { type LoadedConfig, loadConfig } from '../../../src/node/config/load_config.ts';
@@ -24,6 +26,10 @@ export interface VirtualConfig {
   readonly outOfOrderWindow?: string;
   /** How long receivers take to respond. Default: up to 200 ms. */
   readonly notificationMs?: number;
+  /** The integrations run, so the test must replace their connections. */
+  readonly hasRealNotifiers?: boolean;
+  /** In place of a node's discovery mechanisms. */
+  readonly discoveryOf?: (nodeId: string) => CreateDiscovery;
   /** Called in place of every receiver. */
   readonly onNotification?: (nodeId: string, request: NotifyRequest) => void;
 }

@@ -36,7 +36,7 @@ import { transferBackend } from '../../../src/node/backends/transfer_backend.ts'
 import { bucketSettings } from '../../../src/node/flags/bucket_flags.ts';
 import type { WorkerSettings } from '../../../src/node/index.ts';
 import { clusterState } from '../../../src/node/peers/cluster_state.ts';
-import { createContext } from '../../../src/node/wiring/context.ts';
+import { type ClusterContext, createContext } from '../../../src/node/wiring/context.ts';
 import { remoteBackend } from '../../../src/node/wiring/remote.ts';
 import { type NodeServices, startServices } from '../../../src/node/wiring/services.ts';
 import { startWorker } from '../../../src/node/worker/start_worker.ts';
@@ -136,7 +136,7 @@ export class VirtualNode {
 
   /** As `/-/ready`. */
   get isReady(): boolean {
-    return this.cluster?.shards.readyForService === true && !this.cluster.health.isDemoted;
+    return this.cluster?.shards.readyForService === true && this.cluster.health.servesClients;
   }
 
   get isPaused(): boolean {
@@ -207,14 +207,8 @@ export class VirtualNode {
       use: this.#useOf(clock),
       files: this.disk.controlFilesOf(clock),
       externalUrl: `http://${this.id}:9090`,
-      notify: async (request, signal) => {
-        await delay(clock, world.between(1, 20));
-        this.#config.onNotification?.(this.id, request);
-        return delay(clock, this.#config.notificationMs ?? world.between(1, 200), signal).then(
-          () => undefined,
-          () => ({ reason: 'contextCanceled', message: 'cancelled' }),
-        );
-      },
+      notify: this.#config.hasRealNotifiers ? undefined : this.#notifier(clock),
+      createDiscovery: this.#config.discoveryOf?.(this.id),
       web: { scheme: 'http' },
     });
     const stopObserving = this.#observe(cluster);
@@ -268,8 +262,20 @@ export class VirtualNode {
       },
       openPorts,
       openListener: async (_, listener) => lines.open(host, listener),
-      createClient: async () => targets.clientOf(host),
+      createClient: async () => targets.clientOf(host, world.egress),
     });
+  }
+
+  #notifier(clock: VirtualProcess): ClusterContext['notify'] {
+    const { world } = this.#parts;
+    return async (request, signal) => {
+      await delay(clock, world.between(1, 20));
+      this.#config.onNotification?.(this.id, request);
+      return delay(clock, this.#config.notificationMs ?? world.between(1, 200), signal).then(
+        () => undefined,
+        () => ({ reason: 'contextCanceled', message: 'cancelled' }),
+      );
+    };
   }
 
   #useOf(thread: VirtualProcess): ResourceUse {

@@ -1,10 +1,11 @@
 /** The targets of a virtual cluster. They record which node scrapes them, and when. */
 
-import type { HttpClient } from '../../../src/collect/scrape/index.ts';
+import { type HttpClient, ScrapeError } from '../../../src/collect/scrape/index.ts';
 import { scrapeConfig, targetAt } from '../../../src/collect/scrape/testing/fixtures.ts';
 import { delay } from '../../../src/lib/base/index.ts';
 import { isStaleNaN, Labels, placementShard, type SeriesColumns } from '../../../src/lib/model/index.ts';
 import type { Series } from '../../stress/replication/client.ts';
+import type { Egress } from './egress.ts';
 import type { Host } from './network.ts';
 
 export const scrapeIntervalMs = 5_000;
@@ -124,14 +125,17 @@ export class VirtualTargets {
     };
   }
 
-  clientOf(by: Host): HttpClient {
+  clientOf(by: Host, egress: Egress): HttpClient {
     const { id, process } = by;
     return {
-      get: async ({ url, headers }) => {
+      get: async ({ url, headers, timeoutMs, signal }) => {
+        const instance = new URL(url).hostname;
+        const failure = egress.failure(id, instance, process, timeoutMs, signal);
+        if (failure !== undefined)
+          throw await failure.catch(({ message }) => new ScrapeError('request', message));
         const startMs = process.trueMs();
         if (this.expose === undefined) this.#scraped(url, id, startMs);
         await delay(process, this.responseMs);
-        const instance = new URL(url).hostname;
         this.served.push({ instance, by, startMs });
         return {
           contentType: 'text/plain; version=0.0.4',

@@ -2,6 +2,7 @@
 import { type Clock, type Random, seededRandom, type Timer } from '../../../src/lib/base/index.ts';
 import { pick } from '../../../src/lib/base/testing/pick.ts';
 import { VirtualClock } from '../../../src/lib/base/testing/virtual_clock.ts';
+import { Egress } from './egress.ts';
 
 /** Never settles: what a process that has ended waits for. */
 export const never = (): Promise<never> => new Promise(() => undefined);
@@ -20,6 +21,7 @@ export interface Pace {
 
 export class World {
   readonly pace: Pace;
+  readonly egress: Egress = new Egress();
   readonly clock: VirtualClock;
   readonly random: Random;
   /** Sent by syncs that no write waits for; and of WAL records and block files on all disks. */

@@ -12,7 +12,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file torchring/v1/health.proto.
  */
 export const file_torchring_v1_health: GenFile = /*@__PURE__*/
-  fileDesc("Chl0b3JjaHJpbmcvdjEvaGVhbHRoLnByb3RvEgx0b3JjaHJpbmcudjEiTwoKSGVhbHRoV2FpdBIMCgRraW5kGAEgASgJEgwKBHBlZXIYAiABKAkSEQoJbGF0ZXN0X21zGAMgASgNEhIKCmxhc3RpbmdfbXMYBCABKA0ikwEKDUhlYWx0aFJlcXVlc3QSDAoEbm9kZRgBIAEoCRInCgV3YWl0cxgCIAMoCzIYLnRvcmNocmluZy52MS5IZWFsdGhXYWl0Eg8KB2xvYWRfbXMYAyABKA0SEQoJaXNfZnJvemVuGAQgASgIEg8KB3JlbW92ZXMYBSABKAkSFgoOcmVhY2hlc19vdGhlcnMYBiABKAgiRwoOSGVhbHRoUmVzcG9uc2USDQoFaW5kZXgYASABKAQSEgoKaXNfZGVtb3RlZBgCIAEoCBISCgptYXlfcmVtb3ZlGAMgASgIYgZwcm90bzM");
+  fileDesc("Chl0b3JjaHJpbmcvdjEvaGVhbHRoLnByb3RvEgx0b3JjaHJpbmcudjEiTwoKSGVhbHRoV2FpdBIMCgRraW5kGAEgASgJEgwKBHBlZXIYAiABKAkSEQoJbGF0ZXN0X21zGAMgASgNEhIKCmxhc3RpbmdfbXMYBCABKA0ixQEKDUhlYWx0aFJlcXVlc3QSDAoEbm9kZRgBIAEoCRInCgV3YWl0cxgCIAMoCzIYLnRvcmNocmluZy52MS5IZWFsdGhXYWl0Eg8KB2xvYWRfbXMYAyABKA0SEQoJaXNfZnJvemVuGAQgASgIEg8KB3JlbW92ZXMYBSABKAkSFgoOcmVhY2hlc19vdGhlcnMYBiABKAgSMAoJdW5yZWFjaGVkGAcgAygLMh0udG9yY2hyaW5nLnYxLkhlYWx0aFVucmVhY2hlZCI0Cg9IZWFsdGhVbnJlYWNoZWQSDQoFY291bnQYASABKA0SEgoKcmVhY2hlZF9ieRgCIAMoCSJHCg5IZWFsdGhSZXNwb25zZRINCgVpbmRleBgBIAEoBBISCgppc19kZW1vdGVkGAIgASgIEhIKCm1heV9yZW1vdmUYAyABKAhiBnByb3RvMw");
 
 /**
  * @generated from message torchring.v1.HealthWait
@@ -87,6 +87,11 @@ export type HealthRequest = Message<"torchring.v1.HealthRequest"> & {
    * @generated from field: bool reaches_others = 6;
    */
   reachesOthers: boolean;
+
+  /**
+   * @generated from field: repeated torchring.v1.HealthUnreached unreached = 7;
+   */
+  unreached: HealthUnreached[];
 };
 
 /**
@@ -95,6 +100,30 @@ export type HealthRequest = Message<"torchring.v1.HealthRequest"> & {
  */
 export const HealthRequestSchema: GenMessage<HealthRequest> = /*@__PURE__*/
   messageDesc(file_torchring_v1_health, 1);
+
+/**
+ * Sampled destinations outside the cluster that the node fails to reach, and the peers that reach them.
+ *
+ * @generated from message torchring.v1.HealthUnreached
+ */
+export type HealthUnreached = Message<"torchring.v1.HealthUnreached"> & {
+  /**
+   * @generated from field: uint32 count = 1;
+   */
+  count: number;
+
+  /**
+   * @generated from field: repeated string reached_by = 2;
+   */
+  reachedBy: string[];
+};
+
+/**
+ * Describes the message torchring.v1.HealthUnreached.
+ * Use `create(HealthUnreachedSchema)` to create a new message.
+ */
+export const HealthUnreachedSchema: GenMessage<HealthUnreached> = /*@__PURE__*/
+  messageDesc(file_torchring_v1_health, 2);
 
 /**
  * @generated from message torchring.v1.HealthResponse
@@ -123,5 +152,5 @@ export type HealthResponse = Message<"torchring.v1.HealthResponse"> & {
  * Use `create(HealthResponseSchema)` to create a new message.
  */
 export const HealthResponseSchema: GenMessage<HealthResponse> = /*@__PURE__*/
-  messageDesc(file_torchring_v1_health, 2);
+  messageDesc(file_torchring_v1_health, 3);
 

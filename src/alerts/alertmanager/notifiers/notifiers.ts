@@ -6,27 +6,41 @@ import {
   type Backoff,
   backoffMs,
   type Clock,
-  errorText,
   type Logger,
+  type Problem,
   pause,
   type Random,
 } from '../../../lib/base/index.ts';
 import type { AlertmanagerConfig } from '../config.ts';
 import type { NotifyFailure, NotifyRequest } from '../effects.ts';
-import { type FailureReason, NotifyError } from '../errors.ts';
+import { type FailureReason, type NotifyError, toNotifyError } from '../errors.ts';
 import type { AlertmanagerMetrics } from '../metrics.ts';
 import { type ConfiguredNotifier, notifiersByName, notifiersOf, settingsDigest } from '../receivers.ts';
 import { Deadline } from './deadline.ts';
 import { Notification } from './notification.ts';
 import { createPostClient, type PostClient } from './post_client.ts';
 import { expandRouteLabels } from './route_labels.ts';
+import { here, Senders } from './senders.ts';
 import { ServiceHttp } from './service_http.ts';
 import { NotificationTemplates } from './templates.ts';
 import { Throttle, ThrottledError } from './throttle.ts';
 
 const backoff: Backoff = { firstMs: 500, factor: 1.5, maxMs: 60_000, jitter: [0.5, 1.5] };
 
+/** The other nodes, which make the next attempt when one gets no response. */
+export interface NotifyPeers {
+  list(): readonly string[];
+  /** Runs `Notifiers.attempt` on the peer. */
+  attempt(
+    peer: string,
+    request: NotifyRequest,
+    signal: AbortSignal,
+    receiverData: Record<string, string>,
+  ): Promise<boolean>;
+}
+
 export interface NotifiersDeps {
+  readonly peers?: NotifyPeers | undefined;
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Logger;
@@ -44,6 +58,7 @@ export interface Retries {
 interface Target extends ConfiguredNotifier {
   readonly client: PostClient;
   readonly throttle: Throttle;
+  readonly senders: Senders;
   readonly settings: string;
 }
 
@@ -63,6 +78,7 @@ export class Notifiers {
       settings: settingsDigest(each.config),
       client: createPostClient(each.config.httpConfig ?? config.global.httpConfig),
       throttle: new Throttle(),
+      senders: new Senders(() => deps.peers?.list() ?? [], deps.clock),
     });
     this.#targets = new Map(
       config.receivers.map((receiver) => [receiver.name, notifiersOf(receiver).map(target)]),
@@ -110,14 +126,23 @@ export class Notifiers {
       const limited = AbortSignal.any([signal, deadline.signal]);
       const stop = AbortSignal.any([this.#closed.signal, retries?.stop ?? signal]);
       const send = await this.#sender(target, request, { signal: limited, cancelled: signal }, receiverData);
-      failure = await this.#retry(send, limited, stop, (attempt, error) => {
-        if (error.retryAfterMs !== undefined) deadline.outlast(error.retryAfterMs);
-        log.warn(
-          { receiver, integration, groupKey, attempt, err: error.message },
-          'notify attempt failed, will retry later',
-        );
-        retries?.onRetry(`${integration}: ${error.message}`);
-      });
+      const attemptOn = async (node: string): Promise<boolean> =>
+        node === here
+          ? send().then(() => true)
+          : (this.#deps.peers?.attempt(node, request, limited, receiverData) ?? false);
+      failure = await this.#retry(
+        target.senders.attempts(attemptOn, limited),
+        limited,
+        stop,
+        (attempt, error) => {
+          if (error.retryAfterMs !== undefined) deadline.outlast(error.retryAfterMs);
+          log.warn(
+            { receiver, integration, groupKey, attempt, err: error.message },
+            'notify attempt failed, will retry later',
+          );
+          retries?.onRetry(`${integration}: ${error.message}`);
+        },
+      );
     } finally {
       deadline.cancel();
       this.#activeCount--;
@@ -128,6 +153,38 @@ export class Notifiers {
     const reason = signal.aborted ? 'contextCanceled' : late ? 'contextDeadlineExceeded' : failure.reason;
     if (reason !== 'contextCanceled') metrics?.notificationsFailed.inc({ integration, reason });
     return { reason, message: `${integration}: ${failure.message}` };
+  }
+
+  /** One attempt for the leader. Resolves with false if this node lacks the integration. Rejects with NotifyError. */
+  async attempt(
+    request: NotifyRequest,
+    signal: AbortSignal,
+    receiverData: Record<string, string>,
+  ): Promise<boolean> {
+    const target = this.#targetOf(request.intent);
+    if (target === undefined) return false;
+    this.#activeCount++;
+    try {
+      const send = await this.#sender(target, request, { signal, cancelled: signal }, receiverData);
+      await send();
+      return true;
+    } catch (error) {
+      throw toNotifyError(error);
+    } finally {
+      this.#activeCount--;
+      if (this.#closed.signal.aborted) await this.close();
+    }
+  }
+
+  /** The integrations that a peer reaches and this node does not. */
+  problems(nodeId: string): Problem[] {
+    return [...this.#targets].flatMap(([receiver, targets]) =>
+      targets.flatMap(({ integration, index, senders: { detour } }): Problem[] => {
+        if (detour === undefined) return [];
+        const message = `${nodeId} failed to reach the receiver ${receiver} (${integration}[${index}]), so ${detour.peer} sent its notifications: ${detour.failure}`;
+        return [{ code: 'destination_unreachable', severity: 'warning', message }];
+      }),
+    );
   }
 
   async #retry(
@@ -226,10 +283,4 @@ function initializeMetrics(metrics: AlertmanagerMetrics): void {
     for (const reason of failureReasons) metrics.notificationsFailed.inc({ integration, reason }, 0);
     metrics.latency.zero({ integration });
   }
-}
-
-function toNotifyError(error: unknown): NotifyError {
-  return error instanceof NotifyError
-    ? error
-    : new NotifyError('other', false, errorText(error), { cause: error });
 }

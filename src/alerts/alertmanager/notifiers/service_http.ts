@@ -87,7 +87,10 @@ export class ServiceHttp {
     } catch (cause) {
       // Not retried: some services redirect after they have acted on the request.
       if (cause instanceof RedirectError) throw new NotifyError('other', false, cause.message);
-      throw new NotifyError('other', true, `request failed: ${requestErrorText(cause)}`, { cause });
+      throw new NotifyError('other', true, `request failed: ${requestErrorText(cause)}`, {
+        cause,
+        isUnanswered: true,
+      });
     } finally {
       timer?.cancel();
     }

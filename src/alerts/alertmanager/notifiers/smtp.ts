@@ -43,6 +43,7 @@ const refusalsOf = (errors: readonly SMTPConnection.SMTPError[]): Refusal[] =>
   }));
 
 const implicitTlsPort = 465;
+const connectTimeoutMs = 10_000;
 const authMethod = 'NEGOTIATED';
 
 function parseAddresses(field: string, text: string): string[] {
@@ -127,6 +128,8 @@ export async function sendMail(config: EmailConfig, mail: Mail, signal: AbortSig
   const isLocal = ['localhost', '127.0.0.1', '::1'].includes(host);
   // Our own socket resolves names through the system, /etc/hosts included.
   const socket = connect({ host, port });
+  const giveUp = (): void => void socket.destroy(new Error('dial tcp: i/o timeout'));
+  socket.setTimeout(connectTimeoutMs, giveUp).once('connect', () => socket.setTimeout(0, giveUp));
   const smtp: SMTPConnection = new SMTPConnection({
     connection: socket,
     host,
@@ -159,8 +162,13 @@ export async function sendMail(config: EmailConfig, mail: Mail, signal: AbortSig
     if (mail.only !== undefined && rejectedErrors)
       return { response: '', refusals: refusalsOf(rejectedErrors) };
     const reason = requestErrorText(cause);
+    const { responseCode = 0 } = cause as SMTPConnection.SMTPError;
+    const isUnanswered = responseCode < 400;
     const hint = reason.includes('STARTTLS') ? ' (require_tls is true)' : '';
-    throw new NotifyError('other', true, `SMTP server ${config.smarthost}: ${reason}${hint}`, { cause });
+    throw new NotifyError('other', true, `SMTP server ${config.smarthost}: ${reason}${hint}`, {
+      cause,
+      isUnanswered,
+    });
   } finally {
     signal.removeEventListener('abort', abort);
   }

@@ -103,7 +103,10 @@ export const sns: Notifier<SnsConfig> = {
       body: encodeQuery(await publishParameters(config, notification)),
     } as const;
     const headers = await signer.sign(request, notification.signal).catch((cause: unknown) => {
-      throw new NotifyError('other', true, `failed to sign the request: ${errorText(cause)}`, { cause });
+      throw new NotifyError('other', true, `failed to sign the request: ${errorText(cause)}`, {
+        cause,
+        isUnanswered: true,
+      });
     });
     await http.request({ ...request, headers }).catch((cause: unknown) => {
       // AWS also reports throttling with status 400.

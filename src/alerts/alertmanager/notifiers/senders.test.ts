@@ -1,0 +1,40 @@
+/** Causes that only one node has, over real sockets. */
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import test, { type TestContext } from 'node:test';
+import { testReceiver } from '../testing/receiver.ts';
+
+async function listen(context: TestContext) {
+  const requests: unknown[] = [];
+  const server = createServer((request, response) => {
+    requests.push(request.headers['x-torchring-idempotency-key']);
+    response.end();
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  context.after(() => server.close().closeAllConnections());
+  return { requests, url: `http://127.0.0.1:${(server.address() as AddressInfo).port}/` };
+}
+
+const causes = {
+  'a missing URL file': 'url_file: /nonexistent/url',
+  'a missing CA file': 'url: "URL", http_config: {tls_config: {ca_file: /nonexistent/ca}}',
+  'a missing secret': 'url: "URL", http_config: {authorization: {credentials_file: /nonexistent/token}}',
+};
+
+for (const [cause, settings] of Object.entries(causes))
+  test(`a peer delivers once when the leader has ${cause}`, async (context) => {
+    const { url, requests } = await listen(context);
+    const peer = testReceiver(context, `webhook_configs: [{url: "${url}"}]`);
+    const leader = testReceiver(context, `webhook_configs: [{${settings.replace('URL', url)}}]`, '{}', peer);
+    assert.equal(await leader.notify('webhook'), undefined);
+    assert.deepEqual(requests, ['key']);
+  });
+
+test('a file that all nodes lack fails the notification at once', async (context) => {
+  const settings = 'webhook_configs: [{url_file: /nonexistent/url}]';
+  const leader = testReceiver(context, settings, '{}', testReceiver(context, settings));
+  assert.match((await leader.notify('webhook'))?.message ?? '', /unable to read url_file/);
+  assert.deepEqual(leader.retried, []);
+});

@@ -1,0 +1,132 @@
+/** A virtual cluster whose receivers, providers and remote storage are behind each node's own routes. */
+import type { TestContext } from 'node:test';
+import type { CreateDiscovery } from '../../../src/actors/index.ts';
+import { idempotencyHeader } from '../../../src/alerts/alertmanager/index.ts';
+import { createDiscovery } from '../../../src/collect/discovery/index.ts';
+import { runRefreshLoop } from '../../../src/collect/discovery/refresh.ts';
+import { delay } from '../../../src/lib/base/index.ts';
+import { HttpConnections } from '../../../src/lib/http/dispatcher.ts';
+import type { ExchangeOptions, Reply } from '../../../src/lib/http/exchange.ts';
+// Workers import it lazily, and loading files takes real time.
+import '../../../src/remote/index.ts';
+import { type ClusterShape, VirtualCluster } from './cluster.ts';
+import type { EgressFault } from './egress.ts';
+import type { VirtualNode } from './node.ts';
+
+const connectTimeoutMs = 10_000;
+
+interface Received {
+  readonly by: string;
+  readonly key?: string | undefined;
+  readonly bytes: number;
+}
+
+/** The HTTP settings by which the scene tells who makes a request. */
+export const signedBy = ({ id }: VirtualNode): object => ({ authorization: { credentials: id } });
+
+export class EgressScene {
+  readonly cluster: VirtualCluster;
+  /** All requests but scrapes. */
+  readonly received: Received[] = [];
+  statusFor: (nodeId: string) => number = () => 200;
+  responseMs = 10;
+
+  constructor(context: TestContext, seed: number, shape: Partial<ClusterShape>) {
+    this.cluster = new VirtualCluster({
+      seed,
+      nodes: 3,
+      copies: 2,
+      shards: 6,
+      scrapeIntervalMs: 15_000,
+      pace: { lateMs: 20, diskMs: 0, copyMs: 0 },
+      hasRealNotifiers: true,
+      discoveryOf: (id) => this.#discoveryOf(id),
+      ...shape,
+    });
+    this.cluster.targets.expose = () => 'scraped 1\n';
+    context.mock.restoreAll();
+    context.mock.method(HttpConnections.prototype, 'exchange', this.#exchange.bind(this));
+  }
+
+  async start(): Promise<void> {
+    await this.cluster.start();
+    await this.cluster.pause(16_000);
+  }
+
+  get leader(): VirtualNode {
+    return this.cluster.nodes.find((node) => node.cluster?.raft.isLeader()) as VirtualNode;
+  }
+
+  get demoted(): readonly string[] {
+    return this.cluster.nodes[0]?.cluster?.health.demoted ?? [];
+  }
+
+  get wasAnyBlamed(): boolean {
+    return this.cluster.trace.some((line) => line.includes('Node cannot reach'));
+  }
+
+  block(nodeId: string, fault: EgressFault): void {
+    this.cluster.world.egress.faultOf = (id) => (id === nodeId ? fault : undefined);
+  }
+
+  heal(): void {
+    this.cluster.world.egress.faultOf = () => undefined;
+  }
+
+  async status(): Promise<string> {
+    const { verdict } = await this.leader.use(({ status }) => status.view());
+    return verdict.problems.map(({ code, reason }) => `${code}: ${reason}`).join('\n');
+  }
+
+  /** The hosts of the targets that some node scrapes in the coming time. */
+  async scrapedWithin(ms: number): Promise<Set<string>> {
+    await this.cluster.pause(ms);
+    const series = await this.leader.query(
+      `count_over_time(scraped[${ms}ms])`,
+      Math.floor(this.cluster.world.clock.nowMs()),
+    );
+    return new Set(series?.map(({ metric }) => metric['instance']?.replace(':80', '') ?? ''));
+  }
+
+  async addPager(groupInterval = '5m', nodes: readonly VirtualNode[] = this.cluster.nodes): Promise<void> {
+    const route = { receiver: 'pager', group_by: ['id'], group_wait: '1s', group_interval: groupInterval };
+    for (const node of nodes) {
+      const receivers = [
+        { name: 'pager', webhook_configs: [{ url: 'http://127.0.0.1:1/', http_config: signedBy(node) }] },
+      ];
+      await node.reload({ alertmanager: JSON.stringify({ route, receivers }) });
+    }
+    await this.cluster.pause(10_000);
+  }
+
+  /** Starts an incident for each character. Resolves with the requests that arrive within the time. */
+  async page(ids: string, withinMs: number): Promise<Received[]> {
+    const alerts = [...ids].map((id) => ({ labels: { alertname: 'A', id }, endsAt: '2100-01-01T00:00:00Z' }));
+    await this.leader.services?.alerts.post(alerts);
+    await this.cluster.pause(withinMs);
+    return this.received.splice(0);
+  }
+
+  async #exchange({ hostname }: URL, { headers, body, signal }: ExchangeOptions): Promise<Reply> {
+    const all = new Headers(headers);
+    const by = all.get('authorization')?.replace('Bearer ', '') ?? '';
+    const { egress, clock } = this.cluster.world;
+    await egress.failure(by, hostname, clock, connectTimeoutMs, signal);
+    this.received.push({ by, key: all.get(idempotencyHeader) ?? undefined, bytes: body?.length ?? 0 });
+    await delay(clock, this.responseMs, signal);
+    return { status: this.statusFor(by), headers: {} };
+  }
+
+  #discoveryOf(by: string): CreateDiscovery {
+    return (section, deps) => {
+      if (section.mechanism === 'static') return createDiscovery(section, deps);
+      const refresh = async (signal: AbortSignal): Promise<[]> => {
+        await this.cluster.world.egress.failure(by, 'provider', deps.clock, connectTimeoutMs, signal);
+        this.received.push({ by, bytes: 0 });
+        return [];
+      };
+      const options = { mechanism: section.mechanism, intervalMs: 5_000, refresh };
+      return { start: (publish, signal) => runRefreshLoop(options, deps, publish, signal) };
+    };
+  }
+}
