@@ -16,6 +16,8 @@ const variable = (name: string): string[] | undefined => process.env[`TORCHRING_
 const nodeCount = Number(variable('NODES')?.[0] ?? 3);
 const curedWithinMs = 30_000;
 const measuredMs = 20_000;
+/** A page usually takes up to 11 s, and may take 15 s more through another node. */
+const detourMs = 26_000 - measuredMs;
 
 const progress = (text: string): void => void process.stderr.write(`${text}\n`);
 
@@ -56,6 +58,12 @@ function* requestFigures(requests: readonly Request[]): Iterable<Figure> {
   yield { figure: 'failed or warned', value: failures.length, unit: 'requests', max: 0 };
 }
 
+function* delayFigures(outside: Outside, faultMs: number, incidentMs: number): Iterable<Figure> {
+  const scrapedMs = Math.max(...outside.firstScrapesMs.values());
+  yield { figure: 'all scraped after', value: (scrapedMs - faultMs) / 1000, unit: 's' };
+  yield { figure: 'last page after', value: Math.max(0, outside.lastPageMs - incidentMs) / 1000, unit: 's' };
+}
+
 async function* measure(
   fault: string,
   role: string,
@@ -70,24 +78,29 @@ async function* measure(
     const sorted = nodes.toSorted((a, b) => Number(a.id === leader) - Number(b.id === leader));
     const [victim, ...others] = (role === 'leader' ? sorted.reverse() : sorted) as [TestNode, ...TestNode[]];
     const observer = others.at(-1) as TestNode;
-    const heal = faults[fault]?.(victim, others);
+    const heal = faults[fault]?.(victim, others, outside);
     if (heal === undefined) throw new Error(`there is no fault ${fault}; there are ${Object.keys(faults)}`);
+    const faultMs = Date.now();
+    outside.firstScrapesMs.clear();
     await sleep(curedWithinMs);
     const fromMs = Date.now();
     outside.hasIncidents = true;
     outside.scrapes.fill(0);
-    const [{ verdict }] = await Promise.all([observer.view(), sleep(measuredMs)]);
+    const [early] = await Promise.all([observer.view(), sleep(measuredMs)]);
     const irregular = outside.scrapes.filter((count) => Math.abs(count - measuredMs / intervalMs) > 1);
+    // Only a notification reveals this fault.
+    const { verdict } = fault === 'no_pager' ? await sleep(detourMs).then(() => observer.view()) : early;
     const paged = new Set(outside.pages).size;
     await clients.stop();
     heal();
     const healedMs = Date.now();
     const named = verdict.problems.find(
-      ({ code, reason }) => /_slow|node_down/.test(code) && reason.includes(victim.id),
+      ({ code, reason }) => /_slow|node_down|egress|unreachable/.test(code) && reason.includes(victim.id),
     );
     progress(`${fault}, ${role}: ${named?.reason}`);
     yield* requestFigures(clients.requests.filter(({ startMs }) => startMs >= fromMs));
     yield { figure: 'not scraped once', value: irregular.length, unit: 'targets', max: 0 };
+    yield* delayFigures(outside, faultMs, fromMs);
     yield { figure: 'not paged', value: incidentCount - paged, unit: 'incidents', max: 0 };
     yield { figure: 'not in the status', value: Number(named === undefined), unit: 'faults', max: 0 };
     for (const node of nodes) await node.waitFor('ready', () => isReady(node), 180_000, 500);
@@ -126,7 +139,9 @@ export default async function* sick(): AsyncIterable<Figure> {
   const networks = await SeparateNetworks.create(nodeCount);
   try {
     for (const fault of variable('FAULTS') ?? Object.keys(faults))
-      for (const role of variable('ROLES') ?? ['follower', 'leader']) yield* runCase(fault, role, networks);
+      // Only the leader sends notifications.
+      for (const role of variable('ROLES') ?? ['follower', 'leader'])
+        if (fault !== 'no_pager' || role === 'leader') yield* runCase(fault, role, networks);
   } finally {
     networks.close();
   }

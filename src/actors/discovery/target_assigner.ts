@@ -149,11 +149,11 @@ export class TargetAssigner {
   resolve(name: string): string | undefined {
     const [job, finestShard, labelsHash]: TargetName = JSON.parse(name);
     const targets = this.#jobs.get(job)?.targets;
-for (const one of targets?.targets() ?? [])
-if (one.finestShard === finestShard && String(targets?.sharedTarget(one)?.labels.hash()) === labelsHash)
-return JSON.stringify([job, discoveredLabels(one).flat] satisfies ResolvedTarget);
-return undefined;
-}
+    for (const one of targets?.targets() ?? [])
+      if (one.finestShard === finestShard && String(targets?.sharedTarget(one)?.labels.hash()) === labelsHash)
+        return JSON.stringify([job, discoveredLabels(one).flat] satisfies ResolvedTarget);
+    return undefined;
+  }
 
   /** Draws one target of the cluster. Undefined if that is none for a second opinion. */
   anyTarget(random: Random): Destination | undefined {

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import test from 'node:test';
-import { httpClientConfig } from '../config/index.ts';
+import { httpClient } from '../config/index.ts';
 import { Dialer } from './dialer.ts';
 import { openDispatcher } from './dispatcher.ts';
 import { send } from './send.ts';
@@ -15,13 +15,22 @@ test('a request on a reused connection waits for a slow server, but not for a lo
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');
   context.after(() => server.close().closeAllConnections());
-  const config = httpClientConfig.initial();
-  const pool = await openDispatcher(config, { perOriginMax: 1, idleMs: 60_000, connectTimeoutMs: 500, verifyAfterMs: 10 });
+  const config = httpClient().initial();
+  const pool = await openDispatcher(config, {
+    perOriginMax: 1,
+    idleMs: 60_000,
+    connectTimeoutMs: 500,
+    verifyAfterMs: 10,
+  });
   context.after(() => pool.destroy());
   const post = async (path: string) => {
     const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}${path}`;
     const signal = AbortSignal.timeout(10_000);
-    const { status } = await send({ method: 'POST', url, headers: {}, signal, receive: () => undefined }, config, pool);
+    const { status } = await send(
+      { method: 'POST', url, headers: {}, signal, receive: () => undefined },
+      config,
+      pool,
+    );
     await new Promise(setImmediate);
     return status;
   };

@@ -3,8 +3,9 @@ import { execFileSync } from 'node:child_process';
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { TestNode } from '../../../../test/harness/node.ts';
+import type { Outside } from './outside.ts';
 
-type Fault = (node: TestNode, others: readonly TestNode[]) => () => unknown;
+type Fault = (node: TestNode, others: readonly TestNode[], outside: Outside) => () => unknown;
 
 /** Returns the path of the library to preload. */
 export function buildSlowDisk(directory: string): string {
@@ -38,6 +39,13 @@ function drop(node: TestNode, peers: readonly TestNode[], match: readonly string
   return () => change('-D');
 }
 
+function dropOutgoing({ spec }: TestNode, port: number): () => void {
+  const [nsenter = '', ...namespace] = spec.within ?? [];
+  const rule = ['OUTPUT', '-p', 'tcp', '--dport', String(port), '-j', 'DROP'];
+  execFileSync(nsenter, [...namespace, 'iptables', '-A', ...rule]);
+  return () => execFileSync(nsenter, [...namespace, 'iptables', '-D', ...rule]);
+}
+
 export const faults: Readonly<Record<string, Fault>> = {
   killed: (node) => {
     void node.kill();
@@ -60,4 +68,6 @@ export const faults: Readonly<Record<string, Fault>> = {
   mtu: (node, others) => drop(node, others, ['-m', 'length', '--length', '1401:']),
   loss: (node, others) => drop(node, others, ['-m', 'statistic', '--mode', 'random', '--probability', '0.3']),
   cut_link: (node, others) => drop(node, others.slice(0, 1)),
+  no_targets: (node, _, outside) => dropOutgoing(node, outside.portOf('targets')),
+  no_pager: (node, _, outside) => dropOutgoing(node, outside.portOf('pager')),
 };

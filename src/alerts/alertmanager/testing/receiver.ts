@@ -62,7 +62,12 @@ function request(integration: string, labelSets: readonly Labels[]): NotifyReque
 }
 
 /** `integrations` is YAML in flow style, such as `slack_configs: [{...}]`. */
-export function testReceiver(context: TestContext, integrations: string, global = '{}', peer?: TestReceiver): TestReceiver {
+export function testReceiver(
+  context: TestContext,
+  integrations: string,
+  global = '{}',
+  peer?: TestReceiver,
+): TestReceiver {
   const config = parseAlertmanagerConfig(
     `global: ${global}\nroute: {receiver: team}\nreceivers: [{name: team, ${integrations}}]`,
     { file: 'test.yml' },
@@ -70,7 +75,7 @@ export function testReceiver(context: TestContext, integrations: string, global 
   const registry = new Registry();
   const clock = pausingClock();
   const notifiers = new Notifiers(config, {
-peers: peer && { list: () => ['peer'], attempt: (_, ...attempt) => peer.notifiers.attempt(...attempt) },
+    peers: peer && { list: () => ['peer'], attempt: (_, ...attempt) => peer.notifiers.attempt(...attempt) },
     clock,
     random: seededRandom(1),
     log: silentLogger,
