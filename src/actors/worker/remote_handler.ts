@@ -1,18 +1,10 @@
 /** A worker's handler for remote write, OTLP and remote read requests. */
 
-import {
-  admission,
-  admitBatch,
-  createRemoteWriteMetrics,
-  loadOtlp,
-  type RemoteWriteMetrics,
-  type TranslatedOtlp,
-} from '../../formats/remote/index.ts';
-import { type Clock, errorText, type Logger, type Registry } from '../../lib/base/index.ts';
+import { createRemoteWriteMetrics } from '../../formats/remote/index.ts';
+import type { Clock, Logger, Registry } from '../../lib/base/index.ts';
 import { type LocalCall, localCall } from '../../lib/calls/index.ts';
-import { withOwnedMetadata } from '../../lib/model/index.ts';
 import { type ReadDeps, type ReadParts, RemoteReads } from '../../query/serving/index.ts';
-import { nothingWritten, otlpOutcome, RemoteWrites, type Router } from '../../storage/ingest/index.ts';
+import { RemoteWrites, type Router } from '../../storage/ingest/index.ts';
 import type {
   FederateOutcome,
   FederateSpec,
@@ -51,7 +43,7 @@ export function handleRemoteCalls(deps: Deps): void {
   const writes = new RemoteWrites(deps.router, metrics, deps.memoryBytes);
   const reads = new RemoteReads(deps);
   calls.handle(writeCall, (request) => writes.write(request));
-  calls.handle(otlpCall, (request) => writeOtlp(request, deps, metrics));
+  calls.handle(otlpCall, (request) => writes.writeOtlp(request, deps.log));
   calls.handle(federateCall, (spec, { signal }) => whenServing(() => reads.federate(spec, signal)), bodyOf);
   const start = async (spec: RemoteReadSpec & { id: number }, signal: AbortSignal) => {
     signal.throwIfAborted();
@@ -64,36 +56,6 @@ export function handleRemoteCalls(deps: Deps): void {
     ({ bytes }) => bufferOf(bytes),
   );
   calls.handle(readEndCall, (id) => reads.end(id));
-}
-
-/**
- * Data that cannot be translated is logged and reported to the sender, and the rest is stored. Senders would otherwise
- * retry for ever.
- */
-async function writeOtlp(
-  { body, rules, ...sender }: OtlpRequest,
-  { router, log }: Deps,
-  metrics: RemoteWriteMetrics,
-): Promise<RemoteWriteOutcome> {
-  let translated: TranslatedOtlp;
-  try {
-    const { receiveOtlp } = await loadOtlp();
-    translated = await receiveOtlp(body, rules, sender);
-  } catch (error) {
-    return { status: 400, message: errorText(error), ...nothingWritten };
-  }
-  const { refused, firstError } = translated;
-  const admitted = admitBatch(translated.batch, admission(sender));
-  if (firstError !== undefined)
-    log.warn({ refused, err: firstError }, 'Dropped OTLP metrics that cannot be translated');
-  const stored = await router.ingest(withOwnedMetadata(admitted.batch, sender.metadataOwner), {
-    isPromised: true,
-  });
-  const outcome = otlpOutcome(translated, admitted, stored);
-  const labels = { protocol: 'otlp' };
-  metrics.samples.inc(labels, outcome.samplesWritten + outcome.histogramsWritten);
-  metrics.refused.inc(labels, outcome.refused);
-  return outcome;
 }
 
 const bufferOf = ({ buffer }: Uint8Array): ArrayBuffer[] =>

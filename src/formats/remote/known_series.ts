@@ -31,6 +31,8 @@ const columnBytes = 28;
 export const rosterSeriesMax = 500_000;
 
 export class KnownSeries implements RosterOwner {
+  /** The size of a decoder's own index of these series. It counts towards the budget. */
+  attachedBytes = 0;
   readonly #keys: PieceTable;
   /** Per spelling: its series. */
   #seriesOf: Int32Array = new Int32Array(columnSizeMin);
@@ -54,7 +56,7 @@ export class KnownSeries implements RosterOwner {
   /** Most of the series have ended. */
   #isStale = false;
 
-  constructor(seed: number, labelEnd: PieceEnd) {
+  constructor(seed: number, labelEnd: PieceEnd | undefined) {
     this.#keys = new PieceTable(seed, labelEnd);
     this.#labelSets = new LabelSetTable(seed);
     this.#targets = new LabelSetTable(seed);
@@ -62,7 +64,8 @@ export class KnownSeries implements RosterOwner {
 
   get #heldBytes(): number {
     const sets = this.#labelSets;
-    return this.#keys.heldBytes + sets.heldBytes + sets.size * columnBytes + this.#targets.heldBytes;
+    const keyBytes = this.#keys.heldBytes + this.attachedBytes;
+    return keyBytes + sets.heldBytes + sets.size * columnBytes + this.#targets.heldBytes;
   }
 
   get isFull(): boolean {

@@ -1,5 +1,5 @@
 /**
- * Assembles the batch of a remote write request of either protocol. Samples go straight into columns, and series come
+ * Assembles the batch of a remote write or OTLP request. Samples go straight into columns, and series come
  * from a cache where possible. Invalid data is counted, and the first error is reported. The cache depends on the
  * encoding, so each protocol's decoder has its own assembly.
  */
@@ -64,7 +64,7 @@ class SeriesMemory {
   readonly rosters: Map<number, BatchRoster> = new Map();
   #rosterSeries = 0;
 
-  constructor(seed: number, labelEnd: PieceEnd) {
+  constructor(seed: number, labelEnd: PieceEnd | undefined) {
     this.known = new KnownSeries(seed, labelEnd);
     this.roster = new RosterBuilder(this.known);
   }
@@ -107,8 +107,8 @@ export class WriteAssembly {
   #rejected = 0;
   #firstError: string | undefined;
 
-  /** `labelEnd` finds the labels in the protocol's encoding of a series. */
-  constructor(seed: number, labelEnd: PieceEnd, cacheBytes: () => number = () => cacheBytesMax) {
+  /** `labelEnd` finds the labels in the protocol's encoding of a series. OTLP has no such encoding. */
+  constructor(seed: number, labelEnd: PieceEnd | undefined, cacheBytes: () => number = () => cacheBytesMax) {
     this.#newMemory = () => new SeriesMemory(seed, labelEnd);
     this.#budgetBytes = () => Math.min(cacheBytes(), cacheBytesMax);
     this.#memory = this.#newMemory();
@@ -142,7 +142,7 @@ export class WriteAssembly {
     this.#firstError = undefined;
   }
 
-  finish(): DecodedRemoteWrite {
+  finish(startTimes?: Float64Array): DecodedRemoteWrite {
     const memory = this.#memory;
     const roster = memory.roster.finish();
     memory.remember(roster);
@@ -151,6 +151,7 @@ export class WriteAssembly {
       series: roster.series,
       storeRefs: roster.storeRefs,
       ...this.columns.finish(),
+      ...(startTimes === undefined ? {} : { startTimes }),
       ...(this.#exemplars.length === 0 ? {} : { exemplars: this.#exemplars }),
       ...(this.#metadata.length === 0 ? {} : { metadata: this.#metadata }),
     };

@@ -6,8 +6,6 @@ import {
   scopeTest,
   scopeText,
   senderLabel,
-  type WriteBatch,
-  WriteBatchBuilder,
 } from '../../lib/model/index.ts';
 
 export interface WriteRules {
@@ -37,37 +35,5 @@ export function admission({ scope, tenant, replicaLabel }: WriteRules): Admit | 
     if (replicaLabel !== undefined) builder.delete(replicaLabel).set(senderLabel, sent.get(replicaLabel));
     const labels = builder.labels();
     return isInScope?.(labels) === false ? refusal : labels;
-  };
-}
-
-/** For batches that were not decoded with `admit`. `rejected` counts samples. */
-export function admitBatch(
-  batch: WriteBatch,
-  admit: Admit | undefined,
-): { readonly batch: WriteBatch; readonly rejected: number; readonly firstError?: string } {
-  if (admit === undefined) return { batch, rejected: 0 };
-  const admitted = [...batch.series].map(admit);
-  const builder = new WriteBatchBuilder();
-  for (const [at, ref] of batch.refs.entries()) {
-    const labels = admitted[ref];
-    if (typeof labels !== 'object') continue;
-    const [timeMs, startMs, histogram] = [
-      batch.timestamps[at] as number,
-      batch.startTimes?.[at],
-      batch.histograms?.at(at),
-    ];
-    if (histogram == null) builder.addFrom(labels, timeMs, batch.values, at, startMs);
-    else builder.addHistogram(labels, timeMs, histogram, startMs);
-  }
-  for (const { ref, ...exemplar } of batch.exemplars ?? []) {
-    const labels = admitted[ref];
-    if (typeof labels === 'object') builder.addExemplar(labels, exemplar);
-  }
-  for (const metadata of batch.metadata ?? []) builder.addMetadata(metadata);
-  const refused = admitted.findIndex((one) => typeof one === 'string');
-  return {
-    batch: builder.finish(),
-    rejected: batch.refs.length - builder.sampleCount,
-    ...(refused >= 0 && { firstError: `${admitted[refused]}: ${batch.series.at(refused)}` }),
   };
 }

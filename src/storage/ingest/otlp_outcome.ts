@@ -1,38 +1,34 @@
 /** The response to an OTLP request, given what was translated and what the shards have stored. */
 
-import type { DecodedRemoteWrite, TranslatedOtlp } from '../../formats/remote/index.ts';
+import type { DecodedOtlp } from '../../formats/remote/index.ts';
 import { deltaStartTime, type Labels, metricNameLabel, type WriteBatch } from '../../lib/model/index.ts';
 import type { RemoteWriteOutcome } from '../shards/index.ts';
 import { SampleVerdict } from '../tsdb/index.ts';
 import type { IngestOutcome } from './ingest_outcome.ts';
-import { remoteWriteOutcome } from './remote_writes.ts';
+import { remoteWriteOutcome } from './write_outcome.ts';
 
 /**
  * Two kinds of refused sample do not fail the request: `target_info`, which the sender did not send, and a delta that another
  * has overtaken. The latter is reported as a partial success, like the points that were not translated.
  */
-export function otlpOutcome(
-  translated: Omit<TranslatedOtlp, 'batch'>,
-  admitted: DecodedRemoteWrite,
-  outcome: IngestOutcome,
-): RemoteWriteOutcome {
-  const { batch } = admitted;
-  const places = [...batch.refs.keys()];
-  const generated = places.filter((at) => labelsAt(batch, at).get(metricNameLabel) === 'target_info');
+export function otlpOutcome(decoded: DecodedOtlp, outcome: IngestOutcome): RemoteWriteOutcome {
+  const { batch, dropped, targetInfoAt } = decoded;
+  const places = outcome.verdicts === undefined ? [] : [...batch.refs.keys()];
   const overtaken = places.filter(
     (at) => batch.startTimes?.[at] === deltaStartTime && outcome.verdicts?.[at] === SampleVerdict.outOfOrder,
   );
-  const zeroSamplesAt = [...new Set([...generated, ...overtaken])];
-  const response = remoteWriteOutcome({ ...admitted, zeroSamplesAt }, outcome);
+  const zeroSamplesAt = [...new Set([...targetInfoAt, ...overtaken])];
+  const response = remoteWriteOutcome({ ...decoded, zeroSamplesAt }, outcome);
   const [first] = overtaken;
   const reason =
-    translated.firstError ??
+    dropped?.reason ??
     (first === undefined
       ? undefined
       : `a delta of ${labelsAt(batch, first)} arrived after a newer one, or after a different one with the same timestamp`);
   if (reason === undefined || response.status === 503) return response;
-  const points = translated.refused + overtaken.filter((at) => !isHistogramPart(labelsAt(batch, at))).length;
-  const refused = response.refused + translated.refused + overtaken.length;
+  const untranslated = dropped?.points ?? 0;
+  const points = untranslated + overtaken.filter((at) => !isHistogramPart(labelsAt(batch, at))).length;
+  const refused = response.refused + untranslated + overtaken.length;
   return { ...response, refused, dropped: { points: Math.max(1, points), reason } };
 }
 

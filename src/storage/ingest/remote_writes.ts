@@ -1,21 +1,25 @@
 /**
- * Handles remote write requests in a worker: decodes them, routes the samples to their owners and reports the
+ * Handles remote write and OTLP requests in a worker: decodes them, routes the samples to their owners and reports the
  * outcome. One decoder per protocol caches the series of all senders.
  */
 
 import {
   admission,
+  type DecodedOtlp,
   type DecodedRemoteWrite,
+  loadOtlp,
   RemoteWrite2Decoder,
   RemoteWriteDecoder,
   type RemoteWriteMetrics,
+  type WriteRules,
 } from '../../formats/remote/index.ts';
-import { errorText, FairPool, systemRandom } from '../../lib/base/index.ts';
+import { errorText, FairPool, type Logger, systemRandom } from '../../lib/base/index.ts';
 import { type WriteBatch, withOwnedMetadata } from '../../lib/model/index.ts';
-import type { RemoteWriteOutcome, RemoteWriteRequest } from '../shards/index.ts';
-import { SampleVerdict } from '../tsdb/index.ts';
+import type { OtlpRequest, RemoteWriteOutcome, RemoteWriteRequest } from '../shards/index.ts';
 import type { IngestOutcome } from './ingest_outcome.ts';
+import { otlpOutcome } from './otlp_outcome.ts';
 import type { Router } from './router.ts';
+import { nothingWritten, remoteWriteOutcome } from './write_outcome.ts';
 
 /** Bytes of a request, uncompressed. */
 const requestBytesMax = 64 * 1024 * 1024;
@@ -38,7 +42,7 @@ export class RemoteWrites {
   readonly #router: Pick<Router, 'ingest'>;
   readonly #metrics: RemoteWriteMetrics;
   readonly #hashSeed = systemRandom().below(2 ** 32);
-  /** By protocol, tenant and scope. */
+  /** By all of a request but its body: the protocol, the rules of translation, the tenant and the scope. */
   readonly #decoders = new Map<string, Decoder>();
   readonly #consumers = new FairPool<string>();
   readonly #limited = new FairPool<string>();
@@ -55,20 +59,15 @@ export class RemoteWrites {
   async write({ body, ...sender }: RemoteWriteRequest): Promise<RemoteWriteOutcome> {
     const { protocol } = sender;
     const key = JSON.stringify(sender);
-    const decoder = this.#decoder(key, sender);
+    const decoder = this.#decoder(key, sender, () => this.#newWriteDecoder(sender));
     let decoded: DecodedRemoteWrite;
     try {
       decoded = decoder.decode(body);
     } catch (error) {
       return { status: 400, message: errorText(error), ...nothingWritten };
     }
-    const outcome = await this.#router.ingest(withOwnedMetadata(decoded.batch, sender.metadataOwner), {
-      isPromised: true,
-      hasSenders: sender.replicaLabel !== undefined,
-    });
-    decoder.settled(decoded.batch, outcome.isHeld === true);
-    if (outcome.limited > 0) this.#limited.set(key, key, this.#limited.sizeOf(key) + outcome.limited);
-    this.#forget(this.#limited.evictTo(limitedMax));
+    const outcome = await this.#ingest(decoded.batch, sender);
+    this.#settle(key, decoder, decoded.batch, outcome);
     let response = remoteWriteOutcome(decoded, outcome);
     const { exemplarsOutOfOrder } = outcome;
     // Only protocol 2 reports exemplars to the sender.
@@ -79,10 +78,51 @@ export class RemoteWrites {
         message: `out of order exemplar (${exemplarsOutOfOrder} were refused)`,
       };
     }
-    const labels = { protocol: String(protocol) };
-    this.#metrics.samples.inc(labels, response.samplesWritten + response.histogramsWritten);
-    this.#metrics.refused.inc(labels, response.refused);
     this.#metrics.invalidLabels.inc(decoded.rejected);
+    return this.#counted(String(protocol), response);
+  }
+
+  /**
+   * Data that cannot be translated is logged and reported to the sender, and the rest is stored. Senders would otherwise
+   * retry for ever.
+   */
+  async writeOtlp({ body, rules, ...sender }: OtlpRequest, log: Logger): Promise<RemoteWriteOutcome> {
+    const { OtlpDecoder, readOtlpBody } = await loadOtlp();
+    const key = JSON.stringify([rules, sender]);
+    const options = { rules, sender, hashSeed: this.#hashSeed, cacheBytes: this.#cacheBytes };
+    const decoder = this.#decoder(key, sender, () => new OtlpDecoder(options));
+    let decoded: DecodedOtlp;
+    try {
+      decoded = decoder.decode(await readOtlpBody(body));
+    } catch (error) {
+      return { status: 400, message: errorText(error), ...nothingWritten };
+    }
+    const { batch, dropped } = decoded;
+    if (dropped !== undefined)
+      log.warn(
+        { refused: dropped.points, err: dropped.reason },
+        'Dropped OTLP metrics that cannot be translated',
+      );
+    const outcome = await this.#ingest(batch, sender);
+    const response = otlpOutcome(decoded, outcome);
+    this.#settle(key, decoder, batch, outcome);
+    return this.#counted('otlp', response);
+  }
+
+  #ingest(batch: WriteBatch, { metadataOwner, replicaLabel }: WriteRules): Promise<IngestOutcome> {
+    const options = { isPromised: true, hasSenders: replicaLabel !== undefined };
+    return this.#router.ingest(withOwnedMetadata(batch, metadataOwner), options);
+  }
+
+  #settle(key: string, decoder: Decoder, batch: WriteBatch, { isHeld, limited }: IngestOutcome): void {
+    decoder.settled(batch, isHeld === true);
+    if (limited > 0) this.#limited.set(key, key, this.#limited.sizeOf(key) + limited);
+    this.#forget(this.#limited.evictTo(limitedMax));
+  }
+
+  #counted(protocol: string, response: RemoteWriteOutcome): RemoteWriteOutcome {
+    this.#metrics.samples.inc({ protocol }, response.samplesWritten + response.histogramsWritten);
+    this.#metrics.refused.inc({ protocol }, response.refused);
     return response;
   }
 
@@ -91,78 +131,25 @@ export class RemoteWrites {
       for (const index of [this.#decoders, this.#consumers, this.#limited]) index.delete(key);
   }
 
-  #decoder(key: string, sender: Omit<RemoteWriteRequest, 'body'>): Decoder {
+  #newWriteDecoder(sender: Omit<RemoteWriteRequest, 'body'>): Decoder {
     const { protocol, zeroSamples } = sender;
-    let decoder = this.#decoders.get(key);
-    if (decoder === undefined) {
-      const options = {
-        sizeMax: requestBytesMax,
-        hashSeed: this.#hashSeed,
-        admit: admission(sender),
-        cacheBytes: this.#cacheBytes,
-      };
-      decoder =
-        protocol === 1
-          ? new RemoteWriteDecoder(options)
-          : new RemoteWrite2Decoder({ ...options, zeroSamples });
-    }
+    const options = {
+      sizeMax: requestBytesMax,
+      hashSeed: this.#hashSeed,
+      admit: admission(sender),
+      cacheBytes: this.#cacheBytes,
+    };
+    return protocol === 1
+      ? new RemoteWriteDecoder(options)
+      : new RemoteWrite2Decoder({ ...options, zeroSamples });
+  }
+
+  /** The key determines the kind of decoder. */
+  #decoder<Kind extends Decoder>(key: string, sender: WriteRules, create: () => Kind): Kind {
+    const decoder = (this.#decoders.get(key) as Kind | undefined) ?? create();
     this.#decoders.set(key, decoder);
     this.#consumers.set(key, sender.consumer ?? '');
     this.#forget(this.#consumers.evictTo(decodersMax));
     return decoder;
   }
-}
-
-export const nothingWritten: Omit<RemoteWriteOutcome, 'status' | 'message'> = {
-  samplesWritten: 0,
-  histogramsWritten: 0,
-  exemplarsWritten: 0,
-  refused: 0,
-};
-
-/** The response to the sender: retry samples that were unavailable, and drop those that were refused permanently. */
-export function remoteWriteOutcome(
-  { batch, rejected, firstError, zeroSamplesAt = [] }: DecodedRemoteWrite,
-  outcome: IngestOutcome,
-): RemoteWriteOutcome {
-  const written = writtenOf(batch, outcome, zeroSamplesAt);
-  const { unavailable } = outcome;
-  if (unavailable > 0) {
-    const message = outcome.unavailableReason ?? 'some shards have no reachable owner';
-    return { status: 503, message, ...written, exemplarsWritten: 0, refused: 0 };
-  }
-  const asked = batch.refs.length - zeroSamplesAt.length;
-  const refused = rejected + asked - written.samplesWritten - written.histogramsWritten;
-  const exemplarsWritten = (batch.exemplars?.length ?? 0) - outcome.exemplarsRefused;
-  const counts = { ...written, exemplarsWritten, refused };
-  const first = firstError ?? (refused > 0 ? outcome.firstError : undefined);
-  if (first === undefined) return { status: 204, ...counts };
-  const total = asked + rejected;
-  const message = refused > 1 ? `${first} (${refused} of ${total} samples were refused)` : first;
-  return { status: 400, message, ...counts };
-}
-
-/** The number of the batch's samples that are stored, excluding synthetic ones. */
-function writtenOf(
-  { refs, histograms }: WriteBatch,
-  { verdicts, firstError }: IngestOutcome,
-  zeroSamplesAt: readonly number[],
-): Pick<RemoteWriteOutcome, 'samplesWritten' | 'histogramsWritten'> {
-  if (verdicts === undefined && histograms === undefined && firstError === undefined) {
-    return { samplesWritten: refs.length - zeroSamplesAt.length, histogramsWritten: 0 };
-  }
-  const isThere = (at: number): boolean => {
-    const verdict = verdicts?.[at] ?? SampleVerdict.ok;
-    return verdict === SampleVerdict.ok || verdict === SampleVerdict.duplicate;
-  };
-  let samplesWritten = 0;
-  let histogramsWritten = 0;
-  const count = (at: number, step: number): void => {
-    if (!isThere(at)) return;
-    if (histograms?.has(at) !== true) samplesWritten += step;
-    else histogramsWritten += step;
-  };
-  for (let at = 0; at < refs.length; at++) count(at, 1);
-  for (const at of zeroSamplesAt) count(at, -1);
-  return { samplesWritten, histogramsWritten };
 }

@@ -1,126 +1,79 @@
-/** Converts decoded OTLP messages to the model that translation works on: numbers, milliseconds and attribute texts. */
-import type * as otlp from '../../../../proto/gen/otlp/metrics_pb.ts';
-import type {
-  Attributes,
-  Buckets,
-  ExponentialPoint,
-  HistogramPoint,
-  NumberPoint,
-  OtlpData,
-  OtlpExemplar,
-  OtlpResource,
-  SummaryPoint,
+/** Decodes the parts of a request that have texts. All functions throw RemoteRequestError: `message_malformed`. */
+import { type DescMessage, fromBinary, type MessageShape } from '@bufbuild/protobuf';
+import * as otlp from '../../../../proto/gen/otlp/metrics_pb.ts';
+import { errorText } from '../../../lib/base/index.ts';
+import { type BatchExemplar, exemplarLabels } from '../../../lib/model/index.ts';
+import {
+  type Attributes,
+  malformed,
+  messageDepthMax,
+  type OtlpMetric,
+  type OtlpScope,
+  Temporality,
 } from './model.ts';
 import { valueText } from './value_text.ts';
 
-/** The flag of a point that has no value. */
-const noRecordedValue = 1;
+/** Beyond it an exemplar's attributes are left out, the ids are not (OpenMetrics 1.0, "Exemplars"). */
+const exemplarCharactersMax = 128;
 
-export function resourcesOf({ resourceMetrics }: otlp.MetricsRequest): OtlpResource[] {
-  return resourceMetrics.map(({ resource, scopeMetrics }) => ({
-    attributes: attributesOf(resource?.attributes),
-    scopes: scopeMetrics.map(({ scope, schemaUrl, metrics }) => ({
-      name: scope?.name ?? '',
-      version: scope?.version ?? '',
-      schemaUrl,
-      attributes: attributesOf(scope?.attributes),
-      metrics: metrics.map(({ name, description, unit, data }) => ({
-        name,
-        description,
-        unit,
-        data: dataOf(data),
-      })),
-    })),
-  }));
+export function decodeResource(bytes: Uint8Array): Attributes {
+  return attributesOf(decode(otlp.ResourceMetricsSchema, bytes).resource?.attributes);
 }
 
-function dataOf({ case: kind, value }: otlp.Metric['data']): OtlpData | undefined {
-  switch (kind) {
-    case 'gauge':
-      return { kind, points: value.dataPoints.map(numberPoint) };
-    case 'sum':
-      return {
-        kind,
-        points: value.dataPoints.map(numberPoint),
-        temporality: value.aggregationTemporality,
-        isMonotonic: value.isMonotonic,
-      };
-    case 'histogram':
-      return {
-        kind,
-        points: value.dataPoints.map(histogramPoint),
-        temporality: value.aggregationTemporality,
-      };
-    case 'exponentialHistogram':
-      return {
-        kind: 'exponential',
-        points: value.dataPoints.map(exponentialPoint),
-        temporality: value.aggregationTemporality,
-      };
-    case 'summary':
-      return { kind, points: value.dataPoints.map(summaryPoint) };
-    default:
-      return undefined;
+export function decodeScope(bytes: Uint8Array): OtlpScope {
+  const { scope, schemaUrl } = decode(otlp.ScopeMetricsSchema, bytes);
+  return {
+    name: scope?.name ?? '',
+    version: scope?.version ?? '',
+    schemaUrl,
+    attributes: attributesOf(scope?.attributes),
+  };
+}
+
+export function decodeMetric(bytes: Uint8Array): OtlpMetric {
+  const { name, description, unit, data } = decode(otlp.MetricSchema, bytes);
+  const { case: kind, value } = data;
+  return {
+    name,
+    description,
+    unit,
+    kind,
+    temporality:
+      value && 'aggregationTemporality' in value ? value.aggregationTemporality : Temporality.Cumulative,
+    isMonotonic: kind === 'sum' && value.isMonotonic,
+  };
+}
+
+export function decodeAttributes(bytes: Uint8Array): Attributes {
+  return attributesOf(decode(otlp.KeyValueListSchema, bytes).values);
+}
+
+/** Undefined if the exemplar cannot be stored. */
+export function decodeExemplar(bytes: Uint8Array): Omit<BatchExemplar, 'ref'> | undefined {
+  const { traceId, spanId, filteredAttributes, value, timeUnixNano } = decode(otlp.ExemplarSchema, bytes);
+  const ids = [...idLabel('trace_id', traceId), ...idLabel('span_id', spanId)];
+  const all = ids.concat(attributesOf(filteredAttributes).flat());
+  const isTooLong = all.length > ids.length && charactersOf(all) > exemplarCharactersMax;
+  const labels = exemplarLabels(isTooLong ? ids : all);
+  return (
+    labels && { labels, value: Number(value.value ?? 0), timestampMs: Number(timeUnixNano / 1_000_000n) }
+  );
+}
+
+function decode<Schema extends DescMessage>(schema: Schema, bytes: Uint8Array): MessageShape<Schema> {
+  try {
+    return fromBinary(schema, bytes, { readUnknownFields: false, recursionLimit: messageDepthMax });
+  } catch (error) {
+    throw malformed(errorText(error));
   }
 }
 
 const attributesOf = (list: readonly otlp.KeyValue[] = []): Attributes =>
   list.map(({ key, value }) => [key, valueText(value)]);
 
-const millisOf = (nanos: bigint): number => Number(nanos / 1_000_000n);
-
-const pointBase = (point: Pick<otlp.NumberPoint, 'attributes' | 'timeUnixNano' | 'flags'>) => ({
-  attributes: attributesOf(point.attributes),
-  timestampMs: millisOf(point.timeUnixNano),
-  isStale: (point.flags & noRecordedValue) !== 0,
-});
-
-const numberPoint = (point: otlp.NumberPoint): NumberPoint => ({
-  value: Number(point.value.value ?? 0),
-  exemplars: point.exemplars.map(exemplarOf),
-  ...pointBase(point),
-});
-
-const histogramPoint = (point: otlp.HistogramPoint): HistogramPoint => ({
-  count: Number(point.count),
-  sum: point.sum,
-  bucketCounts: point.bucketCounts.map(Number),
-  explicitBounds: point.explicitBounds,
-  exemplars: point.exemplars.map(exemplarOf),
-  ...pointBase(point),
-});
-
-const exponentialPoint = (point: otlp.ExponentialPoint): ExponentialPoint => ({
-  count: Number(point.count),
-  sum: point.sum,
-  scale: point.scale,
-  zeroCount: Number(point.zeroCount),
-  positive: bucketsOf(point.positive),
-  negative: bucketsOf(point.negative),
-  exemplars: point.exemplars.map(exemplarOf),
-  ...pointBase(point),
-});
-
-const bucketsOf = (buckets: otlp.Buckets | undefined): Buckets => ({
-  offset: buckets?.offset ?? 0,
-  counts: buckets?.bucketCounts.map(Number) ?? [],
-});
-
-const summaryPoint = (point: otlp.SummaryPoint): SummaryPoint => ({
-  count: Number(point.count),
-  sum: point.sum,
-  quantiles: point.quantileValues,
-  ...pointBase(point),
-});
-
-const exemplarOf = (exemplar: otlp.Exemplar): OtlpExemplar => ({
-  timestampMs: millisOf(exemplar.timeUnixNano),
-  value: Number(exemplar.value.value ?? 0),
-  traceId: idText(exemplar.traceId),
-  spanId: idText(exemplar.spanId),
-  attributes: attributesOf(exemplar.filteredAttributes),
-});
-
 /** An ID of all zeros means that there is none. */
-const idText = (bytes: Uint8Array): string =>
-  bytes.every((byte) => byte === 0) ? '' : Buffer.from(bytes).toString('hex');
+const idLabel = (name: string, id: Uint8Array): string[] =>
+  id.every((byte) => byte === 0) ? [] : [name, Buffer.from(id).toString('hex')];
+
+const charactersOf = (texts: readonly string[]): number =>
+  texts.reduce((sum, text) => sum + [...text].length, 0);

@@ -11,9 +11,10 @@ export interface LabelRules extends NameRules {
   readonly promoteScope: boolean;
 }
 
-export const serviceName = 'service.name';
-export const serviceNamespace = 'service.namespace';
-export const serviceInstance = 'service.instance.id';
+const serviceName = 'service.name';
+const serviceNamespace = 'service.namespace';
+const serviceInstance = 'service.instance.id';
+const identifying: readonly string[] = [serviceNamespace, serviceName, serviceInstance];
 
 const get = (attributes: Attributes, key: string): string | undefined =>
   attributes.find(([name]) => name === key)?.[1];
@@ -24,11 +25,13 @@ const byKey = (a: readonly [string, string], b: readonly [string, string]): numb
 /** What all series of a resource and a scope have in common. */
 export class ResourceLabels {
   readonly #rules: LabelRules;
+  readonly #attributes: Attributes;
   readonly #promoted: (readonly [string, string])[];
   readonly #target = new Map<string, string>();
 
   constructor(attributes: Attributes, rules: LabelRules) {
     this.#rules = rules;
+    this.#attributes = attributes;
     const listed = new Set(rules.resourceAttributes);
     this.#promoted = attributes
       .filter(([key]) => listed.has(key) !== rules.promoteAll)
@@ -41,10 +44,6 @@ export class ResourceLabels {
     if (instance !== undefined) this.#target.set('instance', instance);
   }
 
-  get isIdentified(): boolean {
-    return this.#target.size > 0;
-  }
-
   /** The labels of a data point, without the name. */
   ofPoint(attributes: Attributes, scope: OtlpScope | undefined): Map<string, string> {
     const labels = this.#joined(attributes);
@@ -53,9 +52,11 @@ export class ResourceLabels {
     return this.#withTarget(labels);
   }
 
-  /** The labels of `target_info`, to which no attribute is promoted. */
-  ofTarget(attributes: Attributes): Map<string, string> {
-    return this.#withTarget(this.#joined(attributes));
+  /** The labels of `target_info`, to which no attribute is promoted. Undefined if it would describe or identify nothing. */
+  ofTarget(keepsIdentifying: boolean): Map<string, string> | undefined {
+    const others = this.#attributes.filter(([key]) => !identifying.includes(key));
+    const labels = this.#withTarget(this.#joined(keepsIdentifying ? this.#attributes : others));
+    return others.length > 0 && (labels.has('job') || labels.has('instance')) ? labels : undefined;
   }
 
   /** Attributes whose names become the same are joined in the order of their keys. */

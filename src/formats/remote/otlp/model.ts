@@ -1,4 +1,4 @@
-/** OTLP metrics (opentelemetry-proto, metrics/v1) as far as they become series, whether they came as protobuf or JSON. */
+/** The parts of OTLP metrics (opentelemetry-proto, metrics/v1) that name series, and the limits of a request. */
 import { RemoteRequestError, remoteErrorCodes } from '../errors.ts';
 
 /** Keys and values as text, in the order in which they came. */
@@ -6,79 +6,18 @@ export type Attributes = readonly (readonly [key: string, value: string])[];
 
 export const Temporality = { Unspecified: 0, Delta: 1, Cumulative: 2 } as const;
 
-export interface OtlpExemplar {
-  readonly timestampMs: number;
-  readonly value: number;
-  /** Hexadecimal; empty when there is none. */
-  readonly traceId: string;
-  readonly spanId: string;
-  readonly attributes: Attributes;
-}
-
-interface PointBase {
-  readonly attributes: Attributes;
-  readonly timestampMs: number;
-  /** Says that the series has ended. */
-  readonly isStale: boolean;
-}
-
-export interface NumberPoint extends PointBase {
-  readonly value: number;
-  readonly exemplars: readonly OtlpExemplar[];
-}
-
-export interface HistogramPoint extends PointBase {
-  readonly count: number;
-  /** Undefined: not measured. */
-  readonly sum: number | undefined;
-  readonly bucketCounts: readonly number[];
-  readonly explicitBounds: readonly number[];
-  readonly exemplars: readonly OtlpExemplar[];
-}
-
-export interface Buckets {
-  readonly offset: number;
-  readonly counts: readonly number[];
-}
-
-export interface ExponentialPoint extends PointBase {
-  readonly count: number;
-  readonly sum: number | undefined;
-  readonly scale: number;
-  readonly zeroCount: number;
-  readonly positive: Buckets;
-  readonly negative: Buckets;
-  readonly exemplars: readonly OtlpExemplar[];
-}
-
-export interface SummaryPoint extends PointBase {
-  readonly count: number;
-  readonly sum: number;
-  readonly quantiles: readonly { readonly quantile: number; readonly value: number }[];
-}
-
-export type OtlpData =
-  | { readonly kind: 'gauge'; readonly points: readonly NumberPoint[] }
-  | {
-      readonly kind: 'sum';
-      readonly points: readonly NumberPoint[];
-      readonly temporality: number;
-      readonly isMonotonic: boolean;
-    }
-  | { readonly kind: 'histogram'; readonly points: readonly HistogramPoint[]; readonly temporality: number }
-  | {
-      readonly kind: 'exponential';
-      readonly points: readonly ExponentialPoint[];
-      readonly temporality: number;
-    }
-  | { readonly kind: 'summary'; readonly points: readonly SummaryPoint[] };
+export type MetricKind = 'gauge' | 'sum' | 'histogram' | 'exponentialHistogram' | 'summary';
 
 export interface OtlpMetric {
   readonly name: string;
   readonly description: string;
   readonly unit: string;
   /** Undefined: an unknown data type. */
-  readonly data: OtlpData | undefined;
+  readonly kind: MetricKind | undefined;
+  /** Cumulative for the kinds that have none. */
+  readonly temporality: number;
+  /** Only a sum can be. */
+  readonly isMonotonic: boolean;
 }
 
 export interface OtlpScope {
@@ -86,12 +25,6 @@ export interface OtlpScope {
   readonly version: string;
   readonly schemaUrl: string;
   readonly attributes: Attributes;
-  readonly metrics: readonly OtlpMetric[];
-}
-
-export interface OtlpResource {
-  readonly attributes: Attributes;
-  readonly scopes: readonly OtlpScope[];
 }
 
 export function malformed(reason: string): RemoteRequestError {

@@ -3,7 +3,7 @@
  * OpenMetrics Compatibility" in the OpenTelemetry specification). Depending on the strategy, units and types become
  * suffixes and other characters become underscores.
  */
-import type { OtlpData, OtlpMetric } from './model.ts';
+import type { OtlpMetric } from './model.ts';
 
 export interface NameRules {
   /** Units and `_total`, `_ratio` are added. */
@@ -66,13 +66,9 @@ function unitSuffixes(unit: string): { readonly main: string; readonly per: stri
   return { main, per: per === '' ? '' : `per_${per}` };
 }
 
-function isCounter(data: OtlpData | undefined): boolean {
-  return data?.kind === 'sum' && data.isMonotonic;
-}
-
 /** Only gauges with unit 1: many counters have that unit without being ratios. */
-function isRatio({ unit, data }: OtlpMetric): boolean {
-  return unit === '1' && data?.kind === 'gauge';
+function isRatio({ unit, kind }: OtlpMetric): boolean {
+  return unit === '1' && kind === 'gauge';
 }
 
 /** The name of the metric's series, without what histograms and summaries add to it. */
@@ -86,13 +82,7 @@ export function metricName(metric: OtlpMetric, { withSuffixes, allowUtf8 }: Name
 
 function suffixed(metric: OtlpMetric): string {
   const { main, per } = unitSuffixes(metric.unit);
-  const parts = [
-    metric.name,
-    main,
-    per,
-    isCounter(metric.data) ? 'total' : '',
-    isRatio(metric) ? 'ratio' : '',
-  ];
+  const parts = [metric.name, main, per, metric.isMonotonic ? 'total' : '', isRatio(metric) ? 'ratio' : ''];
   return [parts[0], ...parts.slice(1).filter((part) => part !== '')].join('_');
 }
 
@@ -115,7 +105,7 @@ function normalized(tokens: readonly string[], metric: OtlpMetric): string[] {
   const atEnd = (suffix: string): void => {
     parts = [...parts.filter((part) => part !== suffix), suffix];
   };
-  if (isCounter(metric.data)) atEnd('total');
+  if (metric.isMonotonic) atEnd('total');
   if (isRatio(metric)) atEnd('ratio');
   return parts;
 }

@@ -1,7 +1,7 @@
 /**
  * Converts OTLP histograms to native histograms. Exponential bucket 0 is (1, base] in OTLP and (1/base, 1] in
  * Prometheus, so indices shift by one. A scale finer than the finest schema is merged down. Explicit buckets become
- * custom bounds.
+ * custom bounds. A histogram takes over the memory of its point, so it is valid until the next point is read.
  */
 import {
   CounterResetHint,
@@ -10,7 +10,7 @@ import {
   HistogramError,
   type Span,
 } from '../../../lib/model/index.ts';
-import type { Buckets, ExponentialPoint, HistogramPoint } from './model.ts';
+import type { Buckets, Point } from './point.ts';
 
 const schemaMin = -4;
 const schemaMax = 8;
@@ -29,7 +29,7 @@ const hintOf = (isDelta: boolean): CounterResetHint =>
   isDelta ? CounterResetHint.Gauge : CounterResetHint.Unknown;
 
 /** Throws HistogramError for a scale or for counts that make no histogram. */
-export function fromExponential(point: ExponentialPoint, isDelta: boolean): FloatHistogram {
+export function fromExponential(point: Point, isDelta: boolean): FloatHistogram {
   if (point.scale < schemaMin) {
     throw new HistogramError(
       'histogram_schema',
@@ -45,67 +45,65 @@ export function fromExponential(point: ExponentialPoint, isDelta: boolean): Floa
     zeroThreshold,
     zeroCount: point.zeroCount,
     count: point.count,
-    sum: point.sum ?? 0,
+    sum: point.sum,
     positiveSpans: positive.spans,
     positiveBuckets: positive.counts,
     negativeSpans: negative.spans,
     negativeBuckets: negative.counts,
     counterResetHint: hintOf(isDelta),
+    isInteger: true,
   });
 }
 
 /** Throws HistogramError. */
-export function fromExplicit(point: HistogramPoint, isDelta: boolean): FloatHistogram {
+export function fromExplicit(point: Point, isDelta: boolean): FloatHistogram {
   if (point.isStale) return FloatHistogram.stale;
-  const first = point.bucketCounts.findIndex((count) => count !== 0);
-  const offset = first < 0 ? point.bucketCounts.length : first;
-  const { spans, counts } = sideOf({ offset, counts: point.bucketCounts.slice(offset) }, 0, 0);
+  const { spans, counts } = sideOf({ offset: 0, counts: point.values }, 0, 0);
   return checked({
     schema: customBucketsSchema,
     count: point.count,
-    sum: point.sum ?? 0,
+    sum: point.sum,
     positiveSpans: spans,
     positiveBuckets: counts,
-    customValues: Float64Array.from(point.explicitBounds),
+    customValues: point.bounds.view(),
     counterResetHint: hintOf(isDelta),
+    isInteger: true,
   });
 }
 
 function checked(fields: ConstructorParameters<typeof FloatHistogram>[0]): FloatHistogram {
-  const histogram = new FloatHistogram({ ...fields, isInteger: true });
+  const histogram = new FloatHistogram(fields);
   histogram.validate();
   return histogram;
 }
 
-/** Converts dense counts that start at `offset` to sparse spans, merging 2^scaleDown buckets into one. */
+/** Converts dense counts that start at `offset` to sparse spans in place, merging 2^scaleDown buckets into one. */
 function sideOf({ offset, counts }: Buckets, scaleDown: number, shift: number): Side {
   if (Math.abs(offset) + counts.length > indexMax) {
     throw new HistogramError('histogram_span', `bucket index ${offset} is out of bounds`);
   }
-  const merged: { index: number; count: number }[] = [];
-  for (const [i, count] of counts.entries()) {
-    const index = Math.floor((offset + i) / 2 ** scaleDown) + shift;
-    const last = merged.at(-1);
-    if (last?.index === index) last.count += count;
-    else if (count !== 0) merged.push({ index, count });
-  }
-  return spansOf(merged);
-}
-
-function spansOf(buckets: readonly { readonly index: number; readonly count: number }[]): Side {
+  const cells = counts.view();
+  const merged = 2 ** scaleDown;
   const spans: { offset: number; length: number }[] = [];
-  const counts: number[] = [];
+  let span: (typeof spans)[number] | undefined;
+  let kept = 0;
   let next = 0;
-  for (const { index, count } of buckets) {
-    const gap = index - next;
-    const span = spans.at(-1);
-    if (span === undefined || gap > gapMax) spans.push({ offset: gap, length: 1 });
-    else {
-      for (let i = 0; i < gap; i++) counts.push(0);
+  for (let i = 0; i < cells.length; i++) {
+    const count = cells[i] as number;
+    if (count === 0) continue;
+    cells[i] = 0;
+    const gap = Math.floor((offset + i) / merged) + shift - next;
+    if (span === undefined || gap > gapMax) {
+      span = { offset: gap, length: 1 };
+      spans.push(span);
+      kept++;
+    } else {
+      // The gap is -1 for a bucket that is merged into the previous one.
       span.length += gap + 1;
+      kept += gap + 1;
     }
-    counts.push(count);
-    next = index + 1;
+    cells[kept - 1] = (cells[kept - 1] as number) + count;
+    next += gap + 1;
   }
-  return { spans, counts: Float64Array.from(counts) };
+  return { spans, counts: kept === cells.length ? cells : cells.subarray(0, kept) };
 }

@@ -4,25 +4,14 @@ import { gzipSync } from 'node:zlib';
 import fc from 'fast-check';
 import { deltaStartTime, isStaleNaN, type WriteBatch } from '../../../lib/model/index.ts';
 import { RemoteRequestError } from '../errors.ts';
-import { decodeOtlp } from './decode.ts';
+import { readOtlpBody } from './body.ts';
+import { checkOtlpProtobuf } from './check_protobuf.ts';
+import { OtlpDecoder } from './decoder.ts';
+import type { OtlpRules } from './family.ts';
 import { readOtlpJson } from './read_json.ts';
-import { readOtlpProtobuf } from './read_protobuf.ts';
 import { encodeOtlp } from './testing/encode.ts';
-import { type OtlpRules, type TranslatedOtlp, translateOtlp } from './translate.ts';
-
-/** What Prometheus does when the section `otlp` says nothing. */
-const rules: OtlpRules = {
-  withSuffixes: true,
-  allowUtf8: false,
-  sanitizeUnderscore: true,
-  preserveUnderscores: true,
-  promoteAll: false,
-  resourceAttributes: [],
-  promoteScope: false,
-  keepIdentifyingAttributes: false,
-  convertToNhcb: false,
-  deltas: { refusal: 'off' },
-};
+import { contentOf, usualRules } from './testing/requests.ts';
+import type { DecodedOtlp } from './translate.ts';
 
 type Json = Record<string, unknown>;
 
@@ -51,11 +40,16 @@ function rowsOf({ series, refs, timestamps, values, histograms }: WriteBatch): s
   }).sort();
 }
 
-function translate(given: Json, changes: Partial<OtlpRules> = {}): TranslatedOtlp {
-  const resources = readOtlpJson(Buffer.from(JSON.stringify(given)));
+function decode(bytes: Uint8Array, changes: Partial<OtlpRules> = {}): DecodedOtlp {
+  checkOtlpProtobuf(bytes);
+  return new OtlpDecoder({ rules: { ...usualRules, ...changes }, sender: {}, hashSeed: 1 }).decode(bytes);
+}
+
+function translate(given: Json, changes: Partial<OtlpRules> = {}): DecodedOtlp {
+  const decoded = decode(readOtlpJson(Buffer.from(JSON.stringify(given))), changes);
   // Both encodings mean the same.
-  assert.deepEqual(readOtlpProtobuf(encodeOtlp(given)), resources);
-  return translateOtlp(resources, { ...rules, ...changes });
+  assert.deepEqual(contentOf(decode(encodeOtlp(given), changes)), contentOf(decoded));
+  return decoded;
 }
 
 const rows = (given: Json, changes: Partial<OtlpRules> = {}): string[] =>
@@ -219,8 +213,8 @@ test('exponential histograms become native ones, of a finer scale than there is 
   assert.deepEqual([...(batch.histograms?.at(0)?.positiveBuckets ?? [])], [1, 0, 3]);
   const stale = translate(of(point(0, { flags: 1 })));
   assert.equal(stale.batch.histograms?.at(0)?.isStale, true);
-  assert.match(translate(of(point(-5))).firstError ?? '', /Scale must be >= -4, was -5/);
-  assert.match(translate(of(point(0, { count: '1' }))).firstError ?? '', /observations|count/);
+  assert.match(translate(of(point(-5))).dropped?.reason ?? '', /Scale must be >= -4, was -5/);
+  assert.match(translate(of(point(0, { count: '1' }))).dropped?.reason ?? '', /observations|count/);
 });
 
 test('summaries become quantiles; a point without a value ends its series', () => {
@@ -253,10 +247,10 @@ test('delta temporality is left out unless it is wanted, and the rest is kept', 
     sum: { dataPoints: [{ timeUnixNano, asInt: '-3' }], aggregationTemporality: 1 },
   };
   const given = request([delta, gauge('m'), { name: 'unknown' }]);
-  const { batch, refused, firstError } = translate(given);
+  const { batch, dropped } = translate(given);
   assert.deepEqual(rowsOf(batch), ['m 1.5 1700000000123']);
-  assert.equal(refused, 2);
-  assert.match(firstError ?? '', /invalid temporality and type combination for metric "d": off$/);
+  assert.equal(dropped?.points, 2);
+  assert.match(dropped?.reason ?? '', /invalid temporality and type combination for metric "d": off$/);
   const taken = translate(given, { deltas: 'native' });
   assert.deepEqual(rowsOf(taken.batch), ['d -3 1700000000123', 'm 1.5 1700000000123']);
   assert.equal(taken.batch.metadata?.[0]?.type, 'unknown');
@@ -300,15 +294,19 @@ test('values of attributes are texts as the collector gives them', () => {
 
 test('compressed bodies are bounded, and what is no OTLP is refused with a reason', async () => {
   const json = Buffer.from(JSON.stringify(request([gauge('m')])));
-  assert.equal((await decodeOtlp({ bytes: gzipSync(json), isGzip: true, isJson: true })).length, 1);
+  const plain = await readOtlpBody({ bytes: gzipSync(json), isGzip: true, isJson: true });
+  assert.deepEqual(rowsOf(decode(plain).batch), ['m 1.5 1700000000123']);
   const bomb = gzipSync(Buffer.alloc(65 * 1024 * 1024));
   const refused = (bytes: Uint8Array, isGzip: boolean, isJson: boolean, code: string): Promise<void> =>
-    assert.rejects(decodeOtlp({ bytes, isGzip, isJson }), { name: 'RemoteRequestError', code });
+    assert.rejects(readOtlpBody({ bytes, isGzip, isJson }), { name: 'RemoteRequestError', code });
   await refused(bomb, true, false, 'request_too_large');
   await refused(Buffer.from('x'), true, false, 'gzip_corrupt');
   await refused(Buffer.from('{'), false, true, 'message_malformed');
   await refused(Buffer.from('[]'), false, true, 'message_malformed');
   await refused(Buffer.from('{"resourceMetrics":[{"scopeMetrics":{}}]}'), false, true, 'message_malformed');
+  const notUtf8 = Buffer.from(encodeOtlp(request([gauge('m', '', { a: 'text' })])));
+  notUtf8[notUtf8.indexOf('text')] = 0xff;
+  await refused(notUtf8, false, false, 'message_malformed');
   let value: Json = { stringValue: 'deep' };
   for (let depth = 0; depth < 100; depth++) value = { arrayValue: { values: [value] } };
   const deep = request([{ name: 'm', gauge: { dataPoints: [{ attributes: [{ key: 'k', value }] }] } }]);
@@ -329,7 +327,7 @@ test('arbitrary and damaged bytes give metrics or a coded error', () => {
   const text = JSON.stringify(request([counter('c')]));
   const tryIt = (read: () => ReturnType<typeof readOtlpJson>): void => {
     try {
-      translateOtlp(read(), rules);
+      decode(read());
     } catch (error) {
       assert.ok(error instanceof RemoteRequestError, String(error));
     }
@@ -339,8 +337,8 @@ test('arbitrary and damaged bytes give metrics or a coded error', () => {
     fc.property(damage, fc.uint8Array({ maxLength: 40 }), ([at, byte], noise) => {
       const bytes = good.slice();
       bytes[at] = byte;
-      tryIt(() => readOtlpProtobuf(bytes));
-      tryIt(() => readOtlpProtobuf(noise));
+      tryIt(() => bytes);
+      tryIt(() => noise);
       const cut = at % text.length;
       tryIt(() =>
         readOtlpJson(Buffer.from(`${text.slice(0, cut)}${String.fromCharCode(byte)}${text.slice(cut + 1)}`)),
@@ -352,9 +350,9 @@ test('arbitrary and damaged bytes give metrics or a coded error', () => {
 
 test('a request with too many parts is refused before it is decoded', () => {
   const emptyResources = Buffer.alloc(2 * 5_000_001, Uint8Array.of(0x0a, 0));
-  assert.throws(() => readOtlpProtobuf(emptyResources), { code: 'request_too_large' });
+  assert.throws(() => checkOtlpProtobuf(emptyResources), { code: 'request_too_large' });
   assert.throws(
-    () => readOtlpProtobuf(Uint8Array.of(0x08, 0)),
+    () => checkOtlpProtobuf(Uint8Array.of(0x08, 0)),
     /wrong wireType = 0 for field resource_metrics/,
   );
 });
@@ -365,9 +363,18 @@ test('JSON may give integers as numbers, enums by name, and unknown fields', () 
     { timeUnixNano, asDouble: 'NaN' },
   ];
   const sum = { dataPoints, aggregationTemporality: 'AGGREGATION_TEMPORALITY_CUMULATIVE' };
-  const resources = readOtlpJson(Buffer.from(JSON.stringify(request([{ name: 'm', sum }]))));
-  assert.deepEqual(rowsOf(translateOtlp(resources, rules).batch), [
-    'm 7 1700000000000',
-    'm NaN 1700000000123',
-  ]);
+  const bytes = readOtlpJson(Buffer.from(JSON.stringify(request([{ name: 'm', sum }]))));
+  assert.deepEqual(rowsOf(decode(bytes).batch), ['m 7 1700000000000', 'm NaN 1700000000123']);
+});
+
+test('protobuf may repeat a message, replace a member of a oneof, and leave lists unpacked', () => {
+  const dataPoints = [{ timeUnixNano, asInt: 1 }];
+  const sum = [{ dataPoints }, { aggregationTemporality: 2 }, { isMonotonic: true }];
+  const merged = encodeOtlp(request([{ gauge: { dataPoints }, sum, name: 'm' }]));
+  assert.deepEqual(rowsOf(decode(merged).batch), ['m_total 1 1700000000123']);
+  const point = { count: 3, positive: { bucketCounts: [1, 2] } };
+  const exponentialHistogram = { dataPoints: [point], aggregationTemporality: 2 };
+  const unpacked = Buffer.from(encodeOtlp(request([{ name: 'e', exponentialHistogram }])));
+  unpacked.set([0x10, 1, 0x10, 2], unpacked.indexOf(Uint8Array.of(0x12, 2, 1, 2)));
+  assert.deepEqual(rowsOf(decode(unpacked).batch), ['e {count:3, sum:0, (1,2]:1, (2,4]:2} 0']);
 });

@@ -1,20 +1,20 @@
-/** Decodes an OTLP metrics request from JSON: protobuf's JSON mapping, except that trace and span IDs are hexadecimal. */
-import { fromJson, type JsonValue } from '@bufbuild/protobuf';
+/** Converts an OTLP request from JSON to protobuf. The mapping is protobuf's, except that trace and span IDs are hexadecimal. */
+import { fromJson, type JsonValue, toBinary } from '@bufbuild/protobuf';
 import { MetricsRequestSchema } from '../../../../proto/gen/otlp/metrics_pb.ts';
 import { errorText } from '../../../lib/base/index.ts';
 import { RemoteRequestError } from '../errors.ts';
-import { resourcesOf } from './convert.ts';
-import { malformed, messageDepthMax, type OtlpResource, PartCounter } from './model.ts';
+import { malformed, messageDepthMax, PartCounter } from './model.ts';
 
 const decoder = new TextDecoder('utf-8', { fatal: true });
 const idFields = new Set(['traceId', 'spanId', 'trace_id', 'span_id']);
 
 /** Throws RemoteRequestError: `message_malformed`, `request_too_large`. */
-export function readOtlpJson(bytes: Uint8Array): OtlpResource[] {
+export function readOtlpJson(bytes: Uint8Array): Uint8Array {
   try {
     const json = JSON.parse(decoder.decode(bytes)) as JsonValue;
     prepare(json, new PartCounter());
-    return resourcesOf(
+    return toBinary(
+      MetricsRequestSchema,
       fromJson(MetricsRequestSchema, json, { ignoreUnknownFields: true, recursionLimit: messageDepthMax }),
     );
   } catch (error) {

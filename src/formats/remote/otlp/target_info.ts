@@ -5,6 +5,8 @@
 import { type Labels, LabelsBuilder } from '../../../lib/model/index.ts';
 import { admission, type WriteRules } from '../write_rules.ts';
 
+export const targetInfoName = 'target_info';
+
 /** `points` are the labels of the resource's data points. Undefined if none of them brings `info` into the selectors. */
 export type FitTargetInfo = (
   info: Labels,

@@ -1,298 +1,290 @@
 /**
- * OTLP metrics as a write batch, series for series as Prometheus 3.5 makes them (its storage/remote/otlptranslator, which
- * is the collector's prometheusremotewrite translator).
+ * One OTLP request as a write batch, series for series as Prometheus 3.5 makes them (its storage/remote/otlptranslator, which
+ * is the collector's prometheusremotewrite translator). Texts are decoded only for a point whose series are not known.
  */
 import {
+  type BatchMetadata,
   deltaStartTime,
-  exemplarLabels,
   type FloatHistogram,
   formatFloat,
   HistogramError,
-  type Labels,
-  notePrefix,
   setStaleNaN,
-  type WriteBatch,
-  WriteBatchBuilder,
 } from '../../../lib/model/index.ts';
-import type { WriteRules } from '../write_rules.ts';
-import {
-  type LabelRules,
-  ResourceLabels,
-  seriesLabels,
-  serviceInstance,
-  serviceName,
-  serviceNamespace,
-} from './labels.ts';
-import {
-  type Attributes,
-  type HistogramPoint,
-  type NumberPoint,
-  type OtlpData,
-  type OtlpExemplar,
-  type OtlpMetric,
-  type OtlpResource,
-  type OtlpScope,
-  type SummaryPoint,
-  Temporality,
-} from './model.ts';
-import { metricName } from './names.ts';
+import { ProtoReader } from '../proto_reader.ts';
+import type { DecodedRemoteWrite, WriteAssembly } from '../write_assembly.ts';
+import { decodeAttributes, decodeExemplar, decodeResource, decodeScope } from './convert.ts';
+import type { Family, OtlpRules } from './family.ts';
+import { invalidSeries, type KnownPoints, refusedSeries } from './known_points.ts';
+import { ResourceLabels, seriesLabels } from './labels.ts';
+import type { MetricKind, OtlpScope } from './model.ts';
 import { fromExplicit, fromExponential } from './native.ts';
-import { type FitTargetInfo, targetInfoFitter } from './target_info.ts';
+import { Point } from './point.ts';
+import { enter, readGroup, readMetric, readRequest } from './read_groups.ts';
+import { type FitTargetInfo, targetInfoName } from './target_info.ts';
 
-export interface OtlpRules extends LabelRules {
-  readonly keepIdentifyingAttributes: boolean;
-  /** Histograms become native ones with custom buckets. */
-  readonly convertToNhcb: boolean;
-  /**
-   * What becomes of delta metrics: `totals` (otlp-deltatocumulative), `native` (otlp-native-delta-ingestion), or they are
-   * dropped for the given reason.
-   */
-  readonly deltas: 'totals' | 'native' | { readonly refusal: string };
+/** `rejected` and `firstError` are about samples that the sender may not write. */
+export interface DecodedOtlp extends DecodedRemoteWrite {
+  /** Data points that cannot be translated, with the reason for the first. */
+  readonly dropped: { readonly points: number; readonly reason: string } | undefined;
+  /** The positions of the samples of `target_info`. */
+  readonly targetInfoAt: readonly number[];
 }
 
-export interface TranslatedOtlp {
-  readonly batch: WriteBatch;
-  /** Data points that were dropped here; `firstError` says why. */
-  readonly refused: number;
-  readonly firstError?: string;
-}
+/** The order of the series of a classic histogram or a summary. Other points have only one. */
+const Slot = { Only: 0, Sum: 0, Count: 1, Bounds: 2 } as const;
 
-const identifying: readonly string[] = [serviceNamespace, serviceName, serviceInstance];
-/** Beyond it an exemplar's attributes are left out, the ids are not (OpenMetrics 1.0, "Exemplars"). */
-const exemplarCharactersMax = 128;
-
-export function translateOtlp(
-  resources: readonly OtlpResource[],
-  rules: OtlpRules,
-  sender: WriteRules = {},
-): TranslatedOtlp {
-  const translator = new Translator(rules, sender);
-  for (const resource of resources) translator.addResource(resource);
-  return translator.finish();
-}
-
-class Translator {
+export class Translation {
+  readonly #reader: ProtoReader;
+  readonly #assembly: WriteAssembly;
+  readonly #known: KnownPoints;
   readonly #rules: OtlpRules;
   readonly #fitTargetInfo: FitTargetInfo;
-  readonly #builder = new WriteBatchBuilder();
-  readonly #value = new Float64Array(1);
-  readonly #stale = new Float64Array(1);
-  /** The start time of the current metric's samples. */
-  #startMs = 0;
-  #refused = 0;
-  #firstError: string | undefined;
+  readonly #point = new Point();
+  /** The last metadata of a name wins. */
+  readonly #metadata = new Map<string, BatchMetadata>();
+  readonly #targetInfoAt: number[] = [];
+  /** The positions of the samples that are to be added to totals. */
+  readonly #deltas: { readonly from: number; readonly to: number }[] = [];
+  #dropped: { points: number; readonly reason: string } | undefined;
+  // The current resource and scope, once they are decoded.
+  #resource: ResourceLabels | undefined;
+  #scope: OtlpScope | undefined;
+  /** Of all points of the current resource, including dropped ones. */
+  #newestMs = 0;
 
-  constructor(rules: OtlpRules, sender: WriteRules) {
-    this.#fitTargetInfo = targetInfoFitter(sender);
+  constructor(
+    request: Uint8Array,
+    assembly: WriteAssembly,
+    known: KnownPoints,
+    rules: OtlpRules,
+    fitTargetInfo: FitTargetInfo,
+  ) {
+    this.#reader = new ProtoReader(request);
+    this.#assembly = assembly;
+    this.#known = known;
     this.#rules = rules;
-    setStaleNaN(this.#stale, 0);
+    this.#fitTargetInfo = fitTargetInfo;
   }
 
-  finish(): TranslatedOtlp {
-    const done = { batch: this.#builder.finish(), refused: this.#refused };
-    return this.#firstError === undefined ? done : { ...done, firstError: this.#firstError };
-  }
-
-  addResource({ attributes, scopes }: OtlpResource): void {
-    const labels = new ResourceLabels(attributes, this.#rules);
-    let newestMs = 0;
-    for (const scope of scopes) {
-      for (const metric of scope.metrics) {
-        for (const { timestampMs } of metric.data?.points ?? []) newestMs = Math.max(newestMs, timestampMs);
-        this.#addMetric(metric, labels, scope);
-      }
+  run(): DecodedOtlp {
+    const assembly = this.#assembly;
+    for (const at of readRequest(this.#reader)) this.#addResource(at);
+    for (const metadata of this.#metadata.values()) assembly.addMetadata(metadata);
+    let startTimes: Float64Array | undefined;
+    for (const { from, to } of this.#deltas) {
+      startTimes ??= new Float64Array(assembly.columns.count);
+      startTimes.fill(deltaStartTime, from, to);
     }
-    this.#startMs = 0;
-    this.#addTargetInfo({ attributes, scopes }, labels, newestMs);
+    return { ...assembly.finish(startTimes), dropped: this.#dropped, targetInfoAt: this.#targetInfoAt };
   }
 
-  /** Adds `target_info`: the resource attributes other than the identifying ones. */
-  #addTargetInfo({ attributes, scopes }: OtlpResource, labels: ResourceLabels, newestMs: number): void {
-    const others = attributes.filter(([key]) => !identifying.includes(key));
-    if (newestMs === 0 || others.length === 0) return;
-    const kept = this.#rules.keepIdentifyingAttributes ? attributes : others;
-    const base = labels.ofTarget(kept);
-    if (!labels.isIdentified && !base.has('job') && !base.has('instance')) return;
-    const info = seriesLabels(base, 'target_info');
-    const fitted = info && this.#fitTargetInfo(info, pointLabels(scopes, labels));
-    if (info !== undefined && fitted === undefined)
-      this.#refuse("the generated target_info is outside the writer's selectors");
-    else this.#add(fitted, newestMs, 1, false);
+  #addResource(at: number): void {
+    const known = this.#known;
+    const scopes = readGroup(this.#reader, at, known.resource);
+    known.recognize(known.resource);
+    this.#resource = undefined;
+    this.#newestMs = 0;
+    for (const scope of scopes) for (const metric of this.#readScope(scope)) this.#addMetric(metric);
+    if (this.#newestMs === 0) return;
+    if (!known.findTargetInfo()) this.#defineTargetInfo(scopes);
+    if (known.seriesCount === 0) return;
+    this.#point.timestampMs = this.#newestMs;
+    this.#point.isStale = false;
+    this.#add(Slot.Only, 1);
   }
 
-  #addMetric(metric: OtlpMetric, resource: ResourceLabels, scope: OtlpScope): void {
-    if (metric.data === undefined) {
-      this.#refuse(`metric ${JSON.stringify(metric.name)} has an unsupported type`);
-      return;
-    }
-    if (!this.#takes(metric.data)) {
-      const { deltas } = this.#rules;
-      const hint = isDelta(metric.data) && typeof deltas === 'object' ? `: ${deltas.refusal}` : '';
-      const reason = `invalid temporality and type combination for metric ${JSON.stringify(metric.name)}${hint}`;
-      this.#refuse(reason, metric.data.points.length);
-      return;
-    }
-    const isSummed = isDelta(metric.data) && this.#rules.deltas === 'totals';
-    const data = isSummed ? asCumulative(metric.data) : metric.data;
-    this.#startMs = isSummed ? deltaStartTime : 0;
-    const name = metricName(metric, this.#rules);
-    const { description: help, unit } = metric;
-    if (name !== '' && !name.startsWith(notePrefix))
-      this.#builder.addMetadata({ metric: name, type: typeOf(data), help, unit });
-    const labelsOf = ({ attributes }: { readonly attributes: Attributes }): Map<string, string> =>
-      resource.ofPoint(attributes, scope);
-    switch (data.kind) {
-      case 'gauge':
-      case 'sum':
-        for (const point of data.points) this.#addNumber(point, labelsOf(point), name, data.kind);
-        break;
-      case 'histogram':
-        for (const point of data.points) this.#addHistogram(point, labelsOf(point), name, isDelta(data));
-        break;
-      case 'exponential':
-        for (const point of data.points) {
-          this.#addNative(point, seriesLabels(labelsOf(point), name), () =>
-            fromExponential(point, isDelta(data)),
-          );
-        }
-        break;
-      case 'summary':
-        for (const point of data.points) this.#addSummary(point, labelsOf(point), name);
-    }
+  #readScope(at: number): number[] {
+    const metrics = readGroup(this.#reader, at, this.#known.scope);
+    this.#known.recognize(this.#known.scope);
+    this.#scope = undefined;
+    return metrics;
   }
 
-  /** Cumulative metrics are always accepted, delta metrics only with a feature flag. */
-  #takes(data: OtlpData): boolean {
-    if (data.kind === 'gauge' || data.kind === 'summary') return true;
-    return (
-      data.temporality === Temporality.Cumulative || (typeof this.#rules.deltas === 'string' && isDelta(data))
-    );
+  #readPoint(at: number, kind: MetricKind): Point {
+    const point = this.#point;
+    point.read(this.#reader, at, kind, this.#known.attributes);
+    this.#newestMs = Math.max(this.#newestMs, point.timestampMs);
+    return point;
   }
 
-  #addNumber(point: NumberPoint, base: Map<string, string>, name: string, kind: 'gauge' | 'sum'): void {
-    const labels = seriesLabels(base, name);
-    this.#add(labels, point.timestampMs, point.value, point.isStale);
-    if (kind === 'sum') for (const exemplar of point.exemplars) this.#addExemplar(labels, exemplar);
+  #addMetric(at: number): void {
+    const points = readMetric(this.#reader, at, this.#known.metric);
+    const family = this.#known.family();
+    const { kind, refusal, metadata, isSummed } = family;
+    if (refusal !== undefined) this.#drop(refusal, kind === undefined ? 1 : points.length);
+    else if (metadata.metric !== '') this.#metadata.set(metadata.metric, metadata);
+    if (kind === undefined) return;
+    const { columns } = this.#assembly;
+    const from = columns.count;
+    for (const point of isSummed ? this.#inTimeOrder(points, kind) : points) {
+      const { isStale } = this.#readPoint(point, kind);
+      // A delta without a value adds nothing, and must not end the total.
+      if (refusal === undefined && !(isSummed && isStale)) this.#addPoint(family);
+    }
+    if (isSummed && columns.count > from) this.#deltas.push({ from, to: columns.count });
   }
 
-  #addHistogram(point: HistogramPoint, base: Map<string, string>, name: string, delta: boolean): void {
-    if (this.#rules.convertToNhcb) {
-      this.#addNative(point, seriesLabels(base, name), () => fromExplicit(point, delta));
-      return;
-    }
-    const { timestampMs, isStale, bucketCounts, explicitBounds } = point;
-    if (point.sum !== undefined)
-      this.#add(seriesLabels(base, `${name}_sum`), timestampMs, point.sum, isStale);
-    this.#add(seriesLabels(base, `${name}_count`), timestampMs, point.count, isStale);
-    const buckets: { bound: number; labels: Labels | undefined }[] = [];
-    let cumulative = 0;
-    const addBucket = (bound: number, le: string, count: number): void => {
-      const labels = seriesLabels(base, `${name}_bucket`, ['le', le]);
-      this.#add(labels, timestampMs, count, isStale);
-      buckets.push({ bound, labels });
-    };
-    for (const [i, bound] of explicitBounds.slice(0, bucketCounts.length).entries()) {
-      cumulative += bucketCounts[i] as number;
-      addBucket(bound, formatFloat(bound), cumulative);
-    }
-    addBucket(Number.POSITIVE_INFINITY, '+Inf', point.count);
-    buckets.sort((a, b) => a.bound - b.bound);
-    for (const exemplar of point.exemplars) {
-      this.#addExemplar(buckets.find(({ bound }) => exemplar.value <= bound)?.labels, exemplar);
-    }
+  #inTimeOrder(points: number[], kind: MetricKind): number[] {
+    if (points.length < 2) return points;
+    return points
+      .map((at) => ({ at, timeMs: this.#readPoint(at, kind).timestampMs }))
+      .sort((a, b) => a.timeMs - b.timeMs)
+      .map(({ at }) => at);
   }
 
-  #addNative(
-    point: Pick<HistogramPoint, 'timestampMs' | 'exemplars'>,
-    labels: Labels | undefined,
-    build: () => FloatHistogram,
-  ): void {
+  #addPoint(family: Family): void {
+    const { kind } = family;
+    const name = family.metadata.metric;
+    if (kind === 'gauge' || kind === 'sum') {
+      this.#findOnlySeries(name);
+      this.#add(Slot.Only, this.#point.value);
+      if (kind === 'sum') this.#addExemplars();
+    } else if (kind === 'summary') this.#addSummary(name);
+    else if (kind === 'histogram' && !this.#rules.convertToNhcb) this.#addClassic(name);
+    else this.#addNative(family);
+  }
+
+  #addSummary(name: string): void {
+    const { sum, count, bounds, values } = this.#point;
+    if (!this.#known.findPoint(bounds)) this.#defineWithBounds(name, name, 'quantile');
+    this.#add(Slot.Sum, sum);
+    this.#add(Slot.Count, count);
+    for (let i = 0; i < values.length; i++) this.#add(Slot.Bounds + i, values.at(i));
+  }
+
+  #addClassic(name: string): void {
+    const { sum, hasSum, count, bounds, values, exemplars } = this.#point;
+    const explicit = Math.min(bounds.length, values.length);
+    bounds.length = explicit;
+    bounds.push(Number.POSITIVE_INFINITY);
+    if (!this.#known.findPoint(bounds)) this.#defineWithBounds(name, `${name}_bucket`, 'le');
+    if (hasSum) this.#add(Slot.Sum, sum);
+    this.#add(Slot.Count, count);
+    for (let i = 0, cumulative = 0; i < explicit; i++) {
+      cumulative += values.at(i);
+      this.#add(Slot.Bounds + i, cumulative);
+    }
+    this.#add(Slot.Bounds + explicit, count);
+    if (exemplars.length === 0) return;
+    const buckets = Array.from(bounds.view(), (bound, i) => ({ bound, slot: Slot.Bounds + i }));
+    this.#addExemplars(buckets.sort((a, b) => a.bound - b.bound));
+  }
+
+  #addNative({ kind, metadata, isDelta }: Family): void {
     let histogram: FloatHistogram;
     try {
-      histogram = build();
+      histogram = (kind === 'histogram' ? fromExplicit : fromExponential)(this.#point, isDelta);
     } catch (error) {
       if (!(error instanceof HistogramError)) throw error;
-      this.#refuse(error.message);
+      this.#drop(error.message);
       return;
     }
-    if (labels === undefined) this.#refuseLabels();
-    else this.#builder.addHistogram(labels, point.timestampMs, histogram, this.#startMs);
-    for (const exemplar of point.exemplars) this.#addExemplar(labels, exemplar);
+    this.#findOnlySeries(metadata.metric);
+    const at = this.#addSample(Slot.Only);
+    if (at >= 0) this.#assembly.columns.setHistogram(at, histogram);
+    this.#addExemplars();
   }
 
-  #addSummary(point: SummaryPoint, base: Map<string, string>, name: string): void {
-    const { timestampMs, isStale } = point;
-    this.#add(seriesLabels(base, `${name}_sum`), timestampMs, point.sum, isStale);
-    this.#add(seriesLabels(base, `${name}_count`), timestampMs, point.count, isStale);
-    for (const { quantile, value } of point.quantiles) {
-      const labels = seriesLabels(base, name, ['quantile', formatFloat(quantile)]);
-      this.#add(labels, timestampMs, value, isStale);
+  #add(slot: number, value: number): void {
+    const at = this.#addSample(slot);
+    if (at < 0) return;
+    const { values } = this.#assembly.columns;
+    if (this.#point.isStale) setStaleNaN(values, at);
+    else values[at] = value;
+  }
+
+  /** Returns where the value belongs, or -1 if the series is not stored. */
+  #addSample(slot: number): number {
+    const assembly = this.#assembly;
+    const series = this.#known.series(slot);
+    if (series === invalidSeries) {
+      this.#drop('a series has labels that are not valid');
+      return -1;
+    }
+    const at = assembly.columns.add(0, this.#point.timestampMs);
+    if (series === refusedSeries) {
+      const { labels, reason } = this.#known.refusal(slot);
+      assembly.refuseSeries(labels, at, reason);
+      return -1;
+    }
+    assembly.keepSeries(series, at);
+    if (this.#known.isTargetInfo(slot)) this.#targetInfoAt.push(at);
+    return at;
+  }
+
+  /** `buckets` are those of a classic histogram, ascending. An exemplar that cannot be stored is dropped. */
+  #addExemplars(buckets?: readonly { readonly bound: number; readonly slot: number }[]): void {
+    const reader = this.#reader;
+    for (const at of this.#point.exemplars) {
+      const end = enter(reader, at);
+      const exemplar = decodeExemplar(reader.bytes.subarray(reader.at, end));
+      if (exemplar === undefined) continue;
+      const slot = buckets ? buckets.find(({ bound }) => exemplar.value <= bound)?.slot : Slot.Only;
+      if (slot === undefined || this.#known.series(slot) < 0) continue;
+      this.#assembly.addExemplar(exemplar);
+      this.#assembly.keepSeries(this.#known.series(slot), this.#assembly.columns.count);
     }
   }
 
-  #add(labels: Labels | undefined, timestampMs: number, value: number, isStale: boolean): void {
-    if (labels === undefined) {
-      this.#refuseLabels();
-      return;
-    }
-    this.#value[0] = value;
-    this.#builder.addFrom(labels, timestampMs, isStale ? this.#stale : this.#value, 0, this.#startMs);
-  }
-
-  /** An exemplar that cannot be stored is dropped. */
-  #addExemplar(series: Labels | undefined, exemplar: OtlpExemplar): void {
-    const { traceId, spanId, attributes, value, timestampMs } = exemplar;
-    const ids = [
-      ...(traceId === '' ? [] : ['trace_id', traceId]),
-      ...(spanId === '' ? [] : ['span_id', spanId]),
-    ];
-    const all = [...ids, ...attributes.flat()];
-    const labels = exemplarLabels(charactersOf(all) <= exemplarCharactersMax ? all : ids);
-    if (series !== undefined && labels !== undefined) {
-      this.#builder.addExemplar(series, { labels, value, timestampMs });
-    }
-  }
-
-  #refuseLabels(): void {
-    this.#refuse('a series has labels that are not valid');
-  }
-
-  #refuse(reason: string, points = 1): void {
+  #drop(reason: string, points = 1): void {
     if (points === 0) return;
-    this.#refused += points;
-    this.#firstError ??= reason;
+    this.#dropped ??= { points: 0, reason };
+    this.#dropped.points += points;
   }
-}
 
-function charactersOf(texts: readonly string[]): number {
-  return texts.reduce((sum, text) => sum + [...text].length, 0);
-}
+  #findOnlySeries(name: string): void {
+    if (!this.#known.findPoint()) this.#known.define([seriesLabels(this.#pointLabels(), name)]);
+  }
 
-function isDelta(data: OtlpData): boolean {
-  return 'temporality' in data && data.temporality === Temporality.Delta;
-}
+  #defineWithBounds(name: string, boundedName: string, label: string): void {
+    const base = this.#pointLabels();
+    this.#known.define([
+      seriesLabels(base, `${name}_sum`),
+      seriesLabels(base, `${name}_count`),
+      ...Array.from(this.#point.bounds.view(), (bound) =>
+        seriesLabels(base, boundedName, [label, formatFloat(bound)]),
+      ),
+    ]);
+  }
 
-/** A delta metric as it will be stored. A point without a value adds nothing, and must not end the total. */
-function asCumulative(data: OtlpData): OtlpData {
-  const points = [...data.points]
-    .filter(({ isStale }) => !isStale)
-    .sort((a, b) => a.timestampMs - b.timestampMs);
-  return { ...data, points, temporality: Temporality.Cumulative } as OtlpData;
-}
+  #defineTargetInfo(scopes: readonly number[]): void {
+    const base = this.#resourceLabels().ofTarget(this.#rules.keepIdentifyingAttributes);
+    const info = base && seriesLabels(base, targetInfoName);
+    const fitted = info && this.#fitTargetInfo(info, this.#allPointLabels(scopes));
+    if (fitted === info) {
+      this.#known.define(base === undefined ? [] : [info]);
+      return;
+    }
+    if (fitted === undefined) this.#drop("the generated target_info is outside the writer's selectors");
+    // It depends on the points of this request.
+    this.#known.define(fitted === undefined ? [] : [fitted], false);
+  }
 
-/** Prometheus stores no metadata for delta metrics, because it has no type for them. */
-function typeOf(data: OtlpData): string {
-  if (isDelta(data)) return 'unknown';
-  if (data.kind === 'sum') return data.isMonotonic ? 'counter' : 'gauge';
-  return data.kind === 'exponential' ? 'histogram' : data.kind;
-}
+  /** Reads the points of a resource again. Leaves out most that repeat the attributes of another. */
+  *#allPointLabels(scopes: readonly number[]): Generator<Map<string, string>> {
+    const known = this.#known;
+    for (const scope of scopes) {
+      const seen = new Set<number>();
+      for (const metric of this.#readScope(scope)) {
+        const points = readMetric(this.#reader, metric, known.metric);
+        const { kind } = known.family();
+        for (const point of points) {
+          this.#readPoint(point, kind as MetricKind);
+          const attributes = known.recognize(known.attributes);
+          if (attributes < 0 || !seen.has(attributes)) yield this.#pointLabels();
+          seen.add(attributes);
+        }
+      }
+    }
+  }
 
-function* pointLabels(
-  scopes: readonly OtlpScope[],
-  resource: ResourceLabels,
-): Generator<Map<string, string>> {
-  for (const scope of scopes) {
-    for (const { data } of scope.metrics)
-      for (const { attributes } of data?.points ?? []) yield resource.ofPoint(attributes, scope);
+  #resourceLabels(): ResourceLabels {
+    this.#resource ??= new ResourceLabels(decodeResource(this.#known.resource.bytes), this.#rules);
+    return this.#resource;
+  }
+
+  #pointLabels(): Map<string, string> {
+    this.#scope ??= decodeScope(this.#known.scope.bytes);
+    return this.#resourceLabels().ofPoint(decodeAttributes(this.#known.attributes.bytes), this.#scope);
   }
 }

@@ -42,8 +42,15 @@ export class CountList {
 
   /** As `readDeltas`, for doubles. */
   readFloats(cursor: ProtobufCursor, listEnd: number, end: number, lengthMax: number): void {
-    while (cursor.at < listEnd && this.length <= lengthMax)
-      this.#reserve(this.length + 1)[this.length++] = cursor.float(end);
+    while (cursor.at < listEnd && this.length <= lengthMax) this.push(cursor.float(end));
+  }
+
+  push(value: number): void {
+    this.#reserve(this.length + 1)[this.length++] = value;
+  }
+
+  at(index: number): number {
+    return this.#values[index] as number;
   }
 
   #reserve(length: number): Float64Array {

@@ -1,0 +1,55 @@
+/** What becomes of a metric's points under the rules in force. */
+import type { BatchMetadata } from '../../../lib/model/index.ts';
+import type { LabelRules } from './labels.ts';
+import { type MetricKind, type OtlpMetric, Temporality } from './model.ts';
+import { metricName } from './names.ts';
+
+export interface OtlpRules extends LabelRules {
+  readonly keepIdentifyingAttributes: boolean;
+  /** Histograms become native ones with custom buckets. */
+  readonly convertToNhcb: boolean;
+  /**
+   * What becomes of delta metrics: `totals` (otlp-deltatocumulative), `native` (otlp-native-delta-ingestion), or they are
+   * dropped for the given reason.
+   */
+  readonly deltas: 'totals' | 'native' | { readonly refusal: string };
+}
+
+export interface Family {
+  readonly kind: MetricKind | undefined;
+  readonly metadata: BatchMetadata;
+  /** Why its points are dropped, if they are. */
+  readonly refusal: string | undefined;
+  /** Its points are deltas, which the shards add to totals. */
+  readonly isSummed: boolean;
+  /** Its points are deltas, and are stored as such. */
+  readonly isDelta: boolean;
+}
+
+export function familyOf(metric: OtlpMetric, rules: OtlpRules): Family {
+  const { kind, temporality, description: help, unit } = metric;
+  const isSummed = temporality === Temporality.Delta && rules.deltas === 'totals';
+  const isDelta = temporality === Temporality.Delta && !isSummed;
+  // Prometheus has no type for deltas.
+  const metadata = {
+    metric: metricName(metric, rules),
+    type: isDelta ? 'unknown' : typeOf(metric),
+    help,
+    unit,
+  };
+  return { kind, metadata, refusal: refusalOf(metric, rules), isSummed, isDelta };
+}
+
+function typeOf({ kind, isMonotonic }: OtlpMetric): string {
+  if (kind === 'sum') return isMonotonic ? 'counter' : 'gauge';
+  return kind === 'exponentialHistogram' ? 'histogram' : (kind ?? 'unknown');
+}
+
+/** Cumulative metrics are always accepted, delta metrics only with a feature flag. */
+function refusalOf({ name, kind, temporality }: OtlpMetric, { deltas }: OtlpRules): string | undefined {
+  if (kind === undefined) return `metric ${JSON.stringify(name)} has an unsupported type`;
+  if (temporality === Temporality.Cumulative) return undefined;
+  const reason = `invalid temporality and type combination for metric ${JSON.stringify(name)}`;
+  if (temporality !== Temporality.Delta) return reason;
+  return typeof deltas === 'string' ? undefined : `${reason}: ${deltas.refusal}`;
+}
