@@ -89,12 +89,17 @@ export async function feedInTurn(urls: readonly string[], path: string, atOnce =
 }
 
 /** One remote write request. Rejects unless it is taken. */
-export async function send(url: string, body: Uint8Array<ArrayBuffer>): Promise<void> {
-  const headers = {
-    'content-encoding': 'snappy',
-    'content-type': 'application/x-protobuf',
-    'x-prometheus-remote-write-version': '0.1.0',
-  };
+const remoteWriteHeaders = {
+  'content-encoding': 'snappy',
+  'content-type': 'application/x-protobuf',
+  'x-prometheus-remote-write-version': '0.1.0',
+};
+
+export async function send(
+  url: string,
+  body: Uint8Array<ArrayBuffer>,
+  headers: Record<string, string> = remoteWriteHeaders,
+): Promise<void> {
   const response = await fetch(url, { method: 'POST', headers, body });
   const text = await response.text();
   if (!response.ok) throw new Error(`${url}: ${response.status} ${text.slice(0, 300)}`);

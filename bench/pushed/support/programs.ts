@@ -41,6 +41,7 @@ export class Program {
   static async *each(
     names: readonly ProgramName[],
     flagsOf: (name: ProgramName) => readonly string[] = () => [],
+    config: object = {},
   ): AsyncGenerator<Program> {
     const only = process.env['TORCHRING_BENCH_ONLY']?.split(',') ?? names;
     for (const name of names) {
@@ -48,7 +49,7 @@ export class Program {
       if (!only.includes(name) || (peer && !existsSync(resolve(peersDirectory, peer.program)))) continue;
       const program = new Program(name);
       try {
-        await program.#create([...usualFlags[name], ...flagsOf(name)]);
+        await program.#create([...usualFlags[name], ...flagsOf(name)], config);
         await program.start();
         await program.untilIdle();
         yield program;
@@ -103,12 +104,14 @@ export class Program {
     await Promise.all(this.servers.map((server) => server.stop(deadlineMs)));
   }
 
-  async #create(flags: readonly string[]): Promise<void> {
+  async #create(flags: readonly string[], config: object): Promise<void> {
     const peer = peers[this.name];
-    this.#nodes.file('prometheus.yml', 'global: {}\n');
+    this.#nodes.file('prometheus.yml', JSON.stringify(config));
     if (peer !== undefined) {
       const [port = 0] = await freePorts(1);
       const words = [...(await peer.flags(this.dataDirectory, port)), ...flags];
+      // Replaces the empty configuration that `flags` has written for Prometheus.
+      this.#nodes.file('data.yml', JSON.stringify(config));
       const options = { executable: resolve(peersDirectory, peer.program), readyPath: peer.readyPath };
       this.servers.push(
         new Server(peer.name, words, `${this.dataDirectory}.log`, `127.0.0.1:${port}`, options),

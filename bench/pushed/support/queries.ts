@@ -32,3 +32,22 @@ export async function checkedQuery(
   comparison.check(program, query, response, (a, b) => difference(a, b, { tolerance: 1e-9, ordered: false }));
   return cpuMs / 1000;
 }
+
+/** The value of a query with one series. Throws if it has none. */
+export async function numberAt({ name, url }: Program, query: string, timeMs: number): Promise<number> {
+  const parameters = new URLSearchParams({ query, time: `${timeMs / 1000}` });
+  const response = await fetch(`${url}/api/v1/query?${parameters}`, {
+    signal: AbortSignal.timeout(deadlineMs),
+  });
+  const body = (await response.json()) as { data?: { result: { value: [number, string] }[] } };
+  const value = body.data?.result[0]?.value[1];
+  if (value === undefined) throw new Error(`${name}: ${query}: ${JSON.stringify(body)}`);
+  return Number(value);
+}
+
+export async function assertExemplars({ name, url }: Program): Promise<void> {
+  const parameters = new URLSearchParams({ query: '{instance="pod-0", path="/0"}' });
+  const signal = AbortSignal.timeout(deadlineMs);
+  const text = await (await fetch(`${url}/api/v1/query_exemplars?${parameters}`, { signal })).text();
+  if (!text.includes('trace_id')) throw new Error(`${name} has no exemplars: ${text.slice(0, 300)}`);
+}

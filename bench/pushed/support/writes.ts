@@ -8,11 +8,11 @@ import { send } from '../../peers/measure.ts';
 import type { Program } from './programs.ts';
 
 export const intervalMs = 15_000;
-const seriesPerRequest = 2_000;
+export const seriesPerRequest = 2_000;
 const bucketCount = 40;
 
 /** Gives one sample of a series after the other. */
-type Samples = () => number | FloatHistogram;
+export type Samples = () => number | FloatHistogram;
 
 export interface Writes {
   readonly bodies: readonly Uint8Array<ArrayBuffer>[];
@@ -71,6 +71,20 @@ export function counters(random: Random): Samples {
   };
 }
 
+export function traceId(random: Random): string {
+  return Array.from({ length: 4 }, () =>
+    random
+      .below(2 ** 32)
+      .toString(16)
+      .padStart(8, '0'),
+  ).join('');
+}
+
+export function labelsOf(name: string, index: number): string[] {
+  const pod = Math.floor(index / 20);
+  return ['__name__', name, 'instance', `pod-${pod}`, 'job', `job-${pod % 10}`, 'path', `/${index % 20}`];
+}
+
 /** Series of ten jobs, 20 to an instance, whose samples end now. A request has one sample of up to 2,000 of them. */
 export function encodeWrites(
   series: number,
@@ -79,20 +93,10 @@ export function encodeWrites(
   nameOf: (index: number) => string = () => 'x',
 ): Writes {
   const random = seededRandom(1);
-  const sources = Array.from({ length: series }, (_, i) => {
-    const pod = Math.floor(i / 20);
-    const labels = [
-      '__name__',
-      nameOf(i),
-      'instance',
-      `pod-${pod}`,
-      'job',
-      `job-${pod % 10}`,
-      'path',
-      `/${i % 20}`,
-    ];
-    return { labels, next: samplesOf(random) };
-  });
+  const sources = Array.from({ length: series }, (_, i) => ({
+    labels: labelsOf(nameOf(i), i),
+    next: samplesOf(random),
+  }));
   const lastMs = Math.floor(Date.now() / intervalMs) * intervalMs;
   const firstMs = lastMs - (rounds - 1) * intervalMs;
   const bodies: Uint8Array<ArrayBuffer>[] = [];
@@ -125,7 +129,17 @@ function writeSeries(
 ): void {
   const series = writer.open(tags.series);
   writeLabels(writer, tags.label, labels);
-  const start = writer.open(typeof sample === 'number' ? tags.sample : tags.histogram);
+  writeSample(writer, timeMs, sample);
+  writer.close(series);
+}
+
+export function writeSample(
+  writer: ProtoWriter,
+  timeMs: number,
+  sample: ReturnType<Samples>,
+  histogramTag: number = tags.histogram,
+): void {
+  const start = writer.open(typeof sample === 'number' ? tags.sample : histogramTag);
   if (typeof sample === 'number') {
     writer.varint(tags.value);
     writer.double(sample);
@@ -133,14 +147,22 @@ function writeSeries(
     writer.int64(timeMs);
   } else writeHistogram(writer, timeMs, sample);
   writer.close(start);
-  writer.close(series);
+}
+
+export interface Route {
+  readonly path: string;
+  readonly headers?: Record<string, string>;
 }
 
 /** Sends one request at a time, to each server in turn. Returns the program's CPU seconds. */
-export function ingest(program: Program, { bodies }: Writes): Promise<number> {
+export function ingest(
+  program: Program,
+  { bodies }: Pick<Writes, 'bodies'>,
+  { path, headers }: Route = { path: '/api/v1/write' },
+): Promise<number> {
   const { servers } = program;
   return program.cpuSecondsOf(async () => {
     for (const [i, body] of bodies.entries())
-      await send(`${servers[i % servers.length]?.url}/api/v1/write`, body);
+      await send(`${servers[i % servers.length]?.url}${path}`, body, headers);
   });
 }
