@@ -29,8 +29,28 @@ const outageGapMs = 10 * 60_000;
 const warningIntervalMs = 60_000;
 const endOfTimeMs = Number.MAX_SAFE_INTEGER;
 
-/** `at` is the index of the series' oldest delta in the batch. */
-type Needed = SeriesRange & { readonly at: number };
+/** Its labels are decoded on demand: a total that the head has needs none. */
+class Needed implements SeriesRange {
+  /** The index of the series' oldest delta in the batch. */
+  at: number;
+  toMs: number = Number.NEGATIVE_INFINITY;
+  readonly #batch: WriteBatch;
+  #labels: Labels | undefined;
+
+  constructor(batch: WriteBatch, at: number) {
+    this.#batch = batch;
+    this.at = at;
+  }
+
+  get fromMs(): number {
+    return (this.#batch.timestamps[this.at] as number) - totalIdleMsMax;
+  }
+
+  get labels(): Labels {
+    this.#labels ??= this.#batch.series.at(this.#batch.refs[this.at] as number) as Labels;
+    return this.#labels;
+  }
+}
 
 export interface TotalsDeps {
   readonly reportGap: (gap: KnownGap) => void;
@@ -88,7 +108,7 @@ export class EarlierTotals {
     const needed = ranges.filter((range) => {
       const timeMs = batch.timestamps[range.at] as number;
       // Recognizing a retried delta needs the preceding total, which may have left the head.
-      if (timeMs <= (store.bySeries.newestMs(range.labels) ?? timeMs)) return true;
+      if (timeMs <= (store.bySeries.newestMs(batch, range.at) ?? timeMs)) return true;
       return (
         this.#stored.mayBeElsewhere(shard, range) && timeMs <= (continued.sinceMs(range.labels) ?? timeMs)
       );
@@ -96,7 +116,7 @@ export class EarlierTotals {
     const earlier = needed.length === 0 ? new Map() : await this.#read(store, batch, needed, continued);
     if (this.#termOf(shard) !== term)
       throw unavailable(`the owner or the series of shard ${shard} have changed`);
-    const forks = this.#forksOf(store, ranges, continued);
+    const forks = this.#forksOf(store, batch, ranges, continued);
     const outcome = await append(earlier);
     this.#warn(batch, forks);
     if (this.#view.isProvisional) this.#noteApart(batch, ranges);
@@ -117,15 +137,20 @@ export class EarlierTotals {
    * Returns the series that now continue for the first time without a dead node's totals. That node may never
    * return, so deltas do not wait for its handoff.
    */
-  #forksOf(store: ShardReader, ranges: readonly Needed[], continued: ContinuedTotals): readonly Needed[] {
+  #forksOf(
+    store: ShardReader,
+    batch: WriteBatch,
+    ranges: readonly Needed[],
+    continued: ContinuedTotals,
+  ): readonly Needed[] {
     const view = this.#view;
     if (view.table.shards[store.shard]?.holders.every((nodeId) => view.isLive(nodeId)) !== false) return [];
     const forked = this.#forked.get(continued) ?? new ContinuedTotals(store.bySeries);
     this.#forked.set(continued, forked);
     // Without a quorum, the table lists a handoff from every unreachable replica, although this one may have everything.
-    return ranges.filter(({ labels }) =>
+    return ranges.filter(({ at, labels }) =>
       view.isProvisional
-        ? store.bySeries.newestMs(labels) === undefined
+        ? store.bySeries.newestMs(batch, at) === undefined
         : forked.sinceMs(labels) === undefined,
     );
   }
@@ -225,16 +250,17 @@ function gapOf({ timestamps }: WriteBatch, ranges: readonly Needed[]): KnownGap 
 const unavailable = (reason: string): CodedError => new CodedError(actorErrorCodes.unavailable, reason);
 
 /** A series whose deltas are all old needs only the totals near them. */
-function rangesOf({ series, refs, timestamps, startTimes }: WriteBatch, nowMs: number): Needed[] {
+function rangesOf(batch: WriteBatch, nowMs: number): Needed[] {
+  const { refs, timestamps, startTimes } = batch;
   const ranges = new Map<number, Needed>();
-  for (const [at, ref] of refs.entries()) {
+  for (let at = 0; at < refs.length; at++) {
     if (startTimes?.[at] !== deltaStartTime) continue;
     const timeMs = timestamps[at] as number;
-    const known = ranges.get(ref);
-    const [fromMs, reachMs] = [timeMs - totalIdleMsMax, timeMs + totalIdleMsMax];
-    const toMs = Math.max(reachMs < nowMs ? reachMs : endOfTimeMs, known?.toMs ?? reachMs);
-    if (known !== undefined && known.fromMs < fromMs) ranges.set(ref, { ...known, toMs });
-    else ranges.set(ref, { at, labels: series.at(ref) as Labels, fromMs, toMs });
+    const range = ranges.get(refs[at] as number) ?? new Needed(batch, at);
+    const reachMs = timeMs + totalIdleMsMax;
+    range.toMs = Math.max(range.toMs, reachMs < nowMs ? reachMs : endOfTimeMs);
+    if (timeMs <= (timestamps[range.at] as number)) range.at = at;
+    ranges.set(refs[at] as number, range);
   }
   return [...ranges.values()];
 }

@@ -57,9 +57,11 @@ export class StoredSamples {
   }
 
   /** Whether former placement rules may have put samples of the range into another shard. */
-  hasMoved({ labels, fromMs }: SeriesRange): boolean {
+  hasMoved(range: SeriesRange): boolean {
     const { placement } = this.#view.table;
-    if (placement === undefined || labels.get('instance') === '') return false;
+    if (placement === undefined) return false;
+    const { labels, fromMs } = range;
+    if (labels.get('instance') === '') return false;
     const job = labels.get('job');
     return placement.jobs.some((one) => one.job === job && one.mixedUntilMs >= Math.max(1, fromMs));
   }
@@ -80,7 +82,7 @@ export class StoredSamples {
     const { labels, fromMs, toMs } = range;
     if (!this.mayBeElsewhere(store.shard, range))
       return { samples: await store.bySeries.samples(labels, fromMs, toMs), isIncomplete: false };
-    const waiting = { ...range, ...Promise.withResolvers<Found>() };
+    const waiting = { labels, fromMs, toMs, ...Promise.withResolvers<Found>() };
     // Each select goes to every node, so a job's waiting series share one, whatever their shard.
     const key = `${Math.floor(fromMs / rangeStepMs)} ${Math.floor(toMs / rangeStepMs)} ${labels.get('job')}`;
     const { reads } = this.#open.get(key) ?? this.#enqueue(key);

@@ -295,7 +295,10 @@ export class HeadStore {
   sample(ref: number, atMs?: number): HeadSample | undefined {
     const slot = ref < 0 ? -1 : this.#index.series.slotOf(ref);
     if (slot < 0) return undefined;
-    const timeMs = atMs ?? this.#index.series.page(slot).newestMs(slot & pageMask);
+    const page = this.#index.series.page(slot);
+    const timeMs = atMs ?? page.newestMs(slot & pageMask);
+    const value = atMs === undefined ? page.newestFloat(slot & pageMask) : undefined;
+    if (value !== undefined) return { timeMs, value, histogram: null };
     this.#samples.standing(slot, timeMs, this.#standing);
     const { count, values, histograms } = this.#standing;
     return count === 0

@@ -57,6 +57,13 @@ export class SeriesPage {
   readonly shortTails: Uint8Array = new Uint8Array(pageSeries);
   readonly lastChunk: Uint32Array = new Uint32Array(pageSeries);
 
+  /** The newest value, unless there is none, or a histogram or an out-of-order sample may stand in its place. */
+  newestFloat(i: number): number | undefined {
+    const count = this.tailCount[i] as number;
+    const isPlain = ((this.extras[i] as number) & (SeriesExtra.outOfOrder | SeriesExtra.histograms)) === 0;
+    return count > 0 && isPlain ? this.tailValues[i * tailSamples + count - 1] : undefined;
+  }
+
   /** Time of the newest sample, -Infinity when there is none. */
   newestMs(i: number): number {
     const count = this.tailCount[i] as number;

@@ -1,5 +1,12 @@
 /** Reads of one series of a shard, for writers that continue from what is stored. In the head they need no matching. */
-import { type Labels, Matcher, MatchType, type SeriesColumns } from '../../../../lib/model/index.ts';
+import {
+  type Labels,
+  Matcher,
+  MatchType,
+  type SeriesColumns,
+  type WriteBatch,
+} from '../../../../lib/model/index.ts';
+import type { HeadStore } from '../../memory/head_store.ts';
 import { type ShardParts, selectFromShard } from './shard_queries.ts';
 
 /**
@@ -12,6 +19,12 @@ export interface DeletionCursor {
     readonly fromMs: number;
     readonly toMs: number;
   };
+}
+
+/** The head's reference of a batch's series, or -1. The labels are decoded only if the batch lacks it. */
+export function headRefIn(head: HeadStore, shard: number, batch: WriteBatch, series: number): number {
+  const ref = batch.storeRefs?.[series] ?? -1;
+  return ref >= 0 && head.isOf(ref, shard) ? ref : head.find(shard, batch.series.at(series) as Labels);
 }
 
 export class SeriesReads {
@@ -39,10 +52,10 @@ export class SeriesReads {
     return this.#parts.head.isOf(ref, this.#shard);
   }
 
-  /** The time of the series' newest sample in the head. */
-  newestMs(labels: Labels): number | undefined {
+  /** The time of the newest sample in the head, for the series of the batch's sample at `at`. */
+  newestMs(batch: WriteBatch, at: number): number | undefined {
     const { head } = this.#parts;
-    return head.sample(head.find(this.#shard, labels))?.timeMs;
+    return head.sample(headRefIn(head, this.#shard, batch, batch.refs[at] as number))?.timeMs;
   }
 
   async samples(labels: Labels, fromMs: number, toMs: number): Promise<SeriesColumns | undefined> {

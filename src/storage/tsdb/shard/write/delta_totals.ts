@@ -13,6 +13,7 @@ import {
   type WriteBatch,
 } from '../../../../lib/model/index.ts';
 import type { HeadSample, HeadStore } from '../../memory/head_store.ts';
+import { headRefIn } from '../read/series_reads.ts';
 import type { AppendOptions } from '../shard_store.ts';
 import { assertConsistent } from './admission.ts';
 
@@ -36,30 +37,40 @@ export function withTotals(
   const values = batch.values.slice();
   const histograms = batch.histograms?.toArray();
   const startTimes = (batch.startTimes as Float64Array).slice();
-  for (const [series, places] of deltasBySeries(batch)) {
+  const places = deltaPlaces(batch);
+  let series = -1;
+  let earlier: SeriesColumns | undefined;
+  let inHead: SeriesColumns | undefined;
+  let newest: HeadSample | undefined;
+  const storedBefore = (timeMs: number): HeadSample | undefined => {
     const labels = batch.series.at(series) as Labels;
-    const earlier = earlierTotals?.get(series);
-    let newest = newerOf(
-      head.sample(head.find(shard, labels)),
-      sampleBefore(earlier, Number.POSITIVE_INFINITY),
-    );
-    let inHead: SeriesColumns | undefined;
-    const storedBefore = (timeMs: number): HeadSample | undefined => {
-      inHead ??= head.reader.samplesOf(shard, labels, Number.MIN_SAFE_INTEGER, Number.MAX_SAFE_INTEGER);
-      return newerOf(sampleBefore(inHead, timeMs), sampleBefore(earlier, timeMs));
-    };
+    inHead ??= head.reader.samplesOf(shard, labels, Number.MIN_SAFE_INTEGER, Number.MAX_SAFE_INTEGER);
+    return newerOf(sampleBefore(inHead, timeMs), sampleBefore(earlier, timeMs));
+  };
+  for (let from = 0, to = 0; from < places.length; from = to) {
+    const first = places[from] as number;
+    if (batch.refs[first] !== series) {
+      series = batch.refs[first] as number;
+      earlier = earlierTotals?.get(series);
+      inHead = undefined;
+      newest = newerOf(
+        head.sample(headRefIn(head, shard, batch, series)),
+        sampleBefore(earlier, Number.POSITIVE_INFINITY),
+      );
+    }
+    const timeMs = batch.timestamps[first] as number;
+    const isNew = newest === undefined || timeMs > newest.timeMs;
+    let total = plus(isNew ? newest : storedBefore(timeMs), sampleAt(batch, first));
     // Deltas of one time, as from two scopes with the same labels, all get the total that includes them all.
-    for (const [timeMs, ofTime] of Map.groupBy(places, (at) => batch.timestamps[at] as number)) {
-      const isNew = newest === undefined || timeMs > newest.timeMs;
-      const deltas = ofTime.map((at) => sampleAt(batch, at));
-      const total = deltas.reduce(plus, isNew ? newest : storedBefore(timeMs)) as HeadSample;
-      if (isNew) newest = total;
-      else if (!isSame(total, storedBefore(timeMs + 1))) continue;
-      for (const at of ofTime) {
-        values[at] = total.value;
-        if (histograms !== undefined) histograms[at] = total.histogram;
-        startTimes[at] = 0;
-      }
+    for (to++; to < places.length && compareSamples(batch, first, places[to] as number) === 0; to++)
+      total = plus(total, sampleAt(batch, places[to] as number));
+    if (isNew) newest = total;
+    else if (!isSame(total, storedBefore(timeMs + 1))) continue;
+    for (let i = from; i < to; i++) {
+      const at = places[i] as number;
+      values[at] = total.value;
+      if (histograms !== undefined) histograms[at] = total.histogram;
+      startTimes[at] = 0;
     }
   }
   const { startTimes: _, ...plain } = {
@@ -93,19 +104,25 @@ function isSame(a: HeadSample, b: HeadSample | undefined): boolean {
   return a.histogram === b.histogram && Object.is(a.value, b.value);
 }
 
-/** The places of each series' deltas, in time order. */
-function deltasBySeries({ refs, timestamps, startTimes }: WriteBatch): Map<number, number[]> {
-  const places = [...refs.keys()].filter((at) => startTimes?.[at] === deltaStartTime);
-  places.sort((a, b) => (timestamps[a] as number) - (timestamps[b] as number));
-  return Map.groupBy(places, (at) => refs[at] as number);
+/** The places of the deltas, by series and then by time. */
+function deltaPlaces(batch: WriteBatch): number[] {
+  const places: number[] = [];
+  for (let at = 0; at < batch.refs.length; at++)
+    if (batch.startTimes?.[at] === deltaStartTime) places.push(at);
+  return places.sort((a, b) => compareSamples(batch, a, b));
 }
+
+const compareSamples = ({ refs, timestamps }: WriteBatch, a: number, b: number): number =>
+  (refs[a] as number) - (refs[b] as number) || (timestamps[a] as number) - (timestamps[b] as number);
 
 /** A total that cannot be continued starts again, which queries see as a counter reset. */
 function plus(total: HeadSample | undefined, delta: HeadSample): HeadSample {
   if (total === undefined) return delta;
   const [a, b] = [total.histogram, delta.histogram];
   if (a === null && b === null)
-    return Number.isFinite(total.value) ? { ...delta, value: total.value + delta.value } : delta;
+    return Number.isFinite(total.value)
+      ? { timeMs: delta.timeMs, value: total.value + delta.value, histogram: null }
+      : delta;
   if (a === null || b === null || a.isStale || a.usesCustomBuckets !== b.usesCustomBuckets) return delta;
   const { histogram, boundsReconciled } = a.add(b);
   if (boundsReconciled) return delta;
