@@ -16,5 +16,5 @@ export default async function* otlpVariants(): AsyncGenerator<Figure> {
   const pods = Math.ceil(chosenSeries(20_000) / seriesPerPod);
   const usual = { pods, rounds: chosenSamples(60), podsPerRequest: 20 };
   for (const [what, change] of Object.entries(variants))
-    yield* otlpRun(what, ['Prometheus', '1 node'], { ...usual, ...change });
+    yield* otlpRun(what, ['1 node'], { ...usual, ...change });
 }

@@ -1,4 +1,7 @@
+import { spawnSync } from 'node:child_process';
+import { resolve } from 'node:path';
 import { gzipSync } from 'node:zlib';
+import { peersDirectory } from '../../../src/lib/base/testing/peer.ts';
 import { until } from '../../../src/lib/base/testing/until.ts';
 import type { Figure } from '../../figure.ts';
 import { asRemoteWrites, encodeExports, type OtlpLoad } from './otlp_requests.ts';
@@ -39,7 +42,7 @@ export async function* otlpRun(
     'content-type': 'application/x-protobuf',
     ...(run.isGzip && { 'content-encoding': 'gzip' }),
   };
-  for await (const program of Program.each(names, (name) => flagsOf(name, run))) {
+  for await (const program of Program.each(names.filter(receivesOtlp), (name) => flagsOf(name, run))) {
     const path = `${program.name === 'VictoriaMetrics' ? '/opentelemetry' : '/api/v1/otlp'}/v1/metrics`;
     const seconds = await ingest(program, { bodies }, { path, headers });
     yield comparison.figure(program, `${what}, CPU`, seconds, 's');
@@ -55,6 +58,15 @@ export async function* otlpRun(
     );
     yield run.ratioMax === undefined ? ratio : { ...ratio, max: run.ratioMax };
   }
+}
+
+/** Debian builds Prometheus without the receiver. */
+function receivesOtlp(name: ProgramName): boolean {
+  if (name !== 'Prometheus') return true;
+  const { stdout, stderr } = spawnSync(resolve(peersDirectory, 'prometheus'), ['--help']);
+  if (`${stdout}${stderr}`.includes('web.enable-otlp-receiver')) return true;
+  console.error('Skipping Prometheus: set TORCHRING_PEERS_DIR to a build that has the OTLP receiver');
+  return false;
 }
 
 function flagsOf(name: ProgramName, { isDelta }: OtlpRun): string[] {
