@@ -65,7 +65,7 @@ function receivesOtlp(name: ProgramName): boolean {
   if (name !== 'Prometheus') return true;
   const { stdout, stderr } = spawnSync(resolve(peersDirectory, 'prometheus'), ['--help']);
   if (`${stdout}${stderr}`.includes('web.enable-otlp-receiver')) return true;
-  console.error('Skipping Prometheus: set TORCHRING_PEERS_DIR to a build that has the OTLP receiver');
+  process.stderr.write('Skipping Prometheus: set TORCHRING_PEERS_DIR to a build with the OTLP receiver\n');
   return false;
 }
 
