@@ -20,6 +20,8 @@ const tcpOptions = {
   autoSelectFamilyAttemptTimeout: 2_000,
 };
 
+export const connectTcp = (host: string, port: number): Socket => connect({ ...tcpOptions, host, port });
+
 export interface ProxyServer {
   readonly url: URL;
   readonly headers: Readonly<Record<string, string>>;
@@ -49,9 +51,7 @@ export class Dialer {
   /** `signal` applies only until the socket is ready. */
   async dial(url: URL, proxy: ProxyServer | undefined, signal: AbortSignal): Promise<Socket> {
     const first = proxy?.url ?? url;
-    const tcp = this.#socketPath
-      ? connect(this.#socketPath)
-      : connect({ ...tcpOptions, host: hostOf(first), port: portOf(first) });
+    const tcp = this.#socketPath ? connect(this.#socketPath) : connectTcp(hostOf(first), portOf(first));
     const close = (): void => void tcp.destroy();
     tcp.on('error', close);
     signal.addEventListener('abort', close);

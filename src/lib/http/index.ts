@@ -7,7 +7,7 @@ export {
   openCloudClient,
   TransportError,
 } from './cloud_client.ts';
-export { Dialer, isForwarded } from './dialer.ts';
+export { connectTcp, Dialer, isForwarded } from './dialer.ts';
 export { type Connections, type HttpConnections, openDispatcher, proxyServerFor } from './dispatcher.ts';
 export { BodyBeginning, type Reply, type TakeChunk } from './exchange.ts';
 export { googleTokens, type Tokens } from './google_tokens.ts';

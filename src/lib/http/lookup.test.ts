@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { createLookup } from './lookup.ts';
 import { requestErrorText } from './request_error.ts';
+import type { SystemLookup } from './system_lookups.ts';
 import { type DnsTestServer, startDnsServer } from './testing/dns_server.ts';
 
 const typeA = 1;
@@ -13,7 +14,11 @@ const noSuchName = 3;
 const serverFailure = 2;
 
 /** Resolves `up.zone.test`, ignores names that begin with `silent`, and fails for `broken`. */
-async function begin(context: TestContext): Promise<{ dns: DnsTestServer; find: Find }> {
+async function begin(
+  context: TestContext,
+  sources = 'files dns',
+  system: SystemLookup = async () => [],
+): Promise<{ dns: DnsTestServer; find: Find }> {
   const dns = await startDnsServer(({ name, type }) => {
     if (name.startsWith('silent')) return undefined;
     if (name.startsWith('broken')) return { code: serverFailure };
@@ -25,10 +30,15 @@ async function begin(context: TestContext): Promise<{ dns: DnsTestServer; find: 
     await dns.close();
     await rm(directory, { recursive: true });
   });
-  const files = { resolvConf: join(directory, 'resolv.conf'), hosts: join(directory, 'hosts') };
+  const files = {
+    resolvConf: join(directory, 'resolv.conf'),
+    hosts: join(directory, 'hosts'),
+    nsswitch: join(directory, 'nsswitch.conf'),
+  };
+  await writeFile(files.nsswitch, `passwd: files\nhosts:  ${sources}\n`);
   await writeFile(files.resolvConf, `nameserver 127.0.0.1:${dns.port}\nsearch zone.test\n`);
   await writeFile(files.hosts, '# a comment\n127.0.0.9 Own own.test # another\n::1 own\n');
-  const lookup = createLookup(files, { timeout: 500, tries: 1 });
+  const lookup = createLookup(files, { timeout: 500, tries: 1 }, system);
   const find: Find = (host, family = 0) =>
     new Promise((resolve, reject) => {
       lookup(host, { all: true, family }, (error, found) =>
@@ -65,4 +75,29 @@ test('a server failure does not mean that the name does not exist', async (conte
     assert.equal(requestErrorText(error), 'dial tcp: lookup broken.test: server misbehaving');
     return true;
   });
+});
+
+for (const [sources, threads] of [
+  ['files dns', 0],
+  ['files mdns4_minimal [NOTFOUND=return] dns', 1],
+] as const) {
+  test(`with "${sources}", missing names are "no such host" and block ${threads} of the threads`, async (context) => {
+    let blocked = 0;
+    const { find } = await begin(context, sources, () => new Promise(() => blocked++));
+    const names = Array.from({ length: 40 }, (_, i) => `gone${i}.test`);
+    assert.deepEqual(
+      await Promise.all(names.map((name) => find(name).catch(requestErrorText))),
+      names.map((name) => `dial tcp: lookup ${name}: no such host`),
+    );
+    assert.equal(blocked, threads);
+  });
+}
+
+test('a name that only the system resolver has is found, and then waits for no missing name', async (context) => {
+  const { find } = await begin(context, 'files ldap dns', async (host) =>
+    host === 'printer' ? [{ address: '10.0.0.8', family: 4 }] : new Promise(() => undefined),
+  );
+  assert.deepEqual(await find('printer'), ['10.0.0.8']);
+  await assert.rejects(find('gone'), { code: 'ENOTFOUND' });
+  assert.deepEqual(await find('printer'), ['10.0.0.8']);
 });

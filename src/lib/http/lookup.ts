@@ -2,40 +2,51 @@
  * Resolves host names over sockets. Node's own lookup blocks one of a few threads, so thirty names whose DNS server
  * does not respond would block every other target that has a host name.
  */
-import { type LookupAddress, lookup as platformLookup } from 'node:dns';
-import { Resolver } from 'node:dns/promises';
+import type { LookupAddress } from 'node:dns';
+import { lookup as platformLookup, Resolver } from 'node:dns/promises';
 import { readFile } from 'node:fs/promises';
 import { isIP, type LookupFunction } from 'node:net';
-import { errorText } from '../base/index.ts';
+import { errorText, systemClock } from '../base/index.ts';
 import { candidateNames, parseResolvConf, type ResolverConfig } from './resolv_conf.ts';
+import { type SystemLookup, SystemLookups } from './system_lookups.ts';
 
 /** Timeout and attempts per server. */
 const systemTimeouts = { timeout: 2_000, tries: 2 };
 /** Authoritative results: the name does not exist, or has no address of this family. */
 const certainCodes: ReadonlySet<unknown> = new Set(['ENOTFOUND', 'ENODATA']);
+/** The files may change while a container runs. */
+const rereadMs = 1_000;
+/** Settings that only the system resolver follows. */
+const systemVariables = ['LOCALDOMAIN', 'RES_OPTIONS', 'HOSTALIASES'];
 
 export interface ResolverFiles {
   readonly resolvConf: string;
   readonly hosts: string;
+  readonly nsswitch: string;
 }
 
-const systemFiles: ResolverFiles = { resolvConf: '/etc/resolv.conf', hosts: '/etc/hosts' };
+const systemFiles: ResolverFiles = {
+  resolvConf: '/etc/resolv.conf',
+  hosts: '/etc/hosts',
+  nsswitch: '/etc/nsswitch.conf',
+};
 
 /**
  * Like Go and the usual getaddrinfo setup: the hosts file, then DNS with the search list. Falls back to the system
- * resolver for names that neither has, and when there is no resolv.conf.
+ * resolver only if that may have other sources, or when there is no resolv.conf.
  */
 export function createLookup(
   files: ResolverFiles = systemFiles,
   timeouts: typeof systemTimeouts = systemTimeouts,
+  system: SystemLookup = (host) => platformLookup(host, { all: true }),
 ): LookupFunction {
-  const names = new Names(files, timeouts);
+  const names = new Names(files, timeouts, system);
   return (host, options, callback) => {
     const wanted = Number(String(options.family ?? 0).replace('IPv', ''));
     names.addresses(host).then(
       (found) => {
         const [first, ...others] = found.filter(({ family }) => wanted === 0 || family === wanted);
-        if (first === undefined) platformLookup(host, options, callback);
+        if (first === undefined) callback(lookupError('ENOTFOUND', host, `lookup ${host}: no such host`), []);
         else if (options.all === true) callback(null, [first, ...others]);
         else callback(null, first.address, first.family);
       },
@@ -54,22 +65,24 @@ interface Servers {
 class Names {
   readonly #files: ResolverFiles;
   readonly #timeouts: typeof systemTimeouts;
-  #servers:
-    | { readonly text: string; readonly config: ResolverConfig; readonly resolver: Resolver }
-    | undefined;
+  readonly #system: SystemLookup;
+  readonly #fallback: SystemLookups;
+  readonly #texts = new Map<string, { readonly text: Promise<string>; readonly readMs: number }>();
+  #servers: Servers | undefined;
 
-  constructor(files: ResolverFiles, timeouts: typeof systemTimeouts) {
+  constructor(files: ResolverFiles, timeouts: typeof systemTimeouts, system: SystemLookup) {
+    this.#system = system;
+    this.#fallback = new SystemLookups(system, timeouts.timeout);
     this.#files = files;
     this.#timeouts = timeouts;
   }
 
   /** Empty when the name does not exist. Rejects when a server that may have it does not respond. */
   async addresses(host: string): Promise<LookupAddress[]> {
-    const own = inHostsFile(await textOf(this.#files.hosts), host);
+    const own = inHostsFile(await this.#textOf(this.#files.hosts), host);
     if (own.length > 0) return own;
-    const text = await textOf(this.#files.resolvConf);
-    if (text === '') return [];
-    // The files may change while a container runs.
+    const text = await this.#textOf(this.#files.resolvConf);
+    if (text === '') return this.#system(host);
     if (this.#servers?.text !== text) this.#servers = openServers(text, this.#timeouts);
     const { config, resolver } = this.#servers;
     let failure: unknown;
@@ -82,15 +95,28 @@ class Names {
           failure ??= response.reason;
       }
     }
-    if (failure === undefined) return [];
-    throw Object.assign(new Error(errorText(failure)), { code: 'EAI_AGAIN', hostname: host });
+    if (failure !== undefined) throw lookupError('EAI_AGAIN', host, errorText(failure));
+    return hasOtherSources(await this.#textOf(this.#files.nsswitch)) ? this.#fallback.addresses(host) : [];
+  }
+
+  /** Empty when the file is missing. */
+  #textOf(file: string): Promise<string> {
+    const readMs = systemClock.monotonicMs();
+    const cached = this.#texts.get(file);
+    if (cached !== undefined && readMs < cached.readMs + rereadMs) return cached.text;
+    const text = readFile(file, 'utf8').catch(() => '');
+    this.#texts.set(file, { text, readMs });
+    return text;
   }
 }
 
 const withFamily = (address: string): LookupAddress => ({ address, family: isIP(address) });
 
-/** Empty when the file is missing. */
-const textOf = (file: string): Promise<string> => readFile(file, 'utf8').catch(() => '');
+const lookupError = (code: string, hostname: string, message: string): Error =>
+  Object.assign(new Error(message), { code, hostname });
+
+const hasOtherSources = (nsswitch: string): boolean =>
+  !/^hosts:([ \t]+(files|dns))+[ \t]*$/m.test(nsswitch) || systemVariables.some((name) => process.env[name]);
 
 function openServers(text: string, timeouts: typeof systemTimeouts): Servers {
   const config = parseResolvConf(text);

@@ -1,13 +1,13 @@
 /** Composes and delivers a mail with nodemailer. Loaded when the first mail is sent. */
 import { createHmac } from 'node:crypto';
 import { once } from 'node:events';
-import { connect, isIP } from 'node:net';
+import { isIP } from 'node:net';
 import { checkServerIdentity } from 'node:tls';
 import { promisify } from 'node:util';
 import addressparser from 'nodemailer/lib/addressparser';
 import MimeNode from 'nodemailer/lib/mime-node';
 import SMTPConnection from 'nodemailer/lib/smtp-connection';
-import { requestErrorText, tlsOptions } from '../../../lib/http/index.ts';
+import { connectTcp, requestErrorText, tlsOptions } from '../../../lib/http/index.ts';
 import { NotifyError } from '../errors.ts';
 import type { EmailConfig } from './email_config.ts';
 import { secretValue } from './notifier.ts';
@@ -126,8 +126,7 @@ export async function sendMail(config: EmailConfig, mail: Mail, signal: AbortSig
   const host = config.smarthost.slice(0, colon).replace(/^\[|\]$/g, '') || 'localhost';
   const port = Number(config.smarthost.slice(colon + 1));
   const isLocal = ['localhost', '127.0.0.1', '::1'].includes(host);
-  // Our own socket resolves names through the system, /etc/hosts included.
-  const socket = connect({ host, port });
+  const socket = connectTcp(host, port);
   const giveUp = (): void => void socket.destroy(new Error('dial tcp: i/o timeout'));
   socket.setTimeout(connectTimeoutMs, giveUp).once('connect', () => socket.setTimeout(0, giveUp));
   const smtp: SMTPConnection = new SMTPConnection({
