@@ -33,7 +33,10 @@ export function azureTokens(config: AzureAdConfig): () => Promise<string> {
     credentialOf(config, { ...authority, disableInstanceDiscovery: true }),
   );
   return async () => {
-    const result = await credentials.get().getToken(config.scope || `https://monitor.${domain}//.default`);
+    const scope = config.scope || `https://monitor.${domain}//.default`;
+    const result = await credentials.use((credential, abortSignal) =>
+      credential.getToken(scope, { abortSignal }),
+    );
     if (result === null) throw new Error('the Azure AD credentials returned no token');
     return result.token;
   };

@@ -25,17 +25,16 @@ export function unexpired(providers: Renewable<CredentialProvider>): CredentialP
   // The SDK judges expiry by the system's clock.
   const leftMs = ({ expiration }: AwsCredentials): number =>
     (expiration?.getTime() ?? Number.POSITIVE_INFINITY) - systemClock.nowMs();
-  const current = async (): Promise<AwsCredentials> => {
-    const used = providers.get();
+  const current = async (used: CredentialProvider): Promise<AwsCredentials> => {
     const cached = await used();
     if (leftMs(cached) > expiryMarginMs) return cached;
     providers.discard(used);
-    const renewed = await providers.get()();
+    const renewed = await providers.use((provider) => provider());
     if (leftMs(renewed) > 0) return renewed;
     throw new Error(`the newest ones expired at ${renewed.expiration?.toISOString()}`);
   };
   return () =>
-    current().catch((cause: unknown) => {
+    providers.use(current).catch((cause: unknown) => {
       throw new AwsCredentialsError(`no valid AWS credentials: ${errorText(cause)}`);
     });
 }

@@ -1,6 +1,7 @@
 /** Access tokens of Google Cloud. The library is loaded on first use. */
 import { Renewable } from './renewable.ts';
 import { trustSystemRoots } from './system_roots.ts';
+import { tokenDeadlineMs } from './token_deadline.ts';
 
 export interface Tokens {
   next(): Promise<string>;
@@ -27,21 +28,25 @@ export function googleTokens(scope: string, keyFile = ''): Tokens {
     // Wrap `request`, because an interceptor would run only after the proxy is chosen.
     const request = client.transporter.request.bind(client.transporter);
     client.transporter.request = (options) =>
-      request(tokenUrl && String(options?.url) === defaultTokenUrl ? { ...options, url: tokenUrl } : options);
+      request({
+        ...options,
+        timeout: tokenDeadlineMs,
+        ...(tokenUrl && String(options?.url) === defaultTokenUrl && { url: tokenUrl }),
+      });
     return client;
   });
   return {
-    async next() {
-      const client = clients.get();
-      try {
-        const { token } = await (await client).getAccessToken();
-        if (!token) throw new Error('the Google credentials returned no token');
-        return token;
-      } catch (error) {
-        clients.discard(client);
-        throw error;
-      }
-    },
+    next: () =>
+      clients.use(async (client) => {
+        try {
+          const { token } = await (await client).getAccessToken();
+          if (!token) throw new Error('the Google credentials returned no token');
+          return token;
+        } catch (error) {
+          clients.discard(client);
+          throw error;
+        }
+      }),
     refused: () => clients.refused(),
   };
 }

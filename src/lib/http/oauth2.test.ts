@@ -8,8 +8,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { type Clock, systemClock } from '../base/index.ts';
+import { until } from '../base/testing/until.ts';
+import { VirtualClock } from '../base/testing/virtual_clock.ts';
 import { httpClient, type OAuth2Config } from '../config/index.ts';
+import { googleTokens } from './google_tokens.ts';
 import { TokenSource } from './oauth2.ts';
+import { tokenDeadlineMs } from './token_deadline.ts';
 
 interface Asked {
   readonly authorization: string | undefined;
@@ -161,3 +165,41 @@ test('the JWT bearer grant signs the issuer and subject', async (context) => {
   );
   assert.ok(isGood);
 });
+
+async function googleSource(url: string, context: TestContext): Promise<() => Promise<string>> {
+  const directory = await mkdtemp(join(tmpdir(), 'torchring-google-'));
+  context.after(() => rm(directory, { recursive: true }));
+  const { privateKey } = generateKeyPairSync('rsa', { modulusLength: 1024 });
+  const pem = privateKey.export({ type: 'pkcs8', format: 'pem' });
+  const key = { type: 'service_account', client_email: 'a@b.test', private_key: pem, token_uri: url };
+  await writeFile(join(directory, 'key.json'), JSON.stringify(key));
+  return googleTokens('monitoring.write', join(directory, 'key.json')).next;
+}
+
+async function oauth2Source(url: string): Promise<() => Promise<string>> {
+  const source = new TokenSource(configOf(url), systemClock);
+  return () => source.header(new AbortController().signal);
+}
+
+for (const [name, open] of Object.entries({ Google: googleSource, oauth2: oauth2Source })) {
+  test(`${name}: an unanswered token request times out, and the next one succeeds`, async (context) => {
+    const grant = (response: ServerResponse): void =>
+      void response
+        .setHeader('content-type', 'application/json')
+        .end('{"access_token":"fresh","expires_in":3600}');
+    let held: ServerResponse | undefined;
+    const { url } = await tokenServer(context, (_, response) => {
+      if (held === undefined) held = response;
+      else grant(response);
+    });
+    const clock = new VirtualClock();
+    context.mock.method(systemClock, 'after', clock.after.bind(clock));
+    const next = await open(url, context);
+    const first = assert.rejects(next(), /the token service did not respond/);
+    const unanswered = await until('the first request', async () => held);
+    clock.advance(tokenDeadlineMs);
+    await first;
+    assert.match(await next(), /fresh$/);
+    grant(unanswered);
+  });
+}

@@ -11,6 +11,7 @@ import { sendAndFollow } from './redirects.ts';
 import { requestErrorText } from './request_error.ts';
 import { readSecret } from './secret.ts';
 import { statusText } from './status.ts';
+import { withTokenDeadline } from './token_deadline.ts';
 
 const jwtBearer = 'urn:ietf:params:oauth:grant-type:jwt-bearer';
 /** A token is renewed this long before it expires. */
@@ -71,8 +72,10 @@ export class TokenSource {
     const nowMs = this.#clock.monotonicMs();
     if (this.#token !== undefined && nowMs < this.#token.expiresMs - expiryMarginMs)
       return this.#token.header;
-    // Concurrent callers share one request, which only the first caller's signal can abort.
-    this.#fetching ??= this.#fetch(secret, signal).finally(() => {
+    // Concurrent callers share one request, which the first caller's signal or the deadline aborts.
+    this.#fetching ??= withTokenDeadline(this.#clock, (late) =>
+      this.#fetch(secret, AbortSignal.any([signal, late])),
+    ).finally(() => {
       this.#fetching = undefined;
     });
     this.#token = await this.#fetching;

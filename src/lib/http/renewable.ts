@@ -1,6 +1,7 @@
 /** The libraries of the clouds read their credential files once. A new provider reads them again. */
 import { statSync } from 'node:fs';
 import { systemClock } from '../base/index.ts';
+import { withTokenDeadline } from './token_deadline.ts';
 
 const checkIntervalMs = 1_000;
 /** Limits new providers after refusals, so that a wrong permission does not flood the token service. */
@@ -19,8 +20,17 @@ export class Renewable<T> {
     this.#create = create;
   }
 
+  /** A provider that misses the deadline is replaced, because its later calls would wait for the same request. */
+  use<R>(request: (provider: T, signal: AbortSignal) => Promise<R>): Promise<R> {
+    return withTokenDeadline(systemClock, (signal) => {
+      const provider = this.#current();
+      signal.addEventListener('abort', () => this.discard(provider));
+      return request(provider, signal);
+    });
+  }
+
   /** The provider, which is replaced within a second after a file has changed. */
-  get(): T {
+  #current(): T {
     if (systemClock.monotonicMs() >= this.#checkedMs + checkIntervalMs) this.#check();
     this.#provider ??= this.#create();
     return this.#provider;

@@ -92,10 +92,11 @@ function entraTokens(env: NodeJS.ProcessEnv): Tokens {
     return new DefaultAzureCredential({ disableInstanceDiscovery: true });
   });
   return {
-    async next() {
-      const credential = await credentials.get();
-      return (await credential.getToken('https://storage.azure.com/.default')).token;
-    },
+    next: () =>
+      credentials.use(async (loading, abortSignal) => {
+        const credential = await loading;
+        return (await credential.getToken('https://storage.azure.com/.default', { abortSignal })).token;
+      }),
     refused: () => credentials.refused(),
   };
 }

@@ -1,6 +1,6 @@
 /** What the REST clients of Azure Blob Storage and Google Cloud Storage share. */
 import { XMLParser } from 'fast-xml-parser';
-import { errorText, systemClock } from '../../lib/base/index.ts';
+import { errorText } from '../../lib/base/index.ts';
 import type { CloudResponse, Tokens } from '../../lib/http/index.ts';
 import { ServiceError } from './remote_store.ts';
 
@@ -37,20 +37,12 @@ export function bodyOf({ status, headers, body }: CloudResponse, service: string
   );
 }
 
-const tokenDeadlineMs = 120_000;
-
-/** The value of an Authorization header. The libraries take no deadline, so this only stops waiting for them. */
+/** The value of an Authorization header. */
 export async function bearerOf(tokens: Tokens, cloud: string): Promise<string> {
-  const { promise: late, reject } = Promise.withResolvers<never>();
-  const timer = systemClock.after(tokenDeadlineMs, () =>
-    reject(new Error('the token service did not respond')),
-  );
   try {
-    return `Bearer ${await Promise.race([tokens.next(), late])}`;
+    return `Bearer ${await tokens.next()}`;
   } catch (cause) {
     throw new ServiceError(0, undefined, `no valid ${cloud} credentials: ${errorText(cause)}`);
-  } finally {
-    timer.cancel();
   }
 }
 

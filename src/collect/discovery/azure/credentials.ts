@@ -24,7 +24,9 @@ export async function azureTokens(config: AzureSdConfig): Promise<TokenSource> {
     credentialOf(config, options),
   );
   return async () => {
-    const result = await credentials.get().getToken(`${resourceManager}/.default`);
+    const result = await credentials.use((credential, abortSignal) =>
+      credential.getToken(`${resourceManager}/.default`, { abortSignal }),
+    );
     if (result === null) throw new Error('the credentials returned no token');
     return result.token;
   };
