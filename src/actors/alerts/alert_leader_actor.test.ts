@@ -242,3 +242,28 @@ test('an invalid query is refused and does not restart the dispatcher', async ()
   assert.equal(((await world.view(everything)) as unknown[]).length, 1);
   assert.equal(((await world.view({ ...everything, receiver: 'nobody' })) as unknown[]).length, 0);
 });
+
+test('a storm advances as fast as its intents are committed, and another page overtakes it', async () => {
+  const world = new World();
+  const commits: (() => void)[] = [];
+  world.receiver = new Promise(() => undefined);
+  world.elect({
+    config: () => ({ ...config, route: { ...config.route, groupBy: ['id'], groupIntervalMs: 3_600_000 } }),
+    commit: () => new Promise((resolve) => commits.push(resolve)),
+  });
+  const commitAll = async (): Promise<void> => {
+    assert.ok(commits.length <= 64, `${commits.length} intents wait for Raft`);
+    for (const commit of commits.splice(0)) commit();
+    await world.run(10);
+  };
+  await world.post(Array.from({ length: 2_000 }, (_, i) => ({ labels: { alertname: 'Storm', id: `${i}` } })));
+  await world.run(11_000);
+  await world.fire('Other');
+  await world.run(11_000);
+  await commitAll();
+  await commitAll();
+  assert.ok(world.sent.some(({ alerts }) => alerts[0]?.labels['alertname'] === 'Other'));
+  // The receiver has responded to none.
+  while (commits.length > 0) await commitAll();
+  assert.equal(world.sent.length, 2_001);
+});

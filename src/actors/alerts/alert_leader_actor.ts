@@ -117,6 +117,8 @@ export interface AlertLeaderDeps
 
 /** Interval for housekeeping and for retrying uncommitted outcomes. */
 const tickIntervalMs = 5_000;
+/** Without even a tick for this long, the process was paused. */
+const pauseMsMin = 6 * tickIntervalMs;
 /** Far longer than a sender waits. An older post could revive an alert that the dispatcher has since forgotten. */
 const ticketLifetimeMs = 60_000;
 
@@ -126,6 +128,8 @@ class AlertLeaderBehavior implements Behavior<AlertLeaderMessage> {
   readonly #dispatcher: Dispatcher;
   #steps: ClockSteps | undefined;
   #startedAtMs = 0;
+  /** On the monotonic clock. */
+  #lastMessageMs = 0;
   /** Silences are read when they are next needed, so that the cost of a change does not grow with their number. */
   #hasOldSilences = false;
   #isExpiring = false;
@@ -152,6 +156,7 @@ class AlertLeaderBehavior implements Behavior<AlertLeaderMessage> {
 
   started(context: ActorContext<AlertLeaderMessage>): void {
     this.#steps = new ClockSteps(context.clock);
+    this.#lastMessageMs = context.clock.monotonicMs();
     this.#startedAtMs = context.clock.nowMs();
     this.#carryOut(this.#dispatcher.start(this.#startedAtMs, this.#deps.restoreAlerts()), context);
     context.startPeriodic('housekeeping', tickIntervalMs, { type: 'tick' });
@@ -159,8 +164,7 @@ class AlertLeaderBehavior implements Behavior<AlertLeaderMessage> {
 
   receive(message: AlertLeaderMessage, context: ActorContext<AlertLeaderMessage>): void {
     const nowMs = context.clock.nowMs();
-    const stepMs = this.#steps?.take() ?? 0;
-    if (stepMs !== 0) this.#step({ kind: 'clockStepped', stepMs }, context);
+    this.#followClock(context);
     if (this.#hasOldSilences && message.type !== 'silences' && message.type !== 'alerts') {
       this.#hasOldSilences = false;
       this.#step({ kind: 'silences', silences: this.#deps.silences() }, context);
@@ -217,6 +221,15 @@ class AlertLeaderBehavior implements Behavior<AlertLeaderMessage> {
         this.#view(message, nowMs);
         break;
     }
+  }
+
+  /** Depending on the platform, a machine's sleep appears as a step of the wall clock or as a pause. */
+  #followClock(context: ActorContext<AlertLeaderMessage>): void {
+    const stepMs = this.#steps?.take() ?? 0;
+    if (stepMs !== 0) this.#step({ kind: 'clockStepped', stepMs }, context);
+    const durationMs = Math.floor(context.clock.monotonicMs() - this.#lastMessageMs);
+    this.#lastMessageMs += durationMs;
+    if (durationMs >= pauseMsMin) this.#step({ kind: 'paused', durationMs }, context);
   }
 
   #expireAcknowledgements(nowMs: number): void {
@@ -276,9 +289,10 @@ class AlertLeaderBehavior implements Behavior<AlertLeaderMessage> {
   }
 
   #unheardOf(alerts: readonly StoredAlert[]): StoredAlert[] {
-    const heard = this.#dispatcher.alerts.filter(({ updatedAtMs }) => updatedAtMs >= this.#startedAtMs);
-    const fingerprints = new Set(heard.map(({ fingerprint }) => fingerprint));
-    return alerts.filter(({ fingerprint }) => !fingerprints.has(fingerprint));
+    return alerts.filter(
+      ({ fingerprint }) =>
+        (this.#dispatcher.alert(fingerprint)?.updatedAtMs ?? -Infinity) < this.#startedAtMs,
+    );
   }
 
   #step(event: Parameters<Dispatcher['step']>[0], context: ActorContext<AlertLeaderMessage>): void {

@@ -5,6 +5,8 @@ import { isResolved, mergeAlerts, type StoredAlert } from './alert.ts';
 
 const allAlerts = { limit: 200_000 };
 const charactersPerAlert = 2_048;
+/** An alert with a distant end is probably not renewed, and must not outlast a pause by as much. */
+const extensionMsMax = 10 * 60_000;
 
 /** A user's large alert counts as several, so the limit also bounds the user's memory. */
 function weightOf({ consumer, labels, annotations, generatorUrl }: StoredAlert): number {
@@ -93,6 +95,16 @@ export class AlertStore {
         endsAtMs: alert.endsAtMs + stepMs,
         updatedAtMs: alert.updatedAtMs + stepMs,
       });
+    }
+    return this.values();
+  }
+
+  /** Gives the alerts that fired before a pause the time that they had left, and returns all alerts. */
+  extend(pausedMs: number, nowMs: number): IterableIterator<StoredAlert> {
+    for (const alert of this.values()) {
+      const endsAtMs = Math.min(alert.endsAtMs + pausedMs, nowMs + extensionMsMax);
+      if (endsAtMs > Math.max(nowMs, alert.endsAtMs))
+        this.#alerts.set(alert.fingerprint, { ...alert, endsAtMs });
     }
     return this.values();
   }

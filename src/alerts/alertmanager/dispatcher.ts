@@ -20,6 +20,7 @@ import {
   type NotifyRequest,
   warning,
 } from './effects.ts';
+import { FlushSchedule } from './flush_schedule.ts';
 import { GroupTable, groupsMax } from './group_table.ts';
 import { InheritedIntents } from './inherited_intents.ts';
 import { type LoggedIntegration, withLogKeys } from './log_slots.ts';
@@ -35,6 +36,7 @@ import {
   type Outcome,
 } from './notification_log.ts';
 import { isPartlyDelivered } from './partial_delivery.ts';
+import { PendingOutcomes } from './pending_outcomes.ts';
 import { type Integration, type IntegrationStatus, integrationsByReceiver } from './receivers.ts';
 import {
   alertsOfIntent,
@@ -75,6 +77,11 @@ export const defaultStartDelayMs = 5_000;
 /** Resolved alerts stay in the store this long, for inhibition and merging. */
 const resolvedRetentionMs = 15 * 60_000;
 const gcIntervalMs = 60_000;
+/**
+ * The most groups that one tick flushes, and the number of uncommitted intents at which flushes wait. A storm thus
+ * advances only as fast as Raft commits, and no flush waits for a receiver.
+ */
+const batchMax = 64;
 
 type Phase = 'inherited' | 'intent' | 'sending' | 'outcome';
 
@@ -86,12 +93,6 @@ interface InFlight {
   phase: Phase;
 }
 
-interface UncommittedOutcome {
-  readonly record: Outcome;
-  /** The record was proposed, and the result is pending. */
-  offered: boolean;
-}
-
 export class Dispatcher {
   readonly #options: DispatcherOptions;
   #config: AlertmanagerConfig;
@@ -101,11 +102,13 @@ export class Dispatcher {
   #integrations: ReadonlyMap<string, readonly Integration[]>;
   readonly #alerts: AlertStore;
   #groups = new GroupTable();
+  #schedule = new FlushSchedule();
+  /** The keys of the notifications whose first record is being committed. */
+  readonly #starting = new Set<string>();
   readonly #inFlight = new Map<string, InFlight>();
   /** The key in `#inFlight` for each integration and group, which has at most one notification in flight. */
   readonly #running = new Map<string, string>();
-  /** Outcomes that are not committed yet, by integration and group. This dispatcher treats them as committed. */
-  readonly #uncommitted = new Map<string, UncommittedOutcome>();
+  readonly #uncommitted = new PendingOutcomes();
   #slotCount = 0;
   #startAtMs = 0;
   readonly #inherited: InheritedIntents;
@@ -160,6 +163,10 @@ export class Dispatcher {
     return [...this.#alerts.values()];
   }
 
+  alert(fingerprint: string): StoredAlert | undefined {
+    return this.#alerts.get(fingerprint);
+  }
+
   get groups(): readonly AggregationGroup[] {
     return [...this.#groups.values()];
   }
@@ -169,11 +176,11 @@ export class Dispatcher {
     return this.#muting.acknowledgements.ended(this.#alerts, nowMs);
   }
 
-  /** The time of the next tick that has work; undefined if there is none until alerts arrive. */
+  /** The time of the next tick that has work; undefined if there is none until another event. */
   nextDueMs(): number | undefined {
-    let due = this.#inherited.nextDueMs;
-    for (const group of this.#groups.values()) due = Math.min(due ?? group.nextFlushMs, group.nextFlushMs);
-    return due;
+    const resumeMs = this.#inherited.nextDueMs;
+    const flushMs = this.#starting.size < batchMax ? this.#schedule.nextDueMs : undefined;
+    return flushMs === undefined ? resumeMs : Math.min(flushMs, resumeMs ?? flushMs);
   }
 
   step(event: DispatcherEvent, nowMs: number): DispatcherEffect[] {
@@ -203,6 +210,9 @@ export class Dispatcher {
         return [];
       case 'clockStepped':
         this.#clockStepped(event.stepMs);
+        return [];
+      case 'paused':
+        this.#replace(this.#alerts.extend(event.durationMs, nowMs));
         return [];
       case 'notified':
         return this.#notified(event.key, event.failure, nowMs);
@@ -261,7 +271,12 @@ export class Dispatcher {
     this.#startAtMs += stepMs;
     this.#inherited.shift(stepMs);
     for (const group of this.#groups.values()) group.nextFlushMs += stepMs;
-    for (const alert of this.#alerts.shift(stepMs)) {
+    this.#schedule = new FlushSchedule(this.#groups.values());
+    this.#replace(this.#alerts.shift(stepMs));
+  }
+
+  #replace(alerts: Iterable<StoredAlert>): void {
+    for (const alert of alerts) {
       this.#muting.inhibitor.put(alert);
       for (const group of this.#groupsWith(alert)) group.alerts.set(alert.fingerprint, alert);
     }
@@ -282,6 +297,7 @@ export class Dispatcher {
     }
     group.alerts.set(alert.fingerprint, alert);
     group.nextFlushMs = this.#firstFlushMs(group, alert, nowMs);
+    this.#schedule.add(group);
     this.#options.metrics?.groups.set(this.#groups.size);
     return [];
   }
@@ -308,16 +324,15 @@ export class Dispatcher {
 
   #tick(nowMs: number): DispatcherEffect[] {
     const effects = this.#resume(nowMs);
-    for (const outcome of this.#uncommitted.values()) {
-      if (outcome.offered) continue;
-      outcome.offered = true;
-      effects.push({ kind: 'persistOutcome', record: outcome.record });
-    }
-    for (const group of this.#groups.values()) {
-      if (group.nextFlushMs > nowMs) continue;
+    for (const record of this.#uncommitted.takeUnproposed(batchMax))
+      effects.push({ kind: 'persistOutcome', record });
+    for (let flushed = 0; flushed < batchMax && this.#starting.size < batchMax; flushed++) {
+      const group = this.#schedule.takeDue(nowMs);
+      if (group === undefined) break;
       group.nextFlushMs = nowMs + group.route.options.groupIntervalMs;
       effects.push(...this.#flush(group, nowMs));
       if (group.idle) this.#groups.delete(group.id);
+      else this.#schedule.add(group);
     }
     this.#options.metrics?.groups.set(this.#groups.size);
     return [...effects, ...this.#collectGarbage(nowMs)];
@@ -402,6 +417,7 @@ export class Dispatcher {
       ? { kind: 'persistOutcome', record: deliveredOutcome(request, nowMs, this.#options.retentionMs) }
       : { kind: 'persistIntent', record: { kind: 'intent', intent } };
     effects.push(effect);
+    this.#starting.add(intent.key);
     return intent.key;
   }
 
@@ -421,17 +437,16 @@ export class Dispatcher {
   }
 
   #entry(target: IntegrationKey): LogEntry | undefined {
-    return this.#uncommitted.get(integrationId(target))?.record.entry ?? this.#options.log.entry(target);
+    return this.#uncommitted.entry(integrationId(target)) ?? this.#options.log.entry(target);
   }
 
   #committed(record: NotificationRecord): DispatcherEffect[] {
     if (record.kind === 'outcome') {
-      for (const [id, outcome] of this.#uncommitted) {
-        if (outcome.record.key === record.key) this.#uncommitted.delete(id);
-      }
+      this.#uncommitted.delete(record.key);
       this.#conclude(record.key, isComplete(record));
       return [];
     }
+    this.#starting.delete(record.intent.key);
     const flight = this.#inFlight.get(record.intent.key);
     if (flight?.phase !== 'intent') return [];
     flight.phase = 'sending';
@@ -448,7 +463,7 @@ export class Dispatcher {
   }
 
   #resume(nowMs: number): DispatcherEffect[] {
-    return this.#inherited.takeDue(nowMs).flatMap((key): DispatcherEffect[] => {
+    return this.#inherited.takeDue(nowMs, batchMax).flatMap((key): DispatcherEffect[] => {
       const flight = this.#inFlight.get(key);
       if (flight?.phase !== 'inherited') return [];
       flight.phase = 'sending';
@@ -466,7 +481,7 @@ export class Dispatcher {
     if (record.kind === 'outcome') {
       const begun = this.#inFlight.get(record.key)?.request.intent;
       const intent = begun ?? record.entry;
-      if (intent !== undefined) this.#keepUncommitted(integrationId(intent), record);
+      if (intent !== undefined) this.#uncommitted.keep(integrationId(intent), record);
       this.#conclude(record.key, isComplete(record));
       if (begun === undefined) return [];
       // Logged once, however often the record is proposed.
@@ -474,6 +489,7 @@ export class Dispatcher {
       return [warning('Failed to commit the outcome of a notification; retrying', fields)];
     }
     const { key, receiver } = record.intent;
+    this.#starting.delete(key);
     const flight = this.#inFlight.get(key);
     if (flight === undefined || flight.phase !== 'intent') return [];
     const fields = { receiver, groupKey: record.intent.groupKey };
@@ -488,20 +504,13 @@ export class Dispatcher {
     ];
   }
 
-  #keepUncommitted(id: string, record: Outcome): void {
-    const before = this.#uncommitted.get(id)?.record;
-    // A failed attempt must not replace the record of an earlier delivery.
-    const kept = before?.entry !== undefined && record.entry === undefined ? before : record;
-    this.#uncommitted.set(id, { record: kept, offered: false });
-  }
-
   /** Applies an outcome from another node, unless the notification log has an entry that is at least as new. */
   #told(outcome: Outcome): void {
     const { entry } = outcome;
     if (entry === undefined) return;
     const known = this.#entry(entry);
     if (known === undefined || known.timestampMs < entry.timestampMs) {
-      this.#keepUncommitted(integrationId(entry), outcome);
+      this.#uncommitted.keep(integrationId(entry), outcome);
       const running = this.#running.get(integrationId(entry)) ?? '';
       if (this.#inFlight.get(running)?.phase === 'inherited') this.#conclude(running, true);
     }
@@ -527,10 +536,14 @@ export class Dispatcher {
     const flight = this.#inFlight.get(key);
     if (flight === undefined) return;
     const { intent } = flight.request;
-    const group =
-      this.#groups.get(flight.groupId ?? '') ?? this.groups.find((each) => each.key === intent.groupKey);
+    const group = this.#groups.get(flight.groupId ?? '') ?? this.#groupOf(flight.request);
     if (message === undefined) group?.errors?.delete(integrationId(intent));
     else if (group !== undefined) group.errors = new Map(group.errors).set(integrationId(intent), message);
+  }
+
+  #groupOf({ intent, alerts }: NotifyRequest): AggregationGroup | undefined {
+    const alert = this.#alerts.get(alerts[0]?.fingerprint ?? '');
+    return alert && this.#groupsWith(alert).find(({ key }) => key === intent.groupKey);
   }
 
   statusOf(group: AggregationGroup): IntegrationStatus[] {
@@ -551,6 +564,7 @@ export class Dispatcher {
     const flight = this.#inFlight.get(key);
     if (flight === undefined) return;
     this.#inFlight.delete(key);
+    this.#starting.delete(key);
     this.#running.delete(integrationId(flight.request.intent));
     const group = this.#groups.get(flight.groupId ?? '');
     if (group === undefined) return;
@@ -580,6 +594,7 @@ export class Dispatcher {
       const same = before.get(group.id);
       if (same !== undefined) group.inherit(same);
     }
+    this.#schedule = new FlushSchedule(this.#groups.values());
     return effects;
   }
 

@@ -24,6 +24,8 @@ export type DispatcherEvent =
   /** An attempt failed and will be retried. */
   | { readonly kind: 'retrying'; readonly key: string; readonly message: string }
   | { readonly kind: 'clockStepped'; readonly stepMs: number }
+  /** The process did not run for this long, so no sender could renew its alerts. */
+  | { readonly kind: 'paused'; readonly durationMs: number }
   /** A notification ended. */
   | { readonly kind: 'notified'; readonly key: string; readonly failure: NotifyFailure | undefined };
 

@@ -1,7 +1,7 @@
 /** When each notification that another leader began is sent again, unless that leader reports its outcome first. */
 export class InheritedIntents {
   readonly #delayMs: number;
-  /** By idempotency key. */
+  /** By idempotency key, earliest first. */
   readonly #dueMs = new Map<string, number>();
 
   constructor(delayMs: number) {
@@ -9,12 +9,12 @@ export class InheritedIntents {
   }
 
   get nextDueMs(): number | undefined {
-    let next: number | undefined;
-    for (const dueMs of this.#dueMs.values()) next = Math.min(next ?? dueMs, dueMs);
+    const [next] = this.#dueMs.values();
     return next;
   }
 
   add(key: string, nowMs: number): void {
+    this.#dueMs.delete(key);
     this.#dueMs.set(key, nowMs + this.#delayMs);
   }
 
@@ -27,9 +27,13 @@ export class InheritedIntents {
     for (const [key, dueMs] of this.#dueMs) this.#dueMs.set(key, dueMs + stepMs);
   }
 
-  takeDue(nowMs: number): string[] {
-    const due = [...this.#dueMs].filter(([, dueMs]) => dueMs <= nowMs).map(([key]) => key);
-    for (const key of due) this.#dueMs.delete(key);
+  takeDue(nowMs: number, countMax: number): string[] {
+    const due: string[] = [];
+    for (const [key, dueMs] of this.#dueMs) {
+      if (dueMs > nowMs || due.length === countMax) break;
+      this.#dueMs.delete(key);
+      due.push(key);
+    }
     return due;
   }
 }

@@ -126,6 +126,10 @@ export class NotificationLog {
     return this.#entries.get(entryKey(key));
   }
 
+  intent(key: string): Intent | undefined {
+    return this.#intents.get(key);
+  }
+
   /** Begun and not concluded, oldest first. */
   get intents(): readonly Intent[] {
     return [...this.#intents.values()];

@@ -40,7 +40,9 @@ function parseAlert(value: unknown, nowMs: number, resolveTimeoutMs: number): St
   const posted = value as Readonly<Record<string, unknown>>;
   const labels = Labels.fromPairs(textRecord(posted['labels'], 'labels'));
   if (labels.size === 0) throw new BadAlertError('at least one label pair required');
-  const givenEndMs = parseTime(posted['endsAt'], 'endsAt');
+  let givenEndMs = parseTime(posted['endsAt'], 'endsAt');
+  // Nodes follow a step of the clock at different moments, so a rule's node may be far behind this one.
+  if (posted['isFiring'] === true && givenEndMs !== undefined && givenEndMs <= nowMs) givenEndMs = undefined;
   const startsAtMs = parseTime(posted['startsAt'], 'startsAt') ?? givenEndMs ?? nowMs;
   const endsAtMs = givenEndMs ?? nowMs + resolveTimeoutMs;
   if (endsAtMs < startsAtMs) throw new BadAlertError('start time must be before end time');

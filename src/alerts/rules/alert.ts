@@ -20,6 +20,8 @@ export interface Alert {
   keepFiringSinceMs: number | undefined;
   /** Set if it fired before an evaluation gap. It is neither resolved nor sent until this time or until seen again. */
   unconfirmedUntilMs?: number | undefined;
+  /** Set if it fired before a jump in time. It keeps firing and being sent until this time or until seen again. */
+  heldUntilMs?: number | undefined;
   /** Found by the rule's first evaluation, so it may already have been firing in another group. */
   mayBeOlder?: true;
 }
@@ -60,6 +62,7 @@ export function shiftAlert(alert: Alert, stepMs: number): void {
   if (alert.resolvedAtMs !== undefined) alert.resolvedAtMs += stepMs;
   if (alert.keepFiringSinceMs !== undefined) alert.keepFiringSinceMs += stepMs;
   if (alert.unconfirmedUntilMs !== undefined) alert.unconfirmedUntilMs += stepMs;
+  if (alert.heldUntilMs !== undefined) alert.heldUntilMs += stepMs;
   // Force a resend, because the receiver's end time is based on the old clock.
   alert.lastSentAtMs = undefined;
 }

@@ -23,6 +23,7 @@ test('an alert without `for` fires at once and is written as ALERTS and ALERTS_F
       labels: { alertname: 'Down', instance: 'a', severity: 'page' },
       annotations: {},
       startsAt: '1970-01-01T00:01:00.000Z',
+      isFiring: true,
       mayBeOlder: true,
       endsAt: '1970-01-01T00:05:00.000Z',
       generatorURL: 'http://node:9090/graph?g0.expr=up+%3D%3D+0&g0.tab=1',

@@ -197,6 +197,7 @@ export class AlertingRule {
       known.value = found.value;
       known.annotations = found.annotations;
       if (known.unconfirmedUntilMs !== undefined) known.unconfirmedUntilMs = undefined;
+      if (known.heldUntilMs !== undefined) known.heldUntilMs = undefined;
       return;
     }
     const inheritedMs = this.inheritedActiveAtMs?.get(key) ?? 0;
@@ -331,6 +332,7 @@ export class AlertingRule {
 
   #keepsFiring(alert: Alert, timeMs: number): boolean {
     const { keepFiringForMs } = this.config;
+    if (alert.heldUntilMs !== undefined && timeMs < alert.heldUntilMs) return true;
     if (alert.state !== 'firing' || keepFiringForMs === 0) return false;
     alert.keepFiringSinceMs ??= timeMs;
     return timeMs - alert.keepFiringSinceMs < keepFiringForMs;

@@ -18,7 +18,7 @@ import { type BatchDeps, metricsWritten, QueryBatches } from './query_batches.ts
 import { RecordingRule } from './recording_rule.ts';
 import { alertsWithRefusedInputs, type RefusedInputs } from './refused_inputs.ts';
 import { type RestoreOptions, restoreForState } from './restore.ts';
-import { resumeRule } from './resume.ts';
+import { resumeAfterJump, resumeRule } from './resume.ts';
 import type { Rule } from './rule.ts';
 import { RuleOutput } from './rule_output.ts';
 import { type GroupSchedule, nextSlot, scheduleOf } from './schedule.ts';
@@ -251,7 +251,11 @@ export class RuleGroup {
   clockStepped(stepMs: number): void {
     const { intervalMs } = this.schedule;
     const shiftMs = Math.round(stepMs / intervalMs) * intervalMs;
-    if (shiftMs === 0) return;
+    if (shiftMs !== 0) this.#shift(shiftMs);
+    resumeAfterJump(this.alertingRules, stepMs, this.#deps.clock.nowMs());
+  }
+
+  #shift(shiftMs: number): void {
     this.#missedSteps?.forget();
     this.#gaps.forget();
     if (this.#lastSlotMs !== undefined) this.#lastSlotMs += shiftMs;
@@ -265,7 +269,8 @@ export class RuleGroup {
       this.clockStepped(slotMs - this.schedule.intervalMs - this.#lastSlotMs);
     // A predecessor under another placement key may have removed the metrics when it stopped.
     if (this.#evaluations === 0) this.#publishMetrics();
-    this.#countSlot(slotMs);
+    const missed = this.#countSlot(slotMs);
+    resumeAfterJump(this.alertingRules, missed * this.schedule.intervalMs, slotMs);
     this.lastEvaluationMs = this.#deps.clock.nowMs();
     const startMs = this.#deps.clock.monotonicMs();
     this.#busySinceMs ??= startMs;
@@ -296,13 +301,15 @@ export class RuleGroup {
     this.#deps.metrics?.lastEvaluation.set(group, this.lastEvaluationMs / 1000);
   }
 
-  #countSlot(slotMs: number): void {
+  /** Returns the number of slots that were missed before this one. */
+  #countSlot(slotMs: number): number {
     const group = { rule_group: this.key };
     const last = this.#lastSlotMs ?? slotMs - this.schedule.intervalMs;
     const missed = Math.max(0, Math.round((slotMs - last) / this.schedule.intervalMs) - 1);
     this.#deps.metrics?.iterationsMissed.inc(group, missed);
     this.#deps.metrics?.iterations.inc(group, missed + 1);
     this.#lastSlotMs = slotMs;
+    return missed;
   }
 
   async #evaluateRule(

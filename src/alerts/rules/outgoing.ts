@@ -34,6 +34,7 @@ export function postedAlert(alert: Alert, expr: string, options: OutgoingOptions
     startsAt: isoTime(alert.firedAtMs ?? alert.activeAtMs),
     endsAt: isoTime(alert.resolvedAtMs ?? alert.validUntilMs ?? alert.activeAtMs),
     generatorURL: generatorUrl(options.externalUrl, expr),
+    ...(alert.state === 'firing' && { isFiring: true }),
     ...(alert.mayBeOlder && { mayBeOlder: true }),
   };
 }

@@ -79,3 +79,13 @@ export async function resumeRule(rule: AlertingRule, options: ResumeOptions): Pr
   const ageMs = [...recorded.values()].reduce((least, one) => Math.min(least, one.ageMs), Infinity);
   return recorded.size === 0 || incomplete ? undefined : slotMs - ageMs;
 }
+
+/**
+ * For rules whose time has jumped, by a step of the clock or a pause of the process. Their inputs have no recent samples
+ * until the next scrapes, so firing alerts wait for those.
+ */
+export function resumeAfterJump(rules: readonly AlertingRule[], jumpMs: number, nowMs: number): void {
+  if (Math.abs(jumpMs) <= failoverMsMax) return;
+  for (const alert of rules.flatMap((rule) => rule.alerts))
+    if (alert.state === 'firing') alert.heldUntilMs ??= nowMs + warmUpMsMax;
+}

@@ -61,6 +61,8 @@ export interface PostedAlert {
   readonly generatorURL: string;
   /** See Alert. For the built-in Alertmanager only. */
   readonly mayBeOlder?: true;
+  /** For the built-in Alertmanager: the alert fires even if `endsAt` has passed by the leader's clock. */
+  readonly isFiring?: true;
 }
 
 /** Sends alerts to the notifier. Rejects if they were not accepted; they are then retried. */

@@ -61,7 +61,7 @@ export function entryFor(record: NotificationRecord, log: NotificationLog): Keye
     const expiresAtMs = Math.max(entry?.expiresAtMs ?? 0, intent.createdAtMs + entryRetentionMs);
     return keyedEntry(intent, { intent, ...(entry === undefined ? {} : { entry }) }, expiresAtMs);
   }
-  const begun = log.intents.find((intent) => intent.key === record.key);
+  const begun = log.intent(record.key);
   const target = begun ?? record.entry;
   if (target === undefined) return undefined;
   const entry = record.entry ?? log.entry(target);

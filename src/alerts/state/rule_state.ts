@@ -55,6 +55,7 @@ function toSaved({
   lastSentAtMs,
   validUntilMs,
   unconfirmedUntilMs,
+  heldUntilMs,
   ...rest
 }: Alert): SavedAlert {
   return { ...rest, labels: labels.flat, value: String(value) };

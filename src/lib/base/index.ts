@@ -7,6 +7,7 @@ export { noteStreamed } from './dead_buffers.ts';
 export { CodedError, errorText } from './errors.ts';
 export { FairPool, type PoolLimits } from './fair_pool.ts';
 export { Gate } from './gate.ts';
+export { Heap } from './heap.ts';
 export { createLogger, type LogFormat, type Logger, type LogLevel, logLevels, silentLogger } from './log.ts';
 export { beginShrinking, collectAfterRead, forgetStart, keepHeapSmall } from './memory.ts';
 export {

@@ -70,10 +70,11 @@ export function wireAlerting(
   const silences = new SilenceStore(cluster.raft, clock, limits, onRefusal);
   const unsent = flags.isShadow ? new UnsentAlerts(clock) : undefined;
   const sender = new AlertSender(endpoints, { clock, log, registry, unsent });
+  context.onStop(() => sender.stop());
   const quorum = new QuorumWatch(cluster, clock, flags.minorityAlertDelayMs);
   const sendAlerts: SendAlerts = (posted, fence, consumer) => {
     // Rule evaluation does not wait for external Alertmanagers.
-    void sender.send(posted);
+    sender.send(posted);
     return alerts.post(posted, fence, consumer && confinedConsumerPrefix + consumer);
   };
   const rules = wireRules(context, table, quorum, sendAlerts);

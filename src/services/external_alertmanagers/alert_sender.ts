@@ -1,5 +1,5 @@
 /**
- * Sends alerts to external Alertmanagers. Each gets every alert, independently of the others. Failed requests are not
+ * Sends alerts to external Alertmanagers. Each has its own queue and one request in flight. Failed requests are not
  * retried, because the rules resend firing alerts.
  */
 
@@ -8,6 +8,7 @@ import { DeliveryFailures } from '../../alerts/state/index.ts';
 import {
   type Clock,
   Counter,
+  delay,
   errorText,
   Gauge,
   type Logger,
@@ -17,11 +18,13 @@ import {
 } from '../../lib/base/index.ts';
 import { shownUrl } from '../../lib/http/index.ts';
 import { Labels, LabelsBuilder } from '../../lib/model/index.ts';
+import { AlertQueue, queueCapacity } from './alert_queue.ts';
 import type { AlertmanagerEndpoints, AlertReceiver } from './alertmanager_endpoints.ts';
 import type { UnsentAlerts } from './unsent_alerts.ts';
 
-/** Maximum number of alerts in flight over all Alertmanagers; further ones are dropped. */
-const underWayMax = 10_000;
+const alertsPerPostMax = 1_000;
+const stopDeadlineMs = 5_000;
+const stopPollMs = 20;
 const failureListedMs = 5 * 60_000;
 
 export interface AlertSenderOptions {
@@ -42,12 +45,16 @@ export class AlertSender {
   readonly #latency: Summary<PerAlertmanager>;
   readonly #dropped: Counter;
   readonly #failures: DeliveryFailures;
-  #underWay = 0;
+  /** Listed apart from failures, which the next success ends. */
+  readonly #overflows: DeliveryFailures;
+  /** By receiver ID. A queue exists while it is being sent. */
+  readonly #queues = new Map<string, AlertQueue>();
 
   constructor(endpoints: Pick<AlertmanagerEndpoints, 'receivers'>, options: AlertSenderOptions) {
     this.#endpoints = endpoints;
     this.#options = options;
     this.#failures = new DeliveryFailures(options.clock, failureListedMs);
+    this.#overflows = new DeliveryFailures(options.clock, failureListedMs);
     const registers = [options.registry];
     const labelNames = ['alertmanager'] as const;
     this.#sent = new Counter({
@@ -76,10 +83,10 @@ export class AlertSender {
       help: 'Total number of alerts dropped due to errors when sending to Alertmanager.',
       registers,
     });
-    const length = (): number => this.#underWay;
+    const length = (): number => Math.max(0, ...[...this.#queues.values()].map(({ size }) => size));
     new Gauge({
       name: 'prometheus_notifications_queue_length',
-      help: 'The number of alert notifications in the queue.',
+      help: 'The number of alert notifications in the longest queue.',
       registers,
       collect() {
         this.set(length());
@@ -89,17 +96,27 @@ export class AlertSender {
       name: 'prometheus_notifications_queue_capacity',
       help: 'The capacity of the alert notifications queue.',
       registers,
-    }).set(underWayMax);
+    }).set(queueCapacity);
   }
 
-  /** Resolves when every Alertmanager has answered or failed; never rejects. */
-  async send(alerts: readonly PostedAlert[]): Promise<void> {
-    await Promise.all(this.#endpoints.receivers().map((receiver) => this.#sendTo(receiver, alerts)));
+  send(alerts: readonly PostedAlert[]): void {
+    for (const receiver of this.#endpoints.receivers()) {
+      const kept = alerts.flatMap((alert) => relabeled(alert, receiver) ?? []);
+      if (this.#options.unsent !== undefined) this.#options.unsent.add(receiver.url, kept);
+      else this.#enqueue(receiver, kept);
+    }
+  }
+
+  /** Gives the queues a few seconds to empty. */
+  async stop(): Promise<void> {
+    const { clock } = this.#options;
+    const endMs = clock.monotonicMs() + stopDeadlineMs;
+    while (this.#queues.size > 0 && clock.monotonicMs() < endMs) await delay(clock, stopPollMs);
+    for (const queue of this.#queues.values()) this.#discard(queue, 'the node is stopping');
   }
 
   problems(): Problem[] {
-    return this.#failures
-      .list()
+    return [...this.#failures.list(), ...this.#overflows.list()]
       .filter(({ destination }) => this.#endpoints.receivers().some(({ url }) => url === destination))
       .map(({ destination, reason }) => ({
         code: 'external_alertmanager_failing',
@@ -108,20 +125,47 @@ export class AlertSender {
       }));
   }
 
-  async #sendTo(receiver: AlertReceiver, all: readonly PostedAlert[]): Promise<void> {
-    const alerts = all.flatMap((alert) => relabeled(alert, receiver) ?? []);
-    if (alerts.length === 0) return;
-    if (this.#options.unsent !== undefined) return this.#options.unsent.add(receiver.url, alerts);
-    if (this.#underWay + alerts.length > underWayMax) {
-      this.#dropped.inc(alerts.length);
-      return;
+  #enqueue({ id, url }: AlertReceiver, alerts: readonly PostedAlert[]): void {
+    const queue = this.#queues.get(id) ?? new AlertQueue();
+    const count = queue.add(alerts);
+    if (count > 0) {
+      this.#dropped.inc(count);
+      this.#overflows.failed(
+        url,
+        `its queue of ${queueCapacity} alerts was full, and the oldest were dropped`,
+      );
+      this.#options.log.warn(
+        { alertmanager: shownUrl(url), count },
+        'Alert notification queue full, dropping alerts',
+      );
     }
+    if (!this.#queues.has(id)) void this.#drain(id, queue);
+  }
+
+  async #drain(id: string, queue: AlertQueue): Promise<void> {
+    this.#queues.set(id, queue);
+    while (queue.size > 0) {
+      // A reload replaces the client.
+      const receiver = this.#endpoints.receivers().find((each) => each.id === id);
+      if (receiver === undefined) this.#discard(queue, 'their Alertmanager was removed');
+      else await this.#post(receiver, queue.take(alertsPerPostMax));
+    }
+    this.#queues.delete(id);
+  }
+
+  #discard(queue: AlertQueue, reason: string): void {
+    const count = queue.take(queue.size).length;
+    this.#dropped.inc(count);
+    if (count > 0) this.#options.log.warn({ count }, `Dropped queued alerts: ${reason}`);
+  }
+
+  /** Never rejects. */
+  async #post(receiver: AlertReceiver, alerts: readonly PostedAlert[]): Promise<void> {
     const { clock, log } = this.#options;
     const { url, timeoutMs, client } = receiver;
     const abort = new AbortController();
     const timer = clock.after(timeoutMs, () => abort.abort(new Error('context deadline exceeded')));
     const startedMs = clock.monotonicMs();
-    this.#underWay += alerts.length;
     this.#sent.inc({ alertmanager: url }, alerts.length);
     this.#errors.inc({ alertmanager: url }, 0);
     try {
@@ -136,7 +180,6 @@ export class AlertSender {
       log.error({ alertmanager: url, count: alerts.length, err: errorText(error) }, 'Error sending alerts');
     } finally {
       timer.cancel();
-      this.#underWay -= alerts.length;
       this.#latency.observe({ alertmanager: url }, (clock.monotonicMs() - startedMs) / 1000);
     }
   }
@@ -144,7 +187,7 @@ export class AlertSender {
 
 /** Applies the section's `alert_relabel_configs`; undefined if they drop the alert. */
 function relabeled(
-  { mayBeOlder: _, ...alert }: PostedAlert,
+  { mayBeOlder: _mayBeOlder, isFiring: _isFiring, ...alert }: PostedAlert,
   { alertRelabeler }: AlertReceiver,
 ): PostedAlert | undefined {
   const builder = new LabelsBuilder(Labels.fromRecord(alert.labels));

@@ -29,6 +29,8 @@ interface Section {
 
 /** Where alerts are to be posted, and how. */
 export interface AlertReceiver extends Pick<Section, 'alertRelabeler' | 'client'> {
+  /** The section and the URL. It stays the same through a reload. */
+  readonly id: string;
   readonly url: string;
   readonly timeoutMs: number;
 }
@@ -138,7 +140,13 @@ export class AlertmanagerEndpoints {
     return [...this.#sections].flatMap(([name, section]) => {
       const { alertRelabeler, client, endpoint } = section;
       const { timeoutMs } = endpoint;
-      return this.#activeOf(name, section).map((url) => ({ url, timeoutMs, alertRelabeler, client }));
+      return this.#activeOf(name, section).map((url) => ({
+        id: `${name} ${url}`,
+        url,
+        timeoutMs,
+        alertRelabeler,
+        client,
+      }));
     });
   }
 

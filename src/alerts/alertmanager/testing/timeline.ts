@@ -112,7 +112,8 @@ export class Timeline {
     while (this.nowMs < endMs) {
       this.nowMs = Math.min(endMs, this.nowMs + 1000);
       each();
-      this.step({ kind: 'tick' });
+      do this.step({ kind: 'tick' });
+      while ((this.#leader?.nextDueMs() ?? Infinity) <= this.nowMs);
     }
     return this.deliveries.slice(before).map((delivery) => delivery.text);
   }

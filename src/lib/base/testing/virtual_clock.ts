@@ -2,7 +2,7 @@
  * A clock that stands still until a test moves it. Timers run in the order of their due time; among equal ones in the
  * order in which they were set, or in an order drawn from a given Random.
  */
-import { assert, type Clock, type Random, type Timer } from '../index.ts';
+import { assert, type Clock, Heap, type Random, type Timer } from '../index.ts';
 
 interface Due {
   readonly atMs: number;
@@ -18,8 +18,7 @@ export class VirtualClock implements Clock {
   readonly #random: Random | undefined;
   #elapsedMs = 0;
   #orders = 0;
-  /** A binary heap by (atMs, order). */
-  readonly #heap: Due[] = [];
+  readonly #heap = new Heap(before);
   /** Cancelled ones stay in the heap until they come to its top. */
   #cancelled = 0;
 
@@ -41,27 +40,27 @@ export class VirtualClock implements Clock {
     this.#orders++;
     const order = this.#random === undefined ? this.#orders : this.#random.next();
     const due: Due = { atMs: this.#elapsedMs + Math.max(0, delayMs), order, run, state: 'waiting' };
-    this.#insert(due);
+    this.#heap.add(due);
     return { cancel: () => void this.#cancel(due) };
   }
 
   /** When the next timer is due on the monotonic clock; undefined when none is set. */
   get nextDueMs(): number | undefined {
     this.#dropCancelled();
-    return this.#heap[0]?.atMs;
+    return this.#heap.first?.atMs;
   }
 
   /** Timers set and neither run nor cancelled. */
   get pending(): number {
-    return this.#heap.length - this.#cancelled;
+    return this.#heap.items.length - this.#cancelled;
   }
 
   /** Moves to the next timer, if it is due by `untilMs` (monotonic), and runs that one alone. */
   runNext(untilMs: number = Number.POSITIVE_INFINITY): boolean {
     this.#dropCancelled();
-    const due = this.#heap[0];
+    const due = this.#heap.first;
     if (due === undefined || due.atMs > untilMs) return false;
-    this.#removeFirst();
+    this.#heap.removeFirst();
     this.#elapsedMs = Math.max(this.#elapsedMs, due.atMs);
     due.state = 'done';
     due.run();
@@ -78,7 +77,7 @@ export class VirtualClock implements Clock {
 
   /** Runs every pending timer early, without moving the time. */
   fireAll(): void {
-    for (const due of this.#heap.toSorted((a, b) => (before(a, b) ? -1 : 1))) {
+    for (const due of this.#heap.items.toSorted((a, b) => (before(a, b) ? -1 : 1))) {
       const { run } = due;
       if (this.#cancel(due)) run();
     }
@@ -95,42 +94,13 @@ export class VirtualClock implements Clock {
   }
 
   #dropCancelled(): void {
-    while (this.#heap[0]?.state === 'cancelled') {
-      this.#removeFirst();
+    while (this.#heap.first?.state === 'cancelled') {
+      this.#heap.removeFirst();
       this.#cancelled--;
     }
   }
-
-  #insert(due: Due): void {
-    const heap = this.#heap;
-    let at = heap.push(due) - 1;
-    while (at > 0) {
-      const above = (at - 1) >> 1;
-      if (before(heap[above], due)) break;
-      heap[at] = heap[above] as Due;
-      at = above;
-    }
-    heap[at] = due;
-  }
-
-  #removeFirst(): void {
-    const heap = this.#heap;
-    const last = heap.pop();
-    if (last === undefined || heap.length === 0) return;
-    let at = 0;
-    for (;;) {
-      const left = at * 2 + 1;
-      if (left >= heap.length) break;
-      const child = left + 1 < heap.length && before(heap[left + 1], heap[left]) ? left + 1 : left;
-      if (before(last, heap[child])) break;
-      heap[at] = heap[child] as Due;
-      at = child;
-    }
-    heap[at] = last;
-  }
 }
 
-function before(a: Due | undefined, b: Due | undefined): boolean {
-  if (a === undefined || b === undefined) return b === undefined;
+function before(a: Due, b: Due): boolean {
   return a.atMs < b.atMs || (a.atMs === b.atMs && a.order < b.order);
 }
