@@ -24,7 +24,7 @@ const overrunsMax = 3;
 /** Enough after most moves, and much cheaper to read than `stepsMax`. */
 const firstLookSteps = 3;
 /** Errors that stop once a failover is complete. */
-const transientCodes: readonly string[] = ['partial_data', 'unavailable'];
+const transientCodes: readonly string[] = ['partial_data', 'unavailable', 'shard_unavailable'];
 
 const isTransient = (error: unknown): boolean =>
   error instanceof CodedError && transientCodes.includes(error.code);
