@@ -252,7 +252,7 @@ test('a storm advances as fast as its intents are committed, and another page ov
     commit: () => new Promise((resolve) => commits.push(resolve)),
   });
   const commitAll = async (): Promise<void> => {
-    assert.ok(commits.length <= 64, `${commits.length} intents wait for Raft`);
+    assert.ok(commits.length <= 16, `${commits.length} intents wait for Raft`);
     for (const commit of commits.splice(0)) commit();
     await world.run(10);
   };

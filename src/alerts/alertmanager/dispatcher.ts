@@ -81,7 +81,7 @@ const gcIntervalMs = 60_000;
  * The most groups that one tick flushes, and the number of uncommitted intents at which flushes wait. A storm thus
  * advances only as fast as Raft commits, and no flush waits for a receiver.
  */
-const batchMax = 64;
+const batchMax = 16;
 
 type Phase = 'inherited' | 'intent' | 'sending' | 'outcome';
 

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
+import { CodedError } from '../../lib/base/index.ts';
 import {
   FloatHistogram,
   HistogramColumn,
@@ -26,7 +27,7 @@ const shared: SharedGroupState = {
 const stepInputs = { plannedReads: async () => [], hasOpenGaps: () => false, servingSinceMs: () => 0 };
 const complete = { vector: vector([{}, 1]), incomplete: false, warnings: [] };
 
-function recording(policy = 'hold', series: SeriesColumns[] = []) {
+function recording(policy = 'hold', series: SeriesColumns[] = [], errors: Error[] = []) {
   const text = `groups: [{name: g, interval: 1s, partial_data: ${policy}, rules: [{record: r, expr: up}]}]`;
   const [config] = parseRuleFile(text, 'rules.yml', {
     validateExpr: () => undefined,
@@ -36,7 +37,11 @@ function recording(policy = 'hold', series: SeriesColumns[] = []) {
   const group = world.group(
     config as RuleGroupConfig,
     {},
-    { stepInputs, readSeries: async () => ({ series, incomplete: false }) },
+    {
+      stepInputs,
+      readSeries: async () =>
+        errors.length > 0 ? Promise.reject(errors.shift()) : { series, incomplete: false },
+    },
   );
   return async (timeMs: number, response: object = {}): Promise<string[]> => {
     world.answers.set('up', { ...complete, ...response });
@@ -47,6 +52,13 @@ function recording(policy = 'hold', series: SeriesColumns[] = []) {
 test('a rule continues after the last step of its previous node', async () => {
   const labels = Labels.fromRecord({ __name__: 'r', gone: 'yes' });
   const at = recording('hold', [{ labels, timestamps: Float64Array.of(1000), values: Float64Array.of(1) }]);
+  assert.deepEqual(await at(4000), ['2000=1', '3000=1', '4000=1']);
+});
+
+test('steps are filled in although the first read precedes the shard table', async () => {
+  const labels = Labels.fromRecord({ __name__: 'r' });
+  const series = [{ labels, timestamps: Float64Array.of(1000), values: Float64Array.of(1) }];
+  const at = recording('hold', series, [new CodedError('shard_unavailable', 'no table yet')]);
   assert.deepEqual(await at(4000), ['2000=1', '3000=1', '4000=1']);
 });
 

@@ -26,3 +26,11 @@ test('the last outcome of each group is reported once, and again if the report f
   await outcomes.bring(tell);
   assert.deepEqual(told, ['2', '3']);
 });
+
+test('a hundred outcomes are reported in one round trip', () => {
+  const outcomes = new UncommittedOutcomes();
+  for (let i = 0; i < 100; i++) outcomes.add(outcome(`g${i}`, `${i}`));
+  let reported = 0;
+  void outcomes.bring(() => new Promise(() => reported++));
+  assert.equal(reported, 100);
+});

@@ -54,6 +54,7 @@ afterEach(async () => {
 /** Virtual time: a pause passes at once, unless it would pass the end. */
 class JumpClock implements Clock {
   time = 1_000_000;
+  readonly soon = (run: () => void): void => void setImmediate(run);
   readonly pauses: number[] = [];
   #deadline: { atMs: number; run: () => void } | undefined;
   nowMs = (): number => this.time;

@@ -7,6 +7,7 @@ import {
   backoffMs,
   type Clock,
   type Logger,
+  nextTurn,
   type Problem,
   pause,
   type Random,
@@ -60,6 +61,8 @@ interface Target extends ConfiguredNotifier {
   readonly throttle: Throttle;
   readonly senders: Senders;
   readonly settings: string;
+  /** The turn of the last retry that fell due. */
+  retryTurn: Promise<void>;
 }
 
 /** The integrations of one configuration; closed when it is replaced. */
@@ -78,6 +81,7 @@ export class Notifiers {
       settings: settingsDigest(each.config),
       client: createPostClient(each.config.httpConfig ?? config.global.httpConfig),
       throttle: new Throttle(),
+      retryTurn: Promise.resolve(),
       senders: new Senders(() => deps.peers?.list() ?? [], deps.clock),
     });
     this.#targets = new Map(
@@ -131,6 +135,7 @@ export class Notifiers {
           ? send().then(() => true)
           : (this.#deps.peers?.attempt(node, request, limited, receiverData) ?? false);
       failure = await this.#retry(
+        target,
         target.senders.attempts(attemptOn, limited),
         limited,
         stop,
@@ -188,6 +193,7 @@ export class Notifiers {
   }
 
   async #retry(
+    target: Target,
     send: () => Promise<void>,
     signal: AbortSignal,
     stop: AbortSignal,
@@ -211,6 +217,9 @@ export class Notifiers {
       const waitMs = Math.max(backoffMs(backoff, failures, random), last.retryAfterMs ?? 0);
       // The deadline or a shutdown may end the pause early; the loop condition handles both.
       await pause(clock, waitMs, AbortSignal.any([signal, stop]));
+      // Thousands of retries may fall due together, and Raft must run between them.
+      target.retryTurn = target.retryTurn.then(() => nextTurn(clock));
+      await target.retryTurn;
       if (stop.aborted && !signal.aborted) return { reason: 'contextCanceled', message: last.message };
       if (last.retryAfterMs === undefined) failures++;
     }

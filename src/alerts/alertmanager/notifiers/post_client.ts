@@ -12,7 +12,7 @@ import {
 
 /** How much of a response body goes into an error message. */
 const responseBytesMax = 1024;
-const connections = { perOriginMax: 8, idleMs: 5_000, connectTimeoutMs: 10_000, verifyAfterMs: 2_000 };
+const connections = { perOriginMax: 64, idleMs: 5_000, connectTimeoutMs: 10_000, verifyAfterMs: 2_000 };
 
 export interface PostResponse {
   readonly status: number;
