@@ -33,8 +33,9 @@ export function wireHealth(context: ClusterContext, targets: TargetAssigner, out
   const opinions = new SecondOpinions({ nodeId, trials, clock, peers: () => peersToAsk(cluster) });
   /** A demoted node scrapes nothing, and the targets of its sample may go away. */
   const substitutes = (): Suspect[] => {
-    const target = health.isDemoted && health.servesClients ? targets.anyTarget(random) : undefined;
-    return target === undefined ? [] : [{ ...target, kind: 'scrape', isLongSilent: true }];
+    const isOnProbation = health.isDemoted && health.servesClients && opinions.unreached.length === 0;
+    const target = isOnProbation ? targets.anyTarget(random) : undefined;
+    return target === undefined ? [] : [{ ...target, kind: 'scrape' }];
   };
   const monitor = new HealthMonitor({
     ...context,
