@@ -5,7 +5,6 @@
  */
 import { ByteFormatError, type ByteReader, type ByteWriter } from '../../base/index.ts';
 import { isCustomSchema, isExponentialSchema, sameBounds } from './bounds.ts';
-import { addCompensated } from './kahan.ts';
 import { BucketLayout, type BucketScale, HistogramCell, negativeKey } from './layout.ts';
 import type { HistogramRow, RowBuilder } from './row.ts';
 
@@ -17,7 +16,8 @@ interface Alignment {
   readonly source: BucketLayout;
   readonly target: BucketLayout;
   readonly union: BucketLayout;
-  readonly cells: readonly number[];
+  /** Cells that are neighbours in both: how many, and where the first one goes. */
+  readonly stretches: readonly { readonly length: number; readonly at: number }[];
 }
 
 /** The sums of neighbouring steps mostly have the same buckets, so one alignment serves a series' whole run. */
@@ -27,18 +27,37 @@ function align(source: BucketLayout, target: BucketLayout): Alignment {
   const last = lastAlignment;
   if (last?.source === source && (last.target === target || last.target.fits(target))) return last;
   const union = target.union(source);
-  lastAlignment = { source, target, union, cells: cellsIn(source, union) };
+  lastAlignment = { source, target, union, stretches: stretchesIn(source, union) };
   return lastAlignment;
 }
 
-function cellsIn({ keys, width }: BucketLayout, { keys: all }: BucketLayout): number[] {
-  const cells = new Array<number>(width);
-  for (let i = 0; i < Buckets; i++) cells[i] = i;
-  for (let i = 0, at = 0; i < keys.length; i++) {
+function stretchesIn({ keys }: BucketLayout, { keys: all }: BucketLayout): Alignment['stretches'] {
+  let last: { length: number; at: number } = { length: Buckets, at: 0 };
+  const stretches = [last];
+  for (let i = 0, at = 0; i < keys.length; i++, at++) {
     while ((all[at] as number) < (keys[i] as number)) at++;
-    cells[Buckets + i] = Buckets + at;
+    if (last.at + last.length === Buckets + at) last.length++;
+    else {
+      last = { length: 1, at: Buckets + at };
+      stretches.push(last);
+    }
   }
-  return cells;
+  return stretches;
+}
+
+/** Visits each cell of a layout with its place in a wider one. */
+function eachCell(stretches: Alignment['stretches'], visit: (cell: number, wide: number) => void): void {
+  let cell = 0;
+  for (const { length, at } of stretches) for (let i = 0; i < length; i++) visit(cell++, at + i);
+}
+
+/** Adds to the sum in `pairs[at]`, and what the rounding loses to the next element: Knuth's TwoSum. */
+function addToPair(pairs: Float64Array, at: number, value: number): void {
+  const before = pairs[at] as number;
+  const after = before + value;
+  const moved = after - before;
+  pairs[at] = after;
+  pairs[at + 1] = (pairs[at + 1] as number) + (before - (after - moved) + (value - moved));
 }
 
 /** No addition here gives -0, so it marks a bucket of the layout that none of the histograms had. */
@@ -46,83 +65,83 @@ const unused = -0;
 
 export class LayoutSum {
   layout: BucketLayout;
-  #sums: Float64Array;
-  /** What rounding has lost of each sum. */
-  #lost: Float64Array;
+  /** For each cell its sum, and what rounding has lost of it. */
+  #pairs: Float64Array;
 
   constructor(layout: BucketLayout) {
     this.layout = layout;
-    const cells = new Float64Array(layout.width * 2).fill(unused, Buckets, layout.width);
-    this.#sums = cells.subarray(0, layout.width);
-    this.#lost = cells.subarray(layout.width);
+    this.#pairs = new Float64Array(layout.width * 2);
+    for (let i = Buckets; i < layout.width; i++) this.#pairs[i * 2] = unused;
   }
 
   add({ layout, cells, offset, isCompact }: HistogramRow): void {
-    const targets = this.#cellsFor(layout);
-    const sums = this.#sums;
-    const lost = this.#lost;
-    for (let i = 0, { width } = layout; i < width; i++) {
-      const count = cells[offset + i] as number;
-      if (count === 0 && isCompact) continue;
-      // Knuth's TwoSum, which has no branch on the larger operand.
-      const at = targets[i] as number;
-      const value = count * factor + 0;
-      const before = sums[at] as number;
-      const after = before + value;
-      const moved = after - before;
-      const error = before - (after - moved) + (value - moved);
-      sums[at] = after;
-      lost[at] = Math.abs(after) === Number.POSITIVE_INFINITY ? 0 : (lost[at] as number) + error;
+    const stretches = this.#stretchesFor(layout);
+    const pairs = this.#pairs;
+    for (let k = 0, i = offset; k < stretches.length; k++) {
+      const { length, at } = stretches[k] as Alignment['stretches'][number];
+      for (let to = at * 2, end = i + length; i < end; i++, to += 2) {
+        const count = cells[i] as number;
+        if (count !== 0 || !isCompact) addToPair(pairs, to, count * factor + 0);
+      }
     }
   }
 
   /** Adds a sum of the same scale. */
   merge(other: LayoutSum): void {
-    const targets = this.#cellsFor(other.layout);
-    for (let i = 0; i < targets.length; i++) {
-      const at = targets[i] as number;
-      addCompensated(this.#sums, this.#lost, at, other.#sums[i] as number);
-      this.#lost[at] = (this.#lost[at] as number) + (other.#lost[i] as number);
-    }
+    eachCell(this.#stretchesFor(other.layout), (cell, own) => {
+      addToPair(this.#pairs, own * 2, other.#sum(cell));
+      this.#pairs[own * 2 + 1] = this.#lost(own) + other.#lost(cell);
+    });
   }
 
   /** What was added, times 2^-32. With `keepsLayout`, buckets that no histogram had may be there, empty. */
   scaledSum(builder: RowBuilder, keepsLayout = false): HistogramRow {
     const sum = keepsLayout ? this : this.#used();
     const row = builder.begin(sum.layout, 0);
-    for (let i = 0; i < sum.layout.width; i++)
-      row.cells[i] = (sum.#sums[i] as number) + (sum.#lost[i] as number);
+    for (let i = 0; i < sum.layout.width; i++) row.cells[i] = sum.#sum(i) + sum.#lost(i);
     return row;
   }
 
+  #sum(cell: number): number {
+    return this.#pairs[cell * 2] as number;
+  }
+
+  /** An infinite sum has lost nothing. */
+  #lost(cell: number): number {
+    return Math.abs(this.#sum(cell)) === Number.POSITIVE_INFINITY ? 0 : (this.#pairs[cell * 2 + 1] as number);
+  }
+
+  #set(cell: number, sum: number, lost: number): void {
+    this.#pairs[cell * 2] = sum;
+    this.#pairs[cell * 2 + 1] = lost;
+  }
+
   /** Widens the sum to the buckets of `source`. */
-  #cellsFor(source: BucketLayout): readonly number[] {
-    const { union, cells } = align(source, this.layout);
-    if (union.width > this.layout.width) {
-      const wider = new LayoutSum(union);
-      const moved = cellsIn(this.layout, union);
-      for (let i = 0; i < moved.length; i++) wider.#take(moved[i] as number, this, i);
-      this.#sums = wider.#sums;
-      this.#lost = wider.#lost;
-    }
+  #stretchesFor(source: BucketLayout): Alignment['stretches'] {
+    const { union, stretches } = align(source, this.layout);
+    if (union.width > this.layout.width) this.#widen(union);
     this.layout = union;
-    return cells;
+    return stretches;
+  }
+
+  #widen(union: BucketLayout): void {
+    const wider = new LayoutSum(union);
+    eachCell(stretchesIn(this.layout, union), (own, cell) =>
+      wider.#set(cell, this.#sum(own), this.#lost(own)),
+    );
+    this.#pairs = wider.#pairs;
   }
 
   /** Without the buckets that no histogram had. */
   #used(): LayoutSum {
     const { layout } = this;
-    const keys = layout.keys.filter((_, i) => !Object.is(this.#sums[Buckets + i], unused));
+    const keys = layout.keys.filter((_, i) => !Object.is(this.#sum(Buckets + i), unused));
     if (keys.length === layout.keys.length) return this;
     const used = new LayoutSum(BucketLayout.ofKeys(layout, keys));
-    const from = cellsIn(used.layout, layout);
-    for (let i = 0; i < from.length; i++) used.#take(i, this, from[i] as number);
+    eachCell(stretchesIn(used.layout, layout), (cell, own) =>
+      used.#set(cell, this.#sum(own), this.#lost(own)),
+    );
     return used;
-  }
-
-  #take(cell: number, from: LayoutSum, fromCell: number): void {
-    this.#sums[cell] = from.#sums[fromCell] as number;
-    this.#lost[cell] = from.#lost[fromCell] as number;
   }
 
   /**
@@ -138,10 +157,13 @@ export class LayoutSum {
     } else writer.f64(zeroThreshold);
     const sum = this.#used();
     const { keys, positiveCount, width } = sum.layout;
-    const hasLost = sum.#lost.some((value) => value !== 0);
+    let hasLost = false;
+    for (let i = 0; i < width && !hasLost; i++) hasLost = sum.#lost(i) !== 0;
     const writeCells = (from: number, to: number): void => {
-      writeScaled(writer, sum.#sums.subarray(from, to));
-      if (hasLost) writer.column(sum.#lost.subarray(from, to));
+      const sums: number[] = [];
+      for (let i = from; i < to; i++) sums.push(sum.#sum(i));
+      writeScaled(writer, sums);
+      for (let i = from; hasLost && i < to; i++) writer.f64(sum.#lost(i));
     };
     writer.u8(hasLost ? 1 : 0);
     writeCells(0, Buckets);
@@ -166,8 +188,7 @@ export class LayoutSum {
     readCells(readIndices(reader, 0, keys));
     readCells(readIndices(reader, negativeKey, keys));
     const read = new LayoutSum(BucketLayout.ofKeys(scale, keys));
-    read.#sums.set(sums);
-    read.#lost.set(lost);
+    for (let i = 0; i < sums.length; i++) read.#set(i, sums[i] as number, hasLost ? (lost[i] as number) : 0);
     return read;
   }
 }
@@ -236,7 +257,7 @@ const scaledTags = { floats: 0, integers: 1 } as const;
 const integerMax = 2 ** 48;
 
 /** Mostly the values are whole numbers times the factor. */
-function writeScaled(writer: ByteWriter, values: Float64Array): void {
+function writeScaled(writer: ByteWriter, values: readonly number[]): void {
   const whole = (value: number): boolean => {
     const count = value / factor;
     return Number.isInteger(count) && count >= 0 && count <= integerMax && !Object.is(count, -0);
@@ -247,7 +268,7 @@ function writeScaled(writer: ByteWriter, values: Float64Array): void {
     return;
   }
   writer.u8(scaledTags.floats);
-  writer.column(values);
+  for (const value of values) writer.f64(value);
 }
 
 function readScaled(reader: ByteReader, count: number, values: number[]): void {

@@ -183,6 +183,7 @@ export class HistogramRow {
 export class RowBuilder {
   /** Valid until the builder starts the next one. */
   readonly row: HistogramRow = new HistogramRow();
+  #memory: Float64Array = noCells;
 
   /** Starts a histogram whose cells are all 0. */
   begin(layout: BucketLayout, flags: number): HistogramRow {
@@ -193,7 +194,9 @@ export class RowBuilder {
 
   #start(layout: BucketLayout, flags: number): HistogramRow {
     const { row } = this;
-    if (row.cells.length < layout.width) row.cells = new Float64Array(layout.width);
+    const { width } = layout;
+    if (this.#memory.length < width) this.#memory = row.cells = new Float64Array(width);
+    else if (row.cells.length !== width) row.cells = this.#memory.subarray(0, width);
     row.layout = layout;
     row.flags = flags;
     return row;
@@ -310,7 +313,7 @@ export class RowBuilder {
   }
 }
 
-/** For one row, a loop is faster than `set` with a view. */
+/** For one row, `set` is faster than a loop only if it needs no new view. */
 export function copyCells(
   from: Float64Array,
   fromAt: number,
@@ -318,5 +321,6 @@ export function copyCells(
   at: number,
   count: number,
 ): void {
-  for (let i = 0; i < count; i++) to[at + i] = from[fromAt + i] as number;
+  if (count === from.length && count > 8) to.set(from, at);
+  else for (let i = 0; i < count; i++) to[at + i] = from[fromAt + i] as number;
 }

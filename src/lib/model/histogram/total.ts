@@ -126,19 +126,16 @@ export class HistogramTotal {
   }
 
   #sumOf(layout: BucketLayout): LayoutSum {
-    const at = this.#place(layout);
-    const there = this.#sums[at];
-    if (there !== undefined && compareLayouts(there.layout, layout) === 0) return there;
+    let at = 0;
+    for (; at < this.#sums.length; at++) {
+      const there = this.#sums[at] as LayoutSum;
+      const order = compareLayouts(there.layout, layout);
+      if (order === 0) return there;
+      if (order > 0) break;
+    }
     const sum = new LayoutSum(layout);
     this.#sums.splice(at, 0, sum);
     return sum;
-  }
-
-  /** Where the layout is or belongs. */
-  #place(layout: BucketLayout): number {
-    let at = 0;
-    while (at < this.#sums.length && compareLayouts((this.#sums[at] as LayoutSum).layout, layout) < 0) at++;
-    return at;
   }
 
   /** varint count, what was seen, hint; then nothing, the single histogram, or varint layouts and their sums. */

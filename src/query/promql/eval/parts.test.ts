@@ -100,3 +100,20 @@ test('only one part at a time counts against the memory limit', async () => {
   await run('sum(rate(m[5m]))', 2 * ofPart);
   await assert.rejects(run('sum(rate(m[5m]))', ofPart / 2), MemoryLimitError);
 });
+
+test('once the storage has refused a part, the next ones of that size are split without being read', async () => {
+  let refused = 0;
+  const parts = new PartedStorage().pieces.map(
+    (piece): Storage => ({
+      async select({ onTooLarge }) {
+        refused++;
+        return onTooLarge?.() ?? [];
+      },
+      split: async () => [piece],
+    }),
+  );
+  const storage = { select: async () => [], parts: () => parts };
+  const options = { limits: { memoryMax: 60_000 } };
+  const { samples } = await evaluatePartial(engine, 'sum(m)', range, storage, never, options);
+  assert.deepEqual([refused, samples.series], [1, series.length]);
+});

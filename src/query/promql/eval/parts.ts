@@ -124,7 +124,9 @@ class BatchReader {
         held?.release();
       }
       const bytes = held?.peakBytes ?? (yield* this.read(pieces, depth + 1));
-      this.#wasTooLarge[depth] = bytes > this.#bytesMax;
+      // A storage refuses parts below the limit of a batch too, and parts near a limit fall on both sides of it.
+      const keepsSplitting = pieces.length > 0 && this.#onTooLarge !== undefined;
+      this.#wasTooLarge[depth] = bytes > this.#bytesMax / (keepsSplitting ? 4 : 1);
       total += bytes;
     }
     // A failed query may still write to the buffer, so it is reused only after success.

@@ -155,40 +155,64 @@ function areIntegers(counts: Float64Array): boolean {
   return true;
 }
 
+/** Gives each new bucket the next column. A run mostly repeats the buckets of the one before, so few need a lookup. */
+class BucketColumns {
+  readonly #keys: number[] = [];
+  #highest = Number.NEGATIVE_INFINITY;
+  #next = 0;
+  #byKey: Map<number, number> | undefined;
+
+  get count(): number {
+    return HistogramCell.Buckets + this.#keys.length;
+  }
+
+  of(key: number): number {
+    const keys = this.#keys;
+    let at = this.#next < keys.length ? this.#next : 0;
+    if (key > this.#highest) at = keys.length;
+    else if (keys[at] !== key) at = this.#find(key);
+    if (at === keys.length) {
+      keys.push(key);
+      this.#byKey?.set(key, at);
+      this.#highest = Math.max(this.#highest, key);
+    }
+    this.#next = at + 1;
+    return HistogramCell.Buckets + at;
+  }
+
+  #find(key: number): number {
+    this.#byKey ??= new Map(this.#keys.map((known, at) => [known, at]));
+    return this.#byKey.get(key) ?? this.#keys.length;
+  }
+}
+
 /**
  * Numbers the columns in the order in which their buckets appear. `columnOf` has the column of each cell of each run, and
  * `starts` the position of each column's first element, followed by the end of the last.
  */
 function planColumns(runs: readonly Run[]): { columnOf: number[]; starts: number[] } {
-  const columnOf: number[] = [];
-  const lengths = [0, 0, 0];
-  const known = runs.length > 1 ? new Map<number, number>() : undefined;
-  const add = (column: number, rows: number): void => {
-    columnOf.push(column);
-    (lengths[column] as number) += rows;
-  };
-  const addSide = (spans: readonly Span[], sideAndSchema: number, rows: number): void => {
+  const columnOf = new Array<number>(runs.reduce((sum, { layout }) => sum + layout.width, 0));
+  const numbers = runs.length > 1 ? new BucketColumns() : undefined;
+  let cell = 0;
+  const addSide = (spans: readonly Span[], sideAndSchema: number): void => {
     let index = 0;
     for (const { offset, length } of spans) {
       index += offset;
-      for (let left = length; left > 0; left--) {
-        const key = index++ * 256 + sideAndSchema;
-        let column = known?.get(key);
-        if (column === undefined) {
-          column = lengths.push(0) - 1;
-          known?.set(key, column);
-        }
-        add(column, rows);
-      }
+      for (let left = length; left > 0; left--, cell++)
+        columnOf[cell] = numbers === undefined ? cell : numbers.of(index++ * 256 + sideAndSchema);
     }
   };
-  for (const { layout, rows } of runs) {
-    for (let cell = 0; cell < HistogramCell.Buckets; cell++) add(cell, rows);
-    addSide(layout.positiveSpans, layout.schema & 127, rows);
-    addSide(layout.negativeSpans, (layout.schema & 127) | 128, rows);
+  for (const { layout } of runs) {
+    for (let total = 0; total < HistogramCell.Buckets; total++) columnOf[cell++] = total;
+    addSide(layout.positiveSpans, layout.schema & 127);
+    addSide(layout.negativeSpans, (layout.schema & 127) | 128);
   }
-  const starts = [0];
-  for (const length of lengths) starts.push((starts.at(-1) as number) + length);
+  const starts = new Array<number>((numbers?.count ?? cell) + 1).fill(0);
+  let at = 0;
+  for (const { layout, rows } of runs)
+    for (const end = at + layout.width; at < end; at++)
+      (starts[(columnOf[at] as number) + 1] as number) += rows;
+  for (let k = 1; k < starts.length; k++) (starts[k] as number) += starts[k - 1] as number;
   return { columnOf, starts };
 }
 
@@ -218,8 +242,7 @@ export function decodeHistogramChunk(bytes: Uint8Array, target: ChunkTarget, rea
     for (let cell = 0; cell < width; cell++) {
       const own = columnOf[firstCell + cell] as number;
       const first = (next[own] as number) + skipped;
-      for (let i = first, at = offset + cell; i < first + count; i++, at += width)
-        cells[at] = all[i] as number;
+      spread(all, first, count, cells, offset + cell, width);
       (next[own] as number) += rows;
     }
     if (count > 0) {
@@ -236,6 +259,27 @@ export function decodeHistogramChunk(bytes: Uint8Array, target: ChunkTarget, rea
     firstCell += width;
     offset += count * width;
   }
+}
+
+/** Copies a column into rows, four elements at a time, which saves most of the loop's checks. */
+function spread(
+  column: Float64Array,
+  first: number,
+  count: number,
+  rows: Float64Array,
+  start: number,
+  width: number,
+): void {
+  const end = first + count;
+  let i = first;
+  let at = start;
+  for (; i + 4 <= end; i += 4, at += 4 * width) {
+    rows[at] = column[i] as number;
+    rows[at + width] = column[i + 1] as number;
+    rows[at + 2 * width] = column[i + 2] as number;
+    rows[at + 3 * width] = column[i + 3] as number;
+  }
+  for (; i < end; i++, at += width) rows[at] = column[i] as number;
 }
 
 function lazySamples(bytes: Uint8Array): (position: number) => FloatHistogram {

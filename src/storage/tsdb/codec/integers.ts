@@ -21,6 +21,7 @@ import {
   laneLimit,
   lanesBytes,
   sumLanes,
+  sumParts,
 } from './lanes.ts';
 import { PageFormatError } from './page_format_error.ts';
 import { Scratch } from './scratch.ts';
@@ -357,6 +358,11 @@ export function decodeIntegers(cursor: ByteCursor, count: number, out: Float64Ar
     walk.code = width;
     walk.base = base;
     decodeWalk(cursor, hasExceptions ? exceptionCount(cursor, restCount) : 0, out, outAt);
+    return;
+  }
+  if (order === 1 && !hasExceptions && (laneBits[width] as number) < 8) {
+    out[outAt] = first;
+    sumParts(cursor, restCount, width, base, out, outAt);
     return;
   }
   if (!hasExceptions) decodeLanes(cursor, restCount, width, base, out, restAt);

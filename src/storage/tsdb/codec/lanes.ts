@@ -126,6 +126,30 @@ export function sumLanes(steps: LaneSteps, from: number, to: number, out: Float6
   }
 }
 
+/** As `sumLanes`, for all of `count` lanes that are parts of bytes. */
+export function sumParts(
+  cursor: ByteCursor,
+  count: number,
+  code: number,
+  base: number,
+  out: Float64Array,
+  outAt: number,
+): void {
+  const bits = laneBits[code] as number;
+  const mask = (1 << bits) - 1;
+  const length = lanesBytes(code, count);
+  const at = cursor.take(length);
+  const { bytes } = cursor;
+  let sum = out[outAt] as number;
+  for (let into = outAt + 1, end = into + count, i = 0, shift = 0; into < end; into++) {
+    sum += base + (((bytes[at + i] as number) >> shift) & mask);
+    out[into] = sum;
+    if (++i < length) continue;
+    i = 0;
+    shift += bits;
+  }
+}
+
 function decodeParts(
   bytes: Uint8Array,
   at: number,

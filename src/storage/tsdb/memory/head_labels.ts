@@ -67,7 +67,8 @@ function* fromPairs(
       }
       // During a pause the pair may have gone, or its number may have been reused.
       if (pairs.uses(pair) === 0 || pairs.name(pair) !== label) continue;
-      if (!postings.some(pair, counts)) continue;
+      looks++;
+      if ((name !== undefined && found.has(pairs.value(pair))) || !postings.some(pair, counts)) continue;
       found.add(name === undefined ? label : pairs.value(pair));
       if (name === undefined) break;
     }
