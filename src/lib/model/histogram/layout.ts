@@ -169,7 +169,9 @@ export class BucketLayout implements LayoutFields {
   #regular(): boolean {
     this.#isRegular ??= this.usesCustomBuckets
       ? this.negativeCount === 0
-      : this.#startsOutside(this.positiveSpans) && this.#startsOutside(this.negativeSpans);
+      : this.zeroThreshold >= 0 &&
+        this.#startsOutside(this.positiveSpans) &&
+        this.#startsOutside(this.negativeSpans);
     return this.#isRegular;
   }
 
