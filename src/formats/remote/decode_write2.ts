@@ -224,7 +224,7 @@ export class RemoteWrite2Decoder {
   }
 
   #labelsOf(
-    refs: Int32Array,
+    refs: ArrayLike<number>,
     refFault: string | undefined,
   ): { readonly flat: string[]; readonly fault: string | undefined } {
     let fault = refFault;
@@ -264,7 +264,7 @@ export class RemoteWrite2Decoder {
       else reader.skipUnknown(tag, end, knownFields.exemplar);
     }
     if (numbers.includes(-1)) return;
-    const { flat, fault } = this.#labelsOf(Int32Array.from(numbers), undefined);
+    const { flat, fault } = this.#labelsOf(numbers, undefined);
     const labels = fault === undefined ? exemplarLabels(flat) : undefined;
     if (labels !== undefined) this.#assembly.addExemplar({ labels, value, timestampMs });
   }

@@ -184,7 +184,8 @@ export class WriteAssembly {
     if (place === next) roster.add(series);
     this.columns.assign(firstSample, place);
     if (exemplars.length === 0) return;
-    for (const exemplar of exemplars) this.#exemplars.push({ ref: place, ...exemplar });
+    for (const { labels, value, timestampMs } of exemplars)
+      this.#exemplars.push({ ref: place, labels, value, timestampMs });
     this.#seriesExemplars = [];
   }
 

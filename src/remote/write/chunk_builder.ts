@@ -154,7 +154,8 @@ export class ChunkBuilder {
     const entries = new Map(exemplars.map(({ id }) => [seriesOf(id), -1]));
     for (let at = 0; at < chunk.count; at++)
       if (entries.has(chunk.series[at] as number)) entries.set(chunk.series[at] as number, at);
-    for (const { id, ...exemplar } of exemplars) {
+    for (const exemplar of exemplars) {
+      const { id } = exemplar;
       const series = seriesOf(id);
       if (series < 0) {
         this.#relabeledAway.exemplars++;

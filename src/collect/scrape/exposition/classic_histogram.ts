@@ -2,12 +2,15 @@
  * One classic histogram while its series come in, and what it is as a native histogram with custom buckets
  * (Prometheus' convert_classic_histograms_to_nhcb).
  */
-import { customBucketsSchema, FloatHistogram } from '../../../lib/model/index.ts';
+import { CountList, customBucketsSchema, FloatHistogram } from '../../../lib/model/index.ts';
 
 /** Buckets of one histogram; far above what any client library makes. */
 const bucketsMax = 10_000;
 /** Empty buckets in a row that are kept as such where counts are integers. */
 const emptyMaxOfIntegers = 2;
+
+const buckets = new CountList();
+const customValues = new CountList();
 
 export class ClassicHistogram {
   #bounds: number[] = [];
@@ -58,27 +61,34 @@ export class ClassicHistogram {
     }
   }
 
-  /** Undefined when the numbers contradict each other. */
+  /** Undefined when the numbers contradict each other. Its counts and bounds are valid until the next call. */
   native(): FloatHistogram | undefined {
     if (this.#isBad) return undefined;
-    const bounds = this.#bounds.slice();
-    const counts = this.#counts.slice();
+    const bounds = this.#bounds;
+    const counts = this.#counts;
     const total = this.#hasCount ? this.#count : (counts.at(-1) ?? 0);
-    if (bounds.at(-1) !== Number.POSITIVE_INFINITY) {
-      bounds.push(Number.POSITIVE_INFINITY);
-      counts.push(total);
+    const hasInfinity = bounds.at(-1) === Number.POSITIVE_INFINITY;
+    if (Number.isNaN(total) || (hasInfinity && total !== counts.at(-1))) return undefined;
+    const isInteger = Number.isInteger(total) && counts.every(Number.isInteger);
+    buckets.length = 0;
+    customValues.length = 0;
+    let below = 0;
+    for (let i = 0; i < bounds.length - (hasInfinity ? 1 : 0); i++) {
+      customValues.push(bounds[i] as number);
+      buckets.push((counts[i] as number) - below);
+      below = counts[i] as number;
     }
-    if (total !== counts.at(-1)) return undefined;
-    const isInteger = counts.every(Number.isInteger);
+    buckets.push(total - below);
     const histogram = new FloatHistogram({
       schema: customBucketsSchema,
       count: total,
       sum: this.#sum,
-      positiveSpans: [{ offset: 0, length: bounds.length }],
-      positiveBuckets: Float64Array.from(counts, (count, i) => count - (counts[i - 1] ?? 0)),
-      customValues: Float64Array.from(bounds.slice(0, -1)),
+      positiveSpans: [{ offset: 0, length: buckets.length }],
+      positiveBuckets: buckets.view(),
+      customValues: customValues.view(),
       isInteger,
     });
+    if (!histogram.positiveBuckets.includes(0)) return histogram;
     return histogram.compact(isInteger ? emptyMaxOfIntegers : 0);
   }
 }

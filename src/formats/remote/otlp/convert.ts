@@ -2,7 +2,7 @@
 import { type DescMessage, fromBinary, type MessageShape } from '@bufbuild/protobuf';
 import * as otlp from '../../../../proto/gen/otlp/metrics_pb.ts';
 import { errorText } from '../../../lib/base/index.ts';
-import { type BatchExemplar, exemplarLabels } from '../../../lib/model/index.ts';
+import { type BatchExemplar, exemplarLabels, isExemplarTooLong } from '../../../lib/model/index.ts';
 import {
   type Attributes,
   malformed,
@@ -12,9 +12,6 @@ import {
   Temporality,
 } from './model.ts';
 import { valueText } from './value_text.ts';
-
-/** Beyond it an exemplar's attributes are left out, the ids are not (OpenMetrics 1.0, "Exemplars"). */
-const exemplarCharactersMax = 128;
 
 export function decodeResource(bytes: Uint8Array): Attributes {
   return attributesOf(decode(otlp.ResourceMetricsSchema, bytes).resource?.attributes);
@@ -48,13 +45,12 @@ export function decodeAttributes(bytes: Uint8Array): Attributes {
   return attributesOf(decode(otlp.KeyValueListSchema, bytes).values);
 }
 
-/** Undefined if the exemplar cannot be stored. */
+/** Undefined if the exemplar cannot be stored. One that is too long keeps only its IDs. */
 export function decodeExemplar(bytes: Uint8Array): Omit<BatchExemplar, 'ref'> | undefined {
   const { traceId, spanId, filteredAttributes, value, timeUnixNano } = decode(otlp.ExemplarSchema, bytes);
   const ids = [...idLabel('trace_id', traceId), ...idLabel('span_id', spanId)];
   const all = ids.concat(attributesOf(filteredAttributes).flat());
-  const isTooLong = all.length > ids.length && charactersOf(all) > exemplarCharactersMax;
-  const labels = exemplarLabels(isTooLong ? ids : all);
+  const labels = exemplarLabels(isExemplarTooLong(all) ? ids : all);
   return (
     labels && { labels, value: Number(value.value ?? 0), timestampMs: Number(timeUnixNano / 1_000_000n) }
   );
@@ -74,6 +70,3 @@ const attributesOf = (list: readonly otlp.KeyValue[] = []): Attributes =>
 /** An ID of all zeros means that there is none. */
 const idLabel = (name: string, id: Uint8Array): string[] =>
   id.every((byte) => byte === 0) ? [] : [name, Buffer.from(id).toString('hex')];
-
-const charactersOf = (texts: readonly string[]): number =>
-  texts.reduce((sum, text) => sum + [...text].length, 0);

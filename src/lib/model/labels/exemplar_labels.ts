@@ -6,14 +6,11 @@ const exemplarCharactersMax = 128;
 
 /** The labels given as name, value, name, value...; undefined when they are too long, or when a name comes twice. */
 export function exemplarLabels(pairs: readonly string[]): Labels | undefined {
-  let characters = 0;
+  if (isExemplarTooLong(pairs)) return undefined;
+  // Most exemplars have only a trace ID.
+  if (pairs.length === 2 && pairs[1] !== '') return Labels.fromSortedFlat(pairs.slice());
   const list: [string, string][] = [];
-  for (let i = 0; i < pairs.length; i += 2) {
-    const pair: [string, string] = [pairs[i] as string, pairs[i + 1] as string];
-    characters += characterCount(pair[0]) + characterCount(pair[1]);
-    if (characters > exemplarCharactersMax) return undefined;
-    list.push(pair);
-  }
+  for (let i = 0; i < pairs.length; i += 2) list.push([pairs[i] as string, pairs[i + 1] as string]);
   try {
     return Labels.fromPairs(list);
   } catch (error) {
@@ -22,11 +19,12 @@ export function exemplarLabels(pairs: readonly string[]): Labels | undefined {
   }
 }
 
-/** A surrogate pair is one character. */
-function characterCount(text: string): number {
-  // Texts that are too long anyway need not be counted; a character takes two units at most.
-  if (text.length > exemplarCharactersMax * 2) return text.length;
-  let count = 0;
-  for (const _ of text) count++;
-  return count;
+/** Whether these names and values exceed the limit. A character takes one or two UTF-16 units. */
+export function isExemplarTooLong(texts: readonly string[]): boolean {
+  let units = 0;
+  for (const text of texts) units += text.length;
+  if (units <= exemplarCharactersMax) return false;
+  return (
+    units > exemplarCharactersMax * 2 || texts.flatMap((text) => [...text]).length > exemplarCharactersMax
+  );
 }

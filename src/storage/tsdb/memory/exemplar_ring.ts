@@ -4,11 +4,14 @@
  * out of order are refused by Prometheus' rules (tsdb/exemplar.go): a series' exemplars of one time must rise in value,
  * because a native histogram has one for each of several buckets; older ones are taken within the out-of-order window.
  */
-import { type BatchExemplar, type Labels, type Matcher, matchesAll } from '../../../lib/model/index.ts';
+import {
+  type BatchExemplar,
+  isExemplarTooLong,
+  Labels,
+  type Matcher,
+  matchesAll,
+} from '../../../lib/model/index.ts';
 import type { ExemplarMetrics } from './exemplar_metrics.ts';
-
-/** Characters of all names and values of an exemplar's labels (OpenMetrics 1.0, "Exemplars"). */
-const exemplarLabelCharactersMax = 128;
 
 export type StoredExemplar = Omit<BatchExemplar, 'ref'>;
 
@@ -24,7 +27,7 @@ export const ExemplarVerdict = {
   /** There already: accepted silently. */
   duplicate: 1,
   outOfOrder: 2,
-  /** Its labels exceed `exemplarLabelCharactersMax`. */
+  /** Its labels exceed 128 characters. */
   tooLong: 3,
   /** The ring holds none. */
   disabled: 4,
@@ -39,9 +42,13 @@ interface Series {
   newest: Entry | undefined;
 }
 
+/** A full ring overwrites its entries: new ones would all live long enough to be copied by the garbage collector. */
 interface Entry {
-  readonly series: Series;
-  readonly exemplar: StoredExemplar;
+  series: Series;
+  /** Of the exemplar's labels. */
+  readonly flat: string[];
+  value: number;
+  timestampMs: number;
   older: Entry | undefined;
   newer: Entry | undefined;
 }
@@ -73,17 +80,17 @@ export class ExemplarRing {
 
   add(shard: number, seriesLabels: Labels, exemplar: StoredExemplar): ExemplarVerdict {
     if (this.#entriesMax === 0) return ExemplarVerdict.disabled;
-    if (characters(exemplar.labels) > exemplarLabelCharactersMax) return ExemplarVerdict.tooLong;
+    if (isExemplarTooLong(exemplar.labels.flat)) return ExemplarVerdict.tooLong;
     const key = seriesLabels.key();
     const known = this.#shards.get(shard)?.get(key);
     const verdict = known === undefined ? ExemplarVerdict.ok : this.#judge(known, exemplar);
     if (verdict === ExemplarVerdict.outOfOrder) this.#metrics?.outOfOrder.inc();
     if (verdict !== ExemplarVerdict.ok) return verdict;
-    const { labels, value, timestampMs } = exemplar;
     const isFull = this.#entries.length === this.#entriesMax;
     if (isFull) this.#unlink(this.#entries[this.#next] as Entry);
-    const series = this.#open(shard, key, seriesLabels);
-    const entry = { series, exemplar: { labels, value, timestampMs }, older: undefined, newer: undefined };
+    // A series is closed when its last entry is unlinked.
+    const series = known?.oldest === undefined ? this.#open(shard, key, seriesLabels) : known;
+    const entry = entryOf(series, exemplar, isFull ? this.#entries[this.#next] : undefined);
     link(entry);
     if (isFull) {
       this.#entries[this.#next] = entry;
@@ -106,8 +113,8 @@ export class ExemplarRing {
       if (!anyOf.some((matchers) => matchesAll(matchers, labels))) continue;
       const exemplars: StoredExemplar[] = [];
       for (let entry = oldest; entry !== undefined; entry = entry.newer) {
-        const { timestampMs } = entry.exemplar;
-        if (timestampMs >= fromMs && timestampMs <= toMs) exemplars.push(entry.exemplar);
+        const { timestampMs } = entry;
+        if (timestampMs >= fromMs && timestampMs <= toMs) exemplars.push(exemplarOf(entry));
       }
       if (exemplars.length > 0) response.push({ labels, exemplars });
     }
@@ -145,9 +152,9 @@ export class ExemplarRing {
   #judge({ oldest, newest }: Series, exemplar: StoredExemplar): ExemplarVerdict {
     if (oldest === undefined || newest === undefined) return ExemplarVerdict.ok;
     const { timestampMs } = exemplar;
-    const newestMs = newest.exemplar.timestampMs;
+    const newestMs = newest.timestampMs;
     if (timestampMs === newestMs) {
-      const order = compareAtOneTime(exemplar, newest.exemplar);
+      const order = compareAtOneTime(exemplar, exemplarOf(newest));
       if (order === 0) return ExemplarVerdict.duplicate;
       return order < 0 ? ExemplarVerdict.outOfOrder : ExemplarVerdict.ok;
     }
@@ -155,7 +162,7 @@ export class ExemplarRing {
     if (timestampMs <= newestMs - this.outOfOrderWindowMs) return ExemplarVerdict.outOfOrder;
     // Among older ones the time alone decides: looking at each would cost too much.
     const before = lastAtOrBefore(newest, timestampMs);
-    return before?.exemplar.timestampMs === timestampMs ? ExemplarVerdict.duplicate : ExemplarVerdict.ok;
+    return before?.timestampMs === timestampMs ? ExemplarVerdict.duplicate : ExemplarVerdict.ok;
   }
 
   #open(shard: number, key: string, labels: Labels): Series {
@@ -208,10 +215,30 @@ export class ExemplarRing {
   }
 }
 
+/** An entry that is yet to be linked. */
+function entryOf(
+  series: Series,
+  { labels, value, timestampMs }: StoredExemplar,
+  unused: Entry | undefined,
+): Entry {
+  const { flat } = labels;
+  if (unused?.flat.length !== flat.length)
+    return { series, flat: flat.slice(), value, timestampMs, older: undefined, newer: undefined };
+  for (let i = 0; i < flat.length; i++) unused.flat[i] = flat[i] as string;
+  unused.series = series;
+  unused.value = value;
+  unused.timestampMs = timestampMs;
+  return unused;
+}
+
+function exemplarOf({ flat, value, timestampMs }: Entry): StoredExemplar {
+  return { labels: Labels.fromSortedFlat(flat.slice()), value, timestampMs };
+}
+
 /** Puts an entry into its series' list, after those that are not newer. */
 function link(entry: Entry): void {
-  const { series, exemplar } = entry;
-  const older = lastAtOrBefore(series.newest, exemplar.timestampMs);
+  const { series, timestampMs } = entry;
+  const older = lastAtOrBefore(series.newest, timestampMs);
   const newer = older === undefined ? series.oldest : older.newer;
   entry.older = older;
   entry.newer = newer;
@@ -223,7 +250,7 @@ function link(entry: Entry): void {
 
 function lastAtOrBefore(newest: Entry | undefined, timestampMs: number): Entry | undefined {
   let entry = newest;
-  while (entry !== undefined && entry.exemplar.timestampMs > timestampMs) entry = entry.older;
+  while (entry !== undefined && entry.timestampMs > timestampMs) entry = entry.older;
   return entry;
 }
 
@@ -231,11 +258,4 @@ function lastAtOrBefore(newest: Entry | undefined, timestampMs: number): Entry |
 function compareAtOneTime(a: StoredExemplar, b: StoredExemplar): number {
   if (Object.is(a.value, b.value) || a.value === b.value) return a.labels.compare(b.labels);
   return a.value < b.value || Number.isNaN(b.value) ? -1 : 1;
-}
-
-function characters(labels: Labels): number {
-  let count = 0;
-  for (const text of labels.flat)
-    for (const _ of text) if (++count > exemplarLabelCharactersMax) return count;
-  return count;
 }

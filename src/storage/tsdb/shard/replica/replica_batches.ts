@@ -113,8 +113,13 @@ export class ReplicaBatches {
     };
   }
 
-  #exemplar({ id, ...exemplar }: RecordExemplar): NonNullable<WriteBatch['exemplars']>[number] {
-    return { ref: this.#placeOf(id), ...exemplar };
+  #exemplar({
+    id,
+    labels,
+    value,
+    timestampMs,
+  }: RecordExemplar): NonNullable<WriteBatch['exemplars']>[number] {
+    return { ref: this.#placeOf(id), labels, value, timestampMs };
   }
 
   #placeOf(id: number): number {

@@ -50,7 +50,12 @@ export class SentRecords {
     const count = refs.length;
     if (count > this.#ids.length) this.#ids = new Uint32Array(count * 2);
     for (let i = 0; i < count; i++) this.#ids[i] = numberOf(refs[i] as number);
-    const exemplars = batch.exemplars?.map(({ ref, ...exemplar }) => ({ id: numberOf(ref), ...exemplar }));
+    const exemplars = batch.exemplars?.map(({ ref, labels, value, timestampMs }) => ({
+      id: numberOf(ref),
+      labels,
+      value,
+      timestampMs,
+    }));
     encodeSamples(
       into,
       {
