@@ -24,7 +24,6 @@ export default async function* changes(): AsyncGenerator<Figure> {
       }
     const form = new URLSearchParams({
       'match[]': '{job="app"}',
-      limit: '100',
       start: `${startMs / 1000}`,
       end: `${endMs / 1000}`,
     });

@@ -56,5 +56,7 @@ export default async function* hitRate(): AsyncGenerator<Figure> {
   }
   const quiet: Outcome[] = [];
   for (let at = 0; at < seedsPerKind; at++) quiet.push(await rankOfCause(firstSeed + at, 'none'));
+  const empty = quiet.filter(({ view }) => view.changes.length === 0);
+  yield { figure: 'no incident: nothing listed', unit: '%', value: (100 * empty.length) / quiet.length };
   yield { figure: 'no incident: median of the top scores', unit: '', value: topScore(quiet) };
 }

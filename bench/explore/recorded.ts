@@ -11,10 +11,10 @@ import { type Fault, recordingsIn } from '../workload/recordings.ts';
 
 const rangeMs = 240_000;
 
-/** In the order of the page: the groups, and then the changes. */
-const namedServices = ({ groups, changes }: ChangesView): string[] => [
+/** In the order of the page: the groups, the changes, and the slight ones behind "Show more". */
+const namedServices = ({ groups, changes, slightChanges }: ChangesView): string[] => [
   ...groups.filter(({ label }) => label === 'service').map(({ value }) => value),
-  ...changes.flatMap(({ labels }) => labels['service'] ?? []),
+  ...[...changes, ...slightChanges].flatMap(({ labels }) => labels['service'] ?? []),
 ];
 
 function byLargestDeviation(series: readonly SeriesColumns[], start: number, view: ChangesView): string[] {
@@ -46,6 +46,7 @@ async function ranksOf({ service, kind, startMs }: Fault, series: readonly Serie
     [...new Set(named)].indexOf(service) + 1 || Number.POSITIVE_INFINITY;
   return {
     kind,
+    standingOut: rankIn(namedServices({ ...data, slightChanges: [] })),
     own: rankIn(namedServices(data)),
     simple: rankIn(byLargestDeviation(series, startMs / 1000, data)),
   };
@@ -59,6 +60,11 @@ export default async function* recorded(): AsyncGenerator<Figure> {
   }
   for (const { name, series, faults } of recordingsIn(directory)) {
     const all = await Promise.all(faults.map((fault) => ranksOf(fault, series)));
+    yield {
+      figure: `${name}, without slight changes: among the first 5`,
+      value: all.filter(({ standingOut }) => standingOut <= 5).length,
+      unit: `of ${all.length} incidents`,
+    };
     const byKind = Map.groupBy(all, ({ kind }) => kind.replace(/_.*/, ''));
     for (const [kind, ranks] of [['all', all] as const, ...byKind])
       for (const first of [1, 3, 5])

@@ -64,6 +64,8 @@ export interface ChangesView {
   readonly series: number;
   readonly groups: readonly ChangeGroup[];
   readonly changes: readonly Change[];
+  /** The next in rank, which do not stand out. A quiet time has them too. */
+  readonly slightChanges: readonly Change[];
 }
 
 export interface EmptyReason {

@@ -28,10 +28,7 @@ test('a cluster of two nodes', async (context) => {
       );
       const { changes } = JSON.parse(text).data as ChangesView;
       if (user === 'shop') assert.doesNotMatch(text, /vault|bank/);
-      return changes
-        .filter(({ score }) => score >= 2)
-        .map(({ metric, labels }) => `${metric} ${Object.values(labels)}`.trim())
-        .sort();
+      return changes.map(({ metric, labels }) => `${metric} ${Object.values(labels)}`.trim()).sort();
     };
     const shop = ['shop_latency_seconds_sum web-4', 'shop_requests_total 500,web-4,/checkout'];
     const sorted = (lines: string[]): string[] => lines.map((line) => line.split(/[ ,]/).sort().join(' '));

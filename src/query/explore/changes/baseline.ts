@@ -11,9 +11,16 @@ export interface Baseline {
   readonly median: number;
   /** The mean distance from the median, outside earlier incidents. */
   readonly variation: number;
+  /** The variation over the mean difference of successive values: below 1 for noise, and higher for a column that drifts. */
+  readonly drift: number;
+  /** Up to each step, the sum of the distances and their number. Valid until the next `baselineOf`. */
+  readonly sums: Float64Array;
+  readonly counts: Uint8Array;
 }
 
 const sorted = new Float64Array(baselineSteps);
+const sums = new Float64Array(baselineSteps + 1);
+const counts = new Uint8Array(baselineSteps + 1);
 const isLeftOut = new Uint8Array(baselineSteps);
 
 /** The median distance of the first `count` sorted values from their median. */
@@ -38,15 +45,22 @@ function markIncidents(column: Float64Array, median: number, distanceMin: number
   }
 }
 
+/** A few values lie closer to their own median than later ones will. */
+const meanDistance = (sum: number, count: number): number => sum / Math.max(1, count - baselineValuesMin);
+
 /** Undefined if the baseline has fewer than `valuesMin` values. */
 export function baselineOf(column: Float64Array, valuesMin: number): Baseline | undefined {
   let count = 0;
+  let isSorted = true;
   for (let at = 0; at < baselineSteps; at++) {
     const value = column[at] as number;
-    if (!Number.isNaN(value)) sorted[count++] = value;
+    if (Number.isNaN(value)) continue;
+    if (count > 0 && value < (sorted[count - 1] as number)) isSorted = false;
+    sorted[count++] = value;
   }
   if (count < valuesMin) return undefined;
-  const median = sorted.subarray(0, count).sort()[count >> 1] as number;
+  if (!isSorted) sorted.subarray(0, count).sort();
+  const median = sorted[count >> 1] as number;
   let peak = 0;
   for (let at = baselineSteps; at < column.length; at++)
     peak = Math.max(peak, Math.abs((column[at] as number) - median) || 0);
@@ -54,15 +68,28 @@ export function baselineOf(column: Float64Array, valuesMin: number): Baseline | 
   markIncidents(column, median, Math.max(incident.distanceMin * medianDistance(count), peak / 4));
   let sum = 0;
   let kept = 0;
+  let path = 0;
+  let previous = Number.NaN;
   for (let at = 0; at < baselineSteps; at++) {
     const distance = Math.abs((column[at] as number) - median);
-    if (Number.isNaN(distance) || isLeftOut[at] === 1) continue;
-    sum += distance;
-    kept++;
+    if (!Number.isNaN(distance) && isLeftOut[at] === 0) {
+      sum += distance;
+      kept++;
+      path += Math.abs((column[at] as number) - previous) || 0;
+      previous = column[at] as number;
+    }
+    sums[at + 1] = sum;
+    counts[at + 1] = kept;
   }
-  // A few values lie closer to their own median than later ones will.
-  return { median, variation: sum / Math.max(1, kept - baselineValuesMin) };
+  return { median, variation: meanDistance(sum, kept), drift: path > 0 ? sum / path : 0, sums, counts };
 }
+
+const outside = (totals: Float64Array | Uint8Array, from: number, to: number): number =>
+  (totals[baselineSteps] as number) - (totals[to] as number) + (totals[from] as number);
+
+/** The variation without the steps from `from` up to `to`, exclusive. */
+export const variationOutside = (baseline: Baseline, from: number, to: number): number =>
+  meanDistance(outside(baseline.sums, from, to), outside(baseline.counts, from, to));
 
 /** Steps from `from` up to `to`, exclusive. */
 export interface Episode {

@@ -39,14 +39,11 @@ function find(
   return exploreIn<ChangesView>([...quiet, ...series], { kind: 'changes', ...task }, options);
 }
 
-/** The changes that stand out. */
 const lines = ({ data }: { data: ChangesView }): string[] =>
-  data.changes
-    .filter(({ score }) => score >= 2)
-    .map(
-      ({ metric, measure, labels, before, after, similar }) =>
-        `${measure} of ${metric}${JSON.stringify(labels)}: ${+before.toFixed(2)} to ${+after.toFixed(2)}${similar ? ` and ${similar} more` : ''}`,
-    );
+  data.changes.map(
+    ({ metric, measure, labels, before, after, similar }) =>
+      `${measure} of ${metric}${JSON.stringify(labels)}: ${+before.toFixed(2)} to ${+after.toFixed(2)}${similar ? ` and ${similar} more` : ''}`,
+  );
 
 test('oscillation, steady growth and a single event are not reported as changes', async () => {
   const found = await find([]);
@@ -226,6 +223,27 @@ test('a job that runs every quarter of an hour is not a change', async () => {
   assert.deepEqual(lines(await find(perPod('busy', (ago) => Number((ago + 10) % 15 < 5)))), []);
 });
 
+test('a short job that ran once in the baseline is only a slight change', async () => {
+  const found = await findIn(
+    perPod('busy', (ago) => Number((ago + 35) % 40 < 1)),
+    15,
+  );
+  assert.deepEqual(
+    [lines(found), found.data.slightChanges.map(({ metric, alsoAt }) => [metric, alsoAt.length])],
+    [[], [['busy', 1]]],
+  );
+});
+
+test('a wave that falls to a third is listed, like one that triples', async () => {
+  for (const factor of [3, 1 / 3]) {
+    const load = perPod('load', (ago) => (100 + 35 * Math.sin(ago)) * (ago < 10 ? factor : 1));
+    assert.deepEqual(
+      (await find(load)).data.changes.map(({ metric }) => metric),
+      ['load'],
+    );
+  }
+});
+
 test('an availability that falls from a constant 100 to 97 or 99.5 is listed', async () => {
   for (const low of [97, 99.5]) {
     const found = await find(perPod('availability', (ago, pod) => (pod === 'b' && ago < 5 ? low : 100)));
@@ -239,14 +257,42 @@ test('a latency that stays at ten times its value ranks above a gauge that leave
     ...perPod('blip', (ago, pod) => (pod === 'a' && ago === 2 ? 0.5 : 0), '', 60_000),
     ...perPod('latency', (ago, pod) => (pod === 'b' && ago < 3 ? 10 : 1) * (0.5 + random.next()), '', 60_000),
   ];
-  const { changes } = (await findIn(series, 4)).data;
-  assert.deepEqual(
-    changes.slice(0, 2).map(({ metric }) => metric),
-    ['latency', 'blip'],
-  );
+  const { changes, slightChanges } = (await findIn(series, 4)).data;
+  assert.deepEqual([changes.map(({ metric }) => metric), slightChanges[0]?.metric], [['latency'], 'blip']);
 });
 
-test('sporadic spikes score far below a fault among them', async () => {
+test('one stray value that is over stands out only in most pods at once, or as a failed scrape', async () => {
+  const dip = (hit: string) => (ago: number, pod: string) => (hit.includes(pod) && ago === 1 ? 0 : 1);
+  const series = [...perPod('one', dip('a')), ...perPod('all', dip('abcdef')), ...perPod('up', dip('b'))];
+  assert.deepEqual(lines(await findIn(series, 3)), [
+    'value of up{"instance":["b"]}: 1 to 0',
+    'value of all{}: 1 to 0',
+  ]);
+});
+
+test('an outage of an hour is listed in a range of a day, where it fills less than one step', async () => {
+  const ready = seriesOf('ready{job="shop"}', (ago) => Number(ago < 270 || ago >= 330), {
+    endMs,
+    intervalMs: 60_000,
+    minutes: 7_200,
+  });
+  assert.deepEqual(lines(await findIn([ready], 1_440)), ['value of ready{}: 1 to 0.5']);
+});
+
+test('memory that creeps on a little faster is not a change, but its doubling is', async () => {
+  const memory = (factor: number) =>
+    perPod('memory', (ago) => (1_000 - ago / 4 + Math.sin(ago)) * (ago < 10 ? factor : 1));
+  assert.deepEqual(lines(await find(memory(1.05))), []);
+  assert.match(String(lines(await find(memory(2)))), /^value of memory{}: [\d.]+ to [\d.]+$/);
+});
+
+test('a replaced pod does not make the average of constant series a change', async () => {
+  const lives = (ago: number, pod: string): boolean => (pod === 'a' ? ago > 9 : pod !== 'b' || ago <= 9);
+  const limits = perPod('limit', (ago, pod) => (lives(ago, pod) ? (pod === 'b' ? 110 : 100) : undefined));
+  assert.deepEqual(lines(await find(limits)), ['series of limit{"instance":["a"]}: 1 to 0']);
+});
+
+test('sporadic spikes are not listed, but a fault among them is', async () => {
   const topScore = async (seed: number, factor: number): Promise<number> => {
     const random = seededRandom(seed);
     const series = Array.from({ length: 20 }, (_, path) => {
@@ -258,7 +304,7 @@ test('sporadic spikes score far below a fault among them', async () => {
   };
   for (const seed of [1, 2, 3, 4, 5]) {
     const [calm, broken] = [await topScore(seed, 1), await topScore(seed, 50)];
-    assert.ok(calm < 3 && broken > 6, `seed ${seed}: ${calm} and ${broken}`);
+    assert.ok(calm === 0 && broken > 6, `seed ${seed}: ${calm} and ${broken}`);
   }
 });
 

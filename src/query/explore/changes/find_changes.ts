@@ -13,7 +13,7 @@ import {
   targetOf,
 } from './metric_changes.ts';
 import { familyOf, groupsOf, ranked, sourceLabels } from './ranking.ts';
-import { rangeSteps } from './score.ts';
+import { rangeSteps, scoreMin } from './score.ts';
 
 const namesMax = 10_000;
 const queriesAtOnce = 4;
@@ -185,6 +185,7 @@ export async function findChanges(task: ChangesTask, reader: Reader): Promise<Ch
       `these series have too few samples before the range, so its last ${formatDuration(task.endMs - grid.rangeStartMs)} are compared with the time since they began`,
     );
   const changes = hasBaseline ? ranked(found.flatMap((one) => one.changes)) : [];
+  const listed = changes.slice(0, task.limit);
   return {
     baselineStart: (hasBaseline ? timeOf(grid, firstStep) : grid.rangeStartMs) / 1000,
     start: grid.rangeStartMs / 1000,
@@ -193,6 +194,7 @@ export async function findChanges(task: ChangesTask, reader: Reader): Promise<Ch
     metrics: found.length,
     series: found.reduce((sum, { series }) => sum + series, 0),
     groups: groupsOf(changes, sourcesOf(found)),
-    changes: changes.slice(0, task.limit),
+    changes: listed.filter(({ score }) => score >= scoreMin),
+    slightChanges: listed.filter(({ score }) => score < scoreMin),
   };
 }

@@ -54,6 +54,10 @@ const quantile = 0.99;
 const percentileGain = 2;
 /** A few observations can move a percentile into the next bucket. */
 const percentileError = 0.5;
+/** A longer step averages stray samples away, so it counts as several observations. */
+const observationMs = 120_000;
+/** A failed scrape concerns all series of its target, so even a single one is listed. */
+const scrapeObservations = 10;
 
 type QueryOf = (more: Matcher[]) => string;
 
@@ -276,6 +280,7 @@ class MetricReading {
       error: measure === 'percentile' ? percentileError : 0,
       isTimestamp: measure === 'value' && /(start|boot|_at)_?(time)?_seconds$|timestamp/.test(metric),
       echoSteps: measure === 'value' ? 0 : Math.ceil((this.#windowMs - intervalMs) / grid.stepMs) - 1,
+      observations: Math.max(metric === 'up' ? scrapeObservations : 1, grid.stepMs / observationMs),
     };
     const parts = await inSlices(changedParts(rows, noise), reader.pace);
     return parts.map((part) => changeOf(metric, measure, part, queryOf, grid));

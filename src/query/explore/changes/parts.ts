@@ -2,7 +2,7 @@
 import { endsStep, type Steps } from '../../../lib/base/index.ts';
 import { type Labels, metadataLabels } from '../../../lib/model/index.ts';
 import { type Baseline, baselineOf, baselineSteps, baselineValuesMin } from './baseline.ts';
-import { Chance, type Deviation, deviationOf, type Noise, scoreMin } from './score.ts';
+import { Chance, type Context, type Deviation, deviationOf, type Noise, scoreMin } from './score.ts';
 
 /** One series on the grid. */
 export interface Row {
@@ -20,6 +20,9 @@ export interface ChangedPart extends Deviation {
 const narrowingGain = 1.25;
 const valuesMax = 5;
 const partsMax = 5;
+const churnShiftMax = 0.1;
+/** The typical variation of a label's values is taken from this many. */
+const [peersMin, peersMax] = [5, 15];
 /** Label values share an entry if they reach this share of its score. */
 const alikeShare = 0.8;
 /** Label values account for a change if they have this share of it. */
@@ -45,6 +48,28 @@ function combine(rows: readonly Row[], column: Float64Array, weightSums: Float64
   }
 }
 
+/** The number of rows that are beyond their whole baseline at the step, if most are, and otherwise 1. */
+function seriesMoved(rows: readonly Row[], step: number, sign: number): number {
+  let count = 0;
+  for (const { values, weights } of rows) {
+    const value = (sign * (values[step] as number)) / (weights?.[step] ?? 1);
+    let isBeyond = !Number.isNaN(value);
+    for (let at = 0; at < baselineSteps && isBeyond; at++)
+      if ((sign * (values[at] as number)) / (weights?.[at] ?? 1) >= value) isBeyond = false;
+    if (isBeyond) count++;
+  }
+  return count > rows.length / 2 ? count : 1;
+}
+
+/** An average shifts a little when series come or go, although none of them changes. */
+function isFromChurn(rows: readonly Row[], { before, after }: Deviation): boolean {
+  if (rows[0]?.weights === undefined || Math.abs(after / before - 1) > churnShiftMax) return false;
+  return rows.every(({ values }) => {
+    const first = values.find((value) => !Number.isNaN(value));
+    return values.every((value) => value === first || Number.isNaN(value));
+  });
+}
+
 interface Scored<Key> extends Deviation {
   readonly key: Key;
   readonly rows: readonly Row[];
@@ -54,15 +79,15 @@ interface Scored<Key> extends Deviation {
 class Scorer {
   readonly column: Float64Array;
   readonly weightSums: Float64Array;
-  readonly #noise: Noise;
-  readonly #knownSteps: number;
+  /** Compares a part with its own past only. */
+  readonly #alone: Context;
 
   constructor(all: readonly Row[], steps: number, noise: Noise) {
     this.column = new Float64Array(steps);
     this.weightSums = new Float64Array(steps);
-    this.#noise = noise;
     combine(all, this.column, this.weightSums);
-    this.#knownSteps = Math.max(0, baselineSteps - this.#firstStep());
+    const knownSteps = Math.max(0, baselineSteps - this.#firstStep());
+    this.#alone = { noise, knownSteps, peerVariation: 0, chance: [] };
   }
 
   #firstStep(): number {
@@ -74,31 +99,50 @@ class Scorer {
   baseline(rows: readonly Row[]): Baseline | undefined {
     combine(rows, this.column, this.weightSums);
     // A part that is much younger than its metric, such as a new pod, has not shown its usual variation yet.
-    if (baselineSteps - this.#firstStep() < this.#knownSteps / 2) return undefined;
-    return baselineOf(this.column, Math.max(baselineValuesMin, this.#knownSteps / 4));
+    if (baselineSteps - this.#firstStep() < this.#alone.knownSteps / 2) return undefined;
+    return baselineOf(this.column, Math.max(baselineValuesMin, this.#alone.knownSteps / 4));
   }
 
-  /** Without `chance`, the part is compared with its own past only. */
-  of(rows: readonly Row[], chance?: readonly number[]): Deviation | undefined {
+  of(rows: readonly Row[], context: Context = this.#alone): Deviation | undefined {
     const baseline = this.baseline(rows);
-    return baseline && deviationOf(this.column, baseline, this.#noise, chance);
+    return baseline && this.#deviation(rows, baseline, context);
+  }
+
+  #deviation(rows: readonly Row[], baseline: Baseline, context: Context): Deviation | undefined {
+    const deviation = deviationOf(this.column, baseline, context, (step, sign) =>
+      seriesMoved(rows, step, sign),
+    );
+    return deviation && !context.noise.isTimestamp && isFromChurn(rows, deviation) ? undefined : deviation;
+  }
+
+  *#peerVariation(parts: readonly [unknown, readonly Row[]][]): Steps<number> {
+    if (parts.length < peersMin) return 0;
+    const stride = Math.ceil(parts.length / peersMax);
+    const shares: number[] = [];
+    for (const [, rows] of parts.filter((_, at) => at % stride === 0)) {
+      const baseline = this.baseline(rows);
+      if (baseline?.median) shares.push(baseline.variation / Math.abs(baseline.median));
+      yield;
+    }
+    return shares.sort((a, b) => a - b)[shares.length >> 1] ?? 0;
   }
 
   /** The parts that changed more than any of them ordinarily does, highest first. */
-  *among<Key>(parts: Iterable<[Key, readonly Row[]]>): Steps<Scored<Key>[]> {
-    const chance = new Chance(this.column.length, this.#knownSteps, this.#noise);
+  *among<Key>(parts: readonly [Key, readonly Row[]][]): Steps<Scored<Key>[]> {
+    const context = { ...this.#alone, peerVariation: yield* this.#peerVariation(parts) };
+    const chance = new Chance(this.column.length, context);
     const changed: [Key, readonly Row[]][] = [];
     for (const [key, rows] of parts) {
       yield;
       const baseline = this.baseline(rows);
       if (baseline === undefined) continue;
-      const deviation = deviationOf(this.column, baseline, this.#noise);
+      const deviation = this.#deviation(rows, baseline, context);
       if (deviation !== undefined) changed.push([key, rows]);
       // The score of a relapse allows for the earlier incident already.
       const isRelapse = deviation !== undefined && deviation.score >= scoreMin && deviation.alsoAt.length > 0;
       if (!isRelapse) chance.add(this.column, baseline);
     }
-    const ordinary = changed.length > 0 ? chance.scores() : [];
+    const ordinary = { ...context, chance: changed.length > 0 ? chance.scores() : [] };
     const scored: Scored<Key>[] = [];
     for (const [key, rows] of changed) {
       const deviation = this.of(rows, ordinary);
@@ -188,6 +232,7 @@ function* causingValues(
 
 /** Adds the values of further labels that account for the candidate's change. */
 function* narrowed(candidate: Candidate, scorer: Scorer): Steps<Candidate> {
+  if (candidate.score < scoreMin) return candidate;
   let part = candidate;
   for (const name of (yield* groupings(candidate.rows)).keys()) {
     const groups = Map.groupBy(part.rows, (row) => row.labels.get(name));
@@ -213,6 +258,14 @@ function located(part: Candidate, names: readonly string[]): ChangedPart {
   return { ...part, labels };
 }
 
+/** Whether the part contains the series, and its other series changed by a similar factor. */
+function changedAlike(part: Candidate, single: Scored<Labels>, scorer: Scorer): boolean {
+  const others = part.rows.filter(({ labels }) => labels !== single.key);
+  const rest = others.length < part.rows.length ? scorer.of(others) : undefined;
+  const size = ({ before, after }: Deviation): number => Math.log(after / before);
+  return rest !== undefined && rest.score >= scoreMin && size(rest) / size(single) > 0.5;
+}
+
 /** The part that changed most, and then other values of its label: the service that suffers most need not be the cause. */
 export function* changedParts(rows: readonly Row[], noise: Noise): Steps<ChangedPart[]> {
   if (rows[0] === undefined) return [];
@@ -223,15 +276,20 @@ export function* changedParts(rows: readonly Row[], noise: Noise): Steps<Changed
   let needed = (best?.score ?? 0) * narrowingGain;
   const scored = new Map<string, Scored<string>[]>();
   for (const [name, groups] of byName) {
-    const values = yield* scorer.among(groups);
+    const values = yield* scorer.among([...groups]);
     scored.set(name, values);
     const candidate = bestValues(name, values, groups, scorer);
     if (candidate !== undefined && candidate.score > needed) [best, needed] = [candidate, candidate.score];
   }
   if (byName.size > 1 && [...byName.values()].every(({ size }) => size < rows.length)) {
     const [single] = yield* scorer.among(rows.map((row): [Labels, Row[]] => [row.labels, [row]]));
-    if (single !== undefined && single.score > (best?.score ?? 0) * narrowingGain)
-      best = { ...single, labels: new Map([...byName.keys()].map((name) => [name, [single.key.get(name)]])) };
+    if (single !== undefined && single.score > (best?.score ?? 0) * narrowingGain) {
+      const labels = new Map([...byName.keys()].map((name) => [name, [single.key.get(name)]]));
+      best =
+        best !== undefined && changedAlike(best, single, scorer)
+          ? { ...best, score: single.score }
+          : { ...single, labels };
+    }
   }
   if (best === undefined) return [];
   const first = yield* narrowed(best, scorer);

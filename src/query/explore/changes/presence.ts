@@ -13,7 +13,7 @@ export interface Lifetime {
 }
 
 /** Less than any one series, so that a single one that stops is listed. */
-const noise = { floor: 0.03, error: 0, isTimestamp: false, echoSteps: 0 };
+const noise = { floor: 0.03, error: 0, isTimestamp: false, echoSteps: 0, observations: 1 };
 const firstChangedStep = baselineSteps - leadSteps;
 /** A rollout is listed, but ranks below what it may have broken. */
 const replacedScoreMax = 3;

@@ -9,9 +9,8 @@ const groupsMax = 3;
 const isTargetDown = ({ metric, measure, score, before, after }: Change): boolean =>
   metric === 'up' && measure === 'value' && after < before && score >= scoreMin;
 
-/** Series that stop or start together, such as a target's, share one entry. Empty unless a change stands out. */
+/** Series that stop or start together, such as a target's, share one entry. */
 export function ranked(changes: readonly Change[]): Change[] {
-  if (!changes.some(({ score }) => score >= scoreMin)) return [];
   const sorted = changes.toSorted(
     (a, b) =>
       Number(isTargetDown(b)) - Number(isTargetDown(a)) ||

@@ -2,20 +2,25 @@
  * The measure of "What changed?": how many times farther a column stays from its usual value than its metric's columns
  * ordinarily do for as long. A brief or a small change cannot score high. See docs/design/queries.md.
  */
-import { type Baseline, baselineSteps, episodesOf } from './baseline.ts';
+import { type Baseline, baselineSteps, episodesOf, variationOutside } from './baseline.ts';
 
 /** The steps in the range, if it is long enough, and the longest duration that is scored. */
 export const rangeSteps = 12;
 /** A change stands out from this score on. */
 export const scoreMin = 2;
-/** Lesser changes are ranked down to this score, at which one value is about two standard deviations off. */
+/** Slight changes are ranked from this score before chance, at which one value is about two standard deviations off. */
 const slightScoreMin = 0.6;
 /** Rates of a steady counter differ in their last digits. */
 const roundingError = 1e-10;
 /** What the baseline has more often is a habit, such as a cron job. */
 const repeatsMax = 2;
+const briefSteps = 2;
 const lastingSteps = 4;
 const periodsMin = 4;
+/** A column may really be steadier than its peers, so they raise its variation by this factor at most. */
+const peerGainMax = 3;
+/** Drift raises the variation to this share of the value at most, so that a slow wave does not hide a doubling. */
+const driftShareMax = 0.1;
 /** An incident may have begun this long before the range. */
 export const leadSteps = 6;
 
@@ -28,6 +33,19 @@ export interface Noise {
   readonly isTimestamp: boolean;
   /** The number of further steps in which a single sample shows, because their windows overlap. */
   readonly echoSteps: number;
+  /** How many observations one value stands for, at least 1. */
+  readonly observations: number;
+}
+
+/** What a column is compared with, beside its own baseline. */
+export interface Context {
+  readonly noise: Noise;
+  /** The part of the baseline since the metric began. */
+  readonly knownSteps: number;
+  /** The typical variation of the label's other values, as a share of their medians. */
+  readonly peerVariation: number;
+  /** From `Chance.scores`. */
+  readonly chance: readonly number[];
 }
 
 export interface Deviation {
@@ -38,9 +56,27 @@ export interface Deviation {
   readonly alsoAt: readonly number[];
 }
 
-/** How far noise strays for that many steps. */
-const reachOf = ({ median, variation }: Baseline, steps: number, { floor, error }: Noise): number =>
-  (2 + 2 / steps) * variation + floor + (error + roundingError) * Math.abs(median);
+/** How far noise strays for that many steps. `change` is the signed distance that is being scored. */
+function reachOf(
+  { median, drift }: Baseline,
+  variation: number,
+  steps: number,
+  { noise, peerVariation, knownSteps }: Context,
+  change = 0,
+): number {
+  // Of many columns, some have had a calm baseline by luck.
+  const likePeers = Math.min(peerGainMax * variation, peerVariation * Math.abs(median));
+  const usual = Math.max(variation, likePeers);
+  // A column that drifts, such as memory in use, will go farther than it has so far, the more so if it is young.
+  const drifted = Math.min(
+    (drift * drift * usual * baselineSteps) / Math.max(1, knownSteps),
+    driftShareMax * Math.abs(median),
+  );
+  // Noise shrinks with the value, so a fall to half counts as much as a doubling.
+  const shrunk = median > 0 && change < 0 && change >= -median ? Math.max(0.5, 1 + change / median) : 1;
+  const expected = Math.max(shrunk * usual, drifted);
+  return (2 + 2 / steps) * expected + noise.floor + (noise.error + roundingError) * Math.abs(median);
+}
 
 /** 3.5 for a change by 1%, 22 for a doubling, and 39 for a factor of ten, which is also assumed where there is no factor. */
 function sizeLimit(median: number, change: number, { isTimestamp }: Noise): number {
@@ -49,7 +85,16 @@ function sizeLimit(median: number, change: number, { isTimestamp }: Noise): numb
   return 1 + 25 * Math.sqrt(Math.min(Math.abs(Math.log(hasFactor ? factor : 10)), Math.log(1_000)));
 }
 
-const durationLimit = (steps: number): number => 2.8 * steps ** 2;
+/** For one stray value, it is just above `scoreMin` while the value lasts, and just below once it is over. */
+function durationLimit(steps: number, observations: number, isOngoing: boolean, knownSteps: number): number {
+  // One step in which many observations agree is worth up to two.
+  const evidence = Math.max(steps ** 2 - 1, Math.min(3, Math.log10(observations)));
+  // A short baseline cannot show that a brief change is unusual: it may lack the last run of a cron job.
+  const known = knownSteps / baselineSteps;
+  return isOngoing
+    ? 2.8 * (1 + evidence - (1 - known) * Math.min(3, evidence))
+    : 1.98 * (1 + known ** 2 * evidence);
+}
 
 /** About the smaller of the two, but scores near a limit keep their order. */
 const limited = (score: number, limit: number): number => 1 / Math.sqrt(1 / score ** 2 + 1 / limit ** 2);
@@ -84,31 +129,33 @@ function hold(
 
 /** Among many columns, or spiky ones, some always stray. This measures how far, by treating periods of the baseline as the range. */
 export class Chance {
-  readonly #noise: Noise;
+  readonly #context: Context;
   readonly #periodSteps: number;
   /** For each period and duration, the highest score of any column. */
   readonly #highest: Float64Array[];
 
-  /** `knownSteps` is the part of the baseline since the metric began. */
-  constructor(steps: number, knownSteps: number, noise: Noise) {
+  constructor(steps: number, context: Context) {
+    const { knownSteps } = context;
     const length = Math.min(steps - baselineSteps, Math.max(1, Math.floor(knownSteps / periodsMin)));
-    this.#noise = noise;
+    this.#context = context;
     this.#periodSteps = length;
     this.#highest = Array.from({ length: knownSteps / length }, () => new Float64Array(length).fill(1));
   }
 
   add(column: Float64Array, baseline: Baseline): void {
     const { median } = baseline;
-    const min = reachOf(baseline, rangeSteps, this.#noise);
     let to = baselineSteps;
     for (const highest of this.#highest) {
+      // Like the range, a period has no part in the variation that it is measured by.
+      const variation = variationOutside(baseline, to - this.#periodSteps, to);
+      const min = reachOf(baseline, variation, rangeSteps, this.#context);
       for (let sign = -1; sign <= 1; sign += 2) {
         const count = hold(column, to - this.#periodSteps, to, median, sign, min);
         for (let at = 0; at < count; at++) {
           const distance = held[at] as number;
-          const times = distance / reachOf(baseline, at + 1, this.#noise);
+          const times = distance / reachOf(baseline, variation, at + 1, this.#context, sign * distance);
           if (times <= (highest[at] as number)) continue;
-          const score = limited(times, sizeLimit(median, sign * distance, this.#noise));
+          const score = limited(times, sizeLimit(median, sign * distance, this.#context.noise));
           highest[at] = Math.max(highest[at] as number, score);
         }
       }
@@ -125,6 +172,13 @@ export class Chance {
   }
 }
 
+function chanceFor(steps: number, chance: readonly number[]): number {
+  // Lasting one step longer than is ordinary may be luck.
+  const seen = chance[Math.max(0, steps - 2)] ?? chance.at(-1) ?? 1;
+  // Where spikes are common, a few fall in a row now and then, although too seldom for the baseline to show.
+  return steps >= lastingSteps ? seen : Math.max(seen, (chance[0] ?? 1) ** (1 / steps));
+}
+
 /** The value since step `from` that is farthest in the direction of `sign`. */
 function extreme(column: Float64Array, from: number, sign: number): number {
   let farthest = Number.NEGATIVE_INFINITY;
@@ -133,40 +187,56 @@ function extreme(column: Float64Array, from: number, sign: number): number {
   return sign * farthest;
 }
 
-/** The best score of any direction and duration. `chance` is from `Chance.scores`. Undefined within the noise. */
+/**
+ * The best score of any direction and duration. Undefined within the noise.
+ * `seriesMoved` counts the column's series that moved together at a step.
+ */
 export function deviationOf(
   column: Float64Array,
   baseline: Baseline,
-  noise: Noise,
-  chance: readonly number[] = [],
+  context: Context,
+  seriesMoved: (step: number, sign: number) => number,
 ): Deviation | undefined {
-  const { median } = baseline;
+  const { median, variation } = baseline;
+  const { noise, chance, knownSteps } = context;
   let best: Deviation | undefined;
   for (let sign = -1; sign <= 1; sign += 2) {
     // A level that the column has kept since well before the range is not new.
     const level = sign * Math.max(sign * median, sign * extreme(column, baselineSteps - leadSteps, -sign));
-    const min = reachOf(baseline, rangeSteps, noise);
+    const min = reachOf(baseline, variation, rangeSteps, context);
     for (let steps = hold(column, baselineSteps, column.length, level, sign, min); steps > 0; steps--) {
       const distance = held[steps - 1] as number;
       const own = limited(
-        distance / reachOf(baseline, steps, noise),
+        distance / reachOf(baseline, variation, steps, context, sign * distance),
         sizeLimit(level, sign * distance, noise),
       );
-      // Lasting one step longer than is ordinary may be luck.
-      const ordinary = chance[Math.max(0, steps - 2)] ?? chance.at(-1) ?? 1;
-      if (own / ordinary <= (best?.score ?? slightScoreMin)) continue;
+      const ordinary = chanceFor(steps, chance);
+      if (own <= slightScoreMin || own / ordinary <= (best?.score ?? 0)) continue;
       const earlier = episodesOf(column, level, sign * distance);
       const isOngoing = earlier.pop()?.to === column.length;
+      const hasLasted = earlier.some(({ from, to }) => to - from >= lastingSteps);
       // A lasting incident that has just come back is not a spike.
-      const isBack = isOngoing && earlier.some(({ from, to }) => to - from >= lastingSteps);
-      const ifNew = limited(own / ordinary, durationLimit(Math.max(isBack ? 2 : 1, steps - noise.echoSteps)));
+      const isBack = isOngoing && hasLasted;
+      const duration = Math.max(isBack ? 2 : 1, steps - noise.echoSteps);
+      const after = extreme(column, baselineSteps, sign);
+      const series = duration === 1 ? seriesMoved(column.indexOf(after, baselineSteps), sign) : 1;
+      const events = noise.floor > 0 ? distance / noise.floor : 1;
+      const limit = durationLimit(
+        duration,
+        Math.max(series * noise.observations, events),
+        isOngoing,
+        knownSteps,
+      );
+      const ifNew = limited(own / ordinary, limit);
       const repeats = earlier.filter(
         ({ from, to }) => from < baselineSteps && 2 * (to - from) >= steps,
       ).length;
-      const score = repeats > repeatsMax ? 0 : ifNew / Math.sqrt(1 + repeats);
-      if (score <= (best?.score ?? slightScoreMin)) continue;
+      // A brief change that has passed, as it did before, is more likely a cron job than a relapse.
+      const isRoutine = !isOngoing && !hasLasted && duration <= briefSteps;
+      const score = repeats > repeatsMax ? 0 : ifNew / (1 + repeats) ** (isRoutine ? 2 : 0.5);
+      if (score <= (best?.score ?? 0)) continue;
       const alsoAt = earlier.slice(-repeatsMax - 1).map(({ from }) => from);
-      best = { score, before: median, after: extreme(column, baselineSteps, sign), alsoAt };
+      best = { score, before: median, after, alsoAt };
     }
   }
   return best;

@@ -54,13 +54,12 @@ interface Result {
   series: number;
   groups?: Group[];
   changes: Change[];
+  slightChanges?: Change[];
 }
 
 const jobsMax = 200;
 const namesShownMax = 5;
 const cardsShownMax = 6;
-/** Changes below the first score are slight. A single spike stays below the second. */
-const [scoreMin, clearScoreMin] = [2, 3];
 
 export function Changes({ selection }: { selection: Selection }) {
   const selector = selectorOfMatchers(selection.matchers);
@@ -158,12 +157,10 @@ function Progress({ onCancel }: { onCancel: () => void }) {
 }
 
 function Ranking({ result, seconds, words }: { result: Result; seconds: number; words: string[] }) {
-  const { baselineStart, start, end, metrics, series, groups = [] } = result;
-  const changes = result.changes.filter(({ metric }) =>
-    words.every((word) => metric.toLowerCase().includes(word)),
-  );
-  const standingOut = changes.filter(({ score }) => score >= scoreMin).length;
-  const isQuiet = changes.every(({ metric, score }) => score < clearScoreMin && metric !== 'up');
+  const { baselineStart, start, end, metrics, series, groups = [], slightChanges = [] } = result;
+  const hasWords = ({ metric }: Change) => words.every((word) => metric.toLowerCase().includes(word));
+  const changes = result.changes.filter(hasWords);
+  const all = [...changes, ...slightChanges.filter(hasWords)];
   const duration = (from: number, to: number) => formatDuration(1000 * Math.round(to - from), 2);
   return (
     <>
@@ -172,10 +169,7 @@ function Ranking({ result, seconds, words }: { result: Result; seconds: number; 
         {plural(metrics, 'metric')}, {plural(series, 'series', 'series')}, {formatSeconds(seconds)}. The score
         says how many times farther a metric stays from its usual value than it ordinarily does.
       </p>
-      {changes.length > 0 && isQuiet && (
-        <p className="card padded">There are only brief or small changes, as in any quiet time.</p>
-      )}
-      {groups.length > 0 && !isQuiet && words.length === 0 && <Groups groups={groups} />}
+      {groups.length > 0 && words.length === 0 && <Groups groups={groups} />}
       {changes.length === 0 && (
         <Card>
           <Empty icon={ScanSearch} title="Nothing stands out">
@@ -186,7 +180,7 @@ function Ranking({ result, seconds, words }: { result: Result; seconds: number; 
         </Card>
       )}
       <div className="graph-grid" data-wide>
-        <ShowMore key={standingOut} items={changes} first={Math.min(cardsShownMax, standingOut)}>
+        <ShowMore key={changes.length} items={all} first={Math.min(cardsShownMax, changes.length)}>
           {(change, at) => <ChangeCard key={change.query} change={change} rank={at + 1} result={result} />}
         </ShowMore>
       </div>
