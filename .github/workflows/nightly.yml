@@ -16,6 +16,7 @@ jobs:
           - slow
           - simulation
           - nodes
+          - sick
           - alerting-simulation
           - mutations
           - cluster

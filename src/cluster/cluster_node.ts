@@ -158,7 +158,7 @@ export class ClusterNode implements AllParts {
       pool,
       admission,
       metrics,
-      isDemoted: (id) => this.health.demoted.includes(id),
+      isDemoted: (id) => this.health.excluded.includes(id),
       onChange: () => this.#membersChanged(),
     });
   }

@@ -6,7 +6,7 @@
 import { assert, type Random } from '../../lib/base/index.ts';
 import { SilentPeers } from '../compat/silent_peers_0_5.ts';
 import type { NodeRole } from '../gossip/types.ts';
-import { demotedIn, healthRecords, unfitToLead } from '../health/health_records.ts';
+import { demotedIn, excludedIn, healthRecords, unfitToLead } from '../health/health_records.ts';
 import { Bootstrap } from '../raft/bootstrap.ts';
 import type {
   BootstrapEffect,
@@ -488,13 +488,14 @@ export class GroupNode {
     this.#tellKeeper(alive);
   }
 
-  /** A silent member is treated like a stopping one: it gives up its ownerships and keeps its replicas. */
+  /** A member that is treated like a stopping one gives up its ownerships, and stays in sync. */
   #tellKeeper(alive: readonly GroupPeer[]): void {
-    const demoted = demotedIn(healthRecords(this.state));
+    const records = healthRecords(this.state);
+    const [demoted, excluded] = [demotedIn(records), excludedIn(records)];
     this.#keeper.setAlive(
       alive.map((peer) => {
-        if (demoted.includes(peer.id)) return { ...peer, isDemoted: true };
-        return this.#silent.has(peer.id) ? { ...peer, isStopping: true } : peer;
+        if (excluded.includes(peer.id)) return { ...peer, isDemoted: true };
+        return demoted.includes(peer.id) || this.#silent.has(peer.id) ? { ...peer, isStopping: true } : peer;
       }),
     );
   }

@@ -33,8 +33,6 @@ export interface Examination {
   readonly reports: readonly Dated<HealthReport>[];
   /** Older reports only say what is usual. */
   readonly freshSinceMs: number;
-  /** Nodes that are known to be sick. They must pass half of each limit. */
-  readonly watched: ReadonlySet<string>;
   /** Of two ends of a link that are otherwise alike, the cheaper one is chosen. */
   readonly costOf: (node: string) => number;
 }
@@ -76,28 +74,23 @@ function usualWait(reports: readonly HealthReport[], kind: WaitKind): number {
   return sorted[sorted.length >> 1] ?? Number.POSITIVE_INFINITY;
 }
 
-const limitMs = (kind: WaitKind, usualMs: number, isWatched: boolean): number =>
-  Math.max(slowMs[kind], slowerTimes * usualMs) / (isWatched ? 2 : 1);
+const limitMs = (kind: WaitKind, usualMs: number): number => Math.max(slowMs[kind], slowerTimes * usualMs);
 
-function ownFinding(
-  report: Dated<HealthReport>,
-  { reports, watched }: Examination,
-): Dated<Finding> | undefined {
+function ownFinding(report: Dated<HealthReport>, { reports }: Examination): Dated<Finding> | undefined {
   const { node, waits, atMs } = report;
   const findingOf = (symptom: WaitKind): Dated<Finding> | undefined => {
     const waitMs = waits.find(({ kind }) => kind === symptom)?.lastingMs ?? 0;
-    if (waitMs < limitMs(symptom, 0, true)) return undefined;
+    if (waitMs < slowMs[symptom]) return undefined;
     const usualMs = usualWait(
       reports.filter((other) => other !== report),
       symptom,
     );
-    const isSlow = waitMs >= limitMs(symptom, usualMs, watched.has(node));
+    const isSlow = waitMs >= limitMs(symptom, usualMs);
     return isSlow ? { node, symptom, peers: [], waitMs, usualMs, atMs } : undefined;
   };
   const disk = findingOf('wal') ?? findingOf('raftLog');
-  const worker = findingOf('worker');
   // A thread that does not run also sees its writes end late.
-  return disk !== undefined && disk.waitMs > 2 * (waitOf(report, 'worker') ?? 0) ? disk : (worker ?? disk);
+  return disk !== undefined && disk.waitMs > 2 * (waitOf(report, 'worker') ?? 0) ? disk : findingOf('worker');
 }
 
 /** Repeatedly takes the node with the most slow links. */
@@ -130,18 +123,18 @@ function peersOf(node: string, links: readonly Link[]): string[] {
 
 function slowLinks(
   fresh: readonly Dated<HealthReport>[],
-  { leader, nodes, watched }: Examination,
+  { leader, nodes }: Examination,
   usualMs: number,
   measure: (wait: Wait) => number,
 ): Link[] {
   const loads = new Map(fresh.map(({ node, loadMs }) => [node, loadMs]));
   const links: Link[] = [];
   for (const { node, waits, loadMs, isFrozen, atMs } of fresh) {
-    if (isFrozen && node !== leader && stalledMs >= limitMs('link', usualMs, false))
+    if (isFrozen && node !== leader && stalledMs >= limitMs('link', usualMs))
       links.push({ ends: [node, leader], waitMs: stalledMs, atMs });
     for (const wait of waits.filter(({ kind }) => kind === 'link')) {
       const unexplainedMs = measure(wait) - loadMs - (loads.get(wait.peer) ?? 0);
-      if (unexplainedMs >= limitMs('link', usualMs, watched.has(node) || watched.has(wait.peer)))
+      if (unexplainedMs >= limitMs('link', usualMs))
         links.push({ ends: [node, wait.peer], waitMs: measure(wait), atMs });
     }
   }

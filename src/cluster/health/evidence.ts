@@ -12,6 +12,7 @@ export interface Wait {
   readonly kind: WaitKind;
   /** The other end of a link; otherwise empty. */
   readonly peer: string;
+  /** The last sample, or a longer wait that two of the last few have had. */
   readonly latestMs: number;
   /** A wait that persists, and that the node's own load does not explain. */
   readonly lastingMs: number;
@@ -34,5 +35,5 @@ export interface HealthReport {
   readonly isFrozen: boolean;
 }
 
-/** From half of the limit on, a wait is probed and reported in every round, and keeps a sick node from returning. */
+/** From half of the limit on, a wait is probed and reported in every round. */
 export const isNotable = (kind: WaitKind, waitMs: number): boolean => waitMs >= slowMs[kind] / 2;

@@ -25,7 +25,6 @@ function sickOf(nodes: string, waits: Waits, cheapest = ''): string[] {
     nodes: new Set(nodes),
     reports: [...nodes].map((node) => ({ ...reportOf(node, nodes, waits[node]), atMs: 0 })),
     freshSinceMs: 0,
-    watched: new Set(),
     costOf: (node) => Number(node !== cheapest),
   }).map(({ node, symptom, peers }) => `${node} ${symptom} ${peers}`.trim());
 }
@@ -80,7 +79,7 @@ test('the probation doubles with each relapse, until an hour has passed', () => 
   assert.equal(leader.run(2, slowDisk), '');
   for (const seconds of [30, 60, 120]) {
     assert.equal(leader.run(3, slowDisk), 'b demoted');
-    assert.equal(leader.run(100, { b: { wal: 200 } }), 'b demoted');
+    assert.equal(leader.run(100, slowDisk), 'b demoted');
     assert.equal(leader.run(seconds - 1), 'b demoted');
     assert.equal(leader.run(1), 'b recovered');
   }
@@ -93,6 +92,25 @@ test('of three nodes one is demoted at a time, and one on probation makes room',
   leader.run(3, slowDisk);
   assert.equal(leader.run(10, { ...slowDisk, ...stuck }), 'b demoted,c outnumbered');
   assert.equal(leader.run(8, stuck), 'b recovered,c demoted');
+});
+
+test('a node returns although it is always somewhat slower than the others', () => {
+  const leader = new Leader();
+  leader.run(3, slowDisk);
+  assert.equal(leader.run(30, { a: { b: 150 }, b: { wal: 200, a: 150, c: 150 } }), 'b recovered');
+});
+
+test('a delay that follows the work demotes no second node, but a fault after a lasting one does', () => {
+  const late = { c: { worker: 500 } };
+  for (const [seconds, states] of [
+    [4, 'b demoted,c load'],
+    [60, 'b recovered,c demoted'],
+  ] as const) {
+    const leader = new Leader();
+    leader.run(seconds, slowDisk);
+    leader.run(4, { ...slowDisk, ...late });
+    assert.equal(leader.run(10, late), states);
+  }
 });
 
 const removal = (owner: string, follower: string, own = {}) => ({

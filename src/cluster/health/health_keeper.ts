@@ -2,6 +2,7 @@
 import { assert } from '../../lib/base/index.ts';
 import { isLiving, type Member } from '../gossip/types.ts';
 import type { ShardTable } from '../ring/shard_table.ts';
+import { hasTemporaryOwner } from '../ring/table.ts';
 import { type Dated, diagnose, type Finding, isFailing, isOneLink, type Symptom } from './diagnosis.ts';
 import { egressFinding, isDivided, isEgress, missesMore } from './egress.ts';
 import type { HealthReport } from './evidence.ts';
@@ -12,7 +13,7 @@ import type { Presence } from './presence.ts';
 const confirmMs = 2_000;
 const reportAgeMs = { fresh: 5_000, max: 30_000 } as const;
 const probationMs = { first: 30_000, max: 32 * 60_000, forgottenAfter: 60 * 60_000 } as const;
-/** A symptom that one node loses, and another gets within this time, has moved with the work. */
+/** A delay has moved with the work if it ends this soon after a demotion, and appears this soon on another node. */
 const movedWithinMs = 20_000;
 /** From causes to their effects. */
 const symptoms: readonly Symptom[] = ['wal', 'raftLog', 'worker', 'link', 'flapping', 'egress'];
@@ -42,6 +43,7 @@ export class HealthKeeper {
   /** By node: when it was last sick or silent, and when it last had the symptom that its record names. */
   readonly #unwellMs = new Map<string, number>();
   readonly #symptomMs = new Map<string, number>();
+  readonly #recordedMs = new Map<string, number>();
 
   constructor(settings: KeeperSettings, nowMs: number) {
     this.#settings = settings;
@@ -109,7 +111,6 @@ export class HealthKeeper {
       nodes: new Set(ids.filter(isJudged)),
       reports: [...this.reports.values()].filter(({ node }) => presence.isRunning(node)),
       freshSinceMs: nowMs - reportAgeMs.fresh,
-      watched,
       costOf,
     });
     for (const node of ids)
@@ -133,8 +134,8 @@ export class HealthKeeper {
       // A suspect that does not report is about to be declared dead, which costs it no probation.
       if (member.state === 'suspect' && !this.#hasFreshReport(id, nowMs)) return before;
       const doubledMs = Math.min(2 * (before?.probationMs ?? probationMs.first / 2), probationMs.max);
-      const state = !isEgress(finding) && this.#hasMovedHere(finding, facts) ? 'load' : 'demoted';
-      record = { ...finding, state, probationMs: doubledMs, startedAtMs };
+      this.#recordedMs.set(id, nowMs);
+      record = { ...finding, state: 'demoted', probationMs: doubledMs, startedAtMs };
     } else if (saysMore(finding, record) || this.#msSince(this.#symptomMs, id, nowMs) > probationMs.first)
       record = { ...record, ...finding };
     this.#unwellMs.set(id, nowMs);
@@ -170,22 +171,28 @@ export class HealthKeeper {
     const { node, state } = record;
     const { isDemotionOn, minInSync } = this.#settings;
     if (!isDemotionOn) return 'disabled';
+    const isNew = !demotedIn(facts.records).includes(node);
     if (isEgress(record)) {
       const exemption = this.#egressExemption(record, facts);
       if (exemption !== undefined) return exemption;
-    } else if (state === 'load' && !isUseless) return 'load';
+    } else if (!isFailing(record) && (state === 'load' || (isNew && this.#hasMovedHere(node, facts))))
+      return 'load';
     const demoted = demotedIn(facts.records).filter((id) => id !== node);
     const sick = new Set([...this.#sickSinceMs.keys(), node]);
-    const isNew = !demotedIn(facts.records).includes(node);
     if (demoted.length >= demotedMax(facts) || (isNew && sick.size > demotedMax(facts))) return 'outnumbered';
     const usable = facts.members
       .filter((one) => isLiving(one.state) && one.meta.role === 'node' && one.meta.isDiskFull !== true)
       .map(({ meta }) => meta.id)
       .filter((id) => id !== node && !demoted.includes(id));
-    const isNeeded = facts.table.shards.some(
-      ({ replicas }) =>
-        replicas.includes(node) && replicas.filter((id) => usable.includes(id)).length < minInSync,
-    );
+    const { shards } = facts.table;
+    const copies = Math.min(...shards.map(({ replicas }) => replicas.length));
+    // A temporary owner lacks the shard's history.
+    const isNeeded = shards
+      .map((entry) => entry.replicas.slice(hasTemporaryOwner(entry, copies) ? 1 : 0))
+      .some(
+        (replicas) =>
+          replicas.includes(node) && replicas.filter((id) => usable.includes(id)).length < minInSync,
+      );
     return usable.length === 0 || (isNeeded && !isUseless) ? 'needed' : 'demoted';
   }
 
@@ -202,14 +209,17 @@ export class HealthKeeper {
     return worse.length >= demotedMax(facts) ? 'outnumbered' : undefined;
   }
 
-  /** A huge target slows whichever node owns it, and demoting each in turn would not help. */
-  #hasMovedHere({ node, symptom }: Finding, { records, nowMs }: HealthFacts): boolean {
+  /** A huge target slows whichever node owns it, and a storm of alerts whichever leads. Demoting each in turn would not help. */
+  #hasMovedHere(node: string, { records, nowMs }: HealthFacts): boolean {
+    const sickForMs = (id: string): number =>
+      this.#msSince(this.#recordedMs, id, nowMs) - this.#msSince(this.#symptomMs, id, nowMs);
     return records.some(
       (other) =>
         other.node !== node &&
-        other.symptom === symptom &&
-        other.state !== 'recovered' &&
+        (other.state === 'load' || (other.state === 'demoted' && sickForMs(other.node) < movedWithinMs)) &&
+        !isEgress(other) &&
         !isOneLink(other) &&
+        this.#hasFreshReport(other.node, nowMs) &&
         !this.#sickSinceMs.has(other.node) &&
         this.#msSince(this.#symptomMs, other.node, nowMs) < movedWithinMs,
     );

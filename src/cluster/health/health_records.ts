@@ -40,6 +40,10 @@ export function putHealthRecords(records: readonly HealthRecord[]): ControlComma
 export const demotedIn = (records: readonly HealthRecord[]): string[] =>
   records.filter(({ state }) => state === 'demoted').map(({ node }) => node);
 
+/** The demoted nodes that count as down. One that only misses something outside the cluster stays an in-sync replica. */
+export const excludedIn = (records: readonly HealthRecord[]): string[] =>
+  demotedIn(records.filter(({ symptom }) => symptom !== 'egress'));
+
 /** A leader must reach every member, so both ends of a slow link are unfit, even if neither can be demoted. */
 export function unfitToLead(records: readonly HealthRecord[]): string[] {
   return records

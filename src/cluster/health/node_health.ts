@@ -18,7 +18,13 @@ import type { RaftGroup } from '../raft_group.ts';
 import { isEgress } from './egress.ts';
 import { type HealthReport, isNotable, slowMs, type Wait } from './evidence.ts';
 import { HealthKeeper, type KeeperSettings } from './health_keeper.ts';
-import { demotedIn, type HealthRecord, healthRecords, putHealthRecords } from './health_records.ts';
+import {
+  demotedIn,
+  excludedIn,
+  type HealthRecord,
+  healthRecords,
+  putHealthRecords,
+} from './health_records.ts';
 import { Presence } from './presence.ts';
 import { Removals } from './removals.ts';
 
@@ -92,6 +98,12 @@ export class NodeHealth {
     return isNews && !demoted.includes(nodeId) ? [...demoted, nodeId] : demoted;
   }
 
+  /** The demoted nodes that get no samples either. */
+  get excluded(): readonly string[] {
+    const others = excludedIn(this.records).filter((id) => id !== this.#settings.nodeId);
+    return this.servesClients ? others : [...others, this.#settings.nodeId];
+  }
+
   get isDemoted(): boolean {
     return this.demoted.includes(this.#settings.nodeId);
   }
@@ -145,7 +157,12 @@ export class NodeHealth {
   /** Call when Raft has applied entries. */
   announce(): void {
     const before = this.#announced;
-    this.#announced = [...this.records, ...this.demoted, ...(this.awaitsQuorum ? [true] : [])];
+    this.#announced = [
+      ...this.records,
+      ...this.demoted,
+      ...this.excluded,
+      ...(this.awaitsQuorum ? [true] : []),
+    ];
     if (before.length !== this.#announced.length || before.some((one, i) => one !== this.#announced[i]))
       this.#deps.onChange();
   }
@@ -174,11 +191,12 @@ export class NodeHealth {
     const owner = { node, waits, unreached, loadMs, isFrozen, atMs: clock.monotonicMs() };
     const { reports } = leading.keeper;
     if (follower === '') leading.keeper.note(owner);
-    const demoted = demotedIn(healthRecords(state));
+    const records = healthRecords(state);
+    const demoted = excludedIn(records);
     const removal = { owner, follower, followerReport: reports.get(follower), reachesOthers, demoted };
     return create(HealthResponseSchema, {
       index: BigInt(applied.index),
-      isDemoted: demoted.includes(node),
+      isDemoted: demotedIn(records).includes(node),
       mayRemove: follower !== '' && leading.removals.allows(removal, owner.atMs),
     });
   }

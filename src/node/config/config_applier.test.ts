@@ -35,7 +35,7 @@ class World {
     {
       cluster: fakeCluster({
         nodeId: 'a',
-        health: { records: [], demoted: [] },
+        health: { records: [], demoted: [], excluded: [] },
         shards: { table: () => this.table, isProvisional: false },
         raft: { isFrozen: false, keyed: () => ({ get: () => undefined, entries: () => [] }) },
         members: {

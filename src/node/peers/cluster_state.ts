@@ -28,7 +28,7 @@ export function clusterState(cluster: KnownCluster, table: ShardTable): ClusterS
     isProvisional,
     clusterId: members.find(({ meta }) => meta.id === self)?.meta.groupId ?? '',
     live: live.map(({ meta }) => meta.id),
-    demoted: cluster.health.demoted,
+    demoted: cluster.health.excluded,
     unreachable: unreachableFrom(self, cluster.health.records),
     full: live.filter(({ meta }) => meta.isDiskFull).map(({ meta }) => meta.id),
     unlisted: unlisted.map(({ meta }) => meta.id),

@@ -20,7 +20,7 @@ import type { Suspect } from './second_opinions.ts';
 import { measureCall, type Round } from './worker_health.ts';
 
 /** A thread that gets this share of a core is late because of its work. */
-const busyShare = 0.25;
+const busyShare = 0.15;
 /** A write or a probe takes several turns of a busy thread's event loop. */
 const turnsPerWait = 3;
 /** A disk that takes this much, as in a flush or a move, may be slow as long as it does not stall. */

@@ -10,21 +10,22 @@ const currentMs = 3 * roundMs;
 const waitMsMax = 3_600_000;
 
 export class RecentWaits {
-  #samples: { readonly ms: number; readonly atMs: number }[] = [];
-  #latestMs = 0;
+  #samples: { readonly wholeMs: number; readonly ms: number; readonly atMs: number }[] = [];
 
   /** A wait of up to `loadMs` is explained by the node's own load. */
   add(waitMs: number, loadMs: number, atMs: number): void {
-    this.#latestMs = Math.min(Math.ceil(waitMs), waitMsMax);
+    const wholeMs = Math.min(Math.ceil(waitMs), waitMsMax);
     this.#samples = this.#samples.filter((sample) => atMs - sample.atMs < windowMs);
-    this.#samples.push({ ms: waitMs > loadMs ? this.#latestMs : 0, atMs });
+    this.#samples.push({ wholeMs, ms: waitMs > loadMs ? wholeMs : 0, atMs });
   }
 
   /** Undefined if the window has no sample. */
   summary(nowMs: number): Pick<Wait, 'latestMs' | 'lastingMs'> | undefined {
     const last = this.#samples.at(-1);
     if (last === undefined || nowMs - last.atMs >= windowMs) return undefined;
-    const latestMs = this.#latestMs;
+    // Peers are compared with this, and under overload one lucky sample must not make them look slow.
+    const recent = this.#samples.slice(-samplesMin).map(({ wholeMs }) => wholeMs);
+    const latestMs = Math.max(last.wholeMs, recent.sort((a, b) => b - a)[1] ?? 0);
     if (nowMs - last.atMs > currentMs) return { latestMs, lastingMs: 0 };
     if (last.ms >= stalledMs) return { latestMs, lastingMs: last.ms };
     const repeatedMs = this.#samples.map(({ ms }) => ms).sort((a, b) => b - a)[samplesMin - 1] ?? 0;

@@ -26,7 +26,7 @@ export function clusterView(
   for (const { owner } of shards) owned.set(owner, (owned.get(owner) ?? 0) + 1);
   const known = cluster.members.all().filter(({ state }) => state !== 'forgotten');
   const statuses = new Map(cluster.members.committed().map(({ id, status }) => [id, status]));
-  const { demoted } = cluster.health;
+  const { demoted, excluded } = cluster.health;
   const starting = startingMembers(known);
   const members = known.map((member): ClusterMemberView => {
     const { id, startedAtMs } = member.meta;
@@ -61,7 +61,7 @@ export function clusterView(
     movements: movementsOf(
       shards,
       known.filter(
-        ({ meta }) => !demoted.includes(meta.id) && (!cluster.raft.isFrozen || meta.lacksState !== true),
+        ({ meta }) => !excluded.includes(meta.id) && (!cluster.raft.isFrozen || meta.lacksState !== true),
       ),
     ),
     placement: (table?.placement?.jobs ?? []).map(({ job, labels, mixedUntilMs }) => {

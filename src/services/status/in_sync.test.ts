@@ -9,7 +9,7 @@ test('a node is in sync once its own transfers have ended, and then stays in syn
     nowMs += 5_000;
     return probe.pending({
       nodeId: 'b',
-      health: { demoted: [] },
+      health: { demoted: [], excluded: [] },
       raft: { catchUp: async () => hasLeader },
       members: { all: () => ['a', 'b', 'c'].map((id) => ({ state: 'alive', meta: { id } })) },
       shards: {

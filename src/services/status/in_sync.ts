@@ -38,7 +38,7 @@ export class InSyncProbe {
 async function pendingWork(cluster: SyncingCluster): Promise<string | undefined> {
   // The table from before the restart still lists this node as in sync.
   if (!(await cluster.raft.catchUp(catchUpMs))) return 'the Raft leader';
-  const working = cluster.members.all().filter(({ meta }) => !cluster.health.demoted.includes(meta.id));
+  const working = cluster.members.all().filter(({ meta }) => !cluster.health.excluded.includes(meta.id));
   const { length } = movementsOf(cluster.shards.table()?.shards ?? [], working).filter(
     ({ from, to, waiting }) => !waiting && (from === cluster.nodeId || to === cluster.nodeId),
   );

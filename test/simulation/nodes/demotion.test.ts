@@ -88,6 +88,17 @@ scenario(
   },
 );
 
+scenario('no node is demoted when the delays of all vary widely', async (scene) => {
+  const { world, nodes } = scene.cluster;
+  repeat(world.clock, 1_000, () => {
+    for (const { disk } of nodes) disk.syncMs.stores = world.oneOf([10, 50, 700]);
+  });
+  const writes = repeat(world.clock, 300, () => scene.write(world.oneOf(nodes)));
+  await scene.cluster.pause(120_000);
+  writes.cancel();
+  assert.deepEqual(scene.demoted, []);
+});
+
 scenario('a slow disk counts only once it no longer takes a flush', async (scene, a) => {
   const { cluster } = scene;
   const flush = repeat(cluster.world.clock, 500, () => (a.disk.bulkBytes += 20e6));

@@ -274,3 +274,17 @@ test('other work: blocks reach the bucket although one node does not', () =>
     await cluster.whole();
     await scene.untilMoved();
   }));
+
+scenario(
+  'a node that misses its targets owns nothing, but stays in sync',
+  { targets: 12 },
+  async (scene, cluster) => {
+    await cluster.pause(6_000);
+    const id = scraperOf(cluster, 'target-0');
+    scene.block(id, 'refused');
+    await cluster.until('it owns nothing', () => cluster.table.shards.every(({ owner }) => owner !== id));
+    await cluster.pause(10_000);
+    assert.ok(cluster.table.shards.every(({ inSync }) => inSync.length === 2));
+    assert.ok(cluster.table.shards.some(({ inSync }) => inSync.includes(id)));
+  },
+);
