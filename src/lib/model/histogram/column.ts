@@ -68,6 +68,8 @@ export class HistogramColumn {
   /** Of `HistogramFlag`. From `sizeShift` on, the size of a compact row, once it has been counted. */
   readonly flags: number[];
   readonly #memory: RowMemory;
+  /** 0 until they are counted. */
+  #bytes = 0;
   #lastWritten: HistogramMatrix | undefined;
 
   /** All samples are floats at first. `set` copies its histograms into `memory`. */
@@ -92,6 +94,7 @@ export class HistogramColumn {
 
   /** A row that several samples share counts for each, since the next operator makes a row for each. */
   get bytes(): number {
+    if (this.#bytes > 0) return this.#bytes;
     let bytes = overheadBytes.column + this.length * overheadBytes.sample;
     let previous: HistogramMatrix | undefined;
     for (let i = 0; i < this.length; i++) {
@@ -100,6 +103,7 @@ export class HistogramColumn {
       bytes += matrix.layout.width * 8 + (matrix === previous ? 0 : overheadBytes.run);
       previous = matrix;
     }
+    this.#bytes = bytes;
     return bytes;
   }
 
@@ -169,6 +173,7 @@ export class HistogramColumn {
   }
 
   setRow(index: number, matrix: HistogramMatrix | null, offset: number, flags: number): void {
+    this.#bytes = 0;
     this.matrices[index] = matrix;
     this.offsets[index] = offset;
     this.flags[index] = flags;

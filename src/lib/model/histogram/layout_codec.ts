@@ -29,19 +29,29 @@ function writeSpans(out: ByteWriter, spans: readonly Span[]): void {
   }
 }
 
-/** Neighbouring chunks and series mostly have one layout, and then share its object. */
-const last = {
-  view: new DataView(new ArrayBuffer(1024)),
-  length: 0,
-  layout: undefined as BucketLayout | undefined,
+/** Chunks and series often have the same layout, and then share its object and what it has computed. Indexed by a hash. */
+const recentMax = 256;
+const recentBytesMax = 1024;
+const recent = {
+  view: new DataView(new ArrayBuffer(recentMax * recentBytesMax)),
+  lengths: new Uint16Array(recentMax),
+  layouts: new Array<BucketLayout | undefined>(recentMax).fill(undefined),
 };
+
+function slotOf(view: DataView, at: number, length: number): number {
+  let hash = length;
+  for (let i = at + length - 4; i >= at; i -= 4)
+    hash = Math.imul(hash ^ (hash >>> 15) ^ view.getInt32(i), 0x9e3779b1);
+  return (hash >>> 24) % recentMax;
+}
 
 /** Reads a layout of `length` bytes. Throws ByteFormatError. */
 export function readLayout(reader: ByteReader, length: number): BucketLayout {
   const { view } = reader;
   const at = reader.skip(length);
-  if (last.layout !== undefined && length === last.length && sameBytes(view, at, last.view, 0, length))
-    return last.layout;
+  const slot = slotOf(view, at, length);
+  const known = recent.lengths[slot] === length ? recent.layouts[slot] : undefined;
+  if (known !== undefined && sameBytes(view, at, recent.view, slot * recentBytesMax, length)) return known;
   reader.seek(at);
   const layout = new BucketLayout({
     schema: reader.varsint(),
@@ -52,10 +62,10 @@ export function readLayout(reader: ByteReader, length: number): BucketLayout {
   });
   if (reader.offset !== at + length)
     throw new ByteFormatError(`a bucket layout does not have ${length} bytes`);
-  if (length <= last.view.byteLength) {
-    copyBytes(view, at, last.view, 0, length);
-    last.length = length;
-    last.layout = layout;
+  if (length <= recentBytesMax) {
+    copyBytes(view, at, recent.view, slot * recentBytesMax, length);
+    recent.lengths[slot] = length;
+    recent.layouts[slot] = layout;
   }
   return layout;
 }

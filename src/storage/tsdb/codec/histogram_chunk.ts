@@ -191,15 +191,16 @@ class BucketColumns {
  * `starts` the position of each column's first element, followed by the end of the last.
  */
 function planColumns(runs: readonly Run[]): { columnOf: number[]; starts: number[] } {
+  if (runs.length === 1) return planOfRun(runs[0] as Run);
   const columnOf = new Array<number>(runs.reduce((sum, { layout }) => sum + layout.width, 0));
-  const numbers = runs.length > 1 ? new BucketColumns() : undefined;
+  const numbers = new BucketColumns();
   let cell = 0;
   const addSide = (spans: readonly Span[], sideAndSchema: number): void => {
     let index = 0;
     for (const { offset, length } of spans) {
       index += offset;
       for (let left = length; left > 0; left--, cell++)
-        columnOf[cell] = numbers === undefined ? cell : numbers.of(index++ * 256 + sideAndSchema);
+        columnOf[cell] = numbers.of(index++ * 256 + sideAndSchema);
     }
   };
   for (const { layout } of runs) {
@@ -207,12 +208,23 @@ function planColumns(runs: readonly Run[]): { columnOf: number[]; starts: number
     addSide(layout.positiveSpans, layout.schema & 127);
     addSide(layout.negativeSpans, (layout.schema & 127) | 128);
   }
-  const starts = new Array<number>((numbers?.count ?? cell) + 1).fill(0);
+  const starts = new Array<number>(numbers.count + 1).fill(0);
   let at = 0;
   for (const { layout, rows } of runs)
     for (const end = at + layout.width; at < end; at++)
       (starts[(columnOf[at] as number) + 1] as number) += rows;
   for (let k = 1; k < starts.length; k++) (starts[k] as number) += starts[k - 1] as number;
+  return { columnOf, starts };
+}
+
+function planOfRun({ layout: { width }, rows }: Run): ReturnType<typeof planColumns> {
+  const columnOf = new Array<number>(width);
+  const starts = new Array<number>(width + 1);
+  for (let cell = 0; cell < width; cell++) {
+    columnOf[cell] = cell;
+    starts[cell] = cell * rows;
+  }
+  starts[width] = width * rows;
   return { columnOf, starts };
 }
 
