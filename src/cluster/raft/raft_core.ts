@@ -345,6 +345,9 @@ export class RaftCore {
     const upToDate = this.#log.upToDate(body.lastIndex, body.lastTerm);
     if (body.preVote) {
       const granted = upToDate && message.term > this.#term;
+      // Two nodes that campaign at the same moment would split the vote, which costs another election timeout.
+      if (granted && this.#role === 'preCandidate' && message.from < this.#settings.selfId)
+        this.#becomeFollower(this.#term, undefined);
       this.#send(
         message.from,
         { kind: 'voteResponse', preVote: true, granted },
