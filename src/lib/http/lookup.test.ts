@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { createLookup } from './lookup.ts';
 import { requestErrorText } from './request_error.ts';
+import { candidateNames, parseResolvConf } from './resolv_conf.ts';
 import type { SystemLookup } from './system_lookups.ts';
 import { type DnsTestServer, startDnsServer } from './testing/dns_server.ts';
 
@@ -100,4 +101,15 @@ test('a name that only the system resolver has is found, and then waits for no m
   assert.deepEqual(await find('printer'), ['10.0.0.8']);
   await assert.rejects(find('gone'), { code: 'ENOTFOUND' });
   assert.deepEqual(await find('printer'), ['10.0.0.8']);
+});
+
+test('a name that only the system resolver has is found although DNS fails', async (context) => {
+  const { find } = await begin(context, 'files ldap dns', async () => [{ address: '10.0.0.8', family: 4 }]);
+  assert.deepEqual(await find('broken.local'), ['10.0.0.8']);
+});
+
+test("the host's own domain is searched unless there is a search list, which may be only the root", () => {
+  const namesWith = (text: string) => candidateNames('mail', parseResolvConf(text, 'node.zone.test'));
+  assert.deepEqual(namesWith(''), ['mail.zone.test.', 'mail.']);
+  assert.deepEqual(namesWith('search .'), ['mail.']);
 });

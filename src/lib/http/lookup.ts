@@ -6,6 +6,7 @@ import type { LookupAddress } from 'node:dns';
 import { lookup as platformLookup, Resolver } from 'node:dns/promises';
 import { readFile } from 'node:fs/promises';
 import { isIP, type LookupFunction } from 'node:net';
+import { hostname } from 'node:os';
 import { errorText, systemClock } from '../base/index.ts';
 import { candidateNames, parseResolvConf, type ResolverConfig } from './resolv_conf.ts';
 import { type SystemLookup, SystemLookups } from './system_lookups.ts';
@@ -95,8 +96,10 @@ class Names {
           failure ??= response.reason;
       }
     }
-    if (failure !== undefined) throw lookupError('EAI_AGAIN', host, errorText(failure));
-    return hasOtherSources(await this.#textOf(this.#files.nsswitch)) ? this.#fallback.addresses(host) : [];
+    const isElsewhere = hasOtherSources(await this.#textOf(this.#files.nsswitch));
+    const found = isElsewhere ? await this.#fallback.addresses(host) : [];
+    if (found.length === 0 && failure !== undefined) throw lookupError('EAI_AGAIN', host, errorText(failure));
+    return found;
   }
 
   /** Empty when the file is missing. */
@@ -119,7 +122,7 @@ const hasOtherSources = (nsswitch: string): boolean =>
   !/^hosts:([ \t]+(files|dns))+[ \t]*$/m.test(nsswitch) || systemVariables.some((name) => process.env[name]);
 
 function openServers(text: string, timeouts: typeof systemTimeouts): Servers {
-  const config = parseResolvConf(text);
+  const config = parseResolvConf(text, hostname());
   const resolver = new Resolver(timeouts);
   if (config.servers.length > 0) resolver.setServers(config.servers);
   return { text, config, resolver };

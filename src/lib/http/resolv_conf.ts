@@ -12,9 +12,10 @@ export interface ResolverConfig {
 const entriesMax = 32;
 const dotsMax = 15;
 
-export function parseResolvConf(text: string): ResolverConfig {
+/** Without a search list, the domain of `ownName` is searched. */
+export function parseResolvConf(text: string, ownName = ''): ResolverConfig {
   const servers: string[] = [];
-  let search: string[] = [];
+  let search = /\.(.+)/.exec(ownName)?.slice(1) ?? [];
   let dotsMin = 1;
   for (const line of text.split('\n')) {
     const [keyword, ...words] = line.trim().split(/\s+/);
@@ -46,7 +47,7 @@ export function parseResolvConf(text: string): ResolverConfig {
 export function candidateNames(name: string, { search, dotsMin }: ResolverConfig): string[] {
   if (name.endsWith('.')) return [name];
   const asItIs = `${name}.`;
-  const found = search.map((domain) => rooted(asItIs + domain));
+  const found = search.filter((domain) => domain !== '.').map((domain) => rooted(asItIs + domain));
   return name.split('.').length > dotsMin ? [asItIs, ...found] : [...found, asItIs];
 }
 

@@ -40,7 +40,11 @@ export class SystemLookups {
   }
 
   async #ask(host: string): Promise<LookupAddress[]> {
-    const addresses = await this.#lookup(host).catch(() => []);
+    const addresses = await this.#lookup(host).catch(({ code }: NodeJS.ErrnoException) =>
+      code === 'EAI_AGAIN' ? undefined : [],
+    );
+    // A passing failure does not send a known name back into the queue.
+    if (addresses === undefined) return [];
     this.#found.delete(host);
     if (addresses.length > 0) this.#found.add(host);
     const [oldest = ''] = this.#found;
