@@ -4,7 +4,10 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import test, { type TestContext } from 'node:test';
+import { systemClock } from '../../../lib/base/index.ts';
+import { NotifyError } from '../errors.ts';
 import { testReceiver } from '../testing/receiver.ts';
+import { here, Senders } from './senders.ts';
 
 async function listen(context: TestContext) {
   const requests: unknown[] = [];
@@ -37,4 +40,15 @@ test('a file that all nodes lack fails the notification at once', async (context
   const leader = testReceiver(context, settings, '{}', testReceiver(context, settings));
   assert.match((await leader.notify('webhook'))?.message ?? '', /unable to read url_file/);
   assert.deepEqual(leader.retried, []);
+});
+
+test('no further node sends what a peer got a redirect for', async () => {
+  const tried: string[] = [];
+  const attempt = async (node: string) => {
+    tried.push(node);
+    throw node === here ? new Error('no such file') : new NotifyError('other', false, 'redirected');
+  };
+  const send = new Senders(() => ['b', 'c'], systemClock).attempts(attempt, new AbortController().signal);
+  await assert.rejects(send(), /redirected/);
+  assert.deepEqual(tried, [here, 'b']);
 });

@@ -90,10 +90,12 @@ export class Senders {
   }
 
   /** A refusal is an answer, except to a peer that has never got through: the receiver may not admit its address. */
-  #passesOn(node: string, { isUnanswered, retryAfterMs, message }: NotifyError): boolean {
+  #passesOn(node: string, { isUnanswered, retryAfterMs, message, reason, retry }: NotifyError): boolean {
     if (node === here && isUnanswered) this.#own = { atMs: this.#clock.monotonicMs(), message };
     else if (node === here) this.#respondedHere();
-    if (!isUnanswered && (node === here || node === this.#proven || retryAfterMs !== undefined)) return false;
+    // After a redirect, the receiver may have acted on the request.
+    const isFinal = retryAfterMs !== undefined || (reason === 'other' && !retry);
+    if (!isUnanswered && (node === here || node === this.#proven || isFinal)) return false;
     if (this.#current === node) {
       const [, next = here] = this.#from(node);
       this.#current = node === here && this.#peers().includes(this.#proven) ? this.#proven : next;
