@@ -32,6 +32,8 @@ tests:
         values: 1x5
       - series: torchring_cluster_problem{job="torchring", instance="c", code="node_demoted", severity="error"}
         values: 1x5
+      - series: torchring_node_problem{job="torchring", instance="c", code="node_stalled", severity="error"}
+        values: 1x5
       - series: torchring_raft_has_leader{job="torchring", instance="c"}
         values: 0x5
     alert_rule_test:

@@ -48,6 +48,7 @@ test('a late worker, or load, explains the waits for its disk and links', () => 
 
 class Leader {
   records: readonly HealthRecord[] = [];
+  dead = '';
   #nowMs = 0;
   readonly #keeper = new HealthKeeper({ nodeId: 'a', isDemotionOn: true, minInSync: 1 }, 0);
 
@@ -55,8 +56,18 @@ class Leader {
   run(seconds: number, waits: Waits = {}): string {
     const ids = [...'abc'];
     const facts = {
-      members: ids.map((id) => ({ state: 'alive', meta: { id, role: 'node', startedAtMs: 1 } }) as Member),
-      presence: { isRunning: () => true, isSettled: () => true, isFlapping: () => false },
+      members: ids.map(
+        (id) =>
+          ({
+            state: id === this.dead ? 'dead' : 'alive',
+            meta: { id, role: 'node', startedAtMs: 1 },
+          }) as Member,
+      ),
+      presence: {
+        isRunning: (id: string) => id !== this.dead,
+        isSettled: () => true,
+        isFlapping: () => false,
+      },
       table: { version: 1, shards: [{ owner: 'a', epoch: 1, replicas: ids, inSync: ids, holders: [] }] },
     };
     for (let i = 0; i < seconds; i++) {
@@ -111,6 +122,20 @@ test('a delay that follows the work demotes no second node, but a fault after a 
     leader.run(4, { ...slowDisk, ...late });
     assert.equal(leader.run(10, late), states);
   }
+});
+
+test('the record of a node that has stalled follows when it is only slow', () => {
+  const leader = new Leader();
+  leader.run(3, { b: { wal: 5_000 } });
+  leader.run(32, { b: { wal: 400 } });
+  assert.equal(leader.records[0]?.waitMs, 400);
+});
+
+test('a demoted node that has died makes room for another', () => {
+  const leader = new Leader();
+  leader.run(60, slowDisk);
+  leader.dead = 'b';
+  assert.equal(leader.run(6, { c: { wal: 1_000 } }), 'b recovered,c demoted');
 });
 
 const removal = (owner: string, follower: string, own = {}) => ({

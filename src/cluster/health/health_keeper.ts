@@ -114,7 +114,7 @@ export class HealthKeeper {
       costOf,
     });
     for (const node of ids)
-      if (presence.isFlapping(node) && !found.some((one) => one.node === node))
+      if (presence.isFlapping(node, nowMs) && !found.some((one) => one.node === node))
         found.push({ node, symptom: 'flapping', peers: [], waitMs: 0, usualMs: 0, atMs: nowMs });
     return found;
   }
@@ -139,7 +139,8 @@ export class HealthKeeper {
     } else if (saysMore(finding, record) || this.#msSince(this.#symptomMs, id, nowMs) > probationMs.first)
       record = { ...record, ...finding };
     this.#unwellMs.set(id, nowMs);
-    if (finding.symptom === record.symptom) this.#symptomMs.set(id, nowMs);
+    if (finding.symptom === record.symptom && (isFailing(finding) || !isFailing(record)))
+      this.#symptomMs.set(id, nowMs);
     const state = this.#stateOf(record, isFailing(record) && !isOneLink(record), facts);
     return state === record.state ? record : { ...record, state };
   }
@@ -158,7 +159,7 @@ export class HealthKeeper {
     const mustReturn =
       record.state === 'demoted' &&
       (this.#stateOf(record, !seemsWell && !isEgress(record), facts) !== 'demoted' ||
-        (seemsWell &&
+        ((seemsWell || !facts.presence.isRunning(meta.id)) &&
           records.some((other) => other.state === 'outnumbered' && this.#sickSinceMs.has(other.node))));
     // A restart is the usual remedy.
     const hasRestarted = meta.startedAtMs !== record.startedAtMs;

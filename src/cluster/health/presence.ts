@@ -52,9 +52,9 @@ export class Presence {
     return nowMs - (this.#seen.get(id)?.sinceMs ?? nowMs) >= settleMs;
   }
 
-  /** True until the node is back. */
-  isFlapping(id: string): boolean {
+  /** True until the node is back, or has stayed dead. */
+  isFlapping(id: string, nowMs: number): boolean {
     const seen = this.#seen.get(id);
-    return seen?.isDead === true && seen.diedMs - seen.diedBeforeMs < flappingMs;
+    return seen?.isDead === true && nowMs - seen.diedBeforeMs < flappingMs;
   }
 }
