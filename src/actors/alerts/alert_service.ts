@@ -95,6 +95,8 @@ export interface AlertServiceDeps {
   readonly resendAlerts: () => void;
 }
 
+const dispatcherStartMs = 1_000;
+
 type AskNotifier = <T>(message: (replyTo: ReplyTo<T>) => AlertLeaderMessage) => Promise<T>;
 
 interface Dispatching {
@@ -108,6 +110,7 @@ export class AlertService {
   #actor: ActorRef<AlertLeaderMessage> | undefined;
   #leads = false;
   #notifier: string | undefined;
+  #notifierSinceMs = Number.NEGATIVE_INFINITY;
   #term: NotifierTerm | undefined;
   /** The current term, and former ones with requests in flight. */
   readonly #terms = new Set<NotifierTerm>();
@@ -166,7 +169,10 @@ export class AlertService {
   #follow(): void {
     const { notifier } = this;
     const isNew = notifier !== this.#notifier && notifier !== undefined;
-    if (isNew) this.#deps.resendAlerts();
+    if (isNew) {
+      this.#notifierSinceMs = this.#deps.clock.monotonicMs();
+      this.#deps.resendAlerts();
+    }
     this.#notifier = notifier;
     if (isNew) void this.#checkLeader();
     this.#reconcile();
@@ -381,6 +387,9 @@ export class AlertService {
   async post(alerts: unknown, fence?: ShardFence, consumer?: string): Promise<void> {
     const isConfigured = this.#dispatching !== undefined;
     if (!isConfigured && (this.notifier === undefined || this.notifier === this.#deps.cluster.nodeId)) return;
+    // Without a configuration this node does not retry, so it gives a new leader's dispatcher the time to start.
+    const startsInMs = this.#notifierSinceMs + dispatcherStartMs - this.#deps.clock.monotonicMs();
+    if (!isConfigured && startsInMs > 0) await delay(this.#deps.clock, Math.ceil(startsInMs));
     const leader = this.#deps.cluster.raft.leader();
     try {
       await this.#withNotifier(async (ask) => {
