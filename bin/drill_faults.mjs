@@ -11,7 +11,8 @@ let faults = {};
 /** With the port that each was opened to, and whether it was left hanging. */
 const sockets = new Map();
 
-const isCut = (port) => faults.cutPorts !== undefined && port >= faults.cutPorts[0] && port <= faults.cutPorts[1];
+const isCut = (port) =>
+  faults.cutPorts !== undefined && port >= faults.cutPorts[0] && port <= faults.cutPorts[1];
 
 setInterval(() => {
   try {

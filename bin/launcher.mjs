@@ -27,7 +27,9 @@ function bytesOf(text = '') {
 
 function memoryBytes(words) {
   const given = flagValue(words, 'memory.limit');
-  return given && given !== '0' ? bytesOf(given) : Math.min(process.constrainedMemory() || Infinity, totalmem());
+  return given && given !== '0'
+    ? bytesOf(given)
+    : Math.min(process.constrainedMemory() || Infinity, totalmem());
 }
 
 /** The control thread and the workers. */

@@ -138,8 +138,8 @@ export default async function* sick(): AsyncIterable<Figure> {
   if (!enterOwnNetwork()) throw new Error('this benchmark needs permission to create network namespaces');
   const networks = await SeparateNetworks.create(nodeCount);
   try {
+    // Only the leader sends notifications.
     for (const fault of variable('FAULTS') ?? Object.keys(faults))
-      // Only the leader sends notifications.
       for (const role of variable('ROLES') ?? ['follower', 'leader'])
         if (fault !== 'no_pager' || role === 'leader') yield* runCase(fault, role, networks);
   } finally {

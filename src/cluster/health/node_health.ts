@@ -28,7 +28,7 @@ import {
 import { Presence } from './presence.ts';
 import { Removals } from './removals.ts';
 
-const deadlineMs = { report: 8_000, removal: 1_000 } as const;
+const deadlineMs = { report: 20_000, removal: 1_000 } as const;
 const quietIntervalMs = 10_000;
 /** Of fewer members, none is outnumbered by its peers. */
 const membersMin = 3;

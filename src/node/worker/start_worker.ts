@@ -241,7 +241,7 @@ export async function startWorker(
   const limiter = new SeriesLimiter(index, settings, { ...parts, quotas });
   const memoryBytes = (settings.memoryLimitBytes ?? 0) / layout.workers;
   const all = { ...parts, remoteStorage, rules, limiter, replicasFor, engine, memoryMax, memoryBytes };
-  serveWorkerHealth(index, deps.use ?? systemUse, { ...parts, peers, outside: outsideWork(all) });
+  serveWorkerHealth(deps.use ?? systemUse, { ...parts, peers, outside: outsideWork(all) });
   for (const register of callHandlers) register(all);
   system.spawn(workerProps(all), workerName);
   const stoppable = [remoteStorage, parts.repair, connections, handOver, router, replication, antiEntropy];

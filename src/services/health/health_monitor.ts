@@ -98,7 +98,7 @@ export class HealthMonitor {
     this.#timer.cancel();
   }
 
-  /** While all is well, the node probes one link in a round: by turns from the control thread and from a worker. */
+  /** While all is well, the node probes one link in a round: by turns from the control thread and from the first worker. */
   async #measure(): Promise<void> {
     const { cluster, clock } = this.#deps;
     const isWatched = !cluster.health.servesClients;
@@ -107,8 +107,8 @@ export class HealthMonitor {
     this.#note('raftLog', '', this.#raftLog.round(isWatched));
     for (const [peer, ms] of this.#links.round(this.#paths(), isEager || round % 2 === 1))
       this.#note('link', peer, ms);
-    const readings = this.#workers.map((worker, index, { length }) =>
-      this.#read(worker, index, { isWatched, takesTurn: isEager || round % (2 * length) === 2 * index }),
+    const readings = this.#workers.map((worker, index) =>
+      this.#read(worker, index, { isWatched, takesTurn: index === 0 && (isEager || round % 2 === 0) }),
     );
     const { promise: late, resolve } = Promise.withResolvers<void>();
     const timer = clock.after(readingsMs, resolve);

@@ -45,17 +45,17 @@ interface Deps {
   readonly clock: Clock;
 }
 
-export function serveWorkerHealth(index: number, use: ResourceUse, deps: Deps): void {
+export function serveWorkerHealth(use: ResourceUse, deps: Deps): void {
   const { calls, view, hosted, connections, peers, clock } = deps;
   const disks = hosted.damage.stores.map(({ directory }) => new DiskProbe(directory.writes));
   const links = new LinkProbes(clock);
   const pathsTo = (node: string): Path[] => {
     const ports = node === view.self ? [] : (view.listenersOf(node)?.ports ?? []);
-    return [...new Set(ports)].map((port, worker, { length }) => ({
+    return [...new Set(ports)].map((port, worker) => ({
       node,
       key: `${node} ${port}`,
-      // The worker that queries use too, so that probes open no further streams.
-      isInTurn: worker === index % length,
+      // One stream to each node stays open for probes. The others are probed when work waits in them.
+      isInTurn: worker === 0,
       traffic: connections.trafficTo(node, port),
       probe: () => peers.echo(node, ports.indexOf(port), probeDeadlineMs),
     }));

@@ -37,8 +37,9 @@ test('queries and replication need one stream per worker and node, and idle stre
       String(others),
     );
     await cluster.pause(300_000);
+    // The first worker of each node probes its links.
     await cluster.until('the streams are closed', async () =>
-      (await streamsOfAll()).every((count) => count === 0),
+      (await streamsOfAll()).every((count, at) => count === (at % workers === 0 ? nodes - 1 : 0)),
     );
   };
   return world.runUntil(run());
