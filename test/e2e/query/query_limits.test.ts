@@ -92,10 +92,12 @@ test("the sample, memory, time and queue limits end queries with Prometheus' mes
     assert.deepEqual([code, errorType, error], [422, 'execution', tooMany], query);
     assert.equal((await ask(url, query, { ...range, step: '8' })).code, 200, query);
   }
-  const { code, errorType, error = '' } = await ask(url, '{__name__=~".+"}[1h]');
+  // This query exceeds the sample limit too, so it needs a node without one.
+  const other = await start(context, ['--query.max-memory=512KB']);
+  const { code, errorType, error = '' } = await ask(other.url, '{__name__=~".+"}[1h]');
   assert.deepEqual([code, errorType], [422, 'execution']);
   assert.match(error, /more than 524288 bytes of memory/);
-  assert.equal((await ask(url, 'sum(ops_total)')).code, 200);
+  assert.equal((await ask(other.url, 'sum(ops_total)')).code, 200);
   const steps = await ask(url, '1', { ...range, step: '0.001' });
   assert.match(steps.error ?? '', /^exceeded maximum resolution of 11,000 points per timeseries/);
 });
