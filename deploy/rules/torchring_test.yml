@@ -39,6 +39,7 @@ tests:
     alert_rule_test:
       - { eval_time: 4m, alertname: TorchringError }
       - { eval_time: 4m, alertname: TorchringNoLeader }
+      - { eval_time: 1m, alertname: TorchringNodeSlow }
       - eval_time: 2m
         alertname: TorchringNodeSlow
         exp_alerts:
