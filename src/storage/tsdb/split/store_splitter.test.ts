@@ -143,6 +143,28 @@ test('a shard keeps series that a later placement rule gives it, also after it w
   assert.equal((await samplesOf(await restart())).length, rows.length);
 });
 
+test('a half accepts a block that it still shares with the other half', async () => {
+  const withBlock = async () => {
+    const directory = await open(new MemoryDisk().openEngine);
+    const store = await directory.openShard(0);
+    await store.append(batchOf(...rowsAt(1_000)), options);
+    await store.flushHead();
+    return { directory, store };
+  };
+  const [sender, { directory }] = [(await withBlock()).store, await withBlock()];
+  await directory.splitter.split(splitOf(1));
+  const half = await directory.openShard(1);
+  for await (const copy of sender.syncSource.blocks([{ fromMs: 0, toMs: hourMs }], new Set())) {
+    const intake = await half.receiveBlock(copy.head, {});
+    for await (const piece of copy.pieces()) await intake?.put(piece);
+    await intake?.end();
+  }
+  const expected = (await samplesOf(sender)).sort();
+  assert.deepEqual((await samplesOf(half)).sort(), expected);
+  await directory.maintain();
+  assert.deepEqual((await samplesOf(half)).sort(), expected);
+});
+
 test('either copy of the split record is enough', async () => {
   const disk = new MemoryDisk();
   const directory = await open(disk.openEngine);

@@ -91,6 +91,8 @@ export class BlockCopies {
     const mayBeSame = (header: BlockHeader): boolean =>
       header.startMs === startMs && !this.leaving.includes(header);
     const compared = this.#each(mayBeSame, async function* (block, pace) {
+      // After a split, the shard has only some of the series in the file.
+      if (block.share !== undefined) return;
       await spareIfUntouched(block, set.deletions, pace);
       if (mayLackDeletion || !set.hasDeletions(block.header)) yield await isHeadOf(head, block);
     });
