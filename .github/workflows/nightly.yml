@@ -28,6 +28,7 @@ jobs:
           - scale
           - week
           - fuzz-promql
+          - fuzz-histograms
           - fuzz-http
     runs-on: ubuntu-latest
     container:
