@@ -19,6 +19,7 @@ export {
 } from './control/cluster_version.ts';
 export {
   type ControlCommand,
+  type DocumentSpace,
   type EntrySpace,
   type EntryUpdate,
   entryVersion,

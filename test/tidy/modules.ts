@@ -57,6 +57,7 @@ export const moduleImports: Readonly<Record<string, readonly string[]>> = {
     'src/lib/tracing',
     'src/storage/tsdb',
   ],
+  'src/storage/documents': ['src/cluster'],
   'src/storage/objects': ['src/lib/disk', 'src/lib/http'],
   'src/storage/bucket': ['src/storage/objects', 'src/storage/shards'],
   'src/storage/ingest': ['src/storage/shards'],
@@ -78,7 +79,7 @@ export const moduleImports: Readonly<Record<string, readonly string[]>> = {
   ],
   'src/storage/transfer': ['src/storage/ingest'],
   'src/bulk/backup': ['src/storage/objects', 'src/storage/transfer'],
-  'src/alerts/state': ['src/alerts/alertmanager', 'src/cluster', 'src/alerts/rules'],
+  'src/alerts/state': ['src/alerts/alertmanager', 'src/storage/documents', 'src/alerts/rules'],
   'src/alerts/replay': ['src/alerts/alertmanager', 'src/alerts/rules', 'src/query/serving'],
   'src/actors': [
     'src/alerts/replay',

@@ -12,9 +12,10 @@ import {
   ruleGroupKey,
   selectorsOfOwners,
 } from '../../alerts/rules/index.ts';
-import { consumerOfGroup, type RuleGroupStore, type StoredGroup } from '../../alerts/state/index.ts';
+import { type RuleGroupStore, ruleGroupKind, type StoredGroup } from '../../alerts/state/index.ts';
 import type { Clock, Problem, Timer } from '../../lib/base/index.ts';
 import { type AccessEntry, isSubscope, type RuleOwner, type SeriesScope } from '../../lib/model/index.ts';
+import { entryName, type Owners } from '../../storage/documents/index.ts';
 import type { RuleOptions } from './messages.ts';
 import type { RuleManager } from './rule_manager.ts';
 
@@ -25,18 +26,14 @@ const collectMsPerGroup = 0.5;
 export interface ConfiguredRules {
   readonly groups: readonly RuleGroupConfig[];
   readonly options: RuleOptions;
-  readonly owners: readonly RuleOwner[];
   /** Undefined if the entries may read all series. */
   readonly readableBy: (entries: readonly AccessEntry[], tenantLabel: string) => SeriesScope | undefined;
-  /** The tenant label in this node's policy file. */
-  readonly tenantLabel: string | undefined;
 }
 
 interface Deps {
   readonly store: Pick<RuleGroupStore, 'all'>;
   readonly manager: Pick<RuleManager, 'configure'>;
-  /** The tenant label of the active policy. */
-  readonly tenantLabel: () => string | undefined;
+  readonly owners: Owners;
   readonly checks: RuleFileChecks;
   readonly clock: Clock;
 }
@@ -44,7 +41,6 @@ interface Deps {
 export class RuleCatalog {
   readonly #deps: Deps;
   #configured: ConfiguredRules | undefined;
-  #owners = new Map<string, RuleOwner[]>();
   #groups = new Map<string, RuleGroupConfig>();
   /** What `#groups` was made from, besides the configuration. */
   #inputs: readonly unknown[] = [];
@@ -69,13 +65,9 @@ export class RuleCatalog {
     return this.#configured !== undefined;
   }
 
-  get tenantLabel(): string | undefined {
-    return this.#deps.tenantLabel() ?? this.#configured?.tenantLabel;
-  }
-
+  /** Call after the owners are configured. */
   configure(configured: ConfiguredRules): void {
     this.#configured = configured;
-    this.#owners = Map.groupBy(configured.owners, entryName);
     this.#revoked = new WeakMap();
     this.#inputs = [];
     this.#publish();
@@ -99,25 +91,11 @@ export class RuleCatalog {
     const confinement = confinementOf({
       ...group,
       sourceTenants: group.sourceTenants?.filter((one) => !this.#revokedTenants(stored).includes(one)),
-      tenantLabel: this.tenantLabel ?? stored.tenantLabel,
-      selectors: selectorsOfOwners(this.ownersOf(stored)),
-      consumer: consumerOfGroup(stored),
+      tenantLabel: this.#deps.owners.tenantLabel ?? stored.tenantLabel,
+      selectors: selectorsOfOwners(this.#deps.owners.of(stored)),
+      consumer: ruleGroupKind.consumerOf(stored),
     });
     return { ...group, file: apiFile(group.tenant, namespace), namespace, confinement };
-  }
-
-  /** An owner removed from the access file keeps its saved selectors, so that the team's alerts keep working. */
-  ownersOf({ owners }: StoredGroup): RuleOwner[] | undefined {
-    return owners?.map((saved) => {
-      const entries = this.#owners.get(entryName(saved)) ?? [];
-      // A name is listed twice while its token is rotated.
-      const isUnambiguous = entries.every((entry) => isDeepStrictEqual(entry, entries[0]));
-      return (isUnambiguous ? entries[0] : undefined) ?? saved;
-    });
-  }
-
-  hasLostOwner({ owners = [] }: StoredGroup): boolean {
-    return owners.some((owner) => !this.#owners.has(entryName(owner)));
   }
 
   problems(): Problem[] {
@@ -144,8 +122,8 @@ export class RuleCatalog {
   }
 
   #ownerProblem(stored: StoredGroup): string | undefined {
-    const lacksTenant = stored.group.tenant !== undefined && this.tenantLabel === undefined;
-    if (!lacksTenant && !this.hasLostOwner(stored)) return undefined;
+    const lacksTenant = stored.group.tenant !== undefined && this.#deps.owners.tenantLabel === undefined;
+    if (!lacksTenant && !this.#deps.owners.hasLostOwner(stored)) return undefined;
     const reason = lacksTenant
       ? 'a tenant, but the policy has no tenants section'
       : `${entryNames(stored.owners)}, which the access file does not list as an editor with selectors`;
@@ -160,7 +138,7 @@ export class RuleCatalog {
 
   /** Repeats the validation done on save: an alert outside its selectors looks healthy until it should fire. */
   #selectorProblem(stored: StoredGroup): string | undefined {
-    const owners = this.ownersOf(stored);
+    const owners = this.#deps.owners.of(stored);
     if (isDeepStrictEqual(owners, stored.owners)) return undefined;
     let checked = this.#misfits.get(stored);
     if (checked === undefined || !isDeepStrictEqual(checked.owners, owners)) {
@@ -178,12 +156,12 @@ export class RuleCatalog {
   /** The `source_tenants` that the last editor may no longer read. A group can always read its own tenant. */
   #revokedTenants(stored: StoredGroup): readonly string[] {
     const { group, savedBy } = stored;
-    const tenantLabel = this.tenantLabel ?? stored.tenantLabel;
+    const tenantLabel = this.#deps.owners.tenantLabel ?? stored.tenantLabel;
     if (savedBy === undefined || tenantLabel === undefined) return [];
     const known = this.#revoked.get(stored);
     if (known !== undefined) return known;
     const readable = this.#configured?.readableBy(savedBy, tenantLabel);
-    const selectors = selectorsOfOwners(this.ownersOf(stored));
+    const selectors = selectorsOfOwners(this.#deps.owners.of(stored));
     const mayRead = (tenant: string): boolean =>
       readable === undefined ||
       isSubscope(confinementOf({ tenantLabel, tenant, selectors })?.reads ?? [[]], readable);
@@ -194,7 +172,7 @@ export class RuleCatalog {
 
   #publish(): void {
     if (this.#configured === undefined) return;
-    const { tenantLabel } = this;
+    const { tenantLabel } = this.#deps.owners;
     const stored = this.#deps.store.all();
     const inputs = [tenantLabel, ...stored];
     if (inputs.length === this.#inputs.length && inputs.every((input, i) => input === this.#inputs[i]))
@@ -213,5 +191,4 @@ export class RuleCatalog {
   }
 }
 
-const entryName = ({ kind, name }: AccessEntry): string => `${kind} ${name}`;
 const entryNames = (entries: readonly AccessEntry[] = []): string => entries.map(entryName).join(' and ');

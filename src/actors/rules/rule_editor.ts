@@ -3,13 +3,13 @@ import {
   checkConfinement,
   type GroupDefinition,
   groupDocument,
-  isOpenTo,
   parseRuleGroup,
   type RuleFileChecks,
 } from '../../alerts/rules/index.ts';
-import type { RuleGroupStore, StoredGroup } from '../../alerts/state/index.ts';
+import { ownershipOfGroup, type RuleGroupStore, type StoredGroup } from '../../alerts/state/index.ts';
 import { CodedError } from '../../lib/base/index.ts';
-import { AnchoredRegex, compareBytes, compileScope, type RuleAuthor } from '../../lib/model/index.ts';
+import { AnchoredRegex, compareBytes, type RuleAuthor } from '../../lib/model/index.ts';
+import { type Owners, restoredOwnership } from '../../storage/documents/index.ts';
 import type { RuleCatalog } from './rule_catalog.ts';
 
 const nameBytesMax = 500;
@@ -37,6 +37,24 @@ const checkLimits: NonNullable<RuleFileChecks['validateGroup']> = ({ name, rules
   if (intervalMs > 0 && intervalMs < intervalMsMin) report('the interval must be at least 1s', 'interval');
 };
 
+const ruleNames = (group: GroupDefinition | undefined): string[] =>
+  group?.rules.map(({ alert, record }) => alert || record) ?? [];
+
+interface GroupChange {
+  readonly group: string;
+  readonly deleted: readonly string[];
+  readonly onlyDeletes: boolean;
+}
+
+function changeOf(before: GroupDefinition | undefined, after: GroupDefinition): GroupChange {
+  const deleted = ruleNames(before);
+  // Several rules may share a name.
+  for (const name of ruleNames(after)) if (deleted.includes(name)) deleted.splice(deleted.indexOf(name), 1);
+  const known = new Set(before?.rules.map((rule) => JSON.stringify(rule)));
+  const isRestUnchanged = after.rules.every((rule) => known.has(JSON.stringify(rule)));
+  return { group: after.name, deleted, onlyDeletes: deleted.length > 0 && isRestUnchanged };
+}
+
 interface Path {
   readonly namespace?: string | undefined;
   readonly group?: string | undefined;
@@ -45,11 +63,13 @@ interface Path {
 export class RuleEditor {
   readonly #store: RuleGroupStore;
   readonly #catalog: RuleCatalog;
+  readonly #owners: Owners;
   readonly #checks: RuleFileChecks;
 
-  constructor(store: RuleGroupStore, catalog: RuleCatalog, checks: RuleFileChecks) {
+  constructor(store: RuleGroupStore, catalog: RuleCatalog, owners: Owners, checks: RuleFileChecks) {
     this.#store = store;
     this.#catalog = catalog;
+    this.#owners = owners;
     this.#checks = checks;
   }
 
@@ -68,12 +88,12 @@ export class RuleEditor {
       }));
   }
 
-  /** Creates or replaces a group, and resolves with its name. Rejects with ConfigError, CodedError or ProposalError. */
-  async save(author: RuleAuthor, namespace: string, text: string, expected?: string): Promise<string> {
+  /** Creates or replaces a group. Rejects with ConfigError, CodedError or ProposalError. */
+  async save(author: RuleAuthor, namespace: string, text: string, expected?: string): Promise<GroupChange> {
     await this.#store.catchUp();
     const group = this.#parse(namespace, text, (parsed, report) => {
       checkLimits(parsed, report);
-      if ((parsed.sourceTenants ?? parsed.tenant) && this.#catalog.tenantLabel === undefined)
+      if ((parsed.sourceTenants ?? parsed.tenant) && this.#owners.tenantLabel === undefined)
         report('the policy file has no tenants section', parsed.tenant ? 'tenant' : 'source_tenants');
       else if ((parsed.tenant ?? author.tenant) !== author.tenant)
         report('it must be the tenant of the X-Scope-OrgID header', 'tenant');
@@ -85,16 +105,18 @@ export class RuleEditor {
       );
     });
     const savedBy = group.sourceTenants && author.entries;
-    await this.#store.put({ ...this.#owned(author, namespace, group), savedBy }, expected);
-    return group.name;
+    const stored = { ...this.#owned(author, namespace, group), savedBy };
+    const change = changeOf(this.#store.replacedBy(stored)?.group, group);
+    await this.#store.put(stored, expected);
+    return change;
   }
 
-  /** Resolves with the number of deleted groups. */
-  async delete(author: RuleAuthor, path: Path, expected?: string): Promise<number> {
+  /** Resolves with the names of the deleted groups' rules. */
+  async delete(author: RuleAuthor, path: Path, expected?: string): Promise<string[]> {
     await this.#store.catchUp();
     const groups = this.#find(author, path);
     if (groups.length > 0) await this.#store.remove(groups, expected);
-    return groups.length;
+    return groups.flatMap(({ group }) => ruleNames(group));
   }
 
   /** For a backup. */
@@ -107,14 +129,9 @@ export class RuleEditor {
     const { namespace, owners, savedBy, tenantLabel, group: given } = item as StoredGroup;
     const { tenant } = given;
     const group = { ...this.#parse(namespace, JSON.stringify(groupDocument(given)), checkLimits), tenant };
-    const hasEmptyOwner =
-      owners?.length === 0 || owners?.some(({ selectors }) => compileScope(selectors).length === 0);
-    if (hasEmptyOwner || savedBy?.some(({ name }) => !name) || (tenant !== undefined && !tenantLabel))
-      throw new CodedError('bad_data', "the group's restrictions are invalid");
-    const stored = { namespace, group, tenantLabel, owners, savedBy };
-    if (this.#store.replacedBy(stored) !== undefined) return 'present';
-    await this.#store.put(stored);
-    return 'added';
+    restoredOwnership({ tenant, tenantLabel, owners });
+    if (savedBy?.some(({ name }) => !name)) throw new CodedError('bad_data', 'its restrictions are invalid');
+    return this.#store.restore({ namespace, group, tenantLabel, owners, savedBy });
   }
 
   #parse(namespace: string, text: string, validateGroup: typeof checkLimits): GroupDefinition {
@@ -128,20 +145,16 @@ export class RuleEditor {
     return group;
   }
 
-  /** A group keeps its owners when a user with wider rights edits it, so that its read scope never grows. */
   #owned(author: RuleAuthor, namespace: string, definition: GroupDefinition): StoredGroup {
-    const catalog = this.#catalog;
     const group = { ...definition, tenant: author.tenant };
-    const stored = { namespace, group, tenantLabel: catalog.tenantLabel, owners: author.owners };
-    const replaced = this.#store.replacedBy(stored);
-    if (replaced === undefined) return stored;
-    if (!isOpenTo(author, catalog.configOf(replaced)))
+    const replaced = this.#store.replacedBy({ namespace, group });
+    const ownership = this.#owners.afterSave(author, replaced && ownershipOfGroup(replaced));
+    if (ownership === undefined)
       throw new CodedError(
         'forbidden',
         `group "${group.name}" in namespace "${namespace}" belongs to an editor with other selectors; choose another namespace or name`,
       );
-    const isAdopted = catalog.hasLostOwner(replaced) && author.owners !== undefined;
-    return isAdopted ? stored : { ...stored, owners: catalog.ownersOf(replaced) };
+    return { namespace, group, tenantLabel: ownership.tenantLabel, owners: ownership.owners };
   }
 
   #find(author: RuleAuthor, path: Path): StoredGroup[] {
@@ -153,6 +166,6 @@ export class RuleEditor {
           namespace === (path.namespace ?? namespace) &&
           group.name === (path.group ?? group.name),
       )
-      .filter((stored) => isOpenTo(author, this.#catalog.configOf(stored)));
+      .filter((stored) => this.#owners.isOpenTo(author, ownershipOfGroup(stored)));
   }
 }

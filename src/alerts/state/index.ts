@@ -7,7 +7,12 @@ export { entryFor, restoreLog } from './notification_records.ts';
 export { NotifierTerm } from './notifier_term.ts';
 export { QuorumWatch } from './quorum_watch.ts';
 export { capacityProblems, neverMs, putJson, readJson } from './replication.ts';
-export { consumerOfGroup, RuleGroupStore, type StoredGroup } from './rule_group_store.ts';
+export {
+  ownershipOfGroup,
+  type RuleGroupStore,
+  ruleGroupKind,
+  type StoredGroup,
+} from './rule_group_store.ts';
 export { ReplicatedRuleState, type RuleAuthority, type RuleStateDeps } from './rule_state.ts';
 export { namespaceOf, RuleStateKeys } from './rule_state_keys.ts';
 export { SilenceStore } from './silence_store.ts';

@@ -2,7 +2,7 @@
 import { hash } from 'node:crypto';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { compactTime } from '../../lib/disk/index.ts';
-import type { BackedUpState } from '../../storage/transfer/index.ts';
+import { type BackedUpState, documentKinds, documentsOf } from '../../storage/transfer/index.ts';
 
 const formatVersion = 1;
 
@@ -48,11 +48,8 @@ export function decodeManifest(bytes: Uint8Array): Manifest {
   const manifest = JSON.parse(gunzipSync(bytes).toString()) as Manifest & { readonly formatVersion: unknown };
   if (manifest.formatVersion !== formatVersion)
     throw new Error(`format version ${manifest.formatVersion} needs a newer release`);
-  if (
-    ![manifest.ranges, manifest.silences, manifest.pushedGroups, manifest.ruleGroups ?? []].every(
-      Array.isArray,
-    )
-  )
+  const documents = documentKinds.map(({ field }) => documentsOf(manifest, field));
+  if (![manifest.ranges, manifest.silences, manifest.pushedGroups, ...documents].every(Array.isArray))
     throw new Error('a list is missing');
   if (!blocksOf(manifest).every(({ sha256 }) => /^[0-9a-f]{64}$/.test(sha256)))
     throw new Error('a block has an invalid checksum');

@@ -1,5 +1,10 @@
-/** Restores the silences, pushed groups and rule groups of a backup. What the cluster has already stays as it is. */
-import type { StateItem, StateOutcome, TransferClient } from '../../storage/transfer/index.ts';
+/** Restores the silences, pushed groups and documents of a backup. What the cluster has already stays as it is. */
+import {
+  documentKinds,
+  type StateItem,
+  type StateOutcome,
+  type TransferClient,
+} from '../../storage/transfer/index.ts';
 import { mapAhead } from './concurrency.ts';
 import type { Reporter } from './reporter.ts';
 
@@ -8,8 +13,9 @@ export type StateCounts = Record<StateOutcome | 'refused', number>;
 function nameOf(item: StateItem): string {
   if ('silence' in item) return `silence ${(item.silence as { id?: string }).id}`;
   if ('pushedGroup' in item) return 'a pushed group';
-  const { namespace, group } = item.ruleGroup as { namespace?: string; group?: { name?: string } };
-  return `rule group "${group?.name}" in namespace "${namespace}"`;
+  return documentKinds
+    .flatMap(({ field, noun, nameOf }) => (item[field] ? `${noun} ${nameOf(item[field])}` : []))
+    .join();
 }
 
 /** Reports the items that the cluster refuses, and continues. */

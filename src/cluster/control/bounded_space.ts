@@ -1,7 +1,7 @@
 /** The keyed entries of one space, bounded by count and size. */
 
 import { FairPool } from '../../lib/base/index.ts';
-import type { EntrySpace, KeyedEntry } from './commands.ts';
+import { type EntrySpace, isDocumentSpace, type KeyedEntry } from './commands.ts';
 
 const mebibyte = 1024 * 1024;
 
@@ -22,8 +22,9 @@ export const spaceLimits: Readonly<Record<EntrySpace, { entries: number; bytes?:
   policy: { entries: 10_000, bytes: mebibyte },
   session: { entries: 5_000, bytes: mebibyte },
   audit: { entries: 10_000, bytes: 2 * mebibyte },
-  // Never evicted: an entry that does not fit is not stored, and its proposer reports that.
   ruleGroup: { entries: 10_000, bytes: 16 * mebibyte },
+  alertmanagerConfig: { entries: 1_000, bytes: 4 * mebibyte },
+  dashboard: { entries: 5_000, bytes: 16 * mebibyte },
   // Never evicted: it has a few entries for each shard and node.
   bucket: { entries: 1_000_000 },
 };
@@ -109,7 +110,7 @@ export class BoundedSpace {
   /** `isFair`: allow for reserves and evict from the largest consumer, as all members do from cluster version 0.4. */
   put(entry: KeyedEntry, isFair = false): void {
     const { entries, bytes = Number.POSITIVE_INFINITY } = spaceLimitsAt(isFair)[this.#space];
-    if (this.#space === 'ruleGroup' && !this.#fits(entry, entries, bytes)) return;
+    if (isDocumentSpace(this.#space) && !this.#fits(entry, entries, bytes)) return;
     this.delete(entry.key);
     while (this.size >= entries || this.#bytes + sizeOf(entry) > bytes) {
       const evicted =

@@ -39,8 +39,18 @@ export const entrySpaces = [
   'bucket',
   // From cluster version 0.5.
   'pushRemoval',
+  // From cluster version 0.6.
+  'alertmanagerConfig',
+  'dashboard',
 ] as const;
 export type EntrySpace = (typeof entrySpaces)[number];
+
+/** What users store. Nothing is evicted: an entry that does not fit is not stored, and its proposer reports that. */
+const documentSpaces = ['ruleGroup', 'alertmanagerConfig', 'dashboard'] as const;
+export type DocumentSpace = (typeof documentSpaces)[number];
+
+export const isDocumentSpace = (space: EntrySpace): boolean =>
+  documentSpaces.includes(space as DocumentSpace);
 
 /** A value that the group remembers under a key until it expires. */
 export interface KeyedEntry {

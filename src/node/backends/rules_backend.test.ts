@@ -6,7 +6,7 @@ import Fastify from 'fastify';
 import { parse, stringify } from 'yaml';
 import { RuleCatalog, RuleEditor } from '../../actors/index.ts';
 import type { RuleGroupView } from '../../alerts/rules/index.ts';
-import { RuleGroupStore } from '../../alerts/state/index.ts';
+import { ruleGroupKind } from '../../alerts/state/index.ts';
 import { ControlState } from '../../cluster/testing/control_state.ts';
 import { fakeCluster } from '../../cluster/testing/fake_cluster.ts';
 import { atOnce, systemClock as clock, Registry, silentLogger } from '../../lib/base/index.ts';
@@ -22,6 +22,7 @@ import {
 } from '../../server/access/index.ts';
 import { httpServerOptions, prometheusApi, type RulesFilter } from '../../server/api/index.ts';
 import { WebSettings } from '../../server/web/index.ts';
+import { DocumentStore, Owners } from '../../storage/documents/index.ts';
 import { ruleFileChecks } from '../config/config_files.ts';
 import { rulesPage } from './rules_page.ts';
 import { groupsIn } from './scoped_views.ts';
@@ -44,7 +45,9 @@ class Api {
   /** What the workers report. */
   running: RuleGroupView[] = [];
   readonly audited: string[] = [];
-  readonly #store = new RuleGroupStore(
+  readonly #owners = new Owners(() => 'tenant');
+  readonly #store = new DocumentStore(
+    ruleGroupKind,
     fakeCluster({
       raft: {
         keyed: (space) => ({
@@ -58,16 +61,16 @@ class Api {
         },
         catchUp: async () => true,
       },
-    }).raft,
+    }),
   );
   readonly ruleCatalog = new RuleCatalog({
     store: this.#store,
     manager: { configure: () => undefined },
-    tenantLabel: () => 'tenant',
+    owners: this.#owners,
     checks: ruleFileChecks([]),
     clock,
   });
-  readonly ruleEditor = new RuleEditor(this.#store, this.ruleCatalog, ruleFileChecks([]));
+  readonly ruleEditor = new RuleEditor(this.#store, this.ruleCatalog, this.#owners, ruleFileChecks([]));
   #access: Access | undefined;
   #url = '';
   #beforeProposal = async (): Promise<void> => undefined;
@@ -112,12 +115,11 @@ class Api {
       ...grant,
     }));
     this.#access = await loadAccess('access.yml', async () => JSON.stringify({ users: list }));
+    this.#owners.configure(ruleOwners(this.#access), undefined);
     this.ruleCatalog.configure({
       groups: [],
       options: {} as never,
-      owners: ruleOwners(this.#access),
       readableBy: readRights(this.#access),
-      tenantLabel: undefined,
     });
     return Array.from(this.ruleCatalog.groups.values(), ({ confinement }) =>
       scopeText(confinement?.reads ?? [[]]),
@@ -186,7 +188,7 @@ test('groups are created, read and deleted as the clients of Mimir expect, and c
   assert.deepEqual(api.audited, [
     'root save_rule_group namespace=alloy/shop group=a/b done',
     'oncall delete_rule_groups namespace=alloy/shop denied',
-    'root delete_rule_groups namespace=alloy/shop group=a/b done',
+    'root delete_rule_groups namespace=alloy/shop group=a/b deleted=Down done',
     'root delete_rule_groups namespace=alloy/shop failed',
   ]);
   await api.send('root POST /n', group('g', { partial_response_strategy: 'WARN' }));
@@ -474,4 +476,17 @@ test('of two conditional changes to one version of a group, the second gets 412'
   assert.match(await save(6, { 'if-match': 'unquoted' }), /^400 send either If-Match/);
   assert.deepEqual(await statuses(api.send('root DELETE /n/g', undefined, second)), ['202']);
   assert.deepEqual(await statuses(save(7, second)), ['412']);
+});
+
+test('the audit log names the rules that a change deletes', async (context) => {
+  const api = await new Api().start(context);
+  for (const names of ['ABBC', 'ABC', 'AD'])
+    await api.send('shop POST /n', group('g', { rules: [...names].map((alert) => ({ alert, expr: 'up' })) }));
+  await api.send('shop DELETE /n');
+  assert.deepEqual(api.audited, [
+    'shop save_rule_group namespace=n group=g done',
+    'shop delete_rules namespace=n group=g deleted=B done',
+    'shop save_rule_group namespace=n group=g deleted=B,C done',
+    'shop delete_rule_groups namespace=n deleted=A,D done',
+  ]);
 });

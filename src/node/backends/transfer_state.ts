@@ -1,10 +1,15 @@
-/** Reads silences, pushed groups and rule groups for a backup, and restores them. */
+/** Reads silences, pushed groups and documents for a backup, and restores them. */
 import type { RuleEditor } from '../../actors/index.ts';
 import type { SilenceStore } from '../../alerts/state/index.ts';
 import { type ClusterParts, ProposalError } from '../../cluster/index.ts';
 import { type Clock, CodedError, errorText } from '../../lib/base/index.ts';
 import type { Gateway } from '../../services/pushgateway/index.ts';
-import type { StateKeeper } from '../../storage/transfer/index.ts';
+import {
+  type DocumentField,
+  documentKinds,
+  type StateKeeper,
+  type StateOutcome,
+} from '../../storage/transfer/index.ts';
 
 export interface StateServices {
   readonly cluster: ClusterParts<'raft'>;
@@ -13,12 +18,19 @@ export interface StateServices {
   readonly pushgateway: () => Promise<Gateway>;
 }
 
+interface DocumentKeeper {
+  all(): readonly object[];
+  /** Rejects if the document is invalid. */
+  restore(stored: object): Promise<StateOutcome>;
+}
+
 const catchUpDeadlineMs = 10_000;
 
-export function stateKeeper(
-  { cluster, silences, pushgateway, ruleEditor }: StateServices,
-  clock: Clock,
-): StateKeeper {
+export function stateKeeper(services: StateServices, clock: Clock): StateKeeper {
+  const { cluster, silences, pushgateway } = services;
+  const keepers: Record<DocumentField, DocumentKeeper> = {
+    ruleGroup: services.ruleEditor,
+  };
   const catchUp = async (): Promise<void> => {
     if (!(await cluster.raft.catchUp(catchUpDeadlineMs)))
       throw new CodedError('unavailable', 'the cluster has no quorum');
@@ -29,14 +41,17 @@ export function stateKeeper(
       const pushedGroups = [...cluster.raft.keyed('push').entries()]
         .filter(({ expiresAtMs }) => expiresAtMs > clock.nowMs())
         .map(({ payload, expiresAtMs }) => ({ group: Buffer.from(payload).toString('base64'), expiresAtMs }));
-      return { silences: silences.all(), pushedGroups, ruleGroups: ruleEditor.all() };
+      const documents = documentKinds.map(({ field }) => [`${field}s`, keepers[field].all()]);
+      return { silences: silences.all(), pushedGroups, ...Object.fromEntries(documents) };
     },
     async restore(item) {
       await catchUp();
       try {
         if ('silence' in item) return { outcome: await silences.restore(item.silence) };
-        if ('ruleGroup' in item) return { outcome: await ruleEditor.restore(item.ruleGroup) };
-        return { outcome: await (await pushgateway()).restore(item.pushedGroup) };
+        if ('pushedGroup' in item) return { outcome: await (await pushgateway()).restore(item.pushedGroup) };
+        for (const { field } of documentKinds)
+          if (item[field] !== undefined) return { outcome: await keepers[field].restore(item[field]) };
+        return { refusal: 'it needs a newer release' };
       } catch (error) {
         const mayPass =
           error instanceof ProposalError || (error as { statusCode?: number }).statusCode === 503;

@@ -64,6 +64,7 @@ class World {
         },
       }),
       policy: { configure: () => undefined },
+      owners: { configure: () => undefined },
       agreement: { configure: () => undefined },
       awaitsDeletions: () => false,
       deletions: () => ({ last: 0, entries: [] }),

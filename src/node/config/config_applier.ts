@@ -26,6 +26,7 @@ import type { AlertmanagerEndpoints } from '../../services/external_alertmanager
 import type { GapKeeper } from '../../services/gaps/index.ts';
 import type { PolicyAgreement } from '../../services/limits/index.ts';
 import type { QueryLog } from '../../services/usage/index.ts';
+import type { Owners } from '../../storage/documents/index.ts';
 import type { BucketState, DeletionList } from '../../storage/shards/index.ts';
 import type { ParsedNodeFlags } from '../flags/flags.ts';
 import { clusterState, type KnownCluster } from '../peers/cluster_state.ts';
@@ -51,6 +52,7 @@ interface Parts {
   readonly deletions: () => DeletionList;
   readonly gaps?: Pick<GapKeeper, 'list'>;
   readonly workers: Pick<LocalWorkers, 'running' | 'layout' | 'noteTable'>;
+  readonly owners: Pick<Owners, 'configure'>;
   readonly ruleCatalog: Pick<RuleCatalog, 'configure'>;
   readonly rules: Pick<RuleManager, 'setTable' | 'tellWorkers'>;
   readonly alerts: Pick<AlertService, 'configure'>;
@@ -137,12 +139,11 @@ export class ConfigApplier {
     this.#parts.targets.configure(config.prometheus.scrapeConfigs);
     discovery.configure(config.prometheus.scrapeConfigs);
     this.#parts.endpoints.configure(config.prometheus.alerting.alertmanagers);
+    this.#parts.owners.configure(ruleOwners(config.access), config.policy.tenants?.label);
     ruleCatalog.configure({
       groups: config.ruleGroups,
       options: this.#ruleOptions(config.prometheus),
-      owners: ruleOwners(config.access),
       readableBy: readRights(config.access),
-      tenantLabel: config.policy.tenants?.label,
     });
     alerts.configure(config.alertmanager);
     this.#unsubscribe ??= this.#followCluster();

@@ -28,9 +28,9 @@ function replayRequest(request: FastifyRequest, clock: Clock) {
 export function replayRoutes(app: FastifyInstance, node: NodeApi): void {
   const replay = (task: ReplaySpec['task'], request: FastifyRequest, reply: FastifyReply) => {
     const params = replayRequest(request, node.clock);
-    const { queries, ruleCatalog } = withRules(node);
+    const { queries, owners } = withRules(node);
     const { author = {}, ...caller } = permitOf(request);
-    const [{ tenantLabel }, { alertmanager }] = [ruleCatalog, node.config()];
+    const [{ tenantLabel }, { alertmanager }] = [owners, node.config()];
     const spec = { ...params, task, author, tenantLabel, alertmanager, limits: node.settings.limits };
     return queries.read(replayCall, spec, `${task} of ${spec.file}`, clientSignal(request, reply), caller);
   };

@@ -15,7 +15,7 @@ import {
   registerStateMetrics,
 } from '../../alerts/alertmanager/index.ts';
 import type { PostedAlert } from '../../alerts/rules/index.ts';
-import { capacityProblems, QuorumWatch, RuleGroupStore, SilenceStore } from '../../alerts/state/index.ts';
+import { capacityProblems, QuorumWatch, ruleGroupKind, SilenceStore } from '../../alerts/state/index.ts';
 import type { ShardFence } from '../../cluster/index.ts';
 import { refusalReporter } from '../../lib/base/index.ts';
 import {
@@ -24,6 +24,7 @@ import {
   UnsentAlerts,
 } from '../../services/external_alertmanagers/index.ts';
 import { policyInForce } from '../../services/limits/index.ts';
+import { DocumentStore, Owners } from '../../storage/documents/index.ts';
 import type { PresentTable } from '../../storage/shards/index.ts';
 import { ruleFileChecks } from '../config/config_files.ts';
 import { largestOfOthers } from '../config/settings_agreement.ts';
@@ -35,6 +36,7 @@ type SendAlerts = (alerts: readonly PostedAlert[], fence?: ShardFence, consumer?
 export interface AlertingServices {
   readonly sendAlerts: SendAlerts;
   readonly rules: RuleManager;
+  readonly owners: Owners;
   readonly ruleCatalog: RuleCatalog;
   readonly ruleEditor: RuleEditor;
   readonly alerts: AlertService;
@@ -108,19 +110,20 @@ export function wireAlerting(
   ]);
   context.onStop(() => quorum.stop());
   context.onStop(() => alerts.stop());
-  return { rules, alerts, sendAlerts, silences, unsent, ...wireCatalog(context, rules) };
+  const owners = new Owners(() => policyInForce(cluster.raft)?.policy.tenants?.label);
+  return { rules, alerts, sendAlerts, silences, unsent, owners, ...wireCatalog(context, rules, owners) };
 }
 
 /** Every node runs the stored groups, whether or not it serves the rules API. */
 function wireCatalog(
   context: ClusterContext,
   manager: RuleManager,
+  owners: Owners,
 ): Pick<AlertingServices, 'ruleCatalog' | 'ruleEditor'> {
   const { cluster, clock, flags } = context;
-  const store = new RuleGroupStore(cluster.raft);
-  const tenantLabel = (): string | undefined => policyInForce(cluster.raft)?.policy.tenants?.label;
+  const store = new DocumentStore(ruleGroupKind, cluster);
   const checks = ruleFileChecks(flags.enableFeatures);
-  const ruleCatalog = new RuleCatalog({ store, manager, tenantLabel, checks, clock });
+  const ruleCatalog = new RuleCatalog({ store, manager, owners, checks, clock });
   const onEntries = (space: string): void => {
     if (space === 'ruleGroup' || space === 'policy') ruleCatalog.refresh();
   };
@@ -133,7 +136,7 @@ function wireCatalog(
   );
   return {
     ruleCatalog,
-    ruleEditor: new RuleEditor(store, ruleCatalog, checks),
+    ruleEditor: new RuleEditor(store, ruleCatalog, owners, checks),
   };
 }
 

@@ -145,7 +145,10 @@ function ownTenants(grants: readonly Grant[]): readonly string[] {
 /** A write or a rule group has one tenant. A user with only one need not name it. */
 function oneTenant({ name }: User, grants: readonly Grant[], { named }: Tenancy): readonly string[] {
   if (named.length > 1)
-    throw new Denial(400, 'a write or a request about rule groups must name one tenant, not several');
+    throw new Denial(
+      400,
+      'a write or a request about rule groups, receivers or dashboards must name one tenant, not several',
+    );
   if (named.length === 1) return named;
   const own = ownTenants(grants);
   if (own.length > 1)

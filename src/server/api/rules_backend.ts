@@ -13,10 +13,16 @@ export interface RulesBackend {
     path: RulePath,
   ): Promise<readonly { readonly namespace: string; readonly document: object; readonly version?: string }[]>;
   /**
-   * Resolves with the group's name. Rejects with ConfigError for an invalid group, with CodedError `forbidden` for
+   * Resolves with the names of the group and of the rules that it lost.
+   * Rejects with ConfigError for an invalid group, with CodedError `forbidden` for
    * another's, and with `precondition_failed` unless its version is `expected`, which is empty for a new group.
    */
-  save(author: RuleAuthor, namespace: string, text: string, expected?: string): Promise<string>;
-  /** Resolves with the number of deleted groups. */
-  delete(author: RuleAuthor, path: RulePath, expected?: string): Promise<number>;
+  save(
+    author: RuleAuthor,
+    namespace: string,
+    text: string,
+    expected?: string,
+  ): Promise<{ readonly group: string; readonly deleted: readonly string[]; readonly onlyDeletes: boolean }>;
+  /** Resolves with the names of the deleted groups' rules. */
+  delete(author: RuleAuthor, path: RulePath, expected?: string): Promise<readonly string[]>;
 }

@@ -1,4 +1,4 @@
-/** What a backup keeps besides samples: the silences, pushed groups and rule groups that the Raft group holds. */
+/** What a backup keeps besides samples: the silences, pushed groups and documents that the Raft group holds. */
 
 export interface PushedGroup {
   /** The stored form, in base64. */
@@ -6,18 +6,42 @@ export interface PushedGroup {
   readonly expiresAtMs: number;
 }
 
-export interface BackedUpState {
+export type DocumentField = 'ruleGroup';
+
+interface BackedUpKind {
+  /** Its field in a `StateItem`. The manifest has the plural. */
+  readonly field: DocumentField;
+  readonly noun: string;
+  /** Follows the noun in messages. The document is not validated yet. */
+  nameOf(stored: object): string;
+}
+
+/** In the order of restoring. */
+export const documentKinds: readonly BackedUpKind[] = [
+  {
+    field: 'ruleGroup',
+    noun: 'rule group',
+    nameOf: ({ namespace, group }: { namespace?: string; group?: { name?: string } }) =>
+      `"${group?.name}" in namespace "${namespace}"`,
+  },
+];
+
+/** A backup lacks the kinds that its release did not have. */
+type Documents = { readonly [Field in DocumentField as `${Field}s`]?: readonly object[] };
+
+export const documentsOf = (state: Documents, field: DocumentField): readonly object[] =>
+  state[`${field}s`] ?? [];
+
+export interface BackedUpState extends Documents {
   /** As they are stored; only the cluster reads them. */
   readonly silences: readonly object[];
   readonly pushedGroups: readonly PushedGroup[];
-  /** Those of the rules API. Absent before release 0.4.0. */
-  readonly ruleGroups?: readonly object[];
 }
 
 export type StateItem =
   | { readonly silence: object }
   | { readonly pushedGroup: PushedGroup }
-  | { readonly ruleGroup: object };
+  | { readonly [Field in DocumentField]?: object };
 
 /** An item that the cluster has already is `present`, and stays as it is there. */
 export type StateOutcome = 'added' | 'present' | 'expired';

@@ -1,7 +1,15 @@
 export { blockLengthMaxMs } from './blocks.ts';
 export { TransferClient } from './client.ts';
 export { ClusterApi, type NodeConnection } from './cluster_api.ts';
-export type { BackedUpState, StateItem, StateKeeper, StateOutcome } from './cluster_state.ts';
+export {
+  type BackedUpState,
+  type DocumentField,
+  documentKinds,
+  documentsOf,
+  type StateItem,
+  type StateKeeper,
+  type StateOutcome,
+} from './cluster_state.ts';
 export { coordinateTransfer } from './coordinator.ts';
 export {
   type ClusterInfo,

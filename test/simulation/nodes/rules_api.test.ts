@@ -49,7 +49,10 @@ test('equal groups of two tenants page once each through an edit, a reload, fail
     // Accepts the loss of the shards that only those two had.
     await scene.node.use(({ gaps }) => gaps.change(() => []));
     await assertUndisturbed();
-    assert.equal(await scene.node.use(({ ruleEditor }) => ruleEditor.delete({ tenant: 'eu' }, {})), 1);
+    assert.equal(
+      (await scene.node.use(({ ruleEditor }) => ruleEditor.delete({ tenant: 'eu' }, {}))).length,
+      2,
+    );
     await cluster.pause(120_000);
     assert.deepEqual(await scene.query('ALERTS or added'), ['ALERTS Always firing us 1']);
   }));

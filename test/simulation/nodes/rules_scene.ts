@@ -71,7 +71,7 @@ export class RulesScene {
     return this.cluster.nodes.find(({ services }) => services) as VirtualNode;
   }
 
-  save(group: object, author: RuleAuthor = {}): Promise<string> {
+  save(group: object, author: RuleAuthor = {}): Promise<unknown> {
     return this.node.use(({ ruleEditor }) => ruleEditor.save(author, 'rules', JSON.stringify(group)));
   }
 

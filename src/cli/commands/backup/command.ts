@@ -1,4 +1,5 @@
 /** `torchring backup`: creates, lists, verifies and deletes backups. */
+
 import type { Command } from 'commander';
 import {
   blocksOf,
@@ -12,6 +13,7 @@ import {
 import { counted, Progress, shownBytes } from '../../../bulk/migrate/index.ts';
 import { errorText, systemClock } from '../../../lib/base/index.ts';
 import type { TransferClient } from '../../../storage/transfer/index.ts';
+import { documentKinds, documentsOf } from '../../../storage/transfer/index.ts';
 import type { Cli } from '../../command.ts';
 import {
   httpConfigOption,
@@ -127,7 +129,7 @@ async function list({ repository, values, progress, cli }: Session): Promise<boo
       .manifest(name)
       .catch((error: unknown) => progress.say(errorText(error)));
     if (manifest === undefined) continue;
-    const { clusterId, startedMs, silences, pushedGroups, ruleGroups = [] } = manifest;
+    const { clusterId, startedMs, silences, pushedGroups } = manifest;
     backups.push({
       name,
       clusterId,
@@ -135,7 +137,9 @@ async function list({ repository, values, progress, cli }: Session): Promise<boo
       ...totalOf(blocksOf(manifest)),
       silences: silences.length,
       pushedGroups: pushedGroups.length,
-      ruleGroups: ruleGroups.length,
+      ...Object.fromEntries(
+        documentKinds.map(({ field }) => [`${field}s`, documentsOf(manifest, field).length]),
+      ),
     });
     if (!values.json) cli.out(`${name}  ${contentsOf(manifest)}\n`);
   }

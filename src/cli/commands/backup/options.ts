@@ -1,4 +1,5 @@
 /** What `torchring backup` and `torchring restore` share: the location, its options and the wording of sizes. */
+
 import type { Command } from 'commander';
 import {
   blocksOf,
@@ -11,6 +12,7 @@ import {
 import { counted, type Progress, shownBytes } from '../../../bulk/migrate/index.ts';
 import { systemClock } from '../../../lib/base/index.ts';
 import { bucketUrlForms, type S3Options } from '../../../storage/objects/index.ts';
+import { documentKinds, documentsOf } from '../../../storage/transfer/index.ts';
 
 export interface LocationValues {
   readonly 's3.endpoint'?: string;
@@ -70,6 +72,9 @@ export function contentsOf(manifest: Manifest): string {
     `${counted(samples, 'sample')} in ${shownBytes(bytes)}`,
     counted(manifest.silences.length, 'silence'),
     counted(manifest.pushedGroups.length, 'pushed group'),
-    ...(manifest.ruleGroups?.length ? [counted(manifest.ruleGroups.length, 'rule group')] : []),
+    ...documentKinds.flatMap(({ field, noun }) => {
+      const { length } = documentsOf(manifest, field);
+      return length > 0 ? counted(length, noun) : [];
+    }),
   ].join(', ');
 }

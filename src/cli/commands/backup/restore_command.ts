@@ -1,4 +1,5 @@
 /** `torchring restore`: adds a backup to a running cluster. */
+
 import type { Command } from 'commander';
 import {
   blocksOf,
@@ -13,6 +14,7 @@ import { counted, type Progress, shownBytes, shownTime } from '../../../bulk/mig
 import { formatDuration } from '../../../lib/model/index.ts';
 import { parseSelector } from '../../../lib/promql/index.ts';
 import type { ClusterInfo, StateItem, TransferClient } from '../../../storage/transfer/index.ts';
+import { documentKinds, documentsOf } from '../../../storage/transfer/index.ts';
 import { reportFilled } from '../../client/filled_gaps.ts';
 import type { Cli } from '../../command.ts';
 import { addSelectionOptions, type SelectionValues, selectionOf, withCluster } from '../history/options.ts';
@@ -88,8 +90,11 @@ async function restore(repository: Repository, values: Values, session: Session)
     }),
   );
   // Last, so that the rules do not run on a part of their history.
-  const rules = { 'rule group': (manifest.ruleGroups ?? []).map((ruleGroup) => ({ ruleGroup })) };
-  const areRulesComplete = skipsState || (await restoreKinds(rules, session));
+  const documents = documentKinds.map(({ field, noun }) => [
+    noun,
+    documentsOf(manifest, field).map((stored) => ({ [field]: stored })),
+  ]);
+  const areDocumentsComplete = skipsState || (await restoreKinds(Object.fromEntries(documents), session));
   if (result.damagedBlocks > 0)
     throw new Error(
       `${counted(result.damagedBlocks, 'damaged block')} could not be restored; try an older backup`,
@@ -98,7 +103,7 @@ async function restore(repository: Repository, values: Values, session: Session)
     const restored = { fromMs: filter.fromMs, toMs: Math.min(filter.toMs, manifest.startedMs - 1) };
     await reportFilled(client, restored, (text) => progress.say(text));
   }
-  return isStateComplete && areRulesComplete;
+  return isStateComplete && areDocumentsComplete;
 }
 
 async function restoreKinds(
