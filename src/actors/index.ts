@@ -8,7 +8,7 @@ export { PeerLists } from './discovery/peer_lists.ts';
 export { SharedDiscoveries } from './discovery/shared_discovery.ts';
 export { TargetAssigner } from './discovery/target_assigner.ts';
 export { jsonMessages } from './json_messages.ts';
-export type { CallerUse } from './query/caller_usage.ts';
+export { type CallerCounts, CallerUsage, type CallerUse } from './query/caller_usage.ts';
 export {
   activityCall,
   type Callers,

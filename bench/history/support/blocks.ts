@@ -20,7 +20,7 @@ export interface History {
 }
 
 /** `requests_total` has the same instances throughout. Those of `pod_requests_total` live one day. */
-export function writeBlocks(directory: string, { instances, startMs, endMs }: History): void {
+export function writeBlocks(directory: string, { instances, startMs, endMs }: History, hasPods = true): void {
   const random = seededRandom(1);
   const count = instances * seriesPerInstance;
   const [hosts, pods] = [new Float64Array(count), new Float64Array(count)];
@@ -47,7 +47,7 @@ export function writeBlocks(directory: string, { instances, startMs, endMs }: Hi
       }
     };
     add('requests_total', 'hosts', hosts, 'host', [fromMs, toMs]);
-    for (let atMs = fromMs; atMs < toMs; atMs = nextBorder(atMs, dayMs)) {
+    for (let atMs = fromMs; hasPods && atMs < toMs; atMs = nextBorder(atMs, dayMs)) {
       if (atMs % dayMs === 0) pods.fill(0);
       const range = [atMs, Math.min(toMs, nextBorder(atMs, dayMs))];
       add('pod_requests_total', 'pods', pods, `pod-${Math.floor(atMs / dayMs)}`, range);

@@ -21,22 +21,23 @@ export interface Loaded {
 export async function* withHistory(
   programs: readonly Program[],
   measure: (loaded: Loaded) => AsyncIterable<Figure>,
+  size = { series: 500, days: 365, hasPods: true },
 ): AsyncGenerator<Figure> {
   const {
-    TORCHRING_BENCH_DAYS: daysText = '365',
+    TORCHRING_BENCH_DAYS: daysText = String(size.days),
     TORCHRING_BENCH_DATA: kept,
     TORCHRING_CLUSTER_SHARDS: shards,
   } = process.env;
-  const [days, instances] = [Number(daysText), Math.ceil(chosenSeries(500) / seriesPerInstance)];
+  const [days, instances] = [Number(daysText), Math.ceil(chosenSeries(size.series) / seriesPerInstance)];
   const root = kept
-    ? join(kept, `history-${instances * seriesPerInstance}-${days}`)
+    ? join(kept, `history-${instances * seriesPerInstance}-${days}${size.hasPods ? '' : '-hosts'}`)
     : await mkdtemp(join(tmpdir(), 'torchring-bench-history-'));
   try {
     const blocks = join(root, 'blocks');
     await unlessKept(blocks, async () => {
       const endMs = (Math.floor(Date.now() / dayMs) - 1) * dayMs;
       const history: History = { instances, startMs: endMs - days * dayMs, endMs };
-      writeBlocks(blocks, history);
+      writeBlocks(blocks, history, size.hasPods);
       await writeFile(`${blocks}.json`, JSON.stringify(history));
     });
     const history: History = JSON.parse(await readFile(`${blocks}.json`, 'utf8'));

@@ -9,6 +9,7 @@ import type { QuerySpec, ResponseMessage } from '../../query/serving/index.ts';
 import { QueryMetrics, queryCall } from '../../query/serving/index.ts';
 import { LocalWorkers } from '../control/local_workers.ts';
 import type { WorkerMessage } from '../worker/messages.ts';
+import { CallerUsage } from './caller_usage.ts';
 import type { QueryRecord } from './query_accounting.ts';
 import { QueryService } from './query_service.ts';
 
@@ -44,6 +45,8 @@ class World {
       clock: this.clock,
       metrics,
       onDone,
+      usage: new CallerUsage(this.clock, new Registry()),
+      blocked: () => undefined,
     });
   }
 

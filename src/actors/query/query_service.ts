@@ -1,6 +1,6 @@
 import { type Clock, CodedError, Gate, type OnRefusal } from '../../lib/base/index.ts';
 import { callThread, type LocalCall, type Thread } from '../../lib/calls/index.ts';
-import { QueryCanceledError, QueryTimeoutError } from '../../lib/promql/index.ts';
+import { ExecutionError, QueryCanceledError, QueryTimeoutError } from '../../lib/promql/index.ts';
 import { runtimeErrorCodes } from '../../lib/runtime/index.ts';
 import {
   type LookupSpec,
@@ -10,9 +10,10 @@ import {
   queryCall,
   type ResponseMessage,
 } from '../../query/serving/index.ts';
+import { type BlockedQuery, blockedQueryCode } from '../../storage/policy/index.ts';
 import { actorErrorCodes } from '../../storage/shards/index.ts';
 import type { LocalWorkers } from '../control/local_workers.ts';
-import { type Caller, CallerUsage } from './caller_usage.ts';
+import type { Caller, CallerUsage } from './caller_usage.ts';
 import {
   QueryAccounting,
   type QueryAccountingDeps,
@@ -34,6 +35,8 @@ export interface QueryServiceDeps extends QueryAccountingDeps {
   readonly workers: LocalWorkers;
   readonly concurrencyMax: number;
   readonly onRefusal?: OnRefusal;
+  readonly blocked: () => readonly BlockedQuery[] | undefined;
+  readonly usage: CallerUsage;
   /**
    * Waits at most `withinMs` until a query may start, and resolves with whether the shard table is current. If absent,
    * queries start at once.
@@ -46,6 +49,7 @@ export class QueryService {
   readonly cancelable: RunningQueries;
   readonly #accounting: QueryAccounting;
   readonly #workers: LocalWorkers;
+  readonly #blocked: QueryServiceDeps['blocked'];
   readonly #gate: Gate;
   readonly #clock: Clock;
   readonly #ready: (withinMs: number) => Promise<boolean>;
@@ -53,7 +57,8 @@ export class QueryService {
   constructor(deps: QueryServiceDeps) {
     const { workers, concurrencyMax, clock, ready = () => Promise.resolve(true) } = deps;
     this.#accounting = new QueryAccounting(deps);
-    this.usage = new CallerUsage(clock);
+    this.usage = deps.usage;
+    this.#blocked = deps.blocked;
     this.cancelable = new RunningQueries(clock);
     this.#ready = ready;
     this.#workers = workers;
@@ -84,7 +89,7 @@ export class QueryService {
     const worker = spec.instant ? undefined : () => this.#workers.nextFor(spec.expr);
     return this.#accounting.one(spec, origin, (turn, traced) =>
       this.cancelable.track(spec.expr, turn, signal, (either) =>
-        this.#run(queryCall, traced, either, turn, worker),
+        this.#run(queryCall, { ...traced, blocked: this.#blocked() }, either, turn, worker),
       ),
     );
   }
@@ -152,6 +157,10 @@ export class QueryService {
       const options = { signal, scope: turn.scope, deadlineMs: leftMs + marginMs };
       return await callThread(chosen(), call, { ...spec, queueSeconds, isTableOld, limits }, options);
     } catch (error) {
+      if (error instanceof CodedError && error.code === blockedQueryCode) {
+        this.usage.add(turn, { blockedQueries: 1 });
+        throw new ExecutionError(error.message);
+      }
       if (!(error instanceof CodedError) || error.code !== runtimeErrorCodes.deadline) throw error;
       // The worker is too busy to notice the timeout itself.
       throw new QueryTimeoutError('expression evaluation');

@@ -25,6 +25,8 @@ export interface BackfillPlan {
   readonly rules: readonly string[];
   /** Rules that read their own results, or those of such a rule. */
   readonly circular: readonly string[];
+  /** Absent if there are none. */
+  readonly warnings?: readonly string[];
 }
 
 interface BackfillPart extends Outcome {
@@ -50,11 +52,15 @@ function inDependencyOrder(all: readonly ReplayedRule[]): ReplayedRule[] {
   return [...ordered];
 }
 
-export function backfillPlan(all: readonly ReplayedRule[]): BackfillPlan {
+export function backfillPlan(all: readonly ReplayedRule[], { warnings }: Evaluations): BackfillPlan {
   const ordered = inDependencyOrder(all);
   const names = (rules: readonly ReplayedRule[]): string[] =>
     rules.flatMap(({ config }) => config.record || []);
-  return { rules: names(ordered), circular: names(all.filter((rule) => !ordered.includes(rule))) };
+  return {
+    rules: names(ordered),
+    circular: names(all.filter((rule) => !ordered.includes(rule))),
+    ...(warnings.size > 0 && { warnings: [...warnings] }),
+  };
 }
 
 export async function backfillPart(

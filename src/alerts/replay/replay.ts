@@ -3,6 +3,7 @@ import { backfillPart, backfillPlan } from './backfill.ts';
 import { Evaluations } from './evaluations.ts';
 import { preview } from './preview.ts';
 import { replayedRules } from './replayed_rules.ts';
+import { warnOfSlos } from './slo_warnings.ts';
 import type { ReplayDeps, ReplaySpec } from './types.ts';
 
 const json = (value: unknown): Uint8Array<ArrayBuffer> => new TextEncoder().encode(JSON.stringify(value));
@@ -17,8 +18,9 @@ export async function replayRules(spec: ReplaySpec, deps: ReplayDeps): Promise<R
     warnings: [...evaluations.warnings],
     infos: [],
   });
+  if (spec.rule === undefined) await warnOfSlos(rules, evaluations);
   if (spec.task === 'preview') return respond(json(await preview(rules, evaluations)));
   return respond(
-    spec.rule === undefined ? json(backfillPlan(rules)) : await backfillPart(rules, evaluations),
+    spec.rule === undefined ? json(backfillPlan(rules, evaluations)) : await backfillPart(rules, evaluations),
   );
 }

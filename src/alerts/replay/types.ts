@@ -3,7 +3,7 @@ import type { Clock } from '../../lib/base/index.ts';
 import type { RuleAuthor } from '../../lib/model/index.ts';
 import type { Queries, QueryLimits } from '../../query/serving/index.ts';
 import type { AlertmanagerConfig } from '../alertmanager/index.ts';
-import type { RuleGroupConfig, RuleGroupOptions } from '../rules/index.ts';
+import type { Retention, RuleGroupConfig, RuleGroupOptions } from '../rules/index.ts';
 
 /** Both ends are inclusive. */
 export interface TimeRange {
@@ -22,6 +22,7 @@ export interface ReplaySpec extends TimeRange {
   readonly author: RuleAuthor;
   readonly tenantLabel: string | undefined;
   readonly alertmanager: AlertmanagerConfig | undefined;
+  readonly retention: Retention;
   readonly limits: QueryLimits;
   readonly isTableOld?: boolean;
 }

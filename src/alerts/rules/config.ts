@@ -7,10 +7,14 @@ import {
   decodeYamlDocuments,
   type Fields,
   type Report,
+  type Scope,
+  type YamlNode,
 } from '../../lib/config/index.ts';
 import { isValidLabelName, isValidMetricName, tenantProblem } from '../../lib/model/index.ts';
 import type { Confinement } from './confinement.ts';
 import { withObjects, withoutObjects } from './kubernetes_objects.ts';
+import { type SloGroup, sloGroups, sloId } from './slo/slo_rules.ts';
+import { checkQueries, isSlothFile, slothFile } from './slo/sloth_file.ts';
 import type { PartialDataPolicy } from './types.ts';
 
 const { field, string, int, bool, duration, list, checked, optional } = decode;
@@ -138,8 +142,8 @@ interface RawFile {
 }
 
 /**
- * Parses a rule file. Only the first YAML document is read, as in Prometheus. Throws a ConfigError that lists every
- * invalid group and rule.
+ * Parses a rule file. As in Prometheus, only the first YAML document is read, unless it has SLOs. Throws a ConfigError that
+ * lists every invalid group and rule.
  */
 export function parseRuleFile(
   text: string,
@@ -147,14 +151,11 @@ export function parseRuleFile(
   checks: RuleFileChecks,
   options: { readonly ignoreUnknownFields?: boolean } = {},
 ): readonly RuleGroupConfig[] {
-  const decoder = fileDecoder(checks);
-  const { groups } = decodeYaml(
-    text,
-    options.ignoreUnknownFields ? decoder : withoutObjects(decoder),
-    { file, ...options },
-    { namespace: '', groups: [] },
-  ).value;
-  return groups.map((definition) => ({ ...definition, file }));
+  const decoder = (): Decoder<RuleNamespace> =>
+    options.ignoreUnknownFields ? fileDecoder(checks) : withoutObjects(fileDecoder(checks));
+  const first = decodeYaml(text, decoder(), { file, ...options }).value;
+  const documents = first.hasSlos ? decodeYamlDocuments(text, decoder(), { file, ...options }) : [first];
+  return documents.flatMap(({ groups }) => groups).map((definition) => ({ ...definition, file }));
 }
 
 /** Reads every document of a rule file, as mimirtool does, and PrometheusRule objects too. Throws ConfigError. */
@@ -180,17 +181,46 @@ export function parseRuleGroup(
 interface RuleNamespace {
   readonly namespace: string;
   readonly groups: readonly GroupDefinition[];
+  /** The groups were expanded from Sloth's format. */
+  readonly hasSlos?: true;
 }
 
 function fileDecoder(checks: RuleFileChecks): Decoder<RuleNamespace> {
   const used = { characters: 0 };
-  return decode.section<RawFile, RuleNamespace>(
+  const sloIds = new Set<string>();
+  const plain = decode.section<RawFile, RuleNamespace>(
     { namespace: field('namespace', string), groups: field('groups', list(placed(groupFields))) },
     ({ namespace, groups }) => {
       checkGroups(groups, checks, used);
       return { namespace, groups: groups.map(({ value }) => definitionOf(value)) };
     },
   );
+  const expandSlos = (node: YamlNode, scope: Scope): RuleNamespace => {
+    const groups: GroupDefinition[] = [];
+    const isValid = (): boolean => scope.context.problems.length === 0;
+    for (const placedSlo of slothFile.decode(node, scope)) {
+      const { slo, report } = placedSlo;
+      if (sloIds.has(sloId(slo))) report(`SLO "${sloId(slo)}" is repeated in the same file`, 'name');
+      sloIds.add(sloId(slo));
+      checkQueries(placedSlo, checks.validateExpr);
+      // One mistake in an SLO is in many of its rules.
+      const reportFirst: Report = (message) => (isValid() ? report(message) : undefined);
+      const expanded = sloGroups(slo).map((group) => placedGroup(group, reportFirst));
+      checkGroups(expanded, checks, used);
+      if (!isValid()) break;
+      groups.push(...expanded.map(({ value }) => definitionOf(value)));
+    }
+    return { namespace: '', groups, hasSlos: true };
+  };
+  return {
+    zero: plain.zero,
+    decode: (node, scope) => (isSlothFile(node) ? expandSlos(node, scope) : plain.decode(node, scope)),
+  };
+}
+
+function placedGroup(group: SloGroup, report: Report): Placed<RawGroup> {
+  const rules = group.rules.map((one) => ({ value: { ...rule.zero.value, ...one }, report }));
+  return { value: { ...decode.object(groupFields).initial(), name: group.name, rules }, report };
 }
 
 const strategies: ReadonlyMap<string, PartialDataPolicy> = new Map([

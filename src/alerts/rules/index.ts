@@ -56,6 +56,7 @@ export {
   slotBefore,
 } from './schedule.ts';
 export type { SharedGroupState } from './shared_state.ts';
+export { type Retention, shortRetention, sloWindowOf } from './slo/slo_retention.ts';
 export type { PlannedRead, StepInputs } from './step_inputs.ts';
 export { checkRuleTemplate } from './template_check.ts';
 export type {

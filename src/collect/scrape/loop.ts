@@ -12,6 +12,7 @@ import {
   Pace,
   systemRandom,
 } from '../../lib/base/index.ts';
+import type { Relabeler } from '../../lib/config/index.ts';
 import {
   type ColumnPool,
   formatDuration,
@@ -34,7 +35,6 @@ import type { HttpClient, HttpResponse } from './http_client.ts';
 import { clusterHeader, digestOf, jobHeader, targetHeader } from './job_header.ts';
 import { MetadataStore } from './metadata.ts';
 import type { ScrapeMetrics } from './metrics.ts';
-import type { Relabeler } from './relabel.ts';
 import { ReportSeries } from './report.ts';
 import { SampleLabeler } from './sample_labels.ts';
 import { SeriesCache } from './series_cache.ts';

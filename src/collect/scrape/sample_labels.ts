@@ -2,6 +2,8 @@
  * Turns the labels of a scraped series into the stored ones: adds target labels, resolves collisions by honor_labels,
  * applies metric relabeling and checks limits.
  */
+
+import type { Relabeler } from '../../lib/config/index.ts';
 import {
   isValidLabelName,
   isValidMetricName,
@@ -11,7 +13,6 @@ import {
 } from '../../lib/model/index.ts';
 import type { ScrapeConfig } from './config_types.ts';
 import { ScrapeError } from './errors.ts';
-import type { Relabeler } from './relabel.ts';
 
 const exportedLabelPrefix = 'exported_';
 const excerptLengthMax = 50;

@@ -1,8 +1,9 @@
 // Configuration, targets and their relabeling without the scraping: for a thread that scrapes nothing itself.
+
+export { Relabeler } from '../../lib/config/index.ts';
 export * from './config.ts';
 export { scrapeFeatureNames, withScrapeFeatures } from './features.ts';
 export { clusterHeader, digestOf, jobHeader, targetHeader } from './job_header.ts';
-export { Relabeler } from './relabel.ts';
 export { createSyncMetrics, type SyncMetrics } from './sync_metrics.ts';
 export {
   type DroppedTarget,

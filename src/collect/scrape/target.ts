@@ -3,11 +3,11 @@
  * The special labels (`__address__`, `__scheme__`, ...) control the scrape, and relabeling may rewrite them.
  */
 import { errorText } from '../../lib/base/index.ts';
+import { Relabeler } from '../../lib/config/index.ts';
 import { formatDuration, Labels, LabelsBuilder, parseDuration } from '../../lib/model/index.ts';
 import type { ScrapeConfig } from './config_types.ts';
 import { ScrapeError } from './errors.ts';
 import { checkHistogramLabels, setHistogramDefaults } from './histogram_labels.ts';
-import { Relabeler } from './relabel.ts';
 
 const addressLabel = '__address__';
 const schemeLabel = '__scheme__';

@@ -10,21 +10,23 @@ import { knownFields } from './known_fields.ts';
 import { ProtoReader } from './proto_reader.ts';
 import { readExemplar, readMetadata } from './read_extras.ts';
 import { uncompressBody } from './snappy.ts';
-import { type DecodedRemoteWrite, nameFault, sortedLabels, WriteAssembly } from './write_assembly.ts';
+import {
+  type AssemblyOptions,
+  type DecodedRemoteWrite,
+  nameFault,
+  sortedLabels,
+  WriteAssembly,
+} from './write_assembly.ts';
 
 /** Uncompressed bodies up to this size share one buffer. */
 const scratchBytesMax = 4 * 1024 * 1024;
 
 import type { Admit } from './write_rules.ts';
 
-export interface RemoteWriteOptions {
+export interface RemoteWriteOptions extends AssemblyOptions {
   /** Bytes of the uncompressed request. */
   readonly sizeMax: number;
-  /** A number that senders cannot guess. */
-  readonly hashSeed: number;
-  /** The memory that the series cache may take now. */
-  readonly cacheBytes?: () => number;
-  /** Applied once to each new series; the cache holds its result. */
+  /** Applied once to each new series; the cache holds its result. A dropped series is not cached: there may be no end of them. */
   readonly admit?: Admit | undefined;
 }
 
@@ -60,7 +62,7 @@ export class RemoteWriteDecoder {
 
   constructor(options: RemoteWriteOptions) {
     this.#options = options;
-    this.#assembly = new WriteAssembly(options.hashSeed, labelEnd, options.cacheBytes);
+    this.#assembly = new WriteAssembly(options, labelEnd);
     this.#texts = new TextCache(options.hashSeed);
   }
 
@@ -150,6 +152,7 @@ export class RemoteWriteDecoder {
     const sent = Labels.fromSortedFlat(sorted.flat);
     const labels = sorted.fault ?? nameFault(sent) ?? this.#options.admit?.(sent) ?? sent;
     if (typeof labels === 'string') this.#assembly.refuseSeries(sent, firstSample, labels);
+    else if (labels === false) this.#assembly.dropSeries(firstSample);
     else if (labelsEnd < 0) this.#assembly.keepSeries(known.intern(labels), firstSample);
     else this.#assembly.keepSeries(known.add(this.#reader.bytes, start, labelsEnd, labels), firstSample);
   }

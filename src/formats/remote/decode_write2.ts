@@ -67,7 +67,7 @@ export class RemoteWrite2Decoder {
 
   constructor(options: RemoteWrite2Options) {
     this.#options = options;
-    this.#assembly = new WriteAssembly(options.hashSeed, labelEnd, options.cacheBytes);
+    this.#assembly = new WriteAssembly(options, labelEnd);
     this.#symbols = new SymbolCache(options.hashSeed);
   }
 
@@ -211,16 +211,16 @@ export class RemoteWrite2Decoder {
     if (this.#metadataMark !== 0) this.#keepMetadata(series, this.#metadataMark);
   }
 
-  /** The number of a series that comes for the first time, or -1 for one that is refused. */
+  /** The number of a series that comes for the first time, or -1 for one that is refused or dropped. */
   #newSeries(firstSample: number): number {
     const { flat, fault } = this.#labelsOf(this.#refs.subarray(0, this.#refCount), this.#refFault);
     const sent = Labels.fromSortedFlat(flat.slice());
     const labels = fault ?? nameFault(sent) ?? this.#options.admit?.(sent) ?? sent;
-    if (typeof labels === 'string') {
-      this.#assembly.refuseSeries(sent, firstSample, labels);
-      return -1;
-    }
-    return this.#assembly.known.add(this.#refBytes, 0, this.#refCount * 4, labels);
+    if (labels instanceof Labels)
+      return this.#assembly.known.add(this.#refBytes, 0, this.#refCount * 4, labels);
+    if (labels === false) this.#assembly.dropSeries(firstSample);
+    else this.#assembly.refuseSeries(sent, firstSample, labels);
+    return -1;
   }
 
   #labelsOf(

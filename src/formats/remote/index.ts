@@ -18,6 +18,6 @@ export {
 } from './read/request.ts';
 export { SampledResponse } from './read/samples.ts';
 export * from './settings.ts';
-export type { DecodedRemoteWrite } from './write_assembly.ts';
+export type { DecodedRemoteWrite, Relabeled } from './write_assembly.ts';
 export { writeHistogram as writeRemoteHistogram } from './write_histogram.ts';
-export { admission, type WriteRules } from './write_rules.ts';
+export { admission, mayMergeSeries, type WriteRules } from './write_rules.ts';

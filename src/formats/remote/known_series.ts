@@ -139,6 +139,11 @@ export class KnownSeries implements RosterOwner {
     return this.#keys.size === 0 ? -1 : this.#keys.matchEndIn(this.#next(), body, at, bodyLength);
   }
 
+  /** The number of the spelling that was found or added last, if it is one of this series. Otherwise -1. */
+  spellingOf(series: number): number {
+    return this.#seriesOf[this.#last] === series ? this.#last : -1;
+  }
+
   take(): number {
     this.#last = this.#next();
     return this.#seriesOf[this.#last] as number;

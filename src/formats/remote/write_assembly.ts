@@ -22,6 +22,7 @@ import {
   RosterBuilder,
   type WriteBatch,
 } from '../../lib/model/index.ts';
+import { Collisions } from './collisions.ts';
 import { RemoteRequestError, remoteErrorCodes } from './errors.ts';
 import { knownFields } from './known_fields.ts';
 import { KnownSeries, rosterSeriesMax } from './known_series.ts';
@@ -38,10 +39,28 @@ const rostersMax = 256;
 /** Batches that are being stored at a time and whose columns are used again. */
 const lentBatchesMax = 8;
 
+const shownSeriesLengthMax = 300;
+
 const sampleValue = 0x09;
 const sampleTimestamp = 0x10;
 /** A sample as nearly all are sent: field 2 of 16 bytes, the value, and a timestamp whose varint has six bytes (1971 to 2109). */
 const usualSample = { start: 0x091012, bytes: 18 } as const;
+
+/** What `write_relabel_configs` did to a request. */
+export interface Relabeled {
+  readonly dropped: { floats: number; histograms: number; exemplars: number };
+  collidingSamples: number;
+  /** The first of the series that collide. */
+  collidingSeries?: string;
+}
+
+export interface AssemblyOptions {
+  /** A number that senders cannot guess. */
+  readonly hashSeed: number;
+  /** The memory that the series cache may take now. */
+  readonly cacheBytes?: () => number;
+  readonly findsCollisions?: boolean;
+}
 
 export interface DecodedRemoteWrite {
   /** To be given back with `settled`. */
@@ -54,12 +73,15 @@ export interface DecodedRemoteWrite {
    * error.
    */
   readonly zeroSamplesAt?: readonly number[];
+  /** Absent if no series was dropped and none collided. */
+  readonly relabeled?: Relabeled;
 }
 
 /** The cache of series from earlier requests, up to a size limit. */
 class SeriesMemory {
   readonly known: KnownSeries;
   readonly roster: RosterBuilder;
+  readonly collisions: Collisions = new Collisions();
   /** By the first series of the request, the one used last at the end. */
   readonly rosters: Map<number, BatchRoster> = new Map();
   #rosterSeries = 0;
@@ -91,6 +113,7 @@ export class WriteAssembly {
   readonly columns: BatchColumns = new BatchColumns(lentBatchesMax);
   readonly #newMemory: () => SeriesMemory;
   readonly #budgetBytes: () => number;
+  readonly #findsCollisions: boolean;
   #lastSeriesCount = 0;
   /** The origin of the series of each batch that is in use. */
   readonly #origins = new WeakMap<
@@ -106,10 +129,15 @@ export class WriteAssembly {
   #objects = 0;
   #rejected = 0;
   #firstError: string | undefined;
+  #relabeled: Relabeled | undefined;
+  /** The position of the last histogram, or -1. */
+  #histogramAt = -1;
 
   /** `labelEnd` finds the labels in the protocol's encoding of a series. OTLP has no such encoding. */
-  constructor(seed: number, labelEnd: PieceEnd | undefined, cacheBytes: () => number = () => cacheBytesMax) {
-    this.#newMemory = () => new SeriesMemory(seed, labelEnd);
+  constructor(options: AssemblyOptions, labelEnd?: PieceEnd) {
+    const { hashSeed, cacheBytes = () => cacheBytesMax, findsCollisions = false } = options;
+    this.#findsCollisions = findsCollisions;
+    this.#newMemory = () => new SeriesMemory(hashSeed, labelEnd);
     this.#budgetBytes = () => Math.min(cacheBytes(), cacheBytesMax);
     this.#memory = this.#newMemory();
   }
@@ -140,6 +168,8 @@ export class WriteAssembly {
     this.#objects = 0;
     this.#rejected = 0;
     this.#firstError = undefined;
+    this.#relabeled = undefined;
+    this.#histogramAt = -1;
   }
 
   finish(startTimes?: Float64Array): DecodedRemoteWrite {
@@ -162,6 +192,7 @@ export class WriteAssembly {
       rejected: this.#rejected,
       ...(this.#firstError === undefined ? {} : { firstError: this.#firstError }),
       ...(this.#zeroSamplesAt.length === 0 ? {} : { zeroSamplesAt: this.#zeroSamplesAt }),
+      ...(this.#relabeled === undefined ? {} : { relabeled: this.#relabeled }),
     };
   }
 
@@ -173,8 +204,11 @@ export class WriteAssembly {
     if (!isHeld) this.columns.release(batch);
   }
 
-  /** Gives the samples from `firstSample` on, and the exemplars since the last series, to a known series. */
-  keepSeries(series: number, firstSample: number): void {
+  /**
+   * Gives the samples from `firstSample` on, and the exemplars since the last series, to a known series. For `source`, see
+   * Collisions; it defaults to the series' spelling, and is -1 if that is not cached.
+   */
+  keepSeries(series: number, firstSample: number, source?: number): void {
     const exemplars = this.#seriesExemplars;
     if (this.columns.count === firstSample && exemplars.length === 0) return;
     const { known, roster, rosters } = this.#memory;
@@ -183,21 +217,50 @@ export class WriteAssembly {
     const place = known.placeIn(series, next);
     if (place === next) roster.add(series);
     this.columns.assign(firstSample, place);
+    if (this.#findsCollisions)
+      this.#checkSource(series, source ?? known.spellingOf(series), place !== next, firstSample);
     if (exemplars.length === 0) return;
     for (const { labels, value, timestampMs } of exemplars)
       this.#exemplars.push({ ref: place, labels, value, timestampMs });
     this.#seriesExemplars = [];
   }
 
+  #checkSource(series: number, source: number, isInRequest: boolean, firstSample: number): void {
+    if (source < 0 || !this.#memory.collisions.collides(series, source, isInRequest)) return;
+    const counts = this.#relabeledCounts();
+    counts.collidingSamples += this.columns.count - firstSample;
+    counts.collidingSeries ??= String(this.known.labels(series)).slice(0, shownSeriesLengthMax);
+  }
+
+  #relabeledCounts(): Relabeled {
+    this.#relabeled ??= { dropped: { floats: 0, histograms: 0, exemplars: 0 }, collidingSamples: 0 };
+    return this.#relabeled;
+  }
+
+  /** Drops what `keepSeries` would keep. A series has floats or histograms in a request, not both. */
+  dropSeries(firstSample: number): void {
+    const { dropped } = this.#relabeledCounts();
+    const kind = this.#histogramAt >= firstSample ? 'histograms' : 'floats';
+    dropped.exemplars += this.#seriesExemplars.length;
+    dropped[kind] += this.#discard(firstSample);
+  }
+
   refuseSeries(labels: Labels, firstSample: number, fault: string): void {
-    this.#rejected += this.columns.count - firstSample;
+    this.#rejected += this.#discard(firstSample);
+    this.#firstError ??= `${fault}: ${labels.toString()}`;
+  }
+
+  /** Returns how many of the discarded samples the sender sent. */
+  #discard(firstSample: number): number {
+    let sent = this.columns.count - firstSample;
     this.columns.truncate(firstSample);
     while ((this.#zeroSamplesAt.at(-1) ?? -1) >= firstSample) {
       this.#zeroSamplesAt.pop();
-      this.#rejected--;
+      sent--;
     }
-    this.#seriesExemplars = [];
-    this.#firstError ??= `${fault}: ${labels.toString()}`;
+    this.#seriesExemplars.length = 0;
+    this.#histogramAt = -1;
+    return sent;
   }
 
   /** Refuses one sample, or data that belongs to no series. */
@@ -269,7 +332,8 @@ export class WriteAssembly {
     try {
       const histogram = draft.build();
       if (createdMs !== 0 && timestampMs !== 0) this.#addZeroHistogram(createdMs, timestampMs, histogram);
-      this.columns.setHistogram(this.#addSample(timestampMs), histogram);
+      this.#histogramAt = this.#addSample(timestampMs);
+      this.columns.setHistogram(this.#histogramAt, histogram);
     } catch (error) {
       if (!(error instanceof HistogramError)) throw error;
       this.refuse(error.message);

@@ -1,7 +1,9 @@
-/** What a sender's tenant and selectors do to the series that it writes. */
+/** What the policy, and a sender's tenant and selectors, do to the series that it writes. */
+import { type RelabelConfig, Relabeler } from '../../lib/config/index.ts';
 import {
   type Labels,
   LabelsBuilder,
+  metricNameLabel,
   type SeriesScope,
   scopeTest,
   scopeText,
@@ -19,19 +21,32 @@ export interface WriteRules {
   readonly consumer?: string | undefined;
   /** The label that tells redundant senders apart. It becomes `senderLabel`. */
   readonly replicaLabel?: string | undefined;
+  /** The policy's `write_relabel_configs`. */
+  readonly relabeling?: readonly RelabelConfig[] | undefined;
 }
 
-/** The labels to store a series under, or the reason to refuse it. */
-export type Admit = (labels: Labels) => Labels | string;
+/** The labels to store a series under, the reason to refuse it, or false to drop it without an error. */
+export type Admit = (labels: Labels) => Labels | string | false;
+
+export const mayMergeSeries = ({ relabeling = [] }: WriteRules): boolean =>
+  relabeling.some(({ action }) => !['keep', 'drop', 'keepequal', 'dropequal'].includes(action));
 
 /** Undefined if the rules change nothing. */
-export function admission({ scope, tenant, replicaLabel }: WriteRules): Admit | undefined {
-  if ((scope ?? tenant ?? replicaLabel) === undefined) return undefined;
+export function admission({ scope, tenant, replicaLabel, relabeling }: WriteRules): Admit | undefined {
+  if ((scope ?? tenant ?? replicaLabel ?? relabeling) === undefined) return undefined;
+  const relabeler = relabeling && new Relabeler(relabeling);
   const isInScope = scope && scopeTest(scope);
-  const refusal = `the series is outside your selectors ${scopeText(scope ?? [])}`;
+  const refusal = `the series is outside your selectors ${scopeText(scope ?? [])}${mayMergeSeries({ relabeling }) ? ' after write_relabel_configs' : ''}`;
   return (sent) => {
     const builder = new LabelsBuilder(sent);
     if (tenant !== undefined) builder.set(tenant.label, tenant.value);
+    if (relabeler !== undefined) {
+      if (!relabeler.apply(builder)) return false;
+      if (builder.get(metricNameLabel) === '')
+        return "the policy's write_relabel_configs removed the metric name";
+      // Relabeling can read the tenant, but cannot move a series out of it.
+      if (tenant !== undefined) builder.set(tenant.label, tenant.value);
+    }
     if (replicaLabel !== undefined) builder.delete(replicaLabel).set(senderLabel, sent.get(replicaLabel));
     const labels = builder.labels();
     return isInScope?.(labels) === false ? refusal : labels;

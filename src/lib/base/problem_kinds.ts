@@ -151,6 +151,10 @@ export const problemKinds = {
     remedy:
       'Restart the nodes one at a time with the same flags. A node that is down counts until it is forgotten.',
   },
+  relabel_collision: {
+    title: 'Relabeled series collide',
+    remedy: "Keep a label that tells the series apart in the policy's write_relabel_configs, or drop them.",
+  },
   policy_not_in_force: {
     title: 'Policy not in force',
     remedy: 'Finish any upgrade, give all nodes the same --policy.file, and run "torchring cluster reload".',
@@ -331,6 +335,11 @@ export const problemKinds = {
     title: 'Rule group lost a source tenant',
     remedy:
       "Restore the editor's access, save the group as an editor who may read those tenants, or remove them from source_tenants.",
+  },
+  slo_retention_short: {
+    title: 'SLO longer than the retention',
+    remedy:
+      "Raise the retention, for all series or in the policy file for those of the SLO, or shorten the SLO's period.",
   },
   rule_outside_selectors: {
     title: "Rule outside its owner's selectors",

@@ -28,7 +28,8 @@ export type {
 } from './http_client_types.ts';
 export { parseJson } from './json_syntax.ts';
 export { parseByteSize, parseGoDuration } from './quantities.ts';
-export { legacyNameProblem, relabelConfigs } from './relabel.ts';
+export { legacyNameProblem, relabelConfigs, relabelDocument } from './relabel.ts';
 export type { RelabelAction, RelabelConfig } from './relabel_types.ts';
+export { Relabeler } from './relabeler.ts';
 export { joinDirectory } from './scalars.ts';
 export { hasHiddenSecrets } from './shown_yaml.ts';

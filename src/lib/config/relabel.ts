@@ -132,3 +132,18 @@ function checkSuperfluous(raw: RawRelabel, report: Report): void {
 export function relabelConfigs(nullItem: string): Decoder<readonly RelabelConfig[]> {
   return list(rule, { nullItem });
 }
+
+/** A rule as a file has it. Fields at their defaults are undefined. */
+export function relabelDocument(config: RelabelConfig): object {
+  const unless = (value: string, initial: string): string | undefined =>
+    value === initial ? undefined : value;
+  return {
+    source_labels: config.sourceLabels.length > 0 ? config.sourceLabels : undefined,
+    separator: unless(config.separator, defaultSeparator),
+    regex: unless(config.regex, defaultRegex),
+    modulus: config.modulus || undefined,
+    target_label: config.targetLabel || undefined,
+    replacement: unless(config.replacement, defaultReplacement),
+    action: config.action,
+  };
+}

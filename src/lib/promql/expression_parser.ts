@@ -31,6 +31,13 @@ export interface ParserOptions {
   readonly fillModifiers?: boolean;
 }
 
+/** For an expression that is inspected, not evaluated. */
+export const anySyntax: ParserOptions = {
+  experimentalFunctions: true,
+  extendedRangeSelectors: true,
+  fillModifiers: true,
+};
+
 /** Operators of one chain: generated rules have hundreds. Evaluation and printing recurse into their left side. */
 const chainMax = 1500;
 

@@ -15,7 +15,7 @@ export {
   SeriesApartError,
   TooManySamplesError,
 } from './errors.ts';
-export type { ParserOptions } from './expression_parser.ts';
+export { anySyntax, type ParserOptions } from './expression_parser.ts';
 export { quote } from './literals.ts';
 export { parseExpr } from './parser.ts';
 export { prettyExpr } from './pretty.ts';

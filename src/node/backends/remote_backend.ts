@@ -1,6 +1,7 @@
 /** Remote write, OTLP, remote read and federation, spread over this node's workers in turn. */
 
 import {
+  type CallerCounts,
   federateCall,
   type LocalWorkers,
   otlpCall,
@@ -31,6 +32,8 @@ import type {
   WriteProtocol,
   WriteResponse,
 } from '../../server/api/index.ts';
+import type { Policy } from '../../storage/policy/index.ts';
+import type { RemoteWriteOutcome } from '../../storage/shards/index.ts';
 import type { OtlpConfig, PrometheusConfig } from '../config/config_types.ts';
 import { sumsDeltas } from '../flags/features.ts';
 
@@ -52,11 +55,9 @@ export interface RemoteBackendDeps {
   readonly isTablePresent: () => Promise<boolean>;
   /** Undefined until the configuration is loaded. */
   readonly config: () => Pick<PrometheusConfig, 'global' | 'otlp'> | undefined;
-  /**
-   * The replica label of the policy in force. Throws CodedError `unavailable` while the policy is not known.
-   */
-  readonly replicaLabel?: () => string | undefined;
-  readonly onWritten?: (permit: Permit, samples: number) => void;
+  /** A section of the policy in force. Throws CodedError `unavailable` while the policy is not known. */
+  readonly policy?: <Name extends keyof Policy>(section: Name) => Policy[Name] | undefined;
+  readonly onUse?: (permit: Permit, counts: CallerCounts) => void;
   readonly onRefusal?: OnRefusal;
   readonly clock: Clock;
   readonly registry: Registry;
@@ -110,7 +111,7 @@ export class NodeRemoteBackend implements RemoteBackend {
     permit: Permit = {},
   ): Promise<WriteResponse> {
     return this.#counted(permit, () => {
-      const replicaLabel = this.#deps.replicaLabel?.();
+      const replicaLabel = this.#deps.policy?.('haSenders')?.replicaLabel;
       const request = {
         body,
         protocol,
@@ -136,18 +137,31 @@ export class NodeRemoteBackend implements RemoteBackend {
       tenant,
       consumer,
       metadataOwner: scope,
+      relabeling: this.#deps.policy?.('writeRelabelConfigs'),
     };
   }
 
-  async #counted(permit: Permit, write: () => Promise<WriteResponse>): Promise<WriteResponse> {
+  async #counted(permit: Permit, write: () => Promise<RemoteWriteOutcome>): Promise<WriteResponse> {
     const response = await unlessUnavailable(write);
     // After a 503 the sender sends the samples again.
-    if (response.status !== 503)
-      this.#deps.onWritten?.(permit, response.samplesWritten + response.histogramsWritten);
-    return response;
+    if (response.status === 503) return response;
+    const { samplesWritten, histogramsWritten, exemplarsWritten, relabeled } = response;
+    this.#deps.onUse?.(permit, { samples: samplesWritten + histogramsWritten });
+    if (relabeled === undefined) return response;
+    const { dropped, collidingSamples, collidingSeries } = relabeled;
+    const droppedSamples = dropped.floats + dropped.histograms;
+    this.#deps.onUse?.(permit, { droppedSamples, collidingSamples, collidingSeries });
+    // A sender of protocol 2 counts whatever is not confirmed as failed.
+    return {
+      ...response,
+      samplesWritten: samplesWritten + dropped.floats,
+      histogramsWritten: histogramsWritten + dropped.histograms,
+      exemplarsWritten: exemplarsWritten + dropped.exemplars,
+    };
   }
 
-  async read(body: Uint8Array, signal: AbortSignal, { scope, consumer }: Permit = {}): Promise<ReadResponse> {
+  async read(body: Uint8Array, signal: AbortSignal, permit: Permit = {}): Promise<ReadResponse> {
+    const { scope, consumer } = permit;
     await this.#gate.enter(signal, consumer);
     const id = ++this.#lastId;
     let worker: Thread | undefined;
@@ -162,7 +176,8 @@ export class NodeRemoteBackend implements RemoteBackend {
     try {
       const { readSamplesMax, frameBytesMax } = this.#deps.limits;
       const { externalLabels } = this.#config().global;
-      const spec = { id, body, externalLabels, samplesMax: readSamplesMax, frameBytesMax, scope };
+      const blocked = this.#deps.policy?.('blockedQueries');
+      const spec = { id, body, externalLabels, samplesMax: readSamplesMax, frameBytesMax, scope, blocked };
       if (!(await this.#deps.isTablePresent())) throw incomplete();
       signal.throwIfAborted();
       worker = this.#deps.workers.next();
@@ -173,6 +188,7 @@ export class NodeRemoteBackend implements RemoteBackend {
         return { type: 'chunks', pieces: pieces(worker, id, end) };
       }
       end();
+      if (start.type === 'refused' && start.isBlocked) this.#deps.onUse?.(permit, { blockedQueries: 1 });
       return start;
     } catch (error) {
       end();
@@ -252,12 +268,12 @@ function movable({ buffer, byteLength }: Uint8Array): ArrayBuffer[] {
 }
 
 /** Nothing was acknowledged if no worker responds, so the sender must retry. */
-async function unlessUnavailable(write: () => Promise<WriteResponse>): Promise<WriteResponse> {
+async function unlessUnavailable(write: () => Promise<RemoteWriteOutcome>): Promise<RemoteWriteOutcome> {
   try {
     return await write();
   } catch (error) {
     if (!(error instanceof CodedError)) throw error;
-    const nothing = { samplesWritten: 0, histogramsWritten: 0, exemplarsWritten: 0 };
+    const nothing = { samplesWritten: 0, histogramsWritten: 0, exemplarsWritten: 0, refused: 0 };
     return { status: 503, message: errorText(error), ...nothing };
   }
 }

@@ -4,6 +4,7 @@ import { replayCall } from '../../actors/index.ts';
 import type { ReplaySpec } from '../../alerts/replay/index.ts';
 import type { Clock } from '../../lib/base/index.ts';
 import { badParam, clientSignal, needs, Params, permitOf, sendResponse } from '../../server/api/index.ts';
+import { retentionInForce } from '../storage/storage_settings.ts';
 import { type NodeApi, withRules } from './node_api.ts';
 
 const rulesBytesMax = 512 * 1024;
@@ -28,10 +29,19 @@ function replayRequest(request: FastifyRequest, clock: Clock) {
 export function replayRoutes(app: FastifyInstance, node: NodeApi): void {
   const replay = (task: ReplaySpec['task'], request: FastifyRequest, reply: FastifyReply) => {
     const params = replayRequest(request, node.clock);
-    const { queries, owners } = withRules(node);
+    const { queries, owners, cluster } = withRules(node);
     const { author = {}, ...caller } = permitOf(request);
-    const [{ tenantLabel }, { alertmanager }] = [owners, node.config()];
-    const spec = { ...params, task, author, tenantLabel, alertmanager, limits: node.settings.limits };
+    const [{ tenantLabel }, { alertmanager, prometheus }] = [owners, node.config()];
+    const retention = retentionInForce(prometheus.storage, node.flags, cluster.raft);
+    const spec = {
+      ...params,
+      task,
+      author,
+      tenantLabel,
+      alertmanager,
+      retention,
+      limits: node.settings.limits,
+    };
     return queries.read(replayCall, spec, `${task} of ${spec.file}`, clientSignal(request, reply), caller);
   };
   app.post('/rules/preview', needs.ruleViewer, async (request, reply) => {

@@ -68,13 +68,18 @@ function callersFor({ scope, caller }: Permit, reports: readonly Callers[]): obj
   const users = Array.from(
     Map.groupBy(visible, ({ name }) => name),
     ([name, uses]) => {
-      const total = (count: Exclude<keyof CallerUse, 'name' | 'scope'>): number =>
-        uses.reduce((sum, use) => sum + use[count], 0);
+      // Nodes of 0.5.0 report fewer counts.
+      const total = (count: Exclude<keyof CallerUse, 'name' | 'scope' | 'collidingSeries'>): number =>
+        uses.reduce((sum, use) => sum + (use[count] ?? 0), 0);
       return {
         name,
         samplesPerSecond: total('samplesPerSecond'),
         queries: total('queries'),
         querySeconds: total('querySeconds'),
+        droppedSamples: total('droppedSamples'),
+        collidingSamples: total('collidingSamples'),
+        collidingSeries: uses.find((use) => use.collidingSeries)?.collidingSeries,
+        blockedQueries: total('blockedQueries'),
       };
     },
   );

@@ -1,5 +1,6 @@
 /** What the configuration file says of storage, over what the flags say: the file may change while the node runs. */
 import { statfsSync } from 'node:fs';
+import type { Retention as SeriesRetention } from '../../alerts/rules/index.ts';
 import type { Consensus } from '../../cluster/index.ts';
 import { formatDuration, type HistoryRules, keptMs, longestRetentionMs } from '../../lib/model/index.ts';
 import { policyInForce } from '../../services/limits/index.ts';
@@ -47,6 +48,15 @@ export function longestKeptMs(settings: StoreSettings, raft: Consensus): number 
   const history = historyOf(policyInForce(raft) ?? { policy: {} });
   const { retentionMs, policyFileLongestMs = 0 } = settings;
   return keptMs(retentionMs, policyFileLongestMs, longestRetentionMs(history), history.formerLongestMs);
+}
+
+export function retentionInForce(
+  storage: StorageConfig,
+  flags: RetentionFlags,
+  raft: Consensus,
+): SeriesRetention {
+  const bySelector = policyInForce(raft)?.policy.retention ?? [];
+  return { timeMs: effectiveRetention(storage, flags).timeMs, bySelector };
 }
 
 function fileSystemBytes(path: string): number {

@@ -1,12 +1,17 @@
 /** Wires the query service. */
-import { QueryService } from '../../actors/index.ts';
+import { CallerUsage, QueryService } from '../../actors/index.ts';
 import { refusalReporter } from '../../lib/base/index.ts';
+import { policyInForce } from '../../services/limits/index.ts';
 import type { PresentTable } from '../../storage/shards/index.ts';
 import type { ClusterContext } from './context.ts';
 
 export function wireQueries(context: ClusterContext, table: PresentTable): QueryService {
   const { cluster, clock, workers, flags } = context;
+  const usage = new CallerUsage(clock, context.registry);
+  cluster.problems.watch(() => usage.problems());
   return new QueryService({
+    usage,
+    blocked: () => policyInForce(cluster.raft)?.policy.blockedQueries,
     // Without a shard table the query fails anyway.
     ready: (withinMs) => (cluster.shards.readyForService ? table.ready(withinMs) : Promise.resolve(true)),
     workers,

@@ -12,7 +12,7 @@ export function remoteBackend(node: NodeContext & Pick<NodeApi, 'services' | 'co
   return new NodeRemoteBackend({
     workers,
     features,
-    onWritten: (permit, samples) => node.services()?.queries.usage.add(permit, { samples }),
+    onUse: (permit, counts) => node.services()?.queries.usage.add(permit, counts),
     onRefusal: refusalReporter({ clock, log, registry }),
     partialResponse: flags.queryPartialResponse,
     isTablePresent: async () => (await node.services()?.queries.isTablePresent()) === true,
@@ -23,8 +23,7 @@ export function remoteBackend(node: NodeContext & Pick<NodeApi, 'services' | 'co
       lookbackMs,
     },
     config: () => node.services()?.applier.config?.prometheus,
-    replicaLabel: () =>
-      agreedSection('haSenders', node.services()?.cluster.raft, node.config().policy)?.replicaLabel,
+    policy: (section) => agreedSection(section, node.services()?.cluster.raft, node.config().policy),
     clock,
     registry,
   });

@@ -28,6 +28,7 @@ import { wirePushgateway } from './pushgateway.ts';
 import { wireQueries } from './queries.ts';
 import { wireSettings } from './settings.ts';
 import { wireShadow } from './shadow.ts';
+import { wireSlos } from './slos.ts';
 import { exchangeSplits, followSplits } from './splits.ts';
 import { wireStatus } from './status.ts';
 import { type StorageServices, wireStorage } from './storage.ts';
@@ -88,6 +89,7 @@ export function startServices(node: Omit<ClusterContext, 'link' | 'calls' | 'onS
   context.onStop(() => releaseOwnership(context));
   const pushgateway = wirePushgateway(context, () => applier.config?.prometheus, discovery.targets);
   wireShadow(context, alerting.unsent, () => applier.config?.prometheus);
+  wireSlos(context, alerting.ruleCatalog, () => applier.config?.prometheus.storage);
   const status = wireStatus(context, alerting);
 
   const stop = async (): Promise<void> => {

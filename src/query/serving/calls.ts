@@ -2,6 +2,7 @@
 
 import type { Clock } from '../../lib/base/index.ts';
 import { type CallHandlers, type LocalCall, localCall } from '../../lib/calls/index.ts';
+import { assertQueryAllowed } from './blocked_queries.ts';
 import type { Lookups } from './lookups.ts';
 import type { LookupSpec, QuerySpec, ResponseMessage } from './messages.ts';
 import type { Queries } from './queries.ts';
@@ -31,6 +32,9 @@ export function handleRead<Spec>(
 }
 
 export function handleQueryCalls(parts: ReadParts): void {
-  handleRead(parts, queryCall, (spec, signal) => parts.queries.answer(spec, signal));
+  handleRead(parts, queryCall, async (spec, signal) => {
+    if (spec.blocked !== undefined) await assertQueryAllowed(spec, parts.queries);
+    return parts.queries.answer(spec, signal);
+  });
   handleRead(parts, lookupCall, (spec, signal) => parts.lookups.answer(spec, signal));
 }

@@ -1,5 +1,6 @@
 /** Queries and their results as they travel between threads. */
 import type { FloatHistogram, Labels, SeriesScope } from '../../lib/model/index.ts';
+import type { BlockedQuery } from '../../storage/policy/index.ts';
 import type { BatchedQuery, RuleRound } from '../distributed/index.ts';
 import type { QueryStats } from '../promql/index.ts';
 
@@ -25,6 +26,8 @@ export interface QuerySpec {
   /** The series that the caller may read. Absent: all. */
   readonly scope?: SeriesScope | undefined;
   readonly partialResponse: boolean;
+  /** Only the queries of API clients have this. */
+  readonly blocked?: readonly BlockedQuery[] | undefined;
   /** Replays a rule's past steps and, like the rule, tolerates gaps where samples were never produced. */
   readonly isReplay?: boolean;
   /** Maximum result series; 0 means unlimited. */

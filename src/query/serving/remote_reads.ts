@@ -14,6 +14,7 @@ import {
 import { type Clock, CodedError, concatBytes, errorText, inSlices } from '../../lib/base/index.ts';
 import { type SeriesColumns, seriesWithin } from '../../lib/model/index.ts';
 import { collectingAfter } from '../../lib/promql/index.ts';
+import { blockedQueryCode } from '../../storage/policy/index.ts';
 import type {
   FederateOutcome,
   FederateSpec,
@@ -22,6 +23,7 @@ import type {
   RemoteReadStart,
 } from '../../storage/shards/index.ts';
 import { type ClusterRead, lossWarnings, selectInBatches } from '../distributed/index.ts';
+import { assertReadAllowed } from './blocked_queries.ts';
 import { beginRead, type ReadDeps } from './cluster_reads.ts';
 import { federate } from './federation.ts';
 import { plainSamplesFor } from './plain_samples.ts';
@@ -61,6 +63,8 @@ export class RemoteReads {
     let isStreamed = false;
     try {
       const request = decodeReadRequest(spec.body, spec.externalLabels);
+      if (spec.blocked !== undefined)
+        for (const query of request.queries) assertReadAllowed(query, spec.blocked);
       const read = beginRead(this.#deps, spec, selectDeadlineMs, session.abort.signal);
       for (const { matchers, fromMs, toMs } of request.queries) {
         const { lost, expired } = lossWarnings(read.replicas, { anyOf: [matchers], fromMs, toMs });
@@ -159,6 +163,8 @@ function* plainSeries(series: readonly SeriesColumns[], query: ReadQuery): Gener
 const badCodes: readonly string[] = ['bad_regex', 'execution'];
 
 function refusalOf(error: unknown): RemoteReadStart {
+  if (error instanceof CodedError && error.code === blockedQueryCode)
+    return { type: 'refused', status: 400, message: error.message, isBlocked: true };
   const isBad =
     error instanceof RemoteRequestError || (error instanceof CodedError && badCodes.includes(error.code));
   const status = isBad ? 400 : error instanceof CodedError ? 503 : 500;

@@ -29,6 +29,7 @@ test('files are listed with the built-in dashboards, and change only at a reload
       'team/team-no-uid',
       '/torchring-kubernetes',
       '/torchring-machine',
+      '/torchring-slos',
       '/torchring-cluster',
     ],
   );

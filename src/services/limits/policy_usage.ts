@@ -1,4 +1,5 @@
 /** The policy in force and the use of its series limits, as one reader may see them. Pure. */
+import { relabelDocument } from '../../lib/config/index.ts';
 import {
   formatDuration,
   isSubscope,
@@ -9,7 +10,7 @@ import {
   type SeriesScope,
   scopeText,
 } from '../../lib/model/index.ts';
-import type { Policy } from '../../storage/policy/index.ts';
+import type { BlockedQuery, Policy } from '../../storage/policy/index.ts';
 import type { GroupUse } from '../../storage/tsdb/index.ts';
 import { largestMetric } from './allowances.ts';
 
@@ -55,6 +56,11 @@ export function policyUsage(
         after: formatDuration(afterMs),
         resolution: formatDuration(resolutionMs),
       })),
+      // A pattern may name the series of any team.
+      ...(scope === undefined && {
+        write_relabel_configs: policy.writeRelabelConfigs?.map(relabelDocument),
+        blocked_queries: policy.blockedQueries?.map(blockedDocument),
+      }),
     },
     seriesLimits: limits.map(({ match, per, maxSeries, groups }) => ({
       match: scopeText([match]),
@@ -63,6 +69,16 @@ export function policyUsage(
       groupCount: groups.length,
       groups: groups.slice(0, groupsListedMax),
     })),
+  };
+}
+
+function blockedDocument({ pattern, isRegex, rangeMsMax, stepMsMin, reason }: BlockedQuery): object {
+  return {
+    pattern: pattern || undefined,
+    regex: isRegex || undefined,
+    time_range_longer_than: rangeMsMax > 0 ? formatDuration(rangeMsMax) : undefined,
+    step_size_shorter_than: stepMsMin > 0 ? formatDuration(stepMsMin) : undefined,
+    reason: reason || undefined,
   };
 }
 

@@ -8,6 +8,7 @@ import {
   type DecodedOtlp,
   type DecodedRemoteWrite,
   loadOtlp,
+  mayMergeSeries,
   RemoteWrite2Decoder,
   RemoteWriteDecoder,
   type RemoteWriteMetrics,
@@ -47,6 +48,8 @@ export class RemoteWrites {
   readonly #consumers = new FairPool<string>();
   readonly #limited = new FairPool<string>();
   readonly #cacheBytes: () => number;
+  /** The relabeling of the newest decoder, as JSON. */
+  #relabeling = '[]';
 
   /** `memoryBytes` is this worker's part of the node's memory limit. */
   constructor(router: Pick<Router, 'ingest'>, metrics: RemoteWriteMetrics, memoryBytes = 0) {
@@ -137,6 +140,7 @@ export class RemoteWrites {
       sizeMax: requestBytesMax,
       hashSeed: this.#hashSeed,
       admit: admission(sender),
+      findsCollisions: mayMergeSeries(sender),
       cacheBytes: this.#cacheBytes,
     };
     return protocol === 1
@@ -144,8 +148,16 @@ export class RemoteWrites {
       : new RemoteWrite2Decoder({ ...options, zeroSamples });
   }
 
+  /** The caches of an earlier policy would keep their share of the memory. */
+  #followRelabeling({ relabeling = [] }: WriteRules): void {
+    const json = JSON.stringify(relabeling);
+    if (json !== this.#relabeling) this.#forget([...this.#decoders.keys()]);
+    this.#relabeling = json;
+  }
+
   /** The key determines the kind of decoder. */
   #decoder<Kind extends Decoder>(key: string, sender: WriteRules, create: () => Kind): Kind {
+    if (!this.#decoders.has(key)) this.#followRelabeling(sender);
     const decoder = (this.#decoders.get(key) as Kind | undefined) ?? create();
     this.#decoders.set(key, decoder);
     this.#consumers.set(key, sender.consumer ?? '');

@@ -15,7 +15,7 @@ export const nothingWritten: Omit<RemoteWriteOutcome, 'status' | 'message'> = {
 
 /** The response to the sender: retry samples that were unavailable, and drop those that were refused permanently. */
 export function remoteWriteOutcome(
-  { batch, rejected, firstError, zeroSamplesAt = [] }: DecodedRemoteWrite,
+  { batch, rejected, firstError, zeroSamplesAt = [], relabeled }: DecodedRemoteWrite,
   outcome: IngestOutcome,
 ): RemoteWriteOutcome {
   const written = writtenOf(batch, outcome, zeroSamplesAt);
@@ -27,12 +27,16 @@ export function remoteWriteOutcome(
   const asked = batch.refs.length - zeroSamplesAt.length;
   const refused = rejected + asked - written.samplesWritten - written.histogramsWritten;
   const exemplarsWritten = (batch.exemplars?.length ?? 0) - outcome.exemplarsRefused;
-  const counts = { ...written, exemplarsWritten, refused };
+  const counts = { ...written, exemplarsWritten, refused, ...(relabeled && { relabeled }) };
   const first = firstError ?? (refused > 0 ? outcome.firstError : undefined);
   if (first === undefined) return { status: 204, ...counts };
   const total = asked + rejected;
   const message = refused > 1 ? `${first} (${refused} of ${total} samples were refused)` : first;
-  return { status: 400, message, ...counts };
+  const series = relabeled?.collidingSeries;
+  const cause = series
+    ? `; the policy's write_relabel_configs gives several series the labels ${series}`
+    : '';
+  return { status: 400, message: message + cause, ...counts };
 }
 
 /** The number of the batch's samples that are stored, excluding synthetic ones. */

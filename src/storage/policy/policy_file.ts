@@ -1,5 +1,12 @@
 /** The file of `--policy.file`: settings that Prometheus does not have, and that must be the same on all nodes. */
-import { ConfigError, decode, decodeYaml, type Report } from '../../lib/config/index.ts';
+import {
+  ConfigError,
+  decode,
+  decodeYaml,
+  type RelabelConfig,
+  type Report,
+  relabelConfigs,
+} from '../../lib/config/index.ts';
 import {
   type DownsamplingRule,
   formatDuration,
@@ -7,6 +14,7 @@ import {
   type RetentionRule,
   type SeriesLimit,
 } from '../../lib/model/index.ts';
+import { type BlockedQuery, blockedQuery } from './blocked_query.ts';
 import { selectorField } from './selector_field.ts';
 
 const { bool, duration, field, int, labelName, list, object, optional } = decode;
@@ -23,13 +31,17 @@ export interface Policy extends HistoryRules {
   readonly seriesLimits?: readonly SeriesLimit[] | undefined;
   /** How long a change of `retention` or `downsampling` removes no stored bytes. */
   readonly gracePeriodMs?: number | undefined;
+  /** Applies to the series of remote write and OTLP. */
+  readonly writeRelabelConfigs?: readonly RelabelConfig[] | undefined;
+  /** The first entry that matches a query refuses it. */
+  readonly blockedQueries?: readonly BlockedQuery[] | undefined;
 }
 
 export const emptyPolicy: Policy = {};
 
 const dayMs = 86_400_000;
-/** Each costs every query of old samples a little. */
-const historyEntriesMax = 100;
+/** For the lists in which each entry costs every write or query a little. */
+const entriesMax = 100;
 
 /** The policy must fit into a Raft command. */
 const policyBytesMax = 512 * 1024;
@@ -83,9 +95,21 @@ const downsamplingRule = object<DownsamplingRule>(
   },
 );
 
-function checkHistory({ retention = [], downsampling = [] }: HistoryRules, report: Report): void {
-  for (const [name, { length }] of Object.entries({ retention, downsampling }))
-    if (length > historyEntriesMax) report(`there may be ${historyEntriesMax} entries at most`, name);
+function checkLengths(
+  { retention, downsampling, writeRelabelConfigs, blockedQueries }: Policy,
+  report: Report,
+): void {
+  const lists = {
+    retention,
+    downsampling,
+    write_relabel_configs: writeRelabelConfigs,
+    blocked_queries: blockedQueries,
+  };
+  for (const [name, entries = []] of Object.entries(lists))
+    if (entries.length > entriesMax) report(`there may be ${entriesMax} entries at most`, name);
+}
+
+function checkResolutions({ downsampling = [] }: HistoryRules, report: Report): void {
   const resolutions = downsampling
     .map(({ resolutionMs }) => resolutionMs)
     .filter(Boolean)
@@ -110,11 +134,14 @@ const policy = object<Policy>(
     retention: field('retention', optional(list(retentionRule, { nullItem: 'an entry is empty' }))),
     downsampling: field('downsampling', optional(list(downsamplingRule, { nullItem: 'an entry is empty' }))),
     gracePeriodMs: field('grace_period', optional(duration)),
+    writeRelabelConfigs: field('write_relabel_configs', optional(relabelConfigs('an entry is empty'))),
+    blockedQueries: field('blocked_queries', optional(list(blockedQuery, { nullItem: 'an entry is empty' }))),
   },
   (value, report) => {
     if (value.tenants !== undefined && value.tenants.label === value.haSenders?.replicaLabel)
       report('the replica label cannot be the tenant label', 'ha_senders');
-    checkHistory(value, report);
+    checkLengths(value, report);
+    checkResolutions(value, report);
   },
 );
 

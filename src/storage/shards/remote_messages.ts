@@ -1,7 +1,14 @@
 /** What the control thread asks of a worker for other programs: remote write, OTLP, remote read, federation. */
 
-import type { FederateFormat, OtlpBody, OtlpRules, WriteRules } from '../../formats/remote/index.ts';
+import type {
+  FederateFormat,
+  OtlpBody,
+  OtlpRules,
+  Relabeled,
+  WriteRules,
+} from '../../formats/remote/index.ts';
 import type { SeriesScope } from '../../lib/model/index.ts';
+import type { BlockedQuery } from '../policy/index.ts';
 
 export interface RemoteWriteRequest extends WriteRules {
   /** As it came: a snappy block. */
@@ -23,6 +30,7 @@ export interface RemoteWriteOutcome {
   readonly refused: number;
   /** OTLP data points that were dropped without failing the request. */
   readonly dropped?: { readonly points: number; readonly reason: string };
+  readonly relabeled?: Relabeled;
 }
 
 export interface OtlpRequest extends WriteRules {
@@ -33,6 +41,7 @@ export interface OtlpRequest extends WriteRules {
 export type ExternalLabels = Readonly<Record<string, string>>;
 
 export interface RemoteReadSpec {
+  readonly blocked?: readonly BlockedQuery[] | undefined;
   readonly scope?: SeriesScope | undefined;
   /** As it came: a snappy block. */
   readonly body: Uint8Array;
@@ -47,7 +56,12 @@ export interface RemoteReadSpec {
 export type RemoteReadStart =
   | { readonly type: 'samples'; readonly body: Uint8Array }
   | { readonly type: 'chunks' }
-  | { readonly type: 'refused'; readonly status: 400 | 500 | 503; readonly message: string };
+  | {
+      readonly type: 'refused';
+      readonly status: 400 | 500 | 503;
+      readonly message: string;
+      readonly isBlocked?: true;
+    };
 
 export interface RemoteReadPart {
   readonly bytes: Uint8Array;

@@ -1,5 +1,6 @@
 /** What a comparison needs to know of a query's syntax. A query that does not parse is left to the servers. */
 import {
+  anySyntax,
   type DurationNode,
   type Expr,
   parseExpr,
@@ -10,11 +11,7 @@ import {
 
 function parsed(text: string): Expr | undefined {
   try {
-    return parseExpr(text, {
-      experimentalFunctions: true,
-      extendedRangeSelectors: true,
-      fillModifiers: true,
-    });
+    return parseExpr(text, anySyntax);
   } catch {
     return undefined;
   }

@@ -151,6 +151,7 @@ export class RulesScene {
 
   async #replay(given: Partial<ReplaySpec>, signal = new AbortController().signal): Promise<Uint8Array> {
     const spec: ReplaySpec = {
+      retention: { timeMs: 0, bySelector: [] },
       task: 'preview',
       rules: '',
       file: 'rules.yml',

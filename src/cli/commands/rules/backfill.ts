@@ -22,6 +22,7 @@ export async function backfillRules(given: ReplayedFile, session: Session): Prom
   const plan: BackfillPlan = JSON.parse(
     new TextDecoder().decode(await client.call(replayRequest('backfill', file))),
   );
+  for (const warning of plan.warnings ?? []) progress.say(`Warning: ${warning}`);
   for (const name of plan.circular)
     progress.say(`Skipping ${name}: it reads its own results, or those of a rule that does`);
   if (plan.rules.length === 0) throw new Error(`${file.path} has no recording rule that can be backfilled`);

@@ -1,10 +1,17 @@
 /** `torchring rules load`: sends each group of a file to the rules API. */
-import { groupDocument, namespaceOfFile, parseNamespaces } from '../../../alerts/rules/index.ts';
+import type { BackfillPlan } from '../../../alerts/replay/index.ts';
+import {
+  type GroupDefinition,
+  groupDocument,
+  namespaceOfFile,
+  parseNamespaces,
+} from '../../../alerts/rules/index.ts';
 import { counted } from '../../../bulk/migrate/index.ts';
+import { errorText } from '../../../lib/base/index.ts';
 import { ruleFileChecks } from '../../../node/index.ts';
 import type { ApiClient } from '../../client/api_client.ts';
 import type { CliOutput } from '../../command.ts';
-import { type RuleFile, tenantHeader } from './requests.ts';
+import { type RuleFile, replayRequest, tenantHeader } from './requests.ts';
 
 const deadlineMs = 30_000;
 /** The node decides which of these it allows. */
@@ -48,7 +55,27 @@ export async function loadRules(
       if (saved.has(key)) error(`Warning: ${file.path} has ${name} more than once; the last one is kept\n`);
       saved.add(key);
       out(`Saved ${name}: ${counted(group.rules.length, 'rule')}\n`);
+      if (!document.hasSlos) continue;
+      for (const warning of await sloWarnings(client, { ...file, namespace }, group))
+        error(`Warning: ${warning}\n`);
     }
   }
   return 0;
+}
+
+/** The plan of a backfill stores nothing, and checks an SLO against the node's retention and series. */
+async function sloWarnings(
+  client: ApiClient,
+  file: RuleFile,
+  group: GroupDefinition,
+): Promise<readonly string[]> {
+  const text = JSON.stringify({ groups: [groupDocument(group)] });
+  const request = replayRequest('backfill', { ...file, text, since: 0, until: Date.now() });
+  try {
+    const { status, body } = await client.exchange({ ...request, deadlineMs });
+    if (status !== 200) throw new Error(`${String(body).trim()} (HTTP ${status})`);
+    return (JSON.parse(String(body)) as BackfillPlan).warnings ?? [];
+  } catch (error) {
+    return [`Failed to check the data of group "${group.name}": ${errorText(error)}`];
+  }
 }

@@ -1,7 +1,7 @@
 /** Fixtures of the scrape tests: a job's configuration, a recording sink, and a loop over a real server. */
 import { Registry } from 'prom-client';
 import { systemClock } from '../../../lib/base/index.ts';
-import { httpClient } from '../../../lib/config/index.ts';
+import { httpClient, Relabeler } from '../../../lib/config/index.ts';
 import { decodeUtf8, Labels, type WriteBatch } from '../../../lib/model/index.ts';
 import { BodyRoom } from '../body.ts';
 import type { ScrapeConfig } from '../config_types.ts';
@@ -17,7 +17,6 @@ import { noScrapeFeatures } from '../features.ts';
 import { createHttpClient } from '../http_client.ts';
 import { ScrapeLoop, type ScrapeLoopDeps } from '../loop.ts';
 import { createScrapeMetrics } from '../metrics.ts';
-import { Relabeler } from '../relabel.ts';
 import { populateTarget, type Target } from '../target.ts';
 
 export const httpDefaults: ScrapeConfig['httpClientConfig'] = httpClient().initial();

@@ -5,7 +5,7 @@
 import type { WriteBatch } from '../../../lib/model/index.ts';
 import type { RemoteWriteOptions } from '../decode_write.ts';
 import { WriteAssembly } from '../write_assembly.ts';
-import { admission, type WriteRules } from '../write_rules.ts';
+import { admission, mayMergeSeries, type WriteRules } from '../write_rules.ts';
 import type { OtlpRules } from './family.ts';
 import { KnownPoints } from './known_points.ts';
 import { type FitTargetInfo, targetInfoFitter } from './target_info.ts';
@@ -24,7 +24,7 @@ export class OtlpDecoder {
 
   constructor(options: OtlpDecoderOptions) {
     this.#options = options;
-    this.#assembly = new WriteAssembly(options.hashSeed, undefined, options.cacheBytes);
+    this.#assembly = new WriteAssembly({ ...options, findsCollisions: mayMergeSeries(options.sender) });
     this.#fitTargetInfo = targetInfoFitter(options.sender);
   }
 

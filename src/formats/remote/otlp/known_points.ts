@@ -14,6 +14,8 @@ import { targetInfoName } from './target_info.ts';
 export const invalidSeries = -1;
 /** In place of a series that the sender may not write. */
 export const refusedSeries = -2;
+/** In place of a series that relabeling drops. */
+export const droppedSeries = -3;
 
 /** A family's objects, and its texts for each byte of the metric. */
 const familyBytes = { fixed: 300, perByte: 4 } as const;
@@ -131,6 +133,8 @@ export class KnownPoints {
     this.#refusals = [];
     for (const [slot, labels] of series.entries()) this.#series.push(this.#entryOf(slot, labels));
     if (!mayCache || this.#known.isFull || this.#refusals.length > 0) return;
+    // Dropped points must not crowd out the others.
+    if (series.length > 0 && series.every((_, slot) => this.series(slot) === droppedSeries)) return;
     this.#point.recognize(true);
     this.#starts.push(this.#end);
   }
@@ -138,6 +142,7 @@ export class KnownPoints {
   #entryOf(slot: number, labels: Labels | undefined): number {
     if (labels === undefined) return invalidSeries * 2;
     const admitted = this.#admit?.(labels) ?? labels;
+    if (admitted === false) return droppedSeries * 2;
     if (typeof admitted !== 'string')
       return this.#known.intern(admitted) * 2 + (admitted.metricName === targetInfoName ? 1 : 0);
     this.#refusals[slot] = { labels, reason: admitted };
@@ -151,6 +156,11 @@ export class KnownPoints {
   /** The number of a series of the current point, by its index in what `define` was given. */
   series(slot: number): number {
     return this.#series.at(this.#start + slot) >> 1;
+  }
+
+  /** Tells apart the points and slots that give one series. -1 if the current point is not cached. */
+  source(slot: number): number {
+    return this.#start < this.#starts.at(this.#starts.length - 1) ? this.#start + slot : -1;
   }
 
   isTargetInfo(slot: number): boolean {

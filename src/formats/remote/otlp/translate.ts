@@ -14,7 +14,7 @@ import { ProtoReader } from '../proto_reader.ts';
 import type { DecodedRemoteWrite, WriteAssembly } from '../write_assembly.ts';
 import { decodeAttributes, decodeExemplar, decodeResource, decodeScope } from './convert.ts';
 import type { Family, OtlpRules } from './family.ts';
-import { invalidSeries, type KnownPoints, refusedSeries } from './known_points.ts';
+import { droppedSeries, invalidSeries, type KnownPoints, refusedSeries } from './known_points.ts';
 import { ResourceLabels, seriesLabels } from './labels.ts';
 import type { MetricKind, OtlpScope } from './model.ts';
 import { fromExplicit, fromExponential } from './native.ts';
@@ -207,7 +207,11 @@ export class Translation {
       assembly.refuseSeries(labels, at, reason);
       return -1;
     }
-    assembly.keepSeries(series, at);
+    if (series === droppedSeries) {
+      assembly.dropSeries(at);
+      return -1;
+    }
+    assembly.keepSeries(series, at, this.#known.source(slot));
     if (this.#known.isTargetInfo(slot)) this.#targetInfoAt.push(at);
     return at;
   }

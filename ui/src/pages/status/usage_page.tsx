@@ -28,6 +28,10 @@ interface User {
   samplesPerSecond: number;
   queries: number;
   querySeconds: number;
+  droppedSamples: number;
+  collidingSamples: number;
+  collidingSeries?: string;
+  blockedQueries: number;
 }
 interface Query {
   id: string;
@@ -56,6 +60,42 @@ const userColumns: Column<User>[] = [
   numberColumn('Queries', (row) => row.queries, formatCount),
   numberColumn('Query time', (row) => row.querySeconds, formatSeconds),
 ];
+
+const refusalColumns: Column<User>[] = [
+  textColumn('User or tenant', (row) => nameOf(row.name)),
+  { ...numberColumn<User>('Dropped samples', (row) => row.droppedSamples, formatCount), width: 160 },
+  { ...numberColumn<User>('Colliding samples', (row) => row.collidingSamples, formatCount), width: 160 },
+  { ...numberColumn<User>('Blocked queries', (row) => row.blockedQueries, formatCount), width: 160 },
+];
+
+function Refusals({ users, policy }: Pick<Usage, 'users' | 'policy'>) {
+  const rows = users.filter((row) => row.droppedSamples + row.collidingSamples + row.blockedQueries > 0);
+  if (rows.length === 0 && !policy['write_relabel_configs'] && !policy['blocked_queries']) return null;
+  return (
+    <Card
+      title="Dropped and blocked"
+      aside="By write_relabel_configs and blocked_queries, in the last five minutes"
+    >
+      <DataTable
+        label="Dropped and blocked"
+        rows={rows}
+        columns={refusalColumns}
+        maxHeight={320}
+        empty={note('Nothing was dropped or blocked.')}
+      />
+      <ShowMore items={rows.filter((row) => row.collidingSeries)} first={3}>
+        {({ name, collidingSeries }) => (
+          <p key={name} className="list-row" style={{ overflowWrap: 'anywhere' }}>
+            <span>
+              Several series{name && ` of ${name}`} collide as <code>{collidingSeries}</code>, so their
+              samples are mixed or refused.
+            </span>
+          </p>
+        )}
+      </ShowMore>
+    </Card>
+  );
+}
 
 function Fill({ percent }: { percent: number }) {
   const color = percent >= 100 ? 'red' : percent >= 80 ? 'yellow' : 'teal';
@@ -185,6 +225,7 @@ export function UsagePage() {
                 empty={note('No recent writes or queries.')}
               />
             </Card>
+            <Refusals users={users} policy={policy} />
             <Card title="Running queries" aside="Including queued ones, longest first">
               <ShowMore items={running} first={10}>
                 {(one) => <RunningQuery key={one.id} {...one} />}

@@ -4,14 +4,14 @@
  * samples, alerts and remote writes all pass through rules of this kind.
  */
 import { createHash } from 'node:crypto';
-import type { RelabelConfig } from '../../lib/config/index.ts';
 import {
   AnchoredRegex,
   isValidLabelName,
   type Labels,
   LabelsBuilder,
   type NameScheme,
-} from '../../lib/model/index.ts';
+} from '../model/index.ts';
+import type { RelabelConfig } from './relabel_types.ts';
 
 /** Returns false when the label set is to be dropped. */
 type Rule = (builder: LabelsBuilder) => boolean;

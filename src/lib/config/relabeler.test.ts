@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import type { RelabelAction, RelabelConfig } from '../../lib/config/index.ts';
-import { Labels } from '../../lib/model/index.ts';
-import { Relabeler } from './relabel.ts';
+import { Labels } from '../model/index.ts';
+import type { RelabelAction, RelabelConfig } from './relabel_types.ts';
+import { Relabeler } from './relabeler.ts';
 
 const relabel = (labels: Labels, rules: readonly RelabelConfig[]): Labels | undefined =>
   new Relabeler(rules).relabel(labels);

@@ -1,0 +1,149 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { create, toBinary } from '@bufbuild/protobuf';
+import { RequestSchema } from '../../../proto/gen/io/prometheus/write/v2/types_pb.ts';
+import { createRemoteWriteMetrics, type WriteRules } from '../../formats/remote/index.ts';
+import { usualRules } from '../../formats/remote/otlp/testing/requests.ts';
+import { encodeRemoteWrite } from '../../formats/remote/testing/encode_write.ts';
+import { Registry, silentLogger, snappyCompress } from '../../lib/base/index.ts';
+import { Labels, type WriteBatch, WriteBatchBuilder } from '../../lib/model/index.ts';
+import { parseSelector } from '../../lib/promql/index.ts';
+import { parsePolicy } from '../policy/index.ts';
+import { emptyOutcome } from './ingest_outcome.ts';
+import { RemoteWrites } from './remote_writes.ts';
+
+type Sent = readonly Record<string, string>[];
+
+const relabeling = (rules: string): WriteRules => ({
+  relabeling: parsePolicy(`write_relabel_configs: [${rules}]`, '').writeRelabelConfigs,
+});
+const dropping = relabeling('{source_labels: [__name__], regex: junk|.*_bucket, action: drop}');
+
+const body2 = (request: Parameters<typeof create<typeof RequestSchema>>[1]): Uint8Array =>
+  snappyCompress(toBinary(RequestSchema, create(RequestSchema, request)));
+
+function writeOtlp(writes: RemoteWrites, metrics: readonly object[], rules: WriteRules) {
+  const bytes = Buffer.from(JSON.stringify({ resourceMetrics: [{ scopeMetrics: [{ metrics }] }] }));
+  return writes.writeOtlp(
+    { body: { bytes, isGzip: false, isJson: true }, rules: usualRules, ...rules },
+    silentLogger,
+  );
+}
+
+/** Each sample's value is the position of its series. */
+const protocols = {
+  'remote write 1.0'(writes: RemoteWrites, sent: Sent, rules: WriteRules) {
+    const builder = new WriteBatchBuilder();
+    for (const [at, labels] of sent.entries()) builder.add(Labels.fromRecord(labels), 1000, at);
+    return writes.write({
+      body: encodeRemoteWrite(builder.finish()),
+      protocol: 1,
+      zeroSamples: false,
+      ...rules,
+    });
+  },
+  'remote write 2.0'(writes: RemoteWrites, sent: Sent, rules: WriteRules) {
+    const symbols = [''];
+    const timeseries = sent.map((labels, value) => ({
+      labelsRefs: Object.entries(labels)
+        .flat()
+        .map((text) => symbols.push(text) - 1),
+      samples: [{ value, timestamp: 1000n }],
+    }));
+    return writes.write({ body: body2({ symbols, timeseries }), protocol: 2, zeroSamples: false, ...rules });
+  },
+  OTLP(writes: RemoteWrites, sent: Sent, rules: WriteRules) {
+    const metrics = sent.map(({ __name__: name, ...labels }, asDouble) => {
+      const attributes = Object.entries(labels).map(([key, stringValue]) => ({
+        key,
+        value: { stringValue },
+      }));
+      return { name, gauge: { dataPoints: [{ attributes, asDouble, timeUnixNano: 1e9 }] } };
+    });
+    return writeOtlp(writes, metrics, rules);
+  },
+};
+
+function newWorker(): { writes: RemoteWrites; stored: string[] } {
+  const stored: string[] = [];
+  const ingest = async ({ series, refs, values }: WriteBatch) => {
+    for (const [at, ref] of refs.entries())
+      stored.push(`${Object.values(series.at(ref)?.toRecord() ?? {})}=${values[at]}`);
+    return emptyOutcome();
+  };
+  return { writes: new RemoteWrites({ ingest }, createRemoteWriteMetrics(new Registry())), stored };
+}
+
+for (const [protocol, write] of Object.entries(protocols)) {
+  test(`${protocol}: a dropped series is counted and fails nothing, also if it was cached before`, async () => {
+    const { writes, stored } = newWorker();
+    const sent = [{ __name__: 'a' }, { __name__: 'junk' }, { __name__: 'b' }];
+    for (const rules of [{}, dropping, dropping, {}]) {
+      const { status, relabeled } = await write(writes, sent, rules);
+      const expected = rules === dropping ? [204, 1, 'a=0', 'b=2'] : [204, undefined, 'a=0', 'junk=1', 'b=2'];
+      assert.deepEqual([status, relabeled?.dropped.floats, ...stored.splice(0)], expected);
+    }
+  });
+
+  test(`${protocol}: relabeling reads the tenant but cannot change it, and selectors apply to its result`, async () => {
+    const { writes, stored } = newWorker();
+    const rules = {
+      ...relabeling(
+        '{source_labels: [tenant, to], target_label: team}, {regex: tenant|to, action: labeldrop}',
+      ),
+      tenant: { label: 'tenant', value: 'eu' },
+      scope: [parseSelector('{team="eu;shop"}')],
+    };
+    const sent = [
+      { __name__: 'a', to: 'shop' },
+      { __name__: 'b', team: 'eu;shop', to: 'bank' },
+    ];
+    assert.match(
+      (await write(writes, sent, rules)).message ?? '',
+      /outside your selectors .* after write_relabel_configs/,
+    );
+    assert.match(
+      (await write(writes, sent, relabeling('{regex: to, action: labelkeep}'))).message ?? '',
+      /removed the metric name/,
+    );
+    assert.deepEqual(stored, ['a,eu;shop,eu=0']);
+  });
+
+  test(`${protocol}: series collide within a request or in turns, but not in succession`, async () => {
+    const { writes } = newWorker();
+    const rules = relabeling('{regex: pod, action: labeldrop}');
+    const counts: number[] = [];
+    for (const pods of ['a', 'a', 'b', 'b', 'a', 'b', 'a', 'cd', 'd']) {
+      const { relabeled } = await write(
+        writes,
+        [...pods].map((pod) => ({ __name__: 'm', pod })),
+        rules,
+      );
+      counts.push(relabeled?.collidingSamples ?? 0);
+    }
+    assert.deepEqual(counts, [0, 0, 0, 0, 1, 0, 1, 1, 0]);
+  });
+}
+
+test('dropped histograms and exemplars are counted apart, and a classic histogram can lose its buckets', async () => {
+  const { writes, stored } = newWorker();
+  const timeseries = [
+    {
+      labelsRefs: [1, 2],
+      histograms: [{ timestamp: 1000n }],
+      exemplars: [{ labelsRefs: [3, 3], timestamp: 1000n }],
+    },
+    { labelsRefs: [1, 2, 3, 3], samples: [{ timestamp: 1000n }] },
+    { labelsRefs: [1, 3], samples: [{ value: 7, timestamp: 1000n }] },
+  ];
+  const body = body2({ symbols: ['', '__name__', 'junk', 'a'], timeseries });
+  const outcome = await writes.write({ body, protocol: 2, zeroSamples: false, ...dropping });
+  assert.deepEqual(outcome.relabeled?.dropped, { floats: 1, histograms: 1, exemplars: 1 });
+  assert.deepEqual([outcome.histogramsWritten, outcome.exemplarsWritten, ...stored.splice(0)], [0, 0, 'a=7']);
+  const point = { timeUnixNano: 1e9, count: 3, sum: 5, explicitBounds: [1], bucketCounts: [1, 2] };
+  const metric = { name: 'h', histogram: { aggregationTemporality: 2, dataPoints: [point] } };
+  for (let round = 0; round < 2; round++) {
+    const { relabeled } = await writeOtlp(writes, [metric], dropping);
+    assert.deepEqual([relabeled?.dropped.floats, ...stored.splice(0)], [2, 'h_sum=5', 'h_count=3']);
+  }
+});
