@@ -11,7 +11,9 @@ import {
   type Reply,
   requestErrorText,
   send,
+  type Tokens,
 } from '../lib/http/index.ts';
+import { azureMonitorTokens } from './azure_tokens.ts';
 
 type Headers = Readonly<Record<string, string>>;
 type Authorize = (headers: Headers, body: Uint8Array, signal: AbortSignal) => Promise<Headers>;
@@ -103,18 +105,12 @@ async function authorizer(
     const signer = await createAwsSigner(sigv4, sigv4.serviceName || 'aps', clock);
     return (headers, body, signal) => signer.sign({ method: 'POST', url, headers, body }, signal);
   }
-  if (azuread !== undefined) return bearer((await import('./azure_tokens.ts')).azureTokens(azuread));
+  if (azuread !== undefined) return bearer(azureMonitorTokens(azuread));
   if (googleIam !== undefined)
-    return bearer(googleTokens('monitoring.write', googleIam.credentialsFile).next);
+    return bearer(googleTokens('monitoring.write', googleIam.credentialsFile));
   return async (headers) => headers;
 }
 
-/** The libraries cache and renew tokens. They take no signal, so a request only stops waiting for them. */
-function bearer(token: () => Promise<string>): Authorize {
-  return async (headers, _body, signal) => {
-    signal.throwIfAborted();
-    const aborted = Promise.withResolvers<never>();
-    signal.addEventListener('abort', () => aborted.reject(signal.reason));
-    return { ...headers, authorization: `Bearer ${await Promise.race([token(), aborted.promise])}` };
-  };
+function bearer(tokens: Tokens): Authorize {
+  return async (headers, _body, signal) => ({ ...headers, authorization: `Bearer ${await tokens.get(signal)}` });
 }

@@ -1,6 +1,6 @@
 export { mapAhead } from './concurrency.ts';
 export { createBackup } from './create.ts';
-export { deleteBackups, surplusBackups } from './delete.ts';
+export { type Deletion, deleteBackups, surplusBackups } from './delete.ts';
 export { blocksOf, type Manifest, totalOf } from './manifest.ts';
 export { openRepository } from './open.ts';
 export type { Reporter } from './reporter.ts';

@@ -45,7 +45,7 @@ test("deletion keeps shared blocks, other clusters' backups and foreign files", 
   await assert.rejects(repository.choose(undefined), /several clusters, so choose one with --backup/);
   assert.deepEqual(surplusBackups(await repository.names(), second, 2), []);
   assert.equal(
-    await deleteBackups(repository, surplusBackups(await repository.names(), second, 1), systemClock),
+    (await deleteBackups(repository, surplusBackups(await repository.names(), second, 1), systemClock))?.freedBytes,
     3,
   );
   assert.deepEqual(await repository.names(), [old, second]);
@@ -59,10 +59,21 @@ test('a block that cannot be deleted is reported, and the other blocks are still
   const [held = ''] = (await repository.blockSizes()).keys();
   const remove = store.delete.bind(store);
   store.delete = (key) => (key === held ? Promise.reject(new Error(`cannot delete ${key}`)) : remove(key));
-  await assert.rejects(deleteBackups(repository, [first], systemClock), {
-    message: `cannot delete ${held}; unused blocks that remain: 1`,
+  assert.deepEqual(await deleteBackups(repository, [first], systemClock), {
+ backups: 1, freedBytes: 25, failures: [`cannot delete ${held}`], unusedBlocksLeft: 1,
   });
   assert.deepEqual([...(await repository.blockSizes()).keys()], [held]);
+});
+
+test('a backup whose manifest cannot be deleted keeps its blocks', async (context) => {
+  const { repository } = await withBackups(context, { [first]: ['a'], [second]: ['a', 'bb'] });
+  const { store } = repository;
+  const remove = store.delete.bind(store);
+  store.delete = (key) => (key.includes(first) ? Promise.reject(new Error('held')) : remove(key));
+  assert.deepEqual(await deleteBackups(repository, [first, second], systemClock), {
+    backups: 1, freedBytes: 2, failures: ['held'], unusedBlocksLeft: 0,
+  });
+  assert.deepEqual([await repository.names(), (await repository.blockSizes()).size], [[first], 1]);
 });
 
 test('nothing is deleted while a manifest is unreadable or a backup runs', async (context) => {
@@ -78,7 +89,7 @@ test('nothing is deleted while a manifest is unreadable or a backup runs', async
   const longAgo = new Date(Date.now() - 11 * 60_000);
   for (const lock of readdirSync(join(directory, 'locks')))
     utimesSync(join(directory, 'locks', lock), longAgo, longAgo);
-  assert.equal(await deleteBackups(repository, [second], systemClock), 1);
+  assert.equal((await deleteBackups(repository, [second], systemClock))?.freedBytes, 1);
   assert.deepEqual(readdirSync(join(directory, 'locks')), []);
 });
 

@@ -37,4 +37,5 @@ export { hostOfServerName, serverNameOf } from './server_name.ts';
 export { snappyCompress } from './snappy/compress.ts';
 export { SnappySizeError, snappyUncompress } from './snappy/uncompress.ts';
 export { atOnce, endsStep, inSlices, type Steps, sortInSteps } from './steps.ts';
+export { untilAborted } from './until_aborted.ts';
 export { type TimedWrites, WaitGauge } from './wait_gauge.ts';

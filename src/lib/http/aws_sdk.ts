@@ -1,5 +1,4 @@
 /** Signing and credentials with the AWS libraries; see sigv4.ts. */
-import { addAbortListener } from 'node:events';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { fromNodeProviderChain, fromTemporaryCredentials } from '@aws-sdk/credential-providers';
@@ -7,9 +6,9 @@ import { Sha256 } from '@smithy/core/checksum';
 import { getHomeDir, loadConfig, NODE_REGION_CONFIG_FILE_OPTIONS } from '@smithy/core/config';
 import { buildQueryString, type HttpRequest, HttpResponse } from '@smithy/core/protocols';
 import { SignatureV4 } from '@smithy/signature-v4';
-import type { Clock } from '../base/index.ts';
+import { type Clock, errorText, untilAborted } from '../base/index.ts';
 import type { SigV4Config } from '../config/index.ts';
-import { type CredentialProvider, unexpired } from './aws_credentials.ts';
+import { AwsCredentialsError, type CredentialProvider, unexpired } from './aws_credentials.ts';
 import { type CloudClient, type CloudRequest, openCloudClient } from './cloud_client.ts';
 import { Renewable } from './renewable.ts';
 import { trustSystemRoots } from './system_roots.ts';
@@ -76,7 +75,6 @@ async function resolveRegion(config: SigV4Config): Promise<string> {
   return region;
 }
 
-/** The SDK's providers cache and renew temporary credentials. */
 function credentialProvider(config: SigV4Config, region: string, caFile: string): CredentialProvider {
   // Renewals are rare, so no connection is kept.
   const handler = requestHandler(async (request) => {
@@ -142,8 +140,11 @@ export async function openSigner(config: SigV4Config, service: string, clock: Cl
     process.env['AWS_SHARED_CREDENTIALS_FILE'] || join(getHomeDir(), '.aws', 'credentials'),
     process.env['AWS_CONFIG_FILE'] || join(getHomeDir(), '.aws', 'config'),
   ];
-  const providers = new Renewable(files, () => credentialProvider(config, region, caFile));
-  const credentials = unexpired(providers);
+  const cache = new Renewable(files, async () => unexpired(await credentialProvider(config, region, caFile)()));
+  const credentials: CredentialProvider = () =>
+    cache.get().catch((cause: unknown) => {
+      throw new AwsCredentialsError(`no valid AWS credentials: ${errorText(cause)}`);
+    });
   const signer = new SignatureV4({
     region,
     service,
@@ -155,7 +156,7 @@ export async function openSigner(config: SigV4Config, service: string, clock: Cl
     region,
     caFile,
     requestHandler,
-    refused: () => providers.refused(),
+    refused: () => cache.refused(),
     credentials: (signal) => untilAborted(credentials(), signal),
     endpoint:
       process.env[`AWS_ENDPOINT_URL_${service.toUpperCase()}`] ||
@@ -163,11 +164,4 @@ export async function openSigner(config: SigV4Config, service: string, clock: Cl
       `https://${service}.${region}.amazonaws.com${region.startsWith('cn-') ? '.cn' : ''}`,
     sign: (request, signal) => untilAborted(signedHeaders(signer, request, new Date(clock.nowMs())), signal),
   };
-}
-
-/** Credential providers take no signal, so the caller only stops waiting for them. */
-function untilAborted<T>(result: Promise<T>, signal: AbortSignal): Promise<T> {
-  const aborted = Promise.withResolvers<never>();
-  const listener = addAbortListener(signal, () => aborted.reject(signal.reason));
-  return Promise.race([result, aborted.promise]).finally(() => listener[Symbol.dispose]());
 }

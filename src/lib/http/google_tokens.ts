@@ -1,52 +1,63 @@
 /** Access tokens of Google Cloud. The library is loaded on first use. */
-import { Renewable } from './renewable.ts';
+import type { AuthClient } from 'google-auth-library';
+import { systemClock } from '../base/index.ts';
+import { Renewable, type Tokens } from './renewable.ts';
 import { trustSystemRoots } from './system_roots.ts';
-import { tokenDeadlineMs } from './token_deadline.ts';
-
-export interface Tokens {
-  next(): Promise<string>;
-  /** See `Renewable.refused`. */
-  refused(): boolean;
-}
+import { requestToken, routeToTokenService } from './token_request.ts';
 
 const defaultTokenUrl = 'https://oauth2.googleapis.com/token';
+/** For credentials whose expiry the library does not tell. No token of Google's lasts less. */
+const assumedLifetimeMs = 600_000;
 
 /** `scope` is a name such as `compute.readonly`. Without a file, the application default credentials are used. */
 export function googleTokens(scope: string, keyFile = ''): Tokens {
   trustSystemRoots();
-  const clients = new Renewable([keyFile || process.env['GOOGLE_APPLICATION_CREDENTIALS']], async () => {
-    const { GoogleAuth } = await import('google-auth-library');
-    const auth = new GoogleAuth({
-      // Tokens need no project; without one the library would search for it.
-      projectId: '-',
-      scopes: `https://www.googleapis.com/auth/${scope}`,
-      ...(keyFile !== '' && { keyFile }),
-    });
-    const client = await auth.getClient();
-    // Unlike Google's libraries for Go and Python, this one ignores the token_uri of a key.
-    const { token_uri: tokenUrl } = (auth.jsonContent ?? {}) as { token_uri?: string };
-    // Wrap `request`, because an interceptor would run only after the proxy is chosen.
-    const request = client.transporter.request.bind(client.transporter);
-    client.transporter.request = (options) =>
+  return new Renewable([keyFile || process.env['GOOGLE_APPLICATION_CREDENTIALS']], async () => {
+    const client = await openClient(scope, keyFile);
+    const { token } = await client.getAccessToken();
+    if (!token) throw new Error('the Google credentials returned no token');
+    const expiresMs = client.credentials.expiry_date;
+    return { value: token, lifetimeMs: expiresMs ? expiresMs - systemClock.nowMs() : assumedLifetimeMs };
+  });
+}
+
+async function openClient(scope: string, keyFile: string): Promise<AuthClient> {
+  const { GoogleAuth, gaxios, gcpMetadata } = await import('google-auth-library');
+  const transport = { fetchImplementation: fetchToken, noProxy: [/./] };
+  // Requests to the metadata server use this instance.
+  Object.assign(gaxios.instance.defaults, transport);
+  // The library would remember forever that the metadata server was down.
+  gcpMetadata.resetIsAvailableCache();
+  // Tokens need no project; without one the library would search for it.
+  const auth = new GoogleAuth({ projectId: '-', scopes: `https://www.googleapis.com/auth/${scope}` });
+  // The option `keyFile` does the same, but prints a deprecation notice into the log.
+  const client = await (keyFile ? auth._getApplicationCredentialsFromFilePath(keyFile) : auth.getClient());
+  // Unlike Google's libraries for Go and Python, this one ignores the token_uri of a key.
+  const { token_uri: tokenUrl } = (auth.jsonContent ?? {}) as { token_uri?: string };
+  const { sourceClient } = client as unknown as { sourceClient?: AuthClient };
+  for (const { transporter } of sourceClient ? [client, sourceClient] : [client]) {
+    const request = transporter.request.bind(transporter);
+    transporter.request = (options) =>
       request({
         ...options,
-        timeout: tokenDeadlineMs,
+        ...transport,
         ...(tokenUrl && String(options?.url) === defaultTokenUrl && { url: tokenUrl }),
       });
-    return client;
-  });
-  return {
-    next: () =>
-      clients.use(async (client) => {
-        try {
-          const { token } = await (await client).getAccessToken();
-          if (!token) throw new Error('the Google credentials returned no token');
-          return token;
-        } catch (error) {
-          clients.discard(client);
-          throw error;
-        }
-      }),
-    refused: () => clients.refused(),
-  };
+  }
+  return client;
+}
+
+async function fetchToken(input: string | URL | Request, init?: RequestInit): Promise<Response> {
+  const request = new Request(input, init);
+  const { status, headers, text } = await requestToken(
+    {
+      method: request.method,
+      url: request.url,
+      headers: Object.fromEntries(request.headers),
+      body: await request.text(),
+      signal: init?.signal ?? undefined,
+    },
+    routeToTokenService(request.url),
+  );
+  return new Response(text || null, { status, headers });
 }

@@ -1,5 +1,7 @@
 export { AwsCredentialsError } from './aws_credentials.ts';
 export type { AwsSigner } from './aws_sdk.ts';
+export type { AzureIdentity } from './azure_sdk.ts';
+export { azureTokens } from './azure_tokens.ts';
 export {
   type CloudLimits,
   type CloudRequest,
@@ -10,12 +12,12 @@ export {
 export { connectTcp, Dialer, isForwarded } from './dialer.ts';
 export { type Connections, type HttpConnections, openDispatcher, proxyServerFor } from './dispatcher.ts';
 export { BodyBeginning, type Reply, type TakeChunk } from './exchange.ts';
-export { googleTokens, type Tokens } from './google_tokens.ts';
+export { googleTokens } from './google_tokens.ts';
 export { HeadRepair } from './head_repair.ts';
 export { hasSecretHeaders, secretHeaders } from './headers.ts';
 export { proxyRules } from './proxy.ts';
 export { RedirectError } from './redirects.ts';
-export { Renewable } from './renewable.ts';
+export type { Tokens } from './renewable.ts';
 export { requestErrorText } from './request_error.ts';
 export { basicAuthOf, urlOf } from './request_url.ts';
 export { candidateNames, parseResolvConf, type ResolverConfig } from './resolv_conf.ts';

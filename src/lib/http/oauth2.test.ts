@@ -13,7 +13,7 @@ import { VirtualClock } from '../base/testing/virtual_clock.ts';
 import { httpClient, type OAuth2Config } from '../config/index.ts';
 import { googleTokens } from './google_tokens.ts';
 import { TokenSource } from './oauth2.ts';
-import { tokenDeadlineMs } from './token_deadline.ts';
+import { tokenDeadlineMs } from './renewable.ts';
 
 interface Asked {
   readonly authorization: string | undefined;
@@ -173,7 +173,8 @@ async function googleSource(url: string, context: TestContext): Promise<() => Pr
   const pem = privateKey.export({ type: 'pkcs8', format: 'pem' });
   const key = { type: 'service_account', client_email: 'a@b.test', private_key: pem, token_uri: url };
   await writeFile(join(directory, 'key.json'), JSON.stringify(key));
-  return googleTokens('monitoring.write', join(directory, 'key.json')).next;
+  const tokens = googleTokens('monitoring.write', join(directory, 'key.json'));
+  return () => tokens.get();
 }
 
 async function oauth2Source(url: string): Promise<() => Promise<string>> {

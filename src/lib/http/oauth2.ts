@@ -5,36 +5,15 @@
 import { createPrivateKey, randomUUID, sign } from 'node:crypto';
 import { type Clock, errorText, systemClock } from '../base/index.ts';
 import type { OAuth2Config } from '../config/index.ts';
-import { openDispatcher } from './dispatcher.ts';
-import { BodyBeginning } from './exchange.ts';
-import { sendAndFollow } from './redirects.ts';
-import { requestErrorText } from './request_error.ts';
+import { type Issued, Renewable, type Tokens } from './renewable.ts';
 import { readSecret } from './secret.ts';
 import { statusText } from './status.ts';
-import { withTokenDeadline } from './token_deadline.ts';
+import { requestToken, type TokenResponse } from './token_request.ts';
 
 const jwtBearer = 'urn:ietf:params:oauth:grant-type:jwt-bearer';
-/** A token is renewed this long before it expires. */
-const expiryMarginMs = 10_000;
 const assertionSeconds = 600;
-const tokenBytesMax = 1 << 20;
-const connections = { perOriginMax: 1, idleMs: 10_000, connectTimeoutMs: 10_000 };
 const tokenTypes = ['Bearer', 'MAC', 'Basic'];
 const shownBytesMax = 1000;
-
-interface Token {
-  /** `Bearer abc`: the value of the header. */
-  readonly header: string;
-  /** On the monotonic clock. */
-  readonly expiresMs: number;
-}
-
-interface Reply {
-  readonly status: number;
-  readonly reason: string | undefined;
-  readonly contentType: string;
-  readonly text: string;
-}
 
 const sources = new WeakMap<OAuth2Config, TokenSource>();
 
@@ -52,8 +31,8 @@ export class TokenSource {
   readonly #config: OAuth2Config;
   readonly #clock: Clock;
   #secret: string | undefined;
-  #token: Token | undefined;
-  #fetching: Promise<Token> | undefined;
+  /** Values of the header, such as `Bearer abc`. */
+  #tokens: Tokens | undefined;
   /** Where the server expects the client ID and secret; detected with the first token. */
   #style: 'header' | 'body' | undefined;
 
@@ -64,22 +43,11 @@ export class TokenSource {
 
   async header(signal: AbortSignal): Promise<string> {
     const secret = await this.#readSecret();
-    if (secret !== this.#secret) {
+    if (this.#tokens === undefined || secret !== this.#secret) {
       this.#secret = secret;
-      this.#token = undefined;
-      this.#fetching = undefined;
+      this.#tokens = new Renewable([], (late) => this.#fetch(secret, late), this.#clock);
     }
-    const nowMs = this.#clock.monotonicMs();
-    if (this.#token !== undefined && nowMs < this.#token.expiresMs - expiryMarginMs)
-      return this.#token.header;
-    // Concurrent callers share one request, which the first caller's signal or the deadline aborts.
-    this.#fetching ??= withTokenDeadline(this.#clock, (late) =>
-      this.#fetch(secret, AbortSignal.any([signal, late])),
-    ).finally(() => {
-      this.#fetching = undefined;
-    });
-    this.#token = await this.#fetching;
-    return this.#token.header;
+    return this.#tokens.get(signal);
   }
 
   async #readSecret(): Promise<string> {
@@ -91,7 +59,7 @@ export class TokenSource {
     return file === '' ? inline : await readSecret(file, 'oauth2 client secret');
   }
 
-  async #fetch(secret: string, signal: AbortSignal): Promise<Token> {
+  async #fetch(secret: string, signal: AbortSignal): Promise<Issued<string>> {
     const form = this.#form(secret);
     if (this.#config.grantType === jwtBearer) return this.#tokenOf(await this.#post(form, {}, signal));
     let result = await this.#ask(form, secret, this.#style ?? 'header', signal);
@@ -143,7 +111,7 @@ export class TokenSource {
     return `${signed}.${signature}`;
   }
 
-  #ask(form: URLSearchParams, secret: string, style: 'header' | 'body', signal: AbortSignal): Promise<Reply> {
+  #ask(form: URLSearchParams, secret: string, style: 'header' | 'body', signal: AbortSignal): Promise<TokenResponse> {
     const id = this.#config.clientId;
     if (style === 'body') {
       const whole = new URLSearchParams(form);
@@ -156,36 +124,22 @@ export class TokenSource {
     return this.#post(form, { authorization }, signal);
   }
 
-  async #post(
+  #post(
     form: URLSearchParams,
     headers: Readonly<Record<string, string>>,
     signal: AbortSignal,
-  ): Promise<Reply> {
-    const url = new URL(this.#config.tokenUrl);
-    // Tokens are long-lived, so the connection to their server is not kept.
-    const opened = await openDispatcher({ ...this.#config, enableHttp2: true }, connections);
-    try {
-      const body = new BodyBeginning(tokenBytesMax);
-      const request = {
-        method: 'POST',
-        url: url.href,
-        headers: { ...headers, 'content-type': 'application/x-www-form-urlencoded' },
-        body: form.toString(),
-        signal,
-        receive: () => body.take,
-      } as const;
-      const response = await sendAndFollow(request, opened, { followRedirects: true });
-      if (body.isCut) throw new Error('the answer is too long');
-      const contentType = String(response.headers['content-type'] ?? '');
-      return { status: response.status, reason: response.reason, contentType, text: body.bytes.toString() };
-    } catch (cause) {
-      throw new Error(`Post "${url}": ${requestErrorText(cause)}`, { cause });
-    } finally {
-      await opened.destroy();
-    }
+  ): Promise<TokenResponse> {
+    const request = {
+      method: 'POST',
+      url: new URL(this.#config.tokenUrl).href,
+      headers: { ...headers, 'content-type': 'application/x-www-form-urlencoded' },
+      body: form.toString(),
+      signal,
+    };
+    return requestToken(request, { ...this.#config, enableHttp2: true });
   }
 
-  #tokenOf(result: Reply): Token {
+  #tokenOf(result: TokenResponse): Issued<string> {
     if (!isSuccess(result)) {
       const status = statusText(result.status, result.reason);
       const shown = result.text.slice(0, shownBytesMax);
@@ -198,8 +152,8 @@ export class TokenSource {
     const type = typeof token_type === 'string' && token_type !== '' ? token_type : 'Bearer';
     const seconds = Number(expires_in ?? 0);
     return {
-      header: `${tokenTypes.find((known) => known.toLowerCase() === type.toLowerCase()) ?? type} ${access_token}`,
-      expiresMs: seconds > 0 ? this.#clock.monotonicMs() + seconds * 1000 : Number.POSITIVE_INFINITY,
+      value: `${tokenTypes.find((known) => known.toLowerCase() === type.toLowerCase()) ?? type} ${access_token}`,
+      lifetimeMs: seconds > 0 ? seconds * 1000 : Number.POSITIVE_INFINITY,
     };
   }
 }
@@ -208,7 +162,7 @@ export class TokenSource {
 const formEncoded = (text: string): string => new URLSearchParams([['', text]]).toString().slice(1);
 
 /** The text of a standard error response (RFC 6749, section 5.2). */
-function refusalText(result: Reply): string | undefined {
+function refusalText(result: TokenResponse): string | undefined {
   try {
     const { error, error_description, error_uri } = parsedToken(result);
     const said = [error, error_description, error_uri].filter(
@@ -223,11 +177,11 @@ function refusalText(result: Reply): string | undefined {
 }
 
 /** Some servers report an error with status 200. */
-const isSuccess = (result: Reply): boolean =>
+const isSuccess = (result: TokenResponse): boolean =>
   result.status >= 200 && result.status < 300 && refusalText(result) === undefined;
 
-function parsedToken({ contentType, text }: Reply): Readonly<Record<string, unknown>> {
-  const isForm = /^(application\/x-www-form-urlencoded|text\/plain)\b/i.test(contentType);
+function parsedToken({ headers, text }: TokenResponse): Readonly<Record<string, unknown>> {
+  const isForm = /^(application\/x-www-form-urlencoded|text\/plain)\b/i.test(headers['content-type'] ?? '');
   if (isForm && !text.trimStart().startsWith('{'))
     return Object.fromEntries(new URLSearchParams(text.trim()));
   try {

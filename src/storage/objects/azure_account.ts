@@ -1,6 +1,6 @@
 /** The address and the credentials of an Azure storage account, from the environment. */
 import { createHmac } from 'node:crypto';
-import { type CloudRequest, Renewable, type Tokens, trustSystemRoots } from '../../lib/http/index.ts';
+import { azureTokens, type CloudRequest } from '../../lib/http/index.ts';
 import { bearerOf, endpointOf } from './rest.ts';
 
 export interface AzureAccount {
@@ -28,7 +28,7 @@ export function azureAccount(env: NodeJS.ProcessEnv): AzureAccount {
     });
     return { endpoint, authorize, refused: () => false };
   }
-  const tokens = entraTokens(env);
+  const tokens = azureTokens({}, { scope: 'https://storage.azure.com/.default' });
   return {
     endpoint,
     authorize: async (request) => ({
@@ -83,20 +83,4 @@ function signed(request: CloudRequest, account: string, secret: Uint8Array): Clo
   ].join('\n');
   const signature = createHmac('sha256', secret).update(text).digest('base64');
   return { ...request, headers: { ...headers, authorization: `SharedKey ${account}:${signature}` } };
-}
-
-function entraTokens(env: NodeJS.ProcessEnv): Tokens {
-  trustSystemRoots();
-  const credentials = new Renewable([env['AZURE_CLIENT_CERTIFICATE_PATH']], async () => {
-    const { DefaultAzureCredential } = await import('@azure/identity');
-    return new DefaultAzureCredential({ disableInstanceDiscovery: true });
-  });
-  return {
-    next: () =>
-      credentials.use(async (loading, abortSignal) => {
-        const credential = await loading;
-        return (await credential.getToken('https://storage.azure.com/.default', { abortSignal })).token;
-      }),
-    refused: () => credentials.refused(),
-  };
 }

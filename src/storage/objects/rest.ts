@@ -27,9 +27,11 @@ export function bodyOf({ status, headers, body }: CloudResponse, service: string
   const {
     Code = headers['x-ms-error-code'],
     Message = '',
-    Details = '',
-  } = elementOf<Partial<Record<'Code' | 'Message' | 'Details', string>>>(body, 'Error') ?? {};
-  const reason = `${Code}: ${String(Message).split('\n')[0]} ${Details}`.trim();
+    AuthenticationErrorDetail = '',
+    Details = AuthenticationErrorDetail,
+  } = elementOf<Partial<Record<string, string>>>(body, 'Error') ?? {};
+  // Further lines have the request's ID, or the text that was signed.
+  const reason = `${Code}: ${[Message, Details].map((text) => String(text).split('\n')[0]).join(' ')}`.trim();
   throw new ServiceError(
     status,
     Code,
@@ -40,7 +42,7 @@ export function bodyOf({ status, headers, body }: CloudResponse, service: string
 /** The value of an Authorization header. */
 export async function bearerOf(tokens: Tokens, cloud: string): Promise<string> {
   try {
-    return `Bearer ${await tokens.next()}`;
+    return `Bearer ${await tokens.get()}`;
   } catch (cause) {
     throw new ServiceError(0, undefined, `no valid ${cloud} credentials: ${errorText(cause)}`);
   }

@@ -41,13 +41,14 @@ export function tempFile(context: Cleanup, text: string): string {
 /** Replaces the variables of all clouds and proxies, and turns off their metadata services. */
 export function useVariables(context: Cleanup, variables: Record<string, string>): void {
   for (const name of Object.keys(process.env))
-    if (/^(AWS|AZURE|GOOGLE|GCE|TORCHRING_GCS)_|_proxy$/i.test(name)) delete process.env[name];
+    if (/^(AWS|AZURE|IDENTITY|GOOGLE|GCE|TORCHRING_GCS)_|_proxy$/i.test(name)) delete process.env[name];
   Object.assign(process.env, {
     AWS_EC2_METADATA_DISABLED: 'true',
     AWS_CONFIG_FILE: '/nonexistent',
     AWS_SHARED_CREDENTIALS_FILE: '/nonexistent',
     AZURE_TOKEN_CREDENTIALS: 'WorkloadIdentityCredential',
     GOOGLE_APPLICATION_CREDENTIALS: '/nonexistent',
+    METADATA_SERVER_DETECTION: 'none',
     SSL_CERT_FILE: tempFile(context, firstIdentity.cert),
     ...variables,
   });

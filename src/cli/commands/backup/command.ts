@@ -4,6 +4,7 @@ import type { Command } from 'commander';
 import {
   blocksOf,
   createBackup,
+  type Deletion,
   deleteBackups,
   type Repository,
   surplusBackups,
@@ -47,6 +48,7 @@ interface Session {
   readonly cli: Cli;
 }
 
+const failuresShownMax = 10;
 const deletionPostponed = 'a backup is running, or was interrupted in the last 10 minutes';
 
 export function register(program: Command, cli: Cli): void {
@@ -115,10 +117,20 @@ async function create(
   );
   if (values.keep === undefined) return true;
   const surplus = surplusBackups(await repository.names(), manifest.name, values.keep);
-  const freed = await deleteBackups(repository, surplus, systemClock);
-  if (freed === undefined) progress.say(`Older backups are kept until the next run: ${deletionPostponed}`);
-  else cli.out(`Deleted ${counted(surplus.length, 'older backup')} and freed ${shownBytes(freed)}\n`);
+  const deletion = await deleteBackups(repository, surplus, systemClock);
+  if (deletion === undefined) progress.say(`Older backups are kept until the next run: ${deletionPostponed}`);
+  else {
+    cli.out(`Deleted ${counted(deletion.backups, 'older backup')} and freed ${shownBytes(deletion.freedBytes)}\n`);
+    reportFailures(deletion, progress);
+  }
   return true;
+}
+
+function reportFailures({ failures, unusedBlocksLeft }: Deletion, progress: Progress): void {
+  for (const failure of failures.slice(0, failuresShownMax)) progress.say(`torchring: ${failure}`);
+  if (failures.length > failuresShownMax)
+    progress.say(`${counted(failures.length - failuresShownMax, 'more deletion')} failed`);
+  if (unusedBlocksLeft > 0) progress.say(`The next deletion retries ${counted(unusedBlocksLeft, 'unused block')}`);
 }
 
 async function list({ repository, values, progress, cli }: Session): Promise<boolean> {
@@ -160,10 +172,11 @@ async function verify({ repository, values, progress, cli }: Session): Promise<b
   return true;
 }
 
-async function remove({ repository, values, cli }: Session): Promise<boolean> {
+async function remove({ repository, values, progress, cli }: Session): Promise<boolean> {
   const name = await repository.choose(values.backup);
-  const freed = await deleteBackups(repository, [name], systemClock);
-  if (freed === undefined) throw new Error(`nothing was deleted: ${deletionPostponed}`);
-  cli.out(`Deleted backup ${name} and freed ${shownBytes(freed)}\n`);
-  return true;
+  const deletion = await deleteBackups(repository, [name], systemClock);
+  if (deletion === undefined) throw new Error(`nothing was deleted: ${deletionPostponed}`);
+  if (deletion.backups > 0) cli.out(`Deleted backup ${name} and freed ${shownBytes(deletion.freedBytes)}\n`);
+  reportFailures(deletion, progress);
+  return deletion.failures.length === 0;
 }

@@ -8,6 +8,7 @@ import type { DiscoveryDeps } from '../refresh.ts';
 import type { Discovery } from '../target_group.ts';
 import { type GetJson, tokenClient } from '../token_client.ts';
 import { azureCloud } from './clouds.ts';
+import { resourceManagerTokens } from './credentials.ts';
 
 const apiVersions = { compute: '2024-03-01', network: '2023-05-01', scaleSetNetwork: '2018-10-01' };
 const parallelRequests = 16;
@@ -52,10 +53,7 @@ class AzureLister implements Lister {
   constructor(config: AzureSdConfig, api: ApiClient, deps: DiscoveryDeps) {
     this.#config = config;
     this.#deps = deps;
-    this.#getJson = tokenClient(api, deps.clock, async () => {
-      const { azureTokens } = await import('./credentials.ts');
-      return azureTokens(config);
-    });
+    this.#getJson = tokenClient(api, () => resourceManagerTokens(config));
   }
 
   async list(signal: AbortSignal): Promise<ListedObject[]> {

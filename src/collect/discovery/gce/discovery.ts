@@ -34,7 +34,7 @@ export function createGceDiscovery(config: GceSdConfig, deps: DiscoveryDeps): Di
   const url = `${root}/compute/v1/projects/${encodeURIComponent(project)}/zones/${encodeURIComponent(zone)}/instances`;
   const httpClientConfig = { ...httpClient().initial(), proxyFromEnvironment: true };
   return pollingDiscovery({ ...config, httpClientConfig }, deps, (api) => {
-    const get = tokenClient(api, deps.clock, async () => googleTokens('compute.readonly').next);
+    const get = tokenClient(api, () => googleTokens('compute.readonly'));
     return {
       list: (signal) =>
         allPages(async (pageToken) => {
