@@ -77,7 +77,9 @@ export class ApiClient {
       const { status, text } = response;
       if (request.successStatuses?.includes(status) ?? status === 200) return response;
       const waitMs = retryAfterMs(response, clock.nowMs()) ?? backoffMs(backoff, attempt, random);
-      if (!throttledStatuses.includes(status) || attempt === attemptsMax || waitMs > retryAfterMsMax) {
+      // The JSON APIs of AWS throttle with status 400.
+      const isThrottled = throttledStatuses.includes(status) || text.includes('ThrottlingException');
+      if (!isThrottled || attempt === attemptsMax || waitMs > retryAfterMsMax) {
         throw new ApiError(
           status,
           `${this.#describe(request)}: server returned HTTP status ${statusText(status)}: ${errorDetail(text)}`,

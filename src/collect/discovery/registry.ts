@@ -8,6 +8,9 @@ import { createDnsDiscovery } from './dns/discovery.ts';
 import { createDockerDiscovery, dockerScope } from './docker/containers.ts';
 import { createSwarmDiscovery } from './docker/swarm.ts';
 import { createEc2Discovery } from './ec2/discovery.ts';
+import { createEcsDiscovery } from './ecs/discovery.ts';
+import { createEurekaDiscovery } from './eureka/discovery.ts';
+import { createPuppetDbDiscovery } from './puppetdb.ts';
 import { createFileDiscovery } from './file.ts';
 import { createGceDiscovery } from './gce/discovery.ts';
 import { createHetznerDiscovery } from './hetzner.ts';
@@ -39,6 +42,8 @@ const mechanisms: { readonly [Config in DiscoveryConfig as Config['mechanism']]?
   docker: { create: createDockerDiscovery, scope: dockerScope },
   dockerswarm: { create: createSwarmDiscovery },
   ec2: { create: createEc2Discovery },
+  ecs: { create: createEcsDiscovery },
+  eureka: { create: createEurekaDiscovery },
   file: { create: createFileDiscovery, scope: everyNode },
   gce: { create: createGceDiscovery },
   hetzner: { create: createHetznerDiscovery },
@@ -46,6 +51,7 @@ const mechanisms: { readonly [Config in DiscoveryConfig as Config['mechanism']]?
   kubernetes: { create: createKubernetesDiscovery, scope: kubernetesScope },
   nomad: { create: createNomadDiscovery },
   openstack: { create: createOpenstackDiscovery },
+  puppetdb: { create: createPuppetDbDiscovery },
   static: { create: createStaticDiscovery, scope: everyNode },
 };
 

@@ -22,6 +22,8 @@ const connections = { perOriginMax: 1_000, idleMs: 5 * 60_000, connectTimeoutMs:
 
 export interface HttpGet {
   readonly url: string;
+  /** A Unix socket to connect to instead of the URL's host. */
+  readonly socketPath?: string;
   readonly headers: Readonly<Record<string, string>>;
   readonly timeoutMs: number;
   /** Bound on the uncompressed body; 0: only the absolute one. */
@@ -61,15 +63,20 @@ export async function createHttpClient(
   const deadlines = new WeakMap<AbortSignal, Deadline>();
   return {
     get: async (get) => {
-      const { signal: asker, timeoutMs } = get;
+      const { signal: asker, timeoutMs, socketPath } = get;
       const last = asker && deadlines.get(asker);
       const deadline = last?.isFree === true ? last : new Deadline(asker);
       deadline.begin(clock, timeoutMs);
+      let own: HttpConnections | undefined;
       try {
-        return await fetchBody(get, config, opened, room, deadline);
+        // Sockets may share a URL, by which the pool finds connections. Connecting to one is cheap, so nothing is kept.
+        if (socketPath)
+          own = await openDispatcher({ ...config, proxyUrl: '', proxyFromEnvironment: false, socketPath }, connections);
+        return await fetchBody(get, config, own ?? opened, room, deadline);
       } catch (cause) {
         throw deadline.explained(cause, get.url);
       } finally {
+        void own?.destroy();
         deadline.end();
         if (deadline !== last && asker !== undefined) deadlines.set(asker, deadline);
       }

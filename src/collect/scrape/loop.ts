@@ -39,7 +39,7 @@ import { ReportSeries } from './report.ts';
 import { SampleLabeler } from './sample_labels.ts';
 import { SeriesCache } from './series_cache.ts';
 import { StandingScrapes } from './standing_scrapes.ts';
-import type { Target } from './target.ts';
+import { socketPathOf, type Target } from './target.ts';
 
 export interface ScrapeLoopDeps {
   readonly target: Target;
@@ -205,6 +205,7 @@ export class ScrapeLoop {
     try {
       return await this.#deps.client.get({
         url: this.target.url,
+        socketPath: socketPathOf(this.target),
         headers: this.#headers,
         timeoutMs: this.target.timeoutMs,
         bodyBytesMax: this.#deps.config.bodySizeLimitBytes,

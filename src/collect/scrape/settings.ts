@@ -9,7 +9,7 @@ export {
   type DroppedTarget,
   type InvalidTarget,
   populateDiscoveredLabels,
-  populateTarget,
+  populateTarget, socketPathOf,
   type Target,
   type TargetOrDropped,
 } from './target.ts';

@@ -14,6 +14,7 @@ const schemeLabel = '__scheme__';
 const metricsPathLabel = '__metrics_path__';
 const scrapeIntervalLabel = '__scrape_interval__';
 const scrapeTimeoutLabel = '__scrape_timeout__';
+const unixSocketLabel = '__unix_socket__';
 const paramLabelPrefix = '__param_';
 const metaLabelPrefix = '__meta_';
 const reservedLabelPrefix = '__';
@@ -43,6 +44,9 @@ export interface InvalidTarget {
 }
 
 export type TargetOrDropped = Target | DroppedTarget | InvalidTarget;
+
+/** Empty for a target that is scraped over TCP. */
+export const socketPathOf = ({ labels }: Target): string => labels.get(unixSocketLabel);
 
 /** The discovered labels and the job's defaults where they are absent. */
 export function populateDiscoveredLabels(discovered: Labels, config: ScrapeConfig): Labels {

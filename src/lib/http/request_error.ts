@@ -4,6 +4,7 @@ import { tlsErrorText } from './tls_error.ts';
 
 interface Failure extends Error {
   readonly code?: string;
+  readonly syscall?: string;
   readonly address?: string;
   readonly port?: number;
   readonly hostname?: string;
@@ -20,6 +21,10 @@ const connectReasons: Readonly<Record<string, string>> = {
   ETIMEDOUT: 'connection timed out',
   EADDRNOTAVAIL: 'cannot assign requested address',
 };
+const socketFileReasons: Readonly<Record<string, string>> = {
+  ENOENT: 'no such file or directory',
+  EACCES: 'permission denied',
+};
 
 const joined = (host: string, port: number | undefined): string =>
   `${host.includes(':') ? `[${host}]` : host}:${port ?? 0}`;
@@ -29,11 +34,13 @@ export function requestErrorText(cause: unknown): string {
   // When every address of a host failed, the platform's error has no text of its own.
   if (cause instanceof AggregateError && cause.errors.length > 0) return requestErrorText(cause.errors[0]);
   if (!(cause instanceof Error)) return errorText(cause);
-  const { address = '', port, hostname } = cause as Failure;
+  const { address = '', port, hostname, syscall } = cause as Failure;
   const code = String((cause as Failure).code ?? '');
   if (cause.name === 'AbortError') return 'context canceled';
   if (code.startsWith('HPE_')) return malformedText(cause as Failure);
   const reason = connectReasons[code];
+  if (syscall === 'connect' && port === undefined)
+    return `dial unix ${address}: connect: ${reason ?? socketFileReasons[code] ?? code}`;
   if (reason !== undefined) return `dial tcp ${joined(address, port)}: connect: ${reason}`;
   const tls = tlsErrorText(cause);
   if (tls !== undefined) return tls;

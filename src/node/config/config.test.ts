@@ -126,9 +126,9 @@ scrape_configs:
     file_sd_configs: [{files: [x.json]}]
     kubernetes_sd_configs: [{role: pod}]
     aws_sd_configs: [{role: ec2}, {role: rds}]
-    eureka_sd_configs: [{server: 'http://e'}]
+    kuma_sd_configs: [{server: 'http://e'}]
 `);
-  assert.deepEqual(ignoredMechanisms(config), ['eureka', 'rds']);
+  assert.deepEqual(ignoredMechanisms(config), ['kuma', 'rds']);
   const [file] = (config.scrapeConfigs[0]?.serviceDiscoveryConfigs ?? []).filter(
     (sd) => sd.mechanism === 'file',
   );

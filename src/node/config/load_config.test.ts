@@ -19,11 +19,11 @@ test('each unsupported discovery mechanism is named once', async () => {
   vultr_sd_configs: [{}]
   kubernetes_sd_configs: [{role: pod}]
   lightsail_sd_configs: [{region: r}]
-  eureka_sd_configs: [{server: 'http://e'}]
+  kuma_sd_configs: [{server: 'http://e'}]
 `);
   assert.deepEqual(
     lines,
-    ['eureka', 'lightsail', 'vultr'].map(
+    ['kuma', 'lightsail', 'vultr'].map(
       (name) => `service discovery ${name} is ignored: it is not supported yet`,
     ),
   );

@@ -25,7 +25,7 @@ export async function decodeObject(
   { global, jobPlaces }: PrometheusConfig,
   checks: RuleFileChecks,
 ): Promise<ObjectConfig> {
-  const jobs = parseExtraJobs(JSON.stringify({ scrape_configs: scrapeConfigs }), global, jobPlaces, {
+  const jobs = parseExtraJobs(JSON.stringify({ scrape_configs: scrapeConfigs.map(withoutSocket) }), global, jobPlaces, {
     file: id,
   });
   // A worker refuses the whole configuration if it cannot set up one job.
@@ -48,6 +48,12 @@ export async function decodeObject(
       isObject: true,
     })),
   };
+}
+
+/** An object has no access to the node's files, and a Unix socket is one. */
+function withoutSocket(job: Translation['scrapeConfigs'][number]): object {
+  const rules = [job['relabel_configs'] ?? []].flat();
+  return { ...job, relabel_configs: [...rules, { action: 'labeldrop', regex: '__unix_socket__' }] };
 }
 
 function checkKeyPair({ cert, key }: TlsConfig): void {

@@ -17,7 +17,7 @@ export interface AwsFilter {
   readonly values: readonly string[];
 }
 
-interface AwsAccess {
+export interface AwsAccess {
   readonly endpoint: string;
   /** Empty: asked of the instance's metadata service. */
   readonly region: string;

@@ -128,10 +128,10 @@ test('containers, nodes, services and tasks', { skip: skipWithoutPeers }, async 
 
 test('an unknown job and an unsupported mechanism fail the check', async (context) => {
   const file = join(testDirectory(context), 'prometheus.yml');
-  writeFileSync(file, 'scrape_configs: [{job_name: a, eureka_sd_configs: [{server: "http://127.0.0.1:1"}]}]');
+  writeFileSync(file, 'scrape_configs: [{job_name: a, kuma_sd_configs: [{server: "http://127.0.0.1:1"}]}]');
   assert.deepEqual(await check(file, 'b'), { exitCode: 1, output: 'Job b not found. Select one of:\n\ta\n' });
   assert.deepEqual(await check(file, 'a'), {
     exitCode: 1,
-    output: '[]\nFAILED: eureka_sd_configs is not supported yet\n',
+    output: '[]\nFAILED: kuma_sd_configs is not supported yet\n',
   });
 });
