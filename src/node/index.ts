@@ -23,3 +23,4 @@ export { TorchringNode } from './node.ts';
 export { version } from './version.ts';
 export { EarlyWorkers, workerCount } from './worker/early_workers.ts';
 export { startWorker, type WorkerSettings } from './worker/start_worker.ts';
+export { checkAgentConfig } from './config/remote_storage_settings.ts';

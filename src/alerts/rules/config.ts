@@ -159,8 +159,8 @@ export function parseRuleFile(
 }
 
 /** Reads every document of a rule file, as mimirtool does, and PrometheusRule objects too. Throws ConfigError. */
-export function parseNamespaces(text: string, file: string, checks: RuleFileChecks): RuleNamespace[] {
-  return decodeYamlDocuments(text, withObjects(fileDecoder(checks)), { file }).flat();
+export function parseNamespaces(text: string, file: string, checks: RuleFileChecks, options: { readonly ignoreUnknownFields?: boolean } = {}): RuleNamespace[] {
+  return decodeYamlDocuments(text, withObjects(fileDecoder(checks)), { file, ...options }).flat();
 }
 
 /** Reads a single group, as the rules API takes it. Undefined unless the text has exactly one document. Throws ConfigError. */

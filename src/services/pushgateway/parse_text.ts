@@ -38,10 +38,10 @@ type Families = Map<string, OpenFamily>;
 /** Bounds the memory of parsing; a body of short lines needs a hundred times its size. */
 export const linesMax = 200_000;
 
-export function* parseText(body: Buffer): Steps<ParsedFamily[]> {
+export function* parseText(body: Buffer, limit: number = linesMax): Steps<ParsedFamily[]> {
   const families: Families = new Map();
   for (let at = 0, number = 1; at < body.length; number++) {
-    if (number > linesMax) throw new PushError(413, `the body has more than ${linesMax} lines`);
+    if (number > limit) throw new PushError(413, `the body has more than ${limit} lines`);
     const end = body.indexOf('\n', at);
     const bytes = body.subarray(at, end < 0 ? body.length : end);
     at += bytes.length + 1;

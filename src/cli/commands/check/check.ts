@@ -1,14 +1,16 @@
 // `torchring check`: validates configuration files as promtool does, naming the file, line and field of every error.
 
+import { text as readAll } from 'node:stream/consumers';
 import {
   type LoadedAlertmanagerConfig,
   loadAlertmanagerConfig,
   parseAlertmanagerConfig,
 } from '../../../alerts/alertmanager/index.ts';
-import { parseNamespaces, parseRuleFile } from '../../../alerts/rules/index.ts';
+import { type GroupDefinition, parseNamespaces, parseRuleFile } from '../../../alerts/rules/index.ts';
 import { errorText } from '../../../lib/base/index.ts';
 import { ConfigError, findPlace } from '../../../lib/config/index.ts';
 import {
+  checkAgentConfig,
   directoryOf,
   diskFiles,
   findRuleFiles,
@@ -24,25 +26,32 @@ import { loadWebConfig } from '../../../server/web/index.ts';
 import { parsePolicy } from '../../../storage/policy/index.ts';
 import type { CliOutput } from '../../command.ts';
 import { type FileProblem, missingFiles } from './files.ts';
+import { type LintOptions, lintExitCode, lintJobs, lintRules } from './lint.ts';
 import { checkTargets } from './targets.ts';
 
 export type CheckKind = 'config' | 'rules' | 'alertmanager' | 'web-config' | 'policy' | 'access';
 
-export interface CheckOptions {
+export interface CheckOptions extends LintOptions {
   readonly syntaxOnly: boolean;
   /** The Prometheus release whose fields are accepted. */
   readonly compatibility: '3.5' | 'latest';
   /** Names of --enable-feature, by which the rules are judged. */
   readonly enabledFeatures: readonly string[];
+  readonly agent?: boolean | undefined;
+  /** In rule files. */
+  readonly ignoreUnknownFields?: boolean | undefined;
   /** The files are those of `rule_files`, where a node accepts no PrometheusRule objects. */
   readonly areConfigured?: boolean;
 }
 
 const failedExitCode = 1;
+/** Stands in for a file name. */
+export const standardInput = 'standard input';
 
 /** The message for a valid file, and the rule files that it names. */
 interface Verdict {
   readonly lines: readonly string[];
+  readonly lintFindings?: readonly string[];
   readonly ruleFiles?: readonly string[];
 }
 
@@ -50,8 +59,8 @@ interface Verdict {
 type Check = (file: string, options: CheckOptions) => Promise<Verdict>;
 
 /**
- * Checks every file, and after it the rule files that it names, and prints a verdict for each. Resolves with 0 when all
- * are good, else 1.
+ * Checks every file, and after it the rule files that it names, and prints a verdict for each. Resolves with 1 if a file is
+ * invalid, else with 3 for a fatal lint finding, else with 0.
  */
 export async function runCheck(
   kind: CheckKind,
@@ -59,26 +68,30 @@ export async function runCheck(
   options: CheckOptions,
   output: CliOutput,
 ): Promise<number> {
-  let exitCode = 0;
+  const exitCodes = new Set<number>();
   for (const file of files) {
     output.out(`Checking ${file}\n`);
     let ruleFiles: readonly string[] = [];
     try {
       const verdict = await checks[kind](file, options);
       for (const line of verdict.lines) output.out(`  ${line}\n`);
+      for (const finding of verdict.lintFindings ?? []) {
+        output.error(`  ${options.lintFatal ? 'FAILED' : 'WARNING'}: ${finding.replaceAll('\n', '\n  ')}\n`);
+        if (options.lintFatal) exitCodes.add(lintExitCode);
+      }
       ruleFiles = verdict.ruleFiles ?? [];
     } catch (error) {
-      exitCode = failedExitCode;
-      const lines = error instanceof ConfigError ? error.message : `${file}: ${errorText(error)}`;
+      exitCodes.add(failedExitCode);
+      const reason = errorText(error);
+      const lines = error instanceof ConfigError || reason.startsWith(`${file}: `) ? reason : `${file}: ${reason}`;
       output.error(`  FAILED: ${lines.replaceAll('\n', '\n  ')}\n`);
     }
     output.out('\n');
-    exitCode = Math.max(
-      exitCode,
+    exitCodes.add(
       await runCheck('rules', ruleFiles, { ...options, areConfigured: true }, output),
     );
   }
-  return exitCode;
+  return [failedExitCode, lintExitCode].find((code) => exitCodes.has(code)) ?? 0;
 }
 
 const checks: Readonly<Record<CheckKind, Check>> = {
@@ -99,17 +112,28 @@ const checks: Readonly<Record<CheckKind, Check>> = {
   },
 };
 
-async function checkRules(file: string, { enabledFeatures, areConfigured }: CheckOptions): Promise<Verdict> {
-  const input = [await diskFiles.readText(file), file, ruleFileChecks(enabledFeatures)] as const;
-  let groups: readonly { readonly rules: readonly unknown[] }[];
+async function checkRules(file: string, options: CheckOptions): Promise<Verdict> {
+  const text = await (file === standardInput ? readAll(process.stdin) : diskFiles.readText(file));
+  const groups = ruleGroupsIn(text, file, options);
+  return {
+    lines: [`SUCCESS: ${groups.reduce((sum, { rules }) => sum + rules.length, 0)} rules found`],
+    lintFindings: lintRules(groups, options),
+  };
+}
+
+function ruleGroupsIn(text: string, file: string, options: CheckOptions): readonly GroupDefinition[] {
+  const { enabledFeatures, areConfigured, ignoreUnknownFields = false } = options;
+  const input = [text, file, ruleFileChecks(enabledFeatures)] as const;
   try {
-    groups = parseRuleFile(...input);
+    // Strictly at first: without its unknown fields, a Kubernetes object would pass as a file without rules.
+    return parseRuleFile(...input);
   } catch (error) {
     const isObject = error instanceof ConfigError && error.field === 'kind';
-    if (areConfigured || !isObject) throw error;
-    groups = parseNamespaces(...input).flatMap((document) => document.groups);
+    if (isObject && !areConfigured)
+      return parseNamespaces(...input, { ignoreUnknownFields }).flatMap((document) => document.groups);
+    if (!ignoreUnknownFields) throw error;
+    return parseRuleFile(...input, { ignoreUnknownFields });
   }
-  return { lines: [`SUCCESS: ${groups.reduce((sum, { rules }) => sum + rules.length, 0)} rules found`] };
 }
 
 async function checkConfig(file: string, options: CheckOptions): Promise<Verdict> {
@@ -118,15 +142,16 @@ async function checkConfig(file: string, options: CheckOptions): Promise<Verdict
   const config = syntaxOnly
     ? parsePrometheusConfig(await diskFiles.readText(file), { ...shared, file, directory: directoryOf(file) })
     : await loadPrometheusConfig(file, diskFiles, shared);
+  const agentWarnings = options.agent ? checkAgentConfig(file, config) : [];
   const missing = syntaxOnly ? [] : await missingFiles(config);
   const targets = await checkTargets(config, syntaxOnly);
   const problems = [...missing, ...targets.problems];
   if (problems.length > 0) throw await placed(problems, config, file);
   const ruleFiles = syntaxOnly ? [] : await existingRuleFiles(config);
-  const lines = [...targets.warnings, ...notYetEffective(config).map(warningLine)];
+  const lines = [...targets.warnings, ...[...agentWarnings, ...notYetEffective(config)].map(warningLine)];
   if (ruleFiles.length > 0) lines.push(`SUCCESS: ${ruleFiles.length} rule files found`);
   lines.push(`SUCCESS: ${file} is valid prometheus config file syntax`);
-  return { lines, ruleFiles };
+  return { lines, ruleFiles, lintFindings: syntaxOnly ? [] : lintJobs(config, options) };
 }
 
 async function existingRuleFiles(config: PrometheusConfig): Promise<readonly string[]> {

@@ -1,18 +1,22 @@
 /** The subcommands and options of `torchring check`. */
+import { buffer } from 'node:stream/consumers';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { parseGoDuration } from '../../../lib/config/index.ts';
 import type { Cli } from '../../command.ts';
-import { addNames, httpConfigOption, type QueriedNodeValues, urlOption } from '../../options.ts';
+import { addNames, httpConfigOption, type QueriedNodeValues, queriedNode, urlOption } from '../../options.ts';
 import { withCluster } from '../history/options.ts';
-import { type CheckKind, runCheck } from './check.ts';
+import { type CheckKind, type CheckOptions, runCheck, standardInput } from './check.ts';
 import { checkDashboards } from './dashboards.ts';
 import { checkDiscovery } from './discovery.ts';
+import { lintNames } from './lint.ts';
+import { checkMetrics, type MetricsOptions } from './metrics.ts';
+import { checkProbe } from './probe.ts';
 import { previewPolicy } from './policy.ts';
 import { warnOfPolicy } from './policy_warnings.ts';
 
 const checkDescriptions: Readonly<Record<CheckKind, string>> = {
   config: 'Check prometheus.yml files, and the rule files that they name',
-  rules: 'Check rule files or PrometheusRule objects',
+  rules: 'Check rule files or PrometheusRule objects, by default from standard input',
   alertmanager: 'Check alertmanager.yml files',
   'web-config': 'Check web configuration files, with the certificates that they name',
   access: 'Check access files',
@@ -22,7 +26,10 @@ const checkDescriptions: Readonly<Record<CheckKind, string>> = {
 const previewDescription =
   'Also show what retention and downsampling would remove from the cluster of this node. Requires --web.enable-admin-api.';
 
-interface CheckValues extends Partial<QueriedNodeValues> {
+const lookbackOption = ['--query.lookback-delta <duration>', 'The limit for --lint=too-long-scrape-interval; default: 5m.', durationMs] as const;
+
+interface CheckValues extends Partial<QueriedNodeValues>, Pick<CheckOptions, 'lint' | 'lintFatal' | 'agent' | 'ignoreUnknownFields'> {
+  readonly 'query.lookbackDelta'?: number;
   readonly syntaxOnly?: boolean;
   readonly compat: '3.5' | 'latest';
   readonly enableFeature: readonly string[];
@@ -31,12 +38,13 @@ interface CheckValues extends Partial<QueriedNodeValues> {
 export function register(program: Command, cli: Cli, run: typeof runCheck = runCheck): void {
   const check = program
     .command('check')
-    .description('Validate configuration files; exits with 1 if one is invalid');
+    .description('Validate configuration files; exits with 1 if one is invalid')
+.option(...lookbackOption);
   for (const kind of Object.keys(checkDescriptions) as CheckKind[]) {
     const command = check
       .command(kind)
       .description(checkDescriptions[kind])
-      .argument('<files...>', 'files to check')
+      .argument(kind === 'rules' ? '[files...]' : '<files...>', 'files to check')
       .option('--syntax-only', 'Do not check files that the configuration refers to.')
       .addOption(
         new Option(
@@ -52,12 +60,10 @@ export function register(program: Command, cli: Cli, run: typeof runCheck = runC
           .default([], 'none'),
       )
       .action(async (files: readonly string[], values: CheckValues) => {
-        const options = {
-          syntaxOnly: values.syntaxOnly === true,
-          compatibility: values.compat,
-          enabledFeatures: values.enableFeature,
-        };
-        const exitCode = await run(kind, files, options, cli);
+        for (const name of values.lint ?? [])
+          if (!['all', 'none', '', ...lintNames].includes(name)) cli.out(`WARNING: unknown lint option: "${name}"\n`);
+        const options = optionsOf({ ...check.opts(), ...values });
+        const exitCode = await run(kind, files.length > 0 ? files : [standardInput], options, cli);
         cli.setExitCode(exitCode);
         if (kind === 'policy' && exitCode === 0)
           for (const file of files) await warnOfPolicy(file, values, cli);
@@ -69,7 +75,47 @@ export function register(program: Command, cli: Cli, run: typeof runCheck = runC
         });
       });
     if (kind === 'policy') command.option(urlOption[0], previewDescription).option(...httpConfigOption);
+    if (kind === 'config') command.option('--agent', 'Check the configuration for agent mode.').option(...lookbackOption);
+    if (kind === 'config' || kind === 'rules') addLintOptions(command);
   }
+  addOtherChecks(check, cli);
+}
+
+function optionsOf(values: CheckValues): CheckOptions {
+  return {
+    syntaxOnly: values.syntaxOnly === true,
+    compatibility: values.compat,
+    enabledFeatures: values.enableFeature,
+    agent: values.agent,
+    ignoreUnknownFields: values.ignoreUnknownFields,
+    lint: values.lint,
+    lintFatal: values.lintFatal,
+    lookbackDeltaMs: values['query.lookbackDelta'],
+  };
+}
+
+function addLintOptions(command: Command): void {
+  command
+    .option('--lint <checks>', `Comma-separated lint checks: all, none, ${lintNames.join(', ')}; default: duplicate-rules.`, (text) => text.split(','))
+    .option('--lint-fatal', 'Exit with 3 if a lint check fails.')
+    .addOption(new Option('--no-lint-fatal').hideHelp())
+    .option('--ignore-unknown-fields', 'Allow unknown fields in rule files.');
+}
+
+function addOtherChecks(check: Command, cli: Cli): void {
+  check
+    .command('metrics')
+    .description('Lint the metrics on standard input; exits with 3 if one breaks a convention')
+    .option('--extended', 'Also print the number of series of each metric.')
+    .addOption(new Option('--lint <checks>', 'Lint checks to apply.').choices(['all', 'none']).default('all'))
+    .action(async (options: MetricsOptions) => cli.setExitCode(checkMetrics(await buffer(process.stdin), options, cli)));
+  for (const state of ['healthy', 'ready'])
+    check
+      .command(state)
+      .description(`Check that a node is ${state}`)
+      .option(...urlOption)
+      .option(...httpConfigOption)
+      .action(async (values: QueriedNodeValues) => cli.setExitCode(await checkProbe(`/-/${state}`, queriedNode(values), cli)));
   check
     .command('dashboards')
     .description('List the features of Grafana dashboards that the UI does not show')
@@ -82,7 +128,7 @@ export function register(program: Command, cli: Cli, run: typeof runCheck = runC
     .argument('<job>', 'name of the scrape job')
     .addOption(
       new Option('--timeout <duration>', 'Maximum time to wait for results.')
-        .argParser(timeoutMs)
+        .argParser(durationMs)
         .default(30_000, '30s'),
     )
     .action(async (file: string, job: string, { timeout }: { timeout: number }) => {
@@ -90,7 +136,7 @@ export function register(program: Command, cli: Cli, run: typeof runCheck = runC
     });
 }
 
-function timeoutMs(text: string): number {
+function durationMs(text: string): number {
   try {
     return parseGoDuration(text);
   } catch {
