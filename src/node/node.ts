@@ -289,9 +289,9 @@ export class TorchringNode {
       });
   }
 
-  /** Resolves at once, unless the node's StatefulSet has scaled it away. */
-  async untilDrained(): Promise<void> {
-    await this.#statefulSet?.untilDrained();
+  /** Resolves at once, unless the node's StatefulSet has scaled it away, or replaces it while a peer is down. */
+  async untilStopIsSafe(): Promise<void> {
+    await this.#statefulSet?.untilStopIsSafe();
   }
 
   /** Leaves the cluster cleanly and closes everything. Further calls have no effect. */

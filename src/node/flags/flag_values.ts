@@ -3,6 +3,7 @@
 
 import { errorText } from '../../lib/base/index.ts';
 import { agentOverrides } from './agent_flags.ts';
+import { portsInRange } from './cluster_flags.ts';
 import { parseSwitch } from './flag_parsers.ts';
 import type { FlagSpec } from './flag_spec.ts';
 import { environmentName, flagTable, flagText } from './flag_table.ts';
@@ -58,6 +59,11 @@ export function resolveNodeFlags(
   checkTlsFiles(flags);
   if (flags.clusterTlsServerName !== '' && flags.clusterTlsCertFile === '')
     throw new FlagError('--cluster.tls-server-name requires --cluster.tls-cert-file');
+  const ports = portsInRange(flags.clusterWorkerPorts).length;
+  if (ports > 0 && ports < flags.workers)
+    notYetEffective.push(
+      `--workers=${flags.workers}: --cluster.worker-ports=${flags.clusterWorkerPorts} allows only ${ports}; widen the range`,
+    );
   const effective = withMode(flags, givenNames, isReadable);
   if (flags.isAgent && !effective.isAgent) {
     notYetEffective.push(

@@ -1,20 +1,19 @@
-/** Watches the node's StatefulSet, runs `Scaling` on it, and delays the stop of a node that is scaled away. */
+/** Watches the node's StatefulSet, runs `Scaling` on it, and delays the stop of a node that the cluster still needs. */
 
-import type { ClusterParts } from '../../cluster/index.ts';
 import {
   type DiscoveryDeps,
-  type KubernetesObject,
   kubernetesAccess,
   ownNamespace,
   type WatchedObjects,
   watchKubernetes,
 } from '../../collect/discovery/index.ts';
 import { type Clock, delay, type Logger, repeat, type Timer } from '../../lib/base/index.ts';
-import { Scaling, type StatefulSetSpec } from './scaling.ts';
+import { awaitedNodes, isRollingOut, type RolloutCluster, type StatefulSet } from './rollout.ts';
+import { Scaling, type ScalingCluster } from './scaling.ts';
 import type { KubernetesFlags } from './settings.ts';
 
 const stepMs = 1_000;
-/** A drain cannot progress without a leader. The node's data then stays on its volume. */
+/** Without a leader a drain cannot progress, and a rollout may be the repair. The node's data then stays on its volume. */
 const leaderlessMsMax = 60_000;
 
 interface Context {
@@ -26,17 +25,14 @@ interface Context {
 
 export class StatefulSetFollower {
   readonly #context: Context;
-  readonly #cluster: ClusterParts<'admin' | 'members' | 'nodeId' | 'raft'>;
+  readonly #cluster: ScalingCluster & RolloutCluster;
   readonly #scaling: Scaling;
   readonly #stop = new AbortController();
-  #watch: WatchedObjects<KubernetesObject & { readonly spec: StatefulSetSpec }> | undefined;
+  #watch: WatchedObjects<StatefulSet> | undefined;
+  #firstRevision: string | undefined;
   #timer: Timer | undefined;
 
-  constructor(
-    context: Context,
-    cluster: ClusterParts<'admin' | 'members' | 'nodeId' | 'raft'>,
-    restart: () => void,
-  ) {
+  constructor(context: Context, cluster: ScalingCluster & RolloutCluster, restart: () => void) {
     this.#context = context;
     this.#cluster = cluster;
     this.#scaling = new Scaling({
@@ -58,26 +54,37 @@ export class StatefulSetFollower {
     const access = kubernetesAccess(flags.kubernetesKubeconfig);
     this.#watch = watchKubernetes(access, resource, discoveryDeps, () => undefined, this.#stop.signal);
     if (this.#stop.signal.aborted) return;
-    this.#timer = repeat(this.#context.clock, stepMs, () =>
-      this.#scaling.step(this.#watch?.error === undefined ? this.#spec : undefined),
-    );
+    this.#timer = repeat(this.#context.clock, stepMs, () => {
+      this.#firstRevision ??= this.#set?.status?.updateRevision;
+      return this.#scaling.step(this.#watch?.error === undefined ? this.#set?.spec : undefined);
+    });
   }
 
-  get #spec(): StatefulSetSpec | undefined {
-    return this.#watch?.objects.values().next().value?.spec;
+  get #set(): StatefulSet | undefined {
+    return this.#watch?.objects.values().next().value;
+  }
+
+  /** What the node must wait for before it stops. */
+  #obstacle(): string | undefined {
+    if (this.#scaling.mustStay(this.#set?.spec)) return 'the drain to finish';
+    const nodes = isRollingOut(this.#set, this.#firstRevision) ? awaitedNodes(this.#cluster) : [];
+    return nodes.length > 0 ? `${nodes.join(', ')} to be up and in sync` : undefined;
   }
 
   /** The pod's termination grace period is the deadline. */
-  async untilDrained(): Promise<void> {
+  async untilStopIsSafe(): Promise<void> {
     const { clock, log } = this.#context;
-    if (!this.#scaling.mustStay(this.#spec)) return;
-    log.info({}, 'Waiting for the drain to finish before stopping');
-    for (let ledAtMs = clock.monotonicMs(); this.#scaling.mustStay(this.#spec); await delay(clock, stepMs)) {
+    let logged: string | undefined;
+    for (let ledAtMs = clock.monotonicMs(); ; await delay(clock, stepMs)) {
+      const obstacle = this.#obstacle();
+      if (obstacle === undefined) return;
+      if (obstacle !== logged) log.info({}, `Waiting for ${obstacle} before stopping`);
+      logged = obstacle;
       if (this.#cluster.raft.leader() !== undefined) ledAtMs = clock.monotonicMs();
       else if (clock.monotonicMs() - ledAtMs > leaderlessMsMax)
         return log.warn(
           {},
-          'No leader: stopping without a drain. Scale up again to restore the data of this node',
+          `No leader: stopping without waiting for ${obstacle}. The data stays on this node's volume until its pod runs again`,
         );
     }
   }

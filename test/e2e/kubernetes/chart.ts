@@ -6,6 +6,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { json } from 'node:stream/consumers';
+import { setTimeout } from 'node:timers/promises';
 import { isDeepStrictEqual, promisify } from 'node:util';
 import { until } from '../../../src/lib/base/testing/until.ts';
 import type { ClusterOverview } from '../../../src/server/api/index.ts';
@@ -211,9 +212,57 @@ async function scale(): Promise<void> {
   await expectEqual('the node has shards again', replicas, 3);
 }
 
+const logOf = (ordinal: number) => kubectl('logs', `torchring-${ordinal}`);
+const expectReady = (count: number) =>
+  expectEqual(
+    `${count} ready pods`,
+    () => field('statefulset/torchring', '.status.readyReplicas'),
+    String(count),
+  );
+
+/** Starts a rollout while pod 0 cannot run, and returns once pod 2 has been told to stop. */
+async function startBlockedRollout(name: string): Promise<void> {
+  await expectReady(3);
+  await kubectl('set', 'image', 'pod/torchring-0', 'torchring=busybox:local');
+  await expectReady(2);
+  await helm({ podAnnotations: { rollout: name } });
+  const reaction = await until(
+    'the stop signal',
+    async () => /Waiting for .* before stopping|stopping/.exec(await logOf(2))?.[0],
+    { withinMs: waitMs, intervalMs: 500 },
+  );
+  assert.equal(reaction, 'Waiting for torchring-0 to be up and in sync before stopping');
+}
+
+async function rollOutWhileDown(): Promise<void> {
+  await startBlockedRollout('first');
+  await setTimeout(10_000);
+  assert.notEqual((await api<ClusterOverview>('cluster')).leader, null);
+  // The disruption budget is used up, and protects only the pod that is ready.
+  const evict = (name: string) =>
+    run('kubectl', ['create', `--raw=/api/v1/namespaces/monitoring/pods/${name}/eviction`, '-f-'], {
+      apiVersion: 'policy/v1',
+      kind: 'Eviction',
+      metadata: { name },
+    });
+  await assert.rejects(evict('torchring-1'), /disruption budget/);
+  await evict('torchring-0');
+  const rolloutOf = (ordinal: number) => field(`pod/torchring-${ordinal}`, '.metadata.annotations.rollout');
+  await expectEqual('pod 0 is updated', () => rolloutOf(0), 'first');
+  assert.equal(await rolloutOf(1), '');
+  await kubectl('rollout', 'status', 'statefulset/torchring');
+  await expectMembers(3);
+}
+
+/** The pods are gone before the minute that a node waits without a leader. */
+async function uninstallDuringRollout(): Promise<void> {
+  await startBlockedRollout('second');
+  await run('helm', ['uninstall', 'torchring', '-n', 'monitoring']);
+  await kubectl('wait', '--for=delete', 'pod', '-l=app.kubernetes.io/component=server', '--timeout=55s');
+}
+
 /** A pod that is added without Helm has the settings of a cluster of one, and must still join. */
 async function growFromOne(): Promise<void> {
-  await run('helm', ['uninstall', 'torchring', '-n', 'monitoring']);
   await kubectl('delete', 'pvc', '--all');
   await helm({ replicas: 1 });
   await expectMembers(1);
@@ -221,7 +270,16 @@ async function growFromOne(): Promise<void> {
   await expectMembers(2);
 }
 
-const steps = [install, startWorkloads, rejectBadRule, scale, pageOnceForEachFault, growFromOne];
+const steps = [
+  install,
+  startWorkloads,
+  rejectBadRule,
+  scale,
+  pageOnceForEachFault,
+  rollOutWhileDown,
+  uninstallDuringRollout,
+  growFromOne,
+];
 for (const step of process.argv.includes('--install-only') ? [install] : steps) {
   await step().catch(async (error: unknown) => {
     process.stderr.write(await kubectl('get', 'pods', '-A'));

@@ -15,7 +15,8 @@ spec:
   serviceName: {{ $name }}-headless
   # A pod needs a quorum to become ready, so all start together. Updates still replace one at a time.
   podManagementPolicy: Parallel
-  updateStrategy: {type: RollingUpdate}
+  # Without the partition, a broken pod that is deleted during a rollout would come back with the old template.
+  updateStrategy: {type: RollingUpdate, rollingUpdate: {partition: 0}}
   selector:
     matchLabels: {{ toJson $selector }}
   template:
@@ -25,7 +26,7 @@ spec:
     spec:
       {{- include "torchring.pod" . | nindent 6 }}
       serviceAccountName: {{ $name }}
-      # Only a pod that is scaled away needs this long, to drain.
+      # A pod needs this long only to drain, or to wait in a rollout for another that is down.
       terminationGracePeriodSeconds: {{ .Values.drainTimeoutSeconds | default 7200 | int }}
       nodeSelector: {{ toJson .Values.nodeSelector }}
       affinity: {{ toJson .Values.affinity }}
@@ -61,7 +62,8 @@ spec:
             - --cluster.name={{ $name }}
             - --cluster.listen-address=[$(POD_IP)]:{{ $ports.cluster }}
             - --cluster.advertise-address=[$(POD_IP)]:{{ $ports.cluster }}
-            - --cluster.worker-ports={{ add $ports.cluster 1 }}-{{ add $ports.cluster 8 }}
+            {{- /* Enough for the most workers. Each takes the first port that is free. */}}
+            - --cluster.worker-ports={{ add $ports.cluster 1 }}-{{ add $ports.cluster 64 | min 65535 }}
             - --cluster.replication-factor={{ .Values.replicationFactor }}
             - --cluster.secret-file=/etc/torchring/cluster/secret
             {{- if (.Values.bucket).url }}

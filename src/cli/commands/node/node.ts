@@ -46,7 +46,7 @@ export async function runNode(flags: ParsedNodeFlags, workers: EarlyWorkers): Pr
   const quit = new Promise<string>((resolve) => node.onQuit(() => resolve('a request to quit')));
   const reason = await Promise.race([stopSignal, quit]);
   forgetting.cancel();
-  await node.untilDrained();
+  await node.untilStopIsSafe();
   log.info({ reason }, 'stopping');
   await node.stop();
   log.info({}, 'See you next time!');

@@ -1,0 +1,42 @@
+/**
+ * Whether a pod that a rollout replaces must keep running. With the `Parallel` policy, Kubernetes deletes it even while a
+ * pod with a lower ordinal is down, and ignores the disruption budget.
+ */
+import type { ClusterParts } from '../../cluster/index.ts';
+import type { StatefulSetSpec } from './scaling.ts';
+
+export interface StatefulSet {
+  readonly metadata: { readonly name: string; readonly deletionTimestamp?: string };
+  readonly spec: StatefulSetSpec;
+  readonly status?: { readonly currentRevision?: string; readonly updateRevision?: string };
+}
+
+export type RolloutCluster = ClusterParts<'members' | 'nodeId' | 'raft' | 'shards'>;
+
+/**
+ * Other deletions must not wait: that of a namespace keeps the StatefulSet until its pods are gone. `firstRevision` is the
+ * update revision at this node's start. It reveals a rollback, in which both revisions of the status are equal.
+ */
+export function isRollingOut(set: StatefulSet | undefined, firstRevision: string | undefined): boolean {
+  if (!set?.spec.replicas || set.metadata.deletionTimestamp !== undefined) return false;
+  const { currentRevision, updateRevision } = set.status ?? {};
+  return updateRevision !== currentRevision || updateRevision !== firstRevision;
+}
+
+/**
+ * The nodes that must return or catch up before this one can stop without taking the quorum or a shard's last in-sync replica.
+ * Empty where waiting cannot help, as with two running voters or a single replica.
+ */
+export function awaitedNodes({ members, nodeId, raft, shards }: RolloutCluster): string[] {
+  const staysUp = (id: string): boolean => {
+    const member = members.get(id);
+    return id !== nodeId && member?.state === 'alive' && member.meta.isStopping !== true;
+  };
+  const voters = raft.group()?.voters ?? [];
+  const losesQuorum = voters.includes(nodeId) && 2 * voters.filter(staysUp).length <= voters.length;
+  const awaited = new Set(losesQuorum ? voters.filter((id) => !staysUp(id)) : []);
+  for (const { inSync, replicas } of shards.committed?.shards ?? [])
+    if (inSync.includes(nodeId) && !inSync.some(staysUp)) for (const id of replicas) awaited.add(id);
+  awaited.delete(nodeId);
+  return [...awaited].sort();
+}
