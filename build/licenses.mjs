@@ -1,6 +1,7 @@
 /** Collects the licences of bundled packages. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
+import { fileURLToPath } from 'node:url';
 
 /** Native addons keep the sources of the libraries that they link in deps/NAME/NAME. */
 function licenseFiles(directory) {
@@ -14,6 +15,14 @@ function licenseFiles(directory) {
   );
 }
 
+/** linked/PACKAGE has the notices, mostly from Debian's packages, of libraries that are in a prebuilt binary without their sources. */
+function linkedLibraries(name) {
+  const folder = fileURLToPath(new URL(`linked/${basename(name)}`, import.meta.url));
+  return (existsSync(folder) ? readdirSync(folder).sort() : []).map(
+    (file) => `### ${basename(file, '.txt')}\n\n${readFileSync(join(folder, file), 'utf8').trim()}`,
+  );
+}
+
 /** Markdown, with a section for each package. */
 export function licensesOf(directories) {
   const sections = directories.map((directory) => {
@@ -22,6 +31,7 @@ export function licensesOf(directories) {
     );
     const texts = licenseFiles(directory).map((path) => readFileSync(path, 'utf8').trim());
     if (texts.length === 0 && license === undefined) throw new Error(`${name} states no licence`);
+    texts.push(...linkedLibraries(name));
     const withoutFile = `The package has no licence file.${author ? ` Its author is ${author.name ?? author}.` : ''}`;
     return `## ${name} - ${version}${license ? ` (${license})` : ''}\n\n${texts.join('\n\n') || withoutFile}\n`;
   });

@@ -176,7 +176,7 @@ test('the archive runs a node and a local cluster, as any user', async (context)
   const program = "'/opt/a b/torchring'";
   assert.match(await machine.sh("cd '/opt/a b'; ./torchring check config prometheus.yml"), /\d+ rules found/);
   await assert.rejects(machine.sh(`cp ${program} /tmp/copy; /tmp/copy`), /link to it instead/);
-  const licenses = await machine.sh("grep '^## ' '/opt/a b/THIRD_PARTY_LICENSES.md'");
+  const licenses = await machine.sh("grep '^##' '/opt/a b/THIRD_PARTY_LICENSES.md'");
   for (const one of [
     `node-linux-${process.arch}`,
     '@aws-sdk/client-s3',
@@ -186,6 +186,7 @@ test('the archive runs a node and a local cluster, as any user', async (context)
     'react',
   ])
     assert.ok(licenses.includes(`## ${one} - `), one);
+  assert.ok(architecture !== 'amd64' || licenses.includes('### folly'));
 
   const { config, environment, check } = await surroundings(context, machine);
   // RocksDB has no binary for Linux on arm64.
@@ -224,7 +225,8 @@ test('the .deb keeps configuration and data through an upgrade and a removal', a
   const unit = await machine.sh('cat /usr/lib/systemd/system/torchring.service');
   assert.equal(unit, readFileSync(join(root, 'deploy/systemd/torchring.service'), 'utf8'));
   const setting = (key: string): string => new RegExp(`^${key}=(.*)`, 'm').exec(unit)?.[1] ?? '';
-  const service = `set -a; . ${environment}; exec ${setting('ExecStart')}`;
+  const defaults = unit.match(/(?<=^Environment=)TORCHRING_.*/gm)?.join(' ');
+  const service = `set -a; ${defaults}; . ${environment}; exec ${setting('ExecStart')}`;
   await machine.whileRunning(setting('User'), service, () => check('torchring'));
   const earlier = `up @ ${Date.now() / 1000}`;
   const assertKept = async (): Promise<void> => {

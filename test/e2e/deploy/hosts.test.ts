@@ -1,0 +1,76 @@
+/** What the chart and the systemd unit make of an operator's settings. */
+import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { test } from 'node:test';
+import { parseEnv } from 'node:util';
+import { parse } from 'yaml';
+import { resolveNodeFlags } from '../../../src/node/index.ts';
+import { workersWanted } from '../../../src/node/worker/worker_settings.ts';
+import { servicesUp, skipWithoutServices } from '../../compatibility/peers/services.ts';
+
+const root = new URL('../../../', import.meta.url);
+
+function flagsOf(line: string, environment: NodeJS.ProcessEnv = {}) {
+  const given = Array.from(
+    line.matchAll(/--(\S+?)=(\S*)/g),
+    ([, name = '', value = '']): [string, string[]] => [name, [value]],
+  );
+  return resolveNodeFlags(new Map(given), environment, () => true);
+}
+
+function rendered(template: string, option: string) {
+  const run = (program: string, words: string) =>
+    execFileSync(program, words.split(' '), { cwd: root, encoding: 'utf8', stdio: 'pipe' });
+  const helm = `${run(servicesUp, 'install kubernetes').trim().split('\n').at(-1)}/helm`;
+  return parse(
+    run(
+      helm,
+      `template deploy/helm/torchring -s templates/${template}.yaml --set=image.repository=t ${option}`,
+    ),
+  ).spec;
+}
+
+test('the chart has ports for any number of workers', { skip: skipWithoutServices }, () => {
+  for (const workers of [12, 64]) {
+    const { args } = rendered('statefulset', `--set=extraArgs={--workers=${workers}}`).template.spec
+      .containers[0];
+    assert.equal(
+      workersWanted(flagsOf(args.filter((one: string) => one.includes('worker')).join(' '))),
+      workers,
+    );
+  }
+});
+
+test('a node warns when it has too few ports for its workers', () => {
+  const warnings = (workers: number) =>
+    flagsOf(`--workers=${workers} --cluster.worker-ports=7947-7954`).notYetEffective.join();
+  assert.match(warnings(12), /--workers=12: --cluster.worker-ports=7947-7954 allows only 8/);
+  assert.equal(warnings(8), '');
+});
+
+test('unready pods may be evicted, where Kubernetes can tell them apart', {
+  skip: skipWithoutServices,
+}, () => {
+  const policy = (version: string) =>
+    rendered('disruption_budget', `--kube-version=${version}`).unhealthyPodEvictionPolicy;
+  assert.deepEqual([policy('1.25.0'), policy('1.27.3-gke.1')], [undefined, 'AlwaysAllow']);
+});
+
+test("the unit's paths yield to the environment file, and its limits to systemd's and the flush deadline", () => {
+  const unit = readFileSync(new URL('deploy/systemd/torchring.service', root), 'utf8');
+  const setting = (key: string): string => unit.match(new RegExp(`(?<=^${key}=).*`, 'gm'))?.join('\n') ?? '';
+  const started = (file: NodeJS.ProcessEnv) =>
+    flagsOf(setting('ExecStart'), { ...parseEnv(setting('Environment')), ...file });
+  assert.partialDeepStrictEqual(started({}), {
+    storagePath: '/var/lib/torchring',
+    configFile: '/etc/torchring/prometheus.yml',
+  });
+  assert.equal(started({ TORCHRING_AGENT: 'true' }).storagePath, '/var/lib/torchring');
+  assert.partialDeepStrictEqual(
+    started({ TORCHRING_STORAGE_TSDB_PATH: '/mnt/disk', TORCHRING_CONFIG_FILE: '/etc/other.yml' }),
+    { storagePath: '/mnt/disk', configFile: '/etc/other.yml' },
+  );
+  assert.equal(setting('LimitNOFILE'), '');
+  assert.ok(Number(setting('TimeoutStopSec')) * 1000 >= started({}).remoteFlushDeadlineMs + 60_000);
+});
