@@ -237,3 +237,18 @@ test('local passes the flags of a node on, with or without --', async () => {
     '--web.enable-admin-api --workers=1 --no-web.enable-lifecycle --log.level=debug',
   );
 });
+
+test('local refuses a directory, address or ID that its nodes would share', async () => {
+  for (const [words, advice] of [
+    ['--storage.tsdb.path=dir', /cannot share --storage.tsdb.path=dir; use --data/],
+    ['-- --storage.agent.path dir', /use --data/],
+    ['--web.listen-address=:9090', /use --base-port/],
+    ['--node.id=a', /named node-1/],
+  ] as const) {
+    const { exitCode, error, local } = await run('local', ...words.split(' '));
+    assert.deepEqual([exitCode, local], [2, undefined]);
+    assert.match(error, advice);
+  }
+  assert.ok((await run('local', '--nodes=1', '--storage.tsdb.path=dir')).local);
+  assert.ok((await run('local', '--alertmanager.listen-address=')).local);
+});

@@ -45,6 +45,30 @@ function passNodeFlags(local: Command, given: string[]): void {
   }
 }
 
+const useData = 'use --data, which gives each node a directory of its own';
+const useBasePort = 'use --base-port, which gives each node ports of its own';
+/** The flags whose value no two nodes can share, each with what to do instead. */
+const perNodeFlags = new Map([
+  ['--storage.tsdb.path', useData],
+  ['--storage.agent.path', useData],
+  ['--web.listen-address', useBasePort],
+  ['--alertmanager.listen-address', useBasePort],
+  ['--cluster.listen-address', useBasePort],
+  ['--cluster.advertise-address', useBasePort],
+  ['--pushgateway.listen-address', "push to a node's HTTP port instead"],
+  ['--node.id', 'the nodes are named node-1, node-2 and so on'],
+]);
+
+function refuseSharedValues(command: Command, words: readonly string[]): void {
+  for (const [index, word] of words.entries()) {
+    const [flag = '', value = words[index + 1]] = word.split('=');
+    const advice = perNodeFlags.get(flag);
+    // No listener, and one on any free port, suit every node.
+    if (advice !== undefined && value && !value.endsWith(':0'))
+      command.error(`error: the nodes cannot share ${flag}=${value}; ${advice}`);
+  }
+}
+
 export function register(program: Command, cli: Cli, run: typeof runLocal = runLocal): void {
   const nodeFlags: string[] = [];
   const local = program
@@ -69,6 +93,7 @@ export function register(program: Command, cli: Cli, run: typeof runLocal = runL
     .argument('[node-flags...]', 'further flags of "torchring node", given to every node')
     .action(async (rest: readonly string[], values: LocalValues, command: Command) => {
       const extraArguments = [...nodeFlags, ...rest];
+      if (values.nodes > 1) refuseSharedValues(command, extraArguments);
       const options = {
         nodes: values.nodes,
         basePort: values.basePort,

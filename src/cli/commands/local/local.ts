@@ -12,7 +12,7 @@ import { startMachineExporter } from './machine.ts';
 import { portProblem } from './ports.ts';
 import { exitOf, lastWords, program, type RunningNode, startNode, stopAll } from './processes.ts';
 import { ensureSecretFile } from './secret.ts';
-import { exampleQuery, lookAtCluster, type Readiness, waitUntilReady } from './wait.ts';
+import { exampleQuery, lookAtCluster, type Readiness, targetsText, waitUntilReady } from './wait.ts';
 
 const demoTargetsDeadlineMs = 60_000;
 /** Targets of the user's own configuration may be down, or none: they are waited for no longer than this. */
@@ -35,7 +35,7 @@ function printWelcome(running: readonly RunningNode[], seen: Readiness, options:
   const first = running[0]?.node.httpPort ?? options.basePort;
   const isSecured = seen.securedScheme !== undefined;
   const host = `${seen.securedScheme ?? 'http'}://localhost`;
-  const details = isSecured ? '' : `, led by ${seen.leader}, ${seen.targetsUp} of ${seen.targets} targets up`;
+  const details = isSecured ? '' : `, led by ${seen.leader}, ${targetsText(seen)}`;
   print('');
   print(`Torchring is up: ${running.length} nodes${details}.`);
   print('');

@@ -16,6 +16,8 @@ export interface Readiness {
   readonly ready: number;
   /** How many targets were found up, over the whole cluster. */
   readonly targetsUp: number;
+  /** How many have not been scraped yet. */
+  readonly targetsUnknown: number;
   readonly targets: number;
   /** Whether the example query has an answer already: a rate needs two scrapes. */
   readonly hasExample: boolean;
@@ -83,7 +85,14 @@ export async function lookAtCluster(nodes: readonly LocalNode[]): Promise<Readin
   const readiness = await Promise.all(nodes.map((node) => passesProbe(node, '/-/ready')));
   const first = nodes.find((_, index) => readiness[index]);
   const ready = readiness.filter(Boolean).length;
-  const nothing: Readiness = { leader: undefined, ready, targets: 0, targetsUp: 0, hasExample: false };
+  const nothing: Readiness = {
+    leader: undefined,
+    ready,
+    targets: 0,
+    targetsUp: 0,
+    targetsUnknown: 0,
+    hasExample: false,
+  };
   if (first === undefined) return nothing;
   const status = await statusOf(first, '/api/v1/status/flags');
   if (refusals.includes(status)) {
@@ -102,6 +111,7 @@ export async function lookAtCluster(nodes: readonly LocalNode[]): Promise<Readin
       ready,
       targets: active.length,
       targetsUp: active.filter((target) => target.health === 'up').length,
+      targetsUnknown: active.filter((target) => target.health === 'unknown').length,
       hasExample: (example.data?.result?.length ?? 0) > 0,
     };
   } catch (error) {
@@ -110,6 +120,18 @@ export async function lookAtCluster(nodes: readonly LocalNode[]): Promise<Readin
     );
     return nothing;
   }
+}
+
+/** With a long scrape interval, the cluster is up before its first scrapes. Those targets are not down. */
+export function targetsText({
+  targets,
+  targetsUp,
+  targetsUnknown,
+}: Pick<Readiness, 'targets' | 'targetsUp' | 'targetsUnknown'>): string {
+  if (targets === 0) return 'no targets yet';
+  if (targetsUnknown === targets) return `${targets} ${targets === 1 ? 'target' : 'targets'} not scraped yet`;
+  const scraped = `${targetsUp} of ${targets - targetsUnknown} targets up`;
+  return targetsUnknown === 0 ? scraped : `${scraped}, ${targetsUnknown} more not scraped yet`;
 }
 
 interface Wait {
@@ -135,8 +157,7 @@ export async function waitUntilReady(wait: Wait): Promise<Readiness | undefined>
     if (isReady && (isScraped || waitedMs > wait.targetsDeadlineMs)) return seen;
     if (waitedMs < reportMs) continue;
     reportMs = waitedMs + reportIntervalMs;
-    const rest =
-      seen.leader === undefined ? 'no leader yet' : `${seen.targetsUp} of ${seen.targets} targets up`;
+    const rest = seen.leader === undefined ? 'no leader yet' : targetsText(seen);
     wait.report(
       `Still starting after ${Math.round(waitedMs / 1000)} s: ${seen.ready} of ${nodeCount} nodes ready, ${rest}`,
     );
