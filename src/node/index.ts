@@ -13,6 +13,7 @@ export {
 export { tracingConfig } from './config/config_sections.ts';
 export type { PrometheusConfig } from './config/config_types.ts';
 export { loadConfig, notYetEffective } from './config/load_config.ts';
+export { checkAgentConfig } from './config/remote_storage_settings.ts';
 export { engineFeatures } from './flags/features.ts';
 export type { FlagSpec } from './flags/flag_spec.ts';
 export { flagTable, flagText } from './flags/flag_table.ts';
@@ -23,4 +24,3 @@ export { TorchringNode } from './node.ts';
 export { version } from './version.ts';
 export { EarlyWorkers, workerCount } from './worker/early_workers.ts';
 export { startWorker, type WorkerSettings } from './worker/start_worker.ts';
-export { checkAgentConfig } from './config/remote_storage_settings.ts';

@@ -106,11 +106,13 @@ async function authorizer(
     return (headers, body, signal) => signer.sign({ method: 'POST', url, headers, body }, signal);
   }
   if (azuread !== undefined) return bearer(azureMonitorTokens(azuread));
-  if (googleIam !== undefined)
-    return bearer(googleTokens('monitoring.write', googleIam.credentialsFile));
+  if (googleIam !== undefined) return bearer(googleTokens('monitoring.write', googleIam.credentialsFile));
   return async (headers) => headers;
 }
 
 function bearer(tokens: Tokens): Authorize {
-  return async (headers, _body, signal) => ({ ...headers, authorization: `Bearer ${await tokens.get(signal)}` });
+  return async (headers, _body, signal) => ({
+    ...headers,
+    authorization: `Bearer ${await tokens.get(signal)}`,
+  });
 }

@@ -12,7 +12,8 @@ export type ResolvedTarget = [job: string, discovered: LabelsFlat];
 
 /** A Unix socket or a loopback address is another target on each machine, so a peer has no opinion on it. */
 export const isLoopback = (target: Target): boolean =>
- socketPathOf(target) !== '' ||  /^\w+:\/\/(localhost|127(\.\d+){3}|0\.0\.0\.0|\[::1?\])?[:/]/i.test(target.url);
+  socketPathOf(target) !== '' ||
+  /^\w+:\/\/(localhost|127(\.\d+){3}|0\.0\.0\.0|\[::1?\])?[:/]/i.test(target.url);
 
 export function destinationOf(job: string, target: Target, shards: number): Destination {
   const name: TargetName = [

@@ -159,7 +159,12 @@ export function parseRuleFile(
 }
 
 /** Reads every document of a rule file, as mimirtool does, and PrometheusRule objects too. Throws ConfigError. */
-export function parseNamespaces(text: string, file: string, checks: RuleFileChecks, options: { readonly ignoreUnknownFields?: boolean } = {}): RuleNamespace[] {
+export function parseNamespaces(
+  text: string,
+  file: string,
+  checks: RuleFileChecks,
+  options: { readonly ignoreUnknownFields?: boolean } = {},
+): RuleNamespace[] {
   return decodeYamlDocuments(text, withObjects(fileDecoder(checks)), { file, ...options }).flat();
 }
 

@@ -45,7 +45,8 @@ test("deletion keeps shared blocks, other clusters' backups and foreign files", 
   await assert.rejects(repository.choose(undefined), /several clusters, so choose one with --backup/);
   assert.deepEqual(surplusBackups(await repository.names(), second, 2), []);
   assert.equal(
-    (await deleteBackups(repository, surplusBackups(await repository.names(), second, 1), systemClock))?.freedBytes,
+    (await deleteBackups(repository, surplusBackups(await repository.names(), second, 1), systemClock))
+      ?.freedBytes,
     3,
   );
   assert.deepEqual(await repository.names(), [old, second]);
@@ -60,7 +61,10 @@ test('a block that cannot be deleted is reported, and the other blocks are still
   const remove = store.delete.bind(store);
   store.delete = (key) => (key === held ? Promise.reject(new Error(`cannot delete ${key}`)) : remove(key));
   assert.deepEqual(await deleteBackups(repository, [first], systemClock), {
- backups: 1, freedBytes: 25, failures: [`cannot delete ${held}`], unusedBlocksLeft: 1,
+    backups: 1,
+    freedBytes: 25,
+    failures: [`cannot delete ${held}`],
+    unusedBlocksLeft: 1,
   });
   assert.deepEqual([...(await repository.blockSizes()).keys()], [held]);
 });
@@ -71,7 +75,10 @@ test('a backup whose manifest cannot be deleted keeps its blocks', async (contex
   const remove = store.delete.bind(store);
   store.delete = (key) => (key.includes(first) ? Promise.reject(new Error('held')) : remove(key));
   assert.deepEqual(await deleteBackups(repository, [first, second], systemClock), {
-    backups: 1, freedBytes: 2, failures: ['held'], unusedBlocksLeft: 0,
+    backups: 1,
+    freedBytes: 2,
+    failures: ['held'],
+    unusedBlocksLeft: 0,
   });
   assert.deepEqual([await repository.names(), (await repository.blockSizes()).size], [[first], 1]);
 });

@@ -9,7 +9,10 @@ import type { DiscoveryDeps } from './refresh.ts';
 import type { Discovery } from './target_group.ts';
 
 /** A query may select only some of the fields. */
-interface Resource extends Partial<Record<'certname' | 'resource' | 'type' | 'title' | 'file' | 'environment', string | null>> {
+interface Resource
+  extends Partial<
+    Record<'certname' | 'resource' | 'type' | 'title' | 'file' | 'environment', string | null>
+  > {
   readonly exported?: boolean | null;
   readonly tags?: readonly string[] | null;
   readonly parameters?: object | null;

@@ -8,10 +8,12 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { gzipSync, zstdCompressSync } from 'node:zlib';
 import { type Clock, systemClock } from '../../lib/base/index.ts';
+import { Labels } from '../../lib/model/index.ts';
 import { BodyRoom } from './body.ts';
 import type { ScrapeConfig } from './config_types.ts';
 import { createHttpClient } from './http_client.ts';
 import type { ScrapeResult } from './loop.ts';
+import { populateTarget } from './target.ts';
 import { httpDefaults, loopOver, scrapeConfig } from './testing/fixtures.ts';
 
 async function serve(context: TestContext, listener: RequestListener): Promise<string> {
@@ -243,4 +245,36 @@ test("errors keep the target's reason phrase, and name an unsupported transfer e
   assert.match(await errorOf(`${encoded} gzip, chunked`, '0\r\n\r\n'), /transfer encoding: "gzip, chunked"$/);
   assert.equal(await errorOf(`${encoded} identity\r\n${length}\r\nConnection: close`), '');
   assert.equal(await errorOf(`${encoded} chunked\r\nTransfer-Encoding: chunked`, '0\r\n\r\n'), '');
+});
+
+test('targets with one address are scraped through their own Unix sockets, past the proxy', async (context) => {
+  const directory = await mkdtemp(join(tmpdir(), 'torchring-sockets-'));
+  context.after(() => rm(directory, { recursive: true }));
+  const seen: string[] = [];
+  const listener =
+    (name: string): RequestListener =>
+    ({ headers, url }, response) => {
+      seen.push(`${name} ${headers.host}${url}`);
+      response.writeHead(200, plain).end(exposition);
+    };
+  const address = await serve(context, listener('tcp'));
+  for (const name of ['a', 'b']) {
+    const server = createServer(listener(name)).listen(join(directory, name));
+    await once(server, 'listening');
+    context.after(() => server.close());
+  }
+  const config = scrapeConfig({ httpClientConfig: { ...httpDefaults, proxyUrl: `http://${address}` } });
+  const client = await createHttpClient(config.httpClientConfig, systemClock, new BodyRoom());
+  context.after(() => client.close());
+  const errorOf = async (name: string): Promise<string> => {
+    const target = populateTarget(
+      Labels.fromRecord({ __address__: address, __unix_socket__: join(directory, name) }),
+      config,
+    );
+    assert.ok(target.kind === 'target');
+    return (await (await loopOver(address, config, { target, client })).scrape(1000)).lastError;
+  };
+  assert.deepEqual([await errorOf('a'), await errorOf('b')], ['', '']);
+  assert.match(await errorOf('absent'), /dial unix .*absent: connect: no such file or directory$/);
+  assert.deepEqual(seen, [`a ${address}/metrics`, `b ${address}/metrics`]);
 });

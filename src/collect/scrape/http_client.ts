@@ -71,7 +71,10 @@ export async function createHttpClient(
       try {
         // Sockets may share a URL, by which the pool finds connections. Connecting to one is cheap, so nothing is kept.
         if (socketPath)
-          own = await openDispatcher({ ...config, proxyUrl: '', proxyFromEnvironment: false, socketPath }, connections);
+          own = await openDispatcher(
+            { ...config, proxyUrl: '', proxyFromEnvironment: false, socketPath },
+            connections,
+          );
         return await fetchBody(get, config, own ?? opened, room, deadline);
       } catch (cause) {
         throw deadline.explained(cause, get.url);

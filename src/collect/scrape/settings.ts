@@ -9,7 +9,8 @@ export {
   type DroppedTarget,
   type InvalidTarget,
   populateDiscoveredLabels,
-  populateTarget, socketPathOf,
+  populateTarget,
+  socketPathOf,
   type Target,
   type TargetOrDropped,
 } from './target.ts';

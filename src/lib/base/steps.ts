@@ -11,7 +11,7 @@ export function endsStep(index: number): boolean {
   return index % itemsPerStep === itemsPerStep - 1;
 }
 
-export function atOnce<T>(steps: Steps<T>): T {
+export function atOnce<T>(steps: Generator<void, T, undefined>): T {
   for (;;) {
     const step = steps.next();
     if (step.done === true) return step.value;

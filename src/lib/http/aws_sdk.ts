@@ -140,7 +140,9 @@ export async function openSigner(config: SigV4Config, service: string, clock: Cl
     process.env['AWS_SHARED_CREDENTIALS_FILE'] || join(getHomeDir(), '.aws', 'credentials'),
     process.env['AWS_CONFIG_FILE'] || join(getHomeDir(), '.aws', 'config'),
   ];
-  const cache = new Renewable(files, async () => unexpired(await credentialProvider(config, region, caFile)()));
+  const cache = new Renewable(files, async () =>
+    unexpired(await credentialProvider(config, region, caFile)()),
+  );
   const credentials: CredentialProvider = () =>
     cache.get().catch((cause: unknown) => {
       throw new AwsCredentialsError(`no valid AWS credentials: ${errorText(cause)}`);

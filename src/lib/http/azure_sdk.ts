@@ -53,7 +53,9 @@ export function credentialOf(
     httpClient: httpClientOf(connection),
   };
   if (managedIdentity !== undefined)
-    return new ManagedIdentityCredential(managedIdentity.clientId ? { ...options, ...managedIdentity } : options);
+    return new ManagedIdentityCredential(
+      managedIdentity.clientId ? { ...options, ...managedIdentity } : options,
+    );
   if (workloadIdentity !== undefined) {
     const tokenFilePath =
       workloadIdentity.tokenFilePath || process.env['AZURE_FEDERATED_TOKEN_FILE'] || defaultTokenFile;

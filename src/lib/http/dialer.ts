@@ -51,7 +51,9 @@ export class Dialer {
   /** `signal` applies only until the socket is ready. */
   async dial(url: URL, proxy: ProxyServer | undefined, signal: AbortSignal): Promise<Socket> {
     const first = proxy?.url ?? url;
-    const tcp = this.#socketPath ? connect({ path: this.#socketPath }) : connectTcp(hostOf(first), portOf(first));
+    const tcp = this.#socketPath
+      ? connect({ path: this.#socketPath })
+      : connectTcp(hostOf(first), portOf(first));
     const close = (): void => void tcp.destroy();
     tcp.on('error', close);
     signal.addEventListener('abort', close);

@@ -111,7 +111,12 @@ export class TokenSource {
     return `${signed}.${signature}`;
   }
 
-  #ask(form: URLSearchParams, secret: string, style: 'header' | 'body', signal: AbortSignal): Promise<TokenResponse> {
+  #ask(
+    form: URLSearchParams,
+    secret: string,
+    style: 'header' | 'body',
+    signal: AbortSignal,
+  ): Promise<TokenResponse> {
     const id = this.#config.clientId;
     if (style === 'body') {
       const whole = new URLSearchParams(form);

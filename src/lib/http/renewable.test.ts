@@ -45,7 +45,10 @@ test('a token expires while the machine sleeps, and refusals renew it at a limit
   const { world, tokens, at } = setUp();
   await at(0);
   world.sleptMs = 3_600_000;
-  assert.deepEqual([await at(1), tokens.refused(), await at(2), tokens.refused(), await at(3)], [2, true, 3, false, 3]);
+  assert.deepEqual(
+    [await at(1), tokens.refused(), await at(2), tokens.refused(), await at(3)],
+    [2, true, 3, false, 3],
+  );
 });
 
 test('the route to a token service follows networks in NO_PROXY, and has no proxy for a metadata service', () => {

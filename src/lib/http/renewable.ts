@@ -74,7 +74,9 @@ export class Renewable<T> {
     if (this.#pending !== undefined) return this.#pending;
     const clock = this.#clock;
     const late = new AbortController();
-    const timer = clock.after(tokenDeadlineMs, () => late.abort(new Error('the token service did not respond')));
+    const timer = clock.after(tokenDeadlineMs, () =>
+      late.abort(new Error('the token service did not respond')),
+    );
     // Most credential libraries ignore the signal.
     const pending: Promise<T> = untilAborted(this.#issue(late.signal), late.signal)
       .then((issued) => {

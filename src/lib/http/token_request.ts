@@ -46,7 +46,9 @@ export async function requestToken(
     return {
       status: reply.status,
       reason: reply.reason,
-      headers: Object.fromEntries(Object.entries(reply.headers).map(([name, value]) => [name, String(value)])),
+      headers: Object.fromEntries(
+        Object.entries(reply.headers).map(([name, value]) => [name, String(value)]),
+      ),
       text: received.bytes.toString(),
     };
   } catch (cause) {
@@ -59,7 +61,10 @@ export async function requestToken(
 }
 
 /** How to reach a cloud's token service. As in the clouds' libraries, HTTP_PROXY stands in for a missing HTTPS_PROXY. */
-export function routeToTokenService(url: string, environment: NodeJS.ProcessEnv = process.env): ConnectionConfig {
+export function routeToTokenService(
+  url: string,
+  environment: NodeJS.ProcessEnv = process.env,
+): ConnectionConfig {
   const direct = { ...httpClient().initial(), enableHttp2: false };
   const rules = proxyRules({ ...direct, proxyFromEnvironment: true }, environment);
   if (rules === undefined) return direct;

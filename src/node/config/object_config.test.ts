@@ -271,3 +271,13 @@ test('the enforced label reaches every selector, the results of rules, and scrap
   const set = [{ target_label: 'team', replacement: 'shop' }];
   assert.deepEqual(scrapeConfigs, [{ relabel_configs: set, metric_relabel_configs: set }]);
 });
+
+test("an object cannot lead a scrape to one of the node's Unix sockets", async () => {
+  const relabelings = [{ targetLabel: '__unix_socket__', replacement: '/nonexistent' }];
+  const found = await target(
+    'PodMonitor',
+    { selector: {}, podMetricsEndpoints: [{ port: 'http', relabelings }] },
+    pod,
+  );
+  assert.equal(found?.labels.get('__unix_socket__'), '');
+});

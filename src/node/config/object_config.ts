@@ -25,9 +25,14 @@ export async function decodeObject(
   { global, jobPlaces }: PrometheusConfig,
   checks: RuleFileChecks,
 ): Promise<ObjectConfig> {
-  const jobs = parseExtraJobs(JSON.stringify({ scrape_configs: scrapeConfigs.map(withoutSocket) }), global, jobPlaces, {
-    file: id,
-  });
+  const jobs = parseExtraJobs(
+    JSON.stringify({ scrape_configs: scrapeConfigs.map(withoutSocket) }),
+    global,
+    jobPlaces,
+    {
+      file: id,
+    },
+  );
   // A worker refuses the whole configuration if it cannot set up one job.
   for (const job of jobs.value) {
     new Relabeler([...job.relabelConfigs, ...job.metricRelabelConfigs], job.metricNameValidationScheme);

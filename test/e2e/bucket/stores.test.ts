@@ -12,6 +12,7 @@ import {
 } from '../../../src/storage/objects/index.ts';
 import { azuriteAccount, skipWithoutAzurite } from '../../compatibility/peers/azurite.ts';
 import { skipWithoutServices } from '../../compatibility/peers/services.ts';
+import type { TestNode } from '../../harness/node.ts';
 import { TestNodes, testDirectory } from '../../harness/nodes.ts';
 import { connect, someSeries, writeAll } from '../transfer/samples.ts';
 import { bucketStatus, emptyCache, old, torchring, untilResults } from './bucket_cluster.ts';
@@ -55,7 +56,7 @@ async function assertCloud(context: TestContext, scheme: string): Promise<void> 
   await assert.rejects(listed(await open(context, `${scheme}://absent`), 'a'), /cannot list .*HTTP 40[34]/);
 }
 
-async function assertNode(context: TestContext, scheme: string): Promise<void> {
+async function assertNode(context: TestContext, scheme: string): Promise<TestNode> {
   const group = new TestNodes(context);
   group.file('prometheus.yml', 'global: {}\n');
   const flags = ['--cluster.shards=2', '--web.enable-admin-api', '--storage.tsdb.retention.time=40d'];
@@ -79,6 +80,7 @@ async function assertNode(context: TestContext, scheme: string): Promise<void> {
   await untilResults(node, expected);
   await torchring(node, `backup ${scheme}://torchring/backup`);
   await torchring(node, `restore ${scheme}://torchring/backup`);
+  return node;
 }
 
 test('a directory', (context) => assertContract(new DirectoryStore(testDirectory(context))));
@@ -86,7 +88,7 @@ test('a directory', (context) => assertContract(new DirectoryStore(testDirectory
 test('Google Cloud Storage', async (context) => {
   const google = await startGoogle(context);
   await context.test('the contract, with a key', (inner) => assertCloud(inner, 'gs'));
-  await context.test('a node and a backup', (inner) => assertNode(inner, 'gs'));
+  await context.test('a node and a backup', async (inner) => void (await assertNode(inner, 'gs')));
   await context.test('a missing bucket is not a missing object', async (inner) => {
     await assert.rejects((await open(inner, 'gs://absent')).get('k'), /HTTP 404 NoSuchBucket/);
   });
@@ -113,7 +115,16 @@ test('Google Cloud Storage', async (context) => {
 test('Azure Blob Storage', { skip: skipWithoutAzurite }, async (context) => {
   const { endpoint, signature } = await startAzure(context);
   await context.test('the contract, with an account key', (inner) => assertCloud(inner, 'azblob'));
-  await context.test('a node and a backup', (inner) => assertNode(inner, 'azblob'));
+  await context.test('a node, and backups of which one has a snapshot', async (inner) => {
+    const node = await assertNode(inner, 'azblob');
+    const [manifest] = await listed(await open(inner, 'azblob://torchring'), 'backup/backups');
+    await azureRequest(`${endpoint}/torchring/${manifest?.key}?comp=snapshot&${signature}`);
+    const output = await torchring(node, 'backup azblob://torchring/backup --keep=1');
+    assert.ok(
+      output.includes(`cannot delete azblob://torchring/${manifest?.key}: HTTP 409 SnapshotsPresent`),
+      output,
+    );
+  });
   await context.test('an archived blob and a missing container are not missing objects', async (inner) => {
     const store = await open(inner, 'azblob://torchring/cold');
     await store.put('a/k', Uint8Array.of(1));

@@ -7,20 +7,38 @@ import { firstTargets, runProvider, serveProvider } from './provider.ts';
 const tags = (value: string) => [{ key: 'cost-center', value }];
 const attached = (details: Record<string, string>) => [
   { type: 'ServiceConnect' },
-  { type: 'ElasticNetworkInterface', details: Object.entries(details).map(([name, value]) => ({ name, value })) },
+  {
+    type: 'ElasticNetworkInterface',
+    details: Object.entries(details).map(([name, value]) => ({ name, value })),
+  },
 ];
 const tasks = [
   {
-    taskArn: 'fargate', taskDefinitionArn: 'web:1', group: 'service:web', availabilityZone: 'r1', launchType: 'FARGATE', desiredStatus: 'RUNNING',
-    lastStatus: 'PENDING', healthStatus: 'HEALTHY', platformFamily: 'Linux', platformVersion: '1.4.0', tags: tags('t'),
+    taskArn: 'fargate',
+    taskDefinitionArn: 'web:1',
+    group: 'service:web',
+    availabilityZone: 'r1',
+    launchType: 'FARGATE',
+    desiredStatus: 'RUNNING',
+    lastStatus: 'PENDING',
+    healthStatus: 'HEALTHY',
+    platformFamily: 'Linux',
+    platformVersion: '1.4.0',
+    tags: tags('t'),
     attachments: attached({ privateIPv4Address: '127.0.0.2', subnetId: 'own', networkInterfaceId: 'eni-1' }),
   },
   { taskArn: 'bridged', group: 'family:job', containerInstanceArn: 'host' },
   { taskArn: 'provisioning', containerInstanceArn: 'host', attachments: attached({ subnetId: 'own' }) },
-  ...Array.from({ length: 150 }, (_, i) => ({ taskArn: `task-${i}`, group: `service:${i}`, containerInstanceArn: 'host' })),
+  ...Array.from({ length: 150 }, (_, i) => ({
+    taskArn: `task-${i}`,
+    group: `service:${i}`,
+    containerInstanceArn: 'host',
+  })),
 ];
 
-type Input = Record<'clusters' | 'tasks' | 'services' | 'containerInstances', string[]> & { nextToken?: string };
+type Input = Record<'clusters' | 'tasks' | 'services' | 'containerInstances', string[]> & {
+  nextToken?: string;
+};
 
 const actions: Record<string, (input: Input) => object | false> = {
   ListClusters: () => ({ clusterArns: ['arn:prod'] }),
@@ -29,13 +47,22 @@ const actions: Record<string, (input: Input) => object | false> = {
     taskArns: (nextToken ? tasks.slice(100) : tasks.slice(0, 100)).map(({ taskArn }) => taskArn),
     nextToken: nextToken ? null : 'more',
   }),
-  DescribeTasks: (input) => input.tasks.length <= 100 && { tasks: tasks.filter(({ taskArn }) => input.tasks.includes(taskArn)) },
+  DescribeTasks: (input) =>
+    input.tasks.length <= 100 && { tasks: tasks.filter(({ taskArn }) => input.tasks.includes(taskArn)) },
   DescribeServices: ({ services }) =>
     services.length <= 10 && {
-      services: services.map((name) => ({ serviceName: name, serviceArn: `arn:${name}`, status: 'ACTIVE', tags: tags('s') })),
+      services: services.map((name) => ({
+        serviceName: name,
+        serviceArn: `arn:${name}`,
+        status: 'ACTIVE',
+        tags: tags('s'),
+      })),
     },
   DescribeContainerInstances: ({ containerInstances }) => ({
-    containerInstances: containerInstances.map((arn) => ({ containerInstanceArn: arn, ec2InstanceId: 'i-1' })),
+    containerInstances: containerInstances.map((arn) => ({
+      containerInstanceArn: arn,
+      ec2InstanceId: 'i-1',
+    })),
   }),
 };
 
@@ -63,7 +90,9 @@ async function startAws(context: TestContext) {
     aws.runningMax = Math.max(aws.runningMax, ++aws.running);
     return void setTimeout(() => {
       aws.running--;
-      response.writeHead(result ? 200 : 400).end(JSON.stringify(result || { message: `${action} is refused` }));
+      response
+        .writeHead(result ? 200 : 400)
+        .end(JSON.stringify(result || { message: `${action} is refused` }));
     }, 10);
   });
   return { aws, settings: { endpoint, region: 'r', refresh_interval: '100ms' } };
@@ -80,13 +109,17 @@ test('tasks on Fargate and EC2; a failed call keeps the targets', async (context
     `__address__=127.0.0.2:81 availability_zone=r1 cluster=prod cluster_arn=arn:prod desired_status=RUNNING health_status=HEALTHY
     ip_address=127.0.0.2 last_status=PENDING launch_type=FARGATE network_mode=awsvpc platform_family=Linux platform_version=1.4.0
     public_ip=127.1.0.2 region=r service=web service_arn=arn:web service_status=ACTIVE subnet_id=own tag_cluster_cost_center=c
-    tag_service_cost_center=s tag_task_cost_center=t task_arn=fargate task_definition=web:1 task_group=service:web`.split(/\s+/),
+    tag_service_cost_center=s tag_task_cost_center=t task_arn=fargate task_definition=web:1 task_group=service:web`.split(
+      /\s+/,
+    ),
   );
   assert.deepEqual(
     bridged,
     `__address__=127.0.0.3:81 cluster=prod cluster_arn=arn:prod container_instance_arn=host ec2_instance_id=i-1
     ec2_instance_private_ip=127.0.0.3 ec2_instance_public_ip=127.1.0.3 ec2_instance_type=m5 ip_address=127.0.0.3 network_mode=bridge
-    public_ip=127.1.0.3 region=r subnet_id=hosts tag_cluster_cost_center=c tag_ec2_Name=h task_arn=bridged task_group=family:job`.split(/\s+/),
+    public_ip=127.1.0.3 region=r subnet_id=hosts tag_cluster_cost_center=c tag_ec2_Name=h task_arn=bridged task_group=family:job`.split(
+      /\s+/,
+    ),
   );
   assert.ok(aws.runningMax <= 2);
   aws.denied = 'DescribeServices';

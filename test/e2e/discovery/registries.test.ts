@@ -32,9 +32,21 @@ const applications = `<?xml version="1.0"?>
 
 const resources = [
   {
-    certname: '127.0.0.2', resource: 'ab12', type: 'Apache::Vhost', title: 'shop', exported: true, tags: ['a', 'b'], file: '/init.pp', environment: 'prod',
+    certname: '127.0.0.2',
+    resource: 'ab12',
+    type: 'Apache::Vhost',
+    title: 'shop',
+    exported: true,
+    tags: ['a', 'b'],
+    file: '/init.pp',
+    environment: 'prod',
     parameters: {
-      'doc-root': '/srv', ssl: false, port: 443, large: 12_345_678, none: null, empty: [],
+      'doc-root': '/srv',
+      ssl: false,
+      port: 443,
+      large: 12_345_678,
+      none: null,
+      empty: [],
       mixed: ['a', 0.5, true, null, ['b'], {}],
       labels: { 'a.b': { c: 'deep' } },
     },
@@ -56,13 +68,18 @@ const sections = (url: string) =>
   ] as const;
 
 const line = (labels: Record<string, string>): string =>
-  JSON.stringify(Object.entries(labels).filter(([name, value]) => /^(__meta|__address|instance)/.test(name) && value));
+  JSON.stringify(
+    Object.entries(labels).filter(([name, value]) => /^(__meta|__address|instance)/.test(name) && value),
+  );
 
 test("the labels are promtool's", { skip: skipWithoutPeers }, async (context) => {
   const compared = sections(await serveProvider(context, respond)).map(async ([mechanism, settings]) => {
     const own = await firstTargets(runProvider(context, mechanism, settings));
     const file = join(testDirectory(context), 'prometheus.yml');
-    writeFileSync(file, JSON.stringify({ scrape_configs: [{ job_name: 'a', [`${mechanism}_sd_configs`]: [settings] }] }));
+    writeFileSync(
+      file,
+      JSON.stringify({ scrape_configs: [{ job_name: 'a', [`${mechanism}_sd_configs`]: [settings] }] }),
+    );
     const { output } = await realTool('promtool', ['check', 'service-discovery', '--timeout=3s', file, 'a']);
     const real: { discoveredLabels: Record<string, string> }[] = JSON.parse(output);
     assert.deepEqual(own.map(line).sort(), real.map((one) => line(one.discoveredLabels)).sort());

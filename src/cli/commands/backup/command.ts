@@ -120,7 +120,9 @@ async function create(
   const deletion = await deleteBackups(repository, surplus, systemClock);
   if (deletion === undefined) progress.say(`Older backups are kept until the next run: ${deletionPostponed}`);
   else {
-    cli.out(`Deleted ${counted(deletion.backups, 'older backup')} and freed ${shownBytes(deletion.freedBytes)}\n`);
+    cli.out(
+      `Deleted ${counted(deletion.backups, 'older backup')} and freed ${shownBytes(deletion.freedBytes)}\n`,
+    );
     reportFailures(deletion, progress);
   }
   return true;
@@ -130,7 +132,8 @@ function reportFailures({ failures, unusedBlocksLeft }: Deletion, progress: Prog
   for (const failure of failures.slice(0, failuresShownMax)) progress.say(`torchring: ${failure}`);
   if (failures.length > failuresShownMax)
     progress.say(`${counted(failures.length - failuresShownMax, 'more deletion')} failed`);
-  if (unusedBlocksLeft > 0) progress.say(`The next deletion retries ${counted(unusedBlocksLeft, 'unused block')}`);
+  if (unusedBlocksLeft > 0)
+    progress.say(`The next deletion retries ${counted(unusedBlocksLeft, 'unused block')}`);
 }
 
 async function list({ repository, values, progress, cli }: Session): Promise<boolean> {

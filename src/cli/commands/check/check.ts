@@ -83,13 +83,12 @@ export async function runCheck(
     } catch (error) {
       exitCodes.add(failedExitCode);
       const reason = errorText(error);
-      const lines = error instanceof ConfigError || reason.startsWith(`${file}: `) ? reason : `${file}: ${reason}`;
+      const lines =
+        error instanceof ConfigError || reason.startsWith(`${file}: `) ? reason : `${file}: ${reason}`;
       output.error(`  FAILED: ${lines.replaceAll('\n', '\n  ')}\n`);
     }
     output.out('\n');
-    exitCodes.add(
-      await runCheck('rules', ruleFiles, { ...options, areConfigured: true }, output),
-    );
+    exitCodes.add(await runCheck('rules', ruleFiles, { ...options, areConfigured: true }, output));
   }
   return [failedExitCode, lintExitCode].find((code) => exitCodes.has(code)) ?? 0;
 }

@@ -10,9 +10,9 @@ import { checkDashboards } from './dashboards.ts';
 import { checkDiscovery } from './discovery.ts';
 import { lintNames } from './lint.ts';
 import { checkMetrics, type MetricsOptions } from './metrics.ts';
-import { checkProbe } from './probe.ts';
 import { previewPolicy } from './policy.ts';
 import { warnOfPolicy } from './policy_warnings.ts';
+import { checkProbe } from './probe.ts';
 
 const checkDescriptions: Readonly<Record<CheckKind, string>> = {
   config: 'Check prometheus.yml files, and the rule files that they name',
@@ -26,9 +26,15 @@ const checkDescriptions: Readonly<Record<CheckKind, string>> = {
 const previewDescription =
   'Also show what retention and downsampling would remove from the cluster of this node. Requires --web.enable-admin-api.';
 
-const lookbackOption = ['--query.lookback-delta <duration>', 'The limit for --lint=too-long-scrape-interval; default: 5m.', durationMs] as const;
+const lookbackOption = [
+  '--query.lookback-delta <duration>',
+  'The limit for --lint=too-long-scrape-interval; default: 5m.',
+  durationMs,
+] as const;
 
-interface CheckValues extends Partial<QueriedNodeValues>, Pick<CheckOptions, 'lint' | 'lintFatal' | 'agent' | 'ignoreUnknownFields'> {
+interface CheckValues
+  extends Partial<QueriedNodeValues>,
+    Pick<CheckOptions, 'lint' | 'lintFatal' | 'agent' | 'ignoreUnknownFields'> {
   readonly 'query.lookbackDelta'?: number;
   readonly syntaxOnly?: boolean;
   readonly compat: '3.5' | 'latest';
@@ -39,7 +45,7 @@ export function register(program: Command, cli: Cli, run: typeof runCheck = runC
   const check = program
     .command('check')
     .description('Validate configuration files; exits with 1 if one is invalid')
-.option(...lookbackOption);
+    .option(...lookbackOption);
   for (const kind of Object.keys(checkDescriptions) as CheckKind[]) {
     const command = check
       .command(kind)
@@ -61,7 +67,8 @@ export function register(program: Command, cli: Cli, run: typeof runCheck = runC
       )
       .action(async (files: readonly string[], values: CheckValues) => {
         for (const name of values.lint ?? [])
-          if (!['all', 'none', '', ...lintNames].includes(name)) cli.out(`WARNING: unknown lint option: "${name}"\n`);
+          if (!['all', 'none', '', ...lintNames].includes(name))
+            cli.out(`WARNING: unknown lint option: "${name}"\n`);
         const options = optionsOf({ ...check.opts(), ...values });
         const exitCode = await run(kind, files.length > 0 ? files : [standardInput], options, cli);
         cli.setExitCode(exitCode);
@@ -75,7 +82,8 @@ export function register(program: Command, cli: Cli, run: typeof runCheck = runC
         });
       });
     if (kind === 'policy') command.option(urlOption[0], previewDescription).option(...httpConfigOption);
-    if (kind === 'config') command.option('--agent', 'Check the configuration for agent mode.').option(...lookbackOption);
+    if (kind === 'config')
+      command.option('--agent', 'Check the configuration for agent mode.').option(...lookbackOption);
     if (kind === 'config' || kind === 'rules') addLintOptions(command);
   }
   addOtherChecks(check, cli);
@@ -96,7 +104,11 @@ function optionsOf(values: CheckValues): CheckOptions {
 
 function addLintOptions(command: Command): void {
   command
-    .option('--lint <checks>', `Comma-separated lint checks: all, none, ${lintNames.join(', ')}; default: duplicate-rules.`, (text) => text.split(','))
+    .option(
+      '--lint <checks>',
+      `Comma-separated lint checks: all, none, ${lintNames.join(', ')}; default: duplicate-rules.`,
+      (text) => text.split(','),
+    )
     .option('--lint-fatal', 'Exit with 3 if a lint check fails.')
     .addOption(new Option('--no-lint-fatal').hideHelp())
     .option('--ignore-unknown-fields', 'Allow unknown fields in rule files.');
@@ -108,14 +120,18 @@ function addOtherChecks(check: Command, cli: Cli): void {
     .description('Lint the metrics on standard input; exits with 3 if one breaks a convention')
     .option('--extended', 'Also print the number of series of each metric.')
     .addOption(new Option('--lint <checks>', 'Lint checks to apply.').choices(['all', 'none']).default('all'))
-    .action(async (options: MetricsOptions) => cli.setExitCode(checkMetrics(await buffer(process.stdin), options, cli)));
+    .action(async (options: MetricsOptions) =>
+      cli.setExitCode(checkMetrics(await buffer(process.stdin), options, cli)),
+    );
   for (const state of ['healthy', 'ready'])
     check
       .command(state)
       .description(`Check that a node is ${state}`)
       .option(...urlOption)
       .option(...httpConfigOption)
-      .action(async (values: QueriedNodeValues) => cli.setExitCode(await checkProbe(`/-/${state}`, queriedNode(values), cli)));
+      .action(async (values: QueriedNodeValues) =>
+        cli.setExitCode(await checkProbe(`/-/${state}`, queriedNode(values), cli)),
+      );
   check
     .command('dashboards')
     .description('List the features of Grafana dashboards that the UI does not show')

@@ -21,7 +21,10 @@ export function lintJobs({ scrapeConfigs }: PrometheusConfig, options: LintOptio
   if (!isOn('too-long-scrape-interval', options) || lookbackDeltaMs <= 0) return [];
   return scrapeConfigs
     .filter((job) => job.scrapeIntervalMs >= lookbackDeltaMs)
-    .map((job) => `too long scrape interval found, data point will be marked as stale - job: ${job.jobName}, interval: ${formatDuration(job.scrapeIntervalMs)}`);
+    .map(
+      (job) =>
+        `too long scrape interval found, data point will be marked as stale - job: ${job.jobName}, interval: ${formatDuration(job.scrapeIntervalMs)}`,
+    );
 }
 
 export function lintRules(groups: readonly GroupDefinition[], options: LintOptions): string[] {
@@ -30,7 +33,9 @@ export function lintRules(groups: readonly GroupDefinition[], options: LintOptio
   const repeated = new Set<string>();
   for (const group of groups) {
     for (const { alert, record, labels } of group.rules) {
-      const lines = [...Labels.fromRecord({ ...group.labels, ...labels })].map(([name, value]) => `\t${name}: ${value}\n`);
+      const lines = [...Labels.fromRecord({ ...group.labels, ...labels })].map(
+        ([name, value]) => `\t${name}: ${value}\n`,
+      );
       const text = `Metric: ${alert || record}\nLabel(s):\n${lines.join('')}`;
       // The results of two tenants differ by the tenant label.
       const key = `${group.tenant ?? ''}\n${text}`;
@@ -39,5 +44,7 @@ export function lintRules(groups: readonly GroupDefinition[], options: LintOptio
     }
   }
   if (repeated.size === 0) return [];
-  return [`lint error ${repeated.size} duplicate rule(s) found.\n${[...repeated].sort().join('')}Might cause inconsistency while recording expressions`];
+  return [
+    `lint error ${repeated.size} duplicate rule(s) found.\n${[...repeated].sort().join('')}Might cause inconsistency while recording expressions`,
+  ];
 }

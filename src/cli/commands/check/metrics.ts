@@ -11,11 +11,20 @@ export interface MetricsOptions {
 
 /** Each base unit, and then the units that it should replace. */
 const units: readonly (readonly string[])[] = [
-  ['amperes'], ['bytes', 'bits'], ['celsius', 'fahrenheit', 'rankine'], ['grams', 'ounces', 'pounds'], ['joules', 'calories'], ['kelvin', 'kelvins'],
-  ['meters', 'inches', 'miles', 'yards'], ['metres'], ['seconds', 'minutes', 'hours', 'days', 'weeks'], ['volts'],
+  ['amperes'],
+  ['bytes', 'bits'],
+  ['celsius', 'fahrenheit', 'rankine'],
+  ['grams', 'ounces', 'pounds'],
+  ['joules', 'calories'],
+  ['kelvin', 'kelvins'],
+  ['meters', 'inches', 'miles', 'yards'],
+  ['metres'],
+  ['seconds', 'minutes', 'hours', 'days', 'weeks'],
+  ['volts'],
 ];
 /** "mibi" is promtool's spelling. */
-const unitPrefix = /^(pico|nano|micro|milli|centi|deci|deca|hecto|kilo|mega|giga|tera|peta|(ki|mi|gi|te|pe)bi)/;
+const unitPrefix =
+  /^(pico|nano|micro|milli|centi|deci|deca|hecto|kilo|mega|giga|tera|peta|(ki|mi|gi|te|pe)bi)/;
 const abbreviation = /^([mun]?s|sec|[kmgtp]?b|[mhd])$/;
 const camelCase = /[a-z][A-Z]/;
 
@@ -33,7 +42,9 @@ export function checkMetrics(body: Buffer, { extended, lint }: MetricsOptions, o
     return 1;
   }
   const findings = (lint === 'none' ? [] : families).flatMap((family) =>
-    [...lintName(family), ...lintSuffix(family), ...lintLabels(family)].map((text) => `${family.name} ${text}\n`),
+    [...lintName(family), ...lintSuffix(family), ...lintLabels(family)].map(
+      (text) => `${family.name} ${text}\n`,
+    ),
   );
   output.error(findings.sort().join(''));
   if (extended) output.out(cardinalityTable(families));
@@ -48,9 +59,11 @@ function* lintName({ name, type, help }: ParsedFamily): Generator<string> {
     if (abbreviation.test(word)) yield 'metric names should not contain abbreviated units';
     if (word === type && type !== 'untyped') yield `metric name should not include type '${type}'`;
   }
-  const baseOf = (word: string): string | undefined => units.find((names) => names.includes(word.replace(unitPrefix, '')))?.[0];
+  const baseOf = (word: string): string | undefined =>
+    units.find((names) => names.includes(word.replace(unitPrefix, '')))?.[0];
   const unit = name.split('_').find(baseOf);
-  if (unit !== undefined && unit !== baseOf(unit)) yield `use base unit "${baseOf(unit)}" instead of "${unit}"`;
+  if (unit !== undefined && unit !== baseOf(unit))
+    yield `use base unit "${baseOf(unit)}" instead of "${unit}"`;
 }
 
 const suffixOwners: Readonly<Record<string, readonly string[]>> = {
@@ -59,7 +72,10 @@ const suffixOwners: Readonly<Record<string, readonly string[]>> = {
   _count: ['histogram', 'summary'],
   _sum: ['histogram', 'summary'],
 };
-const labelOwners = new Map([['le', 'histogram'], ['quantile', 'summary']]);
+const labelOwners = new Map([
+  ['le', 'histogram'],
+  ['quantile', 'summary'],
+]);
 
 function* lintSuffix({ name, type }: ParsedFamily): Generator<string> {
   if (type === 'counter' && !name.endsWith('_total')) yield 'counter metrics should have "_total" suffix';
@@ -97,7 +113,9 @@ function cardinalityTable(families: readonly ParsedFamily[]): string {
     `${name.padEnd(width + 4)}${String(series).padEnd(15)}${share.padEnd(14)}\n`;
   return [
     row('Metric', 'Cardinality', 'Percentage'),
-    ...counts.sort((a, b) => b.series - a.series).map(({ name, series }) => row(name, series, `${((100 * series) / total).toFixed(2)}%`)),
+    ...counts
+      .sort((a, b) => b.series - a.series)
+      .map(({ name, series }) => row(name, series, `${((100 * series) / total).toFixed(2)}%`)),
     row('Total', total, '100%'),
   ].join('');
 }

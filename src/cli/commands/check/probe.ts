@@ -9,7 +9,9 @@ const deadlineMs = 5_000;
 export async function checkProbe(path: string, node: QueriedNode, output: CliOutput): Promise<number> {
   try {
     const client = await ApiClient.open(node);
-    const { status, line } = await client.request({ method: 'GET', path, deadlineMs }).finally(() => client.close());
+    const { status, line } = await client
+      .request({ method: 'GET', path, deadlineMs })
+      .finally(() => client.close());
     if (status !== 200) throw new Error(`${path} returned HTTP status ${status}: ${line}`);
     output.error(`  SUCCESS: ${line}\n`);
     return 0;

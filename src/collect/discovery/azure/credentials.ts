@@ -12,7 +12,12 @@ export function resourceManagerTokens(config: AzureSdConfig): Tokens {
   });
 }
 
-function identityOf({ authenticationMethod, tenantId, clientId, clientSecret }: AzureSdConfig): AzureIdentity {
+function identityOf({
+  authenticationMethod,
+  tenantId,
+  clientId,
+  clientSecret,
+}: AzureSdConfig): AzureIdentity {
   switch (authenticationMethod) {
     case 'ManagedIdentity':
       return { managedIdentity: { clientId } };

@@ -40,7 +40,11 @@ class Ec2Lister implements Lister {
     const parameters = { MaxResults: String(pageSize), ...filterParameters(this.#config.filters) };
     this.#zoneIds ??= await this.#readZoneIds(signal);
     return allPages(async (token) => {
-      const page = await this.#api.query<InstancesPage>('DescribeInstances', token ? { ...parameters, NextToken: token } : parameters, signal);
+      const page = await this.#api.query<InstancesPage>(
+        'DescribeInstances',
+        token ? { ...parameters, NextToken: token } : parameters,
+        signal,
+      );
       return { items: this.#objectsOf(page, await this.#api.region(signal)), next: page.nextToken };
     }).catch((error: unknown) => {
       this.#api.reset();

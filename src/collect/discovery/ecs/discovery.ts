@@ -10,7 +10,15 @@ import { ApiError } from '../errors.ts';
 import { type ListedObject, pollingDiscovery } from '../polling.ts';
 import type { DiscoveryDeps } from '../refresh.ts';
 import type { Discovery } from '../target_group.ts';
-import { type Cluster, interfaceOf, type Service, type Surroundings, serviceNameOf, type Task, taskMeta } from './labels.ts';
+import {
+  type Cluster,
+  interfaceOf,
+  type Service,
+  type Surroundings,
+  serviceNameOf,
+  type Task,
+  taskMeta,
+} from './labels.ts';
 
 const concurrencyDefault = 20;
 const waitingMax = 100_000;
@@ -35,13 +43,13 @@ export function createEcsDiscovery(config: AwsServiceSdConfig, deps: DiscoveryDe
         const signal = AbortSignal.any([stop, ended.signal]);
         setMaxListeners(0, signal);
         try {
- return await new Refresh(config, ecs, ec2, signal).tasks();
- } catch (error) {
- ended.abort();
- ecs.reset();
- ec2.reset();
- throw error;
- }
+          return await new Refresh(config, ecs, ec2, signal).tasks();
+        } catch (error) {
+          ended.abort();
+          ecs.reset();
+          ec2.reset();
+          throw error;
+        }
       },
     };
   });
@@ -70,7 +78,9 @@ class Refresh {
     const named = this.#config.clusters;
     const ids = named.length > 0 ? named : await this.#list('ListClusters', 'clusterArns');
     const clusters = await this.#describe<Cluster>('DescribeClusters', 'clusters', ids);
-    const missing = named.find((id) => !clusters.some((one) => [one.clusterArn, one.clusterName].includes(id)));
+    const missing = named.find(
+      (id) => !clusters.some((one) => [one.clusterArn, one.clusterName].includes(id)),
+    );
     if (missing !== undefined) throw new ApiError(0, `the ECS cluster "${missing}" does not exist`);
     return (await Promise.all(clusters.map((cluster) => this.#tasksOf(cluster)))).flat();
   }
@@ -85,7 +95,12 @@ class Refresh {
       this.#hosts(tasks, clusterArn),
       this.#publicIps(tasks),
     ]);
-    const around = { cluster, services: new Map(services.map((one) => [one.serviceName, one])), hosts, publicIps };
+    const around = {
+      cluster,
+      services: new Map(services.map((one) => [one.serviceName, one])),
+      hosts,
+      publicIps,
+    };
     return tasks.flatMap((task) => {
       const meta = taskMeta(task, around, this.#config.port);
       return meta === undefined ? [] : { id: task.taskArn, targets: [{ ...meta, region }] };
@@ -95,13 +110,22 @@ class Refresh {
   async #hosts(tasks: readonly Task[], cluster: string): Promise<Surroundings['hosts']> {
     const arns = tasks.map((task) => task.containerInstanceArn);
     const hosts = await this.#describe<{ containerInstanceArn: string; ec2InstanceId: string }>(
-      'DescribeContainerInstances', 'containerInstances', arns, cluster);
+      'DescribeContainerInstances',
+      'containerInstances',
+      arns,
+      cluster,
+    );
     const ids = hosts.map((host) => host.ec2InstanceId);
     const instances = (await this.#find<InstancesPage>('DescribeInstances', 'instance-id', ids))
       .flatMap((page) => itemsOf(page.reservationSet))
       .flatMap((reservation) => itemsOf(reservation.instancesSet));
     const byId = new Map(instances.map((one) => [one.instanceId, one]));
-    return new Map(hosts.map(({ containerInstanceArn, ec2InstanceId: instanceId }) => [containerInstanceArn, byId.get(instanceId) ?? { instanceId }]));
+    return new Map(
+      hosts.map(({ containerInstanceArn, ec2InstanceId: instanceId }) => [
+        containerInstanceArn,
+        byId.get(instanceId) ?? { instanceId },
+      ]),
+    );
   }
 
   async #publicIps(tasks: readonly Task[]): Promise<Surroundings['publicIps']> {
@@ -116,13 +140,19 @@ class Refresh {
     return inBatches(ids, batchSize, async (values) => {
       const parameters = filterParameters([{ name, values }]);
       // The copy keeps label values from retaining the whole response, of which they are slices.
-      return structuredClone(await this.#limited(() => this.#ec2.query<Page>(action, parameters, this.#signal)));
+      return structuredClone(
+        await this.#limited(() => this.#ec2.query<Page>(action, parameters, this.#signal)),
+      );
     });
   }
 
   #list(action: string, field: string, cluster?: string): Promise<string[]> {
     return allPages(async (token) => {
-      const page = await this.#call(action, { cluster, maxResults: batchSize, nextToken: token || undefined });
+      const page = await this.#call(action, {
+        cluster,
+        maxResults: batchSize,
+        nextToken: token || undefined,
+      });
       return { items: listIn<string>(page, field), next: page.nextToken };
     });
   }
@@ -136,7 +166,9 @@ class Refresh {
   }
 
   #call(action: string, input: object): Promise<{ nextToken?: string }> {
-    return this.#limited(() => this.#ecs.json(`AmazonEC2ContainerServiceV20141113.${action}`, input, this.#signal));
+    return this.#limited(() =>
+      this.#ecs.json(`AmazonEC2ContainerServiceV20141113.${action}`, input, this.#signal),
+    );
   }
 
   async #limited<T>(request: () => Promise<T>): Promise<T> {

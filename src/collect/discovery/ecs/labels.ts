@@ -56,7 +56,11 @@ const tagsOf = (owner: string, tags: Tagged['tags'] = []): Meta =>
   tagMeta(`tag_${owner}_`, Object.fromEntries(tags.map(({ key, value }) => [key, value])));
 
 /** Undefined while the task has no address. */
-export function taskMeta(task: Task, { cluster, services, hosts, publicIps }: Surroundings, port: number): Meta | undefined {
+export function taskMeta(
+  task: Task,
+  { cluster, services, hosts, publicIps }: Surroundings,
+  port: number,
+): Meta | undefined {
   const own = interfaceOf(task);
   const host = hosts.get(task.containerInstanceArn);
   const service = services.get(serviceNameOf(task));

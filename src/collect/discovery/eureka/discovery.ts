@@ -6,7 +6,10 @@ import type { DiscoveryDeps } from '../refresh.ts';
 import type { Discovery } from '../target_group.ts';
 
 export function createEurekaDiscovery(config: EurekaSdConfig, deps: DiscoveryDeps): Discovery {
-  const request = { url: `${config.server.replace(/\/+$/, '')}/apps`, headers: { accept: 'application/xml' } };
+  const request = {
+    url: `${config.server.replace(/\/+$/, '')}/apps`,
+    headers: { accept: 'application/xml' },
+  };
   return pollingDiscovery(config, deps, (api) => ({
     async list(signal) {
       const { instancesIn } = await import('./xml.ts');

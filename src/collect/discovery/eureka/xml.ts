@@ -45,7 +45,8 @@ export function* instancesIn(text: string): Generator<ListedObject> {
   // A truncated list would drop targets.
   if (!/<\/applications>$|<applications\s*\/>$/.test(text.trimEnd().slice(-100)))
     throw new ApiError(0, 'the response is not a complete XML list of Eureka applications');
-  const applications: { name?: string; instance?: string[] }[] = listParser.parse(text).applications?.application ?? [];
+  const applications: { name?: string; instance?: string[] }[] =
+    listParser.parse(text).applications?.application ?? [];
   for (const { name, instance = [] } of applications) {
     for (const inner of instance) {
       const meta = instanceMeta(instanceParser.parse(`<instance>${inner}</instance>`).instance);
@@ -64,7 +65,9 @@ function instanceMeta(instance: Instance): Meta {
   return {
     __address__: hostPort(hostName, port?.number ?? 80),
     instance: instance.instanceId,
-    ...Object.fromEntries(Object.entries(textElements).map(([label, element]) => [`app_instance_${label}`, instance[element]])),
+    ...Object.fromEntries(
+      Object.entries(textElements).map(([label, element]) => [`app_instance_${label}`, instance[element]]),
+    ),
     app_instance_country_id: Number(instance.countryId ?? 0),
     app_instance_port: port?.number,
     app_instance_port_enabled: port?.isEnabled,
@@ -84,5 +87,7 @@ function portOf(port: Port | undefined): { number: number; isEnabled: boolean } 
 /** As in Prometheus, a value is the element's inner XML, whose entities are not decoded. */
 function metadataOf(inner = ''): Record<string, string> {
   const elements = inner.matchAll(/<([^\s/<>]+)(?:\s[^<>]*)?(?<!\/)>(.*?)<\/\1>/gs);
-  return Object.fromEntries(Array.from(elements, ([, name = '', value = '']) => [name.replace(/^[^:]*:/, ''), value]));
+  return Object.fromEntries(
+    Array.from(elements, ([, name = '', value = '']) => [name.replace(/^[^:]*:/, ''), value]),
+  );
 }
