@@ -4,6 +4,7 @@ import {
   type BatchQueryFunc,
   type Confinement,
   PartialDataError,
+  PartialWriteError,
   type PlannedRead,
   type QueryResponse,
   ResultsRefusedError,
@@ -22,8 +23,9 @@ import {
   type QuerySpec,
   type VectorResult,
 } from '../../query/serving/index.ts';
-import type { Router } from '../../storage/ingest/index.ts';
+import { type IngestOutcome, noVerdict, type Router } from '../../storage/ingest/index.ts';
 import type { ClusterView } from '../../storage/shards/index.ts';
+import { SampleVerdict } from '../../storage/tsdb/index.ts';
 import { QueryAccounting, type Turn } from '../query/query_accounting.ts';
 import type { QueryActivity } from '../query/query_activity.ts';
 import { FullDisks } from './full_disks.ts';
@@ -218,15 +220,21 @@ export class RuleSources {
   /** Rejects if samples could not be stored or hit a limit. Other rejections are the rule's fault, and only logged. */
   async #append(batch: WriteBatch, origin: { readonly isRuleResult: boolean }): Promise<void> {
     const outcome = await this.#deps.router.ingest(batch, origin);
-    const { unavailable, unavailableReason, limited, firstError } = outcome;
-    if (limited > 0 && unavailable === 0) throw new ResultsRefusedError(firstError ?? 'new series refused');
-    if (firstError !== undefined)
+    const { unavailable, limited, firstError } = outcome;
+    if (firstError !== undefined && (limited === 0 || unavailable > 0))
       this.#deps.log.warn({ reason: firstError }, 'Some rule results were rejected by storage');
-    if (unavailable > 0) {
-      throw new CodedError(
-        'unavailable',
-        `${unavailable} samples were not stored: ${unavailableReason ?? ''}`,
-      );
-    }
+    if (limited + unavailable > 0) throw new PartialWriteError((from, to) => writeError(outcome, from, to));
   }
+}
+
+function writeError(outcome: IngestOutcome, from: number, to: number): Error | undefined {
+  const { verdicts, unavailableReason = '', firstError = 'new series refused' } = outcome;
+  const count = (verdict: number): number | undefined =>
+    verdicts?.subarray(from, to).filter((one) => one === verdict).length;
+  const unavailable = count(noVerdict) ?? outcome.unavailable;
+  if (unavailable > 0)
+    return new CodedError('unavailable', `${unavailable} samples were not stored: ${unavailableReason}`);
+  return (count(SampleVerdict.limited) ?? outcome.limited) > 0
+    ? new ResultsRefusedError(firstError)
+    : undefined;
 }

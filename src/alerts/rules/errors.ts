@@ -42,6 +42,18 @@ export class ResultsRefusedError extends CodedError {
   }
 }
 
+/** Some samples of a batch were not stored. */
+export class PartialWriteError extends CodedError {
+  override readonly name = 'PartialWriteError';
+  /** The error of a range of the batch's samples, if they have one. */
+  readonly errorOf: (from: number, to: number) => Error | undefined;
+
+  constructor(errorOf: PartialWriteError['errorOf']) {
+    super('partial_write', 'some rule results were not stored');
+    this.errorOf = errorOf;
+  }
+}
+
 /** The rule's query could not see all data; the rule keeps its state. */
 export class PartialDataError extends CodedError {
   override readonly name = 'PartialDataError';

@@ -1,16 +1,16 @@
 /**
- * A rule group. It evaluates its rules in order at one timestamp, writes each result before the next rule runs, marks
- * vanished series stale, and sends alerts. It has no timers and does no scheduling of its own: the caller gets the next
- * slot and calls `evaluate`.
+ * A rule group. It evaluates its rules in order at one timestamp, marks vanished series stale, and sends alerts. Rules that were
+ * read together are written together, before the next query. It has no timers and does no scheduling of its own: the caller gets
+ * the next slot and calls `evaluate`.
  */
 
-import { type Clock, errorText, type Logger, predecessors, runPaced } from '../../lib/base/index.ts';
+import { type Clock, errorText, type Logger, predecessors } from '../../lib/base/index.ts';
 import type { KnownGap } from '../../lib/model/index.ts';
 import { type Alert, isUnconfirmed, shiftAlert } from './alert.ts';
 import { AlertingRule, type EvaluationContext } from './alerting_rule.ts';
 import type { RuleGroupConfig } from './config.ts';
 import { confiner } from './confinement.ts';
-import { PartialDataError, ResultsRefusedError, RuleSuspendedError } from './errors.ts';
+import { PartialDataError, RuleSuspendedError } from './errors.ts';
 import { forgetGroup, type RuleMetrics } from './metrics.ts';
 import { MissedSteps } from './missed_steps.ts';
 import { type OutgoingOptions, postedAlert } from './outgoing.ts';
@@ -18,9 +18,9 @@ import { type BatchDeps, metricsWritten, QueryBatches } from './query_batches.ts
 import { RecordingRule } from './recording_rule.ts';
 import { alertsWithRefusedInputs, type RefusedInputs } from './refused_inputs.ts';
 import { type RestoreOptions, restoreForState } from './restore.ts';
+import { ResultWriter } from './result_writer.ts';
 import { resumeAfterJump, resumeRule } from './resume.ts';
 import type { Rule } from './rule.ts';
-import { RuleOutput } from './rule_output.ts';
 import { type GroupSchedule, nextSlot, scheduleOf } from './schedule.ts';
 import type { SharedGroupState } from './shared_state.ts';
 import { StepGaps } from './step_gaps.ts';
@@ -78,6 +78,26 @@ export interface RuleGroupDeps
   readonly metrics?: RuleMetrics;
 }
 
+/** One evaluation of the group. */
+interface Step {
+  readonly slotMs: number;
+  readonly signal: AbortSignal;
+  readonly round: Round;
+  readonly sends: Promise<void>[];
+  /** The rules whose results wait to be written. */
+  readonly unwritten: RuleRun[];
+  samplesWritten: number;
+}
+
+/** One rule's part in a step. */
+interface RuleRun {
+  readonly index: number;
+  readonly rule: Rule;
+  readonly wasFailing: boolean;
+  samples: readonly VectorSample[];
+  durationMs: number;
+}
+
 /** Evaluations before the `for` state is restored: scrapes and recording rules must have caught up. */
 const evaluationsBeforeRestore = 2;
 /** Attempts to restore from incomplete data before the rule continues without its state. */
@@ -97,7 +117,7 @@ export class RuleGroup {
   readonly rules: readonly Rule[];
   readonly #options: RuleGroupOptions;
   readonly #deps: RuleGroupDeps;
-  readonly #outputs: RuleOutput[];
+  readonly #writer: ResultWriter;
   #lastSlotMs: number | undefined;
   #evaluations = 0;
   #restoreAttempts = 0;
@@ -132,7 +152,7 @@ export class RuleGroup {
         : new AlertingRule({ config: rule, ...ofGroup, charactersMax, externalLabels, externalUrl }),
     );
     for (const rule of this.alertingRules) rule.restored = !this.#restorePending;
-    this.#outputs = this.rules.map(() => RuleOutput.none);
+    this.#writer = new ResultWriter(deps.append, deps.clock);
     this.#publishMetrics();
     this.#gaps = new StepGaps({
       intervalMs: this.schedule.intervalMs,
@@ -171,7 +191,9 @@ export class RuleGroup {
       inputs,
       evaluate: (rule, slotMs, signal) => this.#evaluateMissed(rule, slotMs, signal),
       write: async (rule, samples, slotMs, signal) => {
-        await this.#write(this.rules.indexOf(rule), samples, slotMs, signal);
+        const errors = await this.#writer.write([{ rule, samples }], slotMs - this.queryOffsetMs, signal);
+        if (errors.has(rule)) throw errors.get(rule);
+        await this.#stored(this.rules.indexOf(rule), samples, slotMs);
         this.#gaps.filled(rule, slotMs, samples);
         metrics?.backfilled.inc({ rule_group: this.key });
       },
@@ -278,14 +300,7 @@ export class RuleGroup {
     await this.takeOver().catch(() => undefined);
     await this.#missedSteps?.catchUp(slotMs, signal);
     const stepStartMs = this.#deps.clock.monotonicMs();
-    const sends: Promise<void>[] = [];
-    const round: Round = { group: this, written: [] };
-    let samples = 0;
-    for (const [i, rule] of this.rules.entries()) {
-      signal.throwIfAborted();
-      samples += await this.#evaluateRule(i, rule, slotMs, signal, sends, round);
-      round.written.push(...metricsWritten(rule));
-    }
+    const { sends, samplesWritten } = await this.#evaluateRules(slotMs, signal);
     this.#missedSteps?.evaluated(this.#deps.clock.monotonicMs() - stepStartMs);
     await Promise.all(sends);
     await this.#gaps.confirm(slotMs, (rule, filledMs) => this.#evaluateMissed(rule, filledMs, signal));
@@ -295,7 +310,7 @@ export class RuleGroup {
     this.evaluationDurationMs = this.#deps.clock.monotonicMs() - startMs;
     if (this.evaluationDurationMs <= this.schedule.intervalMs) this.#busySinceMs = undefined;
     const group = { rule_group: this.key };
-    this.#deps.metrics?.lastSamples.set(group, samples);
+    this.#deps.metrics?.lastSamples.set(group, samplesWritten);
     this.#deps.metrics?.groupDuration.observe(this.evaluationDurationMs / 1000);
     this.#deps.metrics?.lastDuration.set(group, this.evaluationDurationMs / 1000);
     this.#deps.metrics?.lastEvaluation.set(group, this.lastEvaluationMs / 1000);
@@ -312,77 +327,129 @@ export class RuleGroup {
     return missed;
   }
 
-  async #evaluateRule(
-    index: number,
-    rule: Rule,
-    slotMs: number,
-    signal: AbortSignal,
-    sends: Promise<void>[],
-    round: Round,
-  ): Promise<number> {
-    const { clock, metrics, log } = this.#deps;
+  async #evaluateRules(slotMs: number, signal: AbortSignal): Promise<Step> {
+    const round: Round = { group: this, written: [] };
+    const step: Step = { slotMs, signal, round, sends: [], unwritten: [], samplesWritten: 0 };
+    for (const [i, rule] of this.rules.entries()) {
+      signal.throwIfAborted();
+      await this.#evaluateRule(i, rule, step);
+      round.written.push(...metricsWritten(rule));
+      if (this.#batches?.isRead(i + 1) !== true) await this.#writeResults(step);
+    }
+    return step;
+  }
+
+  async #evaluateRule(index: number, rule: Rule, step: Step): Promise<void> {
+    const { clock, metrics } = this.#deps;
+    const { slotMs, signal, round } = step;
     const batched = await this.#batches?.take(index, slotMs - this.queryOffsetMs, signal, round);
     const startMs = clock.monotonicMs() - (batched?.durationMs ?? 0);
     rule.status.lastEvaluationMs = clock.nowMs();
-    // Logged when a rule starts and stops failing. In between, its health and the metrics show it.
-    const wasFailing = rule.status.health === 'err';
+    const run: RuleRun = {
+      index,
+      rule,
+      wasFailing: rule.status.health === 'err',
+      samples: [],
+      durationMs: 0,
+    };
     metrics?.evaluations.inc({ rule_group: this.key });
-    let written = 0;
     try {
       await this.#prepare(rule, slotMs, signal);
       const reason = this.#partialData === 'hold' ? this.#deps.holdReason?.(rule.type) : undefined;
       if (reason !== undefined) throw new PartialDataError([reason]);
-      let samples = await rule.evaluate(this.#ruleContext(index, batched?.answer, slotMs, signal, round));
+      run.samples = await rule.evaluate(this.#ruleContext(index, batched?.answer, step));
       // The rule may read its own earlier steps.
       if (rule instanceof RecordingRule && (await this.#missedSteps?.catchUpRule(rule, slotMs, signal)))
-        samples = await rule.evaluate(this.#context(slotMs, signal));
+        run.samples = await rule.evaluate(this.#context(slotMs, signal));
       rule.status.succeed();
-      if (rule instanceof AlertingRule) this.#send(rule, slotMs, sends);
+      if (rule instanceof AlertingRule) this.#send(rule, step);
+      run.durationMs = clock.monotonicMs() - startMs;
       // Staleness markers would hide the state that is still to be restored.
-      if (rule instanceof RecordingRule || rule.restored) await this.#write(index, samples, slotMs, signal);
-      if (rule instanceof RecordingRule) this.#missedSteps?.written(rule, slotMs);
-      written = samples.length;
-      rule.status.failures = 0;
-      if (wasFailing) log.info({ group: this.config.name, rule: rule.name }, 'Rule evaluation recovered');
+      if (rule instanceof RecordingRule || rule.restored) step.unwritten.push(run);
+      else this.#succeeded(run, step);
     } catch (error) {
-      signal.throwIfAborted();
-      rule.status.fail(errorText(error));
-      rule.status.failures++;
-      if (rule instanceof RecordingRule) this.#missedSteps?.failed(rule, slotMs, error);
-      if (error instanceof PartialDataError || error instanceof RuleSuspendedError) {
-        metrics?.held.inc({ rule_group: this.key });
-        // Held alerts are still sent, or the receiver would consider them resolved.
-        if (rule instanceof AlertingRule) this.#send(rule, slotMs, sends);
-      } else {
-        metrics?.evaluationFailures.inc({ rule_group: this.key });
-      }
-      if (!wasFailing) {
-        log.warn(
-          { group: this.config.name, file: this.config.file, rule: rule.name, err: error },
-          'Evaluating rule failed',
-        );
-      }
+      run.durationMs = clock.monotonicMs() - startMs;
+      this.#failed(run, error, step);
     }
-    const durationMs = clock.monotonicMs() - startMs;
-    rule.status.evaluationDurationMs = durationMs;
-    metrics?.evaluationDuration.observe(durationMs / 1000);
-    return written;
   }
 
-  /** The first query of an evaluation is the rule's own; later ones come from its templates. */
-  #ruleContext(
-    index: number,
-    batched: QueryResponse | undefined,
-    slotMs: number,
-    signal: AbortSignal,
-    round: Round,
-  ): EvaluationContext {
+  /** Rejects only when aborted. */
+  async #writeResults(step: Step): Promise<void> {
+    const { clock } = this.#deps;
+    const runs = step.unwritten.splice(0);
+    const startMs = clock.monotonicMs();
+    const errors = await this.#writer.write(runs, step.slotMs - this.queryOffsetMs, step.signal);
+    const shareMs = (clock.monotonicMs() - startMs) / runs.length;
+    for (const run of runs) {
+      run.durationMs += shareMs;
+      if (errors.has(run.rule)) {
+        // A batch reports only the first limit that it exceeds, which may be another rule's.
+        this.#batches?.isolate(run.index);
+        this.#failed(run, errors.get(run.rule), step);
+      } else {
+        await this.#stored(run.index, run.samples, step.slotMs);
+        this.#succeeded(run, step);
+      }
+    }
+  }
+
+  async #stored(index: number, samples: readonly VectorSample[], slotMs: number): Promise<void> {
+    this.#gaps.written(this.rules[index] as Rule, slotMs, samples);
+    const marking = this.#deps.onStored?.(index, slotMs - this.queryOffsetMs);
+    // Later rules of the group must not read series that have ended.
+    if (marking !== undefined && this.rules[index] instanceof RecordingRule) await marking;
+  }
+
+  #succeeded({ rule, samples, wasFailing, durationMs }: RuleRun, step: Step): void {
+    if (rule instanceof RecordingRule) this.#missedSteps?.written(rule, step.slotMs);
+    step.samplesWritten += samples.length;
+    rule.status.failures = 0;
+    if (wasFailing)
+      this.#deps.log.info({ group: this.config.name, rule: rule.name }, 'Rule evaluation recovered');
+    this.#noteDuration(rule, durationMs);
+  }
+
+  /** Throws when aborted. */
+  #failed({ rule, wasFailing, durationMs }: RuleRun, error: unknown, step: Step): void {
+    const { metrics, log } = this.#deps;
+    step.signal.throwIfAborted();
+    rule.status.fail(errorText(error));
+    rule.status.failures++;
+    if (rule instanceof RecordingRule) this.#missedSteps?.failed(rule, step.slotMs, error);
+    if (error instanceof PartialDataError || error instanceof RuleSuspendedError) {
+      metrics?.held.inc({ rule_group: this.key });
+      // Held alerts are still sent, or the receiver would consider them resolved.
+      if (rule instanceof AlertingRule) this.#send(rule, step);
+    } else {
+      metrics?.evaluationFailures.inc({ rule_group: this.key });
+    }
+    // Logged when a rule starts and stops failing. In between, its health and the metrics show it.
+    if (!wasFailing) {
+      log.warn(
+        { group: this.config.name, file: this.config.file, rule: rule.name, err: error },
+        'Evaluating rule failed',
+      );
+    }
+    this.#noteDuration(rule, durationMs);
+  }
+
+  #noteDuration(rule: Rule, durationMs: number): void {
+    rule.status.evaluationDurationMs = durationMs;
+    this.#deps.metrics?.evaluationDuration.observe(durationMs / 1000);
+  }
+
+  /** The first query of an evaluation is the rule's own. Later ones come from its templates, and may read any earlier result. */
+  #ruleContext(index: number, batched: QueryResponse | undefined, step: Step): EvaluationContext {
+    const { slotMs, signal, round } = step;
     const context = this.#context(slotMs, signal);
     let isFirst = true;
     return {
       ...context,
       query: async (expr, timeMs, querySignal) => {
-        if (!isFirst) return context.query(expr, timeMs, querySignal);
+        if (!isFirst) {
+          await this.#writeResults(step);
+          return context.query(expr, timeMs, querySignal);
+        }
         isFirst = false;
         const answer = batched ?? (await this.#deps.query(expr, timeMs, querySignal, this.config, round));
         this.#batches?.answered(index, answer);
@@ -437,41 +504,7 @@ export class RuleGroup {
     };
   }
 
-  /** Writes a rule's samples, and stale markers for the series that it no longer has. */
-  async #write(
-    index: number,
-    samples: readonly VectorSample[],
-    slotMs: number,
-    signal: AbortSignal,
-  ): Promise<void> {
-    const timestampMs = slotMs - this.queryOffsetMs;
-    if (samples.length > 0 || this.#outputs[index]?.liveCount !== 0)
-      await this.#append(index, samples, timestampMs, signal);
-    this.#gaps.written(this.rules[index] as Rule, slotMs, samples);
-    const marking = this.#deps.onStored?.(index, timestampMs);
-    // Later rules of the group must not read series that have ended.
-    if (marking !== undefined && this.rules[index] instanceof RecordingRule) await marking;
-  }
-
-  async #append(
-    index: number,
-    samples: readonly VectorSample[],
-    timestampMs: number,
-    signal: AbortSignal,
-  ): Promise<void> {
-    const steps = (this.#outputs[index] as RuleOutput).next(samples, timestampMs);
-    const { batch, output } = await runPaced(steps, { clock: this.#deps.clock, signal });
-    try {
-      await this.#deps.append(batch);
-    } catch (error) {
-      // The other results are stored, and need staleness markers when they end.
-      if (error instanceof ResultsRefusedError) this.#outputs[index] = output;
-      throw error;
-    }
-    this.#outputs[index] = output;
-  }
-
-  #send(rule: AlertingRule, slotMs: number, sends: Promise<void>[]): void {
+  #send(rule: AlertingRule, { slotMs, sends }: Step): void {
     sends.push(this.#saveAndPost(rule, slotMs));
   }
 

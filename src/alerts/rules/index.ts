@@ -22,6 +22,7 @@ export {
   DuplicateAlertLabelsError,
   DuplicateRecordingLabelsError,
   PartialDataError,
+  PartialWriteError,
   ResultsRefusedError,
   RuleLimitError,
 } from './errors.ts';

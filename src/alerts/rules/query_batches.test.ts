@@ -1,6 +1,9 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
+import type { WriteBatch } from '../../lib/model/index.ts';
 import type { RuleConfig } from './config.ts';
+import { PartialWriteError, ResultsRefusedError } from './errors.ts';
+import type { RuleGroupDeps } from './group.ts';
 import { groupConfig, RuleWorld, ruleConfig, vector } from './testing/world.ts';
 import type { BatchQueryFunc, QueryResponse } from './types.ts';
 
@@ -54,8 +57,8 @@ test('rules share a request from their first evaluation on, and still see what e
     { alert: 'E', expr: 'b' },
     { alert: 'F', expr: 'large' },
   ]);
-  assert.equal(await next(), '[a none] write [r] write [ALERTS] write [any b large] write write write');
-  assert.equal(await next(), '[a none?] write [r] write [ALERTS] write [any b] write write large write');
+  assert.equal(await next(), '[a none] write [r] write [ALERTS] write [any b large] write');
+  assert.equal(await next(), '[a none?] write [r] write [ALERTS] write [any b] write large write');
 });
 
 test("queries that a batch did not evaluate run alone, as do templates' queries", async () => {
@@ -77,4 +80,73 @@ test('an incomplete answer from a batch holds the rule', async () => {
   await next();
   assert.equal(await next(), '[a]');
   assert.deepEqual([group.alertingRules[0]?.state, group.rules[0]?.status.health], ['firing', 'err']);
+});
+
+test("a template's query sees the results of the earlier rules of its batch", async () => {
+  const { next } = setUp([
+    { record: 'r', expr: 'a' },
+    { alert: 'A', expr: 'b', annotations: { text: '{{ query "r" | len }}' } },
+    { record: 's', expr: 'c' },
+  ]);
+  assert.equal(await next(), '[a b c] write r write');
+});
+
+/** Three independent rules with a limit of two series. `next` takes the label values of each rule's series. */
+function layer(deps: Partial<RuleGroupDeps> = {}) {
+  const world = new RuleWorld();
+  let results: string[] = [];
+  const query = async (expr: string): Promise<QueryResponse> => ({
+    ...responseTo(expr),
+    vector: [...(results[Number(expr)] ?? '')].flatMap((i) => vector([{ i }, Number(expr)])),
+  });
+  const queryBatch: BatchQueryFunc = (queries) => Promise.all(queries.map(({ expr }) => query(expr)));
+  const rules = ['r', 's', 't'].map((record, i) => ruleConfig({ record, expr: `${i}` }));
+  const group = world.group(
+    groupConfig(rules, { limit: 2 }),
+    {},
+    { query, queryBatch, metricsRead: () => [], ...deps },
+  );
+  const next = async (...values: string[]): Promise<string> => {
+    results = values;
+    return (await world.at(group, world.nowMs + 60_000)).join(' ').replaceAll(/@\d+|[{"}]|i=/g, '');
+  };
+  return { world, next, errors: () => group.rules.map(({ status }) => status.lastError) };
+}
+
+test('rules that are written together have their own limits and staleness markers', async () => {
+  const { next, errors } = layer();
+  assert.equal(await next('ab', 'a', 'ab'), 'ra=0 rb=0 sa=1 ta=2 tb=2');
+  assert.equal(await next('b', 'bcd', 'a'), 'rb=0 ra=stale ta=2 tb=stale');
+  assert.deepEqual(errors(), ['', 'exceeded limit of 2 with 3 series', '']);
+  assert.equal(await next('b', '', 'a'), 'rb=0 sa=stale ta=2');
+});
+
+test('a write fails only the rules whose samples were not stored', async () => {
+  const stored: number[] = [];
+  const { world, next, errors } = layer({ onStored: (index) => void stored.push(index) });
+  await next('a', 'a', 'a');
+  const byRange = new Map([
+    ['0-2', new ResultsRefusedError('limit')],
+    ['3-5', new Error('down')],
+  ]);
+  world.appendError = new PartialWriteError((from, to) => byRange.get(`${from}-${to}`));
+  await next('b', 'a', 'b');
+  assert.deepEqual(errors(), ['limit', '', 'down']);
+  assert.deepEqual(stored, [0, 1, 2, 1]);
+  world.appendError = undefined;
+  assert.equal(await next('', 'a', ''), 'rb=stale sa=1 ta=stale');
+});
+
+test("a joint batch keeps its series and the store's references", async () => {
+  const batches: WriteBatch[] = [];
+  const { next } = layer({
+    append: async (batch) => {
+      if (batches.push(batch) === 1) batch.storeRefs?.set([7, 8, 9]);
+    },
+  });
+  await next('a', 'a', 'a');
+  await next('a', 'a', 'a');
+  await next('a', 'ab', 'a');
+  assert.equal(batches[1]?.series, batches[0]?.series);
+  assert.deepEqual(batches[2]?.storeRefs, Int32Array.of(7, 8, -1, 9));
 });

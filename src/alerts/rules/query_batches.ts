@@ -55,7 +55,17 @@ export class QueryBatches {
     this.#deps = deps;
   }
 
-  /** Call for every rule in order, once the rules before it have written their results. Rejects only when aborted. */
+  /** Whether the rule has been read together with the one before it. */
+  isRead(index: number): boolean {
+    return this.#responses.get(index)?.answer !== undefined;
+  }
+
+  /** Keeps the rule out of the batches of the next evaluation. */
+  isolate(index: number): void {
+    this.#knownOf(index).samples = undefined;
+  }
+
+  /** Call for every rule in order. Unless it `isRead`, the results before it must be written. Rejects only when aborted. */
   async take(
     index: number,
     timeMs: number,
@@ -67,7 +77,7 @@ export class QueryBatches {
     if (!this.#responses.has(index)) await this.#fetch(index, timeMs, signal, round);
     const batched = this.#responses.get(index);
     this.#responses.delete(index);
-    this.#knownOf(index).samples = undefined;
+    this.isolate(index);
     return batched;
   }
 

@@ -3,61 +3,37 @@
  * one `series` array with its store references, so that neither routing nor appending looks at labels, as for a scrape.
  */
 import { endsStep, type Steps } from '../../lib/base/index.ts';
-import {
-  type Labels,
-  LabelsIndex,
-  PackedHistograms,
-  setStaleNaN,
-  type WriteBatch,
-} from '../../lib/model/index.ts';
+import { type Labels, LabelsIndex } from '../../lib/model/index.ts';
 import type { VectorSample } from './types.ts';
+
+export interface NextOutput {
+  /** Replaces the current output once the samples are stored. */
+  readonly output: RuleOutput;
+  /** The series of each sample, and then those that have ended. */
+  readonly refs: Uint32Array;
+}
 
 export class RuleOutput {
   static readonly none: RuleOutput = new RuleOutput([], new Int32Array(0), 0);
 
   /** The live series, followed by those that have just ended. */
-  readonly #series: Labels[];
-  readonly #storeRefs: Int32Array;
+  readonly series: Labels[];
+  readonly storeRefs: Int32Array;
   readonly liveCount: number;
 
   private constructor(series: Labels[], storeRefs: Int32Array, liveCount: number) {
-    this.#series = series;
-    this.#storeRefs = storeRefs;
+    this.series = series;
+    this.storeRefs = storeRefs;
     this.liveCount = liveCount;
   }
 
-  /** The batch of the next evaluation, and the output that replaces this one once it is stored. */
-  *next(
-    samples: readonly VectorSample[],
-    timestampMs: number,
-  ): Steps<{ batch: WriteBatch; output: RuleOutput }> {
+  *next(samples: readonly VectorSample[]): Steps<NextOutput> {
     const isSame = yield* this.#hasSeriesOf(samples);
-    const { output, refs } = isSame
-      ? { output: this, refs: ascending(samples.length) }
-      : yield* this.#changedTo(samples);
-    const values = new Float64Array(refs.length);
-    let hasHistograms = false;
-    for (let i = 0; i < samples.length; i++) {
-      const { value, histogram } = samples[i] as VectorSample;
-      if (histogram === undefined) values[i] = value;
-      else hasHistograms = true;
-    }
-    for (let i = samples.length; i < refs.length; i++) setStaleNaN(values, i);
-    const batch = {
-      series: output.#series,
-      storeRefs: output.#storeRefs,
-      refs,
-      timestamps: new Float64Array(refs.length).fill(timestampMs),
-      values,
-      ...(hasHistograms && {
-        histograms: PackedHistograms.of(Array.from(refs, (_, i) => samples[i]?.histogram ?? null)),
-      }),
-    };
-    return { batch, output };
+    return isSame ? { output: this, refs: ascending(samples.length) } : yield* this.#changedTo(samples);
   }
 
   *#hasSeriesOf(samples: readonly VectorSample[]): Steps<boolean> {
-    const series = this.#series;
+    const { series } = this;
     if (samples.length !== this.liveCount || series.length !== this.liveCount) return false;
     for (let i = 0; i < samples.length; i++) {
       const { labels } = samples[i] as VectorSample;
@@ -69,8 +45,7 @@ export class RuleOutput {
     return true;
   }
 
-  /** `refs` has the series of each sample, and then those that have ended. */
-  *#changedTo(samples: readonly VectorSample[]): Steps<{ output: RuleOutput; refs: Uint32Array }> {
+  *#changedTo(samples: readonly VectorSample[]): Steps<NextOutput> {
     const index = new LabelsIndex();
     const refs = new Uint32Array(samples.length + this.liveCount);
     const storeRefs = new Int32Array(refs.length).fill(-1);
@@ -81,8 +56,8 @@ export class RuleOutput {
     }
     const liveCount = index.size;
     for (let i = 0; i < this.liveCount; i++) {
-      const at = index.add(this.#series[i] as Labels);
-      storeRefs[at] = this.#storeRefs[i] as number;
+      const at = index.add(this.series[i] as Labels);
+      storeRefs[at] = this.storeRefs[i] as number;
       if (at >= liveCount) refs[count++] = at;
       if (endsStep(i)) yield;
     }

@@ -49,7 +49,7 @@ export type BatchQueryFunc = (
   round: Round,
 ) => Promise<readonly (QueryResponse | undefined)[]>;
 
-/** Writes rule results; rejects when they were not accepted. */
+/** Writes rule results. Any rejection other than PartialWriteError fails all rules of the batch. */
 export type Appender = (batch: WriteBatch) => Promise<void>;
 
 /** An alert as it is posted to an Alertmanager (`POST /api/v2/alerts`); times in RFC 3339. */

@@ -1,4 +1,4 @@
-export { metadataShard } from './batch_split.ts';
+export { metadataShard, noVerdict } from './batch_split.ts';
 export { handleIngestCalls, ingestCall, refusedSeriesCall, sendersCall } from './calls.ts';
 export { emptyOutcome, type IngestOutcome } from './ingest_outcome.ts';
 export { shortSamplesMax } from './long_batch.ts';
