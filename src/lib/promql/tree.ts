@@ -172,6 +172,8 @@ export interface Fragment {
   readonly expr: AggregateExpr;
   /** What the coordinator evaluates first and sends along, for each join in `expr`. */
   readonly sides?: readonly Expr[];
+  /** The result is exact only if selected series that agree in `keys` also agree in `dependents`. */
+  readonly dependency?: { readonly keys: readonly string[]; readonly dependents: readonly string[] };
   readonly histogramUse: HistogramUse;
   readonly startMs: number;
   readonly endMs: number;

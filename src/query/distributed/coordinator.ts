@@ -22,6 +22,7 @@ import {
   type QueryRange,
   type QueryResult,
   type RemoteResult,
+  reportedLabels,
   type Sources,
   selectorsOf,
 } from '../promql/index.ts';
@@ -38,7 +39,7 @@ import { ExecuteKind, encodePartialRequest } from './payload.ts';
 import { MisplacedSeriesError } from './placement_check.ts';
 import { type Period, PlacementPeriods } from './placement_periods.ts';
 import { plannedReads } from './planned_reads.ts';
-import { PushdownRefusedError, throwForPlan } from './refused_pushdown.ts';
+import { PushdownRefusedError, refusedJoins, throwForPlan } from './refused_pushdown.ts';
 import type { Replicas, SeriesPlacement } from './replicas.ts';
 import { type RuleRound, SharedFragments } from './shared_fragments.ts';
 import { appended } from './split_range.ts';
@@ -72,6 +73,7 @@ interface Permissions {
   readonly setLabels: boolean;
   readonly broadcast: boolean;
   readonly nest: boolean;
+  readonly checkJoins: boolean;
 }
 
 export class Coordinator {
@@ -89,7 +91,10 @@ export class Coordinator {
   async run(query: CoordinatedQuery, signal: AbortSignal): Promise<CoordinatedResult> {
     // Checked first, so that the engine does not wrap it as an error of the expression.
     this.#replicas.assignment();
-    const may = { setLabels: true, nest: true, broadcast: true };
+    const parsed = this.#engine.parse(query.expr);
+    const startMs = this.#clock.monotonicMs();
+    const checkJoins = this.#replicas.checksJoins === true && !refusedJoins.has(parsed, startMs);
+    const may = { setLabels: true, nest: true, broadcast: true, checkJoins };
     for (let changes = 0; ; changes++) {
       const placement = this.#replicas.placement?.() ?? oneShardEach;
       // A query that ran while the placement rules changed may have seen some series twice.
@@ -98,7 +103,8 @@ export class Coordinator {
         signal.aborted ||
         (this.#replicas.placement?.() ?? oneShardEach).since === placement.since;
       try {
-        const result = await this.#runPeriods(query, placement, may, signal);
+        const result = await this.#runPeriods(query, parsed, placement, may, signal);
+        if (checkJoins && !may.checkJoins) refusedJoins.add(parsed, startMs);
         if (isRight()) return result;
       } catch (error) {
         if (error instanceof SeriesApartError && may.setLabels) may.setLabels = false;
@@ -110,12 +116,12 @@ export class Coordinator {
 
   async #runPeriods(
     query: CoordinatedQuery,
+    parsed: Expr,
     placement: SeriesPlacement,
     may: Permissions,
     signal: AbortSignal,
   ): Promise<CoordinatedResult> {
     const { range, limits, subqueryStepMs } = query;
-    const parsed = this.#engine.parse(query.expr);
     const reads =
       placement.mixed.length === 0
         ? []
@@ -171,6 +177,7 @@ export class Coordinator {
       maySet: (label) =>
         may.setLabels && !['job', 'instance', ...rules.flatMap(({ labels }) => labels)].includes(label),
       broadcasts: may.broadcast,
+      checksJoins: may.checkJoins,
       nestsUnder: may.nest && shardOf !== undefined ? rules : undefined,
     });
     const fragments = new SharedFragments(plan.fragments, gaps, since, query.round);
@@ -225,13 +232,14 @@ export class Coordinator {
     charge: Charge,
     signal: AbortSignal,
   ): Promise<PartialAggregate> {
+    const options = { subqueryStepMs, countsSteps, sides, reportedLabels: reportedLabels(fragment) };
     const request = {
       kind: ExecuteKind.Partial,
       text: fragment.text,
       payload: (tableVersion: number): Uint8Array =>
         encodePartialRequest(
           { tableVersion, deadlineMs: limits.timeoutMs, tellsShards: attempt.calls !== undefined },
-          { ...fragment, expr: fragment.text, ...limits, subqueryStepMs, countsSteps, sides },
+          { ...fragment, expr: fragment.text, ...limits, ...options },
         ),
     };
     const { whole, scattered } = attempt.assignment;
@@ -241,11 +249,10 @@ export class Coordinator {
     const [payloads, here] = await Promise.all([
       attempt.ask(far, request, signal),
       evaluatePartial(this.#engine, fragment.text, fragment, storage, signal, {
+        ...options,
         limits,
-        subqueryStepMs,
-        countsSteps,
         charge,
-        sides,
+        addsDefault: true,
       }).catch(throwUnwrapped),
     ]);
     attempt.tellNear([...scattered, ...near], fragment.text, here.samples);

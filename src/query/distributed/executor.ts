@@ -85,6 +85,7 @@ export async function execute(
         subqueryStepMs,
         countsSteps,
         sides,
+        reportedLabels: part.value.reportedLabels,
       });
       return inSlices(encodePartialInSteps(partial), engine.budgetFor(signal, limits).pace);
     }

@@ -136,6 +136,7 @@ export interface PartialRequest {
   readonly isEssential?: boolean;
   /** The encoded sides of its joins. */
   readonly sides?: Uint8Array[];
+  readonly reportedLabels?: string[];
 }
 
 export function encodePartialRequest(envelope: Envelope, part: PartialRequest): Uint8Array {
@@ -155,6 +156,7 @@ export function encodePartialRequest(envelope: Envelope, part: PartialRequest): 
       memoryMax: BigInt(part.memoryMax ?? 0),
       isEssential: part.isEssential === true,
       sides: part.sides ?? [],
+      reportedLabels: part.reportedLabels ?? [],
     },
   });
 }

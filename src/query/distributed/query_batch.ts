@@ -92,6 +92,7 @@ function withExecute(replicas: Replicas, execute: Replicas['execute']): Replicas
     execute,
     near: replicas.near,
     takesHistogramSides: replicas.takesHistogramSides === true,
+    checksJoins: replicas.checksJoins === true,
     assignment: (silent, selections) => replicas.assignment(silent, selections),
     shardOfTarget: (job, instance) => replicas.shardOfTarget?.(job, instance),
     ...(replicas.placement && { placement: replicas.placement.bind(replicas) }),

@@ -1,6 +1,7 @@
 export * from '../../lib/promql/index.ts';
 export { decodePartial, decodePartialInSteps, encodePartial, encodePartialInSteps } from './codec/partial.ts';
 export { encodeSide } from './codec/side.ts';
+export { reportedLabels } from './distribute/dependency.ts';
 export { type DistributedPlan, distribute, type NotPushed } from './distribute/distribute.ts';
 export { emptyWithout, type SelectorReach } from './distribute/empty_without.ts';
 export { hasInnerAggregation, type JobRule } from './distribute/nested.ts';

@@ -99,6 +99,7 @@ export class RemoteReplicas implements Replicas {
   readonly unevenRetention: readonly UnevenRetention[];
   readonly takesBatches = true;
   readonly takesHistogramSides: boolean;
+  readonly checksJoins: boolean;
   readonly #view: ClusterView;
   readonly #deps: Deps;
   readonly #deadlineMs: number;
@@ -113,6 +114,7 @@ export class RemoteReplicas implements Replicas {
     this.near = new OwnShards(deps.view, deps.hosted, this.#scope);
     this.#view = deps.view;
     this.takesHistogramSides = deps.view.hasVersion('0.6');
+    this.checksJoins = deps.view.hasVersion('0.6');
     this.#deps = deps;
     this.#deadlineMs = deadlineMs;
   }

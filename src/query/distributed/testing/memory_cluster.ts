@@ -120,6 +120,7 @@ export class MemoryCluster implements Replicas {
   onExecute: (nodeId: string) => void = () => undefined;
 
   takesHistogramSides = true;
+  checksJoins = true;
 
   /** Whether a node merges its workers' partial aggregates into one. */
   combines = false;

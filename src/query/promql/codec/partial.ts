@@ -1,7 +1,8 @@
 /**
  * Partial aggregates on the wire.
  *
- *     version, op, startMs, stepMs (64-bit floats), varint steps, texts of warnings and infos, in version 4 notes of pairs,
+ *     version, op, startMs, stepMs (64-bit floats), varint steps, texts of warnings and infos, from version 4 notes of pairs,
+ *     in version 5 a table of the combinations of the reported labels,
  *     varints of the samples looked at, the most held at once, of these the shared ones, the series read; ms of work (64-bit
  *     float),
  *     flags: with 1 a varint of the samples looked at for each step, with 2 a varint of the samples read, with both also of each step,
@@ -37,6 +38,8 @@ import type { SampleStats } from '../types.ts';
 const partialVersion = 3;
 /** Written only for results with pair notes, which few queries have, so that older nodes can read all others. */
 const withPairsVersion = 4;
+/** Written only if the request names labels to report. */
+const withCombinationsVersion = 5;
 
 /** The index is the wire code. Codes are never reused. */
 const partialOps: readonly AggregateOp[] = [
@@ -74,19 +77,23 @@ export function* encodePartialInSteps({
   infos,
   pairNotes,
   samples,
+  combinations,
 }: PartialAggregate): Steps<Uint8Array<ArrayBuffer>> {
   const { steps, parameter, label } = state.setup;
   const groups = state.groups.values();
   // A constant group takes a few bytes at any number of steps, and even unused buffers bring on full collections.
   const writer = new ByteWriter(Math.min(256 + groups.length * (64 + steps * 8), firstBytesMax));
-  writer.u8(pairNotes.length > 0 ? withPairsVersion : partialVersion);
+  const plainVersion = pairNotes.length > 0 ? withPairsVersion : partialVersion;
+  const version = combinations.length > 0 ? withCombinationsVersion : plainVersion;
+  writer.u8(version);
   writer.u8(partialOps.indexOf(state.op));
   writer.f64(startMs);
   writer.f64(stepMs);
   writer.varint(steps);
   writeTexts(writer, warnings);
   writeTexts(writer, infos);
-  if (pairNotes.length > 0) writePairNotes(writer, pairNotes);
+  if (version >= withPairsVersion) writePairNotes(writer, pairNotes);
+  if (version >= withCombinationsVersion) yield* writeLabelTableInSteps(writer, combinations);
   writeSamples(writer, samples);
   writer.u8(parameter.length > 0 ? 1 : 0);
   if (parameter.length > 0) writeNumbers(writer, parameter, new Uint8Array(steps).fill(1));
@@ -120,8 +127,9 @@ export function decodePartial(bytes: Uint8Array, like?: PartialAggregate): Parti
 
 export function* decodePartialInSteps(bytes: Uint8Array, like?: PartialAggregate): Steps<PartialAggregate> {
   const reader = new ByteReader(bytes);
-  const hasPairs = bytes[0] === withPairsVersion;
-  checkVersion(reader, hasPairs ? withPairsVersion : partialVersion, 'a partial aggregate');
+  const version =
+    [withPairsVersion, withCombinationsVersion].find((one) => one === bytes[0]) ?? partialVersion;
+  checkVersion(reader, version, 'a partial aggregate');
   const op = partialOps[reader.u8()];
   if (op === undefined) throw new ByteFormatError('the operator of a partial aggregate is not known here');
   const startMs = reader.f64();
@@ -130,11 +138,12 @@ export function* decodePartialInSteps(bytes: Uint8Array, like?: PartialAggregate
   if (steps > stepsMax) throw new ByteFormatError(`${steps} steps are too many`);
   const warnings = readTexts(reader);
   const infos = readTexts(reader);
-  const pairNotes = hasPairs ? readPairNotes(reader) : [];
+  const pairNotes = version >= withPairsVersion ? readPairNotes(reader) : [];
+  const combinations = version >= withCombinationsVersion ? yield* readLabelTableInSteps(reader) : [];
   const samples = readSamples(reader, steps);
   const setup = readSetup(reader, steps, needsParameter(op));
   const state = new AggregateState(op, like?.state.setup ?? setup);
-  const partial = { startMs, stepMs, state, warnings, infos, pairNotes, samples };
+  const partial = { startMs, stepMs, state, warnings, infos, pairNotes, samples, combinations };
   if (like !== undefined) checkAlike(partial, setup, like);
   yield* readGroups(reader, state);
   if (reader.remaining > 0) throw new ByteFormatError(`${reader.remaining} bytes follow a partial aggregate`);

@@ -10,11 +10,14 @@ import {
   type Expr,
   HistogramUse,
   type RemoteExpr,
-  SeriesApartError,
   typeOf,
+  unwrapParens,
+  walk,
 } from '../../../lib/promql/index.ts';
+import { functionTable } from '../functions/table.ts';
 import type { QueryRange, RemoteSource, StepMatrix, Storage } from '../types.ts';
-import { wrappedStorage } from '../wrapped_storage.ts';
+import { refusingStorage } from '../wrapped_storage.ts';
+import type { Dependency } from './dependency.ts';
 import { everySeries } from './every_series.ts';
 
 export interface Join {
@@ -22,6 +25,8 @@ export interface Join {
   readonly side: Expr;
   /** The labels that the results take from it. */
   readonly include: readonly string[];
+  /** The labels of its `on` clause. */
+  readonly on: readonly string[];
 }
 
 /** The operand that can be broadcast. None for a one-to-one match, since checking it needs all series. */
@@ -54,10 +59,25 @@ export function mapJoins(
     if (operand === undefined) return node;
     const other = operand === 'lhs' ? 'rhs' : 'lhs';
     const many = map(node[other]);
-    const join = { side: node[operand], include: node.matching?.include ?? [] };
+    const { include = [], on = false, labels = [] } = node.matching ?? {};
+    const join = { side: node[operand], include, on: on ? labels : [] };
     return replace(join, many, (side) => ({ ...node, [other]: many, [operand]: side }));
   };
   return { ...expr, expr: map(expr.expr) };
+}
+
+/**
+ * For joins that copy a placing label, which could make series of different shards equal. That cannot happen if labels that stay
+ * determine all those that are overwritten. `spine` is the aggregation without its joins.
+ */
+export function overwriteDependency(spine: AggregateExpr, joins: readonly Join[]): Dependency {
+  const dependents = joins.flatMap(({ include }) => include);
+  walk(spine, (node) => {
+    if (node.kind !== 'call' || functionTable[node.func].setsLabel !== true) return;
+    const label = unwrapParens(node.args[1] ?? node);
+    if (label.kind === 'string') dependents.push(label.value);
+  });
+  return { keys: joins.flatMap(({ on }) => on).filter((name) => !dependents.includes(name)), dependents };
 }
 
 /**
@@ -70,12 +90,10 @@ export function joinedStorage(
   sides: readonly StepMatrix[],
 ): Storage {
   const included = joins.flatMap(({ include }) => include);
-  const guarded = wrappedStorage(storage, async (inner, request, signal) => {
-    const series = await inner.select(request, signal);
-    if (series.some(({ labels }) => included.some((name) => labels.has(name)) && !labels.has('instance')))
-      throw new SeriesApartError();
-    return series;
-  });
+  const guarded = refusingStorage(
+    storage,
+    (labels) => included.some((name) => labels.has(name)) && !labels.has('instance'),
+  );
   // A join looks through its whole side for each part.
   const seriesMin = 4 * Math.max(...sides.map(({ series }) => series.length));
   return { ...guarded, parts: (plan) => guarded.parts({ ...plan, seriesMin }) };

@@ -20,9 +20,10 @@ import {
 import { useBelow } from '../eval/bucketless.ts';
 import { gridOf, queryTimes, subqueryGrid } from '../eval/grid.ts';
 import type { QueryRange } from '../types.ts';
-import { type Join, mapJoins, sideLeaf } from './broadcast.ts';
+import { type Join, mapJoins, overwriteDependency, sideLeaf } from './broadcast.ts';
+import { splitDefault } from './default_value.ts';
 import { everySeries, seriesOfEvery } from './every_series.ts';
-import { type JobRule, withoutLocalAggregations } from './nested.ts';
+import { hasInnerAggregation, type JobRule, localJoins, withoutLocalAggregations } from './nested.ts';
 import { aggregateRefusal, type MaySet, namesQueryRange, perSeriesRefusal, setsNone } from './pushable.ts';
 
 /**
@@ -42,6 +43,8 @@ export interface DistributedPlan {
   readonly expr: Expr;
   readonly fragments: readonly Fragment[];
   readonly notPushed: readonly NotPushed[];
+  /** Whether the plan would differ without `checksJoins`. */
+  readonly hasCheckedJoins: boolean;
 }
 
 export interface PlanOptions {
@@ -60,6 +63,11 @@ export interface PlanOptions {
   readonly broadcasts?: boolean;
   /** The placement rules. If present, aggregations over shard-local aggregations are pushed too; see nested.ts. */
   readonly nestsUnder?: readonly JobRule[] | undefined;
+  /**
+   * Pushes the joins that are exact only if the shards check their series: those within an instance, those that copy a placing
+   * label, and `or vector(0)`. Default false.
+   */
+  readonly checksJoins?: boolean;
 }
 
 type PlannedRange = QueryRange & { readonly instant?: boolean };
@@ -68,7 +76,8 @@ type PlannedRange = QueryRange & { readonly instant?: boolean };
 export function distribute(expr: Expr, range: PlannedRange, options: PlanOptions = {}): DistributedPlan {
   const planner = new Planner(range, options);
   const rewritten = planner.rewrite(expr, { range, histogramUse: HistogramUse.unknown });
-  return { expr: rewritten, fragments: planner.fragments, notPushed: planner.notPushed };
+  const { fragments, notPushed, hasCheckedJoins } = planner;
+  return { expr: rewritten, fragments, notPushed, hasCheckedJoins };
 }
 
 /** The context that the enclosing expressions give a subtree. */
@@ -90,6 +99,7 @@ function readsHistogramTotals(side: Expr): boolean {
 class Planner {
   readonly fragments: Fragment[] = [];
   readonly notPushed: NotPushed[] = [];
+  hasCheckedJoins = false;
   readonly #range: PlannedRange;
   readonly #options: PlanOptions;
 
@@ -99,7 +109,8 @@ class Planner {
   }
 
   rewrite(expr: Expr, scope: Scope): Expr {
-    if (this.#isWorthSending(expr, scope)) return this.#push(everySeries(expr), scope);
+    const pushed = this.#pushSeries(expr, scope);
+    if (pushed !== undefined) return pushed;
     const below = { range: scope.range, histogramUse: useBelow(expr, scope.histogramUse) };
     switch (expr.kind) {
       case 'number':
@@ -129,38 +140,60 @@ class Planner {
     const flat = nestsUnder === undefined ? expr : withoutLocalAggregations(expr, nestsUnder, maySet);
     const reason = aggregateRefusal(flat, maySet) ?? this.#refusal(expr, scope);
     if (reason === undefined) return this.#push(expr, scope);
-    const joined = this.#options.broadcasts === true ? this.#pushJoins(expr, scope) : undefined;
+    const joined =
+      this.#pushDefault(expr, scope) ?? this.#pushBroadcast(expr, scope) ?? this.#pushLocalJoins(expr, scope);
     if (joined !== undefined) return joined;
     this.notPushed.push({ span: expr.span, text: printExpr(expr), reason });
     const param = expr.param === undefined ? {} : { param: this.rewrite(expr.param, scope) };
     return { ...expr, ...param, expr: this.rewrite(expr.expr, scope) };
   }
 
+  #pushDefault(expr: AggregateExpr, scope: Scope): Expr | undefined {
+    const stored = this.#options.checksJoins === true ? splitDefault(expr)?.stored : undefined;
+    if (stored === undefined) return undefined;
+    if ((aggregateRefusal(stored, setsNone) ?? this.#refusal(expr, scope)) !== undefined) return undefined;
+    this.hasCheckedJoins = true;
+    return this.#push(expr, scope);
+  }
+
+  #pushLocalJoins(expr: AggregateExpr, scope: Scope): Expr | undefined {
+    const { maySet = setsNone, nestsUnder, checksJoins = false } = this.#options;
+    const local = checksJoins && nestsUnder !== undefined ? localJoins(expr, nestsUnder, maySet) : undefined;
+    if (local === undefined || this.#refusal(expr, scope) !== undefined) return undefined;
+    // An aggregation alone sends little, and reads a long range in slices instead of whole shards.
+    if (scope.range.startMs !== scope.range.endMs && hasInnerAggregation(expr)) return undefined;
+    this.hasCheckedJoins = true;
+    return this.#push(expr, scope, local);
+  }
+
   /** Undefined where the aggregation has no joins, or cannot be pushed even with their sides given. */
-  #pushJoins(expr: AggregateExpr, scope: Scope): Expr | undefined {
-    const { maySet = setsNone, text } = this.#options;
+  #pushBroadcast(expr: AggregateExpr, scope: Scope): Expr | undefined {
+    const { maySet = setsNone, text, broadcasts = false, checksJoins = false } = this.#options;
     // A side is evaluated as a query of its own, over the query's range.
-    if (scope.range !== this.#range || text === undefined) return undefined;
+    if (!broadcasts || scope.range !== this.#range || text === undefined) return undefined;
     const joins: Join[] = [];
     const spine = mapJoins(expr, (join, many) => {
       joins.push(join);
       return many;
     });
-    const fits = ({ side, include }: Join): boolean => include.every(maySet) && !readsHistogramTotals(side);
-    if (joins.length === 0 || !joins.every(fits)) return undefined;
+    if (joins.length === 0 || joins.some(({ side }) => readsHistogramTotals(side))) return undefined;
     if ((aggregateRefusal(spine, maySet) ?? this.#refusal(spine, scope)) !== undefined) return undefined;
+    const keepsPlaces = joins.every(({ include }) => include.every(maySet));
+    const dependency = keepsPlaces ? undefined : overwriteDependency(spine, joins);
+    if (dependency !== undefined && (!checksJoins || dependency.keys.length === 0)) return undefined;
+    this.hasCheckedJoins ||= !keepsPlaces;
     const sides: Expr[] = [];
     const planned = mapJoins(expr, ({ side }, _many, withSide) => {
       const rewritten = this.rewrite(side, scope);
       return withSide(sideLeaf(sides.push(rewritten) - 1, rewritten, scope.range));
     });
-    return this.#push(planned, scope, sides);
+    return this.#push(planned, scope, { sides, ...(dependency && { dependency }) });
   }
 
   #push(
     expr: AggregateExpr,
     { range: { startMs, endMs, stepMs }, histogramUse }: Scope,
-    sides?: readonly Expr[],
+    joins: Pick<Fragment, 'sides' | 'dependency'> = {},
   ): Expr {
     const { span } = expr;
     const text = this.#options.text?.slice(span.start, span.end) ?? printExpr(seriesOfEvery(expr) ?? expr);
@@ -172,21 +205,24 @@ class Planner {
       endMs,
       stepMs,
       histogramUse,
-      ...(sides && { sides }),
+      ...joins,
     };
     this.fragments.push(fragment);
     return { kind: 'remote', span, fragment };
   }
 
   /**
-   * Whether an expression is pushed down without an aggregation. A selector is not, since its request already limits
-   * the samples. Nor is a label function, which does not shrink the result.
+   * Pushes an expression down without an aggregation. A selector stays, since its request already limits the samples. So does a
+   * label function, which does not shrink the result.
    */
-  #isWorthSending(expr: Expr, scope: Scope): boolean {
-    if (expr.kind !== 'call' && expr.kind !== 'binary' && expr.kind !== 'unary') return false;
+  #pushSeries(expr: Expr, scope: Scope): Expr | undefined {
+    if (expr.kind !== 'call' && expr.kind !== 'binary' && expr.kind !== 'unary') return undefined;
     const { startMs, endMs, stepMs } = scope.range;
-    if (startMs !== endMs && stepMs < sparseStepMs) return false;
-    return (perSeriesRefusal(expr, setsNone) ?? this.#refusal(expr, scope)) === undefined;
+    if (startMs !== endMs && stepMs < sparseStepMs) return undefined;
+    const every = everySeries(expr);
+    return (perSeriesRefusal(expr, setsNone) ?? this.#refusal(expr, scope)) === undefined
+      ? this.#push(every, scope)
+      : this.#pushLocalJoins(every, scope);
   }
 
   /** The reason why an otherwise pushable expression cannot be pushed down in this scope. */

@@ -3,7 +3,7 @@
  * AggregateState; this file adds the time range and the annotations.
  */
 import { inSlices } from '../../../lib/base/index.ts';
-import { sortByLabels } from '../../../lib/model/index.ts';
+import { type Labels, LabelsIndex, sortByLabels } from '../../../lib/model/index.ts';
 import { type AggregateExpr, type Fragment, lineAndColumn, unwrapParens } from '../../../lib/promql/index.ts';
 import { decodeSide } from '../codec/side.ts';
 import type { Engine, EvaluationOptions } from '../engine.ts';
@@ -13,9 +13,12 @@ import { lastPairNotes, type PairNote } from '../eval/pair_notes.ts';
 import type { Sources } from '../eval/prefetch.ts';
 import { joinStats } from '../eval/sample_counts.ts';
 import type { QueryRange, RemoteResult, SampleStats, Storage } from '../types.ts';
+import { refusingStorage } from '../wrapped_storage.ts';
 import { type Join, joinedStorage, mapJoins, sideLeaf, sideSource } from './broadcast.ts';
+import { hasOnlyMetadata, splitDefault } from './default_value.ts';
+import { checkDependency, reportingStorage } from './dependency.ts';
 import { everySeries, seriesOfEvery } from './every_series.ts';
-import { hasInnerAggregation, storageWithInstances } from './nested.ts';
+import { perSeriesRefusal } from './pushable.ts';
 
 export interface PartialAggregate {
   readonly startMs: number;
@@ -27,30 +30,52 @@ export interface PartialAggregate {
   readonly pairNotes: readonly PairNote[];
   /** The samples read and held for it. */
   readonly samples: SampleStats;
+  /** Of the reported labels, among the series read. May have repeats. */
+  readonly combinations: readonly Labels[];
 }
 
-/** Evaluates a fragment over the series of `storage`, with the encoded `sides` of its joins. Rejects with a QueryError as Engine.evaluate does. */
+interface PartialOptions extends EvaluationOptions {
+  /** The encoded sides of the fragment's joins. */
+  readonly sides?: readonly Uint8Array[];
+  /** See dependency.ts. */
+  readonly reportedLabels?: readonly string[];
+  /** Set for exactly one of the evaluations of a fragment; see default_value.ts. */
+  readonly addsDefault?: boolean;
+}
+
+/** Evaluates a fragment over the series of `storage`. Rejects with a QueryError as Engine.evaluate does. */
 export async function evaluatePartial(
   engine: Engine,
   fragmentText: string,
   range: QueryRange & Partial<Pick<Fragment, 'histogramUse'>>,
   storage: Storage,
   signal: AbortSignal,
-  { sides = [], ...options }: EvaluationOptions & { readonly sides?: readonly Uint8Array[] } = {},
+  { sides = [], reportedLabels = [], addsDefault = false, ...options }: PartialOptions = {},
 ): Promise<PartialAggregate> {
   const text = positionedText(fragmentText);
   const parsed = unwrapParens(engine.parse(text));
   const whole = parsed.kind === 'aggregate' ? parsed : everySeries(parsed);
+  const found = reportedLabels.length === 0 ? undefined : new LabelsIndex();
+  const read = found === undefined ? storage : reportingStorage(storage, reportedLabels, found);
   const { expr, sources } =
-    sides.length === 0
-      ? {
-          expr: whole,
-          sources: { storage: hasInnerAggregation(whole) ? storageWithInstances(storage) : storage },
-        }
-      : withSides(whole, sides, range, storage);
+    sides.length === 0 ? withinShards(whole, read) : withSides(whole, sides, range, read);
   const positioned = { ...options, text, fragment: range };
   const { grid, ...partial } = await engine.evaluatePartial(expr, range, sources, signal, positioned);
-  return { startMs: grid.startMs, stepMs: grid.stepMs, ...partial };
+  const constant = addsDefault ? splitDefault(whole)?.constant : undefined;
+  if (constant !== undefined) {
+    const { state } = await engine.evaluatePartial(constant, range, sources, signal, positioned);
+    await inSlices(partial.state.merging(state), engine.budgetFor(signal, options.limits).pace);
+  }
+  return { startMs: grid.startMs, stepMs: grid.stepMs, ...partial, combinations: found?.keys ?? [] };
+}
+
+function withinShards(whole: AggregateExpr, storage: Storage): { expr: AggregateExpr; sources: Sources } {
+  const stored = splitDefault(whole)?.stored;
+  if (stored !== undefined)
+    return { expr: stored, sources: { storage: refusingStorage(storage, hasOnlyMetadata) } };
+  if (perSeriesRefusal(whole.expr, () => true) === undefined) return { expr: whole, sources: { storage } };
+  // Series without an instance are placed by all their labels, so the groups of nested.ts would span shards.
+  return { expr: whole, sources: { storage: refusingStorage(storage, (labels) => !labels.has('instance')) } };
 }
 
 function withSides(
@@ -88,12 +113,14 @@ export async function mergePartials(
     infos: [...new Set([...a.infos, ...b.infos])],
     pairNotes: lastPairNotes([...a.pairNotes, ...b.pairNotes]),
     samples: joinStats(a.samples, b.samples),
+    combinations: a.combinations.concat(b.combinations),
   };
 }
 
 /**
  * The aggregation's result, with groups in label order so that it does not depend on placement. Annotation positions
- * refer to `query`, the text that the fragment was cut from. Call only once.
+ * refer to `query`, the text that the fragment was cut from. Call only once. Rejects with SeriesApartError if the
+ * fragment's dependency does not hold.
  */
 export async function finishPartial(
   partial: PartialAggregate,
@@ -102,6 +129,8 @@ export async function finishPartial(
   query?: string,
 ): Promise<RemoteResult> {
   const { startMs, stepMs, state } = partial;
+  if (fragment.dependency !== undefined)
+    await inSlices(checkDependency(fragment.dependency, partial.combinations), pacing);
   const annotations = new Annotations(query);
   const ofPairs = new Annotations(positionedText(fragment.text));
   ofPairs.ofPairs(partial.pairNotes);

@@ -63,16 +63,21 @@ export function perSeriesRefusal(expr: Expr, maySet: MaySet): string | undefined
   }
 }
 
-/** Long chains are left-deep, so checking the right operand first finds a refusal soonest. */
-const matchRefusal = remembered(({ op, lhs, rhs, matching }: BinaryExpr): string | undefined => {
-  if (typeOf(lhs) !== 'vector' || typeOf(rhs) !== 'vector') return `${op} has no side that is constant`;
-  const isByAll =
+export function isMatchedByAll({ op, matching }: BinaryExpr): boolean {
+  return (
     matching === undefined ||
     (!matching.on &&
       matching.labels.length === 0 &&
       matching.include.length === 0 &&
-      (matching.cardinality === 'one-to-one' || isSetOperator(op)));
-  if (!isByAll) return `${op} matches series that may be in different shards`;
+      (matching.cardinality === 'one-to-one' || isSetOperator(op)))
+  );
+}
+
+/** Long chains are left-deep, so checking the right operand first finds a refusal soonest. */
+const matchRefusal = remembered((expr: BinaryExpr): string | undefined => {
+  const { op, lhs, rhs } = expr;
+  if (typeOf(lhs) !== 'vector' || typeOf(rhs) !== 'vector') return `${op} has no side that is constant`;
+  if (!isMatchedByAll(expr)) return `${op} matches series that may be in different shards`;
   // A shard cannot report a duplicate match: that depends on the other side's series in other shards.
   if (!isSetOperator(op) && !(hasOneOfEach(lhs) && hasOneOfEach(rhs))) {
     return `${op} may match several series that differ only in name`;
@@ -118,7 +123,7 @@ function callRefusal(expr: CallExpr, maySet: MaySet): string | undefined {
 }
 
 /** The same on every node: numbers, strings, the time of the step, and arithmetic on them. */
-const isConstant = remembered((expr: Expr): boolean => {
+export const isConstant: (expr: Expr) => boolean = remembered((expr: Expr): boolean => {
   switch (expr.kind) {
     case 'number':
     case 'string':

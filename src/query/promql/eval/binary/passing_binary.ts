@@ -40,7 +40,7 @@ import { defaultMatching, matchLabels } from './matching.ts';
 import { scaled } from './mixed_operators.ts';
 import { elementOperator } from './operators.ts';
 import { filterSteps, presenceByMatch } from './sets.ts';
-import { resultJoin } from './vectors.ts';
+import { isPartOfJoin, resultJoin } from './vectors.ts';
 
 /** Whether passBinary may be able to stream an operand. */
 export function mayPass(expr: BinaryExpr, { options }: QueryContext): boolean {
@@ -88,7 +88,9 @@ export async function passBinary(expr: BinaryExpr, evaluator: Evaluator, take: T
   const source = sourceOf(many);
   const known = await knownSide(expr, many, other, evaluator);
   const found = source === undefined ? [] : seriesOf(source.selector, evaluator);
-  if (source !== undefined && areStreamable(expr, found)) {
+  const missesDuplicates =
+    found.length === 0 && known.type === 'vector' && isPartOfJoin(expr, evaluator.context);
+  if (source !== undefined && !missesDuplicates && areStreamable(expr, found)) {
     const withSeries = isSetOperator(expr.op) ? withSet : withVector;
     const pair =
       known.type === 'scalar'

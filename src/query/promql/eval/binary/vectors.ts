@@ -50,7 +50,8 @@ export function* evaluateVectors(
 ): Steps<VectorValue> {
   const matching = expr.matching ?? defaultMatching;
   const fills = matching.fillLeft !== undefined || matching.fillRight !== undefined;
-  if (!fills && (lhs.length === 0 || rhs.length === 0)) return { type: 'vector', series: [] };
+  const isAlwaysChecked = fills || isPartOfJoin(expr, context);
+  if (!isAlwaysChecked && (lhs.length === 0 || rhs.length === 0)) return { type: 'vector', series: [] };
   const swapped = matching.cardinality === 'one-to-many';
   const many = swapped ? rhs : lhs;
   const one = swapped ? lhs : rhs;
@@ -59,7 +60,7 @@ export function* evaluateVectors(
   const ones = yield* groupByMatch(one, reduce, charge);
   const failure = new MatchFailure();
   if (ones.size < one.length)
-    yield* checkUnique(ones, lhs, rhs, reduce, swapped ? 'left' : 'right', fills, failure);
+    yield* checkUnique(ones, lhs, rhs, reduce, swapped ? 'left' : 'right', isAlwaysChecked, failure);
   // No other error can precede it, and failing now avoids computing every pair of a mistaken join.
   if (failure.isAtFirstStep) yield* failure.throwUnlessLater([]);
   const notes = new StepNotes();
@@ -90,6 +91,14 @@ export function* evaluateVectors(
   return { type: 'vector', series: yield* failure.throwUnlessLater(pairer.results) };
 }
 
+/**
+ * Whether other shards have more series of both sides. A duplicate is then an error even if the other side is empty here, and the
+ * coordinator repeats the join to find out whether it counts.
+ */
+export function isPartOfJoin({ lhs, rhs }: BinaryExpr, { options }: QueryContext): boolean {
+  return options.fragment !== undefined && lhs.kind !== 'remote' && rhs.kind !== 'remote';
+}
+
 /** Records a failure if two series of the "one" side share a match group at a step where both sides have values. */
 function* checkUnique(
   groups: LabelsMap<StepSeries[]>,
@@ -97,7 +106,7 @@ function* checkUnique(
   rhs: readonly StepSeries[],
   reduce: (labels: Labels) => Labels,
   side: 'left' | 'right',
-  fills: boolean,
+  isAlwaysChecked: boolean,
   failure: MatchFailure,
 ): Steps<void> {
   let evaluated: Uint8Array | undefined;
@@ -109,8 +118,8 @@ function* checkUnique(
       const right = anyPresent(rhs, steps);
       for (let i = 0; i < steps; i++) {
         const left = evaluated[i] as number;
-        // A step is skipped if one side has no values, unless that side is filled.
-        evaluated[i] = fills ? left | (right[i] as number) : left & (right[i] as number);
+        // A step is skipped if one side has no values, unless that side is filled or may have some elsewhere.
+        evaluated[i] = isAlwaysChecked ? left | (right[i] as number) : left & (right[i] as number);
       }
     }
     const owner = new Int32Array(steps).fill(-1);
