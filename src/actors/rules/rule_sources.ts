@@ -7,10 +7,9 @@ import {
   PartialWriteError,
   type PlannedRead,
   type QueryResponse,
-  ResultsRefusedError,
   type RuleGroupDeps,
 } from '../../alerts/rules/index.ts';
-import { type Clock, CodedError, errorText, Gate, type Logger, type Registry } from '../../lib/base/index.ts';
+import { type Clock, errorText, Gate, type Logger, type Registry } from '../../lib/base/index.ts';
 import { callThread } from '../../lib/calls/index.ts';
 import { fromFlat, isSubscope, scopeTest, type WriteBatch } from '../../lib/model/index.ts';
 import type { ActorRef } from '../../lib/runtime/index.ts';
@@ -23,14 +22,14 @@ import {
   type QuerySpec,
   type VectorResult,
 } from '../../query/serving/index.ts';
-import { type IngestOutcome, noVerdict, type Router } from '../../storage/ingest/index.ts';
+import type { Router } from '../../storage/ingest/index.ts';
 import type { ClusterView } from '../../storage/shards/index.ts';
-import { SampleVerdict } from '../../storage/tsdb/index.ts';
 import { QueryAccounting, type Turn } from '../query/query_accounting.ts';
 import type { QueryActivity } from '../query/query_activity.ts';
 import { FullDisks } from './full_disks.ts';
 import { type RuleOptions, type RuleSupportMessage, refusalsCall } from './messages.ts';
 import type { TableCheck } from './table_check.ts';
+import { writeError } from './write_error.ts';
 
 const readDeadlineMs = 30_000;
 
@@ -38,8 +37,8 @@ const emptyResponse: QueryResponse = { vector: [], warnings: [], incomplete: fal
 
 function responseOf({ samples, warnings, isUnsettled, stats }: VectorResult): QueryResponse {
   const lacksPast = warnings.some((warning) => warning.startsWith('incomplete '));
-  const samplesRead = stats?.samples.totalSamples;
-  return { vector: samples, warnings, incomplete: isUnsettled, lacksPast, samplesRead };
+  const { totalSamples: samplesRead, series: seriesRead } = stats?.samples ?? {};
+  return { vector: samples, warnings, incomplete: isUnsettled, lacksPast, samplesRead, seriesRead };
 }
 
 /** Rules never wait behind users' queries. A group runs one request at a time, which bounds the queue. */
@@ -225,16 +224,4 @@ export class RuleSources {
       this.#deps.log.warn({ reason: firstError }, 'Some rule results were rejected by storage');
     if (limited + unavailable > 0) throw new PartialWriteError((from, to) => writeError(outcome, from, to));
   }
-}
-
-function writeError(outcome: IngestOutcome, from: number, to: number): Error | undefined {
-  const { verdicts, unavailableReason = '', firstError = 'new series refused' } = outcome;
-  const count = (verdict: number): number | undefined =>
-    verdicts?.subarray(from, to).filter((one) => one === verdict).length;
-  const unavailable = count(noVerdict) ?? outcome.unavailable;
-  if (unavailable > 0)
-    return new CodedError('unavailable', `${unavailable} samples were not stored: ${unavailableReason}`);
-  return (count(SampleVerdict.limited) ?? outcome.limited) > 0
-    ? new ResultsRefusedError(firstError)
-    : undefined;
 }

@@ -23,6 +23,7 @@ import { resumeAfterJump, resumeRule } from './resume.ts';
 import type { Rule } from './rule.ts';
 import { type GroupSchedule, nextSlot, scheduleOf } from './schedule.ts';
 import type { SharedGroupState } from './shared_state.ts';
+import type { RuleRun, Step } from './step.ts';
 import { StepGaps } from './step_gaps.ts';
 import type { StepInputs } from './step_inputs.ts';
 import { groupCharactersMax } from './template_budget.ts';
@@ -76,26 +77,6 @@ export interface RuleGroupDeps
   readonly clock: Clock;
   readonly log: Logger;
   readonly metrics?: RuleMetrics;
-}
-
-/** One evaluation of the group. */
-interface Step {
-  readonly slotMs: number;
-  readonly signal: AbortSignal;
-  readonly round: Round;
-  readonly sends: Promise<void>[];
-  /** The rules whose results wait to be written. */
-  readonly unwritten: RuleRun[];
-  samplesWritten: number;
-}
-
-/** One rule's part in a step. */
-interface RuleRun {
-  readonly index: number;
-  readonly rule: Rule;
-  readonly wasFailing: boolean;
-  samples: readonly VectorSample[];
-  durationMs: number;
 }
 
 /** Evaluations before the `for` state is restored: scrapes and recording rules must have caught up. */

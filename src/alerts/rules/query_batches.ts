@@ -10,16 +10,18 @@ import type { Rule } from './rule.ts';
 import type { BatchQueryFunc, QueryResponse, Round } from './types.ts';
 
 const rulesMax = 64;
-/** Of all queries of a batch at their last evaluation: tens of milliseconds of work at most. */
-const samplesMax = 50_000;
+/** Of all queries of a batch at their last evaluation, in series: a few tenths of a second of work at most. */
+const costMax = 64_000;
+/** So many samples cost as much as one more series. */
+const samplesPerSeries = 256;
 /** A query that has never run counts as this, so that a batch has at most 16 of them. */
-const newSamples = samplesMax / 16;
+const newCost = costMax / 16;
 
 interface Known {
   /** Undefined: any. */
   readonly metrics: readonly string[] | undefined;
-  /** Undefined until the rule's latest evaluation has had a result. */
-  samples: number | 'new' | undefined;
+  /** Undefined until the rule's latest evaluation has had a result, and 0 if that read no sample. */
+  cost: number | 'new' | undefined;
 }
 
 export interface BatchedResponse {
@@ -62,7 +64,7 @@ export class QueryBatches {
 
   /** Keeps the rule out of the batches of the next evaluation. */
   isolate(index: number): void {
-    this.#knownOf(index).samples = undefined;
+    this.#knownOf(index).cost = undefined;
   }
 
   /** Call for every rule in order. Unless it `isRead`, the results before it must be written. Rejects only when aborted. */
@@ -82,13 +84,13 @@ export class QueryBatches {
   }
 
   /** Notes the answer that a rule got, from a batch or alone. */
-  answered(index: number, { samplesRead }: QueryResponse): void {
-    this.#knownOf(index).samples = samplesRead;
+  answered(index: number, { samplesRead, seriesRead }: QueryResponse): void {
+    this.#knownOf(index).cost = samplesRead && (seriesRead ?? samplesRead) + samplesRead / samplesPerSeries;
   }
 
   #knownOf(index: number): Known {
     const { expr } = (this.#rules[index] as Rule).config;
-    this.#known[index] ??= { metrics: this.#deps.metricsRead?.(expr), samples: 'new' };
+    this.#known[index] ??= { metrics: this.#deps.metricsRead?.(expr), cost: 'new' };
     return this.#known[index];
   }
 
@@ -107,14 +109,14 @@ export class QueryBatches {
   #batchFrom(first: number): Parameters<BatchQueryFunc>[0] {
     const queries = [];
     const written = new Set<string>();
-    let samples = 0;
+    let cost = 0;
     for (const rule of this.#rules.slice(first, first + rulesMax)) {
       const known: Known = this.#knownOf(first + queries.length);
-      if (known.samples === undefined) break;
-      samples += known.samples === 'new' ? newSamples : known.samples;
+      if (known.cost === undefined) break;
+      cost += known.cost === 'new' ? newCost : known.cost;
       const isDependent = written.size > 0 && (known.metrics?.some((name) => written.has(name)) ?? true);
-      if (samples > samplesMax || isDependent) break;
-      queries.push({ expr: rule.config.expr, wasEmpty: known.samples === 0, isNew: known.samples === 'new' });
+      if (cost > costMax || isDependent) break;
+      queries.push({ expr: rule.config.expr, wasEmpty: known.cost === 0, isNew: known.cost === 'new' });
       for (const name of metricsWritten(rule)) written.add(name);
     }
     return queries;

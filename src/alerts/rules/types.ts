@@ -17,6 +17,8 @@ export interface QueryResponse {
   readonly warnings: readonly string[];
   /** Absent: unknown, so the query never joins a batch. */
   readonly samplesRead?: number | undefined;
+  /** Default: one for each sample. */
+  readonly seriesRead?: number | undefined;
 }
 
 /** An instant query at `timeMs`; a scalar result is a vector of one element without labels. */

@@ -64,7 +64,7 @@ export class ReplicasStorage implements Storage {
         lists.push(await inSlices(decodeSeriesInSteps(payload, request.charge), request.pace));
       }
     }
-    return inSlices(mergeSeries(lists), request.pace);
+    return inSlices(mergeSeries(lists, request.newestAt), request.pace);
   }
 
   /**

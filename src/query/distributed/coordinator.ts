@@ -6,6 +6,7 @@ import { type Clock, inSlices, Pace } from '../../lib/base/index.ts';
 import { StaleTableError } from '../../lib/model/index.ts';
 import { type Charge, MemoryScope, SeriesApartError } from '../../lib/promql/index.ts';
 import {
+  type DistributedPlan,
   decodePartialInSteps,
   distribute,
   type Engine,
@@ -154,7 +155,7 @@ export class Coordinator {
   async #run(
     query: CoordinatedQuery,
     { liesWhole, check }: Period,
-    { rules = [], shardOf, since }: SeriesPlacement,
+    placement: SeriesPlacement,
     may: Permissions,
     signal: AbortSignal,
   ): Promise<CoordinatedResult> {
@@ -169,18 +170,8 @@ export class Coordinator {
       subqueryStepMs: query.subqueryStepMs,
       countsSteps: query.countsSteps === true,
     };
-    const plan = distribute(parsed, query.range, {
-      text: query.expr,
-      subqueryStepMs: query.subqueryStepMs,
-      canPush: (selectors) =>
-        query.external === undefined && selectors.every(({ matchers }) => liesWhole(matchers)),
-      maySet: (label) =>
-        may.setLabels && !['job', 'instance', ...rules.flatMap(({ labels }) => labels)].includes(label),
-      broadcasts: may.broadcast,
-      checksJoins: may.checkJoins,
-      nestsUnder: may.nest && shardOf !== undefined ? rules : undefined,
-    });
-    const fragments = new SharedFragments(plan.fragments, gaps, since, query.round);
+    const plan = planOf(parsed, query, liesWhole, placement, may);
+    const fragments = new SharedFragments(plan.fragments, gaps, placement.since, query.round);
     const profile = query.explains === true ? new QueryProfile(this.#clock) : undefined;
     const charge = this.#engine.memoryFor(query.limits);
     const evaluate = (expr: Expr, abort: AbortSignal): Promise<QueryResult> =>
@@ -204,7 +195,10 @@ export class Coordinator {
       return finishPartial(partial, fragment, paceOf(abort), query.expr).finally(() => memory.resize(0));
     };
     const sources: Sources = {
-      storage: withExternal(new ClusterStorage(fanOut, query.limits, liesWhole), query.external),
+      storage: withExternal(
+        fragments.storage(new ClusterStorage(fanOut, query.limits, liesWhole)),
+        query.external,
+      ),
       remote: fragments.source(compute, paceOf),
     };
     const result = await evaluate(plan.expr, signal).catch((error: unknown) => throwForPlan(error, plan));
@@ -264,6 +258,26 @@ export class Coordinator {
     }
     return merged;
   }
+}
+
+function planOf(
+  parsed: Expr,
+  query: CoordinatedQuery,
+  liesWhole: Period['liesWhole'],
+  { rules = [], shardOf }: SeriesPlacement,
+  may: Permissions,
+): DistributedPlan {
+  return distribute(parsed, query.range, {
+    text: query.expr,
+    subqueryStepMs: query.subqueryStepMs,
+    canPush: (selectors) =>
+      query.external === undefined && selectors.every(({ matchers }) => liesWhole(matchers)),
+    maySet: (label) =>
+      may.setLabels && !['job', 'instance', ...rules.flatMap(({ labels }) => labels)].includes(label),
+    broadcasts: may.broadcast,
+    checksJoins: may.checkJoins,
+    nestsUnder: may.nest && shardOf !== undefined ? rules : undefined,
+  });
 }
 
 function withHeading(result: CoordinatedResult, startMs: number): CoordinatedResult {

@@ -34,3 +34,9 @@ test('columns that no node has stay absent', () => {
   assert.equal(merged?.histograms, undefined);
   assert.equal(merged?.startTimes, undefined);
 });
+
+test('the earlier part of a moved series is left out only if no step looks it up', () => {
+  const timesFrom = (firstMs: number): string =>
+    `${atOnce(mergeSeries([[column([5])], [column([1])]], { firstMs, stepMs: 1, steps: 3 }))[0]?.timestamps}`;
+  assert.deepEqual([timesFrom(4), timesFrom(5)], ['1,5', '5']);
+});

@@ -6,6 +6,7 @@
 import { floatColumn } from '../../formats/series/index.ts';
 import { assert, atOnce, endsStep, type Steps } from '../../lib/base/index.ts';
 import {
+  type Lookups,
   pointsOf,
   type SeriesColumns,
   seriesOfPoints,
@@ -27,34 +28,40 @@ function joinedColumn(earlier: Float64Array, later: Float64Array): Float64Array 
 }
 
 /** The usual case for a series that has moved to another shard. */
-const concatenated = (earlier: SeriesColumns, later: SeriesColumns): SeriesColumns => ({
-  labels: earlier.labels,
-  timestamps: joinedColumn(earlier.timestamps, later.timestamps),
-  values: joinedColumn(earlier.values, later.values),
-});
+function concatenated(earlier: SeriesColumns, later: SeriesColumns, newestAt?: Lookups): SeriesColumns {
+  if (newestAt !== undefined && (later.timestamps[0] as number) <= newestAt.firstMs) return later;
+  return {
+    labels: earlier.labels,
+    timestamps: joinedColumn(earlier.timestamps, later.timestamps),
+    values: joinedColumn(earlier.values, later.values),
+  };
+}
 
 /** Merges two columns of one series into one, ascending in time without repeats. */
-function mergeColumns(a: SeriesColumns, b: SeriesColumns): SeriesColumns {
+function mergeColumns(a: SeriesColumns, b: SeriesColumns, newestAt?: Lookups): SeriesColumns {
   assert(
     (a.folds ?? b.folds ?? a.foldedHistograms ?? b.foldedHistograms) === undefined,
     'a series that is merged has not been folded',
   );
   if (isPlain(a) && isPlain(b)) {
-    if (precedes(a, b)) return concatenated(a, b);
-    if (precedes(b, a)) return concatenated(b, a);
+    if (precedes(a, b)) return concatenated(a, b, newestAt);
+    if (precedes(b, a)) return concatenated(b, a, newestAt);
   }
   return seriesOfPoints(a.labels, unitePoints(pointsOf(a), pointsOf(b)));
 }
 
-/** One entry per label set, sorted by labels, as each of the lists is. */
-export function* mergeSeries(lists: readonly (readonly SeriesColumns[])[]): Steps<readonly SeriesColumns[]> {
+/** One entry per label set, sorted by labels, as each of the lists is. `newestAt` is as in SelectRequest. */
+export function* mergeSeries(
+  lists: readonly (readonly SeriesColumns[])[],
+  newestAt?: Lookups,
+): Steps<readonly SeriesColumns[]> {
   const filled = lists.filter((list) => list.length > 0);
   const [only = []] = filled;
-  return filled.length <= 1 ? only : yield* sortAndJoin(([] as SeriesColumns[]).concat(...filled));
+  return filled.length <= 1 ? only : yield* sortAndJoin(([] as SeriesColumns[]).concat(...filled), newestAt);
 }
 
 /** One entry per label set, sorted by labels. May reorder `series`. */
-export function* sortAndJoin(series: SeriesColumns[]): Steps<readonly SeriesColumns[]> {
+export function* sortAndJoin(series: SeriesColumns[], newestAt?: Lookups): Steps<readonly SeriesColumns[]> {
   let hasRepeats = false;
   const sorted = yield* sortByLabels(
     series,
@@ -63,7 +70,7 @@ export function* sortAndJoin(series: SeriesColumns[]): Steps<readonly SeriesColu
       hasRepeats = true;
     },
   );
-  return hasRepeats ? yield* joinInSteps(sorted) : sorted;
+  return hasRepeats ? yield* joinInSteps(sorted, newestAt) : sorted;
 }
 
 /** Merges equal label sets in series sorted by labels. Returns the same array if there are no duplicates. */
@@ -71,11 +78,13 @@ export function joinRepeated(sorted: readonly SeriesColumns[]): readonly SeriesC
   return atOnce(joinInSteps(sorted));
 }
 
-function* joinInSteps(sorted: readonly SeriesColumns[]): Steps<readonly SeriesColumns[]> {
+function* joinInSteps(sorted: readonly SeriesColumns[], newestAt?: Lookups): Steps<readonly SeriesColumns[]> {
   const joined: SeriesColumns[] = [];
   for (let at = 0; at < sorted.length; at++) {
-    const [last, series] = [joined.at(-1), sorted[at] as SeriesColumns];
-    if (last?.labels.equals(series.labels) === true) joined[joined.length - 1] = mergeColumns(last, series);
+    const last = joined.at(-1);
+    const series = sorted[at] as SeriesColumns;
+    if (last?.labels.equals(series.labels) === true)
+      joined[joined.length - 1] = mergeColumns(last, series, newestAt);
     else joined.push(series);
     if (endsStep(at)) yield;
   }

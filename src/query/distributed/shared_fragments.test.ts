@@ -31,7 +31,7 @@ async function secondRound(...rules: string[]) {
 }
 
 test('rules of one evaluation share a subexpression, whatever its layout', async () => {
-  const rules = ['sum by (job) (x) * 10', '-sum(\n  x\n) by (job)', 'sum by (job) (x)'];
+  const rules = ['sum by (job) (x) * 10', '-sum(\n  x\n) by (job)', 'sum by (job) ((x))'];
   const { cluster, values, run, written } = await secondRound(...rules);
   values.x[0] = 4;
   const results = [];
@@ -70,4 +70,16 @@ test("annotations point into each rule's own text", async () => {
   const { run } = await secondRound('quantile(2, x)', '1 + quantile(2, x)');
   assert.match(`${(await run('quantile(2, x)')).warnings}`, /\(1:10\)$/);
   assert.match(`${(await run('1 + quantile(2, x)')).warnings}`, /\(1:14\)$/);
+});
+
+test('only the rules of one batch share a raw selection', async () => {
+  const rules = ['x * on () y', 'x + on () y', 'x offset 1h', 'x - on () y'] as const;
+  const { cluster, values, run, written } = await secondRound(...rules);
+  assert.deepEqual([(await run(rules[0])).value, (await run(rules[1])).value], [6, 5]);
+  assert.equal(cluster.calls.length, 2);
+  assert.equal((await run(rules[2])).value, undefined);
+  values.y[0] = 5;
+  written.push('other');
+  assert.equal((await run(rules[3])).value, -3);
+  assert.equal(cluster.calls.length, 5);
 });

@@ -143,7 +143,7 @@ export class ShardsView implements LocalShards {
     if (waiting.length > 0)
       for (const part of await Promise.all(waiting)) for (const one of part) found.push(one);
     // A batch needs no sorting, and is requested only if every series is in one shard.
-    return memory === undefined ? inSlices(sortAndJoin(found), pace) : found;
+    return memory === undefined ? inSlices(sortAndJoin(found, newestAt), pace) : found;
   }
 
   parts(plan: PartsPlan): ShardsView[] {

@@ -186,6 +186,11 @@ export class Labels {
     this.#rank = rank;
   }
 
+  /** Positive. Comparable only among label sets that are ranked with each other. */
+  get rank(): number {
+    return this.#rank;
+  }
+
   isRankedWith(other: Labels): boolean {
     return this.#ranking === other.#ranking && this.#ranking !== 0;
   }

@@ -161,6 +161,7 @@ export class QueryContext extends Pace {
   heldElsewhere(stats: SampleStats): void {
     this.#held.look(stats.peakSamples - stats.peakShared, stats.peakShared);
     this.#check(stats.peakSamples);
+    this.countSeries(stats.series);
   }
 
   /** The query's statistics so far, including an evaluator's counts. */

@@ -155,7 +155,8 @@ export class ChunkReader {
       this.#instantTimes[0] = timeMs;
     }
     this.times = this.#instantTimes as Float64Array;
-    this.values = this.#arena.copied(page.tailWords, at, at + 1);
+    this.values =
+      this.#arena.constant(page.tailWords, at, at + 1, 1) ?? this.#arena.copied(page.tailWords, at, at + 1);
     // `times` no longer belongs to the known chain.
     this.#isNew = true;
     return true;

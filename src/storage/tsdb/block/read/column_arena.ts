@@ -8,7 +8,7 @@ import { nextBlockLength, type PartColumn, type PartMemory } from '../../../../l
 const loopedMax = 48;
 /** The size of the first slab: a result of a few samples must not cost 64 KiB in each shard. */
 const blockLengthMin = 256;
-/** For a shorter column, copying is faster than looking up a shared one. */
+/** For a shorter column, copying is faster than finding out whether it is constant. A single value needs no such check. */
 const constantLengthMin = 8;
 /** Log2 of the number of constant columns that an arena caches. */
 const constantBits = 4;
@@ -98,7 +98,7 @@ export class ColumnArena {
    * Many series of a large target are constant, and fresh memory for them would cause most of a dashboard's full collections.
    */
   constant(words: Uint32Array, from: number, to: number, count: number): Float64Array | undefined {
-    if (count < constantLengthMin) return undefined;
+    if (count < constantLengthMin && count !== 1) return undefined;
     const low = words[from * 2] as number;
     const high = words[from * 2 + 1] as number;
     for (let k = to * 2 - 2; k > from * 2; k -= 2)
@@ -112,7 +112,9 @@ export class ColumnArena {
     const at = Math.imul(low ^ high, 0x9e3779b1) >>> (32 - constantBits);
     const known = this.#constants[at];
     if (known?.length === count && Object.is(known[0], value)) return known;
-    const column = this.take(count).fill(value);
+    const column = this.take(count);
+    if (count === 1) column[0] = value;
+    else column.fill(value);
     this.#constants[at] = column;
     return column;
   }

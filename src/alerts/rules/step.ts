@@ -1,0 +1,22 @@
+import type { Rule } from './rule.ts';
+import type { Round, VectorSample } from './types.ts';
+
+/** One evaluation of a group. */
+export interface Step {
+  readonly slotMs: number;
+  readonly signal: AbortSignal;
+  readonly round: Round;
+  readonly sends: Promise<void>[];
+  /** The rules whose results wait to be written. */
+  readonly unwritten: RuleRun[];
+  samplesWritten: number;
+}
+
+/** One rule's part in a step. */
+export interface RuleRun {
+  readonly index: number;
+  readonly rule: Rule;
+  readonly wasFailing: boolean;
+  samples: readonly VectorSample[];
+  durationMs: number;
+}
