@@ -64,6 +64,7 @@ services:
       - --web.enable-lifecycle
       - --web.enable-remote-write-receiver
       - --web.enable-pushgateway
+      - --web.enable-dashboards-api=${TORCHRING_DASHBOARDS_API:-false}
       - --web.enable-rules-api=${TORCHRING_RULES_API:-false}
     # Each container takes a free port of this range.
     ports: ["${TORCHRING_NODE_PORTS:-9091-9100}:9090"]

@@ -17,6 +17,7 @@ const allCommands: Commands = {
   test: () => import('./commands/test_rules.ts'),
   rules: () => import('./commands/rules/command.ts'),
   alertmanager: () => import('./commands/alertmanager.ts'),
+  dashboards: () => import('./commands/dashboards.ts'),
   query: () => import('./commands/query/command.ts'),
   cluster: () => import('./commands/cluster/command.ts'),
   access: () => import('./commands/access.ts'),

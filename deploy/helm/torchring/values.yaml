@@ -88,6 +88,10 @@ alertmanager:
   # A Secret with the key `alertmanager.yml`, instead of `config`.
   existingSecret: ""
 
+# Lets editors save dashboards in the cluster. Without `access`, every client may.
+dashboardsApi:
+  enabled: false
+
 # Lets editors change rule groups through the UI, mimirtool, Alloy or Terraform. Without `access`, every client may.
 rulesApi:
   enabled: false

@@ -11,7 +11,7 @@ import {
   statsJson,
 } from '../../query/serving/index.ts';
 import type { Caller } from './caller_usage.ts';
-import { QueryActivity } from './query_activity.ts';
+import { QueryActivity, type QueryIdentity } from './query_activity.ts';
 
 /** The query's origin as the query log names it: `httpRequest` or `ruleGroup` with its fields. */
 export type QueryOrigin = Readonly<Record<string, Readonly<Record<string, string>>>>;
@@ -73,6 +73,7 @@ export class QueryAccounting {
       query: expr,
       rangeSeconds: (Math.floor((endMs - startMs) / stepMs) * stepMs) / 1000,
       source: sourceOf(origin),
+      ...dashboardOf(origin),
     });
     this.#metrics.running.inc();
     try {
@@ -143,4 +144,14 @@ function sourceOf({ httpRequest, ruleGroup }: QueryOrigin): string {
   if (ruleGroup !== undefined) return `rule group ${ruleGroup['name']}`;
   const { clientIP = '', caller } = httpRequest ?? {};
   return caller === undefined ? clientIP : `${caller} from ${clientIP}`;
+}
+
+function dashboardOf({ httpRequest = {} }: QueryOrigin): Pick<QueryIdentity, 'dashboard'> {
+  const {
+    dashboardUID: uid,
+    dashboardTitle: title = '',
+    panelID: panelId = '',
+    panelTitle = '',
+  } = httpRequest;
+  return uid === undefined ? {} : { dashboard: { uid, title, panelId, panelTitle } };
 }

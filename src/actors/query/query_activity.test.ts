@@ -53,3 +53,30 @@ test('an expensive query outlasts many cheap ones, but not an hour', () => {
   clock.ms = 60 * 60_000;
   assert.deepEqual(activity.report('a').top, []);
 });
+
+test('a quick query that fails or runs most often is reported beside many slower ones', () => {
+  const { activity, run } = setUp();
+  run('failing', 1, true);
+  for (let i = 0; i < 5; i++) run('frequent', 1);
+  for (let i = 0; i < 3_000; i++) run(`slow_${i}`, 100);
+  const others = activity.report('a').top.slice(100);
+  assert.deepEqual(
+    others.map(({ query }) => query),
+    ['frequent', 'failing'],
+  );
+});
+
+test('each dashboard is charged for its own runs of a query', () => {
+  const { activity } = setUp();
+  for (const uid of ['shop', 'hosts', 'shop']) {
+    const dashboard = { uid, title: '', panelId: '1', panelTitle: '' };
+    activity.add(
+      { query: 'up', rangeSeconds: 0, source: '', dashboard },
+      { seconds: 1, samples: 1, hasFailed: false },
+    );
+  }
+  assert.deepEqual(
+    activity.report('a').top.map(({ dashboard, count }) => `${dashboard?.uid} ${count}`),
+    ['shop 2', 'hosts 1'],
+  );
+});

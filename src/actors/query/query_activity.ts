@@ -1,12 +1,14 @@
 /** The queries that a node is running, and those that recently took the most time. */
 import type { Clock } from '../../lib/base/index.ts';
 
-interface QueryIdentity {
+export interface QueryIdentity {
   readonly query: string;
   /** 0 for an instant query. */
   readonly rangeSeconds: number;
   /** The client's address or the rule group. */
   readonly source: string;
+  /** As the client names it. All but the UID may be empty. */
+  readonly dashboard?: Readonly<Record<'uid' | 'title' | 'panelId' | 'panelTitle', string>>;
 }
 
 interface QueryCost extends QueryIdentity {
@@ -26,10 +28,11 @@ export interface QueryActivityReport {
 const periodMs = 30 * 60_000;
 const trackedMax = 1_000;
 const reportedMax = 100;
+const leadersMax = 20;
 const queryLengthMax = 4_096;
 
 function addCost(costs: Map<string, QueryCost>, cost: QueryCost): void {
-  const key = `${cost.rangeSeconds} ${cost.query}`;
+  const key = `${cost.rangeSeconds} ${cost.dashboard?.uid ?? ''} ${cost.query}`;
   const known = costs.get(key);
   costs.set(key, known === undefined ? cost : sum(known, cost));
 }
@@ -45,10 +48,25 @@ function sum(a: QueryCost, b: QueryCost): QueryCost {
   };
 }
 
+const otherMeasures: readonly ((cost: QueryCost) => number)[] = [
+  ({ count }) => count,
+  ({ errors }) => errors,
+  ({ samples }) => samples,
+  ({ maxSeconds }) => maxSeconds,
+  ({ totalSeconds, count }) => totalSeconds / count,
+];
+
+/** The first `limit` by total time. The leaders by each other measure follow, so that the list can be sorted by it. */
 function costliest(costs: Iterable<QueryCost>, limit: number): Map<string, QueryCost> {
   const sums = new Map<string, QueryCost>();
   for (const cost of costs) addCost(sums, cost);
-  return new Map([...sums].sort(([, a], [, b]) => b.totalSeconds - a.totalSeconds).slice(0, limit));
+  const byTotal = [...sums].sort(([, a], [, b]) => b.totalSeconds - a.totalSeconds);
+  const leaders = new Set(
+    otherMeasures.flatMap((measure) =>
+      byTotal.toSorted(([, a], [, b]) => measure(b) - measure(a)).slice(0, leadersMax),
+    ),
+  );
+  return new Map(byTotal.filter((entry, rank) => rank < limit || leaders.has(entry)));
 }
 
 export function mergeQueryActivity(reports: readonly QueryActivityReport[]): QueryActivityReport {
@@ -95,7 +113,7 @@ export class QueryActivity {
 
   /** Counts a query that has ended. */
   add(
-    { query, rangeSeconds, source }: QueryIdentity,
+    { query, rangeSeconds, source, dashboard }: QueryIdentity,
     { seconds, samples, hasFailed }: { seconds: number; samples: number; hasFailed: boolean },
   ): void {
     this.#rotate();
@@ -103,6 +121,7 @@ export class QueryActivity {
       query: shortened(query),
       rangeSeconds,
       source,
+      ...(dashboard && { dashboard }),
       count: 1,
       errors: Number(hasFailed),
       totalSeconds: seconds,

@@ -15,6 +15,7 @@ export interface StateServices {
   readonly cluster: ClusterParts<'raft'>;
   readonly silences: SilenceStore;
   readonly ruleEditor: RuleEditor;
+  readonly storedDashboards: DocumentKeeper;
   readonly pushgateway: () => Promise<Gateway>;
 }
 
@@ -30,6 +31,7 @@ export function stateKeeper(services: StateServices, clock: Clock): StateKeeper 
   const { cluster, silences, pushgateway } = services;
   const keepers: Record<DocumentField, DocumentKeeper> = {
     ruleGroup: services.ruleEditor,
+    dashboard: services.storedDashboards,
   };
   const catchUp = async (): Promise<void> => {
     if (!(await cluster.raft.catchUp(catchUpDeadlineMs)))

@@ -36,6 +36,7 @@ export function featureList(flags: NodeFlags): FeatureList {
   return {
     api: {
       admin: flags.webEnableAdminApi,
+      dashboards_api: flags.webEnableDashboardsApi,
       lifecycle: flags.webEnableLifecycle,
       rules_api: flags.webEnableRulesApi,
       remote_write_receiver: flags.webEnableRemoteWriteReceiver,

@@ -36,6 +36,7 @@ export interface WebFlags {
   readonly webRoutePrefix: string;
   /** A pattern for the whole origin of pages that may read the API. */
   readonly webCorsOrigin: string;
+  readonly webEnableDashboardsApi: boolean;
   /** Empty: only the built-in dashboards. */
   readonly webDashboardsPath: string;
   /** Empty: the UI opens on the query page. */
@@ -162,6 +163,13 @@ export const webFlags: FlagsOf<WebFlags> = {
     value: 'regex',
     initial: '.*',
     parse: pattern,
+  },
+  webEnableDashboardsApi: {
+    name: 'web.enable-dashboards-api',
+    group: 'Web',
+    help: 'Let editors save dashboards in the cluster, through the UI and "torchring dashboards".',
+    initial: false,
+    parse: parseSwitch,
   },
   webDashboardsPath: {
     name: 'web.dashboards.path',

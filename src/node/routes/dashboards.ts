@@ -1,50 +1,101 @@
 /** The dashboards of the web UI. */
+import type { FastifyInstance, FastifyRequest } from 'fastify';
+import { CodedError, errorText } from '../../lib/base/index.ts';
+import {
+  ApiError,
+  assertSameOrigin,
+  authorOf,
+  bodyText,
+  documentStatus,
+  expectedVersion,
+  needs,
+  noteChange,
+  Params,
+  permitOf,
+  sendJson,
+  sendResponse,
+} from '../../server/api/index.ts';
+import { jsonBytesMax } from '../../services/dashboards/index.ts';
+import { namedMetrics } from '../../services/usage/index.ts';
+import { listDashboards } from '../backends/dashboard_list.ts';
+import { type NodeApi, replyOf, withRules } from './node_api.ts';
 
-import { setImmediate as nextTurn } from 'node:timers/promises';
-import type { FastifyInstance } from 'fastify';
-import { ApiError, needs, Params, sendJson } from '../../server/api/index.ts';
-import type { DashboardCatalog } from '../../server/web/index.ts';
-import { dashboardMetrics, type MetricKey, namedMetrics } from '../../services/usage/index.ts';
-import type { NodeApi } from './node_api.ts';
+type ByUid = { Params: { id: string } };
 
-const metricsByJson = new WeakMap<Buffer, ReadonlySet<MetricKey>>();
+const catchUpDeadlineMs = 1_000;
 
-/** By UID. Each dashboard is parsed once per reload. */
-export async function metricsOfCatalog(
-  catalog: DashboardCatalog,
-): Promise<Map<string, ReadonlySet<MetricKey>>> {
-  const metrics = new Map<string, ReadonlySet<MetricKey>>();
-  for (const { uid } of (await catalog.list()).dashboards) {
-    const json = await catalog.json(uid);
-    if (json === undefined) continue;
-    if (!metricsByJson.has(json)) {
-      metricsByJson.set(json, dashboardMetrics(String(json)));
-      await nextTurn();
-    }
-    metrics.set(uid, metricsByJson.get(json) as ReadonlySet<MetricKey>);
-  }
-  return metrics;
+/** Waits for what another node has just saved. Dashboards matter most in an outage, so that only adds a warning. */
+async function catchUp({ flags, services }: NodeApi): Promise<string[]> {
+  if (!flags.webEnableDashboardsApi || (await services()?.cluster.raft.catchUp(catchUpDeadlineMs))) return [];
+  return ['this node cannot reach the leader, so recent changes to saved dashboards may be missing'];
 }
 
-/** With a query, only the dashboards that use one of its metrics. */
-async function list(catalog: DashboardCatalog, query: string | undefined): Promise<object> {
-  const all = await catalog.list();
-  if (query === undefined) return all;
-  const [wanted, metrics] = [[...namedMetrics(query)], await metricsOfCatalog(catalog)];
-  return {
-    ...all,
-    dashboards: all.dashboards.filter(({ uid }) => wanted.some((key) => metrics.get(uid)?.has(key))),
-  };
-}
-
-export function dashboardRoutes(api: FastifyInstance, { dashboards }: NodeApi): void {
+export function dashboardRoutes(api: FastifyInstance, node: NodeApi): void {
   api.get('/dashboards', needs.viewer, async (request, reply) => {
-    const data = await list(dashboards, Params.of(request).text('query'));
-    return sendJson(reply, JSON.stringify({ status: 'success', data }));
+    const query = Params.of(request).text('query');
+    const wanted = query === undefined ? undefined : namedMetrics(query);
+    const warnings = wanted ? [] : await catchUp(node);
+    const all = await listDashboards(node, permitOf(request).scope);
+    const dashboards: object[] = [];
+    for (const { entry, metrics } of all.dashboards)
+      if (!wanted || (await metrics()).some((key) => wanted.has(key))) dashboards.push(entry);
+    await sendResponse(reply, replyOf({ ...all, dashboards }, warnings));
   });
-  api.get<{ Params: { id: string } }>('/dashboards/:id', needs.viewer, async ({ params }, reply) => {
-    const json = await dashboards.json(params.id);
-    if (json === undefined) throw new ApiError('not_found', `no dashboard has the UID "${params.id}"`);
-    return sendJson(reply, `{"status":"success","data":${json}}`);
+  api.get<ByUid>('/dashboards/:id', needs.viewer, async (request, reply) => {
+    const { id } = request.params;
+    const warnings = (await node.dashboards.json(id)) ? [] : await catchUp(node);
+    const { dashboards } = await listDashboards(node, permitOf(request).scope);
+    const found = dashboards.find(({ entry }) => entry.uid === id);
+    if (found?.version) reply.header('etag', `"${found.version()}"`);
+    const json = await found?.json();
+    if (json === undefined)
+      throw new ApiError('not_found', [`no dashboard has the UID "${id}"`, ...warnings].join('; '));
+    const rest = JSON.stringify({ entry: found?.entry, ...(warnings.length > 0 && { warnings }) });
+    return sendJson(reply, `{"status":"success","data":${json},${rest.slice(1)}`);
+  });
+  api.register(async (changes) => registerChanges(changes, node));
+}
+
+function registerChanges(api: FastifyInstance, node: NodeApi): void {
+  // curl sends a file as a form, unless it is told otherwise.
+  api.removeAllContentTypeParsers();
+  api.addContentTypeParser(
+    '*',
+    { parseAs: 'buffer', bodyLimit: jsonBytesMax },
+    async (_: FastifyRequest, body: Buffer) => body,
+  );
+  api.setErrorHandler((error) => {
+    const status = documentStatus(error);
+    if (status === 413)
+      throw new ApiError('bad_data', `the dashboard is larger than ${jsonBytesMax >> 20} MiB`);
+    throw status === 403 || status === 412 ? new ApiError('bad_data', errorText(error), { status }) : error;
+  });
+  api.addHook('onRequest', async (request) => {
+    assertSameOrigin(request);
+    if (!node.flags.webEnableDashboardsApi)
+      throw new CodedError(
+        'forbidden',
+        'saving dashboards is disabled; start the nodes with --web.enable-dashboards-api',
+      );
+  });
+  api.post('/dashboards', needs.editor('save_dashboard'), async (request, reply) => {
+    const saved = await withRules(node).storedDashboards.save(authorOf(request), bodyText(request), {
+      folder: Params.of(request).all('folder')[0],
+      expected: expectedVersion(request),
+      reserved: new Set((await node.dashboards.list()).dashboards.map(({ uid }) => uid)),
+    });
+    noteChange(request, { uid: saved.uid, title: saved.title });
+    await sendResponse(reply, replyOf(saved, []));
+  });
+  api.delete<ByUid>('/dashboards/:id', needs.editor('delete_dashboard'), async (request, reply) => {
+    const uid = request.params.id;
+    noteChange(request, { uid });
+    const title = await withRules(node).storedDashboards.delete(
+      authorOf(request),
+      uid,
+      expectedVersion(request),
+    );
+    noteChange(request, { uid, title });
+    await sendResponse(reply, replyOf({ uid, title }, []));
   });
 }

@@ -1,14 +1,29 @@
-/** Counts the metrics that requests name, and serves the counts in VictoriaMetrics' format. */
+/** Counts the metrics that requests name, and serves the counts in VictoriaMetrics' format, and the uses of one metric. */
 import type { FastifyInstance } from 'fastify';
-import { errorText } from '../../lib/base/index.ts';
+import { errorText, Pace } from '../../lib/base/index.ts';
 import type { CallOptions } from '../../lib/calls/index.ts';
 import { AnchoredRegex } from '../../lib/model/index.ts';
-import { badParam, needs, Params, sendJson } from '../../server/api/index.ts';
-import { type MetricUseRecord, metricUseCall, namedMetrics, useRecords } from '../../services/usage/index.ts';
+import {
+  badParam,
+  clientSignal,
+  needs,
+  Params,
+  permitOf,
+  sendJson,
+  sendResponse,
+} from '../../server/api/index.ts';
+import {
+  type MetricKey,
+  type MetricUseRecord,
+  metricUseCall,
+  namedMetrics,
+  useRecords,
+} from '../../services/usage/index.ts';
 import { cardinalityCall } from '../../storage/shards/index.ts';
+import { listDashboards } from '../backends/dashboard_list.ts';
+import { usesOfMetric } from '../backends/metric_uses.ts';
 import { summed } from '../backends/tsdb_status.ts';
-import { metricsOfCatalog } from './dashboards.ts';
-import { type NodeApi, onBehalfOf, started } from './node_api.ts';
+import { type NodeApi, onBehalfOf, replyOf, started } from './node_api.ts';
 
 /** Each worker reports this many of its largest metrics. */
 const metricsMax = 20_000;
@@ -40,6 +55,12 @@ function patternOf(params: Params): AnchoredRegex {
 }
 
 export function metricUseRoutes(app: FastifyInstance, node: NodeApi): void {
+  app.get('/status/metric_uses', needs.viewer, async (request, reply) => {
+    const metric = Params.of(request).text('metric');
+    if (metric === undefined) throw badParam('metric', 'a metric name is required');
+    const pace = new Pace(node.clock, clientSignal(request, reply));
+    await sendResponse(reply, replyOf(await usesOfMetric(node, metric, permitOf(request).scope, pace), []));
+  });
   app.get('/status/metric_names_stats', needs.fullViewer, async (request, reply) => {
     const params = Params.of(request);
     const [limit, le, pattern] = [
@@ -69,12 +90,15 @@ async function stats(node: NodeApi, options: CallOptions) {
     calls.all(metricUseCall, undefined, options),
   ]);
   const seriesByMetric = summed(sizes.results.map((part) => part.seriesByMetric));
+  const dashboards: (readonly MetricKey[])[] = [];
+  for (const { metrics } of (await listDashboards(node, undefined)).dashboards)
+    dashboards.push(await metrics());
   const records = await useRecords(seriesByMetric, {
     counts: uses.results.flatMap(({ counts }) => counts),
     rules: [...ruleCatalog.groups.values()].flatMap(({ rules }) =>
       rules.flatMap(({ expr }) => [...namedMetrics(expr)]),
     ),
-    dashboards: [...(await metricsOfCatalog(node.dashboards)).values()].flatMap((keys) => [...keys]),
+    dashboards: dashboards.flat(),
   });
   const sinceMs = Math.min(node.useCounts.report().sinceMs, ...uses.results.map((report) => report.sinceMs));
   return { records, sinceMs, warnings: [...new Set([...sizes.warnings, ...uses.warnings])] };

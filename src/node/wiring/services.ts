@@ -7,6 +7,7 @@ import { handleActivityCalls, type QueryService } from '../../actors/index.ts';
 import type { ClusterNode } from '../../cluster/index.ts';
 import type { Calls } from '../../lib/calls/index.ts';
 import { NodeLink } from '../../lib/runtime/index.ts';
+import type { StoredDashboards } from '../../services/dashboards/index.ts';
 import type { ClusterStatus } from '../../services/status/index.ts';
 import { PresentTable } from '../../storage/shards/index.ts';
 import { ConfigApplier } from '../config/config_applier.ts';
@@ -19,6 +20,7 @@ import { peerHandlers } from '../peers/peer_handlers.ts';
 import { releaseOwnership } from '../peers/release_ownership.ts';
 import { type AlertingServices, wireAlerting } from './alerting.ts';
 import type { ClusterContext } from './context.ts';
+import { wireDashboards } from './dashboards.ts';
 import { type DiscoveryServices, wireDiscovery } from './discovery.ts';
 import { wireDisk } from './disk.ts';
 import { wireHealth } from './health.ts';
@@ -39,6 +41,7 @@ export interface NodeServices extends DiscoveryServices, AlertingServices, Stora
   readonly recovery: ClusterRecovery;
   readonly externalUrl: string;
   readonly queries: QueryService;
+  readonly storedDashboards: StoredDashboards;
   readonly status: ClusterStatus;
   readonly pushgateway: ReturnType<typeof wirePushgateway>;
   /** Nothing is scraped or evaluated until this has applied a configuration. */
@@ -103,6 +106,7 @@ export function startServices(node: Omit<ClusterContext, 'link' | 'calls' | 'onS
     pushgateway,
     status,
     recovery,
+    storedDashboards: wireDashboards(context, alerting.owners),
     stop,
   };
 }

@@ -45,6 +45,7 @@ import {
   RemoteReplicas,
   ShardsView,
 } from '../../query/serving/index.ts';
+import { handleDashboardCall } from '../../services/dashboards/index.ts';
 import {
   type ResourceUse,
   serveWorkerHealth,
@@ -156,6 +157,7 @@ const callHandlers = [
   handleTransferCall,
   handleQueryCalls,
   handleExploreCall,
+  handleDashboardCall,
   handleScrapeCalls,
   handleRemoteCalls,
   handleWorkerCalls,

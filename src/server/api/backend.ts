@@ -36,8 +36,8 @@ export interface QueryOptions extends Permit {
   readonly isFresh?: boolean;
   /** The header of that name, for traces. */
   readonly traceparent?: string;
-  /** For the query log. */
-  readonly request?: { readonly clientIP: string; readonly method: string; readonly path: string };
+  /** For the query log and query activity: `clientIP`, `method`, `path`, and the dashboard's panel if known. */
+  readonly request?: Readonly<Record<string, string>>;
 }
 
 export interface SelectorsRequest extends Permit, Pick<QueryOptions, 'partialResponse'> {

@@ -5,7 +5,7 @@ export { at, type Fields, fieldsOf, listOf, numberOf, regexOf, textOf, textsOf }
 export { layOut, type PlacedPanel, type PlacedRow, repeatsMax, truncatedRepeats } from './layout.ts';
 export { currentMappings } from './legacy_panels.ts';
 export { type Dashboard, type Panel, panelsOf, type Variable } from './model.ts';
-export { isDashboard, parseDashboardJson, readDashboard } from './read.ts';
+export { isDashboard, parseDashboardJson, readDashboard, uidFrom } from './read.ts';
 export { expressionOf, type PanelRequest, requestsOf } from './requests.ts';
 export {
   isOneOf,

@@ -25,6 +25,9 @@ export function parseDashboardJson(text: string): Fields {
   return { ...found, uid: found['uid'] ?? at(json, 'metadata.name') };
 }
 
+/** A UID that needs no escaping in a URL. */
+export const uidFrom = (text: string): string => text.replace(/[^\w-]+/g, '-').slice(-100);
+
 const prometheus = 'prometheus';
 /** The data source that reuses the queries of another panel. */
 const otherPanel = '-- Dashboard --';

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { errorText, type Logger } from '../../lib/base/index.ts';
 import { decodeFileText } from '../../lib/config/index.ts';
-import { parseDashboardJson, textOf, textsOf } from '../dashboards/index.ts';
+import { parseDashboardJson, textOf, textsOf, uidFrom } from '../dashboards/index.ts';
 
 const builtInDirectory = fileURLToPath(new URL('../../../deploy/grafana/dashboards/', import.meta.url));
 
@@ -30,7 +30,10 @@ interface Contents {
   bytes: number;
 }
 
-const uidFrom = (text: string): string => text.replace(/[^\w-]+/g, '-').slice(-100);
+const sortKey = ({ builtIn, folder, title }: CatalogEntry): string =>
+  `${Number(builtIn)}${folder}\n${title}`.toLowerCase();
+
+export const catalogOrder = (a: CatalogEntry, b: CatalogEntry): number => (sortKey(a) < sortKey(b) ? -1 : 1);
 
 function addDashboard(root: string, names: readonly string[], text: string, contents: Contents): void {
   const path = join(root, ...names);
@@ -122,11 +125,7 @@ export class DashboardCatalog {
 
   async list(): Promise<{ dashboards: CatalogEntry[]; problems: string[]; scrapeIntervalMs: number }> {
     const { byUid, problems } = await this.#current();
-    const key = ({ builtIn, folder, title }: CatalogEntry): string =>
-      `${Number(builtIn)}${folder}\n${title}`.toLowerCase();
-    const dashboards = Array.from(byUid.values(), ({ entry }) => entry).sort((a, b) =>
-      key(a) < key(b) ? -1 : 1,
-    );
+    const dashboards = Array.from(byUid.values(), ({ entry }) => entry).sort(catalogOrder);
     return { dashboards, problems, scrapeIntervalMs: this.#scrapeIntervalMs };
   }
 

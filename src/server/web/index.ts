@@ -1,4 +1,4 @@
-export { DashboardCatalog } from './dashboard_catalog.ts';
+export { type CatalogEntry, catalogOrder, DashboardCatalog } from './dashboard_catalog.ts';
 export { type HttpListener, hostAndPort, listen, routePrefix } from './http_server.ts';
 export { registerUi } from './ui_routes.ts';
 export { loadWebConfig } from './web_config.ts';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { parseExpr, selectorsOf } from '../../lib/promql/index.ts';
-import { dashboardMetrics, namedMetrics } from './named_metrics.ts';
+import { dashboardQueries, metricsOfQueries, namedMetrics } from './named_metrics.ts';
 
 test('names and patterns are found, and labels, functions, strings and comments are not', () => {
   const cases = {
@@ -16,7 +16,7 @@ test('names and patterns are found, and labels, functions, strings and comments 
     panels: [{ title: 'c', targets: [{ expr: 'a' }] }],
     templating: { list: [{ query: { query: 'b' } }] },
   };
-  assert.deepEqual([...dashboardMetrics(JSON.stringify(dashboard))], ['a', 'b']);
+  assert.deepEqual(metricsOfQueries(dashboardQueries(dashboard)), ['a', 'b']);
 });
 
 test('property: the names are those that the parser finds', () => {

@@ -77,14 +77,15 @@ export function namedMetrics(query: string): Set<MetricKey> {
   return keys;
 }
 
-/** Those of every query and query variable of a Grafana dashboard, in any of its schemas. */
-export function dashboardMetrics(json: string): Set<MetricKey> {
-  const keys = new Set<MetricKey>();
-  JSON.parse(json, (field, value: unknown) => {
-    if ((field === 'expr' || field === 'query') && typeof value === 'string') {
-      for (const key of namedMetrics(value)) keys.add(key);
-    }
-    return value;
-  });
-  return keys;
+/** Every query and query variable of a Grafana dashboard, in any of its schemas. */
+export function dashboardQueries(json: unknown, found: string[] = []): string[] {
+  if (typeof json !== 'object' || json === null) return found;
+  const { expr, query } = json as Record<string, unknown>;
+  for (const text of [expr, query]) if (typeof text === 'string' && text !== '') found.push(text);
+  for (const value of Object.values(json)) dashboardQueries(value, found);
+  return found;
 }
+
+export const metricsOfQueries = (queries: readonly string[]): MetricKey[] => [
+  ...new Set([...new Set(queries)].flatMap((query) => [...namedMetrics(query)])),
+];

@@ -28,11 +28,18 @@ async function matching(key: MetricKey, records: ReadonlyMap<string, Draft>): Pr
   if (!key.startsWith('~')) return [records.get(key) ?? []].flat();
   // Each pattern is tried on every name.
   await nextTurn();
+  const matches = nameTest(key);
+  return [...records.values()].filter(({ metricName }) => matches(metricName));
+}
+
+/** An invalid pattern matches no name. */
+export function nameTest(key: MetricKey): (name: string) => boolean {
+  if (!key.startsWith('~')) return (name) => name === key;
   try {
     const regex = AnchoredRegex.compile(key.slice(1));
-    return [...records.values()].filter(({ metricName }) => regex.test(metricName));
+    return (name) => regex.test(name);
   } catch (error) {
-    if (error instanceof BadRegexError) return [];
+    if (error instanceof BadRegexError) return () => false;
     throw error;
   }
 }

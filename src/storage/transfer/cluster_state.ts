@@ -6,7 +6,7 @@ export interface PushedGroup {
   readonly expiresAtMs: number;
 }
 
-export type DocumentField = 'ruleGroup';
+export type DocumentField = 'ruleGroup' | 'dashboard';
 
 interface BackedUpKind {
   /** Its field in a `StateItem`. The manifest has the plural. */
@@ -24,6 +24,7 @@ export const documentKinds: readonly BackedUpKind[] = [
     nameOf: ({ namespace, group }: { namespace?: string; group?: { name?: string } }) =>
       `"${group?.name}" in namespace "${namespace}"`,
   },
+  { field: 'dashboard', noun: 'dashboard', nameOf: ({ uid }: { uid?: string }) => `"${uid}"` },
 ];
 
 /** A backup lacks the kinds that its release did not have. */

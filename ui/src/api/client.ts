@@ -30,6 +30,15 @@ export const baseUrl = location.origin + basePath;
 /** Dispatched on the window when the login has ended. */
 export const unauthorizedEvent = 'torchring-unauthorized';
 
+export class HttpError extends Error {
+  readonly status: number;
+
+  constructor(status: number, message: string) {
+    super(message || `HTTP ${status}`);
+    this.status = status;
+  }
+}
+
 /** Resolves with the JSON body, or null without one. Rejects with the server's error message. */
 export async function request<T>(path: string, init?: RequestInit, timeoutMs?: number): Promise<T> {
   return (await requestWithHeaders<T>(path, init, timeoutMs)).body;
@@ -58,7 +67,7 @@ export async function requestWithHeaders<T>(
       `Received a web page (HTTP ${response.status}) instead of API data. A proxy may have failed, or your login may have expired.`,
     );
   }
-  if (!response.ok) throw new Error(errorMessage(text) || `HTTP ${response.status}`);
+  if (!response.ok) throw new HttpError(response.status, errorMessage(text));
   return { body: JSON.parse(text || 'null'), headers: response.headers };
 }
 
@@ -74,8 +83,13 @@ function errorMessage(text: string): string {
 /** Only a backstop: the server enforces --query.timeout. */
 const queryTimeoutMs = 30 * 60_000;
 
-export function post<T>(endpoint: string, params: Params, signal?: AbortSignal): Promise<Envelope<T>> {
-  const init = { method: 'POST', body: encodeParams(params), signal };
+export function post<T>(
+  endpoint: string,
+  params: Params,
+  signal?: AbortSignal,
+  headers?: Record<string, string>,
+): Promise<Envelope<T>> {
+  const init = { method: 'POST', body: encodeParams(params), signal, headers };
   return request(`api/v1/${endpoint}`, init, endpoint.startsWith('query') ? queryTimeoutMs : undefined);
 }
 

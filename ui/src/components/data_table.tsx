@@ -1,4 +1,5 @@
 import { useVirtualizer } from '@tanstack/react-virtual';
+import { ChevronsUpDown } from 'lucide-react';
 import { type CSSProperties, memo, type ReactNode, useMemo, useRef, useState } from 'react';
 import { NoMatches } from './feedback.tsx';
 
@@ -19,6 +20,8 @@ interface Props<T> {
   rowHeight?: number;
   maxHeight?: number | string;
   empty?: ReactNode;
+  /** The rows start in descending order of this column. */
+  largestFirst?: Column<T>;
 }
 
 interface Sort<T> {
@@ -26,6 +29,7 @@ interface Sort<T> {
   direction: 1 | -1;
 }
 
+const arrows = { 1: '↑', [-1]: '↓' };
 const collator = new Intl.Collator('en', { numeric: true });
 
 function sortRows<T>(rows: T[], { column, direction }: Sort<T>): T[] {
@@ -46,9 +50,12 @@ export function DataTable<T>({
   rowHeight = 36,
   maxHeight = 'max(400px, 100dvh - 180px)',
   empty = <NoMatches />,
+  largestFirst,
 }: Props<T>) {
   const scroller = useRef<HTMLElement>(null);
-  const [sort, setSort] = useState<Sort<T>>();
+  const [sort, setSort] = useState<Sort<T> | undefined>(
+    largestFirst && { column: largestFirst, direction: -1 },
+  );
   const sorted = useMemo(() => (sort ? sortRows(rows, sort) : rows), [rows, sort]);
   const virtualizer = useVirtualizer({
     count: rows.length,
@@ -127,7 +134,7 @@ function Heading<T>({
           title="Sort"
           onClick={() => onSort({ column, direction: descendsNext ? -1 : 1 })}
         >
-          {column.title} {direction && (direction === 1 ? '↑' : '↓')}
+          {column.title} {direction ? arrows[direction] : <ChevronsUpDown className="sort-hint" />}
         </button>
       ) : (
         column.title

@@ -111,6 +111,9 @@ spec:
             - {{ printf "--operator.dashboard-selector=%s" . | quote }}
             {{- end }}
             {{- end }}
+            {{- if (.Values.dashboardsApi).enabled }}
+            - --web.enable-dashboards-api
+            {{- end }}
             {{- if (.Values.rulesApi).enabled }}
             - --web.enable-rules-api
             {{- end }}

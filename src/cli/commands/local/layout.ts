@@ -74,6 +74,7 @@ export function nodeArguments(node: LocalNode, all: readonly LocalNode[], option
     '--web.enable-lifecycle',
     '--web.enable-pushgateway',
     '--web.enable-rules-api',
+    '--web.enable-dashboards-api',
     '--web.enable-remote-write-receiver',
     ...alertmanager,
     ...options.extraArguments,

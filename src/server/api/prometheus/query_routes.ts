@@ -8,6 +8,7 @@ import type { PrometheusBackend, QueryOptions, Reply, SelectorsRequest } from '.
 import { ApiError } from '../errors.ts';
 import { badParam, blaming, Params } from '../params.ts';
 import { clientSignal, sendResponse } from '../respond.ts';
+import { dashboardFields } from './dashboard_headers.ts';
 import { maxTimeMs, minTimeMs } from './times.ts';
 
 /** Points per series that a range query may have. */
@@ -36,6 +37,7 @@ function queryOptions(params: Params, limit: number | undefined, request: Fastif
       clientIP: request.ip.replace(/^::ffff:/, ''),
       method: request.method,
       path: request.url.replace(/\?.*$/, ''),
+      ...dashboardFields(request.headers),
     },
   };
 }

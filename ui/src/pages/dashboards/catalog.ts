@@ -9,6 +9,16 @@ export interface CatalogEntry {
   tags: string[];
   folder: string;
   builtIn: boolean;
+  /** Absent for a file. */
+  stored?: {
+    /** Empty if no selectors or tenant restrict it. */
+    owner: string;
+    tenant?: string;
+    /** The user may read all that the owner may. */
+    coversOwner: boolean;
+    /** The user may read series that the owner may not. */
+    exceedsOwner: boolean;
+  };
 }
 
 interface Catalog {

@@ -3,7 +3,7 @@ import './dashboard.css';
 import { Button } from '@mantine/core';
 import { useDocumentTitle } from '@mantine/hooks';
 import { ArrowLeft, ChevronDown, ChevronRight, FileUp } from 'lucide-react';
-import { useEffect, useMemo, useState } from 'react';
+import { type ReactNode, useEffect, useMemo, useState } from 'react';
 import { Link, useLocation } from 'wouter';
 import {
   type Dashboard,
@@ -15,14 +15,16 @@ import {
   truncatedRepeats,
   unsupportedInDashboard,
 } from '../../../../src/server/dashboards/index.ts';
-import { useApi } from '../../api/hooks.ts';
 import { Empty, Loaded, Loading, Notice } from '../../components/feedback.tsx';
 import { plural } from '../../lib/format.ts';
 import { useParam } from '../../lib/url_state.ts';
+import { DashboardActions, PreviewNotice } from './actions.tsx';
 import { AnnotationProvider } from './annotations.tsx';
 import { openedFile, useCatalog } from './catalog.ts';
 import { DashboardLinks } from './links.tsx';
 import { PanelFrame } from './panel_frame.tsx';
+import { ShownDashboard } from './shown.ts';
+import { useDashboard } from './stored.ts';
 import { TimePicker } from './time_picker.tsx';
 import { useTimeRange, useView, type View } from './use_view.ts';
 import { VariableBar } from './variable_bar.tsx';
@@ -31,17 +33,29 @@ export default function DashboardPage() {
   const uid = useLocation()[0].split('/')[2] ?? '';
   const isOpenedFile = uid === openedFile.uid;
   const catalog = useCatalog();
-  const stored = useApi<Fields>(`dashboards/${uid}`, {}, { enabled: !isOpenedFile });
+  const stored = useDashboard(uid, !isOpenedFile);
   if (!catalog.isFetched) return <Loading />;
   const scrapeIntervalMs = catalog.data?.data.scrapeIntervalMs ?? 15_000;
-  const show = (json: Fields) => <DashboardView json={json} scrapeIntervalMs={scrapeIntervalMs} />;
   if (!isOpenedFile)
     return (
       <Loaded query={stored} what="the dashboard">
-        {show}
+        {(found) => (
+          <DashboardView
+            json={found.json}
+            scrapeIntervalMs={scrapeIntervalMs}
+            readsMoreThanOwner={found.entry.stored?.exceedsOwner}
+            actions={<DashboardActions {...found} />}
+          />
+        )}
       </Loaded>
     );
-  if (openedFile.json) return show(openedFile.json);
+  if (openedFile.json)
+    return (
+      <>
+        <PreviewNotice json={openedFile.json} />
+        <DashboardView json={openedFile.json} scrapeIntervalMs={scrapeIntervalMs} />
+      </>
+    );
   return (
     <Empty icon={FileUp} title="The file was not stored">
       Open it again from the <Link href="/dashboards">list of dashboards</Link>.
@@ -49,8 +63,24 @@ export default function DashboardPage() {
   );
 }
 
-function DashboardView({ json, scrapeIntervalMs }: { json: Fields; scrapeIntervalMs: number }) {
+interface ViewProps {
+  json: Fields;
+  scrapeIntervalMs: number;
+  readsMoreThanOwner?: boolean;
+  actions?: ReactNode;
+}
+
+function DashboardView({ json, scrapeIntervalMs, readsMoreThanOwner, actions }: ViewProps) {
   const dashboard = useMemo(() => readDashboard(json), [json]);
+  const shown = useMemo(() => {
+    // Variables and fields hold what the viewer may read, and a link made from them could send that to the owner.
+    const source = readsMoreThanOwner ? JSON.stringify(json) : undefined;
+    return {
+      uid: dashboard.uid,
+      title: dashboard.title,
+      mayLinkTo: (href: string) => source?.includes(href) ?? true,
+    };
+  }, [json, dashboard, readsMoreThanOwner]);
   const range = useTimeRange(dashboard, scrapeIntervalMs);
   const view = useView(dashboard, range);
   useDocumentTitle(`${dashboard.title} · Torchring`);
@@ -58,39 +88,42 @@ function DashboardView({ json, scrapeIntervalMs }: { json: Fields; scrapeInterva
     scrollTo(0, 0);
   }, []);
   return (
-    <div className="dashboard">
-      <div className="dashboard-header">
-        <div className="dashboard-title">
-          <h1 title={dashboard.description}>{dashboard.title}</h1>
-          <TimePicker range={range} />
-        </div>
-        {view && (
-          <div className="toolbar">
-            <VariableBar
-              view={view}
-              includes={(name) => !dashboard.rows.some((row) => row.variables.includes(name))}
-            />
-            <div className="toolbar dashboard-links">
-              <DashboardLinks links={dashboard.links} uid={dashboard.uid} values={view.values} />
-            </div>
+    <ShownDashboard value={shown}>
+      <div className="dashboard">
+        <div className="dashboard-header">
+          <div className="dashboard-title">
+            <h1 title={dashboard.description}>{dashboard.title}</h1>
+            {actions}
+            <TimePicker range={range} />
           </div>
+          {view && (
+            <div className="toolbar">
+              <VariableBar
+                view={view}
+                includes={(name) => !dashboard.rows.some((row) => row.variables.includes(name))}
+              />
+              <div className="toolbar dashboard-links">
+                <DashboardLinks links={dashboard.links} uid={dashboard.uid} values={view.values} />
+              </div>
+            </div>
+          )}
+        </div>
+        {!range.isValid && (
+          <Notice tone="warn" title="Invalid time range; showing the last hour">
+            from={range.from}, to={range.to}
+          </Notice>
+        )}
+        {view ? (
+          <AnnotationProvider dashboard={dashboard} view={view}>
+            <VariableNotices dashboard={dashboard} view={view} />
+            <Rows dashboard={dashboard} view={view} />
+            <Footnote features={unsupportedInDashboard(dashboard)} />
+          </AnnotationProvider>
+        ) : (
+          <Loading />
         )}
       </div>
-      {!range.isValid && (
-        <Notice tone="warn" title="Invalid time range; showing the last hour">
-          from={range.from}, to={range.to}
-        </Notice>
-      )}
-      {view ? (
-        <AnnotationProvider dashboard={dashboard} view={view}>
-          <VariableNotices dashboard={dashboard} view={view} />
-          <Rows dashboard={dashboard} view={view} />
-          <Footnote features={unsupportedInDashboard(dashboard)} />
-        </AnnotationProvider>
-      ) : (
-        <Loading />
-      )}
-    </div>
+    </ShownDashboard>
   );
 }
 

@@ -1,5 +1,5 @@
 import { ExternalLink } from 'lucide-react';
-import type { ReactNode } from 'react';
+import { type ReactNode, useContext } from 'react';
 import { Link, useLocation } from 'wouter';
 import {
   type Fields,
@@ -11,6 +11,7 @@ import {
 import { dashboardPath, hasTags, useCatalog } from './catalog.ts';
 import { linkTarget } from './data/link_target.ts';
 import { Dropdown } from './dropdown.tsx';
+import { ShownDashboard } from './shown.ts';
 
 function urlOf(link: Fields, values: Values, template = textOf(link['url'])): string {
   const extras = [link['keepTime'] && '$__url_time_range', link['includeVars'] && '$__all_variables'].filter(
@@ -32,6 +33,7 @@ interface LinkProps {
 /** A link from a file. Without a safe target, only its children are shown. */
 export function FileLink({ link, values, className, children }: LinkProps) {
   const [path] = useLocation();
+  const { mayLinkTo } = useContext(ShownDashboard);
   const target = linkTarget(urlOf(link, values), path);
   const title = interpolate(textOf(link['title']), values, 'text');
   if (target === undefined) return children;
@@ -40,6 +42,10 @@ export function FileLink({ link, values, className, children }: LinkProps) {
       <Link href={target.path} className={className} title={title}>
         {children ?? title}
       </Link>
+    );
+  if (!mayLinkTo(target.href))
+    return (
+      <span title={`Not a link, because it may reveal your data: ${target.href}`}>{children ?? title}</span>
     );
   return (
     <a href={target.href} className={className} title={title} target="_blank" rel="noreferrer">

@@ -1,10 +1,10 @@
 import './list.css';
-import { Button, FileButton, TextInput } from '@mantine/core';
+import { Button, FileButton, Modal, Stack, Textarea, TextInput } from '@mantine/core';
 import { useWindowEvent } from '@mantine/hooks';
-import { FileUp, LayoutDashboard, Search } from 'lucide-react';
+import { ClipboardPaste, FileUp, LayoutDashboard, Search } from 'lucide-react';
 import { useState } from 'react';
 import { Link, useLocation } from 'wouter';
-import { parseDashboardJson } from '../../../../src/server/dashboards/index.ts';
+import { parseDashboardJson, textOf } from '../../../../src/server/dashboards/index.ts';
 import { Loaded, NoMatches, Notice } from '../../components/feedback.tsx';
 import { Card, PageHeader, ShowMore } from '../../components/layout.tsx';
 import { plural } from '../../lib/format.ts';
@@ -16,11 +16,15 @@ export default function DashboardListPage() {
   const [search, setSearch] = useParam('query');
   const [, navigate] = useLocation();
   const [problem, setProblem] = useState<{ name: string; reason: string }>();
+  const preview = (text: string, name: string) => {
+    const json = parseDashboardJson(text);
+    openedFile.json = { ...json, title: textOf(json['title']) || name };
+    navigate(dashboardPath(openedFile.uid));
+  };
   const open = async (file: File | null | undefined) => {
     if (!file) return;
     try {
-      openedFile.json = { title: file.name, ...parseDashboardJson(await file.text()) };
-      navigate(dashboardPath(openedFile.uid));
+      preview(await file.text(), file.name.replace(/\.json$/i, ''));
     } catch (error) {
       setProblem({ name: file.name, reason: (error as Error).message });
     }
@@ -34,7 +38,7 @@ export default function DashboardListPage() {
     <>
       <PageHeader
         title="Dashboards"
-        description="Drop a Grafana dashboard file on this page to view it. It is not stored."
+        description="Upload, drop or paste a Grafana dashboard, or save the panels of the Query page as one."
       >
         <FileButton
           accept=".json,application/json"
@@ -43,10 +47,11 @@ export default function DashboardListPage() {
         >
           {(props) => (
             <Button {...props} leftSection={<FileUp />}>
-              Open a file
+              Upload a file
             </Button>
           )}
         </FileButton>
+        <PasteButton onPaste={(text) => preview(text, 'Pasted dashboard')} />
       </PageHeader>
       {problem && (
         <Notice tone="bad" title={`Failed to open ${problem.name}`}>
@@ -56,7 +61,7 @@ export default function DashboardListPage() {
       <TextInput
         type="search"
         aria-label="Search dashboards"
-        placeholder="Search by title, tag or folder"
+        placeholder="Search by title, tag, folder or owner"
         leftSection={<Search />}
         value={search}
         onChange={(event) => setSearch(event.target.value)}
@@ -72,14 +77,51 @@ export default function DashboardListPage() {
               </Notice>
             )}
             <Folders dashboards={dashboards} search={search} onSearch={setSearch} />
-            {dashboards.every(({ builtIn }) => builtIn) && (
-              <p className="muted">
-                To list your own dashboards here, start the nodes with <code>--web.dashboards.path=DIR</code>.
-              </p>
-            )}
           </>
         )}
       </Loaded>
+    </>
+  );
+}
+
+/** `onPaste` throws to refuse the text. */
+function PasteButton({ onPaste }: { onPaste: (text: string) => void }) {
+  const [draft, setDraft] = useState<{ text: string; error?: string }>();
+  const text = draft?.text ?? '';
+  const submit = () => {
+    try {
+      onPaste(text);
+    } catch (error) {
+      setDraft({ text, error: (error as Error).message });
+    }
+  };
+  return (
+    <>
+      <Button leftSection={<ClipboardPaste />} onClick={() => setDraft({ text: '' })}>
+        Paste JSON
+      </Button>
+      <Modal
+        opened={draft !== undefined}
+        onClose={() => setDraft(undefined)}
+        title="Paste a dashboard"
+        size="lg"
+        centered
+      >
+        <Stack>
+          <Textarea
+            label="Grafana's JSON"
+            rows={12}
+            spellCheck={false}
+            data-autofocus
+            value={text}
+            error={draft?.error}
+            onChange={(event) => setDraft({ text: event.target.value })}
+          />
+          <Button variant="filled" ml="auto" disabled={text.trim() === ''} onClick={submit}>
+            Preview
+          </Button>
+        </Stack>
+      </Modal>
     </>
   );
 }
@@ -94,8 +136,8 @@ function Folders({
   onSearch: (text: string) => void;
 }) {
   const words = search.toLowerCase().split(/\s+/);
-  const found = dashboards.filter(({ title, description, folder, tags }) => {
-    const text = [title, description, folder, ...tags].join(' ').toLowerCase();
+  const found = dashboards.filter(({ title, description, folder, tags, stored }) => {
+    const text = [title, description, folder, stored?.owner, ...tags].join(' ').toLowerCase();
     return words.every((word) => text.includes(word));
   });
   if (found.length === 0) return <NoMatches />;
@@ -104,7 +146,7 @@ function Folders({
   );
   return [...folders].map(([folder, entries]) => (
     <Card key={folder} title={folder} aside={entries.length}>
-      {entries.map(({ uid, title, description, tags }) => (
+      {entries.map(({ uid, title, description, tags, stored }) => (
         <div key={uid} className="list-row dashboard-entry">
           <LayoutDashboard />
           <div className="list-main">
@@ -113,6 +155,7 @@ function Folders({
             </Link>
             {description && <p className="muted">{description}</p>}
           </div>
+          {stored?.owner && <small className="muted">Owned by {stored.owner}</small>}
           <div className="chips">
             {tags.map((tag) => (
               <button key={tag} type="button" className="chip" onClick={() => onSearch(tag)}>

@@ -1,10 +1,11 @@
 /** Markdown and HTML from a dashboard file, without anything that runs, loads or submits. */
 import DOMPurify from 'dompurify';
 import { marked } from 'marked';
-import { useLayoutEffect, useRef } from 'react';
+import { useContext, useLayoutEffect, useRef } from 'react';
 import { useLocation } from 'wouter';
 import { basePath } from '../../api/client.ts';
 import { linkTarget } from './data/link_target.ts';
+import { ShownDashboard } from './shown.ts';
 
 const allowed = {
   ALLOWED_TAGS:
@@ -17,7 +18,7 @@ const allowed = {
   RETURN_DOM_FRAGMENT: true as const,
 };
 
-function render(html: string, path: string): DocumentFragment {
+function render(html: string, path: string, mayLinkTo: (href: string) => boolean): DocumentFragment {
   const fragment = DOMPurify.sanitize(html, allowed) ?? new DocumentFragment();
   // Loading an image would tell its host who views the dashboard.
   for (const image of fragment.querySelectorAll('img'))
@@ -26,7 +27,8 @@ function render(html: string, path: string): DocumentFragment {
     if (/url|image|\\/i.test(element.getAttribute('style') ?? '')) element.removeAttribute('style');
   for (const link of fragment.querySelectorAll('a')) {
     const target = linkTarget(link.getAttribute('href') ?? '', path);
-    if (target === undefined) link.replaceWith(...link.childNodes);
+    if (target === undefined || ('href' in target && !mayLinkTo(target.href)))
+      link.replaceWith(...link.childNodes);
     else if ('path' in target) link.href = basePath + target.path;
     else Object.assign(link, { target: '_blank', rel: 'noreferrer' });
   }
@@ -36,8 +38,9 @@ function render(html: string, path: string): DocumentFragment {
 export default function Markdown({ text, isHtml = false }: { text: string; isHtml?: boolean }) {
   const element = useRef<HTMLDivElement>(null);
   const [path] = useLocation();
+  const { mayLinkTo } = useContext(ShownDashboard);
   useLayoutEffect(() => {
-    element.current?.replaceChildren(render(isHtml ? text : marked(text, { async: false }), path));
-  }, [text, isHtml, path]);
+    element.current?.replaceChildren(render(isHtml ? text : marked(text, { async: false }), path, mayLinkTo));
+  }, [text, isHtml, path, mayLinkTo]);
   return <div ref={element} className="markdown" />;
 }

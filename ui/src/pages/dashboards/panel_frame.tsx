@@ -72,11 +72,14 @@ export function PanelFrame({
   const { period, note } = panelPeriod(panel, values, { ...view, zone: view.calendarZone });
   const requests = requestsOf(panel, values, period, width);
   const isInView = entry?.isIntersecting === true && width > 0;
-  const { data, isFetching, isPlaceholderData } = useResults(requests, period, view.nowMs, isInView);
+  const title = interpolate(panel.title, values, 'text');
+  const { data, isFetching, isPlaceholderData } = useResults(requests, period, view.nowMs, isInView, {
+    id: panel.id,
+    title,
+  });
   const unsupported = useMemo(() => unsupportedInPanel(panel, view.variables), [panel, view.variables]);
   const used = useMemo(() => variablesOf(panel, view.variables), [panel, view.variables]);
   const failedVariables = used.filter(({ name }) => view.selections.get(name)?.error).map(({ name }) => name);
-  const title = interpolate(panel.title, values, 'text');
   const position = { '--x': grid.x + 1, '--y': grid.y + 1, '--w': grid.w, '--h': grid.h } as CSSProperties;
   return (
     <section

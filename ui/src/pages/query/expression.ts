@@ -64,6 +64,12 @@ export function unitOfMetric(name: string, metadata: Metadata | undefined): stri
   return knownUnits.includes(unit) ? unit : '';
 }
 
+/** Empty unless all expressions have the same unit. */
+export function commonUnit(exprs: string[], metadata?: Metadata): string {
+  const [unit = '', ...others] = new Set(exprs.map((expr) => unitOf(expr, metadata)));
+  return others.length === 0 ? unit : '';
+}
+
 /** Such as `bytes` or `bytes/s`; empty unless the unit is certain. */
 export function unitOf(expr: string, metadata?: Metadata): string {
   const visit = (node: Node | undefined, inQuantile = false): string => {

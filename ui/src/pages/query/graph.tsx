@@ -9,7 +9,7 @@ import { formatCount, formatInUnit, formatValue } from '../../lib/format.ts';
 import { seriesName } from '../../lib/matchers.ts';
 import { Chart } from './chart.tsx';
 import { type Exemplar, type Line, parseValue, toHeatmap, toLines } from './chart_data.ts';
-import { describe, metricsOf, plainMetric, suggestion, unitOf } from './expression.ts';
+import { commonUnit, describe, metricsOf, plainMetric, suggestion } from './expression.ts';
 import type { Panel } from './panel_state.ts';
 import { useMetadata } from './use_metadata.ts';
 import type { PanelProps, PanelResult } from './use_panel_query.ts';
@@ -66,8 +66,7 @@ export function Graph({
 }: PanelProps & { series: Series[]; result: PanelResult }) {
   const { display, startsAtZero } = panel;
   const metadata = useMetadata(exprs.flatMap(metricsOf));
-  const units = new Set(exprs.map((expr) => unitOf(expr, metadata)));
-  const [unit = ''] = units.size === 1 ? units : [];
+  const unit = panel.unit || commonUnit(exprs, metadata);
   const metric = plainMetric(panel.expr);
   const advice = metric && suggestion(metric, panel.expr.trim(), describe(metadata, metric)?.type);
   const heatmap = useMemo(

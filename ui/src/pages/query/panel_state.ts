@@ -19,6 +19,9 @@ export interface Panel {
   filter: string;
   /** Names of the series selected in the legend. Empty: all. */
   selected: string[];
+  title: string;
+  /** As `formatInUnit` takes it, or `none`. Empty: derived from the expressions. */
+  unit: string;
 }
 
 export const emptyPanel: Panel = {
@@ -32,6 +35,8 @@ export const emptyPanel: Panel = {
   explainsInstant: false,
   filter: '',
   selected: [],
+  title: '',
+  unit: '',
 };
 
 export const isInstant = ({ tab, explainsInstant }: Panel) =>
@@ -57,6 +62,8 @@ function readPanel(params: URLSearchParams, prefix: string): Panel {
     explainsInstant: get('instant') === '1',
     filter: get('filter'),
     selected: params.getAll(`${prefix}series`),
+    title: get('title'),
+    unit: get('unit'),
   };
 }
 
@@ -80,6 +87,8 @@ export function writePanels(params: URLSearchParams, panels: Panel[]) {
       y_axis_min: panel.startsAtZero && '0',
       instant: panel.explainsInstant && '1',
       filter: panel.filter,
+      title: panel.title,
+      unit: panel.unit,
     };
     params.set(`g${index}.expr`, panel.expr);
     for (const [name, value] of Object.entries(optional))

@@ -2,12 +2,15 @@ import 'uplot/dist/uPlot.min.css';
 import './query.css';
 import { Button, NativeSelect } from '@mantine/core';
 import { Globe, Plus, RefreshCw } from 'lucide-react';
-import { useMemo, useState } from 'react';
+import { useMemo, useRef, useState } from 'react';
+import { RequestNotices } from '../../components/feedback.tsx';
 import { PageHeader } from '../../components/layout.tsx';
 import { parseDuration, timeZoneNames } from '../../lib/time.ts';
 import { browserTimeZone, updateUrl, useParam, useTimeZone, useUrlParams } from '../../lib/url_state.ts';
+import { useDashboard } from '../dashboards/stored.ts';
 import { emptyPanel, type Panel, readPanels, writePanels } from './panel_state.ts';
-import { QueryPanel } from './query_panel.tsx';
+import { type PanelHandle, QueryPanel } from './query_panel.tsx';
+import { SaveDashboard } from './save_dashboard.tsx';
 
 const refreshOptions = [
   { value: '', label: 'No refresh' },
@@ -36,9 +39,15 @@ export default function QueryPage() {
     setRemovedKeys([...removedKeys, keys[index] ?? index]);
     changePanels((all) => all.toSpliced(index, 1));
   };
+  const [uid] = useParam('dashboard');
+  const edited = useDashboard(uid, uid !== '');
+  const original = edited.data?.data;
+  const handles = useRef<(PanelHandle | null)[]>([]);
+  const runTyped = () =>
+    changePanels((all) => all.map((panel, at) => ({ ...panel, ...handles.current[at]?.typed() })));
   return (
     <>
-      <PageHeader title="Query">
+      <PageHeader title="Query" description={original && `Editing the dashboard ${original.entry.title}`}>
         <NativeSelect
           size="xs"
           w={160}
@@ -56,10 +65,22 @@ export default function QueryPage() {
           value={refresh}
           onChange={(event) => setRefresh(event.target.value)}
         />
+        {!edited.isLoading && (
+          <SaveDashboard
+            panels={panels}
+            original={original}
+            onOpen={runTyped}
+            onChange={(changed) => changePanels(() => changed, false)}
+          />
+        )}
       </PageHeader>
+      <RequestNotices query={edited} what="the dashboard to edit" />
       {panels.map((panel, index) => (
         <QueryPanel
           key={keys[index]}
+          ref={(handle) => {
+            handles.current[index] = handle;
+          }}
           panel={panel}
           refreshMs={refreshMs}
           onChange={(change) =>

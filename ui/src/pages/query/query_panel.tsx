@@ -11,12 +11,13 @@ import {
   WandSparkles,
   X,
 } from 'lucide-react';
-import { useDeferredValue, useMemo, useRef, useState } from 'react';
+import { type Ref, useDeferredValue, useImperativeHandle, useMemo, useRef, useState } from 'react';
 import { Link, useLocation } from 'wouter';
 import { post } from '../../api/client.ts';
 import type { Series } from '../../api/types.ts';
 import { FilterInput, IconButton } from '../../components/controls.tsx';
 import { Loading, Notice, Warnings } from '../../components/feedback.tsx';
+import { download } from '../../lib/download.ts';
 import { changesLink, targetFilter } from '../../lib/explore_links.ts';
 import { formatCount, formatSeconds } from '../../lib/format.ts';
 import { compileFilter } from '../../lib/matchers.ts';
@@ -42,12 +43,18 @@ const tabs: { value: Panel['tab']; label: string }[] = [
   { value: 'explain', label: 'Explain' },
 ];
 
+export interface PanelHandle {
+  /** The text in the editors, which may not have run yet. */
+  typed: () => Pick<Panel, 'expr' | 'more'>;
+}
+
 export function QueryPanel({
   panel,
   onChange,
   onRemove,
   refreshMs,
-}: PanelProps & { onRemove?: () => void; refreshMs?: number }) {
+  ref,
+}: PanelProps & { ref: Ref<PanelHandle>; onRemove?: () => void; refreshMs?: number }) {
   const editor = useRef<EditorHandle>(null);
   const [drawer, setDrawer] = useState<'metrics' | 'history'>();
   const [, navigate] = useLocation();
@@ -56,6 +63,7 @@ export function QueryPanel({
   const typed = () => editor.current?.text() ?? '';
   const moreEditors = useRef<(EditorHandle | null)[]>([]);
   const typedMore = () => panel.more.map((text, at) => moreEditors.current[at]?.text() ?? text);
+  useImperativeHandle(ref, () => ({ typed: () => ({ expr: typed(), more: typedMore() }) }));
   /** The index of the focused additional expression, or -1 for the first expression. */
   const focused = useRef(-1);
   const withBuiltIns = useBuiltIns();
@@ -91,6 +99,7 @@ export function QueryPanel({
   const changeMore = (more: string[]) => onChange({ expr: typed(), more, selected: [] });
   return (
     <section className="card query-panel">
+      {panel.title && <h2>{panel.title}</h2>}
       <Group gap={8} align="start">
         <Editor
           ref={editor}
@@ -199,11 +208,8 @@ function ChangesButton({ panel: { rangeMs, endMs }, result }: { panel: Panel; re
 }
 
 /** Excel reads UTF-8 only after a byte order mark. */
-function downloadCsv(series: Series[]) {
-  const href = URL.createObjectURL(new Blob(['\uFEFF', toCsv(series)], { type: 'text/csv;charset=utf-8' }));
-  Object.assign(document.createElement('a'), { href, download: 'query.csv' }).click();
-  URL.revokeObjectURL(href);
-}
+const downloadCsv = (series: Series[]) =>
+  download('query.csv', 'text/csv;charset=utf-8', `\uFEFF${toCsv(series)}`);
 
 function Result({ panel, onChange, result }: PanelProps & { result: PanelResult }) {
   const filter = useDeferredValue(panel.filter);

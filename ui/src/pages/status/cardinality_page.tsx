@@ -1,10 +1,11 @@
 import { Button, CloseButton } from '@mantine/core';
+import { useQuery } from '@tanstack/react-query';
 import { Search } from 'lucide-react';
 import { Link } from 'wouter';
 import { useApi } from '../../api/hooks.ts';
 import { useMay } from '../../api/session.ts';
 import { CommitInput } from '../../components/controls.tsx';
-import { Loaded } from '../../components/feedback.tsx';
+import { Loaded, RequestNotices } from '../../components/feedback.tsx';
 import { PageHeader, Stats } from '../../components/layout.tsx';
 import { RelativeTime } from '../../components/values.tsx';
 import { formatBytes, formatCount } from '../../lib/format.ts';
@@ -13,6 +14,7 @@ import { useParam } from '../../lib/url_state.ts';
 import { Drilldown, labelLink, valueLink } from './drilldown.tsx';
 import { Growth } from './growth.tsx';
 import { type Count, Ranking } from './ranking.tsx';
+import { activeMinutes, activeOnly, countSeriesByJobAndMetric } from './series_counts.ts';
 import { UnusedMetrics } from './unused_metrics.tsx';
 
 interface TsdbStatus {
@@ -36,7 +38,7 @@ export function CardinalityPage() {
     <>
       <PageHeader
         title="Cardinality"
-        description="Where the cluster's series come from. Select a name to drill down."
+        description="Where the cluster's series come from. Select a metric to see its labels, what uses it, and how to drop it."
       >
         {selector && (
           <Button component={Link} href="/tsdb-status">
@@ -69,8 +71,17 @@ const jobsOf = (pairs: Count[]) =>
     name.startsWith('job=') ? { name: name.slice('job='.length), value } : [],
   );
 
+/** Counting the active series reads them all, so with more than this it runs only on request. */
+const countedSeriesMax = 1_000_000;
+
 function Overview() {
   const query = useApi<TsdbStatus>('status/tsdb', { limit: 500 });
+  const active = useQuery({
+    queryKey: ['active series'],
+    queryFn: ({ signal }) => countSeriesByJobAndMetric(undefined, signal, activeOnly),
+    enabled: (query.data?.data.headStats.numSeries ?? Infinity) <= countedSeriesMax,
+  });
+  const { metrics, jobs } = active.data?.data ?? {};
   const maySeeUse = useMay('unrestricted');
   return (
     <Loaded query={query} what="cardinality statistics">
@@ -78,6 +89,13 @@ function Overview() {
         <>
           <Stats
             values={{
+              [`Active in the last ${activeMinutes} minutes`]: metrics ? (
+                formatCount(metrics.reduce((sum, { value }) => sum + value, 0))
+              ) : (
+                <Button size="compact-sm" loading={active.isFetching} onClick={() => active.refetch()}>
+                  Count
+                </Button>
+              ),
               'Series in the head': formatCount(head.numSeries),
               'Label pairs': formatCount(head.numLabelPairs),
               ...(head.minTime <= head.maxTime && {
@@ -86,17 +104,20 @@ function Overview() {
               }),
             }}
           />
+          <RequestNotices query={active} what="the active series" />
           <Growth />
           <div className="columns">
             <Ranking
               title="Top metrics"
-              unit="Series"
+              unit="In the head"
+              active={metrics}
               counts={top.seriesCountByMetricName}
               link={(name) => valueLink('', '__name__', name)}
             />
             <Ranking
               title="Top jobs"
-              unit="Series"
+              unit="In the head"
+              active={jobs}
               counts={jobsOf(top.seriesCountByLabelValuePair)}
               link={(name) => valueLink('', 'job', name)}
             />

@@ -8,28 +8,40 @@ import { ExpressionLink } from '../../components/values.tsx';
 import { formatCount } from '../../lib/format.ts';
 import { labelValue, quoteName, withMatcher } from '../../lib/matchers.ts';
 import { pageLink } from '../../lib/url_state.ts';
+import { MetricCards } from './metric_cards.tsx';
 import { Ranking } from './ranking.tsx';
-import { countLabelValues, numberOf, uncounted, type Vector } from './series_counts.ts';
+import {
+  activeMinutes,
+  activeOnly,
+  countLabelValues,
+  numberOf,
+  uncounted,
+  type Vector,
+} from './series_counts.ts';
 
 export const valueLink = (match: string, name: string, value: string) =>
   pageLink('/tsdb-status', { match: withMatcher(match, name, value) });
 export const labelLink = (match: string, label: string) => pageLink('/tsdb-status', { match, label });
 
 export function Drilldown({ selector, match, label }: { selector: string; match: string; label: string }) {
-  const total = useApi<Vector>('query', { query: `count(${selector})`, ...uncounted });
+  const count = { query: `count(${selector})`, ...uncounted };
+  const active = useApi<Vector>('query', { ...count, ...activeOnly });
+  const total = numberOf(useApi<Vector>('query', count).data?.data.result[0]);
   const labels = useQuery({
     queryKey: ['label counts', selector],
     queryFn: ({ signal }) => countLabelValues(selector, Date.now() / 1000, signal),
   });
   const canDelete = useFlags().data?.data['web.enable-admin-api'] === 'true';
   return (
-    <Loaded query={total} what="the series count">
+    <Loaded query={active} what="the series count">
       {({ result }) => (
         <>
           <div className="toolbar">
             <p style={{ flex: 1 }}>
               <b>{formatCount(numberOf(result[0]))} active series</b> match{' '}
               <ExpressionLink expr={selector} tab="table" />
+              {total > numberOf(result[0]) &&
+                `. Another ${formatCount(total - numberOf(result[0]))}, included below, have had no sample for ${activeMinutes} minutes.`}
             </p>
             {canDelete && match && (
               <ConfirmButton
@@ -42,6 +54,7 @@ export function Drilldown({ selector, match, label }: { selector: string; match:
               </ConfirmButton>
             )}
           </div>
+          <MetricCards selector={selector} />
           <div className="columns">
             <Stack>
               <Loaded query={labels} what="label counts">

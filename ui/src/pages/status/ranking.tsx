@@ -12,12 +12,16 @@ export interface Count {
   value: number;
 }
 
+type Row = Count & { size: number };
+
 interface Props {
   title: string;
   aside?: ReactNode;
   unit: string;
   empty?: string;
   counts: Count[];
+  /** The active series among `counts`, which then decide the order. A name may come several times. */
+  active?: Count[];
   link: (name: string) => string;
   format?: (value: number) => string;
 }
@@ -29,14 +33,19 @@ export function Ranking({
   unit,
   empty = 'No active series',
   counts,
+  active,
   link,
   format = formatCount,
 }: Props) {
-  const rows = counts.toSorted((a, b) => b.value - a.value || a.name.localeCompare(b.name));
-  const columns: Column<Count>[] = [
+  const activeByName = new Map<string, number>();
+  for (const { name, value } of active ?? []) activeByName.set(name, (activeByName.get(name) ?? 0) + value);
+  const rows = counts
+    .map((count) => ({ ...count, size: active ? (activeByName.get(count.name) ?? 0) : count.value }))
+    .sort((a, b) => b.size - a.size || b.value - a.value || a.name.localeCompare(b.name));
+  const columns: Column<Row>[] = [
     {
       title: 'Name',
-      cell: ({ name, value }) => (
+      cell: ({ name, size }) => (
         <>
           <Link href={link(name)} style={{ textDecoration: 'none' }} onClick={() => scrollTo(0, 0)}>
             <code>{name || '(not set)'}</code>
@@ -47,11 +56,12 @@ export function Ranking({
             mt={2}
             color="ember.5"
             bg="none"
-            value={(100 * value) / (rows[0]?.value || 1)}
+            value={(100 * size) / (rows[0]?.size || 1)}
           />
         </>
       ),
     },
+    ...(active ? [numberColumn<Row>('Active', ({ size }) => size, format)] : []),
     numberColumn(unit, ({ value }) => value, format),
   ];
   return (

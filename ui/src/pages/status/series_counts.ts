@@ -1,5 +1,5 @@
 /** The requests of the cardinality page. Times are in seconds. */
-import { type Envelope, get, post } from '../../api/client.ts';
+import { type Envelope, get, type Params, post } from '../../api/client.ts';
 import type { Series } from '../../api/types.ts';
 import { labelValue, quoteName } from '../../lib/matchers.ts';
 import type { Count } from './ranking.tsx';
@@ -8,6 +8,10 @@ export type Vector = { result: Series[] };
 
 /** Looking at a metric's size must not make it count as used. */
 export const uncounted = { count_use: 'false' };
+
+/** Shorter than a query's lookback, because a written series that is dropped gets no staleness marker. */
+export const activeMinutes = 2;
+export const activeOnly = { lookback_delta: `${activeMinutes}m` };
 
 export const numberOf = (series?: Series) => Number(series?.value?.[1] ?? 0);
 
@@ -36,11 +40,12 @@ export async function countLabelValues(
 
 /** A job comes once for each of its metrics, and a metric once for each job. */
 export async function countSeriesByJobAndMetric(
-  time: number,
+  time: number | undefined,
   signal: AbortSignal,
+  params: Params = {},
 ): Promise<Envelope<{ jobs: Count[]; metrics: Count[] }>> {
   const query = 'count by (job, __name__) ({__name__!=""})';
-  const { data, warnings } = await post<Vector>('query', { query, time }, signal);
+  const { data, warnings } = await post<Vector>('query', { query, time, ...params }, signal);
   const by = (label: string) =>
     data.result.map((series) => ({ name: labelValue(series.metric, label), value: numberOf(series) }));
   return { data: { jobs: by('job'), metrics: by('__name__') }, warnings };

@@ -1,0 +1,44 @@
+import { Group, TextInput } from '@mantine/core';
+import { useSession } from '../../api/session.ts';
+import { useCatalog } from './catalog.ts';
+import type { Place } from './stored.ts';
+
+/** Chooses the folder of a dashboard, and the tenant of a new one. */
+export function PlaceFields({
+  place,
+  isNew,
+  onChange,
+}: {
+  place: Place;
+  isNew: boolean;
+  onChange: (place: Place) => void;
+}) {
+  const folders = new Set(useCatalog().data?.data.dashboards.map(({ folder }) => folder));
+  const { hasTenants } = useSession();
+  return (
+    <Group gap="xs" grow>
+      <div>
+        <TextInput
+          label="Folder"
+          placeholder="Optional"
+          list="folders"
+          value={place.folder ?? ''}
+          onChange={(event) => onChange({ ...place, folder: event.target.value })}
+        />
+        <datalist id="folders">
+          {[...folders].map((value) => (
+            <option key={value} value={value} />
+          ))}
+        </datalist>
+      </div>
+      {hasTenants && isNew && (
+        <TextInput
+          label="Tenant"
+          placeholder="Your own, if you have one"
+          value={place.tenant ?? ''}
+          onChange={(event) => onChange({ ...place, tenant: event.target.value })}
+        />
+      )}
+    </Group>
+  );
+}
