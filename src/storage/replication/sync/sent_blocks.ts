@@ -4,14 +4,19 @@
  */
 import { backoffMs, type Clock, delay, noteStreamed, type Random } from '../../../lib/base/index.ts';
 import type { PeerChannel } from '../../shards/index.ts';
-import type { BlockCopy } from '../../tsdb/index.ts';
+import { type BlockCopy, filePieceBytes } from '../../tsdb/index.ts';
 import { decodeStatuses, encodeFrames, frameOf, type ReplicaFrame } from '../frames.ts';
 import type { Delivery } from '../peer_link.ts';
 
 const backoff = { firstMs: 200 };
 const attemptsMax = 8;
-/** The next message is read while one is in flight. */
-const messageBytes = 2 << 20;
+/** Smaller pieces share a message. */
+const messageBytes = filePieceBytes;
+/**
+ * The messages of a file that are in flight. They share the link, so on a slow one all would miss their deadline: each quick
+ * response allows one more, and a slow one only `min`.
+ */
+const inFlightLimits = { min: 1, first: 2, max: 6, quickMs: 500 } as const;
 
 export interface BlockRoute {
   readonly node: string;
@@ -52,17 +57,44 @@ export async function sendBlock(copy: BlockCopy, route: BlockRoute, deps: BlockD
     const frames = all.map((bytes) => ({ ...frameOf(target, kind, bytes, lastDeletion), place }));
     return sendBulk(node, [...prefix, ...frames], route.isOver, deps);
   };
-  let inFlight = Promise.resolve(await send('block', [copy.head]));
-  if ((await inFlight) !== 'ok') return inFlight;
-  for await (const { pieces, bytes } of inMessages(copy.pieces())) {
-    await route.budget(bytes);
-    if ((await inFlight) !== 'ok') return inFlight;
-    inFlight = send('piece', pieces);
-    noteStreamed(bytes);
+  const begun = await send('block', [copy.head]);
+  if (begun !== 'ok') return begun;
+  let delivery = await sendPieces(copy, (pieces) => send('piece', pieces), route, deps.clock);
+  if (delivery === 'ok') delivery = await send('blockEnd', [(await copy.headWithDigests?.()) ?? copy.head]);
+  // The receiver may have found damage that is on this disk, and that has to be repaired here.
+  if (delivery === 'noBlock') await copy.file?.verify();
+  return delivery === 'hasBlock' ? 'ok' : delivery;
+}
+
+/** Reads the next message while others are in flight. Settles only when none is, with the first refusal if there was one. */
+async function sendPieces(
+  copy: BlockCopy,
+  send: (pieces: readonly Uint8Array[]) => Promise<Delivery>,
+  { budget }: BlockRoute,
+  clock: Clock,
+): Promise<Delivery> {
+  const { min, first, max, quickMs } = inFlightLimits;
+  const inFlight = new Set<Promise<void>>();
+  let allowed: number = first;
+  let refusal: Delivery | undefined;
+  try {
+    for await (const { pieces, bytes } of inMessages(copy.pieces())) {
+      await budget(bytes);
+      while (inFlight.size >= (copy.file === undefined ? 1 : allowed)) await Promise.race(inFlight);
+      if (refusal !== undefined) break;
+      const sentMs = clock.monotonicMs();
+      const sent: Promise<void> = send(pieces).then((delivery) => {
+        inFlight.delete(sent);
+        allowed = clock.monotonicMs() - sentMs < quickMs ? Math.min(max, allowed + 1) : min;
+        if (delivery !== 'ok') refusal ??= delivery;
+      });
+      inFlight.add(sent);
+      noteStreamed(bytes);
+    }
+  } finally {
+    await Promise.all(inFlight);
   }
-  if ((await inFlight) !== 'ok') return inFlight;
-  const ended = await send('blockEnd', [(await copy.headWithDigests?.()) ?? copy.head]);
-  return ended === 'hasBlock' ? 'ok' : ended;
+  return refusal ?? 'ok';
 }
 
 async function* inMessages(

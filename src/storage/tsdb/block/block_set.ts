@@ -17,7 +17,11 @@ import { epochOf, mergedStream } from './compaction/compaction.ts';
 import { Compactor } from './compaction/compactor.ts';
 import { WaitingFlushes } from './compaction/waiting_flushes.ts';
 import { BlockCopies } from './copy/block_copies.ts';
-import { BlockIntake, copyInto, copyOfBlock, mustBeSentAgain, readHead } from './copy/block_copy.ts';
+import { copyInto, copyOfStored } from './copy/block_copy.ts';
+import { readHead, trailerIn } from './copy/block_head.ts';
+import { BlockIntake, mustBeSentAgain } from './copy/block_intake.ts';
+import { FileAssembler, FileItems } from './copy/file_pieces.ts';
+import { ItemAssembler } from './copy/item_pieces.ts';
 import { isDamage } from './errors.ts';
 import { BlockDigests } from './format/block_digests.ts';
 import { type BlockHeader, nameOfBlock } from './format/block_header.ts';
@@ -117,7 +121,8 @@ export class BlockSet extends BlockReads {
     const generation = this.#generations.take(foreign.startMs);
     const planned = { ...foreign, generation, sequence: ++this.#sequence };
     const end = async ({ header, contents, digests }: WrittenBlock): Promise<void> => {
-      await before?.(header, await copyOfBlock(new Block(this.shard, header, { ...this.#deps, contents })));
+      const block = new Block(this.shard, header, { ...this.#deps, contents });
+await before?.(header, await copyOfStored(block, this.format));
       await this.#exclusively(async () => {
         // Everything was deleted meanwhile, or what had come of it swept away, or another one has come.
         if (this.#arriving !== intake) throw mustBeSentAgain();
@@ -127,8 +132,14 @@ export class BlockSet extends BlockReads {
         after?.(header);
       });
     };
+    const { engine, cache } = this.#deps;
+    const trailer = trailerIn(head, foreign);
+    const assembler =
+      trailer.length === 0
+        ? new ItemAssembler(planned, this.storage.create(planned))
+        : new FileAssembler(this.shard, new FileItems(planned, trailer), engine.files, cache);
     void this.#abandonArriving();
-    const intake = new BlockIntake(planned, this.storage.create(planned), end);
+    const intake = new BlockIntake(planned, assembler, end);
     this.#arriving = intake;
     return intake;
   }

@@ -8,7 +8,8 @@ import type {
   SeriesColumns,
   WriteBatch,
 } from '../../../lib/model/index.ts';
-import type { BlockCopy, BlockIntake } from '../block/copy/block_copy.ts';
+import type { BlockCopy } from '../block/copy/block_copy.ts';
+import type { BlockIntake } from '../block/copy/block_intake.ts';
 import type { Cardinality } from '../cardinality.ts';
 import type { Entry } from '../engine.ts';
 import type { ForeignOrigin, RecordOrigin } from '../wal/stamp_log.ts';

@@ -7,7 +7,8 @@
 
 import { delay, type Pace } from '../../../lib/base/index.ts';
 import type { BatchMetadata, Labels, Matcher, SeriesColumns, WriteBatch } from '../../../lib/model/index.ts';
-import type { BlockCopy, BlockIntake } from '../block/copy/block_copy.ts';
+import type { BlockCopy } from '../block/copy/block_copy.ts';
+import type { BlockIntake } from '../block/copy/block_intake.ts';
 import { blockRangeMs, importedEpoch, isLong } from '../block/limits.ts';
 import { storagePace } from '../block/pace.ts';
 import type { Cardinality } from '../cardinality.ts';

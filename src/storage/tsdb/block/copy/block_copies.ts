@@ -13,7 +13,8 @@ import { type BlockHeader, compareBlocks } from '../format/block_header.ts';
 import { covers, type Tombstone } from '../format/tombstone.ts';
 import { shareIn } from '../index/series_sets.ts';
 import { importedEpoch } from '../limits.ts';
-import { type BlockCopy, copyOfBlock, isHeadOf, readHead, withDigests } from './block_copy.ts';
+import { type BlockCopy, copyOfStored, isHeadOf } from './block_copy.ts';
+import { readHead, withDigests } from './block_head.ts';
 import { copiesOfSeries } from './memory_block.ts';
 
 interface CopiedSet {
@@ -22,6 +23,7 @@ interface CopiedSet {
   readonly digests: BlockDigests;
   readonly deletions: readonly Tombstone[];
   hasDeletions(header: BlockHeader): boolean;
+  countDamage(error: unknown): void;
   countingDamage<T>(items: AsyncIterable<T>): AsyncGenerator<T>;
   streamingLocal<T>(
     read: (blocks: readonly Block[], tombstones: readonly Tombstone[], pace: Pace) => AsyncIterable<T>,
@@ -47,6 +49,10 @@ export class BlockCopies {
    */
   except(copied: Set<BlockHeader>, isWanted = (_: BlockHeader): boolean => true): AsyncGenerator<BlockCopy> {
     const set = this.#set;
+    const counted = (error: unknown): never => {
+      set.countDamage(error);
+      throw error;
+    };
     return this.#each(
       (header) => !copied.has(header) && isWanted(header),
       async function* (block, pace) {
@@ -63,14 +69,16 @@ export class BlockCopies {
           ))
             yield { ...copy, lastDeletion };
         else {
-          const copy = await copyOfBlock(block);
+          const copy = await copyOfStored(block, set.format);
+ const { file } = copy;
           yield {
             ...copy,
             lastDeletion,
             pieces: () => set.countingDamage(copy.pieces()),
+            file: file && { verify: () => file.verify().catch(counted) },
             // Without them the receiver computes its own.
             headWithDigests: async () =>
-              withDigests(copy.head, await set.digests.stored(block).catch(() => undefined)),
+              withDigests(readHead(copy.head), await set.digests.stored(block).catch(() => undefined)),
           };
         }
         // If a deletion arrived meanwhile, the copy still has its samples, so the block must be sent again.

@@ -1,12 +1,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Matcher, MatchType } from '../../../../lib/model/index.ts';
+import { type DataFormat, Matcher, MatchType } from '../../../../lib/model/index.ts';
 import { MemoryDisk } from '../../testing/memory_engine.ts';
 import type { BlockSet } from '../block_set.ts';
 import type { BlockHeader } from '../format/block_header.ts';
 import { blockRangeMs } from '../limits.ts';
 import { copyBlocks, everything, inOrder, oneSeries, openSet, shown } from '../testing/fixtures.ts';
-import { type BlockCopy, type BlockIntake, readHead } from './block_copy.ts';
+import { type BlockCopy } from './block_copy.ts';
+import { type BlockIntake } from './block_intake.ts';
+import { readHead } from './block_head.ts';
 
 const W = blockRangeMs;
 const up = { __name__: 'up', job: 'a' };
@@ -14,13 +16,13 @@ const isUp = Matcher.create(MatchType.Equal, '__name__', 'up');
 const isDown = Matcher.create(MatchType.Equal, '__name__', 'down');
 
 /** Some hundred series, so that there are several pages and, with columns of noise, several pieces. */
-async function filledSet(disk = new MemoryDisk()): Promise<BlockSet> {
-  const set = await openSet(disk);
-  for (let at = 0; at < 3; at++) {
+async function filledSet(disk = new MemoryDisk(), written: DataFormat = '0.6', blocks = 3): Promise<BlockSet> {
+  const set = await openSet(disk, { format: { written } });
+  for (let at = 0; at < blocks; at++) {
     const series = Array.from({ length: 800 }, (_, i) =>
       oneSeries(
         { __name__: i % 2 === 0 ? 'up' : 'down', i: `${i}` },
-        ...Array.from({ length: 120 }, (_, k) => [at * W + k * 15_000, Math.sin(i * 1000 + k + at)] as const),
+        ...Array.from({ length: 240 }, (_, k) => [at * W + k * 15_000, Math.sin(i * 1000 + k + at)] as const),
       ),
     );
     await set.flush({ startMs: at * W, epoch: at + 1, series: inOrder(series) });
@@ -44,9 +46,9 @@ async function piecesOf(copy: BlockCopy): Promise<Uint8Array[]> {
 }
 
 /** Begins to take the first block of a filled set. */
-async function begun(to: BlockSet): Promise<{ intake: BlockIntake; pieces: Uint8Array[] }> {
+async function begun(to: BlockSet, format?: DataFormat): Promise<{ intake: BlockIntake; pieces: Uint8Array[] }> {
   let result: { intake: BlockIntake; pieces: Uint8Array[] } | undefined;
-  await firstCopy(await filledSet(), async (copy) => {
+  await firstCopy(await filledSet(undefined, format, 1), async (copy) => {
     const intake = await to.receive(copy.head);
     if (intake !== undefined) result = { intake, pieces: await piecesOf(copy) };
   });
@@ -146,9 +148,9 @@ test('a crash on the way leaves nothing', async () => {
   assert.deepEqual(disk.everything, []);
 });
 
-test('pieces may come twice, and none may be missing or damaged', async () => {
+test('pieces of items may come twice, and none may be missing or damaged', async () => {
   const set = await openSet();
-  const { intake, pieces } = await begun(set);
+  const { intake, pieces } = await begun(set, '0.5');
   const [first, second, ...others] = pieces as [Uint8Array, Uint8Array, ...Uint8Array[]];
   await assert.rejects(intake.put(second), { code: 'window_damaged' });
   await intake.put(first);
@@ -178,10 +180,62 @@ test('a page that is not what was written is not passed on', async () => {
   const disk = new MemoryDisk();
   await filledSet(disk);
   disk.files.flipBit(disk.files.names[0] ?? '', 50);
-  await firstCopy(await openSet(disk), async (copy) => {
+  await firstCopy(await openSet(disk, { format: { written: '0.5' } }), async (copy) => {
     await assert.rejects(piecesOf(copy), { code: 'window_damaged' });
   });
+  const to = await openSet();
+  await assert.rejects(copyBlocks(await openSet(disk), to), /checksum mismatch in page 0/);
+  assert.equal(to.stats().blocks, 0);
 });
+
+test('a file arrives byte for byte, with its pieces in any order and repeated', async () => {
+  const disks = [new MemoryDisk(), new MemoryDisk()] as const;
+  const to = await openSet(disks[1]);
+  await firstCopy(await filledSet(disks[0], '0.6', 1), async (copy) => {
+    const intake = (await to.receive(copy.head)) ?? assert.fail();
+    const pieces = await piecesOf(copy);
+    assert.ok(pieces.length > 1);
+    await Promise.all([...pieces.toReversed(), ...pieces].map((piece) => intake.put(piece)));
+    await intake.end();
+  });
+  const [sent, received] = disks.map(({ files }) => files.contents(files.blockNames[0] ?? ''));
+  assert.deepEqual(received, sent);
+});
+
+test('a change of any byte of a file in transit is refused, and leaves nothing on the disk', async () => {
+  const [from, disk] = [await openSet(), new MemoryDisk()];
+  const to = await openSet(disk);
+  await from.flush({ startMs: 0, epoch: 1, series: [oneSeries(up, [1, 1], [20, 2], [300, 5])] });
+  await firstCopy(from, async (copy) => {
+    const sent = Buffer.concat([copy.head, ...(await piecesOf(copy))]);
+    const receive = async (bytes: Uint8Array): Promise<void> => {
+      const intake = await to.receive(bytes.subarray(0, copy.head.length));
+      await intake?.put(bytes.subarray(copy.head.length));
+      await intake?.end();
+    };
+    for (const at of sent.keys()) {
+      await assert.rejects(receive(sent.map((byte, i) => (i === at ? byte ^ 4 : byte))), `byte ${at}`);
+      assert.deepEqual(disk.everything, []);
+    }
+    await receive(sent);
+  });
+  assert.deepEqual(await samplesOf(to), await samplesOf(from));
+});
+
+for (const fault of ['a missing piece', 'a full disk'])
+  test(`after ${fault} the partial file is deleted, and the block has to be sent again`, async () => {
+    const disk = new MemoryDisk();
+    const { intake, pieces } = await begun(await openSet(disk));
+    const [first, ...rest] = pieces as [Uint8Array, ...Uint8Array[]];
+    for (const piece of rest) await intake.put(piece);
+    disk.files.isFull = fault === 'a full disk';
+    if (disk.files.isFull) await assert.rejects(intake.put(first), { code: 'ENOSPC' });
+    else await assert.rejects(intake.end(), /some of it is missing/);
+    assert.deepEqual(disk.everything, []);
+    disk.files.isFull = false;
+    await assert.rejects(intake.put(first), /must be sent again/);
+    await assert.rejects(intake.end(), /must be sent again/);
+  });
 
 test('a copied block keeps its digests, unless they arrive damaged', async () => {
   const digestsOf = (set: BlockSet): Promise<unknown[]> =>

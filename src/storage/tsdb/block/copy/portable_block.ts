@@ -22,7 +22,9 @@ import { ColumnArena } from '../read/column_arena.ts';
 import { columnsOf, partOf } from '../read/select_blocks.ts';
 import { mergeParts, type SeriesPart } from '../read/series_part.ts';
 import { MemoryContents } from '../stored/contents.ts';
-import { type BlockCopy, BlockIntake, readHead } from './block_copy.ts';
+import { type BlockCopy } from './block_copy.ts';
+import { readHead } from './block_head.ts';
+import { ItemAssembler } from './item_pieces.ts';
 import { blockIn, copyOfSeries } from './memory_block.ts';
 
 /** "TRBK" */
@@ -118,9 +120,9 @@ export class PortableBlock {
   async *series({ clock, breathe }: Pausing): AsyncGenerator<SeriesColumns> {
     const { header } = this;
     const contents = new MemoryContents();
-    const intake = new BlockIntake(header, contents, () => Promise.resolve());
-    for await (const piece of this.copy.pieces()) await intake.put(piece);
-    await intake.end();
+    const assembler = new ItemAssembler(header, contents);
+    for await (const piece of this.copy.pieces()) await assembler.put(piece);
+    await assembler.finish();
     let previous: SeriesPart | undefined;
     let samples = 0;
     for await (const part of blockIn({ header, contents }).stream(storagePace(clock, breathe))) {

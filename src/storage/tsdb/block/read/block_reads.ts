@@ -166,7 +166,7 @@ export abstract class BlockReads {
     return !this.hiding(query.fromMs).some(isHidden) && addKnownLabels(all.blocks, query, found);
   }
 
-  protected countDamage(error: unknown): void {
+  countDamage(error: unknown): void {
     if (!isDamage(error)) return;
     this.#deps.metrics?.damagedReads.inc();
     this.#deps.onDamage?.(this.shard);

@@ -1,7 +1,7 @@
 /** Reads a block file by byte ranges. Its offset table is loaded on demand and lives in the block cache. */
 import { ByteFormatError, errorText } from '../../../../lib/base/index.ts';
 import { type FileTree, hasCode } from '../../../../lib/disk/index.ts';
-import { damaged } from '../errors.ts';
+import { BlockError, damaged, unreadable } from '../errors.ts';
 import { type BlockHeader, storedBytes } from '../format/block_header.ts';
 import { type BlockKind, KeyKind } from '../format/keys.ts';
 import { smallIndexBytesMax } from '../limits.ts';
@@ -62,6 +62,18 @@ export class FileContents implements BlockContents {
       return spans.map((span) => span && tail?.subarray(span.offset - offset, span.end - offset));
     } catch (error) {
       throw asDamage(this.#name, error);
+    }
+  }
+
+  /** The caller owns the result. Throws BlockError (`window_damaged`, `window_unreadable`). */
+  async readRange(offset: number, length: number): Promise<Uint8Array> {
+    try {
+      const bytes = await this.#source.read(this.#name, offset, length);
+      if (bytes.length < length) throw new ByteFormatError('it is truncated');
+      return bytes;
+    } catch (cause) {
+      const error = asDamage(this.#name, cause);
+      throw error instanceof BlockError ? error : unreadable(`block file ${this.#name}`, cause);
     }
   }
 

@@ -16,7 +16,7 @@ import { encodeTrailer, type FileId, type OffsetTable, placeOf, temporaryFileNam
 import { FileContents } from './file_reader.ts';
 
 /** Written and synced at a time, so that a sync of the WAL never waits for a whole block to reach the disk. */
-const batchBytes = 4 << 20;
+export const syncBytes: number = 4 << 20;
 
 type SinkFiles = Pick<FileTree, 'write' | 'sync' | 'read' | 'remove'>;
 
@@ -55,7 +55,7 @@ export class FileSink implements BlockSink {
   }
 
   async drain(): Promise<void> {
-    if (this.#addedBytes - this.#writtenBytes >= batchBytes) await this.#write();
+    if (this.#addedBytes - this.#writtenBytes >= syncBytes) await this.#write();
   }
 
   async finish(header: BlockHeader): Promise<WrittenBlock> {
