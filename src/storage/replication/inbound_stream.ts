@@ -1,5 +1,5 @@
 /** Stores the frames of one stream from another replica, except blocks. */
-import { ByteReader, type Clock, CodedError } from '../../lib/base/index.ts';
+import { ByteReader, type Clock, CodedError, delay } from '../../lib/base/index.ts';
 import { decodeWriteBatch, type WriteBatch } from '../../lib/model/index.ts';
 import { actorErrorCodes, type ClusterView, decompressSamples } from '../shards/index.ts';
 import {
@@ -72,6 +72,8 @@ export class InboundStream {
     if (stored === undefined)
       for (const batch of this.#store.syncTarget.batchesOf(bytes))
         await this.#append(batch, batch.epoch, frame, { precondition });
+    // A merge takes tens of milliseconds, so other work gets a turn before the next one.
+    if (kind === 'headPart') await Promise.all([stored, delay(this.#deps.clock, 0)]);
     onApplied();
     await stored;
   }
@@ -98,14 +100,12 @@ export class InboundStream {
       throw new CodedError(actorErrorCodes.unavailable, `there is no room for ${limited} samples`);
   }
 
-  /**
-   * Undefined if the part has to be merged sample by sample. That is always so in a handoff, because the
-   * owner's followers need records.
-   */
-  #takeHeadPart(frame: ReplicaFrame): Promise<void> | undefined {
+  /** Undefined if the samples have to be appended one by one: for a deletion that the sender lacked, or for remote write. */
+  #takeHeadPart(frame: ReplicaFrame): Promise<unknown> | undefined {
     const { view, clock } = this.#deps;
-    if (this.#isHandoff || view.deletions.after(frame.lastDeletion ?? 0).length > 0) return undefined;
-    return this.#store.syncTarget.appendHeadPart(frame.bytes, originOf(frame), clock.nowMs());
+    const { observer, syncTarget } = this.#store;
+    if (observer !== undefined || view.deletions.after(frame.lastDeletion ?? 0).length > 0) return undefined;
+    return syncTarget.appendHeadPart(frame.bytes, this.#isHandoff ? 'own' : originOf(frame), clock.nowMs());
   }
 
   #takeStamps(frame: ReplicaFrame): Promise<void> {

@@ -84,13 +84,13 @@ test('an empty replica gets the head in its chunks, keeps it through a restart a
   await pair.scheduler.runUntilSettled(pair.a.append(loose.finish(), undefined, true));
   await pair.miss(() => pair.restart('empty'));
   await pair.assertCaughtUp();
-  assert.deepEqual(pair.counts('headPart', 'batch', 'record'), [1, 1, 0]);
+  assert.deepEqual(pair.counts('headPart', 'batch', 'record'), [1, 0, 0]);
   await pair.restart();
   await pair.assertEqual();
   const [owner, replica] = pair.stores;
   assert.equal(replica.syncSource.missing(owner.syncSource.stamps), undefined, 'it has nothing to hand off');
   const missing = replica.syncSource.missing(new Map()) ?? assert.fail();
-  assert.equal((await replica.syncSource.records(missing, Infinity))?.records.length, 83 + 1);
+  assert.equal((await replica.syncSource.records(missing, Infinity))?.records.length, 83);
   await replica.flushHead();
   await pair.restart();
   await pair.assertEqual();
@@ -188,6 +188,43 @@ test('a replica that has forgotten its stamps after damage offers and gets every
   assert.equal(await pair.handOff(), 0);
   await pair.assertCaughtUp();
   assert.deepEqual(pair.counts('headPart'), [1]);
+});
+
+test('a head that is handed off reaches the owner and its followers in chunks, and later records name its series', async (context) => {
+  const pair = await Pair.open(context);
+  const [other] = (await Pair.open(context)).stores;
+  const rows = (timeMs: number) => batchOf([{ __name__: 'a' }, timeMs, 7], [{ __name__: 'c' }, timeMs, 7]);
+  other.setReplicator(undefined);
+  await other.append(rows(beginMs + 500), { epoch: 1, nowMs: beginMs, bypassOutOfOrder: true });
+  other.syncTarget.forgetStamps();
+  pair.kinds.length = 0;
+  await pair.handOff(other);
+  assert.deepEqual(await pair.samplesOfA(), [61, 61]);
+  await pair.scheduler.runUntilSettled(pair.a.append(rows(beginMs + 90_000)));
+  assert.deepEqual(pair.counts('headPart', 'begin'), [1, 0]);
+  await pair.restart();
+  await pair.assertEqual();
+  const [owner, replica] = pair.stores;
+  assert.equal((await replica.select(named('c'), 0, Infinity))[0]?.timestamps.length, 2);
+  assert.equal(owner.syncSource.missing(replica.syncSource.stamps), undefined);
+  assert.equal(replica.syncSource.missing(owner.syncSource.stamps), undefined);
+});
+
+test('remote write sees the new samples of a head that is handed off', async (context) => {
+  const pair = await Pair.open(context);
+  const [owner, replica] = pair.stores;
+  await pair.miss(() => replica.append(batchOf([{ __name__: 'c' }, beginMs, 7]), { epoch: 1, nowMs: beginMs }));
+  replica.syncTarget.forgetStamps();
+  const counts: number[] = [];
+  owner.observer = {
+    accepted: ({ count }) => {
+      counts.push(count);
+      return [];
+    },
+    blockReceived: () => assert.fail(),
+  };
+  await pair.handOff();
+  assert.deepEqual(counts, [1]);
 });
 
 test('a message that a busy replica failed to store is resent; a block that it lost is sent from the start', async (context) => {

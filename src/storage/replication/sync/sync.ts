@@ -75,7 +75,7 @@ export class Sync {
   async send(missing: Missing): Promise<void> {
     const source = this.#store.syncSource;
     const { from, span } = missing;
-    // The head is several times smaller than the WAL, but only a follower without its series can take it as it is.
+    // The head is several times smaller than the WAL, but has no exemplars or metadata, which an owner would never get.
     const lacksWal = this.#sentThrough < 0 && !this.#route.isHandoff && source.isOldest(from);
     const page = lacksWal ? undefined : await source.records(missing, messageBytes);
     // A new replica gets the blocks that are on the disk, whatever the marks say.
@@ -125,7 +125,7 @@ export class Sync {
       const { stream } = this.#route;
       if (part instanceof Uint8Array) stream.headPart(part, lastDeletion());
       else stream.batch(part, atStart);
-      // Use smaller messages where the receiver has more work per byte: an owner decodes a handoff, and
+      // Use smaller messages where the receiver has more work per byte: an owner passes a handoff on, and
       // batches are compressed.
       const isDense = this.#route.isHandoff || !(part instanceof Uint8Array);
       if (stream.bytes < (isDense ? messageBytes / 4 : messageBytes)) continue;

@@ -129,8 +129,8 @@ export class Pair {
     return this.scheduler.runUntilSettled(added);
   }
 
-  /** Node b hands off what a lacks. Resolves with the samples that it sent as records. */
-  async handOff(): Promise<number> {
+  /** Node b hands off what a lacks, of its own store by default. Resolves with the samples that it sent as records. */
+  async handOff(store: ShardStore = this.stores[1]): Promise<number> {
     const { view, peers, actor } = this.b;
     const deps = { peers, clock: this.scheduler.clock, random: seededRandom(1) };
     const route = {
@@ -142,11 +142,12 @@ export class Pair {
       budget: async () => {},
     };
     let samples = 0;
-    const sync = new OwnerSync(this.stores[1], {
+    const sync = new OwnerSync(store, {
       ...deps,
       view,
       isOver: route.isOver,
-      hosted: { change: (_, change) => actor.ask<void>((replyTo) => ({ ...change, replyTo }), 60_000) },
+      hosted: { change: async (_, change) => {
+if (store === this.stores[1]) await actor.ask<void>((replyTo) => ({ ...change, replyTo }), 60_000);} },
       moves: { expect: () => undefined, awaitBudget: route.budget },
       sendBlock: async (copy) =>
         void (await sendBlock(copy, { ...route, lastDeletion: copy.lastDeletion ?? 0 }, deps)),

@@ -234,8 +234,7 @@ export class HeadSamples {
 
   /**
    * Writes a series anew with its out-of-order samples from the floor on among the others, if these are enough to be
-   * worth it; those that have lost their place go. Aside they take 24 bytes each, and a new replica gets hours of
-   * them: all that is not flushed.
+   * worth it; those that have lost their place go. Aside they take 24 bytes each.
    */
   foldOutOfOrder(slot: number): void {
     const page = this.#series.page(slot);
@@ -246,13 +245,54 @@ export class HeadSamples {
     if (outOfOrder === undefined) return;
     const floorMs = this.#table.get(shard, Cell.floorMs);
     const count = outOfOrder.count - outOfOrder.countBefore(floorMs);
-    if (count < foldedMin || count < this.chunks.size(page, i) * foldedShareMin) return;
+    if (this.#isWorthFolding(page, i, count)) this.#fold(slot, page, i);
+  }
+
+  /**
+   * Adds samples of any age, each of which wins against what the series has at its time, and returns their number. The
+   * column is changed. Their start times must be set already.
+   */
+  addColumn(slot: number, column: SampleColumn): number {
+    const { times, epochs, words, histograms, count } = column;
+    if (count === 0) return 0;
+    const page = this.#series.page(slot);
+    const i = slot & pageMask;
+    const shard = page.shard[i] as number;
+    const belowFloor = lowerBound(times, 0, count, this.#table.get(shard, Cell.floorMs));
+    const late = lowerBound(times, belowFloor, count, page.newestMs(i) + 1);
+    const folds = this.#isWorthFolding(page, i, late - belowFloor);
+    const aside = folds ? belowFloor : late;
+    for (let k = 0; k < aside; k++)
+      this.addOutOfOrder(slot, times[k] as number, epochs[k] as number, words, k * 2, histograms?.at(k) ?? null);
+    if (aside === count) return count;
+    if (aside > 0) column.keep((k) => k >= aside);
+    this.#table.cover(shard, column.oldestMs, column.newestMs);
+    if (folds) this.#fold(slot, page, i, column);
+    else {
+      this.#enter(shard, column, 0);
+      this.#appendAll(slot, page, i, column);
+    }
+    return count;
+  }
+
+  #isWorthFolding(page: SeriesPage, i: number, count: number): boolean {
+    return count >= foldedMin && count >= this.chunks.size(page, i) * foldedShareMin;
+  }
+
+  #enter(shard: number, { times, epochs, count }: SampleColumn, from: number): void {
+    for (let k = from; k < count; k++) this.#table.enters(shard, times[k] as number, epochs[k] as number);
+  }
+
+  #fold(slot: number, page: SeriesPage, i: number, added?: SampleColumn): void {
+    const shard = page.shard[i] as number;
+    const state = this.#state(page, i);
+    const floorMs = this.#table.get(shard, Cell.floorMs);
     const column = this.#work;
     this.#readInOrder(slot, page, i, column);
     const inOrder = column.count;
-    outOfOrder.readInto(column, floorMs, Number.POSITIVE_INFINITY);
-    for (let k = inOrder; k < column.count; k++)
-      this.#table.enters(shard, column.times[k] as number, column.epochs[k] as number);
+    state.outOfOrder.get(slot)?.readInto(column, floorMs, Number.POSITIVE_INFINITY);
+    if (added !== undefined) column.concat(added);
+    this.#enter(shard, column, inOrder);
     column.sort();
     column.keepHighest();
     this.#deleteOutOfOrder(slot, state.outOfOrder, floorMs, Number.POSITIVE_INFINITY);
@@ -288,7 +328,7 @@ export class HeadSamples {
     };
   }
 
-  /** Gives a series that had none the steps of another. */
+  /** Replaces the steps that are given. */
   setSteps(slot: number, { epochs, starts }: SeriesSteps): void {
     if (epochs !== undefined) {
       this.#epochs.set(slot, epochs);
@@ -520,8 +560,7 @@ export class HeadSamples {
     outOfOrder.readInto(column, fromMs, Number.POSITIVE_INFINITY);
     column.keepHighest();
     this.#deleteOutOfOrder(slot, state.outOfOrder, fromMs, Number.POSITIVE_INFINITY);
-    for (let k = 0; k < column.count; k++)
-      this.#table.enter(page.shard[i] as number, column.times[k] as number, column.epochs[k] as number);
+    this.#enter(page.shard[i] as number, column, 0);
     this.#appendAll(slot, page, i, column);
   }
 

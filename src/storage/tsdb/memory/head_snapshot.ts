@@ -1,7 +1,6 @@
 /**
  * What the head holds of a shard as bytes, so that a restart takes it back as it was instead of sample by sample from
- * the WAL. Series with out-of-order samples are few and many-shaped: they are given sample by sample,
- * as a WAL has them. docs/formats/wal-frame.md draws the parts.
+ * the WAL. Another replica gets the same parts. docs/formats/wal-frame.md draws the parts.
  */
 import { ByteFormatError, ByteReader, ByteWriter } from '../../../lib/base/index.ts';
 import type { DataFormat, HistogramColumn, Labels } from '../../../lib/model/index.ts';
@@ -11,11 +10,10 @@ import type { ChunkSnapshotWriter } from './chunk_snapshot.ts';
 import type { HeadExport } from './head_export.ts';
 import type { HeadIndex } from './head_index.ts';
 import { type HeadSamples, OutOfOrder } from './head_samples.ts';
-import { HistogramSamples } from './histogram_samples.ts';
+import { writeColumn } from './column_codec.ts';
 import { SampleColumn } from './sample_column.ts';
 import { pageMask, SeriesExtra } from './series_page.ts';
-import { Cell } from './shard_table.ts';
-import { StepChunks } from './step_chunks.ts';
+import { SeriesFlag, SeriesIntake, type SnapshotTarget, type Taken } from './series_intake.ts';
 
 /** A part is put together in one step, and written in one piece. */
 const partBytes: number = 32 * 1024;
@@ -24,15 +22,16 @@ const histogramBytesFactor = 8;
 /** Series passed over between two steps. */
 const seriesPerStep = 1024;
 
+/** The receiver may have to decode a transferred part, which it does in one step. */
+const transferredSamplesMax = 200_000;
 /** About what a sample takes that is sent by itself. */
 const looseSampleBytes = 20;
 
 const PartKind = { series: snapshotKindMin, blocks: snapshotKindMin + 1 } as const;
-const SeriesFlag = { epochs: 1, starts: 2, histograms: 4 } as const;
 
-/** A series with any of these is given sample by sample. */
+/** Release 0.5.0 reads these only sample by sample. */
 const looseExtras = (format: DataFormat): number =>
-  SeriesExtra.outOfOrder | (format === '0.5' ? SeriesExtra.histograms : 0);
+  format === '0.5' ? SeriesExtra.outOfOrder | SeriesExtra.histograms : 0;
 
 /** Samples of one series and one epoch. The columns are lent until the next step. */
 export interface LooseSamples {
@@ -46,15 +45,9 @@ export interface LooseSamples {
   readonly startTimes: Float64Array | undefined;
 }
 
-export interface SnapshotTarget {
-  readonly shard: number;
-  /** What is older is left out. */
-  readonly fromMs: number;
-  /** The reference of the series with that number in the WAL; negative when it is not to be had. */
-  readonly refOf: (id: number) => number;
-}
-
 export class HeadSnapshots {
+  readonly intake: SeriesIntake;
+  readonly #outOfOrder = new SampleColumn();
   readonly #index: HeadIndex;
   readonly #samples: HeadSamples;
   /** Where parts are put together: shards have their snapshots made one after another. */
@@ -64,6 +57,7 @@ export class HeadSnapshots {
   constructor(index: HeadIndex, samples: HeadSamples) {
     this.#index = index;
     this.#samples = samples;
+    this.intake = new SeriesIntake(index, samples);
   }
 
   /**
@@ -98,9 +92,10 @@ export class HeadSnapshots {
           loose.push(refs[k] as number);
           continue;
         }
-        if (page.tailCount[i] === 0) continue;
+        if (this.#samples.isEmpty(slot)) continue;
         const before = body.length;
-        this.#writeSeries(slot, id - previousId, chunks, body);
+        body.varsint(id - previousId);
+this.#writeSeries(slot, this.#outOfOrderOf(slot, format), chunks, body);
         work += (body.length - before) / (this.#samples.histogramsOf(slot) ? histogramBytesFactor : 1);
         previousId = id;
       }
@@ -123,7 +118,7 @@ export class HeadSnapshots {
 
   /**
    * A shard's series for another replica, in parts of about `bytesMax` that are complete in themselves and lent until the next
-   * step. `onLoose` gets the out-of-order samples in the same step, because a later one may find them in the chunks.
+   * step. `onLoose` gets the samples that `format` has no place for in the same step, because a later one may find them in the chunks.
    */
   *transfer(
     shard: number,
@@ -141,17 +136,22 @@ export class HeadSnapshots {
       chunks.begin();
       body.reset();
       const stepEnd = Math.min(refs.length, k + seriesPerStep);
-      for (; k < stepEnd && body.length + looseCount * looseSampleBytes < bytesMax; k++) {
+      for (let count = 0; k < stepEnd && count < transferredSamplesMax; k++) {
+ if (body.length + looseCount * looseSampleBytes >= bytesMax) break;
         const slot = series.slotOf(refs[k] as number);
         const [page, i] = [slot < 0 ? undefined : series.page(slot), slot & pageMask];
         if (page?.shard[i] !== shard) continue;
         const extras = (page.extras[i] as number) & looseExtras(format);
         if (extras !== 0) looseCount += this.#exportLoose(slot, extras, column, onLoose);
-        if ((extras & SeriesExtra.histograms) !== 0 || page.tailCount[i] === 0) continue;
+        const outOfOrder = this.#outOfOrderOf(slot, format);
+        const size = this.#samples.chunks.size(page, i) + outOfOrder.count;
+        if ((extras & SeriesExtra.histograms) !== 0 || size === 0) continue;
+        count += size;
         labels.push(this.#index.labels(slot));
-        oldestMs = Math.min(oldestMs, this.#samples.chunks.oldestMs(page, i));
-        newestMs = Math.max(newestMs, page.newestMs(i));
-        this.#writeSeries(slot, 1, chunks, body);
+        oldestMs = Math.min(oldestMs, this.#samples.chunks.oldestMs(page, i), outOfOrder.oldestMs);
+        newestMs = Math.max(newestMs, page.newestMs(i), outOfOrder.newestMs);
+        body.varsint(1);
+this.#writeSeries(slot, outOfOrder, chunks, body);
       }
       part.reset();
       writeSeriesPart(chunks, body, part);
@@ -193,12 +193,36 @@ export class HeadSnapshots {
     return count;
   }
 
-  #writeSeries(slot: number, idStep: number, chunks: ChunkSnapshotWriter, into: ByteWriter): void {
+  /** The winning out-of-order samples that go with the series' chunks. The column is lent until the next call. */
+  #outOfOrderOf(slot: number, format: DataFormat): SampleColumn {
+    const column = this.#outOfOrder;
+    const extras = this.#index.series.page(slot).extras[slot & pageMask] as number;
+    column.clear();
+    if (format === '0.5' || (extras & SeriesExtra.outOfOrder) === 0) return column;
+    this.#samples.readOutOfOrder(slot, column);
+    column.sort();
+    column.keepHighest();
+    return column;
+  }
+
+  #writeSeries(slot: number, outOfOrder: SampleColumn, chunks: ChunkSnapshotWriter, into: ByteWriter): void {
     const page = this.#index.series.page(slot);
-    into.varsint(idStep);
-    into.varint(page.epoch[slot & pageMask] as number);
-    this.#writeExtras(slot, into);
-    chunks.write(page, slot & pageMask, into);
+    const i = slot & pageMask;
+    const { epochs, starts } = this.#samples.steps(slot);
+    const histograms = this.#samples.histogramsOf(slot);
+    into.varint(page.epoch[i] as number);
+    into.u8(
+      (epochs === undefined ? 0 : SeriesFlag.epochs) |
+        (starts === undefined ? 0 : SeriesFlag.starts) |
+        (histograms === undefined ? 0 : SeriesFlag.histograms) |
+        (outOfOrder.count === 0 ? 0 : SeriesFlag.outOfOrder) |
+        (page.tailCount[i] === 0 ? SeriesFlag.noChunks : 0),
+    );
+    epochs?.write(into);
+    starts?.write(into);
+    histograms?.write(into);
+    if (outOfOrder.count > 0) writeColumn(outOfOrder, into);
+    if (page.tailCount[i] !== 0) chunks.write(page, i, into);
   }
 
   /** All samples of the series that `parts` has left out, out-of-order ones too, in a form that an append can take. */
@@ -223,72 +247,17 @@ export class HeadSnapshots {
     }
   }
 
-  /**
-   * Takes a part back into a shard that has none of its series' samples. Returns whether a series has start times. Throws
-   * ByteFormatError for bytes that are no part; the shard is then to be forgotten.
-   */
-  take(part: Uint8Array, target: SnapshotTarget): boolean {
-    const reader = new ByteReader(part);
-    const kind = reader.u8();
-    if (kind === PartKind.blocks) {
-      this.#readBlocks(target.shard, reader);
-      return false;
+  /** Merges parts into a shard. Throws ByteFormatError for bytes that are no part; the shard is then to be forgotten. */
+  take(parts: readonly Uint8Array[], target: SnapshotTarget): Taken {
+    const taken = { samples: 0, hasStartTimes: false };
+    for (const part of parts) {
+      const reader = new ByteReader(part);
+      const kind = reader.u8();
+      if (kind === PartKind.series) this.intake.take(reader, target, taken);
+      else if (kind === PartKind.blocks) this.#readBlocks(target.shard, reader);
+      else throw new ByteFormatError(`kind ${kind} of part is not known`);
     }
-    if (kind !== PartKind.series) throw new ByteFormatError(`kind ${kind} of part is not known`);
-    const chunks = this.#samples.chunks.snapshotReader();
-    let hasStarts = false;
-    let id = 0;
-    try {
-      chunks.begin(reader);
-      while (reader.remaining > 0) {
-        id += reader.varsint();
-        const epoch = reader.varint();
-        const flags = reader.u8();
-        const steps = readSteps(reader, flags);
-        const ref = target.refOf(id);
-        if (ref < 0) throw new ByteFormatError(`series ${id} is unknown`);
-        const slot = this.#index.series.slotOf(ref);
-        const page = this.#index.series.page(slot);
-        const i = slot & pageMask;
-        if (page.tailCount[i] !== 0) throw new ByteFormatError(`series ${id} is there twice`);
-        const histograms =
-          (flags & SeriesFlag.histograms) === 0 ? undefined : HistogramSamples.read(reader, slot);
-        const samples = chunks.read(page, i, reader);
-        if (histograms !== undefined) this.#samples.setHistograms(slot, histograms);
-        page.epoch[i] = epoch;
-        this.#samples.setSteps(slot, steps);
-        this.#count(slot, samples, target);
-        if (steps.starts !== undefined) hasStarts = true;
-      }
-    } finally {
-      chunks.end();
-    }
-    return hasStarts;
-  }
-
-  /** Notes the samples that a series has got, and drops those that are too old. */
-  #count(slot: number, samples: number, { shard, fromMs }: SnapshotTarget): void {
-    const { series, table } = this.#index;
-    const { chunks } = this.#samples;
-    const page = series.page(slot);
-    const i = slot & pageMask;
-    table.add(shard, Cell.samples, samples);
-    if (chunks.oldestMs(page, i) < fromMs) this.#samples.dropBefore(slot, fromMs, 0);
-    table.set(shard, Cell.oldestMs, Math.min(table.get(shard, Cell.oldestMs), chunks.oldestMs(page, i)));
-    table.set(shard, Cell.newestMs, Math.max(table.get(shard, Cell.newestMs), page.newestMs(i)));
-  }
-
-  #writeExtras(slot: number, into: ByteWriter): void {
-    const { epochs, starts } = this.#samples.steps(slot);
-    const histograms = this.#samples.histogramsOf(slot);
-    into.u8(
-      (histograms === undefined ? 0 : SeriesFlag.histograms) |
-        (epochs === undefined ? 0 : SeriesFlag.epochs) |
-        (starts === undefined ? 0 : SeriesFlag.starts),
-    );
-    epochs?.write(into);
-    starts?.write(into);
-    histograms?.write(into);
+    return taken;
   }
 
   #writeBlocks(shard: number, into: ByteWriter): void {
@@ -316,12 +285,3 @@ function writeSeriesPart(chunks: ChunkSnapshotWriter, body: ByteWriter, into: By
   into.raw(body.bytes.subarray(0, body.length));
 }
 
-function readSteps(
-  reader: ByteReader,
-  flags: number,
-): { epochs: StepChunks | undefined; starts: StepChunks | undefined } {
-  return {
-    epochs: (flags & SeriesFlag.epochs) === 0 ? undefined : StepChunks.read(reader),
-    starts: (flags & SeriesFlag.starts) === 0 ? undefined : StepChunks.read(reader),
-  };
-}

@@ -243,8 +243,7 @@ export class HeadStore {
     if (page.epoch[i] !== this.#epoch) this.#samples.changeEpoch(slot, oldestMs, this.#epoch);
     this.#samples.chunks.pushColumn(page, i, column, from, to);
     table.add(shard, Cell.samples, to - from);
-    table.set(shard, Cell.newestMs, Math.max(newestMs, table.get(shard, Cell.newestMs)));
-    table.set(shard, Cell.oldestMs, Math.min(oldestMs, table.get(shard, Cell.oldestMs)));
+    table.cover(shard, oldestMs, newestMs);
     return to;
   }
 
@@ -270,6 +269,10 @@ export class HeadStore {
     epoch: number,
   ): Verdict {
     return this.#appendOutOfOrder(ref, timeMs, zeroWords, 0, epoch, histograms, index);
+  }
+
+  get refusesOutOfOrder(): boolean {
+    return this.#outOfOrder.isFull;
   }
 
   /** To be called after appends of which some may have been late, before anything is deleted or flushed. */

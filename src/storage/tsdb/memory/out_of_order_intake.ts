@@ -1,5 +1,5 @@
 /**
- * Judges and keeps samples that are not newer than their series' newest. A shard that is copied or handed over brings millions of them,
+ * Judges and keeps samples that are not newer than their series' newest. A backfill or a repair brings millions of them,
  * series by series and ascending: what stands at their times is then read once for all, and they are folded in among the others.
  */
 import type { FloatHistogram } from '../../../lib/model/index.ts';
@@ -32,6 +32,10 @@ export class OutOfOrderIntake {
     this.#outOfOrderMax = outOfOrderMax;
   }
 
+  get isFull(): boolean {
+    return this.#samples.outOfOrderCount >= this.#outOfOrderMax;
+  }
+
   /** Says which sample comes next. `closedMs`: up to then the series gets samples by `take` alone. */
   seek(slot: number, timeMs: number, closedMs: number): void {
     if (slot !== this.#slot || timeMs <= this.#lastMs) {
@@ -62,7 +66,7 @@ export class OutOfOrderIntake {
     const same = isThere && ahead.equals(place, words, at, histogram);
     if (isThere && epoch <= (ahead.epochs[place] as number))
       return same ? Verdict.duplicate : Verdict.conflict;
-    if (this.isBounded && this.#samples.outOfOrderCount >= this.#outOfOrderMax) return Verdict.limited;
+    if (this.isBounded && this.isFull) return Verdict.limited;
     // One that says the same under a higher epoch is kept, too: what comes under an epoch in between must lose.
     this.#samples.addOutOfOrder(this.#slot, this.#lastMs, epoch, words, at, histogram);
     if (!isThere) return Verdict.ok;

@@ -19,6 +19,14 @@ export class SampleColumn {
   histograms: HistogramColumn | undefined;
   count = 0;
 
+  get oldestMs(): number {
+    return this.count === 0 ? Number.POSITIVE_INFINITY : (this.times[0] as number);
+  }
+
+  get newestMs(): number {
+    return this.count === 0 ? Number.NEGATIVE_INFINITY : (this.times[this.count - 1] as number);
+  }
+
   /** Forgets everything and keeps the memory. */
   clear(): void {
     this.count = 0;
@@ -72,6 +80,17 @@ export class SampleColumn {
     this.count += to - from;
   }
 
+  /** Adds all samples of another column, with their epochs and histograms. */
+  concat(other: SampleColumn): void {
+    const { count, histograms } = this;
+    this.append(other, 0, other.count);
+    this.epochs.set(other.epochs.subarray(0, other.count), count);
+    if (histograms === undefined && other.histograms === undefined) return;
+    this.histograms = new HistogramColumn(this.count);
+    this.histograms.copy(0, histograms, 0, count);
+    this.histograms.copy(count, other.histograms, 0, other.count);
+  }
+
   /** Keeps the samples with `fromMs <= t <= toMs` among those from `start` on, and all before it. */
   clip(start: number, fromMs: number, toMs: number): void {
     let from = start;
@@ -117,17 +136,17 @@ export class SampleColumn {
 
   /** Of the samples at one time, in order by epoch, keeps the last. */
   keepHighest(): void {
-    this.#keep((k) => k + 1 === this.count || this.times[k] !== this.times[k + 1]);
+    this.keep((k) => k + 1 === this.count || this.times[k] !== this.times[k + 1]);
   }
 
   /** Keeps what was written under that epoch. */
   keepEpoch(epoch: number): void {
-    this.#keep((k) => this.epochs[k] === epoch);
+    this.keep((k) => this.epochs[k] === epoch);
   }
 
   /** Keeps what is outside of the range, both ends included. */
   leaveOut(fromMs: number, toMs: number): void {
-    this.#keep((k) => (this.times[k] as number) < fromMs || (this.times[k] as number) > toMs);
+    this.keep((k) => (this.times[k] as number) < fromMs || (this.times[k] as number) > toMs);
   }
 
   #setHistograms(histograms: HistogramColumn): void {
@@ -141,7 +160,8 @@ export class SampleColumn {
     );
   }
 
-  #keep(isKept: (place: number) => boolean): void {
+  /** `isKept` is called in order, and may read the column from that place on. */
+  keep(isKept: (place: number) => boolean): void {
     const { times, epochs, words, histograms, count } = this;
     const picks: number[] = [];
     let kept = 0;

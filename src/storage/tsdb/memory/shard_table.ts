@@ -119,6 +119,12 @@ export class ShardTable {
     this.cells[at] = (this.cells[at] as number) + more;
   }
 
+  /** Widens the range of the shard's samples at or above the floor. */
+  cover(shard: number, oldestMs: number, newestMs: number): void {
+    this.set(shard, Cell.oldestMs, Math.min(this.get(shard, Cell.oldestMs), oldestMs));
+    this.set(shard, Cell.newestMs, Math.max(this.get(shard, Cell.newestMs), newestMs));
+  }
+
   /** As `enter`, and costs nothing while both are hot. */
   enters(shard: number, timeMs: number, epoch: number): boolean {
     const at = shard << cellBits;

@@ -21,7 +21,7 @@ import type { HeadPart } from './head_part.ts';
 
 export type { NewSeries } from './definitions.ts';
 
-export const RecordKind = { Samples: 1, Deletion: 2, HeadPart: 3 } as const;
+export const RecordKind = { Samples: 1, Deletion: 2, NewHeadPart: 3, HeadPart: 4 } as const;
 /** Kinds from this value up are parts of a head snapshot, which only the snapshot code decodes. */
 export const snapshotKindMin = 0x10;
 
@@ -100,10 +100,10 @@ export interface RecordSink {
    */
   snapshot(part: Uint8Array, fromMs: number): void;
   /**
-   * Its series are already defined, with IDs from `firstId` up. Samples before `fromMs` are ignored. Throws
+   * Its series are already defined, with these IDs. Samples before `fromMs` are ignored. Throws
    * ByteFormatError.
    */
-  headPart(part: HeadPart, firstId: number, fromMs: number): void;
+  headPart(part: HeadPart, ids: readonly number[], fromMs: number): void;
   exemplar(id: number, labels: Labels, value: number, timestampMs: number): void;
   metadata(metadata: BatchMetadata): void;
   deletion(matchers: readonly Matcher[], fromMs: number, toMs: number): void;
@@ -160,10 +160,16 @@ export function encodeDeletion(into: ByteWriter, { matchers, fromMs, toMs }: Del
   }
 }
 
-/** The part's series have the IDs from `firstId` on. */
-export function encodeHeadPartRecord(into: ByteWriter, firstId: number, part: Uint8Array): void {
-  into.u8(RecordKind.HeadPart);
-  into.varint(firstId);
+/** In the format of release 0.5.0, the IDs of the part's series must be consecutive. */
+export function encodeHeadPartRecord(into: ByteWriter, ids: readonly number[], part: Uint8Array, format: DataFormat): void {
+  if (format === '0.5') {
+    into.u8(RecordKind.NewHeadPart);
+    into.varint(ids[0] as number);
+  } else {
+    into.u8(RecordKind.HeadPart);
+    into.varint(ids.length);
+    for (const [i, id] of ids.entries()) into.varsint(id - (ids[i - 1] ?? 0));
+  }
   into.raw(part);
 }
 

@@ -79,7 +79,9 @@ export interface DeletionRecord extends Deletion {
 export interface HeadPartRecord {
   readonly kind: 'headPart';
   readonly part: HeadPart;
-  readonly firstId: number;
+  /** Of the part's series, in their order. */
+  readonly ids: readonly number[];
+  readonly highestId: number;
   readonly newestMs: number;
 }
 
@@ -94,7 +96,7 @@ export class RecordReader {
     const kind = reader.u8();
     if (kind === RecordKind.Samples) return this.#readSamples(reader, payload);
     if (kind === RecordKind.Deletion) return readDeletion(reader);
-    if (kind === RecordKind.HeadPart) return readHeadPartRecord(payload);
+    if (kind === RecordKind.HeadPart || kind === RecordKind.NewHeadPart) return readHeadPartRecord(payload);
     throw new ByteFormatError(`kind ${kind} of record is not known`);
   }
 
@@ -149,10 +151,15 @@ export class RecordReader {
 /** Throws ByteFormatError. */
 export function readHeadPartRecord(payload: Uint8Array): HeadPartRecord {
   const reader = new ByteReader(payload.subarray(1));
-  const firstId = reader.varint();
+  const isConsecutive = payload[0] === RecordKind.NewHeadPart;
+  const ids = isConsecutive ? [reader.varint()] : [];
+  for (let left = isConsecutive ? 0 : reader.varint(); left > 0; left--) ids.push((ids.at(-1) ?? 0) + reader.varsint());
   const part = decodeHeadPart(reader.raw(reader.remaining));
-  if (firstId < 1 || firstId + part.series.length > idMax) throw new ByteFormatError(`series id ${firstId}`);
-  return { kind: 'headPart', part, firstId, newestMs: part.newestMs };
+  while (isConsecutive && ids.length < part.series.length) ids.push((ids[0] as number) + ids.length);
+  if (ids.length !== part.series.length || ids.some((id) => id < 1 || id > idMax))
+    throw new ByteFormatError('a part of a head has invalid series IDs');
+  const highestId = ids.reduce((highest, id) => Math.max(highest, id), 0);
+  return { kind: 'headPart', part, ids, highestId, newestMs: part.newestMs };
 }
 
 /** Removes the other samples from the columns. */

@@ -328,10 +328,10 @@ export class WalReplay {
       return;
     }
     if (record.kind === 'headPart') {
-      const { part, firstId } = record;
-      this.#meet(firstId + part.series.length - 1);
-      for (const [i, labels] of part.series.entries()) this.#define(firstId + i, labels);
-      sink.headPart(part, firstId, this.#flushedBeforeMs(sequence));
+      const { part, ids, highestId } = record;
+      this.#meet(highestId);
+      for (const [i, labels] of part.series.entries()) this.#define(ids[i] as number, labels);
+      sink.headPart(part, ids, this.#flushedBeforeMs(sequence));
       return;
     }
     this.#meet(record.highestId);
@@ -405,8 +405,7 @@ export class WalReplay {
       if (frame.version === batchFrameVersion) continue;
       const record = readable(() => reader.read(frame.payload));
       if (record === undefined) break;
-      if (record.kind === 'samples') this.#meet(record.highestId);
-      if (record.kind === 'headPart') this.#meet(record.firstId + record.part.series.length - 1);
+      if (record.kind !== 'deletion') this.#meet(record.highestId);
     }
     return ids;
   }

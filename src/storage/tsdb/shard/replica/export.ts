@@ -2,18 +2,10 @@
 
 import { type WriteBatch, WriteBatchBuilder } from '../../../../lib/model/index.ts';
 import type { HeadExport } from '../../memory/head_export.ts';
-import type { HeadStore } from '../../memory/head_store.ts';
 
 export interface ExportedBatch extends WriteBatch {
   /** To be given to `append` with `bypassOutOfOrder`. */
   readonly epoch: number;
-}
-
-/** Batches of at most `samplesMax` samples. Samples that are flushed meanwhile may be left out. */
-export function* exportHead(shard: number, head: HeadStore, samplesMax: number): Generator<ExportedBatch> {
-  const batches = new Batches(samplesMax);
-  for (const one of head.exportSeries(shard)) yield* batches.add(one);
-  yield* batches.rest();
 }
 
 export class Batches {

@@ -1,19 +1,18 @@
-/**
- * Sends a head to another replica in its compressed form, and takes it in there. Chunks can only be given to series without
- * samples. For any other, they are decoded in a head of their own, and merged like samples from a handoff.
- */
+/** Sends a head to another replica in its compressed form, and takes it in there. */
 import { ByteFormatError } from '../../../../lib/base/index.ts';
 import { type DataFormat, SymbolTable } from '../../../../lib/model/index.ts';
 import type { LooseSamples } from '../../memory/head_snapshot.ts';
+import type { HeadExport } from '../../memory/head_export.ts';
+import type { Taken } from '../../memory/series_intake.ts';
 import { HeadStore } from '../../memory/head_store.ts';
 import { encodeHeadPart, type HeadPart } from '../../wal/head_part.ts';
-import { Batches, type ExportedBatch, exportHead } from './export.ts';
+import { Batches, type ExportedBatch } from './export.ts';
 
 const partBytes = 256 << 10;
 const batchSamples = 20_000;
 
 /**
- * Encoded parts, and batches with the samples that are in no chunk. Series may come and go between the steps, and samples
+ * Encoded parts, and for release 0.5.0 batches with the other samples. Series may come and go between the steps, and samples
  * that are flushed meanwhile may be left out.
  */
 export function* sendHead(
@@ -33,36 +32,37 @@ export function* sendHead(
   yield* batches.rest();
 }
 
-/** Gives the chunks to series without samples, by their place in the part. Returns whether any has start times. */
-export function takeChunks(
+/** `refs` are those of the part's series, in their order. Throws ByteFormatError. */
+export function mergePart(
   head: HeadStore,
   { chunks }: HeadPart,
   { shard, fromMs, refs }: { shard: number; fromMs: number; refs: readonly number[] },
-): boolean {
-  const target = { shard, fromMs, refOf: (id: number): number => refs[id - 1] ?? -1 };
-  return chunks.map((bytes) => head.snapshots.take(bytes, target)).includes(true);
+): Taken {
+  return head.snapshots.take(chunks, { shard, fromMs, refOf: (id) => refs[id - 1] ?? -1 });
 }
 
 /** Throws ByteFormatError. */
-export function batchesOfPart(part: HeadPart): Generator<ExportedBatch> {
-  return exportHead(0, headOf(part, 1).head, batchSamples);
+export function* batchesOfPart(part: HeadPart, isWanted = (_: HeadExport): boolean => true): Generator<ExportedBatch> {
+  const batches = new Batches(batchSamples);
+  for (const one of headOf(part).head.exportSeries(0)) if (isWanted(one)) yield* batches.add(one);
+  yield* batches.rest();
 }
 
-/** The series are numbered from `firstId`. Throws ByteFormatError. */
-export function samplesOfPart(part: HeadPart, firstId: number): Generator<LooseSamples> {
-  const { head, refs } = headOf(part, firstId);
+/** Throws ByteFormatError. */
+export function samplesOfPart(part: HeadPart, ids: readonly number[]): Generator<LooseSamples> {
+  const { head, refs } = headOf(part);
+  for (const [i, ref] of refs.entries()) head.setId(ref, ids[i] as number);
   return head.snapshots.loose(refs);
 }
 
-function headOf(part: HeadPart, firstId: number): { head: HeadStore; refs: number[] } {
+function headOf(part: HeadPart): { head: HeadStore; refs: number[] } {
   const symbols = new SymbolTable({ symbolsMax: 2 ** 26, bytesMax: 2 ** 31 });
-  const head = new HeadStore({ symbols, hashSeed: firstId, outOfOrderSamplesMax: 0 });
-  const refs = part.series.map((labels, i) => {
+  const head = new HeadStore({ symbols, hashSeed: 1, outOfOrderSamplesMax: 0 });
+  const refs = part.series.map((labels) => {
     const ref = head.ref(0, labels);
     if (ref < 0) throw new ByteFormatError('a part of a head has too many series');
-    head.setId(ref, firstId + i);
     return ref;
   });
-  takeChunks(head, part, { shard: 0, fromMs: Number.NEGATIVE_INFINITY, refs });
+  mergePart(head, part, { shard: 0, fromMs: Number.NEGATIVE_INFINITY, refs });
   return { head, refs };
 }

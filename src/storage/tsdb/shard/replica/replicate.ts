@@ -12,6 +12,8 @@ export interface ReplicateOptions {
   readonly stamp?: Stamp | undefined;
   /** The record stands for a block that was received in this range. */
   readonly blockRange?: TimeRange;
+  /** The bytes are a part of a head that was handed off. */
+  readonly isHeadPart?: boolean;
 }
 
 /**

@@ -75,8 +75,8 @@ export class SyncSource {
     const records = page.records.flatMap(({ sequence, payload: bytes }) => {
       if (bytes[0] === RecordKind.Samples)
         return { bytes, stamp: span.kind === 'stamped' ? stampAt(span, sequence) : undefined };
-      const { part, firstId } = readHeadPartRecord(bytes);
-      return Array.from(samplesOfPart(part, firstId), (samples) => ({
+      const { part, ids } = readHeadPartRecord(bytes);
+      return Array.from(samplesOfPart(part, ids), (samples) => ({
         bytes: recordOf(payload, looseRecord(samples), this.format),
         stamp: undefined,
       }));

@@ -1,12 +1,14 @@
 /** Takes in what a sync brings besides records and blocks, and keeps the shard's stamps. */
 import type { ByteWriter } from '../../../../lib/base/index.ts';
-import type { PastChanges } from '../../../../lib/model/index.ts';
+import type { Labels, PastChanges } from '../../../../lib/model/index.ts';
 import type { BlockHeader } from '../../block/format/block_header.ts';
+import type { BlockSet } from '../../block/block_set.ts';
+import type { ShardTime } from '../shard_time.ts';
 import { StoreError } from '../../errors.ts';
 import type { GroupCommit } from '../../group_commit.ts';
 import type { TimeRange } from '../../integrity/incident.ts';
 import type { HeadStore } from '../../memory/head_store.ts';
-import { decodeHeadPart } from '../../wal/head_part.ts';
+import { decodeHeadPart, type HeadPart } from '../../wal/head_part.ts';
 import { encodeHeadPartRecord, encodeSamples, noSamples, type SampleParts } from '../../wal/record.ts';
 import type { ShardWal } from '../../wal/shard_wal.ts';
 import type { ForeignOrigin, RecordOrigin } from '../../wal/stamp_log.ts';
@@ -14,7 +16,7 @@ import { hasStamp, type Stamp, type StampVector } from '../../wal/stamps.ts';
 import type { ShardWriter } from '../write/shard_writer.ts';
 import type { AppendOutcome } from '../write/verdicts.ts';
 import type { ExportedBatch } from './export.ts';
-import { batchesOfPart, takeChunks } from './head_parts.ts';
+import { batchesOfPart, mergePart } from './head_parts.ts';
 import { copyOf } from './replica_records.ts';
 
 interface Deps {
@@ -24,7 +26,9 @@ interface Deps {
   readonly payload: ByteWriter;
   readonly pastChanges: Pick<PastChanges, 'note'>;
   readonly writer: ShardWriter;
-  readonly shardTime: { noteAppend(nowMs: number): void };
+  readonly blocks: Pick<BlockSet, 'format'>;
+  readonly shardTime: ShardTime;
+  readonly requestMaintenance: () => Promise<void>;
 }
 
 export class SyncTarget {
@@ -143,34 +147,62 @@ export class SyncTarget {
   }
 
   /**
-   * Stores and logs a part of another replica's head as it is. Undefined if any of its series is here already, or it begins
-   * below the floor: its `batchesOf` have to be appended then. Throws StoreError and ByteFormatError.
+   * Merges a part of another replica's head, and logs it as it is if it has anything new. An owner also sends it to its followers.
+   * Undefined if its samples have to be seen one by one: its `batchesOf` are to be appended then. Throws StoreError and
+   * ByteFormatError.
    */
-  appendHeadPart(bytes: Uint8Array, origin: ForeignOrigin, nowMs: number): Promise<void> | undefined {
-    const { head, log, commit, payload, pastChanges } = this.#deps;
-    const shard = this.#shard;
-    this.#deps.writer.assertWritable();
+  appendHeadPart(bytes: Uint8Array, origin: ForeignOrigin | 'own', nowMs: number): Promise<unknown> | undefined {
+    const { head, log, blocks, commit, payload, pastChanges, writer, shardTime } = this.#deps;
+    writer.assertWritable();
     commit.assertHasRoom();
     const part = decodeHeadPart(bytes);
-    if (part.oldestMs < head.floorMs(shard)) return undefined;
-    const refs = part.series.map((labels) => head.ref(shard, labels));
+    const isBelowFloor = part.oldestMs < head.floorMs(this.#shard);
+    const { floorMs: expiryMs } = shardTime.admitRules({ epoch: 0, nowMs, bypassOutOfOrder: true });
+    if (head.refusesOutOfOrder || (isBelowFloor && part.oldestMs < expiryMs)) return undefined;
+    const refs = part.series.map((labels) => head.ref(this.#shard, labels));
+    if (refs.some((ref) => ref < 0)) return undefined;
     // A series gets its ID with its first sample.
-    if (refs.some((ref) => ref < 0 || head.idOf(ref) !== 0)) return undefined;
-    const firstId = log.lastId + 1;
-    for (const ref of refs) head.setId(ref, log.nextId());
+    const newRefs = refs.filter((ref) => head.idOf(ref) === 0);
+    if (blocks.format === '0.5' && (isBelowFloor || newRefs.length < refs.length)) return undefined;
+    if (this.#mergePart(part, refs) === 0) return log.settled();
+    for (const ref of newRefs) head.setId(ref, log.nextId());
     pastChanges.note(part.oldestMs, nowMs);
-    const encode = (): void => {
-      takeChunks(head, part, { shard, fromMs: Number.NEGATIVE_INFINITY, refs });
-      encodeHeadPartRecord(payload, firstId, bytes);
-    };
-    const written = this.#deps.writer.write(0, part.newestMs, encode, { origin });
-    this.#deps.shardTime.noteAppend(nowMs);
-    return written;
+    shardTime.noteAppend(nowMs);
+    const ids = refs.map((ref) => head.idOf(ref));
+    const encode = (): void => encodeHeadPartRecord(payload, ids, bytes, blocks.format);
+    return Promise.all([
+      writer.write(0, part.newestMs, encode, { origin }),
+      origin === 'own' && this.#passOn(bytes, newRefs),
+      isBelowFloor && shardTime.isOverfull() && this.#deps.requestMaintenance(),
+    ]);
   }
 
-  /** Throws ByteFormatError. */
+  /** Returns the number of new samples. */
+  #mergePart(part: HeadPart, refs: readonly number[]): number {
+    const { head, commit } = this.#deps;
+    try {
+      return mergePart(head, part, { shard: this.#shard, fromMs: Number.NEGATIVE_INFINITY, refs }).samples;
+    } catch (cause) {
+      // The head may have samples that the WAL will not get.
+      throw commit.stop(cause);
+    }
+  }
+
+  /** A part names its series by their labels. The record after it gives the followers their IDs, and a stamp that covers the part. */
+  #passOn(part: Uint8Array, newRefs: readonly number[]): Promise<unknown> {
+    const { head, log, payload, writer } = this.#deps;
+    const newSeries = newRefs.map((ref) => ({ id: head.idOf(ref), labels: head.labelsOf(ref) as Labels }));
+    const encode = (): void => encodeSamples(payload, { ...noSamples, newSeries });
+    const sent = writer.replicate?.(new Uint8Array(part), { isLogged: true, isHeadPart: true });
+    const written = writer.write(0, Number.NEGATIVE_INFINITY, encode, { origin: 'own' });
+    const defined = writer.replicate?.(copyOf(payload), { isLogged: true, stamp: log.stamps.lastOwn });
+    return Promise.all([sent, written, defined]);
+  }
+
+  /** Leaves out the series whose samples are all here. Throws ByteFormatError. */
   batchesOf(headPart: Uint8Array): Iterable<ExportedBatch> {
-    return batchesOfPart(decodeHeadPart(headPart));
+    const { head } = this.#deps;
+    return batchesOfPart(decodeHeadPart(headPart), (series) => !head.snapshots.intake.hasAll(head.find(this.#shard, series.labels), series));
   }
 }
 

@@ -5,18 +5,18 @@
  * record order.
  */
 
+import { ByteFormatError } from '../../../../lib/base/index.ts';
 import {
   type BatchMetadata,
   type Labels,
   type Matcher,
-  PackedHistograms,
 } from '../../../../lib/model/index.ts';
 import type { ExemplarRing } from '../../memory/exemplar_ring.ts';
 import type { HeadStore } from '../../memory/head_store.ts';
 import { Verdict } from '../../memory/verdict.ts';
 import type { HeadPart } from '../../wal/head_part.ts';
 import type { NewSeries, RecordSink, ReplayColumns } from '../../wal/record.ts';
-import { samplesOfPart, takeChunks } from '../replica/head_parts.ts';
+import { mergePart } from '../replica/head_parts.ts';
 import { setMetadata } from '../write/observer.ts';
 import { IdTable } from './id_table.ts';
 import type { ReplayLot } from './replay_lot.ts';
@@ -90,35 +90,20 @@ export class HeadReplay implements RecordSink {
 
   snapshot(part: Uint8Array, fromMs: number): void {
     this.#mayHaveEmptySeries = true;
-    const refOf = (id: number): number => this.#refOf(this.#numbers.get(id));
-    if (this.#head.snapshots.take(part, { shard: this.#shard, fromMs, refOf })) this.#hasStartTimes = true;
+    const refOf = (id: number): number => {
+      const ref = this.#refOf(this.#numbers.get(id));
+      if (ref < 0) throw new ByteFormatError(`series ${id} is unknown`);
+      return ref;
+    };
+    if (this.#head.snapshots.take([part], { shard: this.#shard, fromMs, refOf }).hasStartTimes) this.#hasStartTimes = true;
   }
 
-  headPart(part: HeadPart, firstId: number, fromMs: number): void {
+  headPart(part: HeadPart, ids: readonly number[], fromMs: number): void {
     if (part.newestMs < fromMs) return;
-    const [head, shard] = [this.#head, this.#shard];
-    const numbers = part.series.map((_, i) => this.#numbers.get(firstId + i));
+    this.#drain();
     this.#mayHaveEmptySeries = true;
-    // Replay may restore a series that had left the head before the part was received.
-    const isNew = (labels: Labels, i: number): boolean =>
-      this.#refs[numbers[i] as number] === unmade && head.find(shard, labels) < 0;
-    const refs = part.series.every(isNew) ? numbers.map((number) => this.#refOf(number)) : [unknown];
-    if (refs.every((ref) => ref >= 0)) {
-      if (takeChunks(head, part, { shard, fromMs, refs })) this.#hasStartTimes = true;
-      return;
-    }
-    for (const { id, epoch, count, times, values, histograms, startTimes } of samplesOfPart(part, firstId)) {
-      const first = times.subarray(0, count).findIndex((timeMs) => timeMs >= fromMs);
-      if (first < 0) continue;
-      this.samples(epoch, {
-        count: count - first,
-        ids: new Uint32Array(count).fill(id),
-        startTimes: startTimes?.subarray(first),
-        times: times.subarray(first),
-        values: values.subarray(first),
-        histograms: histograms && PackedHistograms.ofColumn(histograms.slice(first)),
-      });
-    }
+    const refs = ids.map((id) => this.#refOf(this.#numbers.get(id)));
+    if (mergePart(this.#head, part, { shard: this.#shard, fromMs, refs }).hasStartTimes) this.#hasStartTimes = true;
   }
 
   define(id: number, labels: Labels): void {

@@ -178,7 +178,7 @@ export class HeadSnapshotter {
   }
 }
 
-/** Records for the data that `head.snapshots.parts` omits: series with out-of-order samples, and exemplars. */
+/** Records for the data that `head.snapshots.parts` omits: exemplars, and some series in the format of release 0.5.0. */
 function* looseRecords(
   { shard, head, exemplars }: SnapshotParts,
   refs: readonly number[],

@@ -66,7 +66,7 @@ export class TextSink implements RecordSink {
     this.lines.push(`image ${Buffer.from(part).toString('hex')} from ${fromMs}`);
   }
 
-  headPart({ series }: HeadPart, firstId: number, fromMs: number): void {
+  headPart({ series }: HeadPart, [firstId]: readonly number[], fromMs: number): void {
     this.lines.push(`head part of ${series.length} series from ${firstId} on, from ${fromMs}`);
   }
 
