@@ -14,11 +14,11 @@ import type { Figure } from '../figure.ts';
 import { bytesBelow } from '../peers/process.ts';
 import { chosenSeries } from '../tsdb/support/size.ts';
 import { inFolder } from '../tsdb/support/store.ts';
-import { blockBytes, blockRate } from './support/lifecycle/block_rate.ts';
 import {
   assertBlocks,
   assertPartOfHead,
   assertWholeHead,
+  blockBytes,
   copyDirectory,
   fill,
   flushDueMs,
@@ -196,7 +196,7 @@ async function* withHeads(names: readonly string[], site: Site, directory: strin
 }
 
 export default async function* lifecycle(): AsyncGenerator<Figure> {
-  const known = ['fill', ...Object.keys(steps), 'blocks'];
+  const known = ['fill', ...Object.keys(steps)];
   const rows = variable('ROWS')?.split(',') ?? known;
   if (rows.some((row) => !known.includes(row))) throw new Error(`TORCHRING_BENCH_ROWS takes ${known.join()}`);
   if (!(intervalMs >= 1_000 && intervalMs <= 15_000))
@@ -211,11 +211,8 @@ export default async function* lifecycle(): AsyncGenerator<Figure> {
   execFileSync(process.execPath, [program, '--version']);
   const site = { program, networks: await SeparateNetworks.create(nodesMax) };
   try {
-    yield* inFolder(async function* (directory) {
-      const names = Object.keys(steps).filter((name) => rows.includes(name));
-      if (names.length > 0 || rows.includes('fill')) yield* withHeads(names, site, directory);
-      if (rows.includes('blocks')) yield* blockRate(site, fleet, join(directory, 'blocks'));
-    });
+    const names = Object.keys(steps).filter((name) => rows.includes(name));
+    yield* inFolder((directory) => withHeads(names, site, directory));
   } finally {
     site.networks.close();
   }

@@ -1,6 +1,6 @@
 /** The data directories that a run starts from, and the check that their samples are still there. */
 import { execFile } from 'node:child_process';
-import { existsSync } from 'node:fs';
+import { existsSync, globSync, statSync } from 'node:fs';
 import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
@@ -21,11 +21,13 @@ const blocksEndMs = Date.UTC(2025, 0, 9);
 /** A day of so many series of random floats has 390 MB at 300 targets, of which each node holds two thirds. */
 const blockSeriesOf = ({ targets }: Fleet): number => targets * 32;
 
-export function writeBlocks(
-  fleet: Fleet,
-  node: TestNode,
-  isHosted?: (shard: number) => boolean,
-): Promise<void> {
+export const blockBytes = ({ data }: TestNode): number =>
+  globSync(`${data}/store-*/blocks/*/*.block`).reduce(
+    (sum, file) => sum + (statSync(file, { throwIfNoEntry: false })?.size ?? 0),
+    0,
+  );
+
+function writeBlocks(fleet: Fleet, node: TestNode, isHosted: (shard: number) => boolean): Promise<void> {
   return writeHistory(node.data, blockSeriesOf(fleet), blocksEndMs - dayMs, blocksEndMs, isHosted);
 }
 

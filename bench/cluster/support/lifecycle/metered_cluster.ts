@@ -52,7 +52,7 @@ export class MeteredCluster {
   readonly #endedCounters: Map<string, number>[] = [];
 
   /** The first `founders` nodes bootstrap the cluster. It scrapes nothing until `configure`. */
-  constructor(site: Site, directory: string, nowMs: number, founders: number, flags: readonly string[] = []) {
+  constructor(site: Site, directory: string, nowMs: number, founders: number) {
     this.#directory = directory;
     this.#offsetMs = nowMs - Date.now();
     const preload = new URL('../../../../test/e2e/limits/fake_clock.ts', import.meta.url);
@@ -61,7 +61,7 @@ export class MeteredCluster {
     const places = Array.from({ length: nodesMax }, (_, index) => site.networks.at(index));
     const peers = places.map(({ peerAddress }) => `${peerAddress}:${ports[2]}`);
     this.nodes = places.map(({ address: host, within }, index) => {
-      const own = [...joinFlags(peers, index, founders), '--web.enable-lifecycle', ...flags];
+      const own = [...joinFlags(peers, index, founders), '--web.enable-lifecycle'];
       const spec = { name: nodeIdOf(index), program: site.program, host, within, preload, flags: own };
       return new TestNode({ ...spec, omit: ['workers'] }, directory, ports);
     });
